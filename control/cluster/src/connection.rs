@@ -2,7 +2,7 @@
 
 use proto::{ClientId, NodeId, ServiceId, session::Session};
 
-/// A connection as SRS names it: what an accepted publisher is known by.
+/// A connection as SRS identifies it. It is the identity of an accepted publisher.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionId {
     pub node: NodeId,

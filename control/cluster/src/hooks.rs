@@ -1,4 +1,4 @@
-//! What SRS asks and reports by its hooks, decided and carried out.
+//! Handles SRS's hooks.
 
 mod credentials;
 pub mod journal;
@@ -32,7 +32,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answered {
     Accepted,
-    /// It was the end of something that was not (or no longer) known: nothing was changed.
+    /// The hook ended an unknown client, so nothing changed.
     Nothing,
     Refused(Refusal),
 }
@@ -69,13 +69,13 @@ impl<P: HookPorts> Hooks<P> {
             Action::OnPublish => self.answer(hook, &from, self.publish(hook, &from).await).await,
             Action::OnPlay => self.answer(hook, &from, self.play(hook, &from).await).await,
             Action::OnConnect => self.answer(hook, &from, stream(hook).map(drop)).await,
-            // The owner's end frees the stream; anybody else's (a refused WHIP, a busy SRT publisher) is nothing.
+            // Only the holder's end frees the stream. That of a rejected WHIP or busy SRT publisher is ignored.
             Action::OnUnpublish => match stream(hook) {
                 Ok(stream) => answered(self.end_publisher(hook, &from, Some(&stream)).await),
                 Err(_) => Answered::Nothing,
             },
             Action::OnStop => answered(self.ports.close_client(&from, EndReason::ClientLeft).await),
-            // Names no stream: whatever the connection held is over.
+            // This hook names no stream, so it ends everything that the connection held.
             Action::OnClose => {
                 let published = self.end_publisher(hook, &from, None).await;
                 answered(self.ports.close_client(&from, EndReason::ClientLeft).await || published)
@@ -92,13 +92,13 @@ impl<P: HookPorts> Hooks<P> {
         session_id(self.ports.unix_ms(), self.ports.random())
     }
 
-    /// Logs a refusal in one line, and queues the kick that it needs before SRS has the answer.
+    /// Logs a rejection, and queues any kick that it needs before SRS gets the response.
     async fn answer(&self, hook: &Hook, from: &ConnectionId, decided: Result<(), Refusal>) -> Answered {
         let Err(refusal) = decided else { return Answered::Accepted };
         if hook.refusal_needs_kick() {
             self.claims.kicks.enqueue_refused(from).await;
         }
-        // The stream's name is a stranger's text here, and `param` holds credentials: neither is written as it came.
+        // The stream name is untrusted and `param` holds credentials, so neither is logged verbatim.
         let stream = hook.stream().ok();
         tracing::info!(action = hook.action.as_str(), node = %from.node, client = %from.client,
             stream = stream.as_ref().map_or("(no stream id)", StreamId::as_str), protocol = hook.protocol().as_str(),
@@ -106,7 +106,7 @@ impl<P: HookPorts> Hooks<P> {
         Answered::Refused(refusal)
     }
 
-    /// A connection does not publish any more, or not this stream. True if it did.
+    /// Ends a connection's claim on this stream, or on all streams. Returns whether it had one.
     async fn end_publisher(&self, hook: &Hook, from: &ConnectionId, stream: Option<&StreamId>) -> bool {
         match self.claims.end(from, stream).await {
             Ok(ConnectionEnd { streams, provisional }) => {
@@ -145,11 +145,11 @@ impl<P: HookPorts> Hooks<P> {
         }
     }
 
-    /// Its reservation becomes live, or its stream has moved with it.
+    /// Confirms the ticket's reservation, or moves its live stream.
     async fn publish_by_ticket(&self, hook: &Hook, arrival: &Arrival<'_>, text: &str) -> Result<(), Refusal> {
         let Arrival { from, stream, .. } = *arrival;
         let ticket = self.ports.open_ticket(text, Scope { node: &from.node, service: &from.service, stream })?;
-        // Whether its time matters depends on the claim.
+        // Whether expiry matters depends on the claim.
         ticket_fits(&ticket, Role::Publish, hook.param(), self.unix(), true)?;
         if let Some(accepted) = self.claims.confirm(arrival, &ticket).await? {
             self.accept(hook, accepted).await;
@@ -157,7 +157,7 @@ impl<P: HookPorts> Hooks<P> {
         Ok(())
     }
 
-    /// A publisher that reached its node directly has the stream at once, or is refused.
+    /// Claims the stream at once for a direct publisher, or rejects it.
     async fn publish_directly(
         &self,
         hook: &Hook,
@@ -174,7 +174,7 @@ impl<P: HookPorts> Hooks<P> {
         Ok(())
     }
 
-    /// Announces a publisher that may go on. Its hook is kept where the claim store does not know of it.
+    /// Announces an accepted publisher, and journals its hook if the claim is provisional.
     async fn accept(&self, hook: &Hook, accepted: Accepted) {
         if accepted.provisional {
             self.keep(hook, &accepted.claim.from.node, accepted.claim.since_ms).await;

@@ -10,15 +10,15 @@ pub mod recovery;
 pub mod scheduler;
 pub mod sessions;
 
-/// Why a periodic job did not end well: a store is unavailable. It is tried again at its next turn.
+/// A periodic job failed because a store is unavailable. It is retried at its next run.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-/// A value that breaks a rule.
+/// A validation error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {rule}")]
 pub struct Invalid {
     /// Path of the value in the request's body.
     pub field: &'static str,
-    /// What it must be.
+    /// The requirement that it violates.
     pub rule: &'static str,
 }

@@ -1,6 +1,8 @@
-//! Watches the media nodes: probes those that are this process's to judge, ends what a lost one carried, and keeps the membership.
+//! Monitors media nodes: probes those assigned to this process, cleans up after failed ones, and maintains the
+//! membership.
 //!
-//! [`Monitor::run`] does that by the clock. Hooks, heartbeats, reports of edges and what the other control-apis say come in by its other methods.
+//! [`Monitor::run`] does this periodically. The other methods receive hooks, heartbeats, and reports from edges and
+//! other control-apis.
 
 pub mod fleet;
 pub mod ports;
@@ -32,13 +34,13 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// How often nodes are looked after without being woken.
+/// How often the monitor runs without a wake-up.
 const TICK: Duration = Duration::from_millis(100);
-/// Without Redis nobody is judged before this age of the process, in milliseconds: it may hold what the others judged.
+/// How long a new process waits for Redis before it decides node states. Redis may hold other probers' decisions.
 const WAIT_FOR_REDIS_MS: u64 = 2_000;
-/// A node has another run: how long edges have to take the publishers of the old one elsewhere.
+/// How long edges have to move the publishers of a restarted node.
 const MOVED_WITHIN: Duration = Duration::from_millis(END_AFTER_MS);
-/// Probes for other control-apis, and reports to them, at once.
+/// Maximum concurrent probes for, and reports to, other control-apis.
 const REQUESTS_MAX: usize = 32;
 
 #[derive(Debug)]
@@ -66,7 +68,7 @@ impl<P: MonitorPorts> Monitor<P> {
     pub async fn run(self: &Arc<Self>) {
         let began_ms = self.ports.unix_ms();
         loop {
-            // Woken or not, the nodes are looked after.
+            // Runs after a wake-up and after a timeout alike.
             timeout(TICK, self.health.wake.notified()).await.ok();
             self.turn(began_ms);
         }
@@ -86,7 +88,7 @@ impl<P: MonitorPorts> Monitor<P> {
             if self.health.is_new_to(node, ours)
                 && let Some(member) = self.fleet.member(node)
             {
-                // Whoever judges from now on begins with what was judged before.
+                // A new prober starts from the previous prober's state.
                 self.health.step(node, Input::JudgedElsewhere(member.state, member.service), now_ms);
             }
             if self.health.take_on(node, ours, now_ms) {
@@ -104,12 +106,12 @@ impl<P: MonitorPorts> Monitor<P> {
         }
         if self.health.take_dirty() {
             let this = Arc::clone(self);
-            // One writes, one waits: bounded by the lock inside.
+            // Bounded by the lock inside: one task writes and one waits.
             self.ports.spawn(async move { this.write_membership().await });
         }
     }
 
-    /// Takes something in that was learnt of a node, and does what follows.
+    /// Passes an input to a node's state machine, and executes its outputs.
     pub fn feed(self: &Arc<Self>, node: &NodeId, input: Input, now_ms: u64) {
         if let Input::Heartbeat(_) | Input::RelayedHeartbeat(_) = input {
             self.health.ensure(node);
@@ -144,16 +146,16 @@ impl<P: MonitorPorts> Monitor<P> {
             NodeState::Up | NodeState::Joining | NodeState::Suspect => return,
         };
         let ports = self.ports.clone();
-        // One task a change of state: bounded by how fast nodes change.
+        // One task per state change, so bounded by the rate of changes.
         self.ports.spawn(async move { ports.publish_node_event(event).await });
     }
 
-    /// A run that was not known here: what the others carried is over.
+    /// Handles a new instance: the sessions of all other instances are lost.
     fn restarted(self: &Arc<Self>, node: &NodeId, service: ServiceId, now_ms: u64) {
         self.health.mark_dirty();
         self.report_restart(node, now_ms);
         let (this, node) = (Arc::clone(self), node.clone());
-        // One task a run of a node: bounded by how often nodes restart.
+        // One task per instance, so bounded by the rate of restarts.
         self.ports.spawn(async move {
             sleep(MOVED_WITHIN).await;
             // After another restart, the other instances would include the running one.
@@ -172,7 +174,7 @@ impl<P: MonitorPorts> Monitor<P> {
             return;
         }
         let (this, node) = (Arc::clone(self), node.clone());
-        // One at a time of each node, of a second at most.
+        // One task per node at a time, lasting at most a second.
         self.ports.spawn(async move {
             if let Some(answer) = this.ports.probe(&node).await {
                 let outcome = answer.as_ref().map_or_else(|outcome| *outcome, |_| ProbeOutcome::Answered);
@@ -186,11 +188,11 @@ impl<P: MonitorPorts> Monitor<P> {
 }
 
 const AT_ONCE: usize = 32;
-/// A client this young may still wait for its hook, in seconds.
+/// A newer client may still be waiting for its hook.
 const SETTLED_SECONDS: f64 = 3.0;
 
 impl<P: MonitorPorts> Monitor<P> {
-    /// Ends all that a node which is down carried, in a task of its own: one at a time of each node.
+    /// Ends a failed node's claims and sessions in the background, with one task per node at a time.
     fn end_if_due(self: &Arc<Self>, node: &NodeId, now_ms: u64) {
         let Some(service) = self.health.begin_end(node, now_ms) else { return };
         let (this, node) = (Arc::clone(self), node.clone());
@@ -204,7 +206,7 @@ impl<P: MonitorPorts> Monitor<P> {
         });
     }
 
-    /// Looks at what a node that is back still carries and ends what owns nothing any more, in a task of its own.
+    /// Disconnects a recovered node's orphaned clients in the background.
     fn end_orphans(self: &Arc<Self>, node: &NodeId) {
         let Some(service) = self.health.begin(node, Work::EndOrphans) else { return };
         let (this, node) = (Arc::clone(self), node.clone());
@@ -219,7 +221,7 @@ impl<P: MonitorPorts> Monitor<P> {
         });
     }
 
-    /// How many there were. They are gone.
+    /// Disconnects the orphans, and returns their number.
     async fn end_orphans_of(
         &self,
         node: &NodeId,
@@ -234,7 +236,7 @@ impl<P: MonitorPorts> Monitor<P> {
         }
         tracing::warn!(%node, clients = orphans.len(), "a node that is back still serves clients that own nothing; they are ended");
         let reason = EndReason::NodeLost;
-        // By the queue, which has some of them already: SRS dies of a client that is ended twice.
+        // Through the queue, which already has some of them: SRS crashes if a client is ended twice.
         self.claims.kicks.enqueue(&orphans, reason.as_str()).await?;
         let gone = |client| async move {
             self.claims.kicks.wait_gone(client).await;
@@ -244,7 +246,7 @@ impl<P: MonitorPorts> Monitor<P> {
         Ok(orphans.len())
     }
 
-    /// Has the next control-api probe a node, in a task of its own: one request for each node at a time.
+    /// Asks the next control-api to probe a node, in the background, with one request per node at a time.
     fn ask_another(self: &Arc<Self>, node: &NodeId, now_ms: u64) {
         let order = self.health.controls.order(node, now_ms);
         let Some((control, url)) = order.into_iter().find_map(|(id, url)| Some((id, url?))) else { return };
@@ -264,7 +266,7 @@ impl<P: MonitorPorts> Monitor<P> {
         });
     }
 
-    /// Probes a node for another control-api; `None` when its address is not known here or too many probes go on.
+    /// Probes a node for another control-api. `None` if its address is unknown or too many probes are in flight.
     pub async fn probe_for_another(&self, node: &NodeId, service: proto::ServiceId) -> Option<NodeReport> {
         let _permit = self.requests.try_acquire().ok()?;
         let met = match self.ports.probe(node).await? {
@@ -275,7 +277,7 @@ impl<P: MonitorPorts> Monitor<P> {
         Some(NodeReport { service, met })
     }
 
-    /// Takes in what an edge reports. The node's prober gets it too, unless it came from another control-api already.
+    /// Handles an edge's report, and forwards it to the node's prober unless it was already forwarded.
     pub fn reported(self: &Arc<Self>, node: &NodeId, edge: &EdgeId, report: NodeReport, forwarded: bool) {
         let now_ms = self.ports.unix_ms();
         self.ports.observe(Observation::Reported("edge", report.met));
@@ -286,7 +288,7 @@ impl<P: MonitorPorts> Monitor<P> {
         }
     }
 
-    /// This process met another run than it knew: the node's prober should look.
+    /// Tells the node's prober that this process saw a new instance.
     fn report_restart(self: &Arc<Self>, node: &NodeId, now_ms: u64) {
         if let Some((service, by)) = self.health.run_of(node).zip(self.health.controls.caller()) {
             self.forward(node, by, NodeReport { service, met: ProbeOutcome::OtherRun }, now_ms);
@@ -298,7 +300,7 @@ impl<P: MonitorPorts> Monitor<P> {
         let Some((control, Some(url))) = prober else { return };
         let (this, node) = (Arc::clone(self), node.clone());
         self.ports.spawn(async move {
-            // As many as probes: what does not fit is reported again a second later.
+            // Shares the limit on probes. A dropped report is repeated a second later.
             let Ok(_permit) = this.requests.try_acquire() else { return };
             if this.ports.forward_report(&control, &url, &node, &by, report).await.is_err() {
                 this.health.controls.missed(&control);

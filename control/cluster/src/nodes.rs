@@ -1,4 +1,4 @@
-//! Media nodes: who belongs to the cluster, where they are, who is well.
+//! Media nodes: enrolment, addresses and health.
 
 pub mod controls;
 pub mod dialback;

@@ -1,4 +1,4 @@
-//! What restores the right state after a process, a store or a message was lost.
+//! Restores consistent state after the loss of a process, a store or a message.
 
 pub mod ports;
 pub mod reconcile;

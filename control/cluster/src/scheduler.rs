@@ -2,7 +2,8 @@
 
 use proto::{EdgeId, StreamId};
 
-/// An edge that Redis has seen this recently is running, although it may be unable to renew its leases. It signs in every 3 s.
+/// An edge that Redis has seen this recently is running, although it may be unable to renew its leases. It reports
+/// every 3 s.
 const ALIVE_MS: u64 = 5_000;
 /// A job that the preferred edges have not taken in this time goes to any.
 const UNTAKEN_TIMEOUT_MS: u64 = 2_500;
@@ -30,7 +31,7 @@ pub struct Worker {
     pub id: EdgeId,
     pub zone: Option<String>,
     pub is_ready: bool,
-    /// Since it last signed in at Redis.
+    /// Time since it last reported to Redis.
     pub silent_ms: u64,
     pub held: usize,
 }

@@ -1,4 +1,4 @@
-//! Sessions of publishers and viewers, and which edges are gone, so that the sessions they carried alone are over.
+//! Session constructors, and the detection of lost edges, whose edge-only sessions must end.
 
 use crate::connection::ConnectionId;
 use proto::{
@@ -13,7 +13,7 @@ pub const fn session_id(now_ms: u64, random: [u8; 10]) -> SessionId {
     SessionId::from_uuid(uuid::Builder::from_unix_timestamp_millis(now_ms, &random).into_uuid())
 }
 
-/// Unix milliseconds as a time; the epoch's start for what no calendar holds.
+/// Converts Unix milliseconds to a time. An out-of-range value gives the Unix epoch.
 pub fn time_of(unix_ms: u64) -> time::OffsetDateTime {
     time::OffsetDateTime::from_unix_timestamp_nanos(i128::from(unix_ms) * 1_000_000)
         .unwrap_or(time::OffsetDateTime::UNIX_EPOCH)
@@ -46,7 +46,7 @@ pub fn viewer(
     }
 }
 
-/// Edges that hold sessions, and when each was last seen to live.
+/// Edges that hold sessions, and when each was last seen alive.
 #[derive(Debug, Default)]
 pub struct Leases(BTreeMap<EdgeId, Seen>);
 
@@ -57,7 +57,7 @@ struct Seen {
 }
 
 impl Leases {
-    /// Takes in what was read: edges that hold sessions, and the last sign of each edge there is. Gives those that are gone.
+    /// Takes the edges that hold sessions and each edge's last heartbeat. Returns those whose lease has expired.
     pub fn judge(&mut self, holding: &[EdgeId], signs: &BTreeMap<EdgeId, u64>, now_ms: u64) -> Vec<EdgeId> {
         self.0.retain(|edge, _| holding.contains(edge));
         let mut gone = Vec::new();
@@ -74,7 +74,7 @@ impl Leases {
         gone
     }
 
-    /// Nothing could be read: no time passes for anybody.
+    /// Restarts every lease, because the heartbeats could not be read.
     pub fn blind(&mut self, now_ms: u64) {
         self.0.values_mut().for_each(|seen| seen.at_ms = now_ms);
     }
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edge_is_gone_when_its_sign_stands_still() {
+    fn an_edge_is_lost_when_its_heartbeat_stops() {
         let mut leases = Leases::default();
         let (holding, sign) =
             ([edge("a"), edge("b")], |a: u64, b: u64| BTreeMap::from([(edge("a"), a), (edge("b"), b)]));
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn no_time_passes_while_nothing_can_be_read() {
+    fn leases_do_not_expire_while_heartbeats_are_unreadable() {
         let mut leases = Leases::default();
         let holding = [edge("a")];
         assert!(leases.judge(&holding, &BTreeMap::from([(edge("a"), 1)]), 0).is_empty());

@@ -1,7 +1,8 @@
-//! What follows when a publisher comes or goes: its placement, its session, an event, and the end of what its stream has left on other nodes; and how sessions
-//! are ended for good.
+//! Side effects of a publisher starting or ending: its placement, its session, an event, and cleanup on other nodes.
+//! Also ends sessions permanently.
 //!
-//! The claim store has decided before anything is announced. What cannot be announced now is restored by the reconciliation, so it is no failure of the caller.
+//! The claim store decides before anything is announced. Reconciliation repairs a failed announcement, so that is not
+//! an error for the caller.
 
 use super::{
     ports::{Ports, StoreResult},
@@ -20,11 +21,11 @@ use proto::{
 };
 use std::time::Duration;
 
-/// Ends announced and sessions closed at once: each takes two round trips to Redis.
+/// Maximum concurrent announcements or session closes. Each takes two round trips to Redis.
 const AT_ONCE: usize = 32;
 
 impl<P: Ports> Claims<P> {
-    /// Announces a publisher that may go on, after the end of the one that made way.
+    /// Announces an accepted publisher, after the end of any that it evicted.
     pub async fn announce(&self, accepted: Accepted) {
         let Accepted { claim, moved, evicted, .. } = accepted;
         self.announce_eviction(evicted).await;
@@ -51,12 +52,13 @@ impl<P: Ports> Claims<P> {
         }
     }
 
-    /// The same for several at once.
+    /// Announces several ends concurrently.
     pub(super) async fn announce_ends(&self, all: &[Ended], reason: EndReason) {
         stream::iter(all).for_each_concurrent(AT_ONCE, |claim| self.announce_end(claim, reason)).await;
     }
 
-    /// The same for a publisher that the claim store may not know of. Its encoder may have been lost, so the outputs wait.
+    /// Announces the end of a publisher that the claim store may not know. Its encoder may have been lost, so the
+    /// outputs wait.
     pub async fn announce_stream_end(&self, end: &StreamEnd, reason: EndReason) {
         self.announce_unpublished(end, reason, self.ports.store().reconnect_ms()).await;
     }
@@ -68,19 +70,20 @@ impl<P: Ports> Claims<P> {
         tracing::info!(%stream, epoch, %session, ?reason, reconnect_ms, "stream has ended");
     }
 
-    /// Frees claims and announces their ends. How many.
+    /// Releases claims, announces their ends, and returns their number.
     pub async fn end_all(&self, which: Which<'_>, reason: EndReason) -> StoreResult<usize> {
         let ended = self.ports.store().end(which, reason).await?;
         self.announce_ends(&ended, reason).await;
         Ok(ended.len())
     }
 
-    /// Ends all that one run of a node carried. One statement frees the claims; whoever does it second frees none.
+    /// Ends all claims and sessions of a node instance. One statement releases the claims, so a second caller gets
+    /// none.
     pub async fn end_run(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         let reason = EndReason::NodeLost;
         let ended = self.ports.store().end(Which::Run(node, service), reason).await?;
         self.ports.count_claims("lost", ended.len());
-        // A node that was only cut off still has the publishers, and their streams may be live elsewhere by the time it is back.
+        // A partitioned node still has its publishers, and their streams may be live elsewhere when it returns.
         let clients: Vec<ConnectionId> = ended.iter().filter_map(Ended::connection).collect();
         self.kicks.enqueue(&clients, reason.as_str()).await?;
         self.announce_ends(&ended, reason).await;
@@ -88,7 +91,7 @@ impl<P: Ports> Claims<P> {
         Ok(())
     }
 
-    /// Ends all that other runs of a node than this one carried.
+    /// Ends the claims and sessions of all other instances of a node.
     pub async fn end_other_runs(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         let ended = self.end_all(Which::Node(node, Some(service)), EndReason::NodeLost).await?;
         self.ports.count_claims("lost", ended);
@@ -97,13 +100,13 @@ impl<P: Ports> Claims<P> {
         Ok(())
     }
 
-    /// Ends the viewers that a stream has on other nodes than its publisher's.
+    /// Disconnects a stream's viewers that are not on its publisher's node.
     async fn end_stale_viewers(&self, stream: &StreamId, publisher: &ConnectionId) {
         let mut stale = self.ports.viewers(stream);
         stale.retain(|known| {
             let session = &known.session;
             let is_here = session.node == publisher.node && session.service == publisher.service;
-            // An edge follows its viewers' stream by itself.
+            // An edge follows the stream on behalf of its own viewers.
             !is_here && !session.is_edge_only()
         });
         if stale.is_empty() {
@@ -123,17 +126,18 @@ impl<P: Ports> Claims<P> {
     }
 }
 
-/// Whose sessions are ended.
+/// Selects the sessions to end.
 #[derive(Debug, Clone)]
 pub enum SessionSelector {
     Session(SessionId),
-    /// A stream's publisher and viewers: it was deleted.
+    /// The publisher and viewers of a deleted stream.
     Stream(StreamId),
     /// A stream's active and standby encoders.
     Encoders(StreamId),
-    /// Those a key or token let in: it was revoked.
+    /// The sessions that a revoked key or token admitted.
     Credential(StreamId, Credential),
-    /// Viewers whom no token is known to have let in: their stream became private. Edges refuse viewers by HLS at their next request.
+    /// Viewers without a known token, after their stream became private. Edges reject HLS viewers at their next
+    /// request.
     Visibility(StreamId),
     /// All viewers but previews: their stream is in rehearsal.
     Viewers(StreamId),
@@ -151,8 +155,8 @@ impl SessionSelector {
 }
 
 impl<P: Ports> Claims<P> {
-    /// Frees claims, queues the kicks, closes the sessions, announces all of it, and has the kicks carried out. How many sessions ended.
-    /// A kick or revocation also closes the reconnect window. After a failure it can be called again.
+    /// Releases claims, queues kicks, closes and announces the sessions, and returns their number. A kick or revocation
+    /// also closes the reconnect window. It is safe to retry.
     pub async fn end_sessions(&self, which: &SessionSelector, reason: EndReason) -> StoreResult<usize> {
         let viewers = self.viewers_of(which).await;
         let mut publishers = Vec::new();
@@ -161,7 +165,7 @@ impl<P: Ports> Claims<P> {
             self.end_standby(target).await?;
             publishers = self.ports.store().end(target.into(), reason).await?;
         }
-        // Those that only an edge knows end by the event.
+        // Edge-only sessions are ended by the event.
         let at_nodes = viewers.iter().map(|known| &known.session).filter(|session| !session.is_edge_only());
         let clients: Vec<ConnectionId> = at_nodes.map(ConnectionId::of).collect();
         if !clients.is_empty() {

@@ -1,4 +1,4 @@
-//! Getting a stream for a publisher from the claim store: asks, looks at the holder if the rules want that, evicts it if they allow it.
+//! Acquires a stream's claim for a publisher, probing and evicting the current holder as the rules require.
 
 use super::{
     homes::stays,
@@ -13,18 +13,18 @@ use proto::{BroadcastId, ClientId, SessionId, UserId, node::NodeState, session::
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Statements tried for one publisher: each but the last follows from what the one before saw.
+/// Maximum statements per publisher. Each retry uses the result of the previous one.
 const ATTEMPTS_MAX: usize = 5;
-/// A publisher that left longer ago is gone from its node, in milliseconds.
+/// After this long, a publisher that left is assumed to be gone from its node.
 const LEAVING_MS: u64 = 5_000;
-/// How long the next one waits for that.
+/// How long the next publisher waits for that.
 const FORMER_MAX: Duration = Duration::from_secs(1);
 
-/// What became of a publisher that asked for a stream.
+/// The outcome of a claim request.
 #[derive(Debug)]
 pub(super) enum Claimed {
     Granted {
-        /// Where and under which epoch.
+        /// The node and epoch.
         taken: Taken,
         owner: UserId,
         /// The store's clock, unix milliseconds.
@@ -32,20 +32,20 @@ pub(super) enum Claimed {
         evicted: Option<Eviction>,
     },
     Busy {
-        /// Seconds after which to ask again.
+        /// Seconds to wait before retrying.
         retry_after: u64,
     },
     NoStream,
-    /// The node has no room for one more; another one may.
+    /// The node is full, but another may have capacity.
     NoRoom,
 }
 
 /// What a publisher asks for.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum ClaimRequest<'a> {
-    /// To have the stream reserved, where there is room; in place of this session, if that has it.
+    /// Reserve the stream if the node has capacity, replacing this session if it is the holder.
     Reserve(Option<&'a Room>, Option<SessionId>),
-    /// To have it at once as this connection: SRS has taken it already, so no bound is asked for.
+    /// Go live at once on this connection. SRS already has the publisher, so the load bound does not apply.
     Live(&'a ClientId, BroadcastId),
 }
 
@@ -89,14 +89,14 @@ impl<P: Ports> Claims<P> {
                 return Ok(Claimed::Granted { taken, owner, now_ms, evicted: None });
             }
             let epoch = asked.claim.as_ref().map_or(0, |claim| claim.epoch);
-            // What was seen of one holder says nothing of the next.
+            // A probe result applies only to the holder that was probed.
             let holder = seen.filter(|(of, _)| *of == epoch).map_or(Holder::Unseen, |(_, holder)| holder);
             match ask(asked.claim.as_ref(), now_ms, &wanted, asked.status.holder().unwrap_or(holder)) {
-                // The statement saw the row change under it: the next one sees what it became.
+                // The row changed concurrently. The next statement sees its new value.
                 Verdict::Granted { .. } => {}
                 Verdict::TakeOver { from } => {
                     let own = asked.before.as_ref().is_some_and(|held| wanted.replaces(&held.session));
-                    // Who comes back has left before: a page that reads "taken over" turns its camera off.
+                    // A reconnect counts as having left, because a page that sees "taken over" turns its camera off.
                     let reason = if own || !takeover { EndReason::ClientLeft } else { EndReason::TakenOver };
                     fence = Some(Fence { epoch: from, live: asked.before.is_some(), reason });
                 }
@@ -113,7 +113,8 @@ impl<P: Ports> Claims<P> {
         Ok(self.busy(RETRY_AFTER_SECONDS))
     }
 
-    /// Waits until the node has let go of a publisher that has just left: SRS dies of a WHIP that comes while it still ends the one before.
+    /// Waits until the node has released a publisher that just left. SRS crashes if a WHIP request arrives while it is
+    /// still closing the previous one.
     async fn wait_for_former(&self, asked: &Asked, taken: &Taken) {
         let Some(Left { from, at_ms }) = &asked.left else { return };
         let is_there = from.node == taken.node && from.service == taken.service;
@@ -159,7 +160,8 @@ impl<P: Ports> Claims<P> {
         }
     }
 
-    /// Compares a holder's bytes with the look before, which any control-api may have taken. Where that is lost, nobody counts as silent.
+    /// Compares a holder's byte count with the previous sample, which any control-api may have taken. Without that
+    /// sample, the holder counts as active.
     async fn watch(&self, held: &Held, bytes: u64) -> Holder {
         let before = self.ports.watch(&held.from).await;
         let (holder, watch) = judge(before, bytes, self.ports.unix_ms());
@@ -170,7 +172,7 @@ impl<P: Ports> Claims<P> {
     }
 }
 
-/// The same publisher asking twice: an edge that lost our answer, or a hook that SRS posts again.
+/// Detects a duplicate request: an edge lost our response, or SRS repeated a hook.
 fn held_already(asked: &Asked, publisher: &Publisher<'_>, request: ClaimRequest<'_>) -> Option<Taken> {
     let held = asked.before.as_ref()?;
     let same_client = match request {
@@ -194,11 +196,13 @@ fn is_known(asked: &Asked, it: &Publish<'_>) -> bool {
     })
 }
 
-/// Looks at one publisher before it is left to the reconciliation: after an outage several that are gone may be written down before it.
+/// Maximum attempts before a publisher is left to reconciliation. After an outage, several departed publishers may have
+/// been replayed before it.
 const LOOKS_MAX: usize = 8;
 
 impl<P: Ports> Claims<P> {
-    /// Writes one down and announces it. False: it was written before, has ended since, or may not go on and is kicked.
+    /// Persists and announces a journaled publisher. Returns false if it was already persisted, has ended, or is
+    /// rejected and kicked.
     pub async fn replay(&self, it: &Publish<'_>) -> StoreResult<bool> {
         let mut fence = None;
         for _ in 0..LOOKS_MAX {
@@ -211,13 +215,13 @@ impl<P: Ports> Claims<P> {
                 return Ok(self.replayed(it, asked).await);
             }
             if asked.seen {
-                // Its session can have been ended before the store knew of this connection, which nobody has closed then.
+                // If its session ended before the store knew of this connection, the connection is still open.
                 if !is_known(&asked, it) && matches!(self.ports.client(it.from).await, Ok(Some(_))) {
                     self.refuse(it, EndReason::Reconciled).await?;
                 }
                 break;
             }
-            // The claim was given to another while the statement waited for it: the next one sees to whom.
+            // Another publisher got the claim while the statement was waiting. The next statement sees which.
             let Some(holder) = asked.before else { continue };
             if holder.session == it.session {
                 break;
@@ -240,7 +244,7 @@ impl<P: Ports> Claims<P> {
         Ok(false)
     }
 
-    /// It is live by right now, and whoever was younger is kicked.
+    /// Announces a publisher that won the claim, and kicks any newer one.
     async fn replayed(&self, it: &Publish<'_>, asked: Asked) -> bool {
         let (Some(owner), Some(taken)) = (asked.owner, asked.taken) else { return false };
         let mut evicted: Option<Eviction> = None;

@@ -1,5 +1,5 @@
-//! What decides while the claim store is unavailable: where each stream was last, and which tokens were revoked. What is decided so is written to the store
-//! once it is back.
+//! Degraded mode: decides from each stream's last node and the known revocations while the claim store is unavailable.
+//! The decisions are persisted when it recovers.
 
 use super::{
     homes::{Hold, Home, Homes, Provisional, broadcast_of, session_of},
@@ -22,9 +22,10 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-/// How long the mode lasts after each statement that found the store unavailable, in milliseconds: publishers then do not each wait to find it out.
+/// How long degraded mode lasts after a statement finds the store unavailable, so that not every publisher has to wait
+/// for a timeout.
 const LASTS_MS: u64 = 1_000;
-/// Revoked tokens remembered; above that, expired ones make room.
+/// Maximum number of revoked tokens in memory. At the limit, expired ones are evicted.
 const REVOKED_MAX: usize = 100_000;
 
 /// What this process knows without the claim store. Times are unix milliseconds, passed in.
@@ -44,7 +45,7 @@ impl DegradedMode {
         now_ms < self.until_ms.load(Ordering::Relaxed)
     }
 
-    /// Takes in what a statement ended with; true if the store is unavailable. A process that is overrun is not one without a store.
+    /// Enters degraded mode and returns true if the store is unavailable. An overloaded process does not count as that.
     pub fn observe_error(&self, error: &StoreError, now_ms: u64) -> bool {
         let unavailable = matches!(error, StoreError::Unavailable(_));
         if unavailable {
@@ -53,7 +54,7 @@ impl DegradedMode {
         unavailable
     }
 
-    /// A token was revoked; both times are in unix seconds.
+    /// Records a revocation. Both times are Unix seconds.
     pub fn revoke(&self, jti: TokenId, expires_at: u64, now: u64) {
         let mut revoked = self.revoked.lock();
         if revoked.len() >= REVOKED_MAX {
@@ -72,7 +73,7 @@ impl DegradedMode {
         self.homes().learn(&held.stream, home(held));
     }
 
-    /// Whether this credential was the last that opened the stream: good enough while nobody can be asked.
+    /// Whether this credential was the last to publish the stream, which suffices while no store is reachable.
     pub fn opened(&self, stream: &StreamId, credential: &Credential) -> bool {
         self.homes().get(stream).is_some_and(|home| home.credential.as_ref() == Some(credential))
     }
@@ -89,7 +90,7 @@ pub fn home(held: &Held) -> Home {
     }
 }
 
-/// Whether the last membership has this node up, or at least suspect, under this run and not draining.
+/// Whether the last membership has this instance of the node as up or suspect, and not draining.
 fn fit(nodes: &Nodes) -> impl Fn(&ProposedNode) -> bool + use<'_> {
     |at| {
         let state = nodes.ring.member(&at.node).map(|member| member.state);
@@ -97,7 +98,7 @@ fn fit(nodes: &Nodes) -> impl Fn(&ProposedNode) -> bool + use<'_> {
     }
 }
 
-/// The first node of the ring's order that is up, else the first suspect one. Loads do not count: every control-api must say the same.
+/// The first node in ring order that is up, or else suspect. Load is ignored, so that all control-apis agree.
 fn ring_home(nodes: &Nodes, stream: &StreamId) -> Option<ProposedNode> {
     let first = |state| {
         let mut order = nodes.ring.owners(stream.as_str().as_bytes()).filter(move |member| member.state == state);

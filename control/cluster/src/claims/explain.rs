@@ -1,4 +1,4 @@
-//! Why a stream is where it is, told in the words of the API.
+//! Explains a stream's placement for the API.
 
 use super::placement::Nodes;
 use placement::{Judged, Load, Policy, State, Verdict, explain};
@@ -15,7 +15,7 @@ pub struct Known<'a> {
     pub nodes: &'a Nodes,
     /// The membership, for what the ring leaves out: whether a node that is down also drains.
     pub membership: &'a Membership,
-    /// What each node carries, the stream in question not counted.
+    /// Each node's load, excluding this stream.
     pub loads: &'a BTreeMap<NodeId, Load>,
     /// Unix milliseconds of each node's last heartbeat.
     pub received_ms: &'a BTreeMap<NodeId, u64>,
@@ -24,7 +24,7 @@ pub struct Known<'a> {
     pub now_ms: u64,
 }
 
-/// Where a stream is, without a why.
+/// A stream's placement, without an explanation.
 pub fn placed(stream: StreamId, placement: Option<Placement>, now_ms: u64) -> Route {
     let placement = placement.map(|at| RoutePlacement {
         node: at.node,
@@ -48,14 +48,14 @@ pub fn placed(stream: StreamId, placement: Option<Placement>, now_ms: u64) -> Ro
     }
 }
 
-/// Takes a live stream out of its home's load: a decision about it does not count it twice.
+/// Subtracts a live stream from its home's load, so that a decision does not count it twice.
 pub fn without(loads: &mut BTreeMap<NodeId, Load>, home: &NodeId) {
     if let Some(load) = loads.get_mut(home) {
         load.streams = load.streams.saturating_sub(1);
     }
 }
 
-/// Adds what would be decided now, node by node.
+/// Adds the decision that would be made now, with a verdict per node.
 pub fn explained(route: &mut Route, known: &Known<'_>) {
     let unfit = known.nodes.unfit(known.srt);
     let policy = Policy { unfit: &unfit, ..Policy::default() };
@@ -122,7 +122,7 @@ fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) ->
     })
 }
 
-/// One sentence for people.
+/// A human-readable summary.
 fn words(route: &Route) -> String {
     let Some(choice) = &route.choice else {
         let why = route.refusal.as_deref().unwrap_or("no node is available");
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn every_node_stands_there_with_its_reason() {
+    fn every_node_is_listed_with_its_reason() {
         let states = [("a", NodeState::Up, false), ("b", NodeState::Down, true), ("c", NodeState::Up, true)];
         let listed = route(&membership(&states), &BTreeMap::new(), None);
         assert_eq!((listed.nodes.len(), listed.membership, listed.choice.as_ref()), (3, Some(7), Some(&id("a"))));
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_live_stream_stays_whatever_would_be_chosen() {
+    fn a_live_stream_stays_on_its_node() {
         let up = membership(&[("a", NodeState::Up, false), ("b", NodeState::Down, false)]);
         let listed = route(&up, &BTreeMap::new(), Some("b"));
         assert_eq!((listed.choice, listed.placement.map(|at| at.age_ms)), (Some(id("a")), Some(100)));
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn with_no_node_to_take_it_the_refusal_is_shown() {
+    fn the_refusal_is_shown_when_no_node_is_available() {
         let down = membership(&[("a", NodeState::Down, false)]);
         let listed = route(&down, &BTreeMap::new(), None);
         assert_eq!((listed.choice, listed.refusal.as_deref()), (None, Some("no media node is up")));

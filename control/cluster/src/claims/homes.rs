@@ -1,9 +1,9 @@
-//! Where each stream was last, kept in memory: what decides while Postgres is away, and which claim stays when two of one stream met.
+//! An in-memory record of each stream's last node, used for placement while PostgreSQL is unavailable.
 //!
-//! [`Homes`] is all of it: it is told of claims ([`Homes::learn`], [`Homes::ended`], [`Homes::reconciled`]), and while Postgres is away it gives
-//! streams out itself ([`Homes::reserve`], [`Homes::confirm`], [`Homes::direct`], [`Homes::end`]) by one rule: a stream goes to its last known
-//! home, else to the first node of the ring that is fit. Every control node follows it, so they agree as far as they know the same; where they do
-//! not, [`stays`] settles it afterwards.
+//! [`Homes`] tracks claims ([`Homes::learn`], [`Homes::ended`], [`Homes::reconciled`]). During an outage it grants them
+//! itself ([`Homes::reserve`], [`Homes::confirm`], [`Homes::direct`], [`Homes::end`]): a stream goes to its last known
+//! home, or else to the first eligible node of the ring. All control-apis follow this rule, so they agree if they have
+//! the same information. Otherwise [`stays`] resolves the conflict afterwards.
 
 use super::rules::{Ask, RETRY_AFTER_SECONDS, Refusal};
 use crate::{connection::ConnectionId, sessions::session_id};
@@ -14,20 +14,20 @@ use proto::{
 };
 use std::collections::{BTreeSet, HashMap};
 
-/// Streams remembered by one process; the longest unheard are forgotten first. About 300 bytes each.
+/// Maximum number of streams per process, at about 300 bytes each. The least recently updated are evicted first.
 pub const HOMES_MAX: usize = 100_000;
 
-/// Who has a stream, as far as is known.
+/// The last known holder of a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Hold {
-    /// Nobody. The last publisher may publish again on its own connection.
+    /// Unclaimed. The last publisher may republish on the same connection.
     Free {
-        /// Its session and connection, if its end was an ordinary one.
+        /// Its session and connection, if it ended normally.
         last: Option<(SessionId, ConnectionId)>,
     },
     Reserved {
         session: SessionId,
-        /// Unix milliseconds after which anybody may have it.
+        /// When the reservation expires, in Unix milliseconds.
         until_ms: u64,
     },
     Live {
@@ -43,22 +43,22 @@ pub struct Home {
     /// The highest epoch known.
     pub epoch: u64,
     pub hold: Hold,
-    /// What let the last publisher in.
+    /// The last publisher's credential.
     pub credential: Option<Credential>,
     pub owner: Option<UserId>,
 }
 
-/// What becomes of a publisher that asks while Postgres is away.
+/// The outcome of a reservation while PostgreSQL is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Provisional {
     /// It may publish there, under this epoch.
     Granted {
         at: ProposedNode,
-        /// One above what was known.
+        /// The last known epoch plus one.
         epoch: u64,
     },
     Busy {
-        /// Seconds after which asking again makes sense.
+        /// Seconds to wait before retrying.
         retry_after: u64,
     },
     Nowhere,
@@ -67,7 +67,7 @@ pub enum Provisional {
 #[derive(Debug)]
 pub struct Homes {
     homes: HashMap<StreamId, (Home, u64)>,
-    /// By the number at which each was last heard.
+    /// Ordered by the sequence number of their last update.
     order: BTreeSet<(u64, StreamId)>,
     next: u64,
     max: usize,
@@ -109,7 +109,7 @@ impl Homes {
         }
     }
 
-    /// A claim was seen; an older epoch than the known one tells nothing new.
+    /// Records a claim, unless a newer epoch is known.
     pub fn learn(&mut self, stream: &StreamId, mut home: Home) {
         if let Some(known) = self.get(stream) {
             if known.epoch > home.epoch {
@@ -121,7 +121,7 @@ impl Homes {
         self.put(stream, home);
     }
 
-    /// The publisher of this epoch, or an older one, is gone.
+    /// Records the end of the publisher with this epoch or an older one.
     pub fn ended(&mut self, stream: &StreamId, epoch: u64) {
         if let Some((home, _)) = self.homes.get_mut(stream)
             && home.epoch <= epoch
@@ -131,8 +131,8 @@ impl Homes {
         }
     }
 
-    /// Every live claim, as Postgres listed them. Who is known as live since before and is not in it, is gone; `known_before` are the streams
-    /// that [`Homes::live`] gave before Postgres was asked.
+    /// Applies PostgreSQL's list of all live claims. `known_before` is the result of [`Homes::live`] before that query.
+    /// Those of its streams that are not in the list have ended.
     pub fn reconciled(&mut self, live: Vec<(StreamId, Home)>, known_before: &[(StreamId, u64)]) {
         let listed: HashMap<&StreamId, ()> = live.iter().map(|(stream, _)| (stream, ())).collect();
         let gone: Vec<_> = known_before.iter().filter(|(stream, _)| !listed.contains_key(stream)).cloned().collect();
@@ -150,7 +150,7 @@ impl Homes {
         live.map(|(stream, (home, _))| (stream.clone(), home.epoch)).collect()
     }
 
-    /// Where a publisher would go: the last home if it is `fit` under the run it had, else the ring's.
+    /// The node for a publisher: its last home if that instance is still `fit`, or else the ring's choice.
     fn at(
         &self,
         stream: &StreamId,
@@ -165,7 +165,7 @@ impl Homes {
         self.get(stream).map_or(0, |home| home.epoch)
     }
 
-    /// Promises a stream to a session. `ring` is the first node of the ring's order that is fit.
+    /// Reserves a stream for a session. `ring` is the first eligible node in ring order.
     pub fn reserve(
         &mut self,
         stream: &StreamId,
@@ -189,7 +189,7 @@ impl Homes {
                     let retry_after = until_ms.saturating_sub(now_ms).div_ceil(1000).max(1);
                     return Provisional::Busy { retry_after };
                 }
-                // On a run that is over nobody is live. Nobody is taken over meanwhile: the kick could not be written down.
+                // A dead instance has no live publisher. Others are not replaced, because a kick cannot be persisted.
                 Hold::Live { .. } if !fit(&ProposedNode { node: home.node.clone(), service: home.service.clone() }) => {
                 }
                 Hold::Live { .. } => return Provisional::Busy { retry_after: RETRY_AFTER_SECONDS },
@@ -210,9 +210,9 @@ impl Homes {
         Provisional::Granted { at, epoch }
     }
 
-    /// Takes a publisher in whose verified ticket names `session` and `epoch`. Another control node may have reserved, so a session that is not
-    /// known here counts when its epoch is above the known one; `late` says that the ticket's time is over. Gives back the claim's epoch, and whether a
-    /// live publisher has moved.
+    /// Accepts a publisher whose verified ticket has `session` and `epoch`. Another control-api may have made the
+    /// reservation, so an unknown session is accepted if its epoch is newer. `late` means that the ticket has expired.
+    /// Returns the claim's epoch, and whether a live publisher has moved.
     pub fn confirm(
         &mut self,
         stream: &StreamId,
@@ -244,7 +244,7 @@ impl Homes {
         Ok((epoch, moved))
     }
 
-    /// Takes in a publisher that reached its node directly, at the stream's home only. Gives back its session and epoch.
+    /// Accepts a direct publisher, but only at the stream's home. Returns its session and epoch.
     pub fn direct(
         &mut self,
         stream: &StreamId,
@@ -284,7 +284,7 @@ impl Homes {
         self.learn(stream, Home { node, service, epoch, hold, credential, owner: None });
     }
 
-    /// The connection's publisher is gone; the streams it had, with the sessions and epochs that ended.
+    /// Ends a connection's publisher. Returns its streams, with their sessions and epochs.
     pub fn end(&mut self, from: &ConnectionId, stream: Option<&StreamId>) -> Vec<(StreamId, SessionId, u64)> {
         let held = |home: &Home| match &home.hold {
             Hold::Live { session, from: holder } if holder == from => Some(*session),
@@ -302,7 +302,7 @@ impl Homes {
         };
         for (ended, session, _) in &found {
             if let Some((home, _)) = self.homes.get_mut(ended) {
-                // A close without a stream is the end of the connection: it comes back as another one.
+                // A hook without a stream closes the connection, so the client cannot republish on it.
                 home.hold = Hold::Free { last: stream.map(|_| (*session, from.clone())) };
             }
         }
@@ -310,24 +310,24 @@ impl Homes {
     }
 }
 
-/// Of two publishers of one stream the older stays. Times are unix milliseconds of their publish hooks; of two equal ones the claim that Postgres
-/// has stays, since it was told already.
+/// Of two publishers of one stream, the older wins. Times are those of their publish hooks, in Unix milliseconds. On a
+/// tie the claim in PostgreSQL wins, because it was already announced.
 pub const fn stays(claimed_ms: u64, journaled_ms: u64) -> bool {
     claimed_ms <= journaled_ms
 }
 
-/// The session of a publisher that reached its node directly while Postgres was away: the same however often its hook is handed in.
+/// The session id of a direct publisher in degraded mode. Every replay of its hook derives the same one.
 pub fn session_of(from: &ConnectionId, at_ms: u64) -> SessionId {
     drawn("session", from, "", at_ms)
 }
 
-/// The broadcast that a journaled publish hook begins: the same however often it is handed in, so that a second time is known as such.
+/// The broadcast id for a journaled publish hook. Every replay derives the same one, which reveals duplicates.
 pub fn broadcast_of(from: &ConnectionId, stream: &StreamId, at_ms: u64) -> BroadcastId {
     BroadcastId::from_uuid(drawn("broadcast", from, stream.as_str(), at_ms).uuid())
 }
 
 fn drawn(what: &str, from: &ConnectionId, stream: &str, at_ms: u64) -> SessionId {
-    // No id holds a line break.
+    // Ids cannot contain a newline.
     let text = format!("{what}\n{}\n{}\n{}\n{stream}\n{at_ms}", from.node, from.service, from.client);
     let [a, b, c, d, e, f, g, h, i, j, ..] = sha256(text.as_bytes());
     session_id(at_ms, [a, b, c, d, e, f, g, h, i, j])

@@ -32,7 +32,7 @@ fn granted(node: &str, epoch: u64) -> Provisional {
 }
 
 #[test]
-fn a_stream_goes_to_its_last_home_and_an_unknown_one_to_the_rings() {
+fn a_stream_goes_to_its_last_home_or_else_to_the_rings_choice() {
     let mut homes = Homes::default();
     homes.learn(&cam(), live("n1", "c1", 7));
     homes.ended(&cam(), 7);
@@ -49,7 +49,7 @@ fn a_stream_goes_to_its_last_home_and_an_unknown_one_to_the_rings() {
 }
 
 #[test]
-fn a_live_publisher_is_not_replaced_unless_its_run_is_over() {
+fn a_live_publisher_is_replaced_only_if_its_instance_is_dead() {
     let mut homes = Homes::default();
     homes.learn(&cam(), live("n1", "c1", 7));
     let ring = at("n2");
@@ -59,7 +59,7 @@ fn a_live_publisher_is_not_replaced_unless_its_run_is_over() {
 }
 
 #[test]
-fn a_publisher_moves_under_the_next_epoch_and_nobody_else_does() {
+fn only_the_holder_can_move_under_the_next_epoch() {
     let mut homes = Homes::default();
     assert_eq!(homes.confirm(&cam(), session(1), 4, &owner("n1", "c1"), false), Ok((4, false)));
     assert_eq!(homes.confirm(&cam(), session(1), 4, &owner("n2", "c2"), false), Err(Refusal::OtherClient));
@@ -76,7 +76,7 @@ fn a_failover_keeps_its_epoch_where_only_the_reservation_is_known() {
 }
 
 #[test]
-fn a_ticket_confirms_what_any_control_node_reserved() {
+fn a_ticket_confirms_a_reservation_from_any_control_api() {
     let mut homes = Homes::default();
     assert_eq!(homes.confirm(&cam(), session(1), 4, &owner("n1", "c1"), false), Ok((4, false)), "reserved elsewhere");
     assert_eq!(homes.confirm(&cam(), session(1), 4, &owner("n1", "c1"), true), Ok((4, false)), "the same hook again");
@@ -95,7 +95,7 @@ fn a_ticket_confirms_what_any_control_node_reserved() {
 }
 
 #[test]
-fn direct_publishers_are_taken_at_home_only() {
+fn direct_publishers_are_accepted_only_at_home() {
     let mut homes = Homes::default();
     homes.learn(&cam(), live("n1", "c1", 7));
     homes.ended(&cam(), 7);
@@ -110,7 +110,7 @@ fn direct_publishers_are_taken_at_home_only() {
 }
 
 #[test]
-fn a_list_of_all_claims_ends_what_it_lacks_and_nothing_that_came_meanwhile() {
+fn reconciling_ends_unlisted_claims_but_keeps_concurrent_ones() {
     let mut homes = Homes::default();
     let (one, two) = (StreamId::parse("one").unwrap(), StreamId::parse("two").unwrap());
     homes.learn(&one, live("n1", "c1", 3));
@@ -123,7 +123,7 @@ fn a_list_of_all_claims_ends_what_it_lacks_and_nothing_that_came_meanwhile() {
 }
 
 #[test]
-fn the_longest_unheard_are_forgotten_first() {
+fn least_recently_updated_streams_are_evicted_first() {
     let mut homes = Homes::new(2);
     let id = |n: u8| StreamId::parse(&format!("s{n}")).unwrap();
     for n in [1, 2, 1, 3] {
@@ -134,7 +134,7 @@ fn the_longest_unheard_are_forgotten_first() {
 }
 
 #[test]
-fn ids_drawn_from_a_hook_are_its_own() {
+fn derived_ids_are_unique_to_their_hook() {
     let from = owner("n1", "c1");
     assert_eq!(session_of(&from, 5), session_of(&from, 5));
     assert_ne!(session_of(&from, 5), session_of(&from, 6));
@@ -143,7 +143,7 @@ fn ids_drawn_from_a_hook_are_its_own() {
 }
 
 proptest! {
-    /// Whatever is asked in whatever order: no epoch falls, and never are two connections live under one epoch.
+    /// For any sequence of calls, epochs never decrease, and no two connections are live under one epoch.
     #[test]
     fn epochs_never_fall(steps in proptest::collection::vec((0_u8..6, 1_u8..4, 0_u64..6), 1..60)) {
         let mut homes = Homes::default();

@@ -1,4 +1,4 @@
-//! Carries out kicks: those in the queue, by whichever control-api takes them first, and those that a takeover waits for.
+//! Executes kicks: queued ones, on whichever control-api leases them first, and those that a takeover waits for.
 
 use super::ports::{NodeError, Ports, StoreError};
 use crate::{claims::ports::KickQueue as _, connection::ConnectionId};
@@ -8,17 +8,18 @@ use proto::{ClientId, NodeId, ServiceId, StreamId, node::NodeState, srs::api::Cl
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 use tokio::{sync::Notify, time::timeout};
 
-/// How often due kicks are looked for without being woken.
+/// How often the queue is polled without a wake-up.
 pub const EVERY: Duration = Duration::from_secs(1);
 const BATCH: u8 = 32;
-/// After a refused WHIP SRS still holds the session while it reads our answer; kicked before that, it would end a session that it is about to
-/// refuse.
+/// SRS keeps a rejected WHIP session while it reads our response. An earlier kick would end a session that it is about
+/// to reject.
 const AFTER_REFUSAL: Duration = Duration::from_millis(200);
-/// How long a takeover waits for a kicked client to be gone; SRS needs a few milliseconds, a player of HTTP-FLV up to 3 s.
+/// How long a takeover waits for a kicked client to disconnect. SRS needs a few milliseconds, or up to 3 s for
+/// HTTP-FLV.
 const LET_GO_MAX: Duration = Duration::from_millis(3_500);
-/// Between two looks at a client that was kicked.
+/// How often a kicked client is polled.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// A publisher that has been there for longer came before the attempt that its node hung up on: edges give up after 4.5 s.
+/// An older publisher predates the request that its node dropped, because edges give up after 4.5 s.
 const LEFTOVER_SECONDS_MAX: f64 = 5.0;
 const UNWRITTEN_MAX: usize = 1024;
 
@@ -35,7 +36,7 @@ impl<P: Ports> Kicks<P> {
         Self { ports, wake: Notify::new(), unwritten: Mutex::default() }
     }
 
-    /// Queues kicks and has them carried out.
+    /// Queues kicks and wakes the worker.
     pub async fn enqueue(&self, clients: &[ConnectionId], reason: &str) -> Result<(), StoreError> {
         if !clients.is_empty() {
             self.ports.store().enqueue_kicks(clients, reason, Duration::ZERO).await?;
@@ -51,12 +52,12 @@ impl<P: Ports> Kicks<P> {
         self.wake.notify_one();
     }
 
-    /// Waits until kicks are pending or `longest` is over; true for the first.
+    /// Waits up to `longest` for pending kicks. Returns false on timeout.
     pub async fn wait(&self, longest: Duration) -> bool {
         timeout(longest, self.wake.notified()).await.is_ok()
     }
 
-    /// A kick could not be queued; it is done from memory, the oldest forgotten first.
+    /// Keeps a kick in memory because it could not be queued. At the limit, the oldest is dropped.
     pub fn remember(&self, client: ConnectionId) {
         let mut unwritten = self.unwritten.lock();
         if unwritten.len() >= UNWRITTEN_MAX
@@ -68,7 +69,7 @@ impl<P: Ports> Kicks<P> {
         unwritten.push_back(client);
     }
 
-    /// The oldest, at most a batch; those of `unreachable` nodes wait.
+    /// Takes a batch of the oldest, skipping those of `unreachable` nodes.
     fn take_unwritten(&self, unreachable: &[NodeId]) -> Vec<ConnectionId> {
         let mut unwritten = self.unwritten.lock();
         let mut taken = Vec::new();
@@ -82,7 +83,7 @@ impl<P: Ports> Kicks<P> {
         taken
     }
 
-    /// Queues the kick of a refused client. Call it before the refusal is answered.
+    /// Queues the kick of a rejected client. Call it before responding to the hook.
     pub async fn enqueue_refused(&self, client: &ConnectionId) {
         if let Err(error) =
             self.ports.store().enqueue_kicks(std::slice::from_ref(client), "refused", AFTER_REFUSAL).await
@@ -93,17 +94,17 @@ impl<P: Ports> Kicks<P> {
         self.pending(1);
     }
 
-    /// Kicks a client now and waits until its node has let go of it. Only the caller that queued the kick may do this.
+    /// Kicks a client now and waits until its node has released it. Only the caller that queued the kick may do this.
     ///
-    /// A takeover needs that: SRS answers a kick before it frees the stream's name, and the next publisher would find it busy. What fails stays
-    /// queued and is tried again.
+    /// A takeover must wait, because SRS responds to a kick before it frees the stream name, and the next publisher
+    /// would find that busy. A failed kick stays queued and is retried.
     pub async fn kick_now(self: &Arc<Self>, client: &ConnectionId) {
         self.ports.count_kick("queued");
         let (this, client) = (Arc::clone(self), client.clone());
         let down = self.ports.state(&client.node) == Some(NodeState::Down);
         let kick = async move { this.kick_queued(&client).await };
         if down {
-            // It may be back already, but nobody waits for one that is not.
+            // The node may have recovered, so try in the background without waiting.
             self.ports.spawn(kick);
         } else {
             kick.await;
@@ -120,7 +121,7 @@ impl<P: Ports> Kicks<P> {
         }
     }
 
-    /// Waits until a node has let go of a client that was kicked.
+    /// Waits until a node has released a kicked client.
     pub async fn wait_gone(&self, client: &ConnectionId) {
         let gone = async {
             while let Ok(Some(_)) | Err(NodeError::Unavailable(_)) = self.ports.client(client).await {
@@ -132,7 +133,7 @@ impl<P: Ports> Kicks<P> {
         }
     }
 
-    /// The publisher of a stream that a node has just hung up on, if it keeps it all the same.
+    /// Finds a publisher that the node has kept although it just dropped that publisher's request.
     pub async fn find_leftover(&self, stream: &StreamId, node: &NodeId, service: &ServiceId) -> Option<ConnectionId> {
         let clients = self.ports.clients(node, service).await;
         let clients =
@@ -143,7 +144,7 @@ impl<P: Ports> Kicks<P> {
         Some(ConnectionId { node: node.clone(), service: service.clone(), client })
     }
 
-    /// Ends it, and waits until its node has let go of the stream's name.
+    /// Kicks it, and waits until its node has released the stream name.
     pub async fn kick_leftover(&self, client: &ConnectionId) -> Result<(), StoreError> {
         tracing::info!(node = %client.node, client = %client.client, "a publisher that its node kept after hanging up is ended");
         self.enqueue(std::slice::from_ref(client), "unanswered").await?;
@@ -151,7 +152,7 @@ impl<P: Ports> Kicks<P> {
         Ok(())
     }
 
-    /// Carries out what is due. How long to wait for the next turn; `woken` says whether this one was asked for.
+    /// Executes the due kicks, and returns the delay until the next run. `woken`: a notification triggered this run.
     pub async fn run_once(&self, woken: bool) -> (Duration, Result<(), StoreError>) {
         let done = self.carry_out().await;
         let again = match &done {
@@ -164,7 +165,7 @@ impl<P: Ports> Kicks<P> {
 
     async fn carry_out(&self) -> Result<usize, StoreError> {
         let unreachable = self.ports.unreachable();
-        // Side by side: a node that does not answer must not make the others wait.
+        // Concurrently, so that an unresponsive node does not delay the others.
         let tries = self.take_unwritten(&unreachable).into_iter().map(|client| async move {
             if !self.kick(&client).await {
                 self.remember(client);
@@ -176,7 +177,8 @@ impl<P: Ports> Kicks<P> {
             if !self.kick(&kick.client).await {
                 return None;
             }
-            // SRS lists a client until it is gone, and dies of one that is ended twice: while it is in the queue nobody else ends it.
+            // SRS lists a client until it is gone, and crashes if it is ended twice. Keeping the kick queued prevents
+            // that.
             self.wait_gone(&kick.client).await;
             Some(kick.id)
         });
@@ -187,7 +189,7 @@ impl<P: Ports> Kicks<P> {
         Ok(due.len())
     }
 
-    /// Kicks a client once; true when it is gone for good.
+    /// Makes one attempt to kick a client. Returns true if no retry is needed.
     pub async fn kick(&self, client: &ConnectionId) -> bool {
         match self.ports.kick(client).await {
             Ok(()) | Err(NodeError::Restarted | NodeError::Gone) => {

@@ -1,4 +1,5 @@
-//! Which node a new publisher gets: the pure decision of [`placement`] over the membership, and what of an edge's proposal stands before it.
+//! Chooses a new publisher's node, from the pure decision of [`placement`] and the edge's proposal, which takes
+//! precedence where it is eligible.
 
 use crate::nodes::heartbeat::SILENT_MS;
 use placement::{Decision, Load, Member, Policy, Ring, RingError, State, Weight, Zone, decide};
@@ -10,15 +11,15 @@ use proto::{
 };
 use std::collections::BTreeMap;
 
-/// The media nodes as decisions take them: a ring and each node's run. Made once for each version of the membership.
+/// The input for placement: the ring and each node's instance. Built once per membership version.
 #[derive(Debug, Clone)]
 pub struct Nodes {
-    /// The membership's version; 0 for one made of what this process heard itself.
+    /// The membership's version; 0 if built from this process's own heartbeat data.
     pub version: u64,
     pub ring: Ring,
-    /// Each node's run, where it is known.
+    /// Each node's instance, if known.
     pub runs: BTreeMap<NodeId, ServiceId>,
-    /// Each node's SRT port; `None`: nobody has told of ports yet.
+    /// Each node's SRT port; `None` until ports are known.
     pub srt: Option<BTreeMap<NodeId, SrtPort>>,
 }
 
@@ -34,8 +35,8 @@ impl Nodes {
         })
     }
 
-    /// The nodes as this process heard them itself, for the time before the first membership: all alike. One that was never heard takes a stream
-    /// only when none was heard lately: this process may have started just now.
+    /// Builds an equally weighted ring from heartbeats, until the first membership arrives. This process may have just
+    /// started, so a node without any heartbeat can get a stream, but only if no node has a recent one.
     pub fn of_heartbeats(all: &[(NodeId, Option<NodeInfo>)], now_ms: u64) -> Result<Self, RingError> {
         let member = |(id, info): &(NodeId, Option<NodeInfo>)| {
             let state = match info {
@@ -57,13 +58,13 @@ impl Nodes {
         self.ring.members().iter().map(|member| &member.id).filter(unfit).cloned().collect()
     }
 
-    /// Whether a node has this run, as far as is known.
+    /// Whether this is the node's current instance, as far as is known.
     pub fn agrees(&self, node: &NodeId, service: &ServiceId) -> bool {
         self.ring.member(node).is_some() && self.runs.get(node).is_none_or(|run| run == service)
     }
 }
 
-/// A member as the ring takes it. A weight outside 1 to 100 is read as the nearest one.
+/// Converts a member for the ring. Its weight is clamped to 1 to 100.
 pub fn member(member: &node::Member) -> Member {
     let state = match member.state {
         NodeState::Up | NodeState::Suspect if member.draining => State::Draining,
@@ -83,11 +84,11 @@ pub fn member(member: &node::Member) -> Member {
     }
 }
 
-/// A decision with all it was made from, so that it can be explained.
+/// A decision with its inputs, so that it can be explained.
 #[derive(Debug, Clone)]
 pub struct Decided {
     pub nodes: std::sync::Arc<Nodes>,
-    /// What each carries; a node that is missing carries nothing.
+    /// Each node's load. A missing node has none.
     pub loads: BTreeMap<NodeId, Load>,
     pub decision: Decision,
 }
@@ -102,20 +103,20 @@ pub fn decided(
     Decided { nodes, loads, decision }
 }
 
-/// How far a node's streams may rise by one claim, for whoever counts them in the same moment: ⌈[`placement::BOUND_PERCENT`] % of its weighted
-/// mean⌉ over `among`, and its own limit.
+/// The bound that a claim checks atomically against a node's stream count: ⌈[`placement::BOUND_PERCENT`] % of its
+/// weighted mean⌉ over `among`, and its own limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Room {
     pub among: Vec<NodeId>,
     pub weight: u32,
-    /// The weights of all of `among` together.
+    /// The total weight of `among`.
     pub weights: u32,
-    /// Streams the node may have at most, whatever the others have.
+    /// The node's absolute stream limit.
     pub limit: Option<u32>,
 }
 
 impl Decided {
-    /// Where to try, in order: of what an edge proposes the nodes that are fit; the own candidates when none of them is.
+    /// The nodes to try, in order: the eligible ones that the edge proposes, or else our own candidates.
     pub fn order(&self, proposed: &[ProposedNode]) -> Vec<ProposedNode> {
         let fit = |entry: &&ProposedNode| {
             self.decision.candidates.contains(&entry.node) && self.nodes.agrees(&entry.node, &entry.service)
@@ -141,7 +142,7 @@ impl Decided {
         proposed.first().filter(is_at_bound).cloned().into_iter().chain(order).collect()
     }
 
-    /// What a claim on `node` must heed; `None` for one that is not among those that can take a stream.
+    /// The bound for a claim on `node`; `None` if that node cannot take a stream.
     pub fn room(&self, node: &NodeId) -> Option<Room> {
         let among = &self.decision.among;
         let weight = |node: &NodeId| self.nodes.ring.member(node).map_or(0, |member| u32::from(member.weight.get()));
@@ -153,7 +154,7 @@ impl Decided {
         })
     }
 
-    /// Why there is no node: a word on each that was passed over, and on each that was proposed under a run that is over.
+    /// Explains why no node is available: lists each that was skipped, or proposed with an outdated instance.
     pub fn why_none(&self, proposed: &[ProposedNode]) -> String {
         let mut words: Vec<String> =
             self.decision.passed_over.iter().map(|passed| format!("{} {}", passed.node, passed.reason)).collect();
@@ -215,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_for_three_beats_is_down() {
+    fn a_node_is_down_after_three_missed_heartbeats() {
         let last = |seen_at_ms: u64| {
             let info = serde_json::json!({ "id": "n1", "service": "run1", "seen_at_ms": seen_at_ms });
             Some(serde_json::from_value(info).unwrap())
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn draining_stands_before_up_and_suspect_and_not_before_down() {
+    fn draining_overrides_up_and_suspect_but_not_down() {
         let state = |state, draining| member(&of("n1", state, draining, 0)).state;
         assert_eq!(state(NodeState::Up, true), State::Draining);
         assert_eq!(state(NodeState::Suspect, true), State::Draining);
@@ -248,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edges_first_fit_node_stands_before_the_own_choice() {
+    fn the_first_eligible_proposal_overrides_our_own_choice() {
         let up = |name| of(name, NodeState::Up, false, 1);
         let members = vec![up("n1"), up("n2"), up("n3"), of("n4", NodeState::Down, false, 1)];
         let all = with(members.clone(), &[]);

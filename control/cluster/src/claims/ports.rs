@@ -1,4 +1,5 @@
-//! What [`super::service`] and [`super::kicks`] reach outside this crate. control-api has PostgreSQL, Redis and SRS there, the simulation its models.
+//! The external dependencies of [`super::service`] and [`super::kicks`]. control-api implements them with PostgreSQL,
+//! Redis and SRS, and the simulation with models.
 
 use super::{
     placement::{Nodes, Room},
@@ -19,13 +20,13 @@ use std::{collections::BTreeMap, future::Future, time::Duration};
 
 type Cause = Box<dyn std::error::Error + Send + Sync>;
 
-/// Why the claim store has no answer.
+/// Why a request to the claim store failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// It cannot be reached, or does not answer in time.
+    /// It is unreachable, or timed out.
     #[error("the database is unavailable")]
     Unavailable(#[source] Cause),
-    /// This process uses all its connections, which says nothing of the database.
+    /// This process's connection pool is exhausted. The database itself may be healthy.
     #[error("every connection to the database is in use")]
     Busy(#[source] Cause),
     #[error("the database refused a statement")]
@@ -34,21 +35,21 @@ pub enum StoreError {
 
 pub type StoreResult<T> = Result<T, StoreError>;
 
-/// Redis does not answer.
+/// Redis does not respond.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("Redis is unavailable")]
 pub struct RedisUnavailable;
 
 /// The claims of all streams. Each change is one atomic statement that names the epoch or holder it expects.
 pub trait ClaimStore {
-    /// Reserves a stream, or says who has it; `None`: its node has no room. A `fence` is a holder that makes way.
+    /// Reserves a stream, or returns its holder; `None` if the node is full. `fence` is a holder that may be evicted.
     fn reserve(
         &self,
         by: &Publisher<'_>,
         fence: Option<Fence>,
         room: Option<&Room>,
     ) -> impl Future<Output = StoreResult<Option<Asked>>> + Send;
-    /// Gives a stream at once to a publisher that its node has already.
+    /// Grants a live claim to a publisher that is already connected to its node.
     fn take_live(
         &self,
         by: &Publisher<'_>,
@@ -56,7 +57,7 @@ pub trait ClaimStore {
         broadcast: BroadcastId,
         fence: Option<Fence>,
     ) -> impl Future<Output = StoreResult<Asked>> + Send;
-    /// Makes a reservation live, or moves a live publisher. A ticket that comes `late` opens no reservation.
+    /// Makes a reservation live, or moves a live publisher. An expired (`late`) ticket cannot confirm a reservation.
     fn confirm(
         &self,
         stream: &StreamId,
@@ -69,7 +70,7 @@ pub trait ClaimStore {
     /// Makes a publisher live that was accepted in degraded mode.
     fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> impl Future<Output = StoreResult<Asked>> + Send;
     fn end(&self, which: Which<'_>, reason: EndReason) -> impl Future<Output = StoreResult<Vec<Ended>>> + Send;
-    /// Frees those that a connection held at `at_ms` (unix milliseconds), of one stream or all: its end is known late.
+    /// Replays an end: releases the claims that a connection held at `at_ms` (Unix milliseconds), on one stream or all.
     fn end_late(
         &self,
         from: &ConnectionId,
@@ -124,25 +125,25 @@ pub trait EncoderStore {
 
 #[derive(Debug, Clone)]
 pub struct DueKick {
-    /// Its number in the queue.
+    /// Its id in the queue.
     pub id: i64,
     pub client: ConnectionId,
 }
 
-/// Kicks that are not carried out yet; they outlive this process.
+/// Pending kicks. They outlive this process.
 pub trait KickQueue {
-    /// Adds kicks, due after `delay`. One that is there already stays as it is.
+    /// Adds kicks, due after `delay`. Existing ones are unchanged.
     fn enqueue_kicks(
         &self,
         clients: &[ConnectionId],
         reason: &str,
         delay: Duration,
     ) -> impl Future<Output = StoreResult<()>> + Send;
-    /// Takes at most `max` that are due, for a few seconds; those of `unreachable` nodes wait.
+    /// Leases up to `max` due kicks for a few seconds, skipping those of `unreachable` nodes.
     fn due_kicks(&self, max: u8, unreachable: &[NodeId]) -> impl Future<Output = StoreResult<Vec<DueKick>>> + Send;
     fn remove_kicks(&self, ids: &[i64]) -> impl Future<Output = StoreResult<()>> + Send;
     fn remove_kick(&self, client: &ConnectionId) -> impl Future<Output = StoreResult<()>> + Send;
-    /// Removes the kicks of all runs of a node but this one.
+    /// Removes the kicks for all other instances of a node.
     fn remove_kicks_of_other_runs(
         &self,
         node: &NodeId,
@@ -150,11 +151,11 @@ pub trait KickQueue {
     ) -> impl Future<Output = StoreResult<()>> + Send;
 }
 
-/// What readers and edges learn of streams. What cannot be written now is counted, and restored by the reconciliation.
+/// Publishes stream state to readers and edges. Failed writes are counted, and repaired by reconciliation.
 pub trait Announcer {
     /// A publisher is live, or has `moved` to another node.
     fn stream_live(&self, claim: &Held, moved: bool) -> impl Future<Output = ()> + Send;
-    /// A publisher is gone. One of a later epoch stays as it is.
+    /// A publisher has ended. One with a later epoch is unaffected.
     fn stream_ended(
         &self,
         stream: &StreamId,
@@ -169,15 +170,15 @@ pub trait Announcer {
 
 /// The session table of all control-apis.
 pub trait Sessions {
-    /// Opens a session. False: it is another client's.
+    /// Opens a session. Returns false if it belongs to another client.
     fn open_session(&self, known: Known) -> impl Future<Output = bool> + Send;
     fn close_session(&self, id: SessionId, reason: EndReason) -> impl Future<Output = ()> + Send;
-    /// Closes that of a connection; false when none was open.
+    /// Closes a connection's session. Returns false if none was open.
     fn close_client(&self, client: &ConnectionId, reason: EndReason) -> impl Future<Output = bool> + Send;
     fn close_run(&self, node: &NodeId, service: &ServiceId);
-    /// Closes all on a node but those on this run.
+    /// Closes all sessions on a node, except those of this instance.
     fn close_other_runs(&self, node: &NodeId, service: Option<&ServiceId>);
-    /// A session that is open or ended of late.
+    /// A session that is open or has ended recently.
     fn session(&self, id: SessionId) -> impl Future<Output = Option<Known>> + Send;
     fn viewers(&self, stream: &StreamId) -> Vec<Known>;
 }
@@ -188,23 +189,23 @@ pub trait WatchStore {
     fn write_watch(&self, client: &ConnectionId, watch: Watch) -> impl Future<Output = ()> + Send;
 }
 
-/// Why a media node has no answer.
+/// Why a request to a media node failed.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
     /// The connection was refused: no process listens there.
     #[error("the node's process is gone")]
     Gone,
-    /// No answer in time, a broken one, or its address is not known.
+    /// A timeout, an invalid response, or an unknown address.
     #[error("the node's API does not answer")]
     Unavailable(#[source] Cause),
-    /// Another instance answered: everything on the old one is over.
+    /// Another instance responded, so all sessions of the old one are lost.
     #[error("the node was restarted")]
     Restarted,
 }
 
 /// The API of the media nodes.
 pub trait NodeApi {
-    /// All clients of one run of a node, but edges that take a stream for their viewers.
+    /// All clients of a node instance, except edges' pulls.
     fn clients(
         &self,
         node: &NodeId,
@@ -212,7 +213,7 @@ pub trait NodeApi {
     ) -> impl Future<Output = Result<Vec<Client>, NodeError>> + Send;
     /// A client; `None` when its node does not know it.
     fn client(&self, client: &ConnectionId) -> impl Future<Output = Result<Option<Client>, NodeError>> + Send;
-    /// Ends a client. One that the node does not know is no error.
+    /// Disconnects a client. An unknown client is not an error.
     fn kick(&self, client: &ConnectionId) -> impl Future<Output = Result<(), NodeError>> + Send;
 }
 
@@ -234,17 +235,17 @@ pub trait Process {
     /// Random bytes for an id.
     fn random(&self) -> [u8; 10];
     fn spawn(&self, work: impl Future<Output = ()> + Send + 'static);
-    /// Counts what became of claims.
+    /// Counts claims by outcome.
     fn count_claims(&self, outcome: &'static str, count: usize);
-    /// Counts what became of a kick.
+    /// Counts a kick by outcome.
     fn count_kick(&self, outcome: &'static str);
-    /// Counts what became of hooks in the journal.
+    /// Counts journaled hooks by outcome.
     fn count_journal(&self, outcome: &'static str, count: usize);
 }
 
 /// Work that one control-api does for all of them.
 pub trait Leases {
-    /// Takes a lease that nobody holds. While Redis is unavailable everybody has it: the work may be done twice.
+    /// Acquires a free lease. It always succeeds while Redis is unavailable, so the work may be done twice.
     fn lease(&self, name: &str, ttl: Duration) -> impl Future<Output = bool> + Send;
     fn release(&self, name: &str) -> impl Future<Output = ()> + Send;
 }

@@ -98,7 +98,7 @@ impl<P: Ports> Claims<P> {
         live.is_none_or(|held| held.session == id || held.epoch <= session.epoch).then_some(session)
     }
 
-    /// The node's hook gives no reason. If it came first, the broadcast was taken for lost, and this may end it.
+    /// The node's hook gives no reason. If it came first, the broadcast was presumed lost, and this may end it.
     pub async fn record_end_reason(&self, session: SessionId, reason: EndReason) -> StoreResult<()> {
         if self.ports.store().set_end_reason(session, reason).await? {
             self.expire_windows().await?;

@@ -1,4 +1,4 @@
-//! What is asked of the claim store, and what it answers.
+//! The claim store's request and result types.
 
 use super::{reconnect::PublisherStatus, rules::Claim};
 use crate::{connection::ConnectionId, sessions::time_of};
@@ -26,7 +26,7 @@ pub struct Publisher<'a> {
     pub backup: bool,
 }
 
-/// The holder that may be evicted: nobody else is, if it changed meanwhile.
+/// The holder that may be evicted. If the holder has changed, there is no eviction.
 #[derive(Debug, Clone, Copy)]
 pub struct Fence {
     pub epoch: u64,
@@ -37,19 +37,19 @@ pub struct Fence {
 
 #[derive(Debug, Clone, Copy)]
 pub enum Which<'a> {
-    /// That of this connection, of this stream if the hook named one. It may publish again on the same connection.
+    /// This connection's claim, on this stream if the hook named one. The connection may republish.
     Connection(&'a ConnectionId, Option<&'a StreamId>),
-    /// That of this connection, for good.
+    /// This connection's claim, permanently.
     Client(&'a ConnectionId),
-    /// That of this session, for good.
+    /// This session's claim, permanently.
     Session(SessionId),
-    /// That of this stream, for good.
+    /// This stream's claim, permanently.
     Stream(&'a StreamId),
-    /// Those that this credential let in: its kind's word and its hash or id.
+    /// The claims that this credential admitted, matched by its kind and its hash or id.
     Credential(&'a Credential),
-    /// All on a node but those of this run; all of them without one.
+    /// All claims on a node, except those of the given instance.
     Node(&'a NodeId, Option<&'a ServiceId>),
-    /// All on one run of a node.
+    /// All claims on one instance of a node.
     Run(&'a NodeId, &'a ServiceId),
 }
 
@@ -91,7 +91,7 @@ pub struct Evicted {
     pub reconnect_ms: u32,
 }
 
-/// A publisher that was taken in.
+/// A publisher that was accepted in degraded mode.
 #[derive(Debug, Clone)]
 pub struct Publish<'a> {
     pub stream: &'a StreamId,
@@ -101,35 +101,35 @@ pub struct Publish<'a> {
     pub credential: &'a Credential,
     pub ip: Option<IpAddr>,
     pub edge: Option<&'a EdgeId>,
-    /// Its broadcast, drawn from the hook: one that is there already says that the hook was written down before.
+    /// Derived from the hook. If this broadcast exists, the hook was already replayed.
     pub broadcast: BroadcastId,
-    /// The epoch it was given; it gets no lower one.
+    /// Its provisional epoch. The persisted one is never lower.
     pub epoch: u64,
-    /// Unix milliseconds at which it was taken in.
+    /// When it was accepted, in Unix milliseconds.
     pub at_ms: u64,
-    /// Its ticket's time was over: only the same connection may come again.
+    /// Its ticket had expired, so only the same connection may republish.
     pub late: bool,
 }
 
-/// What a statement that asks for a stream says.
+/// The result of a statement that requests a claim.
 #[derive(Debug)]
 pub struct Asked {
     /// The stream's owner; `None` when there is no such stream.
     pub owner: Option<UserId>,
     pub taken: Option<Taken>,
-    /// The claim as it was just before.
+    /// The live holder before the statement.
     pub before: Option<Held>,
-    /// The claim as the rules see it, before.
+    /// The claim before the statement, as input for the rules.
     pub claim: Option<Claim>,
     /// The last publisher of a stream that was free.
     pub left: Option<Left>,
-    /// A live holder made way, and its kick is written down.
+    /// A live holder was evicted, and its kick is queued.
     pub evicted: Option<Evicted>,
     /// What edges had reported about the holder.
     pub status: PublisherStatus,
     /// The new or resumed broadcast of a publisher that went live.
     pub broadcast: Option<BroadcastId>,
-    /// The broadcast that would begin has begun before: a hook that was handed in again.
+    /// The broadcast already exists, so the hook is a duplicate.
     pub seen: bool,
     /// Postgres's clock, unix milliseconds.
     pub now_ms: u64,
@@ -150,16 +150,16 @@ pub struct Taken {
     pub service: ServiceId,
 }
 
-/// What a statement that confirms says.
+/// The result of a statement that confirms a claim.
 #[derive(Debug)]
 pub struct Confirmed {
     /// The stream's owner; `None` when there is no such stream.
     pub owner: Option<UserId>,
     /// The epoch, if it was confirmed now.
     pub epoch: Option<u64>,
-    /// Its broadcast: that of before, if it has moved.
+    /// Its broadcast, which a move preserves.
     pub broadcast: Option<BroadcastId>,
-    /// The claim as the rules see it, before.
+    /// The claim before the statement, as input for the rules.
     pub claim: Option<Claim>,
     /// Postgres's clock, unix milliseconds.
     pub now_ms: u64,
@@ -188,7 +188,7 @@ impl Ended {
     }
 }
 
-/// A live claim with all that is kept of its publisher.
+/// A live claim with its publisher's details.
 #[derive(Debug, Clone)]
 pub struct Held {
     pub stream: StreamId,

@@ -1,27 +1,28 @@
-//! Publisher claims: which one publisher a stream belongs to. Rules only; the statements that carry them out are `store::pg::claims`.
+//! Publisher claims: the pure rules for which publisher holds a stream. The SQL is in `store::pg::claims`.
 //!
-//! Two things hold whatever the order of calls: the epoch of a stream never falls, and at most one session owns it. `store::pg::claims`
-//! applies the same rules inside one statement each, so that two control nodes cannot both say yes; a test runs both side by side.
+//! Two invariants hold for any order of calls: the epoch of a stream never decreases, and at most one session owns it.
+//! `store::pg::claims` applies the same rules inside one statement each, so that two control-apis cannot both grant a
+//! claim; a test runs both side by side.
 
 use crate::connection::ConnectionId;
 use proto::{NodeId, ServiceId, SessionId, internal::Credential};
 
-/// What Retry-After says while another publisher is live, in seconds.
+/// The `Retry-After` value while another publisher is live.
 pub const RETRY_AFTER_SECONDS: u64 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum State {
-    /// Nobody's. The last publisher may come back on its own connection (RTMP publishes again after unpublish), so that is remembered.
+    /// Unclaimed. The last publisher is remembered, because RTMP can republish on the same connection after unpublish.
     Free {
-        /// The session and the connection that held it last, if its end was an ordinary one.
+        /// The last holder's session and connection, if it ended normally.
         last: Option<(SessionId, ConnectionId)>,
     },
-    /// Promised to a session that an edge admitted and that no hook has confirmed yet.
+    /// Reserved for a session that an edge admitted and that no hook has confirmed yet.
     Reserved {
         session: SessionId,
         node: NodeId,
         service: ServiceId,
-        /// Unix milliseconds after which anybody may have it.
+        /// When the reservation expires, in Unix milliseconds.
         until_ms: u64,
     },
     Live {
@@ -32,10 +33,10 @@ pub enum State {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// Grows with every accepted publisher; kept while free.
+    /// Increases with every accepted publisher, and is kept while the stream is free.
     pub epoch: u64,
     pub state: State,
-    /// What let the present (or last) publisher in.
+    /// The credential of the current or last publisher.
     pub credential: Credential,
 }
 
@@ -43,7 +44,7 @@ pub struct Claim {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holder {
     Unseen,
-    /// Its bytes still grow, or it has not been watched long enough to say otherwise.
+    /// Its byte count is increasing, or has not been observed for long enough.
     Active,
     /// It is connected and sends nothing.
     Silent,
@@ -54,43 +55,43 @@ pub enum Holder {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ask {
     pub session: SessionId,
-    /// What let it in; verified by whoever asks.
+    /// Its credential, which the caller has verified.
     pub credential: Credential,
-    /// It wants a present publisher ended.
+    /// It asks to replace the current publisher.
     pub takeover: bool,
-    /// Its own session before this one. Whoever has a session's URL may end it, so no more right is asked for.
+    /// Its previous session. Knowing a session's URL is enough to end it, so no further permission is needed.
     pub replaces: Option<SessionId>,
 }
 
 impl Ask {
-    /// Whether a session makes way for being the publisher's own.
+    /// Whether `session` is the publisher's own previous one.
     pub fn replaces(&self, session: &SessionId) -> bool {
         self.replaces.as_ref() == Some(session)
     }
 }
 
-/// What becomes of an [`Ask`].
+/// The decision on an [`Ask`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// The stream is its own, under this epoch.
+    /// The claim is granted under this epoch.
     Granted {
         /// The claim's epoch from now on.
         epoch: u64,
     },
-    /// It may have the stream once the holder of this epoch is put out in the same statement.
+    /// Granted if the same statement evicts the holder of this epoch.
     TakeOver {
-        /// The epoch to be replaced; if it is another by then, ask again.
+        /// The epoch to replace. If it has changed by then, retry.
         from: u64,
     },
-    /// The holder's connection must be looked at first.
+    /// The holder's connection must be probed first.
     Look,
     Busy {
-        /// Seconds after which asking again makes sense.
+        /// Seconds to wait before retrying.
         retry_after: u64,
     },
 }
 
-/// Decides on a publisher that asks for a stream, be it to reserve it or (a client that reached SRS directly) to have it at once.
+/// Decides a request to reserve a stream or, for a client connected directly to SRS, to go live at once.
 pub fn ask(present: Option<&Claim>, now_ms: u64, ask: &Ask, holder: Holder) -> Verdict {
     let Some(claim) = present else { return Verdict::Granted { epoch: 1 } };
     let next = Verdict::Granted { epoch: claim.epoch.saturating_add(1) };
@@ -122,10 +123,10 @@ const fn busy() -> Verdict {
     Verdict::Busy { retry_after: RETRY_AFTER_SECONDS }
 }
 
-/// What becomes of a publish hook that carries a ticket.
+/// The decision on a publish hook that carries a ticket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Confirm {
-    /// The stream is this connection's, under this epoch: by its reservation, or because the publisher moved here.
+    /// The connection holds the stream under this epoch, through its reservation or because the publisher moved here.
     Live {
         epoch: u64,
     },
@@ -134,21 +135,22 @@ pub enum Confirm {
     Refused(Refusal),
 }
 
-/// Why a ticket does not open its stream.
+/// Why a ticket cannot claim its stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Refusal {
     /// The stream is not (or no longer) reserved for this session.
     NotReserved,
     /// The session belongs to another connection already.
     OtherClient,
-    /// The reservation is for another node or run.
+    /// The reservation is for another node or instance.
     Elsewhere,
 }
 
-/// Decides on a hook whose ticket names `session`, made under `epoch`, from the connection `from`.
+/// Decides a hook from the connection `from`, whose ticket has `session` and `epoch`.
 ///
-/// A reservation that ran out still counts while nobody else took it: its owner was slow, not wrong. An edge whose publisher's node is gone takes it
-/// to another under the next epoch, without a reservation: the stream is that session's already.
+/// An expired reservation is honoured unless another publisher took the stream, because its holder was merely slow.
+/// When a node fails, the edge moves its publisher under the next epoch without a reservation, because that session
+/// already holds the stream.
 pub fn confirm(present: Option<&Claim>, session: SessionId, epoch: u64, from: &ConnectionId) -> Confirm {
     let Some(claim) = present else { return Confirm::Refused(Refusal::NotReserved) };
     match &claim.state {
@@ -179,12 +181,12 @@ pub fn confirm(present: Option<&Claim>, session: SessionId, epoch: u64, from: &C
     }
 }
 
-/// Whether the end of the connection `from` frees the stream; anybody else's end is nothing to it.
+/// Whether closing the connection `from` frees the stream. Only the holder's does.
 pub fn ends(present: &Claim, from: &ConnectionId) -> bool {
     matches!(&present.state, State::Live { owner, .. } if owner == from)
 }
 
-/// Whether an edge that gives up frees the stream: only its own reservation, of that very epoch.
+/// Whether an edge's release frees the stream. It must match the reservation's session and epoch.
 pub fn gives_up(present: &Claim, session: SessionId, epoch: u64) -> bool {
     present.epoch == epoch && matches!(&present.state, State::Reserved { session: s, .. } if *s == session)
 }
@@ -193,7 +195,7 @@ pub const fn expired(present: &Claim, now_ms: u64) -> bool {
     matches!(&present.state, State::Reserved { until_ms, .. } if *until_ms <= now_ms)
 }
 
-/// Whether a new run of a node voids the claim: nothing outlives the process that carried it.
+/// Whether a new instance of a node invalidates the claim. No claim outlives its node's process.
 pub fn lost(present: &Claim, node: &NodeId, service: &ServiceId) -> bool {
     match &present.state {
         State::Free { .. } => false,
@@ -202,24 +204,25 @@ pub fn lost(present: &Claim, node: &NodeId, service: &ServiceId) -> bool {
     }
 }
 
-/// Least time a publisher's byte count must stand still before it counts as silent, in milliseconds.
+/// How long a publisher's byte count must stay unchanged before it counts as silent.
 ///
-/// SRS adds a WebRTC client's bytes to what its API shows every 5 s, an RTMP or SRT client's every 3 s; a shorter watch would find every healthy
-/// publisher silent.
+/// SRS adds a WebRTC client's bytes to what its API shows every 5 s, an RTMP or SRT client's every 3 s; a shorter
+/// period would find every healthy publisher silent.
 ///
-/// Source: SRS 5.0.216 `srs_app_rtc_server.cpp` (`on_timer`), `srs_app_server.cpp` and `srs_app_srt_server.cpp` (`resample_kbps`).
+/// Source: SRS 5.0.216 `srs_app_rtc_server.cpp` (`on_timer`), `srs_app_server.cpp` and `srs_app_srt_server.cpp`
+/// (`resample_kbps`).
 pub const SILENT_MS: u64 = 6_000;
 
-/// What was seen of a publisher's bytes, kept between looks.
+/// A sample of a publisher's byte count, kept between probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Watch {
     /// Bytes received from it.
     pub bytes: u64,
-    /// Unix milliseconds of the first look that saw this count.
+    /// When this count was first seen, in Unix milliseconds.
     pub since_ms: u64,
 }
 
-/// Judges a holder by its byte count now against the look before; gives back what to remember for the next one.
+/// Classifies a holder by comparing its byte count with the previous sample. Also returns the sample to keep.
 pub fn judge(before: Option<Watch>, bytes: u64, now_ms: u64) -> (Holder, Watch) {
     match before {
         Some(watch) if watch.bytes == bytes => {

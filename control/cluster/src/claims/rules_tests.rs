@@ -40,7 +40,7 @@ fn asking(credential: Credential, takeover: bool) -> Ask {
 }
 
 #[test]
-fn a_free_or_run_out_stream_goes_to_whoever_asks_under_the_next_epoch() {
+fn a_free_or_expired_claim_is_granted_under_the_next_epoch() {
     let by = asking(key(2), false);
     assert_eq!(ask(None, 0, &by, Holder::Unseen), Verdict::Granted { epoch: 1 });
     assert_eq!(ask(Some(&claim(State::Free { last: None })), 0, &by, Holder::Unseen), Verdict::Granted { epoch: 8 });
@@ -48,7 +48,7 @@ fn a_free_or_run_out_stream_goes_to_whoever_asks_under_the_next_epoch() {
 }
 
 #[test]
-fn a_reservation_keeps_others_out_for_what_is_left_of_it() {
+fn a_reservation_blocks_others_until_it_expires() {
     assert_eq!(
         ask(Some(&reserved(3001)), 1000, &asking(key(1), false), Holder::Unseen),
         Verdict::Busy { retry_after: 3 }
@@ -68,7 +68,7 @@ fn the_same_session_asking_twice_keeps_its_epoch() {
 }
 
 #[test]
-fn a_live_stream_is_taken_over_by_every_row_of_the_table() {
+fn takeover_of_a_live_stream_follows_the_decision_table() {
     let token = Credential::Token { jti: TokenId::from_bytes([1; 16]) };
     let busy = Verdict::Busy { retry_after: RETRY_AFTER_SECONDS };
     let over = Verdict::TakeOver { from: 7 };
@@ -94,7 +94,7 @@ fn a_live_stream_is_taken_over_by_every_row_of_the_table() {
 }
 
 #[test]
-fn whoever_names_the_holders_session_replaces_it_and_nobody_else() {
+fn replacing_requires_the_holders_session_id() {
     let open = Claim { credential: Credential::Open, ..live() };
     for claim in [live(), reserved(3_000), open] {
         for credential in [key(1), key(2), Credential::Open] {
@@ -107,7 +107,7 @@ fn whoever_names_the_holders_session_replaces_it_and_nobody_else() {
 }
 
 #[test]
-fn strangers_in_open_mode_cannot_take_over_but_replace_a_silent_one() {
+fn in_open_mode_only_a_silent_publisher_can_be_replaced() {
     let open = Claim { credential: Credential::Open, ..live() };
     let by = asking(Credential::Open, true);
     assert_eq!(ask(Some(&open), 0, &by, Holder::Active), Verdict::Busy { retry_after: RETRY_AFTER_SECONDS });
@@ -115,7 +115,7 @@ fn strangers_in_open_mode_cannot_take_over_but_replace_a_silent_one() {
 }
 
 #[test]
-fn a_ticket_opens_its_own_reservation_and_nothing_else() {
+fn a_ticket_confirms_only_its_own_reservation() {
     let from = owner(1, 1, 1);
     let no = |why| Confirm::Refused(why);
     assert_eq!(confirm(None, session(1), 7, &from), no(Refusal::NotReserved));
@@ -162,7 +162,7 @@ fn only_the_owners_end_frees_a_stream() {
 }
 
 #[test]
-fn a_new_run_voids_what_the_old_one_carried() {
+fn a_restart_invalidates_the_claims_of_the_old_instance() {
     assert!(lost(&live(), &node(1), &service(2)) && lost(&reserved(9), &node(1), &service(2)));
     assert!(!lost(&live(), &node(1), &service(1)) && !lost(&live(), &node(2), &service(2)));
 }
@@ -176,7 +176,7 @@ fn silence_shows_only_after_a_whole_sampling_period() {
     assert_eq!(judge(Some(watch), 11, 9_000), (Holder::Active, Watch { bytes: 11, since_ms: 9_000 }));
 }
 
-/// One step of a run of the rules.
+/// One operation of the property test.
 #[derive(Debug, Clone)]
 enum Step {
     Ask { session: u8, credential: u8, takeover: bool, replaces: Option<u8>, holder: Holder },
@@ -213,7 +213,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// The rules carried out on one stream.
+/// A model that applies the rules to one stream.
 struct Stream {
     claim: Option<Claim>,
     now_ms: u64,

@@ -1,4 +1,4 @@
-//! Who has a stream: asked of the claim store, and of memory while that is unavailable. Callers do not see which, and do what follows from the answer.
+//! The claim service. It uses the claim store, or memory while that is unavailable, transparently to its callers.
 
 use super::{
     contest::{ClaimRequest, Claimed},
@@ -20,10 +20,10 @@ use proto::{
 };
 use std::{future::Future, net::IpAddr, sync::Arc};
 
-/// Decisions made for one reservation, each on what the nodes carry by then, before the answer is that there is no room.
+/// Maximum placement attempts per reservation, each with fresh loads, before it fails for lack of capacity.
 const DECISIONS_MAX: usize = 16;
 const NODES_TRIED_MAX: usize = 4;
-/// A confirmation is tried again so often while the claim changes under it.
+/// Maximum retries of a confirmation while the claim changes concurrently.
 const CONFIRM_TRIES: usize = 3;
 
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub struct Claims<P> {
     pub degraded: DegradedMode,
 }
 
-/// A live publisher that made way for another. Its kick was carried out or is queued; its stream's end is not announced yet.
+/// An evicted live publisher. Its kick is done or queued, but the end of its stream is not announced yet.
 #[derive(Debug)]
 pub struct Eviction {
     pub claim: Ended,
@@ -49,13 +49,13 @@ pub struct Arrival<'a> {
     pub ip: Option<IpAddr>,
 }
 
-/// A publisher that may go on. It is not announced yet.
+/// An accepted publisher that is not announced yet.
 #[derive(Debug)]
 pub struct Accepted {
     pub claim: Held,
     pub moved: bool,
     pub evicted: Option<Eviction>,
-    /// The claim store does not know of it: its hook must be kept and handed to [`Claims::replay`].
+    /// It is not in the claim store, so its hook must be journaled for [`Claims::replay`].
     pub provisional: bool,
 }
 
@@ -71,7 +71,7 @@ pub struct StreamEnd {
 #[derive(Debug, Clone, Copy)]
 pub struct ConnectionEnd {
     pub streams: usize,
-    /// The claim store does not know of it: the hook must be kept.
+    /// It is not in the claim store, so the hook must be journaled.
     pub provisional: bool,
 }
 
@@ -79,7 +79,7 @@ pub struct ConnectionEnd {
 pub enum ReserveError {
     #[error("the stream is busy")]
     Busy {
-        /// Seconds after which to ask again.
+        /// Seconds to wait before retrying.
         retry_after: u64,
     },
     #[error("there is no such stream")]
@@ -113,7 +113,7 @@ impl<P: Ports> Claims<P> {
         Self { ports, kicks, degraded: DegradedMode::default() }
     }
 
-    /// Runs a statement; `None` in degraded mode: then it is not run at all.
+    /// Runs a statement. In degraded mode, skips it and returns `None`.
     async fn unless_degraded<T>(
         &self,
         statement: impl Future<Output = StoreResult<T>> + Send,
@@ -138,7 +138,7 @@ impl<P: Ports> Claims<P> {
 
     /// Decides where `stream` would go now. `srt` is the kind of port that an SRT caller needs.
     ///
-    /// It only looks: nothing is claimed, and by the time something is, [`Self::reserve`] looks again.
+    /// This is read-only. [`Self::reserve`] decides again when it claims the stream.
     pub async fn decide(
         &self,
         stream: &StreamId,
@@ -156,7 +156,7 @@ impl<P: Ports> Claims<P> {
         Ok(decided(nodes, loads, stream, &Policy { region, unfit: &unfit, ..Policy::default() }))
     }
 
-    /// Reserves a stream on the first node that is fit and has room: of those that the edge proposes, else of the own choice.
+    /// Reserves a stream on the first eligible node with capacity, from the edge's proposal or else our own candidates.
     pub async fn reserve(&self, request: &ReserveRequest) -> Result<Taken, ReserveError> {
         if !self.degraded.is_active(self.ports.unix_ms()) {
             match self.reserve_in_store(request).await {
@@ -191,7 +191,7 @@ impl<P: Ports> Claims<P> {
                 let room = decided.room(&place.node);
                 let wanted = ClaimRequest::Reserve(room.as_ref(), request.replaces);
                 match self.claim(&publisher, wanted, request.takeover).await? {
-                    // Others were given it meanwhile.
+                    // Concurrent reservations have filled the node.
                     Claimed::NoRoom => {}
                     Claimed::Granted { taken, evicted, .. } => {
                         self.ports.count_claims("reserved", 1);
@@ -210,10 +210,10 @@ impl<P: Ports> Claims<P> {
         BroadcastId::from_uuid(session_id(self.ports.unix_ms(), self.ports.random()).uuid())
     }
 
-    /// A publisher comes with a ticket: its reservation becomes live, or its stream has moved with it. `None`: it was confirmed before.
+    /// Confirms a ticket's reservation, or moves its live stream. Returns `None` if it was already confirmed.
     pub async fn confirm(&self, arrival: &Arrival<'_>, ticket: &Ticket) -> Result<Option<Accepted>, PublishError> {
         let Arrival { from, stream, .. } = *arrival;
-        // Whether its time matters depends on the claim, so the statement asks for that.
+        // Whether expiry matters depends on the claim, so the statement decides that.
         let late = ticket.expired(self.ports.unix_ms() / 1000);
         let mut tries = 0..CONFIRM_TRIES;
         let (found, owner, epoch) = loop {
@@ -230,7 +230,8 @@ impl<P: Ports> Claims<P> {
                 Confirm::Again => return Ok(None),
                 Confirm::Live { .. } if late => return Err(PublishError::Expired),
                 Confirm::Refused(why @ rules::Refusal::OtherClient) => return Err(PublishError::Ticket(why)),
-                // It changed while this was asked: an edge asks a second control node when the first is slow, and that one has confirmed it.
+                // A concurrent change: an edge retries at a second control-api if the first is slow, and that one has
+                // confirmed the claim.
                 Confirm::Live { .. } if tries.next().is_some() => {}
                 Confirm::Live { .. } | Confirm::Refused(_) => {
                     return Err(PublishError::Ticket(rules::Refusal::NotReserved));
@@ -258,7 +259,7 @@ impl<P: Ports> Claims<P> {
         Ok(Some(Accepted { claim, moved, evicted: None, provisional: false }))
     }
 
-    /// A publisher reached its node directly, with a credential that is good: it has the stream at once, or is refused.
+    /// Claims a stream at once for a direct publisher with a valid credential, or rejects it.
     pub async fn take(
         &self,
         arrival: &Arrival<'_>,
@@ -305,7 +306,7 @@ impl<P: Ports> Claims<P> {
         Ok(Accepted { claim, moved: false, evicted, provisional: false })
     }
 
-    /// A connection does not publish any more, or not this stream. Its end is announced.
+    /// Ends and announces a connection's claim on this stream, or on all streams.
     pub async fn end(&self, from: &ConnectionId, stream: Option<&StreamId>) -> StoreResult<ConnectionEnd> {
         let which = stream.map_or(Which::Client(from), |stream| Which::Connection(from, Some(stream)));
         let reason = EndReason::ClientLeft;

@@ -1,5 +1,4 @@
-//! What lets a client in: which credential a hook carries, what a ticket or a token allows, and whether a stream key or a token that a client brings to its
-//! node opens a stream.
+//! Extracts a hook's credential, and validates tickets, tokens and stream keys.
 
 use super::{
     Hooks, Refusal,
@@ -18,7 +17,7 @@ use proto::{
 };
 use std::net::IpAddr;
 
-/// Query values that may hold a stream key or a token, in the order they are looked at.
+/// Query parameters that may hold a stream key or a token, in order of precedence.
 const CREDENTIAL_NAMES: [&str; 2] = ["token", "key"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,8 +42,9 @@ impl std::fmt::Debug for Presented<'_> {
     }
 }
 
-/// What a hook presents. A ticket comes first; without one, nothing that only a gateway may set may be there.
-/// SRS itself writes `vhost` into an SRT client's `param` when its stream id has `h=`, so there it is no sign of anything.
+/// Extracts a hook's credential. A ticket takes precedence. Without one, gateway-only parameters are rejected.
+///
+/// SRT's `vhost` is exempt, because SRS itself adds it to `param` when the stream id has `h=`.
 pub(super) fn presented<'a>(param: Param<'a>, protocol: Protocol) -> Result<Presented<'a>, Refusal> {
     if let Some(ticket) = param.get(ticket::PARAM) {
         return Ok(Presented::Ticket(ticket));
@@ -62,7 +62,7 @@ pub(super) fn presented<'a>(param: Param<'a>, protocol: Protocol) -> Result<Pres
     })
 }
 
-/// Checks what a verified ticket says against the hook it came with. Its time is asked only while no hook has `bound` its session.
+/// Checks a verified ticket against its hook. Expiry applies only until a hook has `bound` its session.
 pub(super) fn ticket_fits(
     ticket: &Ticket,
     role: Role,
@@ -77,12 +77,12 @@ pub(super) fn ticket_fits(
     Ok(())
 }
 
-/// Whether a session that was met before may be met again by `client`.
+/// Checks that an existing session belongs to `client`.
 pub(super) fn bound_to(known: Option<&ClientId>, client: &ClientId) -> Result<(), Refusal> {
     if known.is_none_or(|known| known == client) { Ok(()) } else { Err(Refusal::TicketReplayed) }
 }
 
-/// Checks a verified token's own words against what is asked for.
+/// Checks a verified token's claims against the request.
 pub(super) fn token_fits(
     claims: &MediaClaims,
     stream: &StreamId,
@@ -98,7 +98,7 @@ impl<P: HookPorts> Hooks<P> {
         self.ports.find_key(hash).await
     }
 
-    /// The id of a play token for `stream`, if it passes every check that needs no store. It is not taken.
+    /// The id of a play token for `stream`, if it passes every check that needs no store. It is not consumed.
     pub fn play_token(&self, text: &str, stream: &StreamId, from: IpAddr) -> Option<proto::TokenId> {
         let claims = self.ports.verify_token(text, self.unix()).ok()?;
         token_fits(&claims, stream, Role::Play, Some(from)).ok()?;
@@ -114,7 +114,8 @@ impl<P: HookPorts> Hooks<P> {
         let credential = Credential::StreamKey { hash: hash.clone() };
         let degraded = &self.claims.degraded;
         let known = match self.ports.find_key(&hash).await {
-            // Its check letters are right, and it opened the stream before: that is all there is to ask while both stores are unavailable.
+            // With both stores unavailable, a valid checksum and previous use on this stream are all that can be
+            // checked.
             Err(error)
                 if degraded.observe_error(&error, self.ports.unix_ms()) && degraded.opened(stream, &credential) =>
             {
@@ -125,7 +126,7 @@ impl<P: HookPorts> Hooks<P> {
         if known.stream == *stream { Ok(credential) } else { Err(Refusal::Key) }
     }
 
-    /// Checks a token for `stream` and `role`, and takes it for `session` if it is for a single use.
+    /// Checks a token for `stream` and `role`. A single-use token is consumed by `session`.
     pub(super) async fn check_token(
         &self,
         text: &str,
@@ -136,7 +137,7 @@ impl<P: HookPorts> Hooks<P> {
     ) -> Result<Credential, Refusal> {
         let claims = self.ports.verify_token(text, self.unix())?;
         token_fits(&claims, stream, role, from)?;
-        // Redis may have fallen back in time.
+        // Redis may have rolled back to an older state.
         if self.claims.degraded.is_revoked(&claims.jti) {
             return Err(Refusal::TokenSpent);
         }
@@ -155,7 +156,7 @@ impl<P: HookPorts> Hooks<P> {
         }
         match self.ports.is_token_valid(&claims.stream, &claims.jti).await {
             Ok(true) => Ok(()),
-            // Its signature and time are good: that is all there is to ask while both stores are unavailable.
+            // With both stores unavailable, signature and expiry are all that can be checked.
             Err(error) if self.claims.degraded.observe_error(&error, self.ports.unix_ms()) => Ok(()),
             Ok(false) | Err(_) => Err(Refusal::TokenSpent),
         }
@@ -184,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_comes_before_everything_and_gateway_values_need_one() {
+    fn a_ticket_takes_precedence_and_gateway_parameters_require_one() {
         let of = |text| presented(Param::new(text), Protocol::Webrtc);
         assert_eq!(of("app=live&stream=x&kst=T&ice-ufrag=u&token=Z"), Ok(Presented::Ticket("T")));
         assert_eq!(of("app=live&stream=x&token=Z&ice-ufrag=u"), Err(Refusal::GatewayOnly));
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn srts_own_vhost_is_no_smuggling() {
+    fn the_vhost_that_srs_adds_for_srt_is_allowed() {
         let param = Param::new("vhost=127.0.0.1&token=ST1&x=2");
         assert_eq!(presented(param, Protocol::Srt), Ok(Presented::Token("ST1")));
         assert_eq!(presented(param, Protocol::Webrtc), Err(Refusal::GatewayOnly));
@@ -255,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn every_refusal_has_its_own_name_and_a_code_that_refuses() {
+    fn every_refusal_has_a_unique_name_and_an_error_code() {
         let words: std::collections::HashSet<_> = Refusal::ALL.iter().map(|r| r.as_str()).collect();
         assert_eq!(words.len(), Refusal::ALL.len());
         assert!(Refusal::ALL.iter().all(|r| r.code() >= 400));

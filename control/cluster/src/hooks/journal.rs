@@ -1,7 +1,8 @@
-//! Hooks that were accepted while the database was unavailable. They wait in Redis, or here while that is unavailable too, and are written down later.
+//! Hooks that were accepted while the database was unavailable. They are queued in Redis, or in memory if that is
+//! unavailable too, and replayed later.
 //!
-//! Handing one in twice changes nothing: session and broadcast are drawn from the hook itself. Where two publishers of one stream meet, the older stays
-//! and the other is kicked.
+//! Replay is idempotent, because session and broadcast ids are derived from the hook. If two publishers of one stream
+//! conflict, the older wins and the other is kicked.
 
 use super::{
     Hooks, Refusal,
@@ -35,7 +36,7 @@ const NAME: &str = "journal";
 /// Hooks that this process accepted in degraded mode.
 #[derive(Debug, Default)]
 pub struct Journal {
-    /// Could not be given to Redis.
+    /// Those that could not be written to Redis.
     unsaved: Queue,
     /// Copies of those in Redis, for when that becomes unavailable too.
     saved: Queue,
@@ -61,7 +62,7 @@ impl Queue {
         self.0.lock().len()
     }
 
-    /// Adds one; how many of the oldest were dropped for it.
+    /// Appends an entry, and returns how many old ones were dropped.
     fn push(&self, entry: JournalEntry) -> usize {
         let mut entries = self.0.lock();
         entries.push_back(entry);
@@ -91,7 +92,7 @@ impl Queue {
     }
 }
 
-/// A hook with the connection it is about, and when it was answered in unix milliseconds.
+/// A journaled hook, its connection, and when it was accepted in Unix milliseconds.
 struct Waiting {
     hook: Hook,
     from: ConnectionId,
@@ -105,7 +106,7 @@ struct Admitted {
     ticket: Option<Ticket>,
 }
 
-/// The hooks of each stream in their order, and how many entries are none. One that names no stream goes with those of its client.
+/// Groups hooks by stream, in order, and counts invalid entries. A hook without a stream joins its client's group.
 fn by_stream(entries: &[JournalEntry]) -> (Vec<Vec<Waiting>>, usize) {
     let mut groups: Vec<Vec<Waiting>> = Vec::new();
     let (mut streams, mut clients) = (HashMap::new(), HashMap::new());
@@ -139,7 +140,7 @@ fn read(entry: &JournalEntry) -> Option<Waiting> {
 }
 
 impl<P: HookPorts> Hooks<P> {
-    /// Keeps a hook that was answered with yes at `at_ms` (unix milliseconds).
+    /// Journals a hook that was accepted at `at_ms` (Unix milliseconds).
     pub(super) async fn keep(&self, hook: &Hook, node: &NodeId, at_ms: u64) {
         let Ok(body) = serde_json::to_string(hook) else { return };
         let entry = JournalEntry { node: node.clone(), body, at_ms };
@@ -158,7 +159,7 @@ impl<P: HookPorts> Hooks<P> {
         }
     }
 
-    /// Writes down what waits, oldest first. Fails when a store is unavailable: the rest waits on.
+    /// Replays pending hooks, oldest first. If a store is unavailable, it fails and the rest stay queued.
     pub async fn write_journal(&self) -> Result<(), crate::Failure> {
         self.write(&self.journal.unsaved).await?;
         let copies = self.journal.saved.len();
@@ -202,11 +203,11 @@ impl<P: HookPorts> Hooks<P> {
         }
     }
 
-    /// Writes down entries. What no longer means anything is void. When it fails, some may be written down; hand all in again.
+    /// Persists entries, skipping obsolete ones. After a failure some may be persisted; retry with all of them.
     pub async fn replay(&self, entries: &[JournalEntry]) -> StoreResult<()> {
         let (groups, unread) = by_stream(entries);
         self.ports.count_journal("void", unread);
-        // Streams do not wait for each other: one whose node does not answer takes seconds.
+        // Streams are replayed concurrently, because one with an unresponsive node takes seconds.
         let written = groups.into_iter().map(|group| self.replay_in_order(group));
         stream::iter(written).buffer_unordered(STREAMS_AT_ONCE).try_collect().await
     }
@@ -227,10 +228,10 @@ impl<P: HookPorts> Hooks<P> {
         Ok(())
     }
 
-    /// True if it was written down.
+    /// Returns whether it was persisted.
     async fn replay_one(&self, waiting: &Waiting) -> StoreResult<bool> {
         let Waiting { hook, from, at_ms } = waiting;
-        // Of a run that is over nothing is left.
+        // No client survives the restart of its node.
         let over = self.health.run_of(&from.node).is_some_and(|run| run != from.service);
         match hook.action {
             Action::OnPublish | Action::OnPlay if over => Ok(false),
@@ -257,7 +258,7 @@ impl<P: HookPorts> Hooks<P> {
         Ok(!ended.is_empty())
     }
 
-    /// Opens a viewer's session again; with a ticket only, since without one nobody journals a viewer.
+    /// Reopens a viewer's session. It requires a ticket, because other viewers are never journaled.
     async fn replay_viewer(&self, hook: &Hook, from: &ConnectionId) -> Option<bool> {
         let stream = hook_stream(hook).ok()?;
         let Ok(Presented::Ticket(text)) = presented(hook.param(), hook.protocol()) else { return None };
@@ -270,7 +271,7 @@ impl<P: HookPorts> Hooks<P> {
         Some(true)
     }
 
-    /// `None`: nobody who may publish.
+    /// `None` if the client may not publish.
     async fn admitted(&self, waiting: &Waiting, stream: &StreamId) -> StoreResult<Option<Admitted>> {
         let Waiting { hook, from, at_ms } = waiting;
         let at = at_ms / 1000;
@@ -317,7 +318,7 @@ impl<P: HookPorts> Hooks<P> {
         let Waiting { hook, from, at_ms } = waiting;
         let Ok(stream) = hook_stream(hook) else { return Ok(false) };
         let Some(admitted) = self.admitted(waiting, &stream).await? else { return Ok(false) };
-        // Nobody could end this publisher when that happened.
+        // The revocation could not end this publisher at the time.
         if self.ports.is_revoked(&admitted.credential).await? {
             return self.claims.kicks.enqueue(std::slice::from_ref(from), "revoked").await.map(|()| false);
         }

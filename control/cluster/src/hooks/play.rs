@@ -1,4 +1,5 @@
-//! `on_play`: at the stream's home only; with a ticket, or a token where the stream is private. Answered from Redis; from the database on a miss.
+//! `on_play`: accepted only at the stream's home. A private stream needs a ticket or token. Decided from Redis, or from
+//! the database on a miss.
 
 use super::{
     Hooks, Refusal,
@@ -24,7 +25,7 @@ const GOP_CACHE_MS: u64 = 30_000;
 struct Facts {
     rehearsal: Rehearsal,
     owner: Option<UserId>,
-    /// `None` while nobody can be asked.
+    /// `None` while both stores are unavailable.
     visibility: Option<Visibility>,
     placement: Placement,
     /// The ticket's session, if it was opened before.
@@ -41,7 +42,7 @@ impl<P: HookPorts> Hooks<P> {
         match presented(hook.param(), hook.protocol())? {
             Presented::Ticket(text) => self.play_by_ticket(hook, from, stream, text).await,
             Presented::Token(text) => self.play_directly(hook, from, stream, Some(text)).await,
-            // A stream key is a right to publish; it opens nothing here.
+            // A stream key only permits publishing.
             Presented::Key(_) | Presented::Nothing => self.play_directly(hook, from, stream, None).await,
         }
     }
@@ -55,7 +56,7 @@ impl<P: HookPorts> Hooks<P> {
     ) -> Result<(), Refusal> {
         let ticket = self.ports.open_ticket(text, Scope { node: &from.node, service: &from.service, stream })?;
         if ticket.pull {
-            // An edge's viewers are its own: this is none of them. It may come before the publisher, and stay after it.
+            // An edge's pull is not a viewer. It may start before the publisher, and outlast it.
             return ticket_fits(&ticket, Role::Play, hook.param(), self.unix(), false);
         }
         let facts = self.facts(from, stream, Some(&ticket)).await?;
@@ -63,7 +64,7 @@ impl<P: HookPorts> Hooks<P> {
         bound_to(client, &from.client)?;
         ticket_fits(&ticket, Role::Play, hook.param(), self.unix(), client.is_some())?;
         at_home(&facts.placement, from)?;
-        // The stream became private since the edge looked.
+        // The stream became private after the edge's check.
         if facts.visibility == Some(Visibility::Private) && ticket.credential == Some(Credential::Open) {
             return Err(Refusal::Private);
         }
@@ -106,7 +107,7 @@ impl<P: HookPorts> Hooks<P> {
         if oldest_ms >= from_ms { Ok(()) } else { Err(Refusal::NotLive) }
     }
 
-    /// A viewer's session as its hook describes it. Where an edge admitted the viewer, its ticket knows better.
+    /// Builds a viewer's session from its hook. The values in an edge's ticket take precedence.
     pub(super) fn session(
         &self,
         hook: &Hook,
@@ -128,7 +129,7 @@ impl<P: HookPorts> Hooks<P> {
         if self.ports.open_session(known).await { Ok(()) } else { Err(Refusal::TicketReplayed) }
     }
 
-    /// What Redis does not know is asked of the database and written there.
+    /// Reads from Redis. On a miss, reads the database and caches the result.
     async fn facts(&self, from: &ConnectionId, stream: &StreamId, ticket: Option<&Ticket>) -> Result<Facts, Refusal> {
         let Playing { placement, stream: known, session } =
             self.ports.playing(stream, ticket.map(|ticket| ticket.session)).await;
@@ -156,7 +157,8 @@ impl<P: HookPorts> Hooks<P> {
         })
     }
 
-    /// Both stores are unavailable: the last homes say where the stream is; where they do not know it, the ticket does, which is for this node and run only.
+    /// With both stores unavailable, the placement comes from the last known home, or else from the ticket, which is
+    /// valid only for this node and instance.
     fn facts_from_memory(
         &self,
         from: &ConnectionId,

@@ -1,4 +1,4 @@
-//! What [`super::Hooks`] reaches outside this crate, beside the ports of the claims.
+//! The external dependencies of [`super::Hooks`], in addition to those of the claims.
 
 use super::Refusal;
 use crate::claims::{
@@ -19,7 +19,7 @@ use std::future::Future;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TokenState {
-    /// It is valid; one for a single use was taken by the session that asked.
+    /// It is valid. A single-use token is now consumed by the requesting session.
     Valid,
     /// It was revoked, or another session used it.
     Spent,
@@ -31,7 +31,7 @@ pub enum TokenState {
 #[derive(Debug, Default)]
 pub struct Playing {
     pub placement: Option<Placement>,
-    /// Whose it is, and who may watch.
+    /// Its owner and access rules.
     pub stream: Option<StreamAccess>,
     pub session: Option<Known>,
 }
@@ -40,26 +40,27 @@ pub struct Playing {
 pub trait HookPorts: Ports {
     /// Opens an edge's ticket. Here and below: [`Refusal::Unavailable`] until the cluster's secrets are known.
     fn open_ticket(&self, text: &str, scope: Scope<'_>) -> Result<Ticket, Refusal>;
-    /// Reads a stream key and verifies its check letters.
+    /// Parses a stream key and verifies its checksum.
     fn read_key(&self, text: &str) -> Result<StreamKey, Refusal>;
     fn verify_token(&self, text: &str, now_unix: u64) -> Result<MediaClaims, Refusal>;
     fn find_key(&self, hash: &str) -> impl Future<Output = StoreResult<Option<KeyCache>>> + Send;
-    /// Asks Redis for a token; one for a single use is taken `by` a session.
+    /// Looks up a token in Redis. A single-use token is consumed `by` a session.
     fn use_token(&self, jti: &TokenId, by: Option<SessionId>) -> impl Future<Output = TokenState> + Send;
-    /// Gives back a single-use token that a session took.
+    /// Restores a single-use token that a session consumed.
     fn return_token(&self, jti: &TokenId, by: SessionId) -> impl Future<Output = ()> + Send;
     /// Whether the database knows a token of this stream that is neither revoked nor expired.
     fn is_token_valid(&self, stream: &StreamId, jti: &TokenId) -> impl Future<Output = StoreResult<bool>> + Send;
-    /// Whether a credential was revoked since it let somebody in.
+    /// Whether a credential was revoked after it admitted a client.
     fn is_revoked(&self, credential: &Credential) -> impl Future<Output = StoreResult<bool>> + Send;
     /// Reads a stream, and a session, in one round trip.
     fn playing(&self, stream: &StreamId, session: Option<SessionId>) -> impl Future<Output = Playing> + Send;
-    /// Writes to Redis whose a stream is, and who may watch. Its placement is left to the reconciliation, which announces the stream too.
+    /// Caches a stream's owner and access rules in Redis. Its placement is left to reconciliation, which also announces
+    /// the stream.
     fn cache_stream(&self, stream: &StreamId, present: &Present) -> impl Future<Output = ()> + Send;
-    /// Appends a hook to the journal in Redis. How many of the oldest were dropped for it.
+    /// Appends a hook to the journal in Redis, and returns how many old ones were dropped.
     fn append_hook(&self, entry: &[u8]) -> impl Future<Output = Result<usize, RedisUnavailable>> + Send;
     /// The oldest hooks in Redis, at most a batch.
     fn oldest_hooks(&self) -> impl Future<Output = Result<Vec<Vec<u8>>, RedisUnavailable>> + Send;
-    /// Removes hooks that were written down, and renews the journal's lease.
+    /// Removes replayed hooks, and renews the journal's lease.
     fn remove_hooks(&self, entries: Vec<Vec<u8>>) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
 }

@@ -1,25 +1,25 @@
-//! Why SRS is to refuse a client, and what it is answered then.
+//! The reasons for rejecting a hook, and their response codes.
 
 use crate::claims::{ports::StoreError, rules, service::PublishError};
 use proto::ticket::{Misfit, TicketError};
 
 proto::labels! {
-    /// Why SRS is to refuse. Its name goes into logs and metrics.
+    /// Why a hook is rejected. The name appears in logs and metrics.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
     pub enum Refusal {
         /// The body is not a hook, or lacks what its action must have.
         Malformed = "malformed",
-        /// The stream's name is not one a stream can have here.
+        /// The stream name is invalid.
         Name = "name",
         /// No ticket, key or token.
         NoCredential = "no_credential",
         /// A value that only a gateway may set, without a valid ticket.
         GatewayOnly = "gateway_only",
-        /// A ticket of another cluster, node, run or stream, or none at all.
+        /// A malformed ticket, or one for another cluster, node, instance or stream.
         Ticket = "ticket",
         /// The ticket's first hook came too late.
         TicketExpired = "ticket_expired",
-        /// The ticket admits to the other role.
+        /// The ticket is for the other role.
         TicketRole = "ticket_role",
         /// The session of the ticket belongs to another client already.
         TicketReplayed = "ticket_replayed",
@@ -29,11 +29,11 @@ proto::labels! {
         NotReserved = "not_reserved",
         /// Not a key of this stream, or one that was rotated away.
         Key = "key",
-        /// Not a token of this cluster, or its time is over.
+        /// The token is expired, or not from this cluster.
         Token = "token",
         /// The token is for another stream, action or address.
         TokenScope = "token_scope",
-        /// The token was revoked, or was good for one admission and is used.
+        /// The token was revoked, or is single-use and already spent.
         TokenSpent = "token_spent",
         NoStream = "no_stream",
         Busy = "busy",
@@ -42,13 +42,13 @@ proto::labels! {
         NotHome = "not_home",
         /// A private stream and no token.
         Private = "private",
-        /// A store that must be asked is away.
+        /// A required store is unavailable.
         Unavailable = "unavailable",
     }
 }
 
 impl Refusal {
-    /// The `code` SRS hears: any integer but 0 refuses; these follow HTTP for whoever reads SRS's log.
+    /// The `code` for SRS. Any non-zero value rejects; these follow HTTP to make SRS's log readable.
     pub const fn code(self) -> u16 {
         match self {
             Self::Malformed | Self::Name => 400,

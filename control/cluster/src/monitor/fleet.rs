@@ -1,6 +1,7 @@
-//! The media nodes as every process of the cluster reads them: the last [`Membership`] this one knows, and how it is written.
+//! This process's copy of the cluster's [`Membership`], and its updates.
 //!
-//! It is made of what is enrolled and judged, over the version it was made from. Each prober says its own nodes; everybody else's are left as they are.
+//! It is built from enrolments and health states, and written by compare-and-swap on its version. Each prober updates
+//! only its own nodes.
 
 use super::{Monitor, ports::MonitorPorts};
 use crate::{
@@ -46,7 +47,7 @@ impl Fleet {
         Ok(ring)
     }
 
-    /// Takes a membership in unless it is older than the last; true if it is newer.
+    /// Adopts a membership if it is newer, and returns whether it was.
     pub fn learn(&self, membership: Membership) -> bool {
         let mut last = self.last.write();
         let newer = membership.version > last.version;
@@ -57,23 +58,24 @@ impl Fleet {
     }
 }
 
-/// Tries to write over what others wrote meanwhile; the next second tries again.
+/// Maximum attempts after write conflicts. The write is tried again a second later.
 const TRIES: usize = 8;
 
-/// A node's run, and the time at which another control-api had a hook or heartbeat of it, by its own clock, in unix milliseconds.
+/// A node instance, and when another control-api received a hook or heartbeat from it, in Unix milliseconds on that
+/// control-api's clock.
 pub type LastSeen = (NodeId, ServiceId, u64);
 
 impl<P: MonitorPorts> Monitor<P> {
-    /// Takes in what Redis has of the other control-apis: which there are, the nodes' states as they judged them, and the hooks they had.
+    /// Applies the other control-apis' state from Redis: their entries, their nodes' states, and their last hooks.
     pub fn learn(&self, controls: Vec<ControlInfo>, membership: Membership, hooks: &[LastSeen]) {
         let now_ms = self.ports.unix_ms();
-        // The states first: whoever judges from now on begins with them.
+        // States come first, because a new prober starts from them.
         self.learn_membership(membership);
         self.health.controls.learn(controls, now_ms);
         for (node, service, at_ms) in hooks {
             self.health.relayed_hook(node, service, *at_ms, now_ms);
         }
-        // What is not as this process judges it is written again: Redis may have lost it.
+        // Rewrites our nodes' states where they differ, because Redis may have lost them.
         self.health.mark_dirty();
     }
 
@@ -85,8 +87,7 @@ impl<P: MonitorPorts> Monitor<P> {
         self.fleet.learn(membership);
     }
 
-    /// Writes what this process judges where Redis says otherwise. With Redis away the last membership goes on with what is judged here, in this
-    /// process alone.
+    /// Writes our nodes' states to Redis where they differ. Without Redis, it updates only this process's copy.
     pub(super) async fn write_membership(&self) {
         let _one_at_a_time = self.health.hold().await;
         for _ in 0..TRIES {
@@ -108,7 +109,7 @@ impl<P: MonitorPorts> Monitor<P> {
         self.health.mark_dirty();
     }
 
-    /// `last` with the nodes that this process judges as it judges them.
+    /// `last`, updated with the states of the nodes that this process probes.
     fn judged_over(&self, last: &Membership) -> Option<Membership> {
         let now_ms = self.ports.unix_ms();
         let judged = self.health.judged();
@@ -127,10 +128,10 @@ impl<P: MonitorPorts> Monitor<P> {
     }
 }
 
-/// The membership after this process said what it judges, or `None` when that is what `last` says already.
+/// Merges this process's nodes into `last`. Returns `None` if nothing changes.
 ///
-/// `ours` are the nodes this process judges; `is_ours` also knows those that are not enrolled any more, which are left out then. `known` is the
-/// newest version this process has seen anywhere.
+/// `ours` are the nodes that this process probes. `is_ours` also covers those that are no longer enrolled, which are
+/// removed. `known` is the newest version that this process has seen.
 pub fn compose(
     last: &Membership,
     ours: Vec<Member>,
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn each_prober_says_its_own() {
+    fn each_prober_updates_only_its_own_nodes() {
         let last = Membership {
             version: 7,
             members: vec![

@@ -1,4 +1,4 @@
-//! What [`super`] reaches outside this crate, beside the ports of the claims.
+//! The external dependencies of [`super`], in addition to those of the claims.
 
 use crate::{claims::ports::RedisUnavailable, hooks::ports::HookPorts, nodes::health::Cause};
 use proto::{
@@ -8,7 +8,7 @@ use proto::{
 };
 use std::future::Future;
 
-/// Something that is counted.
+/// An event for the metrics.
 #[derive(Debug, Clone, Copy)]
 pub enum Observation {
     /// A node's state changed, this long after its last sign of life in milliseconds, if it had one.
@@ -20,13 +20,13 @@ pub enum Observation {
 /// The media nodes as they are enrolled and reached.
 pub trait MonitorPorts: HookPorts {
     fn enrolled(&self) -> Vec<NodeId>;
-    /// An enrolled node as the membership describes it, with this state and run.
+    /// An enrolled node as the membership describes it, with this state and instance.
     fn member(&self, node: &NodeId, state: NodeState, service: Option<&ServiceId>) -> Option<Member>;
-    /// Whether the ports, the secret and the version of this run are in order.
+    /// Whether this instance has passed the port, secret and version checks.
     fn is_checked(&self, node: &NodeId, service: &ServiceId) -> bool;
-    /// Which run of a node answers, or what came instead. `None`: its address is not known.
+    /// Returns the instance that responds, or the failure. `None` if the node's address is unknown.
     fn probe(&self, node: &NodeId) -> impl Future<Output = Option<Result<ServiceId, ProbeOutcome>>> + Send;
-    /// Has another control-api probe a node. `Err`: it does not answer.
+    /// Asks another control-api to probe a node. Fails if that control-api does not respond.
     fn request_probe(
         &self,
         control: &ControlId,
@@ -45,7 +45,7 @@ pub trait MonitorPorts: HookPorts {
     ) -> impl Future<Output = Result<(), ControlUnavailable>> + Send;
     /// The membership in Redis; an empty one when there is none.
     fn membership(&self) -> impl Future<Output = Result<Membership, RedisUnavailable>> + Send;
-    /// Replaces the membership if Redis has this version, 0 for none, and announces it. False: it has another.
+    /// Replaces and announces the membership if Redis has the `expected` version (0 for none). False on a conflict.
     fn replace_membership(
         &self,
         expected: u64,

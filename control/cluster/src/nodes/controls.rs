@@ -1,21 +1,21 @@
-//! Which control nodes are alive, and which of them probes a node.
+//! Which control-apis are alive, and which of them probes a node.
 
 use parking_lot::Mutex;
 use proto::{ControlId, EdgeId, NodeId, fleet::ControlInfo, secret::sha256_hex};
 use std::collections::BTreeMap;
 
-/// A control node that did not renew its entry for this long probes nothing, in milliseconds; it renews it each second.
+/// A control-api stops being a prober if it has not renewed its entry for this long. It renews it every second.
 pub const ALIVE_MS: u64 = 3_500;
 const CONTROLS_MAX: usize = 256;
 
-/// One of the others.
+/// Another control-api.
 #[derive(Debug, Clone)]
 struct Other {
     url: String,
     seen_at_ms: u64,
-    /// When it was read that `seen_at_ms` grew, by this process's own clock: clocks differ.
+    /// When `seen_at_ms` was last seen to increase. It uses the local clock, because clocks differ.
     received_ms: u64,
-    /// It did not answer after it was heard last.
+    /// A request to it has failed since its last renewal.
     missed: bool,
 }
 
@@ -37,7 +37,7 @@ impl Controls {
         Self { me, inside: Mutex::default() }
     }
 
-    /// Takes in what Redis says of all of them.
+    /// Applies the control-apis' entries from Redis.
     pub fn learn(&self, infos: Vec<ControlInfo>, now_ms: u64) {
         let mut inside = self.inside.lock();
         let first = inside.read_ms == 0;
@@ -50,7 +50,7 @@ impl Controls {
             if known.is_some_and(|other| other.seen_at_ms >= info.seen_at_ms) {
                 continue;
             }
-            // Of one never heard before it is not known whether its entry still grows.
+            // On the first read, it is unknown whether an entry is still being renewed.
             let received_ms = if known.is_none() && first { now_ms.min(info.seen_at_ms) } else { now_ms };
             let other = Other { url: info.url, seen_at_ms: info.seen_at_ms, received_ms, missed: false };
             inside.others.insert(info.id, other);
@@ -58,7 +58,7 @@ impl Controls {
         inside.others.retain(|_, other| now_ms.saturating_sub(other.received_ms) < 60_000);
     }
 
-    /// Whether Redis told of the others lately. If not, nobody knows who is alive, and everybody judges for itself.
+    /// Whether the entries were read recently. If not, liveness is unknown, and each process probes every node itself.
     pub fn is_informed(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.inside.lock().read_ms) < ALIVE_MS
     }
@@ -77,14 +77,14 @@ impl Controls {
         inside.others.values().all(|other| is_served(&other.url))
     }
 
-    /// One did not answer: it probes nothing until it is heard again.
+    /// Marks a control-api as unresponsive. It is not a prober until it renews its entry.
     pub fn missed(&self, control: &ControlId) {
         if let Some(other) = self.inside.lock().others.get_mut(control) {
             other.missed = true;
         }
     }
 
-    /// How many are known, this one included: what a round of probes is stretched by while nobody knows who is alive.
+    /// The number of known control-apis, including this one. It scales the probe interval while liveness is unknown.
     pub fn known(&self) -> u64 {
         u64::try_from(self.inside.lock().others.len()).unwrap_or(u64::MAX).saturating_add(1)
     }
@@ -108,8 +108,8 @@ impl Controls {
     }
 }
 
-/// Which of the control nodes that are alive probes a node: everybody who sees the same ones says the same, and when one goes only its own nodes
-/// find another.
+/// Ranks control-apis as probers of a node, by rendezvous hashing. Processes with the same list agree, and losing a
+/// control-api reassigns only its own nodes.
 fn probers<'a>(controls: impl IntoIterator<Item = &'a ControlId>, node: &NodeId) -> Vec<&'a ControlId> {
     let mut order: Vec<(String, &ControlId)> =
         controls.into_iter().map(|control| (sha256_hex(format!("{control}/{node}").as_bytes()), control)).collect();
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn every_node_has_one_prober_and_a_dead_ones_nodes_find_another() {
+    fn every_node_has_one_prober_and_is_reassigned_when_that_dies() {
         let (a, b) = (Controls::new(ControlId::parse("a").unwrap()), Controls::new(ControlId::parse("b").unwrap()));
         let nodes: Vec<NodeId> = (0..20).map(|n| NodeId::parse(&format!("n{n}")).unwrap()).collect();
         for now in [10_000, 11_000] {
@@ -152,7 +152,7 @@ mod tests {
         for node in &nodes {
             assert_ne!(a.is_ours(node, 11_500), b.is_ours(node, 11_500));
         }
-        // b's clock is an hour behind: only that its entry grows counts.
+        // b's clock is an hour behind. It only matters that its timestamp increases.
         let c = Controls::new(ControlId::parse("a").unwrap());
         c.learn(vec![info("b", 1_000)], 10_000);
         assert!(nodes.iter().all(|node| c.is_ours(node, 10_100)), "not known to be alive");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_controls_entry_gives_it_nothing() {
+    fn a_dead_control_api_is_assigned_no_nodes() {
         let a = Controls::new(ControlId::parse("a").unwrap());
         a.learn(vec![info("b", 10_000)], 10_000);
         a.learn(vec![info("b", 10_000)], 14_000);

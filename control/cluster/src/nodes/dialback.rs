@@ -1,4 +1,4 @@
-//! What is asked of a node's ports before it joins, and what answers prove that the right one listens.
+//! Probes for a node's ports before it joins, and validation of their responses.
 
 use super::heartbeat::{VersionVerdict, version};
 use proto::{NodeId, ServiceId, api::NodeCheck, srs::api::Head};
@@ -8,11 +8,11 @@ pub const RTMP_HELLO_BYTES: usize = 1 + 1536;
 const RTMP_VERSION: u8 = 3;
 /// Bytes of an SRT induction: a header of 16 and a handshake of 48.
 pub const SRT_HELLO_BYTES: usize = 64;
-/// In an SRT listener's answer to an induction.
+/// In an SRT listener's response to an induction.
 const SRT_MAGIC: u16 = 0x4A17;
 /// RFC 8489, 5.
 const STUN_COOKIE: u32 = 0x2112_A442;
-/// Who a STUN request of ours says it is; no session has this name, and SRS answers only the names it knows.
+/// The username of our STUN probe. No session has it, and SRS responds only to names that it knows.
 const STUN_NAME: &[u8; 16] = b"keystone:dialing";
 
 pub fn check(what: &str, answer: Result<&str, String>) -> NodeCheck {
@@ -23,7 +23,7 @@ pub fn check(what: &str, answer: Result<&str, String>) -> NodeCheck {
     NodeCheck { check: what.to_owned(), ok, why }
 }
 
-/// Judges what the API says of itself against what the heartbeat said.
+/// Checks the identity that the API reports against that of the heartbeat.
 pub fn api_says(head: &Head, node: &NodeId, service: &ServiceId) -> Result<(), String> {
     if head.code != 0 {
         return Err(format!("SRS returned code {}", head.code));
@@ -86,7 +86,7 @@ pub fn srt_hello(socket: u32) -> [u8; SRT_HELLO_BYTES] {
     hello
 }
 
-/// Judges the answer to [`srt_hello`].
+/// Validates the response to [`srt_hello`].
 pub fn srt_answers(answer: &[u8], socket: u32) -> Result<(), String> {
     let field = |at: usize| {
         answer.get(at..at.saturating_add(4)).and_then(|bytes| bytes.try_into().ok()).map(u32::from_be_bytes)
@@ -99,7 +99,7 @@ pub fn srt_answers(answer: &[u8], socket: u32) -> Result<(), String> {
     if fits { Ok(()) } else { Err("what listens there does not speak SRT".to_owned()) }
 }
 
-/// A STUN binding request of somebody that no node knows.
+/// A STUN binding request with an unknown username.
 pub fn stun_hello(transaction: &[u8; 12]) -> Vec<u8> {
     let mut hello = vec![0, 1, 0, 20];
     hello.extend(STUN_COOKIE.to_be_bytes());
@@ -110,7 +110,7 @@ pub fn stun_hello(transaction: &[u8; 12]) -> Vec<u8> {
     hello
 }
 
-/// Judges the answer to [`stun_hello`]: a success or an error of the same transaction.
+/// Validates the response to [`stun_hello`]: a success or an error of the same transaction.
 pub fn stun_answers(answer: &[u8], transaction: &[u8; 12]) -> Result<(), String> {
     let kind = answer.get(..2);
     let known = kind == Some(&[1, 1]) || kind == Some(&[1, 0x11]);
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_api_must_be_of_the_node_and_run_that_sends_heartbeats() {
+    fn the_api_must_belong_to_the_instance_that_sends_heartbeats() {
         let (node, run) = (NodeId::parse("n1").unwrap(), ServiceId::parse("s1").unwrap());
         let head = |code, server: &str, service: &str| Head {
             code,

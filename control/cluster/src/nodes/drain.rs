@@ -1,4 +1,4 @@
-//! Emptying a node: how long, of which node not, and who goes first when the time is over.
+//! Draining a node: its deadline, protection of the last node, and the order of disconnects after the deadline.
 
 use crate::Invalid;
 use proto::{
@@ -10,10 +10,10 @@ use proto::{
 use std::collections::{BTreeMap, BTreeSet};
 use time::{Duration, OffsetDateTime};
 
-/// How long a drain leaves streams alone when nothing is said.
+/// The default time before a drain disconnects streams.
 pub const DEADLINE: Duration = Duration::minutes(15);
 pub const DEADLINE_MAX: Duration = Duration::days(7);
-/// Streams ended at once; the next ones a second later, so that not all come back to the others in one moment.
+/// Streams ended per second, so that they do not all reconnect to the other nodes at once.
 pub const STREAMS_AT_ONCE: usize = 20;
 
 pub fn deadline(seconds: Option<u64>, now: OffsetDateTime) -> Result<OffsetDateTime, Invalid> {
@@ -26,7 +26,7 @@ pub fn deadline(seconds: Option<u64>, now: OffsetDateTime) -> Result<OffsetDateT
     now.checked_add(after).ok_or(wrong)
 }
 
-/// Whether nobody else would take streams if this node did not. `cordoned` are those that Postgres says are, which a membership tells later.
+/// Whether this is the only node that accepts streams. `cordoned` comes from PostgreSQL, because the membership lags.
 pub fn is_last(membership: &Membership, cordoned: &BTreeSet<NodeId>, node: &NodeId) -> bool {
     let takes = |member: &&proto::node::Member| {
         member.state == NodeState::Up && !member.draining && !cordoned.contains(&member.id)
@@ -35,7 +35,7 @@ pub fn is_last(membership: &Membership, cordoned: &BTreeSet<NodeId>, node: &Node
     up(true) && !up(false)
 }
 
-/// What is left, by role and protocol.
+/// Counts the remaining sessions by role and protocol.
 pub fn remaining<'a>(sessions: impl IntoIterator<Item = &'a Session>) -> Remaining {
     let mut left = Remaining::default();
     for session in sessions {
@@ -49,8 +49,8 @@ pub fn remaining<'a>(sessions: impl IntoIterator<Item = &'a Session>) -> Remaini
     left
 }
 
-/// The sessions that go next: whole streams, the youngest first, so that the longest is disturbed last. A stream is as old as its publisher here,
-/// or without one as its oldest viewer.
+/// The sessions to end next: whole streams, newest first, so that the longest is interrupted last. A stream's age is
+/// that of its publisher on this node, or else of its oldest viewer.
 pub fn next(sessions: &[Session]) -> Vec<SessionId> {
     let mut streams: BTreeMap<&StreamId, (bool, OffsetDateTime)> = BTreeMap::new();
     for session in sessions {
@@ -100,9 +100,9 @@ mod tests {
     }
 
     #[test]
-    fn whole_streams_go_youngest_first() {
+    fn whole_streams_are_ended_newest_first() {
         let mut all: Vec<Session> = (0..25).map(|n| session(&format!("s{n:02}"), Role::Publish, 100 + n)).collect();
-        // The oldest stream's viewer is young, and that does not make the stream young.
+        // A new viewer does not change the age of the oldest stream.
         all.push(session("s00", Role::Play, 900));
         all.push(session("s24", Role::Play, 901));
         all.push(session("alone", Role::Play, 1));
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn deadlines_have_an_end() {
+    fn deadlines_have_a_maximum() {
         let now = OffsetDateTime::UNIX_EPOCH;
         assert_eq!(deadline(None, now), Ok(now + DEADLINE));
         assert_eq!(deadline(Some(0), now), Ok(now));
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_node_that_takes_streams_is_known() {
+    fn detects_the_last_node_that_accepts_streams() {
         let member = |id: &str, state, draining| Member {
             id: NodeId::parse(id).unwrap(),
             service: None,

@@ -1,4 +1,4 @@
-//! What the operator says of a media node: the row of `nodes`.
+//! A media node's configuration by the operator: its row in `nodes`.
 
 use crate::Invalid;
 use proto::{
@@ -10,25 +10,25 @@ use proto::{
 use std::net::IpAddr;
 use time::{Duration, OffsetDateTime};
 
-/// How long a node's secret goes on beside its successor when nothing else is said.
+/// How long a rotated secret stays valid by default.
 pub const SECRET_OVERLAP: Duration = Duration::hours(24);
-/// Longest such time, in seconds: 7 days.
+/// The maximum overlap: 7 days.
 pub const SECRET_OVERLAP_SECONDS_MAX: u32 = 604_800;
-/// Nodes of one cluster; what the ring was measured with (placement/).
+/// Maximum nodes per cluster. The ring was measured up to this size (placement/).
 pub const NODES_MAX: i64 = 1_000;
 pub const PUBLIC_MAX: usize = 8;
 pub const ZONE_CHARS_MAX: usize = 64;
 pub const WEIGHT_MAX: u8 = 100;
-/// Characters of a secret made here, out of 36: 165 bits.
+/// Length of a generated secret. With an alphabet of 36, that is 165 bits.
 pub const SECRET_LEN: usize = 32;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Enrolment {
     /// Its id, SRS's `server_id`.
     pub id: NodeId,
-    /// Where it is; `None` for a node of `NODES_BOOTSTRAP`, whose heartbeat says so.
+    /// Its addresses; `None` for a node from `NODES_BOOTSTRAP`, whose heartbeats report them.
     pub at: Option<NodeAddresses>,
-    /// Its SRT port has a passphrase; told apart from `at`, which heartbeats may say, for those do not tell of it.
+    /// Its SRT port has a passphrase. This is separate from `at`, because heartbeats do not report it.
     pub srt_encrypted: bool,
     /// Addresses clients may reach it at directly.
     pub public: Vec<String>,
@@ -36,16 +36,16 @@ pub struct Enrolment {
     pub zone: Option<String>,
     pub region: Option<String>,
     pub limits: NodeLimits,
-    /// What its hooks and heartbeats show.
+    /// The secrets that authenticate its hooks and heartbeats.
     pub secrets: NodeSecrets,
     pub cordoned_at: Option<OffsetDateTime>,
-    /// When what is left on it is kicked.
+    /// When its remaining sessions are kicked.
     pub drain_deadline: Option<OffsetDateTime>,
     pub created_at: OffsetDateTime,
 }
 
 impl Enrolment {
-    /// A node of which the operator said no more than id and secret (`NODES_BOOTSTRAP`).
+    /// A node with only an id and a secret (`NODES_BOOTSTRAP`).
     pub fn bare(id: NodeId, secret: &str, now: OffsetDateTime) -> Self {
         Self {
             id,
@@ -162,8 +162,8 @@ pub fn overlap(seconds: Option<u32>) -> Result<Duration, Invalid> {
     }
 }
 
-/// Where a node sends hooks and heartbeats: what was asked for, else `own`, this process's URL. SRS looks names up on its only thread and all
-/// media waits meanwhile, so both must be numeric.
+/// The base URL for a node's hooks and heartbeats: the requested one, or else `own`, this process's URL. It must be
+/// numeric, because a DNS lookup blocks SRS's only thread and stalls all media.
 pub fn hooks_base(asked: Option<&str>, own: &str) -> Result<String, Invalid> {
     const RULE: &str = "must be ip:port with a numeric address: SRS would stop all media while it looks up a name";
     let numeric = |text: &str| parse_endpoint(text).is_some_and(|(host, _)| host.parse::<IpAddr>().is_ok());
@@ -191,12 +191,12 @@ pub fn srs_conf(id: &NodeId, secret: &str, base: &str) -> String {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSecrets {
     pub current: String,
-    /// The one before, and how long it is still taken.
+    /// The previous secret and its expiry.
     pub previous: Option<(String, OffsetDateTime)>,
 }
 
 impl NodeSecrets {
-    /// Whether a node that shows `secret` is the one. Takes the same time wherever the two differ.
+    /// Verifies a node's secret in constant time.
     pub fn accept(&self, secret: &str, now: OffsetDateTime) -> bool {
         let shown = sha256_hex(secret.as_bytes());
         let is = |hash: &str| same(hash.as_bytes(), shown.as_bytes());
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rotated_secret_is_taken_until_its_time() {
+    fn a_rotated_secret_is_accepted_until_it_expires() {
         let now = OffsetDateTime::UNIX_EPOCH;
         let mut node = Enrolment::bare(NodeId::parse("n1").unwrap(), "old-secret", now);
         assert!(node.secrets.accept("old-secret", now) && !node.secrets.accept("", now));
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_for_is_checked_value_by_value() {
+    fn each_enrolment_field_is_validated() {
         let made =
             asked(r#"{"id":"n1","at":{"api":"[2001:db8::1]:1985"},"public":["192.0.2.1","h.example:8000"],"zone":""}"#);
         let made = made.unwrap();
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn hooks_go_to_numbers() {
+    fn hook_addresses_must_be_numeric() {
         let own = "http://10.0.0.4:8081";
         assert_eq!(hooks_base(None, own).as_deref(), Ok(own));
         assert_eq!(hooks_base(Some("192.0.2.9:80"), own).as_deref(), Ok("http://192.0.2.9:80"));

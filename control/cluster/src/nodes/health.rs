@@ -1,7 +1,8 @@
-//! The health of one media node: what witnesses met goes in, its state and what to do come out. Times are unix milliseconds, passed in.
+//! The health state machine of one media node. It takes witnesses' reports, and returns state changes and actions.
+//! Times are Unix milliseconds, passed in.
 //!
-//! One control node, the node's prober, judges; the others feed their machines too, follow what the prober tells, and are ready to take over.
-//! docs/cluster.md has the table of states.
+//! Only the node's prober decides. The other control-apis also feed their state machines and follow the prober, so that
+//! they can take over. docs/cluster.md has the table of states.
 
 mod hooks;
 mod signals;
@@ -16,19 +17,20 @@ use proto::{
 use std::collections::{BTreeMap, VecDeque};
 
 pub const REPORT_MS: u64 = 5_000;
-/// A hook, a heartbeat or another witness's answer of this age stands against a verdict.
+/// A hook, heartbeat or successful report this recent prevents marking the node as down for silence.
 pub const VETO_MS: u64 = 3_000;
 /// After this long without any report, only the probes decide.
 pub const ALONE_MS: u64 = 15_000;
-/// While the prober's own answer is this young, another's report only makes it probe again: an edge that is cut off makes nobody suspect.
+/// For this long after a successful probe, a failure report only triggers another probe. So a partitioned edge cannot
+/// make a node suspect.
 pub const FRESH_MS: u64 = 1_500;
-/// Answers in a row that a suspect, or a node that was down, needs.
+/// Consecutive successful probes that a suspect or recovered node needs.
 pub const GOOD: u8 = 2;
-/// Between two questions to another control node about one suspect.
+/// Interval between requests that another control-api probe a suspect node.
 pub const ASK_MS: u64 = 1_000;
-/// Between two looks for what a node that is back still carries.
+/// Interval between checks for orphans on a recovered node.
 pub const CLEAR_MS: u64 = 250;
-/// Witnesses remembered of one node; the oldest report makes room.
+/// Maximum witnesses per node. The oldest report is evicted.
 pub const WITNESSES_MAX: usize = 16;
 const OVER_MAX: usize = 4;
 
@@ -94,14 +96,14 @@ impl Health {
         self.sign_ms
     }
 
-    /// Whether what its present run carried may be ended (again): it is down, the prober's own look says so too, and no sign of life stands
-    /// against it. That another control-api called it down is not enough: that may have been before it came back.
+    /// Whether the current instance's sessions may be ended, possibly again: it is down, our own probe failed, and it
+    /// has no recent sign of life. Another control-api's verdict is not enough, as it may predate a recovery.
     pub fn is_gone(&self, now_ms: u64) -> bool {
         let missed = matches!(self.own(), Some((ProbeOutcome::Refused | ProbeOutcome::Silent, _)));
         self.state == NodeState::Down && missed && now_ms.saturating_sub(self.sign_ms) >= VETO_MS
     }
 
-    /// Whether it should be looked at more often than a healthy node.
+    /// Whether it should be probed more often than a healthy node.
     pub const fn is_uneasy(&self) -> bool {
         match self.state {
             NodeState::Suspect => true,
@@ -111,8 +113,8 @@ impl Health {
         }
     }
 
-    /// Says whether most of the other nodes are up. If not, silence is no proof for [`ALONE_MS`]: rather is the machine or the network too busy, and
-    /// moving all streams would make it worse.
+    /// Sets whether most other nodes are up. If not, silence is inconclusive for [`ALONE_MS`]: the host or network is
+    /// more likely overloaded, and moving all streams would make that worse.
     pub const fn compare(&mut self, others_are_up: bool) {
         self.others_are_up = others_are_up;
     }
@@ -123,7 +125,7 @@ impl Health {
         self.hooks.compare(false, now_ms);
     }
 
-    /// Says whether this process judges the node. One that takes over begins with the state that the other judged.
+    /// Sets whether this process is the node's prober. A new prober starts from the previous one's state.
     pub fn judge(&mut self, judges: bool) {
         if judges && !self.judges {
             self.reports.remove(&Witness::Prober);
@@ -132,8 +134,8 @@ impl Health {
         self.judges = judges;
     }
 
-    /// Takes one input in. A hook or what another prober judged changes no state by itself, so whoever tells those may leave all but
-    /// [`Output::Probe`] aside.
+    /// Handles one input. A hook or another prober's verdict triggers no transition, so their callers may ignore every
+    /// output but [`Output::Probe`].
     pub fn step(&mut self, input: Input, now_ms: u64) -> Vec<Output> {
         let mut out = Vec::new();
         let settles = !matches!(input, Input::Hook(_) | Input::JudgedElsewhere(..));
@@ -174,7 +176,7 @@ impl Health {
         }
     }
 
-    /// It tells of a run only while none is known: it may be older than what the node itself was seen to be since.
+    /// Sets the instance only if none is known, because a relayed heartbeat may be older than our own observations.
     fn relayed_heartbeat(&mut self, service: ServiceId, now_ms: u64, out: &mut Vec<Output>) {
         match &self.service {
             None => {
@@ -209,7 +211,7 @@ impl Health {
         self.reports.insert(Witness::Prober, (met, now_ms));
     }
 
-    /// Only reports on the present run count: the others are late.
+    /// Only reports on the current instance count. Others are stale.
     fn witnessed(&mut self, by: Witness, service: &ServiceId, met: ProbeOutcome, now_ms: u64, out: &mut Vec<Output>) {
         if met == ProbeOutcome::OtherRun {
             out.push(Output::Probe);
@@ -266,7 +268,7 @@ impl Health {
         (self.checked, self.stale, self.returned, self.confirmed) = (false, false, false, false);
     }
 
-    /// A run that was not known: a restart, or the first one. Nothing is left on it of before.
+    /// Handles the first instance, or a new one after a restart. It has no leftover clients.
     fn run(&mut self, service: ServiceId, out: &mut Vec<Output>) {
         self.next_run(service.clone());
         out.push(Output::NewRun(service));
@@ -274,7 +276,7 @@ impl Health {
         if self.judges && self.state != NodeState::Joining {
             self.change(NodeState::Joining, Cause::Restarted, out);
         } else if self.state == NodeState::Down {
-            // Another prober said that of the run before.
+            // Another prober's verdict was about the previous instance.
             self.state = NodeState::Joining;
         }
     }
@@ -355,7 +357,7 @@ impl Health {
         self.reports.iter().filter(|(who, _)| **who != Witness::Prober).map(|(_, (met, _))| *met)
     }
 
-    /// Whether a witness misses it, and the prober does not know better.
+    /// Whether a witness cannot reach the node, and no recent probe contradicts that.
     fn missed(&self, now_ms: u64) -> bool {
         let known_well = match self.own() {
             Some((ProbeOutcome::Refused | ProbeOutcome::Silent, _)) => return true,
@@ -365,7 +367,8 @@ impl Health {
         !known_well && self.others().any(|met| matches!(met, ProbeOutcome::Refused | ProbeOutcome::Silent))
     }
 
-    /// Whether it is gone. Never without the prober's own report; never on one report while another witness is about.
+    /// Why the node is down, if it is. This requires a failed probe of our own, and a second report if another witness
+    /// is active.
     fn doomed(&self, now_ms: u64) -> Option<Cause> {
         self.service.as_ref()?;
         let own = match self.own()? {

@@ -1,5 +1,5 @@
-//! The health of every media node as this process sees it, and what goes on with each. The rules are [`super::health`]; [`crate::monitor`] probes
-//! and does what follows.
+//! This process's view of every media node's health, and the work in progress for each. The rules are in
+//! [`super::health`]; [`crate::monitor`] probes and executes the outputs.
 
 use super::{
     controls::Controls,
@@ -16,14 +16,14 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// Between two probes of a node in quiet, in milliseconds: no more than one a second in all.
+/// Probe interval for a healthy node: at most one probe per second across the cluster.
 const PROBE_EVERY_MS: u64 = 1_000;
-/// Between two probes of a node that somebody misses, or that is to join.
+/// Probe interval for a node that is suspect or joining.
 const PROBE_UNEASY_MS: u64 = 250;
-/// How long edges have to take their publishers from a lost node to another: what is left is ended then, and every so often again, since something may
-/// have come late.
+/// How long edges have to move their publishers off a failed node. Remaining sessions are then ended, and again at this
+/// interval to catch late ones.
 pub const END_AFTER_MS: u64 = 5_000;
-/// Two heartbeat intervals, which is less than any verdict takes that rests on silence alone.
+/// Two heartbeat intervals, which is shorter than any verdict based on silence alone.
 const CONTACT_TIMEOUT_MS: u64 = 10_000;
 
 /// Work on a node; one of each kind at a time.
@@ -32,9 +32,9 @@ pub enum Work {
     Probe,
     /// Another control-api is asked to probe it.
     AskAnother,
-    /// What it still carries is looked at, now that it is back.
+    /// Checking a recovered node for orphans.
     EndOrphans,
-    /// What it carried is ended, because it is down.
+    /// Ending the sessions of a node that is down.
     End,
 }
 
@@ -45,14 +45,14 @@ struct Entry {
     /// When it is probed next, unix milliseconds.
     due_ms: u64,
     busy: BTreeSet<Work>,
-    /// The last answer of any kind, for the time a verdict took.
+    /// The last response of any kind, for measuring detection time.
     alive_ms: u64,
-    /// When this process last heard it by a hook, and which of that the other control nodes know.
+    /// When this process last received a hook from it, and when that was last shared with other control-apis.
     hooked_ms: u64,
     shared_ms: u64,
     /// The last hook timestamp read from Redis, on the clock of the control-api that wrote it.
     relayed_ms: Option<u64>,
-    /// When what it carried was last ended.
+    /// When its sessions were last ended.
     ended_ms: u64,
 }
 
@@ -60,7 +60,7 @@ struct Entry {
 pub struct HealthTable {
     nodes: Mutex<BTreeMap<NodeId, Entry>>,
     pub controls: Controls,
-    /// Something changed: the membership is to be written, or a node probed.
+    /// Signals that the membership must be written, or a node probed.
     pub wake: Notify,
     dirty: AtomicBool,
     /// When a packet last arrived from any node or edge.
@@ -80,12 +80,12 @@ impl HealthTable {
         }
     }
 
-    /// What a node is as this process judges it or was told; `None` when it is not enrolled.
+    /// A node's state, as decided here or by its prober; `None` if it is not enrolled.
     pub fn state(&self, node: &NodeId) -> Option<NodeState> {
         self.nodes.lock().get(node).map(|entry| entry.health.state())
     }
 
-    /// A node's present run, as it was heard or probed last.
+    /// A node's current instance, from its last heartbeat or probe.
     pub fn run_of(&self, node: &NodeId) -> Option<ServiceId> {
         self.nodes.lock().get(node).and_then(|entry| entry.health.service().cloned())
     }
@@ -96,12 +96,12 @@ impl HealthTable {
         contact_ms > 0 && now_ms.saturating_sub(contact_ms) >= CONTACT_TIMEOUT_MS && !self.nodes.lock().is_empty()
     }
 
-    /// Records that a node or an edge was heard.
+    /// Records contact with a node or an edge.
     fn record_contact(&self, now_ms: u64) {
         self.contact_ms.fetch_max(now_ms, Ordering::Relaxed);
     }
 
-    /// A hook of a node: a sign of life. Costs no round trip; other control nodes hear of it within a second.
+    /// Records a hook as a sign of life, without a round trip. Other control-apis learn of it within a second.
     pub fn hook(&self, node: &NodeId, service: &ServiceId, now_ms: u64) {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return };
@@ -117,23 +117,23 @@ impl HealthTable {
         }
     }
 
-    /// Holds the membership as it is while the guard lives, against whatever is judged meanwhile.
+    /// Blocks this process's membership updates while the guard lives.
     pub async fn hold(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.writing.lock().await
     }
 
-    /// The membership may be another one: read and tell it soon.
+    /// Schedules a membership update.
     pub fn mark_dirty(&self) {
         self.dirty.store(true, Ordering::Relaxed);
         self.wake.notify_one();
     }
 
-    /// Whether that was said since the last call.
+    /// Returns and clears the dirty flag.
     pub fn take_dirty(&self) -> bool {
         self.dirty.swap(false, Ordering::Relaxed)
     }
 
-    /// Feeds one node's machine; what is to be done comes back, with how long ago the node was alive last, in milliseconds.
+    /// Steps one node's state machine. Returns its outputs, and the milliseconds since its last sign of life.
     pub fn step(&self, node: &NodeId, input: Input, now_ms: u64) -> (Vec<Output>, Option<u64>) {
         let (is_isolated, all_relay) = (self.is_isolated(now_ms), self.controls.all_relay(now_ms));
         let mut nodes = self.nodes.lock();
@@ -166,7 +166,7 @@ impl HealthTable {
         let outputs = entry.health.step(input, now_ms);
         for output in &outputs {
             match output {
-                // What it carried is ended after a while.
+                // Starts the delay before its sessions are ended.
                 Output::Changed { to: NodeState::Down, .. } => entry.ended_ms = now_ms,
                 Output::Probe => {
                     entry.due_ms = now_ms;
@@ -178,7 +178,7 @@ impl HealthTable {
         (outputs, (before > 0).then(|| now_ms.saturating_sub(before)))
     }
 
-    /// Hooks that the other control nodes do not know of yet.
+    /// Hooks that the other control-apis do not know of yet.
     pub fn unshared(&self, now_ms: u64) -> Vec<(NodeId, ServiceId, u64)> {
         let mut nodes = self.nodes.lock();
         let mut out = Vec::new();
@@ -191,7 +191,7 @@ impl HealthTable {
         out
     }
 
-    /// Another control node heard a hook at `at_ms` by its own clock.
+    /// Records a hook that another control-api received at `at_ms` on its own clock.
     pub fn relayed_hook(&self, node: &NodeId, service: &ServiceId, at_ms: u64, now_ms: u64) {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return };
@@ -205,7 +205,7 @@ impl HealthTable {
         entry.health.step(Input::Hook(service.clone()), received_ms);
     }
 
-    /// Makes room for a node that is enrolled.
+    /// Creates the entry of an enrolled node, if it is missing.
     pub fn ensure(&self, node: &NodeId) {
         self.nodes.lock().entry(node.clone()).or_insert_with(|| {
             let mut entry = Entry::default();
@@ -222,13 +222,13 @@ impl HealthTable {
         nodes.len() != before
     }
 
-    /// Whether this process begins to judge a node now; makes room for it.
+    /// Whether this process is becoming the node's prober. Creates the entry if it is missing.
     pub fn is_new_to(&self, node: &NodeId, ours: bool) -> bool {
         self.ensure(node);
         ours && self.nodes.lock().get(node).is_some_and(|entry| !entry.ours)
     }
 
-    /// Says whether this process judges a node; true if that changed.
+    /// Sets whether this process is the node's prober, and returns whether that changed.
     pub fn take_on(&self, node: &NodeId, ours: bool, now_ms: u64) -> bool {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return false };
@@ -241,19 +241,19 @@ impl HealthTable {
         changed
     }
 
-    /// Whether this process judges a node.
+    /// Whether this process is the node's prober.
     pub fn is_judged(&self, node: &NodeId) -> bool {
         self.nodes.lock().get(node).is_some_and(|entry| entry.ours)
     }
 
-    /// The nodes this process judges, each with its state and the run that is of.
+    /// The nodes that this process probes, each with its state and instance.
     pub fn judged(&self) -> Vec<(NodeId, NodeState, Option<ServiceId>)> {
         let nodes = self.nodes.lock();
         let ours = nodes.iter().filter(|(_, entry)| entry.ours);
         ours.map(|(node, entry)| (node.clone(), entry.health.state(), entry.health.service().cloned())).collect()
     }
 
-    /// Takes up work on a node, with its present run, unless the same goes on already. [`Self::finish`] ends it.
+    /// Starts work on a node and returns its instance, unless that work is in progress. [`Self::finish`] ends it.
     pub fn begin(&self, node: &NodeId, work: Work) -> Option<ServiceId> {
         let mut nodes = self.nodes.lock();
         let entry = nodes.get_mut(node)?;
@@ -261,7 +261,7 @@ impl HealthTable {
         entry.busy.insert(work).then_some(service)
     }
 
-    /// The same for what a node that is down carried, which is ended once edges had time to move it, and again.
+    /// The same for ending a failed node's sessions. That is due once edges had time to move them, and then repeats.
     pub fn begin_end(&self, node: &NodeId, now_ms: u64) -> Option<ServiceId> {
         let mut nodes = self.nodes.lock();
         let entry = nodes.get_mut(node)?;
@@ -281,7 +281,7 @@ impl HealthTable {
         }
     }
 
-    /// Whether a node is to be probed now. [`Self::end_probe`] ends that.
+    /// Starts a probe if one is due. [`Self::end_probe`] ends it.
     pub fn begin_probe(&self, node: &NodeId, now_ms: u64) -> bool {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return false };
@@ -292,13 +292,13 @@ impl HealthTable {
         true
     }
 
-    /// A probe ended; the next is due after a while, `stretch` times as long as usual.
+    /// Ends a probe, and schedules the next after `stretch` times the usual interval.
     pub fn end_probe(&self, node: &NodeId, now_ms: u64, stretch: u64) {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return };
         entry.busy.remove(&Work::Probe);
         let every = if entry.health.is_uneasy() { PROBE_UNEASY_MS } else { PROBE_EVERY_MS };
-        // A look that was asked for meanwhile is this soon enough.
+        // A probe that was requested meanwhile can wait for the short interval.
         let asked = if entry.due_ms == u64::MAX { every } else { every.min(PROBE_UNEASY_MS) };
         entry.due_ms = now_ms.saturating_add(asked.saturating_mul(stretch));
     }
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_is_no_verdict_while_everything_is_silent() {
+    fn silence_is_inconclusive_while_all_nodes_are_silent() {
         assert_eq!(state_of_silent_node(|_| ProbeOutcome::Answered), NodeState::Down);
         assert_eq!(state_of_silent_node(|_| ProbeOutcome::Silent), NodeState::Suspect);
         let returns = |now_ms| if now_ms < 25_000 { ProbeOutcome::Silent } else { ProbeOutcome::Answered };

@@ -14,7 +14,7 @@ fn other() -> Witness {
     Witness::Control(ControlId::parse("c2").unwrap())
 }
 
-/// A machine, and what came out of it.
+/// A state machine and its recorded outputs.
 struct Case {
     health: Health,
     now_ms: u64,
@@ -22,7 +22,7 @@ struct Case {
 }
 
 impl Case {
-    /// A node that is up since a moment, heard and probed just now.
+    /// A node that has just come up, with a fresh heartbeat and probe.
     fn up() -> Self {
         let mut case = Self { health: Health::default(), now_ms: 1_000_000, out: Vec::new() };
         case.beat(1).checked().probe(ProbeOutcome::Answered).is(NodeState::Up);
@@ -81,7 +81,7 @@ impl Case {
 }
 
 #[test]
-fn a_node_joins_after_a_heartbeat_a_check_and_an_answer() {
+fn a_node_joins_after_a_heartbeat_a_check_and_a_probe() {
     let mut case = Case { health: Health::default(), now_ms: 1_000_000, out: Vec::new() };
     case.probe(ProbeOutcome::Answered).is(NodeState::Joining);
     case.beat(1).is(NodeState::Joining);
@@ -90,7 +90,7 @@ fn a_node_joins_after_a_heartbeat_a_check_and_an_answer() {
 }
 
 #[test]
-fn a_prober_ends_nothing_of_a_node_that_is_down_before_it_probed_it_itself() {
+fn a_prober_ends_no_sessions_before_its_own_probe_fails() {
     let mut case = Case::up();
     case.health.judge(false);
     case.after(4_000).tell(Input::JudgedElsewhere(NodeState::Down, Some(run(1)))).is(NodeState::Down);
@@ -106,7 +106,7 @@ fn a_prober_ends_nothing_of_a_node_that_is_down_before_it_probed_it_itself() {
 }
 
 #[test]
-fn what_another_prober_judged_of_an_earlier_run_is_not_true_of_the_next() {
+fn a_verdict_on_an_earlier_instance_does_not_apply_to_the_next() {
     let mut case = Case::up();
     case.health.judge(false);
     case.tell(Input::JudgedElsewhere(NodeState::Down, Some(run(1)))).is(NodeState::Down);
@@ -116,7 +116,7 @@ fn what_another_prober_judged_of_an_earlier_run_is_not_true_of_the_next() {
 }
 
 #[test]
-fn a_relayed_heartbeat_of_another_run_only_causes_a_probe() {
+fn a_relayed_heartbeat_from_another_instance_only_triggers_a_probe() {
     let mut case = Case { health: Health::default(), now_ms: 1_000_000, out: Vec::new() };
     case.tell(Input::RelayedHeartbeat(run(1)));
     assert_eq!(
@@ -135,7 +135,7 @@ fn a_relayed_heartbeat_of_another_run_only_causes_a_probe() {
 }
 
 #[test]
-fn one_witness_makes_a_suspect_and_two_good_answers_clear_it() {
+fn one_failure_makes_a_node_suspect_and_two_successes_clear_it() {
     let mut case = Case::up();
     case.after(1_000).probe(ProbeOutcome::Silent).is(NodeState::Suspect).because(Cause::Missed);
     assert_eq!((case.count(&Output::AskAnother), case.count(&Output::Probe)), (1, 1));
@@ -144,7 +144,7 @@ fn one_witness_makes_a_suspect_and_two_good_answers_clear_it() {
 }
 
 #[test]
-fn two_that_are_refused_are_believed_at_once_even_against_a_fresh_heartbeat() {
+fn two_refused_connections_override_a_fresh_heartbeat() {
     let mut case = Case::up();
     case.beat(1).probe(ProbeOutcome::Refused).is(NodeState::Suspect);
     case.report(other(), ProbeOutcome::Refused).is(NodeState::Down).because(Cause::TwoRefused);
@@ -154,7 +154,7 @@ fn two_that_are_refused_are_believed_at_once_even_against_a_fresh_heartbeat() {
 }
 
 #[test]
-fn two_that_miss_it_wait_until_no_sign_of_life_stands_against_them() {
+fn two_timeouts_count_only_without_a_recent_sign_of_life() {
     let mut case = Case::up();
     case.after(1_000).beat(1).probe(ProbeOutcome::Silent).report(other(), ProbeOutcome::Silent).is(NodeState::Suspect);
     case.after(2_000).probe(ProbeOutcome::Silent).report(edge(), ProbeOutcome::Refused).is(NodeState::Suspect);
@@ -167,7 +167,7 @@ fn two_that_miss_it_wait_until_no_sign_of_life_stands_against_them() {
 }
 
 #[test]
-fn while_most_others_are_not_up_silence_proves_nothing_for_long_and_refusals_still_do() {
+fn while_most_nodes_are_not_up_timeouts_take_longer_but_refusals_do_not() {
     let mut case = Case::up();
     case.health.compare(false);
     for _ in 0..ALONE_MS / 1_000 {
@@ -183,12 +183,12 @@ fn while_most_others_are_not_up_silence_proves_nothing_for_long_and_refusals_sti
 }
 
 #[test]
-fn cut_off_from_its_prober_only_a_node_is_a_suspect_for_ever() {
+fn a_node_partitioned_only_from_its_prober_stays_suspect() {
     let mut case = Case::up();
     for _ in 0..120 {
         case.after(1_000).probe(ProbeOutcome::Silent).report(other(), ProbeOutcome::Answered).is(NodeState::Suspect);
     }
-    // Heartbeats by another control node say as much.
+    // Heartbeats relayed by another control-api have the same effect.
     let mut case = Case::up();
     for n in 0..120 {
         case.after(1_000).probe(ProbeOutcome::Silent);
@@ -200,7 +200,7 @@ fn cut_off_from_its_prober_only_a_node_is_a_suspect_for_ever() {
 }
 
 #[test]
-fn a_control_node_that_hears_nobody_judges_nobody() {
+fn an_isolated_control_api_marks_no_node_down() {
     let mut case = Case::up();
     for _ in 0..60 {
         case.after(1_000).probe(ProbeOutcome::Silent).tell(Input::Disconnected).is(NodeState::Suspect);
@@ -221,7 +221,7 @@ fn without_any_other_witness_fifteen_seconds_of_silence_are_enough() {
 }
 
 #[test]
-fn an_edge_that_is_cut_off_makes_nobody_suspect() {
+fn a_partitioned_edge_makes_no_node_suspect() {
     let mut case = Case::up();
     for _ in 0..60 {
         case.after(500).report(edge(), ProbeOutcome::Silent).after(500).probe(ProbeOutcome::Answered).is(NodeState::Up);
@@ -230,7 +230,7 @@ fn an_edge_that_is_cut_off_makes_nobody_suspect() {
 }
 
 #[test]
-fn a_node_that_is_back_stays_joining_until_nothing_stale_is_left() {
+fn a_recovered_node_stays_joining_until_its_orphans_are_gone() {
     let mut case = Case::up();
     case.probe(ProbeOutcome::Refused).report(edge(), ProbeOutcome::Refused).is(NodeState::Down);
     case.after(500).beat(1).is(NodeState::Down);
@@ -243,7 +243,7 @@ fn a_node_that_is_back_stays_joining_until_nothing_stale_is_left() {
 }
 
 #[test]
-fn another_run_is_a_restart_whatever_the_state() {
+fn a_new_instance_is_a_restart_in_any_state() {
     for before in [NodeState::Up, NodeState::Suspect, NodeState::Down] {
         let mut case = Case::up();
         if before != NodeState::Up {
@@ -258,7 +258,7 @@ fn another_run_is_a_restart_whatever_the_state() {
             .because(Cause::Restarted);
         assert_eq!(case.count(&Output::NewRun(run(2))), 1);
         case.checked().is(NodeState::Up);
-        // What the old run says late changes nothing.
+        // Late messages from the old instance are ignored.
         case.beat(1).tell(Input::Hook(run(1))).is(NodeState::Up);
         assert_eq!(case.health.service(), Some(&run(2)));
         case.beat(3).is(NodeState::Joining);
@@ -266,7 +266,7 @@ fn another_run_is_a_restart_whatever_the_state() {
 }
 
 #[test]
-fn who_does_not_judge_follows_and_begins_with_what_was_judged() {
+fn a_follower_tracks_the_prober_and_takes_over_its_state() {
     let mut case = Case { health: Health::default(), now_ms: 1_000_000, out: Vec::new() };
     case.health.judge(false);
     case.beat(1).tell(Input::JudgedElsewhere(NodeState::Up, Some(run(1)))).is(NodeState::Up);
@@ -279,7 +279,7 @@ fn who_does_not_judge_follows_and_begins_with_what_was_judged() {
 }
 
 #[test]
-fn witnesses_are_bounded_and_the_probers_report_is_never_forgotten_for_theirs() {
+fn witnesses_are_bounded_and_the_probers_report_is_never_evicted() {
     let mut case = Case::up();
     case.probe(ProbeOutcome::Silent);
     for n in 0..100_u64 {

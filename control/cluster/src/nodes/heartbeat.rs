@@ -1,47 +1,48 @@
-//! Media nodes as heard: whether they are up, where their API is, what is known against their version.
+//! Interprets heartbeats: liveness, restarts, bandwidth, and known issues in a node's version.
 
 use proto::fleet::NodeInfo;
 
-/// Without a heartbeat for this long a node is down, in milliseconds: three beats of 5 s.
+/// A node is down after this long without a heartbeat: three intervals of 5 s.
 pub const SILENT_MS: u64 = 15_000;
-/// Oldest SRS 5 that is served. Source: design.md, "SRS versions".
+/// The oldest supported revision of SRS 5.
 const OLDEST_5: u32 = 200;
 
-/// Whether a heartbeat of another run is of a later one. A beat of the old run may be answered late.
+/// Whether a heartbeat from a different instance is from a newer one. The old instance's may be handled late.
 pub fn is_later_run(known: &NodeInfo, beat: &NodeInfo) -> bool {
     let started = |info: &NodeInfo| info.seen_at_ms.saturating_sub(info.uptime_s.saturating_mul(1000));
-    // SRS counts whole seconds; two of slack.
+    // SRS reports whole seconds, so allow two of slack.
     started(beat).saturating_add(2_000) >= started(known)
 }
 
-/// Over how long a node's traffic is averaged, in milliseconds: SRS renews its counters slowly, so single heartbeats show nothing or twice as much.
+/// The averaging window for a node's traffic. SRS updates its counters slowly, so a single heartbeat shows either
+/// nothing or twice the rate.
 const AVERAGED_MS: u64 = 30_000;
 
-/// What a node receives and sends, kbit/s: the average of before, moved towards what passed between two of its heartbeats.
+/// Updates the moving average of a node's inbound plus outbound kbit/s from two heartbeats.
 pub fn bandwidth_kbps(before: &NodeInfo, beat: &NodeInfo) -> u64 {
     if before.service != beat.service {
         return 0;
     }
     let bytes = beat.traffic_bytes.saturating_sub(before.traffic_bytes);
     let ms = beat.seen_at_ms.saturating_sub(before.seen_at_ms);
-    // The first interval of a run is all there is to know.
+    // An instance's first interval initialises the average.
     let weight_ms = if before.bandwidth_kbps == 0 { ms } else { ms.min(AVERAGED_MS) };
     let span_ms = if before.bandwidth_kbps == 0 { ms } else { AVERAGED_MS };
-    // Bits a millisecond are kilobits a second.
+    // Bits per millisecond equal kbit/s.
     let Some(now) = bytes.saturating_mul(8).checked_div(ms) else { return before.bandwidth_kbps };
     let old = before.bandwidth_kbps.saturating_mul(span_ms.saturating_sub(weight_ms));
     old.saturating_add(now.saturating_mul(weight_ms)).checked_div(span_ms).unwrap_or(now)
 }
 
 proto::labels! {
-    /// How a version of SRS is taken.
+    /// Whether a version of SRS is supported.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum VersionVerdict {
-        /// Nothing known against it.
+        /// No known issues.
         Fine = "fine",
         /// It works, with known faults.
         Warn = "warn",
-        /// It is not served: too old, or a major nobody has tried.
+        /// Unsupported: too old, or an untested major version.
         Refuse = "refuse",
     }
 }
@@ -92,7 +93,8 @@ impl Fault {
 /// The version that the built-in media node reports.
 const BUILT_IN_VERSION: &str = "built-in";
 
-/// What is known of a version, with a line per fault for the operator. A major nobody has tried is refused unless `allow_unknown`.
+/// Classifies a version, with one line per known issue for the operator. An untested major version is rejected unless
+/// `allow_unknown`.
 pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>) {
     if text == BUILT_IN_VERSION {
         return (VersionVerdict::Fine, Vec::new());
@@ -141,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_beat_of_the_old_run_is_not_a_restart() {
+    fn a_late_heartbeat_from_the_old_instance_is_not_a_restart() {
         let known = NodeInfo { uptime_s: 3, ..info("1985", "") };
         assert!(!is_later_run(&known, &NodeInfo { uptime_s: 500, seen_at_ms: 100_500, ..info("1985", "") }));
         assert!(is_later_run(&known, &NodeInfo { uptime_s: 1, seen_at_ms: 130_000, ..info("1985", "") }));
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn bandwidth_is_what_passed_between_two_beats_of_one_run() {
+    fn bandwidth_is_computed_from_two_heartbeats_of_one_instance() {
         let before = NodeInfo { traffic_bytes: 1_000, bandwidth_kbps: 7, ..info("1985", "") };
         let beat = NodeInfo { traffic_bytes: 626_000, seen_at_ms: before.seen_at_ms + 5_000, ..before.clone() };
         let first = NodeInfo { bandwidth_kbps: 0, ..before.clone() };
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_taken_warned_of_or_refused() {
+    fn versions_are_accepted_flagged_or_rejected() {
         let of = |text| version(text, false);
         assert_eq!(of("built-in"), (VersionVerdict::Fine, Vec::new()));
         assert_eq!((of("5.0.216").0, of("").0), (VersionVerdict::Warn, VersionVerdict::Warn));

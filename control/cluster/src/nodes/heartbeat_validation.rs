@@ -1,4 +1,4 @@
-//! Where a node says it is, and whether that may be believed.
+//! Resolves and validates the addresses and figures in a node's heartbeat.
 
 use super::enrolment::Enrolment;
 use proto::{
@@ -11,7 +11,7 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
-/// Endpoints of one kind in a heartbeat.
+/// Maximum endpoints of one kind in a heartbeat.
 const ENDPOINTS_MAX: usize = 16;
 const VERSION_BYTES_MAX: usize = 32;
 /// More CPUs than one process can use: SRS reports 1 for each that is busy.
@@ -23,13 +23,13 @@ const UPTIME_SECONDS_MAX: u64 = 100 * 366 * 86_400;
 const CLIENTS_MAX: u64 = 10_000_000;
 
 proto::labels! {
-    /// What became of a heartbeat; a metric's label.
+    /// The outcome of a heartbeat, used as a metric label.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Verdict {
         Accepted = "accepted",
-        /// The body does not read.
+        /// The body cannot be parsed.
         Malformed = "malformed",
-        /// The node named another node.
+        /// The body has another node's id.
         Name = "name",
         /// A number out of its range.
         Numbers = "numbers",
@@ -37,14 +37,14 @@ proto::labels! {
         Address = "address",
         /// The heartbeat has no instance id, and the node's API did not supply one.
         Instance = "instance",
-        /// More than a node may send.
+        /// The node exceeded its rate limit.
         TooMany = "too_many",
-        /// A body longer than a heartbeat is, or one that came too slowly.
+        /// The body is too large, or arrived too slowly.
         Body = "body",
     }
 }
 
-/// Why a heartbeat is not taken in, for the operator.
+/// Why a heartbeat was rejected, for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unfit {
     pub verdict: Verdict,
@@ -88,7 +88,7 @@ pub fn reported_addresses(beat: &Heartbeat) -> Option<NodeAddresses> {
 fn resolve(ip: &str, endpoints: &BTreeMap<String, Vec<String>>) -> Option<NodeAddresses> {
     let first = |kind: &str| {
         let list = endpoints.get(kind)?;
-        // SRT and WebRTC are reached over UDP; WebRTC over TCP is no address of its own.
+        // SRT and WebRTC use UDP. WebRTC over TCP gets no separate address.
         endpoint(list.iter().find(|text| !text.starts_with("tcp://"))?)
     };
     let api = first("api")?;
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_bound_to_all_is_reached_where_the_api_is() {
+    fn a_wildcard_port_resolves_to_the_api_host() {
         let one = at(
             &json!({ "api": ["127.0.0.1:21985"], "rtmp": ["127.0.0.1:1935"], "rtc": ["tcp://0.0.0.0:8001", "udp://0.0.0.0:8000"] }),
         );
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_have_ranges() {
+    fn out_of_range_numbers_are_rejected() {
         let process = |json: Value| json!({ "summaries": { "data": { "self": json } } });
         for bad in [
             json!({ "rtmp": ["70000"] }),

@@ -1,4 +1,4 @@
-//! What [`super::reconcile`] reaches outside this crate, beside the ports of the claims.
+//! The external dependencies of [`super::reconcile`], in addition to those of the claims.
 
 use crate::{
     Failure,
@@ -12,32 +12,32 @@ use std::{collections::HashMap, future::Future};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Contents {
     Whole,
-    /// Not what changed while it was unavailable.
+    /// It lacks the changes made while it was unavailable.
     Behind,
-    /// Nothing that can be relied on.
+    /// Its data cannot be trusted.
     Lost,
 }
 
-/// Sessions, placements and byte counts as they are kept.
+/// Access to stored sessions, placements and byte counts.
 pub trait ReconcilePorts: HookPorts {
     /// The open sessions on a node.
     fn sessions_on(&self, node: &NodeId) -> Vec<OnNode>;
     /// A node has confirmed that a session's client is there.
     fn confirm_session(&self, id: SessionId);
-    /// Whether the session table is as whole as it gets.
+    /// Whether the session table has finished synchronising.
     fn has_whole_table(&self) -> bool;
-    /// Each node's run by its last heartbeat, and for how many seconds that has been up.
+    /// Each node's instance and uptime in seconds, from its last heartbeat.
     fn runs(&self) -> Vec<(NodeId, ServiceId, u64)>;
-    /// Whether this process is to make the next comparison whoever else does, since its table was not whole. Asking resets it.
+    /// Whether this process must reconcile regardless of leases, because its table was incomplete. Clears the flag.
     fn take_compare_all(&self) -> bool;
     fn placements(
         &self,
         streams: &[&StreamId],
     ) -> impl Future<Output = Result<Vec<Option<Placement>>, RedisUnavailable>> + Send;
     fn all_placements(&self) -> impl Future<Output = Result<Vec<Placement>, RedisUnavailable>> + Send;
-    /// Keeps placements from running out.
+    /// Extends the TTL of placements.
     fn renew_placements(&self, streams: &[&StreamId]) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
-    /// The byte counts of one run's publishers.
+    /// The byte counts of one instance's publishers.
     fn watches(
         &self,
         node: &NodeId,
@@ -50,15 +50,15 @@ pub trait ReconcilePorts: HookPorts {
         service: &ServiceId,
         watches: HashMap<ClientId, Watch>,
     ) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
-    /// What Redis holds, and the number of the last event.
+    /// The state of Redis's data, and the last event's sequence number.
     fn redis_contents(&self) -> impl Future<Output = Result<(Contents, u64), RedisUnavailable>> + Send;
     /// Marks its data as lost, for every control-api.
     fn mark_redis_lost(&self) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
-    /// Marks it as whole, and skips `events` numbers: who read Redis before finds that events are missing, and reads it again.
+    /// Marks it as complete, and skips `events` sequence numbers, so that earlier readers see a gap and reload.
     fn mark_redis_whole(&self, events: u64) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
-    /// Writes streams, stream keys and tokens that changed of late. Of `lost` single-use tokens only those are valid again that were issued after
-    /// `whole_ms`. How many tokens.
+    /// Writes recently changed streams, stream keys and tokens, and returns the number of tokens. If data was `lost`,
+    /// single-use tokens become valid again only if they were issued after `whole_ms`.
     fn refill_rights(&self, lost: bool, whole_ms: u64) -> impl Future<Output = Result<usize, Failure>> + Send;
-    /// Counts that Redis was filled.
+    /// Counts a refill of Redis.
     fn count_refill(&self);
 }

@@ -1,8 +1,8 @@
-//! Compares a node with what is known of it: claims whose publisher is gone, publishers without a claim, sessions whose client is gone, viewers without a
-//! session, and placements that Redis lost.
+//! Reconciles our state with a node. It finds claims whose publisher is gone, publishers without a claim, sessions
+//! whose client is gone, viewers without a session, and placements that Redis lost.
 //!
-//! Claims and sessions are read before the node is asked, and what is younger than [`GRACE_MS`] is let be, so that a client that comes meanwhile is not
-//! taken for one that is gone.
+//! Claims and sessions are read before the node is queried, and those newer than [`GRACE_MS`] are skipped, so that a
+//! client that connects meanwhile is not mistaken for a lost one.
 
 use super::{ports::ReconcilePorts, refill::EventNumber};
 use crate::{
@@ -34,28 +34,28 @@ use std::{
 
 mod viewers;
 
-/// What is younger is not judged, in milliseconds: SRS lists a client before its hook, but answers may cross.
+/// Newer entries are skipped. SRS lists a client before its hook, but responses can race.
 const GRACE_MS: u64 = 5_000;
 
-/// A run that is younger, in seconds, may have publishers of the one before that edges are taking elsewhere.
+/// Below this uptime, edges may still be moving the previous instance's publishers.
 const SETTLED_SECONDS: u64 = 10;
-/// One control-api compares a node at a time; shorter than the period.
+/// Lets one control-api reconcile a node at a time. It is shorter than the job's interval.
 const LEASE: Duration = Duration::from_millis(4_500);
 
-/// Compares what is kept in several places, and restores what one of them lost.
+/// Compares state that is kept in several places, and repairs differences.
 #[derive(Debug)]
 pub struct Reconciler<P> {
     pub(super) ports: P,
     pub(super) claims: Arc<Claims<P>>,
     journal: Arc<Journal>,
     unclaimed: Unclaimed,
-    /// By which a Redis that fell back in time is noticed.
+    /// Detects that Redis has rolled back to an older state.
     pub event_number: EventNumber,
-    /// Unix milliseconds at which this process last saw Redis whole; 0 for never.
+    /// When this process last saw Redis complete, in Unix milliseconds; 0 for never.
     pub whole_ms: AtomicU64,
 }
 
-/// One run of a node.
+/// One instance of a node.
 #[derive(Debug, Clone, Copy)]
 struct Run<'a> {
     node: &'a NodeId,
@@ -69,7 +69,7 @@ impl Run<'_> {
 }
 
 impl<P: ReconcilePorts> Reconciler<P> {
-    /// No publisher is known to lack a claim.
+    /// Starts with no unclaimed publishers.
     pub fn new(ports: P, claims: Arc<Claims<P>>, journal: Arc<Journal>) -> Self {
         let (unclaimed, event_number, whole_ms) = Default::default();
         Self { ports, claims, journal, unclaimed, event_number, whole_ms }
@@ -79,9 +79,9 @@ impl<P: ReconcilePorts> Reconciler<P> {
     pub async fn compare_all(&self) -> Result<(), Failure> {
         let all = self.ports.take_compare_all();
         let compared = self.ports.runs().into_iter().map(async |(node, service, uptime_s)| {
-            // What nobody else vouches for, only this process can compare.
+            // Only this process can verify the sessions that no other one knows.
             let has_unsure = || self.ports.sessions_on(&node).iter().any(|entry| !entry.sure);
-            // Whose patience with a publisher began is the first whose patience ends.
+            // The process that first saw an unclaimed publisher is the first whose timeout expires.
             let has_unclaimed = || self.unclaimed.has_any_of(&service);
             let is_ours = all || has_unsure() || has_unclaimed();
             if !self.ports.lease(&format!("reconcile:{node}"), LEASE).await && !is_ours {
@@ -92,8 +92,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         join_all(compared).await.into_iter().collect()
     }
 
-    /// Compares a node, whose last heartbeat named this run. `settled`: that run is old enough for edges to have taken the publishers of the one before
-    /// elsewhere. A node that does not answer is no error.
+    /// Reconciles the instance from a node's last heartbeat. `settled`: edges have had time to move the previous
+    /// instance's publishers. An unresponsive node is not an error.
     async fn compare(&self, node: &NodeId, service: &ServiceId, settled: bool) -> Result<(), Failure> {
         let run = Run { node, service };
         let sessions = self.ports.sessions_on(node);
@@ -109,8 +109,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
                 return Ok(());
             }
         };
-        // The node itself has just said that this is its run: whatever another one held is over. A restart that came while the claim store was unavailable
-        // could not be written down then.
+        // The node has just confirmed its instance, so the claims of any other are stale. They remain if the restart
+        // happened while the claim store was unavailable.
         if settled
             && live.iter().any(|held| held.from.service != *service)
             && !self.journal.is_pending(&self.ports).await
@@ -128,10 +128,10 @@ impl<P: ReconcilePorts> Reconciler<P> {
         self.watch(run, &live, &clients).await
     }
 
-    /// Kicks publishers that have had no claim for a while. Theirs was taken for lost, or their refusal never reached SRS; nobody finds them, and nobody else
-    /// can publish there under their name.
+    /// Kicks publishers that have had no claim for a while, because it was presumed lost or their rejection never
+    /// reached SRS. Viewers cannot find them, and they block the stream name on that node.
     async fn kick_unclaimed(&self, run: Run<'_>, clients: &[Client]) -> StoreResult<()> {
-        // The hooks that wait may be their claims.
+        // Their claims may still be in the journal.
         if !self.journal.is_saved() {
             return Ok(());
         }
@@ -164,7 +164,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         Ok(())
     }
 
-    /// Ends sessions whose client the node does not know, or whose run is over; confirms those that only this process knows since a long cut.
+    /// Closes sessions whose client or instance is gone. Confirms those that only this process knows after a long
+    /// partition.
     async fn compare_sessions(&self, run: Run<'_>, sessions: &[OnNode], present: &HashSet<&str>, settled: bool) {
         let now_ms = self.ports.unix_ms();
         if settled && sessions.iter().any(|entry| entry.service != *run.service) {
@@ -181,7 +182,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         }
     }
 
-    /// Keeps placements from running out, and restores what Redis lost of live publishers.
+    /// Renews placements, and restores live publishers' data that Redis has lost.
     async fn renew(&self, live: &[Held], known: &HashSet<SessionId>) -> Result<(), Failure> {
         let streams: Vec<&StreamId> = live.iter().map(|held| &held.stream).collect();
         if streams.is_empty() {
@@ -205,14 +206,14 @@ impl<P: ReconcilePorts> Reconciler<P> {
 
     /// Announces a live publisher again. `found` is its stream's placement, if there is one.
     ///
-    /// The publisher may end at this very moment, and its end must not be undone: so the claim store is asked before, and after too, since an end that comes
-    /// later than that is announced by itself.
+    /// The publisher may end concurrently, and that must not be undone. So the claim store is checked both before and
+    /// after. Any later end makes its own announcement.
     pub(super) async fn restore(&self, held: &Held, found: Option<Placement>) -> StoreResult<()> {
         if !self.is_live(held).await? {
             return Ok(());
         }
         self.ports.count_claims("restored", 1);
-        // One of a later epoch than the claim's is of a publisher that was accepted in degraded mode and had to make way.
+        // A placement with a later epoch belongs to a publisher from degraded mode that lost the conflict.
         if let Some(Placement { epoch, .. }) = found.filter(|found| found.epoch > held.epoch) {
             let reconnect_ms = self.ports.store().reconnect_ms();
             self.ports.stream_ended(&held.stream, epoch, held.owner, EndReason::Reconciled, reconnect_ms).await;
@@ -235,7 +236,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         Ok(present.and_then(|present| present.live).is_some_and(|now| now.epoch == held.epoch))
     }
 
-    /// Remembers publishers' byte counts, so that a takeover can tell a silent one at once.
+    /// Samples publishers' byte counts, so that a takeover can detect a silent one at once.
     async fn watch(&self, run: Run<'_>, live: &[Held], clients: &[Client]) -> Result<(), Failure> {
         let publishing: HashSet<&str> = live.iter().map(|held| held.from.client.as_str()).collect();
         let publishers: Vec<&Client> =
@@ -255,10 +256,10 @@ impl<P: ReconcilePorts> Reconciler<P> {
     }
 }
 
-/// How long a publisher must be without a claim, as this process sees it, in milliseconds: the journal of an edge that let it in is handed in within
-/// a second of a control-api's return.
+/// How long this process must see a publisher without a claim before kicking it. An edge that admitted it submits its
+/// journal within a second of a control-api's recovery.
 const PATIENCE_MS: u64 = 15_000;
-/// One not seen for this long is forgotten, in milliseconds: turns go round the control nodes.
+/// An entry expires if it is not seen for this long. The control-apis take turns to reconcile.
 const FORGET_MS: u64 = 120_000;
 
 /// When each was first and last seen without a claim.
@@ -270,7 +271,7 @@ impl Unclaimed {
         self.0.lock().keys().any(|(run, _)| run == service)
     }
 
-    /// Takes in which publishers of a run have no claim now; those that have had none for long enough.
+    /// Records an instance's currently unclaimed publishers, and returns those that have timed out.
     fn see(&self, service: &ServiceId, now: Vec<ClientId>, now_ms: u64) -> Vec<ClientId> {
         let mut all = self.0.lock();
         let present: HashSet<&ClientId> = now.iter().collect();
@@ -291,7 +292,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_stays_without_a_claim_for_long_is_put_out() {
+    fn a_publisher_is_kicked_only_after_staying_unclaimed() {
         let (run, other) = (ServiceId::parse("s1").unwrap(), ServiceId::parse("s2").unwrap());
         let id = |text: &str| ClientId::parse(text).unwrap();
         let all = Unclaimed::default();

@@ -1,12 +1,14 @@
-//! Fills Redis again when it lost its data, fell back in time, or lacks changes made while it was unavailable: tokens, revocations, streams and their
-//! keys, placements, sessions.
+//! Refills Redis when it has lost its data, has rolled back, or lacks changes made while it was unavailable: tokens,
+//! revocations, streams and their keys, placements, sessions.
 //!
-//! Whether a single-use token was used is known to Redis alone. So after a loss those come back that were issued since this process last saw Redis
-//! whole; older ones count as used, which is the safe side.
+//! Whether a single-use token was used is known to Redis alone. So after a loss only those issued since this process
+//! last saw Redis complete are restored. To be safe, older ones count as used.
 //!
-//! A Redis that restarted from an older file, or gave way to a replica that lagged, looks whole. The number of the last event tells: it only grows.
+//! A Redis that restarted from an older snapshot, or failed over to a lagging replica, looks complete. The last event's
+//! sequence number reveals it, because that never decreases otherwise.
 //!
-//! Placements that ended while Redis was unavailable are removed, and all live claims are read into memory for the degraded mode.
+//! Placements that ended while Redis was unavailable are removed, and all live claims are read into memory for the
+//! degraded mode.
 
 use super::{
     Reconciler,
@@ -23,12 +25,12 @@ use std::{
     time::Duration,
 };
 
-/// Longer than a refill with a million tokens takes; given back early when it is done.
+/// Longer than a refill with a million tokens takes. It is released as soon as the refill is done.
 const LEASE: Duration = Duration::from_secs(30);
 const NAME: &str = "rebuild";
 
 impl<P: ReconcilePorts> Reconciler<P> {
-    /// Does nothing when Redis is whole.
+    /// Does nothing if Redis is complete.
     pub async fn refill_redis(&self) -> Result<(), Failure> {
         let now_ms = self.ports.unix_ms();
         let known = self.event_number.known();
@@ -44,7 +46,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
                 number,
                 "Redis fell back in time: what it says of rights does not count until it is filled"
             );
-            // For everybody, also if this process ends before it is filled.
+            // Tells all control-apis, in case this process exits before the refill is done.
             self.ports.mark_redis_lost().await?;
         }
         if !self.ports.lease(NAME, LEASE).await {
@@ -55,7 +57,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         done
     }
 
-    /// `behind`: how far the number of events fell.
+    /// `behind`: how far the event sequence number went back.
     async fn refill(&self, lost: bool, behind: u64) -> Result<(), Failure> {
         tracing::info!(lost, "Redis is filled from the database");
         let tokens = self.ports.refill_rights(lost, self.whole_ms.load(Ordering::Relaxed)).await?;
@@ -71,7 +73,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     }
 }
 
-/// The highest number of an event that this process knows of ([`proto::keys::EVENTS_NUMBER`]).
+/// The highest event sequence number that this process knows of ([`proto::keys::EVENTS_NUMBER`]).
 #[derive(Debug, Default)]
 pub struct EventNumber {
     last: AtomicU64,
@@ -80,7 +82,7 @@ pub struct EventNumber {
 }
 
 impl EventNumber {
-    /// An event came. They come in the order of their numbers; 0 is one without.
+    /// Records an event's sequence number. Events arrive in order; 0 means unnumbered.
     pub fn observe(&self, number: u64) {
         if number == 0 {
             return;
@@ -96,7 +98,8 @@ impl EventNumber {
         self.known.load(Ordering::Relaxed)
     }
 
-    /// The number was read when `known` was known; whether it, or that of an event, had fallen since the last call.
+    /// Whether the sequence went back since the last call, in an event or in `number`. `known` is the highest value
+    /// from before `number` was read.
     pub fn fell(&self, known: u64, number: u64) -> bool {
         let fell = self.fell.swap(false, Ordering::Relaxed) || number < known;
         if fell {
@@ -108,9 +111,9 @@ impl EventNumber {
     }
 }
 
-/// One control-api looks through the placements at a time; shorter than the period.
+/// Lets one control-api scan the placements at a time. It is shorter than the job's interval.
 const PLACEMENTS_LEASE: Duration = Duration::from_millis(4_500);
-/// A placement that is younger was perhaps written while the claims were read, in milliseconds.
+/// A newer placement may have been written while the claims were being read.
 const GRACE_MS: u64 = 5_000;
 
 impl<P: ReconcilePorts> Reconciler<P> {
@@ -133,7 +136,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         Ok(())
     }
 
-    /// Removes a placement that no claim stands for, after asking the claim store once more.
+    /// Removes a placement without a claim, after checking the claim store again.
     async fn remove_placement(&self, placement: Placement) -> Result<(), Failure> {
         if self.ports.unix_ms().saturating_sub(placement.since_ms) < GRACE_MS {
             return Ok(());
@@ -157,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_that_falls_is_noticed_once_by_reading_or_by_the_next_event() {
+    fn a_rollback_is_detected_once_by_a_read_or_the_next_event() {
         let number = EventNumber::default();
         assert!(!number.fell(number.known(), 7), "the first reading");
         [8, 9, 0].into_iter().for_each(|n| number.observe(n));

@@ -1,4 +1,4 @@
-//! What goes into a node's state machine, and what comes out of it.
+//! Inputs and outputs of a node's state machine.
 
 use proto::{
     ControlId, EdgeId, ServiceId,
@@ -7,65 +7,65 @@ use proto::{
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Witness {
-    /// This control node, probing it.
+    /// This control-api's own probe.
     Prober,
-    /// Another control node, asked to look.
+    /// Another control-api that was asked to probe.
     Control(ControlId),
     Edge(EdgeId),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
-    /// A heartbeat of this run.
+    /// A heartbeat from this instance.
     Heartbeat(ServiceId),
-    /// A heartbeat that another control-api had, maybe a while ago.
+    /// A heartbeat that another control-api received, possibly a while ago.
     RelayedHeartbeat(ServiceId),
-    /// A hook of this run; of another run it is a late one and tells nothing.
+    /// A hook from this instance. One from an earlier instance is stale, and ignored.
     Hook(ServiceId),
-    /// What a witness met of this run. The prober names the run that answered.
+    /// A witness's result for this instance. The prober gives the instance that responded.
     Report(Witness, ServiceId, ProbeOutcome),
-    /// Whether the dial-back of its ports, its secret and its version are in order.
+    /// Whether it has passed the port, secret and version checks.
     Checked(bool),
-    /// Whether clients that own nothing (any more) are left on it.
+    /// Whether orphaned clients remain on it.
     Stale(bool),
-    /// What its prober, another control node, judged.
+    /// The verdict of its prober, which is another control-api.
     JudgedElsewhere(NodeState, Option<ServiceId>),
-    /// This control-api itself is cut off: what it misses proves nothing, and a node's silence begins anew when it is back.
+    /// This control-api is partitioned, so its failed probes prove nothing. Silence is timed again once it reconnects.
     Disconnected,
     Tick,
 }
 
 proto::labels! {
-    /// Why a state changed; the word of metrics and logs.
+    /// Why a state changed. The name appears in metrics and logs.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
     pub enum Cause {
-        /// It answers, and nothing is against it.
+        /// It responds, and has passed all checks.
         Answers = "answers",
         Missed = "missed",
         /// Two witnesses were refused the connection.
         TwoRefused = "two_refused",
-        /// Two witnesses miss it, and no sign of life stands against them.
+        /// Two witnesses cannot reach it, and it has no recent sign of life.
         TwoMissed = "two_missed",
-        /// Nobody heard anything for [`super::ALONE_MS`].
+        /// No sign of life or report for [`super::ALONE_MS`].
         Silence = "silence",
-        /// It answers, but its hooks and heartbeats do not arrive, so it would refuse every client.
+        /// It responds, but its hooks and heartbeats do not arrive, so it would refuse every client.
         NoHooks = "no_hooks",
         Restarted = "restarted",
-        /// It answers again after it was down.
+        /// It responds again after it was down.
         Back = "back",
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// The state is another one.
+    /// The state changed.
     Changed { from: NodeState, to: NodeState, cause: Cause },
-    /// This run is the present one: what other runs carried is gone.
+    /// This is now the current instance. The sessions of all others are lost.
     NewRun(ServiceId),
-    /// The prober should look at once.
+    /// Probe the node now.
     Probe,
-    /// Another control node should be asked.
+    /// Ask another control-api to probe it.
     AskAnother,
-    /// What it still carries should be looked at, and ended where it owns nothing.
+    /// List its clients, and disconnect the orphans.
     EndOrphans,
 }

@@ -1,6 +1,7 @@
-//! Viewers that a node serves and no control-api knows get sessions again: those that knew them died before they could announce them, or all of them did.
+//! Recreates sessions for a node's viewers that no control-api knows, because those that knew them died before sharing
+//! them, or all control-apis died.
 //!
-//! Under new ids: those their tickets named are gone. They are counted again then, and can be ended.
+//! They get new ids, because those from their tickets are lost. They can then be counted and disconnected again.
 
 use super::{ReconcilePorts, Reconciler, Run};
 use crate::{
@@ -18,19 +19,19 @@ use proto::{
 };
 use std::collections::{HashMap, HashSet};
 
-/// Clients that came less than this many seconds ago may still wait for their hook, which opens their session itself.
+/// A newer client may still be waiting for its hook, which opens its session.
 const SETTLED_SECONDS: f64 = 10.0;
 
 /// What a viewer watches.
 struct Watched {
     stream: StreamId,
     owner: Option<UserId>,
-    /// 0 where nobody publishes.
+    /// 0 if the stream has no publisher.
     epoch: u64,
 }
 
 impl<P: ReconcilePorts> Reconciler<P> {
-    /// Opens sessions for viewers that have none, of `live` streams and of those that nobody publishes any more, which wait for the next publisher.
+    /// Opens the missing sessions of viewers, both of `live` streams and of those that await their next publisher.
     pub(super) async fn adopt_viewers(
         &self,
         run: Run<'_>,
