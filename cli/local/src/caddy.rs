@@ -1,4 +1,4 @@
-//! Caddy in front of everything, from the template `deploy/Caddyfile.local`.
+//! Configures Caddy as the cluster's reverse proxy, from the template `deploy/Caddyfile.local`.
 
 use crate::{
     child::Spec,
@@ -18,23 +18,23 @@ use std::{
 const TEMPLATE: &str = include_str!("../../../deploy/Caddyfile.local");
 /// Comments out the lines of the template that only `--https` uses.
 const HTTPS_ONLY: &str = "#https ";
-/// The checks of the snippet `prompt`. A single edge has no other to take its requests, so frequent checks would only cost CPU.
+/// The health checks of the snippet `prompt`. A single edge has no failover, so frequent checks would only cost CPU.
 const FREQUENT_CHECKS: &str = "\n\thealth_interval 250ms";
 const SINGLE_EDGE_CHECKS: &str = "\n\thealth_interval 2s";
 /// With the operator's own certificate, this replaces the site's `bind` line, which a public site does not need.
 const TLS_DIRECTIVE: &str = r#"tls "{$KEYSTONE_TLS_CERT}" "{$KEYSTONE_TLS_KEY}""#;
 
-/// Writes its Caddyfile. Caddy is ready when the API answers through it.
+/// Writes the Caddyfile. Caddy is ready when the API responds through it.
 pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
     let mut spec = plan.spec("caddy");
     std::fs::create_dir_all(&spec.dir).map_err(at(&spec.dir))?;
     let file = spec.dir.join("Caddyfile");
     std::fs::write(&file, caddyfile(&plan.options, plan.ports, &plan.settings)?).map_err(at(&file))?;
-    // Where it would keep certificates and its last configuration.
+    // Caddy stores its certificates and last configuration in these folders.
     spec.env.extend(["XDG_DATA_HOME", "XDG_CONFIG_HOME"].map(|name| (name.into(), spec.dir.clone().into())));
     spec.args = ["run", "--config", "Caddyfile", "--adapter", "caddyfile"].map(Into::into).into();
     let url = match plan.options.public {
-        // Port 80 may only lead to HTTPS, whose certificate takes a while.
+        // Port 80 may only redirect to HTTPS, whose certificate takes a while to issue.
         Some(_) => format!("http://127.0.0.1:{}/healthz", plan.ports.hooks()),
         None => format!("http://127.0.0.1:{}/api/healthz", plan.ports.caddy()),
     };
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn another_host_is_listened_on_besides_loopback() {
+    fn listens_on_the_given_host_and_on_loopback() {
         let host = "10.0.0.4".parse().unwrap();
         assert!(written(&Options { host, ..options() }).contains("bind 127.0.0.1 10.0.0.4\n"));
     }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_public_one_serves_a_domain_or_every_name() {
+    fn a_public_site_serves_its_domain_or_any_host() {
         let at = |domain: Option<&str>| {
             let public = Public { domain: domain.map(str::to_owned), ..Public::default() };
             written(&Options { public: Some(public), ..options() })
