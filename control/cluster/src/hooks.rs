@@ -116,7 +116,7 @@ impl<P: HookPorts> Hooks<P> {
                 streams > 0
             }
             Err(error) => {
-                tracing::warn!(%error, "a publisher's end cannot be written down; the reconciliation finds it");
+                tracing::warn!(%error, "cannot store a publisher's end; leaving it to reconciliation");
                 false
             }
         }

@@ -164,7 +164,7 @@ impl<P: MonitorPorts> Monitor<P> {
                 return;
             }
             if let Err(error) = this.claims.end_other_runs(&node, &service).await {
-                tracing::warn!(%error, %node, "what a node's old run held cannot be freed yet; the reconciliation does it");
+                tracing::warn!(%error, %node, "cannot release a restarted node's claims; leaving them to reconciliation");
             }
         });
     }
@@ -200,7 +200,7 @@ impl<P: MonitorPorts> Monitor<P> {
             if !this.journal.is_pending(&this.ports).await
                 && let Err(error) = this.claims.end_run(&node, &service).await
             {
-                tracing::warn!(%error, %node, "what a lost node carried cannot be ended yet; it is tried again");
+                tracing::warn!(%error, %node, "cannot end a lost node's sessions; will retry");
             }
             this.health.finish(&node, Work::End);
         });
@@ -214,7 +214,7 @@ impl<P: MonitorPorts> Monitor<P> {
             match this.end_orphans_of(&node, &service).await {
                 Ok(count) => this.feed(&node, Input::Stale(count > 0), this.ports.unix_ms()),
                 Err(error) => {
-                    tracing::debug!(%node, %error, "what a node that is back carries cannot be looked at yet")
+                    tracing::debug!(%node, %error, "cannot check a recovered node for orphaned clients yet")
                 }
             }
             this.health.finish(&node, Work::EndOrphans);
@@ -234,7 +234,7 @@ impl<P: MonitorPorts> Monitor<P> {
         if orphans.is_empty() {
             return Ok(0);
         }
-        tracing::warn!(%node, clients = orphans.len(), "a node that is back still serves clients that own nothing; they are ended");
+        tracing::warn!(%node, clients = orphans.len(), "disconnecting orphaned clients of a recovered node");
         let reason = EndReason::NodeLost;
         // Through the queue, which already has some of them: SRS crashes if a client is ended twice.
         self.claims.kicks.enqueue(&orphans, reason.as_str()).await?;

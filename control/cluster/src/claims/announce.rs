@@ -115,14 +115,14 @@ impl<P: Ports> Claims<P> {
         let clients: Vec<ConnectionId> = stale.iter().map(|known| ConnectionId::of(&known.session)).collect();
         let reason = EndReason::StreamMoved;
         if let Err(error) = self.ports.store().enqueue_kicks(&clients, reason.as_str(), Duration::ZERO).await {
-            tracing::warn!(%error, %stream, "kicks of viewers whose stream has moved are done from memory");
+            tracing::warn!(%error, %stream, "cannot queue kicks for a moved stream; keeping them in memory");
             clients.into_iter().for_each(|client| self.kicks.remember(client));
         }
         for known in &stale {
             self.ports.close_session(known.session.id, reason).await;
         }
         self.kicks.pending(stale.len());
-        tracing::info!(%stream, node = %publisher.node, viewers = stale.len(), "a stream has moved: its viewers on other nodes are ended");
+        tracing::info!(%stream, node = %publisher.node, viewers = stale.len(), "stream moved; disconnecting its viewers on other nodes");
     }
 }
 

@@ -63,7 +63,7 @@ impl<P: Ports> Kicks<P> {
         if unwritten.len() >= UNWRITTEN_MAX
             && let Some(oldest) = unwritten.pop_front()
         {
-            tracing::warn!(node = %oldest.node, client = %oldest.client, "a kick is given up: too many wait for the database");
+            tracing::warn!(node = %oldest.node, client = %oldest.client, "kick dropped: too many are waiting for the database");
             self.ports.count_kick("given_up");
         }
         unwritten.push_back(client);
@@ -88,7 +88,7 @@ impl<P: Ports> Kicks<P> {
         if let Err(error) =
             self.ports.store().enqueue_kicks(std::slice::from_ref(client), "refused", AFTER_REFUSAL).await
         {
-            tracing::warn!(%error, node = %client.node, "a kick could not be queued; it is done from memory");
+            tracing::warn!(%error, node = %client.node, "cannot queue a kick; keeping it in memory");
             self.remember(client.clone());
         }
         self.pending(1);
@@ -117,7 +117,7 @@ impl<P: Ports> Kicks<P> {
         }
         self.wait_gone(client).await;
         if let Err(error) = self.ports.store().remove_kick(client).await {
-            tracing::warn!(%error, "a kick that was done could not be removed from the queue; it is tried again");
+            tracing::warn!(%error, "cannot remove a completed kick from the queue; will retry");
         }
     }
 
@@ -129,7 +129,7 @@ impl<P: Ports> Kicks<P> {
             }
         };
         if timeout(LET_GO_MAX, gone).await.is_err() {
-            tracing::warn!(node = %client.node, client = %client.client, "a kicked client is still there");
+            tracing::warn!(node = %client.node, client = %client.client, "kicked client is still connected");
         }
     }
 
@@ -137,7 +137,7 @@ impl<P: Ports> Kicks<P> {
     pub async fn find_leftover(&self, stream: &StreamId, node: &NodeId, service: &ServiceId) -> Option<ConnectionId> {
         let clients = self.ports.clients(node, service).await;
         let clients =
-            clients.inspect_err(|error| tracing::debug!(%node, %error, "a node's clients are not known")).ok()?;
+            clients.inspect_err(|error| tracing::debug!(%node, %error, "cannot list a node's clients")).ok()?;
         let url = format!("/live/{stream}");
         let is_new = |client: &Client| client.publish && client.url == url && client.alive <= LEFTOVER_SECONDS_MAX;
         let client = ClientId::parse(&clients.into_iter().find(is_new)?.id).ok()?;
@@ -146,7 +146,7 @@ impl<P: Ports> Kicks<P> {
 
     /// Kicks it, and waits until its node has released the stream name.
     pub async fn kick_leftover(&self, client: &ConnectionId) -> Result<(), StoreError> {
-        tracing::info!(node = %client.node, client = %client.client, "a publisher that its node kept after hanging up is ended");
+        tracing::info!(node = %client.node, client = %client.client, "kicking a publisher left over from a dropped request");
         self.enqueue(std::slice::from_ref(client), "unanswered").await?;
         self.wait_gone(client).await;
         Ok(())
@@ -197,7 +197,7 @@ impl<P: Ports> Kicks<P> {
                 true
             }
             Err(error @ NodeError::Unavailable(_)) => {
-                tracing::debug!(%error, node = %client.node, "a kick failed; it is tried again");
+                tracing::debug!(%error, node = %client.node, "kick failed; will retry");
                 self.ports.count_kick("failed");
                 false
             }

@@ -161,7 +161,7 @@ impl<P: Ports> Claims<P> {
         if !self.degraded.is_active(self.ports.unix_ms()) {
             match self.reserve_in_store(request).await {
                 Err(ReserveError::Store(error)) if self.degraded.observe_error(&error, self.ports.unix_ms()) => {
-                    tracing::warn!(%error, stream = %request.stream, "a stream is reserved from memory");
+                    tracing::warn!(%error, stream = %request.stream, "reserving a stream in degraded mode");
                 }
                 done => return done,
             }
@@ -203,7 +203,7 @@ impl<P: Ports> Claims<P> {
                 }
             }
         }
-        Err(ReserveError::NoNode { why: "all filled up while it was asked for; try again".to_owned() })
+        Err(ReserveError::NoNode { why: "all nodes filled up during the request; try again".to_owned() })
     }
 
     fn new_broadcast(&self) -> BroadcastId {

@@ -219,7 +219,7 @@ impl<P: HookPorts> Hooks<P> {
                 Ok(false) => "void",
                 Err(error @ (StoreError::Unavailable(_) | StoreError::Busy(_))) => return Err(error),
                 Err(StoreError::Refused(error)) => {
-                    tracing::error!(%error, node = %waiting.from.node, "a journaled hook cannot be written down");
+                    tracing::error!(%error, node = %waiting.from.node, "cannot replay a journaled hook");
                     "void"
                 }
             };

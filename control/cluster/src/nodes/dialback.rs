@@ -56,7 +56,7 @@ pub fn rtmp_hello() -> [u8; RTMP_HELLO_BYTES] {
 }
 
 pub fn rtmp_answers(first: u8) -> Result<(), String> {
-    if first == RTMP_VERSION { Ok(()) } else { Err("what listens there does not speak RTMP".to_owned()) }
+    if first == RTMP_VERSION { Ok(()) } else { Err("the service on this port does not speak RTMP".to_owned()) }
 }
 
 /// An SRT caller's induction. Source: draft-sharabayko-srt, 3.2.1 and 4.3.1.1.
@@ -96,7 +96,7 @@ pub fn srt_answers(answer: &[u8], socket: u32) -> Result<(), String> {
         && field(12) == Some(socket)
         && field(20).is_some_and(|field| field & 0xFFFF == u32::from(SRT_MAGIC))
         && field(36) == Some(1);
-    if fits { Ok(()) } else { Err("what listens there does not speak SRT".to_owned()) }
+    if fits { Ok(()) } else { Err("the service on this port does not speak SRT".to_owned()) }
 }
 
 /// A STUN binding request with an unknown username.
@@ -117,7 +117,7 @@ pub fn stun_answers(answer: &[u8], transaction: &[u8; 12]) -> Result<(), String>
     if known && answer.get(8..20) == Some(transaction) {
         Ok(())
     } else {
-        Err("what listens there does not speak STUN".to_owned())
+        Err("the service on this port does not speak STUN".to_owned())
     }
 }
 

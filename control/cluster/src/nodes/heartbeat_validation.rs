@@ -165,7 +165,7 @@ fn numbers(beat: &Heartbeat) -> Result<(), Unfit> {
     let Some(summaries) = &beat.summaries else { return Ok(()) };
     let (process, system) = (&summaries.data.process, &summaries.data.system);
     if process.version.len() > VERSION_BYTES_MAX || !process.version.bytes().all(|b| b.is_ascii_graphic()) {
-        return wrong("`version` is none");
+        return wrong("`version` is invalid");
     }
     if !(0.0..=CPU_MAX).contains(&process.cpu_percent) {
         return wrong("`self.cpu_percent` is out of range");

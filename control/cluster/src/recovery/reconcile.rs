@@ -101,11 +101,11 @@ impl<P: ReconcilePorts> Reconciler<P> {
         let clients = match self.ports.clients(node, service).await {
             Ok(clients) => clients,
             Err(NodeError::Restarted) => {
-                tracing::info!(%node, "a node was restarted; its next heartbeat names its new run");
+                tracing::info!(%node, "node restarted; waiting for its next heartbeat");
                 return Ok(());
             }
             Err(error @ (NodeError::Gone | NodeError::Unavailable(_))) => {
-                tracing::debug!(%node, %error, "a node cannot be compared");
+                tracing::debug!(%node, %error, "cannot reconcile a node");
                 return Ok(());
             }
         };
@@ -157,7 +157,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
             if !old || present.contains(held.from.client.as_str()) || self.journal.is_pending(&self.ports).await {
                 continue;
             }
-            tracing::warn!(stream = %held.stream, node = %run.node, session = %held.session, "a publisher was found gone");
+            tracing::warn!(stream = %held.stream, node = %run.node, session = %held.session, "publisher is missing from its node");
             let ended = self.claims.end_all(Which::Client(&held.from), EndReason::Reconciled).await?;
             self.ports.count_claims("reconciled", ended);
         }

@@ -44,7 +44,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
             tracing::warn!(
                 known,
                 number,
-                "Redis fell back in time: what it says of rights does not count until it is filled"
+                "Redis rolled back to an older state; ignoring its access data until it is refilled"
             );
             // Tells all control-apis, in case this process exits before the refill is done.
             self.ports.mark_redis_lost().await?;
@@ -59,7 +59,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
 
     /// `behind`: how far the event sequence number went back.
     async fn refill(&self, lost: bool, behind: u64) -> Result<(), Failure> {
-        tracing::info!(lost, "Redis is filled from the database");
+        tracing::info!(lost, "refilling Redis from the database");
         let tokens = self.ports.refill_rights(lost, self.whole_ms.load(Ordering::Relaxed)).await?;
         let live = self.ports.store().live(None).await?;
         for held in &live {
@@ -68,7 +68,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         self.ports.mark_redis_whole(behind.saturating_add(1)).await?;
         self.whole_ms.store(self.ports.unix_ms(), Ordering::Relaxed);
         self.ports.count_refill();
-        tracing::info!(tokens, streams = live.len(), "Redis is whole again");
+        tracing::info!(tokens, streams = live.len(), "Redis refill complete");
         Ok(())
     }
 }

@@ -57,7 +57,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         }
         if adopted > 0 {
             self.ports.count_claims("viewers_adopted", adopted);
-            tracing::info!(node = %run.node, adopted, "viewers that no control-api knew have sessions again");
+            tracing::info!(node = %run.node, adopted, "recreated the sessions of unknown viewers");
         }
         Ok(())
     }
