@@ -19,13 +19,13 @@ pub use listener::{Bound, Rtmp};
 pub(crate) use crate::chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 
 use crate::upstream::node::noise;
-use kit::permits::Most;
+use kit::permits::ConnectionLimits;
 use std::time::Duration;
 
 /// The limits on connections, and on those that have not named a stream yet.
-const CONNECTIONS_MAX: Most = Most { open: 20_000, pending: 4_000 };
+const CONNECTIONS_MAX: ConnectionLimits = ConnectionLimits { open: 20_000, pending: 4_000 };
 /// The same for one address, which may be a venue behind a NAT.
-const PER_ADDRESS_MAX: Most = Most { open: 5_000, pending: 50 };
+const PER_ADDRESS_MAX: ConnectionLimits = ConnectionLimits { open: 5_000, pending: 50 };
 /// It includes TLS and the PROXY header.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// From the handshake, or the end of a stream, until the next command.

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use std::{collections::HashMap, net::IpAddr, sync::Arc};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Most {
+pub struct ConnectionLimits {
     pub open: usize,
     /// Connections that have not sent a request yet.
     pub pending: usize,
@@ -24,8 +24,8 @@ struct Count {
 }
 
 impl Count {
-    const fn is_below(self, most: Most) -> bool {
-        self.open < most.open && self.pending < most.pending
+    const fn is_below(self, limits: ConnectionLimits) -> bool {
+        self.open < limits.open && self.pending < limits.pending
     }
 }
 
@@ -38,8 +38,8 @@ struct State {
 /// The permits for one kind of connection. Clones share them. An IPv6 subnet counts as one client.
 #[derive(Debug, Clone)]
 pub struct Permits {
-    all: Most,
-    client: Most,
+    all: ConnectionLimits,
+    client: ConnectionLimits,
     state: Arc<Mutex<State>>,
 }
 
@@ -54,7 +54,7 @@ pub struct Permit {
 }
 
 impl Permits {
-    pub fn new(all: Most, client: Most) -> Self {
+    pub fn new(all: ConnectionLimits, client: ConnectionLimits) -> Self {
         Self { all, client, state: Arc::default() }
     }
 
@@ -125,7 +125,7 @@ mod tests {
     }
 
     fn permits() -> Permits {
-        Permits::new(Most { open: 100, pending: 40 }, Most { open: 20, pending: 5 })
+        Permits::new(ConnectionLimits { open: 100, pending: 40 }, ConnectionLimits { open: 20, pending: 5 })
     }
 
     fn counts(permits: &Permits) -> (usize, usize, usize) {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{broker::Broker, cluster::replica::Secrets, config::SrtSettings, socket::dual_stack};
 use kit::{
-    permits::{Most, Permits},
+    permits::{ConnectionLimits, Permits},
     rate::{ClientRates, Rate},
 };
 use proto::wire::srt::{
@@ -53,8 +53,8 @@ impl Listener {
     pub(crate) fn start(at: SocketAddr, broker: &Arc<Broker>, settings: &SrtSettings) -> io::Result<Self> {
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
         let (sockets, address) = bind(at, threads)?;
-        let most = |open| Most { open, pending: open };
-        let permits = Permits::new(most(CALLERS_MAX), most(CALLERS_PER_ADDRESS_MAX));
+        let limits = |open| ConnectionLimits { open, pending: open };
+        let permits = Permits::new(limits(CALLERS_MAX), limits(CALLERS_PER_ADDRESS_MAX));
         let (stop, main) = (CancellationToken::new(), Handle::current());
         let mut started = Self { address, threads: Vec::with_capacity(threads), stop: stop.clone().drop_guard() };
         let loopback = Loopback::get(threads).map_err(io::Error::other)?;
