@@ -20,7 +20,7 @@ use crate::{
     },
     config::{AuthMode, Config, DrainSettings, Region},
     hls::{Channels, Hls},
-    hooks::{Courier, Hooks},
+    hooks::{Hooks, JournalSender},
     http::{
         Services, {self},
     },
@@ -207,7 +207,7 @@ fn bind_region(region: Option<&Region>) -> anyhow::Result<Option<(link::Listener
 
 /// What the background tasks need besides the parts they share with requests.
 struct Background {
-    courier: Courier,
+    journal_sender: JournalSender,
     signs: mpsc::Receiver<watch::Input>,
     inboxes: Inboxes,
     link: Option<link::Listener>,
@@ -246,7 +246,7 @@ impl Background {
             replica: replica.clone(),
             metrics: metrics.clone(),
         };
-        let (hooks, courier) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
+        let (hooks, journal_sender) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
         let (budget, load) = (Budget::new(config.buffer_memory_bytes), Load::new(config.limits)?);
         let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
         let (gateway, inboxes) = Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link)
@@ -283,7 +283,7 @@ impl Background {
         let signaling = Signaling { broker: broker.clone(), webrtc };
         let tester = SourceTester::new(&config)?;
         let services = Services { tester, config, cluster, broker, signaling, hls, recordings, hooks, gateway };
-        Ok((web::Data::new(services), Self { courier, signs, inboxes, on_air, link }))
+        Ok((web::Data::new(services), Self { journal_sender, signs, inboxes, on_air, link }))
     }
 
     /// Reads what Redis knows, and starts the tasks.
@@ -312,7 +312,7 @@ impl Background {
             });
             tasks.spawn("other regions", stop.clone().run_until_cancelled_owned(serve).map(drop));
         }
-        tasks.spawn("hooks", self.courier.run(stop.clone()));
+        tasks.spawn("hooks", self.journal_sender.run(stop.clone()));
         tasks.spawn("nodes", watch::poll(keeper.clone(), srs.clone(), stop.clone()));
         let watch = Watch::new(keeper.clone(), srs.clone(), control.clone(), self.signs);
         tasks.spawn("node watch", watch.run(stop.clone()));

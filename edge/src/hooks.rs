@@ -3,7 +3,7 @@
 //!
 //! A hook is sent to the control-apis in turn (`forward`), and the response is returned unchanged. If none responds,
 //! [`core`] decides from the ticket alone. Such admissions and ends are applied to the replica, published to the other
-//! edges, and kept in the [`journal`] until the [`Courier`] can submit them to a control-api. While a client has a
+//! edges, and kept in the [`journal`] until the [`JournalSender`] can submit them to a control-api. While a client has a
 //! journal entry, its later hooks are journaled too, which preserves their order.
 
 pub mod core;
@@ -11,7 +11,7 @@ mod forward;
 pub mod journal;
 
 pub(crate) use forward::Answer;
-pub(crate) use journal::Courier;
+pub(crate) use journal::JournalSender;
 
 use self::core::{Bound, Facts, Held, No, Own, TrustedSecrets};
 use crate::{
@@ -99,7 +99,7 @@ pub(crate) struct Hooks {
 
 impl Hooks {
     /// The caller must run the returned courier.
-    pub(crate) fn new(control: Control, keeper: Keeper, kv: Kv) -> (Arc<Self>, Courier) {
+    pub(crate) fn new(control: Control, keeper: Keeper, kv: Kv) -> (Arc<Self>, JournalSender) {
         let (events, receiver) = mpsc::channel(EVENTS_MAX);
         let hooks = Arc::new(Self {
             control,
@@ -113,7 +113,7 @@ impl Hooks {
             unanswered: AtomicBool::new(false),
             slots: Semaphore::new(IN_FLIGHT_MAX),
         });
-        (hooks.clone(), Courier { hooks, kv, events: receiver, batch: BATCH_MAX })
+        (hooks.clone(), JournalSender { hooks, kv, events: receiver, batch: BATCH_MAX })
     }
 
     fn state<T>(&self, with: impl FnOnce(&mut State) -> T) -> T {

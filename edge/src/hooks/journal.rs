@@ -122,7 +122,7 @@ const REPUBLISHED_MAX: usize = 1_000;
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
-pub(crate) struct Courier {
+pub(crate) struct JournalSender {
     pub(super) hooks: Arc<Hooks>,
     pub(super) kv: Kv,
     pub(super) events: mpsc::Receiver<Event>,
@@ -130,7 +130,7 @@ pub(crate) struct Courier {
     pub(super) batch: usize,
 }
 
-impl Courier {
+impl JournalSender {
     /// Runs until `stop`, then tries once more.
     pub(crate) async fn run(mut self, stop: CancellationToken) {
         stop.run_until_cancelled(self.forever()).await;
