@@ -166,7 +166,7 @@ fn report(ports: &Ports, name: &'static str, failing: &mut bool, done: Result<()
 /// periodically for those left by other control-apis.
 async fn kick(jobs: Arc<Jobs>, stop: CancellationToken) {
     let mut failing = false;
-    let mut again = kicks::EVERY;
+    let mut again = kicks::POLL_INTERVAL;
     loop {
         let woken = tokio::select! {
             () = stop.cancelled() => return,
@@ -275,14 +275,14 @@ async fn end_edges(ports: &Ports, seen: &Mutex<Leases>) -> Result<(), Failure> {
     let signs = match signs(ports).await {
         Ok(signs) => signs,
         Err(error) => {
-            seen.lock().blind(clock::unix_ms());
+            seen.lock().restart_all(clock::unix_ms());
             return Err(error);
         }
     };
     if ports.health.is_isolated(clock::unix_ms()) {
-        seen.lock().blind(clock::unix_ms());
+        seen.lock().restart_all(clock::unix_ms());
     }
-    let gone = seen.lock().judge(&holding, &signs, clock::unix_ms());
+    let gone = seen.lock().lost_edges(&holding, &signs, clock::unix_ms());
     if gone.is_empty() || !ports.lease("edges", EDGES_LEASE).await {
         return Ok(());
     }

@@ -113,7 +113,7 @@ impl Nodes {
         let beat = match last.get(&info.id) {
             None => Beat::First,
             Some(known) if known.service == info.service => Beat::Same,
-            Some(known) if nodes::is_later_run(known, &info) => Beat::Restarted,
+            Some(known) if nodes::is_newer_instance(known, &info) => Beat::Restarted,
             Some(_) => return Beat::Stale,
         };
         last.insert(info.id.clone(), info);

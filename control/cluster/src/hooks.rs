@@ -17,7 +17,7 @@ use crate::{
     nodes::health_table::HealthTable,
     sessions::session_id,
 };
-use credentials::{Presented, presented, ticket_fits};
+use credentials::{Presented, presented, validate_ticket};
 use journal::Journal;
 use ports::HookPorts;
 use proto::{
@@ -30,14 +30,14 @@ use proto::{
 use std::sync::Arc;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Answered {
+pub enum HookOutcome {
     Accepted,
     /// The hook ended an unknown client, so nothing changed.
     Nothing,
     Refused(Refusal),
 }
 
-impl Answered {
+impl HookOutcome {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Accepted => "accepted",
@@ -61,8 +61,8 @@ impl<P: HookPorts> Hooks<P> {
     }
 
     /// Decides a hook. The node's secret and name were checked before.
-    pub async fn handle(&self, hook: &Hook) -> Answered {
-        let Ok((node, service, client)) = hook.origin() else { return Answered::Refused(Refusal::Malformed) };
+    pub async fn handle(&self, hook: &Hook) -> HookOutcome {
+        let Ok((node, service, client)) = hook.origin() else { return HookOutcome::Refused(Refusal::Malformed) };
         self.health.hook(&node, &service, self.ports.unix_ms());
         let from = ConnectionId { node, service, client };
         match hook.action {
@@ -72,7 +72,7 @@ impl<P: HookPorts> Hooks<P> {
             // Only the holder's end frees the stream. That of a rejected WHIP or busy SRT publisher is ignored.
             Action::OnUnpublish => match stream(hook) {
                 Ok(stream) => answered(self.end_publisher(hook, &from, Some(&stream)).await),
-                Err(_) => Answered::Nothing,
+                Err(_) => HookOutcome::Nothing,
             },
             Action::OnStop => answered(self.ports.close_client(&from, EndReason::ClientLeft).await),
             // This hook names no stream, so it ends everything that the connection held.
@@ -80,7 +80,7 @@ impl<P: HookPorts> Hooks<P> {
                 let published = self.end_publisher(hook, &from, None).await;
                 answered(self.ports.close_client(&from, EndReason::ClientLeft).await || published)
             }
-            Action::OnForward | Action::OnDvr | Action::OnHls => Answered::Accepted,
+            Action::OnForward | Action::OnDvr | Action::OnHls => HookOutcome::Accepted,
         }
     }
 
@@ -93,8 +93,8 @@ impl<P: HookPorts> Hooks<P> {
     }
 
     /// Logs a rejection, and queues any kick that it needs before SRS gets the response.
-    async fn answer(&self, hook: &Hook, from: &ConnectionId, decided: Result<(), Refusal>) -> Answered {
-        let Err(refusal) = decided else { return Answered::Accepted };
+    async fn answer(&self, hook: &Hook, from: &ConnectionId, decided: Result<(), Refusal>) -> HookOutcome {
+        let Err(refusal) = decided else { return HookOutcome::Accepted };
         if hook.refusal_needs_kick() {
             self.claims.kicks.enqueue_refused(from).await;
         }
@@ -103,7 +103,7 @@ impl<P: HookPorts> Hooks<P> {
         tracing::info!(action = hook.action.as_str(), node = %from.node, client = %from.client,
             stream = stream.as_ref().map_or("(no stream id)", StreamId::as_str), protocol = hook.protocol().as_str(),
             ip = %hook.ip.escape_debug(), reason = refusal.as_str(), "hook refused");
-        Answered::Refused(refusal)
+        HookOutcome::Refused(refusal)
     }
 
     /// Ends a connection's claim on this stream, or on all streams. Returns whether it had one.
@@ -111,7 +111,7 @@ impl<P: HookPorts> Hooks<P> {
         match self.claims.end(from, stream).await {
             Ok(ConnectionEnd { streams, provisional }) => {
                 if provisional && (stream.is_some() || streams > 0) {
-                    self.keep(hook, &from.node, self.ports.unix_ms()).await;
+                    self.append_to_journal(hook, &from.node, self.ports.unix_ms()).await;
                 }
                 streams > 0
             }
@@ -150,7 +150,7 @@ impl<P: HookPorts> Hooks<P> {
         let Arrival { from, stream, .. } = *arrival;
         let ticket = self.ports.open_ticket(text, Scope { node: &from.node, service: &from.service, stream })?;
         // Whether expiry matters depends on the claim.
-        ticket_fits(&ticket, Role::Publish, hook.param(), self.unix(), true)?;
+        validate_ticket(&ticket, Role::Publish, hook.param(), self.unix(), true)?;
         if let Some(accepted) = self.claims.confirm(arrival, &ticket).await? {
             self.accept(hook, accepted).await;
         }
@@ -177,14 +177,14 @@ impl<P: HookPorts> Hooks<P> {
     /// Announces an accepted publisher, and journals its hook if the claim is provisional.
     async fn accept(&self, hook: &Hook, accepted: Accepted) {
         if accepted.provisional {
-            self.keep(hook, &accepted.claim.from.node, accepted.claim.since_ms).await;
+            self.append_to_journal(hook, &accepted.claim.from.node, accepted.claim.since_ms).await;
         }
         self.claims.announce(accepted).await;
     }
 }
 
-const fn answered(known: bool) -> Answered {
-    if known { Answered::Accepted } else { Answered::Nothing }
+const fn answered(known: bool) -> HookOutcome {
+    if known { HookOutcome::Accepted } else { HookOutcome::Nothing }
 }
 
 fn stream(hook: &Hook) -> Result<StreamId, Refusal> {

@@ -39,7 +39,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// How long a new process waits for Redis before it decides node states. Redis may hold other probers' decisions.
 const WAIT_FOR_REDIS_MS: u64 = 2_000;
 /// How long edges have to move the publishers of a restarted node.
-const MOVED_WITHIN: Duration = Duration::from_millis(END_AFTER_MS);
+const FAILOVER_TIMEOUT: Duration = Duration::from_millis(END_AFTER_MS);
 /// Maximum concurrent probes for, and reports to, other control-apis.
 const REQUESTS_MAX: usize = 32;
 
@@ -78,23 +78,23 @@ impl<P: MonitorPorts> Monitor<P> {
         let now_ms = self.ports.unix_ms();
         let controls = &self.health.controls;
         let informed = controls.is_informed(now_ms);
-        let judges = informed || now_ms.saturating_sub(began_ms) >= WAIT_FOR_REDIS_MS;
+        let may_probe = informed || now_ms.saturating_sub(began_ms) >= WAIT_FOR_REDIS_MS;
         let enrolled = self.ports.enrolled();
         if self.health.retain(&enrolled) {
             self.health.mark_dirty();
         }
         for node in &enrolled {
-            let ours = judges && controls.is_ours(node, now_ms);
+            let ours = may_probe && controls.is_ours(node, now_ms);
             if self.health.is_new_to(node, ours)
                 && let Some(member) = self.fleet.member(node)
             {
                 // A new prober starts from the previous prober's state.
-                self.health.step(node, Input::JudgedElsewhere(member.state, member.service), now_ms);
+                self.health.step(node, Input::ProberVerdict(member.state, member.service), now_ms);
             }
-            if self.health.take_on(node, ours, now_ms) {
+            if self.health.set_prober(node, ours, now_ms) {
                 self.health.mark_dirty();
             }
-            let checked = self.health.run_of(node).is_some_and(|run| self.ports.is_checked(node, &run));
+            let checked = self.health.instance_of(node).is_some_and(|run| self.ports.is_checked(node, &run));
             self.feed(node, Input::Checked(checked), now_ms);
             if !informed {
                 self.feed(node, Input::Disconnected, now_ms);
@@ -123,7 +123,7 @@ impl<P: MonitorPorts> Monitor<P> {
                     self.ports.observe(Observation::Changed(to, cause, silent_ms));
                     self.changed(node, from, to, cause);
                 }
-                Output::NewRun(service) => self.restarted(node, service, now_ms),
+                Output::NewInstance(service) => self.restarted(node, service, now_ms),
                 Output::AskAnother => self.ask_another(node, now_ms),
                 Output::EndOrphans => self.end_orphans(node),
                 Output::Probe => {}
@@ -157,13 +157,13 @@ impl<P: MonitorPorts> Monitor<P> {
         let (this, node) = (Arc::clone(self), node.clone());
         // One task per instance, so bounded by the rate of restarts.
         self.ports.spawn(async move {
-            sleep(MOVED_WITHIN).await;
+            sleep(FAILOVER_TIMEOUT).await;
             // After another restart, the other instances would include the running one.
-            let running = this.ports.probe(&node).await.and_then(Result::ok).or_else(|| this.health.run_of(&node));
+            let running = this.ports.probe(&node).await.and_then(Result::ok).or_else(|| this.health.instance_of(&node));
             if running.is_some_and(|running| running != service) || this.journal.is_pending(&this.ports).await {
                 return;
             }
-            if let Err(error) = this.claims.end_other_runs(&node, &service).await {
+            if let Err(error) = this.claims.end_other_instances(&node, &service).await {
                 tracing::warn!(%error, %node, "cannot release a restarted node's claims; leaving them to reconciliation");
             }
         });
@@ -178,7 +178,7 @@ impl<P: MonitorPorts> Monitor<P> {
         self.ports.spawn(async move {
             if let Some(answer) = this.ports.probe(&node).await {
                 let outcome = answer.as_ref().map_or_else(|outcome| *outcome, |_| ProbeOutcome::Answered);
-                if let Some(service) = answer.ok().or_else(|| this.health.run_of(&node)) {
+                if let Some(service) = answer.ok().or_else(|| this.health.instance_of(&node)) {
                     this.feed(&node, Input::Report(Witness::Prober, service, outcome), this.ports.unix_ms());
                 }
             }
@@ -187,7 +187,7 @@ impl<P: MonitorPorts> Monitor<P> {
     }
 }
 
-const AT_ONCE: usize = 32;
+const CONCURRENCY: usize = 32;
 /// A newer client may still be waiting for its hook.
 const SETTLED_SECONDS: f64 = 3.0;
 
@@ -198,7 +198,7 @@ impl<P: MonitorPorts> Monitor<P> {
         let (this, node) = (Arc::clone(self), node.clone());
         self.ports.spawn(async move {
             if !this.journal.is_pending(&this.ports).await
-                && let Err(error) = this.claims.end_run(&node, &service).await
+                && let Err(error) = this.claims.end_instance(&node, &service).await
             {
                 tracing::warn!(%error, %node, "cannot end a lost node's sessions; will retry");
             }
@@ -242,7 +242,7 @@ impl<P: MonitorPorts> Monitor<P> {
             self.claims.kicks.wait_gone(client).await;
             self.ports.close_client(client, reason).await;
         };
-        stream::iter(&orphans).for_each_concurrent(AT_ONCE, gone).await;
+        stream::iter(&orphans).for_each_concurrent(CONCURRENCY, gone).await;
         Ok(orphans.len())
     }
 
@@ -290,7 +290,7 @@ impl<P: MonitorPorts> Monitor<P> {
 
     /// Tells the node's prober that this process saw a new instance.
     fn report_restart(self: &Arc<Self>, node: &NodeId, now_ms: u64) {
-        if let Some((service, by)) = self.health.run_of(node).zip(self.health.controls.caller()) {
+        if let Some((service, by)) = self.health.instance_of(node).zip(self.health.controls.caller()) {
             self.forward(node, by, NodeReport { service, met: ProbeOutcome::OtherRun }, now_ms);
         }
     }

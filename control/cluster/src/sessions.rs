@@ -52,20 +52,21 @@ pub struct Leases(BTreeMap<EdgeId, Seen>);
 
 #[derive(Debug, Clone, Copy)]
 struct Seen {
-    sign_ms: u64,
+    heartbeat_ms: u64,
     at_ms: u64,
 }
 
 impl Leases {
     /// Takes the edges that hold sessions and each edge's last heartbeat. Returns those whose lease has expired.
-    pub fn judge(&mut self, holding: &[EdgeId], signs: &BTreeMap<EdgeId, u64>, now_ms: u64) -> Vec<EdgeId> {
+    pub fn lost_edges(&mut self, holding: &[EdgeId], heartbeats: &BTreeMap<EdgeId, u64>, now_ms: u64) -> Vec<EdgeId> {
         self.0.retain(|edge, _| holding.contains(edge));
         let mut gone = Vec::new();
         for edge in holding {
-            let sign_ms = signs.get(edge).copied();
-            let seen = self.0.entry(edge.clone()).or_insert(Seen { sign_ms: sign_ms.unwrap_or(0), at_ms: now_ms });
-            if let Some(sign_ms) = sign_ms.filter(|sign_ms| *sign_ms != seen.sign_ms) {
-                *seen = Seen { sign_ms, at_ms: now_ms };
+            let heartbeat_ms = heartbeats.get(edge).copied();
+            let seen =
+                self.0.entry(edge.clone()).or_insert(Seen { heartbeat_ms: heartbeat_ms.unwrap_or(0), at_ms: now_ms });
+            if let Some(heartbeat_ms) = heartbeat_ms.filter(|heartbeat_ms| *heartbeat_ms != seen.heartbeat_ms) {
+                *seen = Seen { heartbeat_ms, at_ms: now_ms };
             }
             if now_ms.saturating_sub(seen.at_ms) >= EDGE_LEASE_SECONDS.saturating_mul(1_000) {
                 gone.push(edge.clone());
@@ -75,7 +76,7 @@ impl Leases {
     }
 
     /// Restarts every lease, because the heartbeats could not be read.
-    pub fn blind(&mut self, now_ms: u64) {
+    pub fn restart_all(&mut self, now_ms: u64) {
         self.0.values_mut().for_each(|seen| seen.at_ms = now_ms);
     }
 }
@@ -93,13 +94,13 @@ mod tests {
         let mut leases = Leases::default();
         let (holding, sign) =
             ([edge("a"), edge("b")], |a: u64, b: u64| BTreeMap::from([(edge("a"), a), (edge("b"), b)]));
-        assert!(leases.judge(&holding, &sign(1, 1), 0).is_empty());
-        assert!(leases.judge(&holding, &sign(2, 1), 10_000).is_empty());
-        assert_eq!(leases.judge(&holding, &sign(3, 1), 15_000), [edge("b")]);
-        assert_eq!(leases.judge(&[edge("b")], &BTreeMap::new(), 16_000), [edge("b")], "signed off, or flushed");
-        assert!(leases.judge(&[], &BTreeMap::new(), 17_000).is_empty());
+        assert!(leases.lost_edges(&holding, &sign(1, 1), 0).is_empty());
+        assert!(leases.lost_edges(&holding, &sign(2, 1), 10_000).is_empty());
+        assert_eq!(leases.lost_edges(&holding, &sign(3, 1), 15_000), [edge("b")]);
+        assert_eq!(leases.lost_edges(&[edge("b")], &BTreeMap::new(), 16_000), [edge("b")], "signed off, or flushed");
+        assert!(leases.lost_edges(&[], &BTreeMap::new(), 17_000).is_empty());
         assert!(
-            leases.judge(&[edge("b")], &BTreeMap::new(), 18_000).is_empty(),
+            leases.lost_edges(&[edge("b")], &BTreeMap::new(), 18_000).is_empty(),
             "it holds some again: its time begins anew"
         );
     }
@@ -108,9 +109,9 @@ mod tests {
     fn leases_do_not_expire_while_heartbeats_are_unreadable() {
         let mut leases = Leases::default();
         let holding = [edge("a")];
-        assert!(leases.judge(&holding, &BTreeMap::from([(edge("a"), 1)]), 0).is_empty());
-        leases.blind(60_000);
-        assert!(leases.judge(&holding, &BTreeMap::from([(edge("a"), 1)]), 61_000).is_empty());
-        assert_eq!(leases.judge(&holding, &BTreeMap::from([(edge("a"), 1)]), 75_000), holding);
+        assert!(leases.lost_edges(&holding, &BTreeMap::from([(edge("a"), 1)]), 0).is_empty());
+        leases.restart_all(60_000);
+        assert!(leases.lost_edges(&holding, &BTreeMap::from([(edge("a"), 1)]), 61_000).is_empty());
+        assert_eq!(leases.lost_edges(&holding, &BTreeMap::from([(edge("a"), 1)]), 75_000), holding);
     }
 }

@@ -17,8 +17,8 @@ use actix_web::{
     web::{self, Data},
 };
 use cluster::{
-    hooks::{Answered, Hooks, Refusal},
-    nodes::heartbeat_validation::{Unfit, Verdict},
+    hooks::{HookOutcome, Hooks, Refusal},
+    nodes::heartbeat_validation::{InvalidHeartbeat, Verdict},
 };
 use kit::clock;
 use proto::{
@@ -64,9 +64,9 @@ pub async fn srs(
     let answered = hooks.handle(&hook).await;
     metrics.media.hook(hook.action, answered, began.elapsed());
     Ok(match answered {
-        Answered::Refused(refusal) => no(refusal),
-        Answered::Accepted | Answered::Nothing if hook.action == Action::OnForward => reply(FORWARD),
-        Answered::Accepted | Answered::Nothing => reply(YES),
+        HookOutcome::Refused(refusal) => no(refusal),
+        HookOutcome::Accepted | HookOutcome::Nothing if hook.action == Action::OnForward => reply(FORWARD),
+        HookOutcome::Accepted | HookOutcome::Nothing => reply(YES),
     })
 }
 
@@ -136,7 +136,7 @@ async fn take(heartbeats: &Heartbeats, node: &NodeId, beat: Heartbeat) -> Result
             heartbeats.accept(info).await;
             Ok(reply(YES))
         }
-        Err(Unfit { verdict, why }) => {
+        Err(InvalidHeartbeat { verdict, why }) => {
             count(&heartbeats.ports, verdict);
             heartbeats.reject(node, &why).await;
             if verdict == Verdict::Name {

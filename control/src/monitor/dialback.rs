@@ -11,8 +11,8 @@ use crate::{
 use cluster::{
     claims::ports::NodeError,
     nodes::dialback::{
-        RTMP_HELLO_BYTES, api_says, check, rtmp_answers, rtmp_hello, srt_answers, srt_hello, stun_answers, stun_hello,
-        version_check,
+        RTMP_HELLO_BYTES, check, check_api_identity, check_rtmp_response, check_srt_response, check_stun_response,
+        rtmp_hello, srt_hello, stun_hello, version_check,
     },
 };
 use futures_util::{StreamExt as _, stream};
@@ -109,7 +109,9 @@ impl Dialback {
             }
             Ok(Versions { head, data }) => {
                 let version = if data.version.is_empty() { &info.version } else { &data.version };
-                let says = api_says(&head, &info.id, &info.service).map(|()| "").map_err(|why| format!("{at}: {why}"));
+                let says = check_api_identity(&head, &info.id, &info.service)
+                    .map(|()| "")
+                    .map_err(|why| format!("{at}: {why}"));
                 vec![version_check(version, allow_unknown), check("api", says)]
             }
         }
@@ -145,7 +147,7 @@ async fn rtmp(at: &str) -> Result<&'static str, String> {
     let hello: [u8; RTMP_HELLO_BYTES] = rtmp_hello();
     stream.write_all(&hello).await.map_err(|error| reason(&error))?;
     let first = stream.read_u8().await.map_err(|_| "it hangs up on an RTMP handshake".to_owned())?;
-    rtmp_answers(first).map(|()| "")
+    check_rtmp_response(first).map(|()| "")
 }
 
 /// Sends a datagram and returns the response, or `None` on timeout. The socket is connected, so that a closed port causes an error.
@@ -173,13 +175,13 @@ async fn srt(at: &str) -> Result<&'static str, String> {
     let socket = u32::from_be_bytes(kit::random::bytes()) | 1;
     let answer = datagram(at, &srt_hello(socket), INDUCTION_TIMEOUT).await?;
     let answer = answer.ok_or("no answer to an SRT induction within 1 s")?;
-    srt_answers(&answer, socket).map(|()| "")
+    check_srt_response(&answer, socket).map(|()| "")
 }
 
 async fn rtc(at: &str) -> Result<&'static str, String> {
     let transaction = kit::random::bytes();
     match datagram(at, &stun_hello(&transaction), UDP_ERROR_TIMEOUT).await? {
-        Some(answer) => stun_answers(&answer, &transaction).map(|()| ""),
+        Some(answer) => check_stun_response(&answer, &transaction).map(|()| ""),
         None => Ok("UDP port not verified: SRS answers STUN only for its own sessions"),
     }
 }

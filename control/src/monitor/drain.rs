@@ -62,7 +62,7 @@ impl Drains {
         let now = crate::clock::now();
         let enrolled = self.ports.nodes.enrolments();
         let due = enrolled.values().filter(|node| node.drain_deadline.is_some_and(|deadline| deadline <= now));
-        let ours = due.map(|node| &node.id).filter(|node| self.ports.health.is_judged(node));
+        let ours = due.map(|node| &node.id).filter(|node| self.ports.health.is_prober_of(node));
         for ended in join_all(ours.map(|node| self.batch(node))).await {
             ended?;
         }

@@ -10,7 +10,7 @@ use cluster::{
         enrolment::Enrolment,
         health::Input,
         heartbeat::{VersionVerdict, version},
-        heartbeat_validation::{Unfit, Verdict, fits, reported_addresses},
+        heartbeat_validation::{InvalidHeartbeat, Verdict, fits, reported_addresses},
     },
 };
 use kit::{
@@ -116,9 +116,9 @@ pub struct Heartbeats {
 
 impl Heartbeats {
     /// Checks a heartbeat of the authenticated `node`, and completes what its SRS version does not send.
-    pub async fn validate(&self, node: &NodeId, mut beat: Heartbeat) -> Result<NodeInfo, Unfit> {
+    pub async fn validate(&self, node: &NodeId, mut beat: Heartbeat) -> Result<NodeInfo, InvalidHeartbeat> {
         let now_ms = clock::unix_ms();
-        let unfit = |verdict, why: String| Unfit { verdict, why };
+        let unfit = |verdict, why: String| InvalidHeartbeat { verdict, why };
         if !beat.server.is_empty() && beat.server != node.as_str() {
             let why = format!("its `server_id` is {}, but it uses the secret of {node}", printable_id(&beat.server));
             return Err(unfit(Verdict::Name, why));

@@ -27,7 +27,7 @@ impl ReconcilePorts for Ports {
         self.sessions.confirm(id);
     }
 
-    fn has_whole_table(&self) -> bool {
+    fn has_complete_table(&self) -> bool {
         self.sessions.ready()
     }
 
@@ -94,7 +94,7 @@ impl ReconcilePorts for Ports {
         let [found, numbers @ ..] =
             <[_; 3]>::try_from(replies.map_err(unavailable)?).map_err(|_| unavailable(KvError::Shape))?;
         let contents = match found.text() {
-            Some(WHOLE) => Contents::Whole,
+            Some(WHOLE) => Contents::Complete,
             Some(BEHIND) => Contents::Behind,
             _ => Contents::Lost,
         };
@@ -105,14 +105,14 @@ impl ReconcilePorts for Ports {
         self.kv.one(Cmd::del(keys::FILLED)).await.map(drop).map_err(unavailable)
     }
 
-    async fn mark_redis_whole(&self, events: u64) -> Result<(), RedisUnavailable> {
+    async fn mark_redis_complete(&self, events: u64) -> Result<(), RedisUnavailable> {
         let skip = Cmd::on("INCRBY", keys::EVENTS_NUMBER).num(events);
         self.kv.run(vec![skip, Cmd::set(keys::FILLED, WHOLE, None)]).await.map(drop).map_err(unavailable)
     }
 
-    async fn refill_rights(&self, lost: bool, whole_ms: u64) -> Result<usize, Failure> {
+    async fn refill_rights(&self, lost: bool, complete_ms: u64) -> Result<usize, Failure> {
         self.refill_changes().await?;
-        self.refill_tokens(lost, whole_ms).await
+        self.refill_tokens(lost, complete_ms).await
     }
 
     fn count_refill(&self) {
@@ -139,7 +139,7 @@ impl Ports {
     }
 
     /// Restores all unexpired tokens, and returns their number.
-    async fn refill_tokens(&self, lost: bool, whole_ms: u64) -> Result<usize, Failure> {
+    async fn refill_tokens(&self, lost: bool, complete_ms: u64) -> Result<usize, Failure> {
         let (mut after, mut count) = (None, 0_usize);
         loop {
             let rows = tokens::unexpired(&self.pg, after, BATCH).await?;
@@ -149,7 +149,7 @@ impl Ports {
             for row in &rows {
                 if row.revoked_at.is_some() {
                     commands.extend(cache::revocation(row));
-                } else if !lost || !row.single_use || is_new(row, whole_ms) {
+                } else if !lost || !row.single_use || is_new(row, complete_ms) {
                     commands.push(cache::token(&row.id, cache::unix(row.expires_at)));
                 } else {
                     commands.push(cache::spent(&row.id, cache::unix(row.expires_at)));
@@ -163,7 +163,7 @@ impl Ports {
     }
 }
 
-/// Whether it was issued since this process last saw Redis intact. False if it never has (`whole_ms` is 0).
-fn is_new(token: &Token, whole_ms: u64) -> bool {
-    whole_ms > 0 && token.created_at.unix_timestamp_nanos() / 1_000_000 >= i128::from(whole_ms)
+/// Whether it was issued since this process last saw Redis intact. False if it never has (`complete_ms` is 0).
+fn is_new(token: &Token, complete_ms: u64) -> bool {
+    complete_ms > 0 && token.created_at.unix_timestamp_nanos() / 1_000_000 >= i128::from(complete_ms)
 }

@@ -120,7 +120,7 @@ async fn a_flushed_redis_is_filled_again() {
     // A token that came after Redis was last seen whole counts as one that Redis never had.
     let used_ms = clock::unix_ms();
     until("Redis is seen whole", async || {
-        (control.parts.jobs.reconciler.whole_ms.load(std::sync::atomic::Ordering::Relaxed) > used_ms).then_some(())
+        (control.parts.jobs.reconciler.complete_ms.load(std::sync::atomic::Ordering::Relaxed) > used_ms).then_some(())
     })
     .await;
 

@@ -166,7 +166,7 @@ async fn the_dial_back_of_one_run_does_not_count_for_the_next() {
     joined(control, &admin).await;
     node.restart("run2");
     until("the probe sees the restart", async || {
-        control.parts.ports.health.run_of(&node.id()).filter(|run| *run == node.service())
+        control.parts.ports.health.instance_of(&node.id()).filter(|run| *run == node.service())
     })
     .await;
     let answered = "keystone_control_node_probe_seconds_count{outcome=\"answered\"}";

@@ -235,7 +235,7 @@ async fn a_failover_that_is_written_after_its_session_ended_is_kicked() {
     let session = scene.live("c1").await.session;
     let failover = published(&scene, &second, session, 2, "c2", kit::clock::unix_ms() - 1_000);
     second.connect("c2", scene.stream.as_str(), true, 1);
-    control.parts.jobs.claims.end_run(&scene.node.id(), &scene.node.service()).await.unwrap();
+    control.parts.jobs.claims.end_instance(&scene.node.id(), &scene.node.service()).await.unwrap();
     scene.edge.post(control, "/internal/v1/journal", &json!({ "entries": [failover] })).await.is(204);
     let queued = count(&scene, "SELECT count(*) FROM owed_kicks WHERE client_id = 'c2'").await;
     assert!(queued == 1 || second.kicked() == ["c2"], "without waiting for the reconciliation");

@@ -136,7 +136,7 @@ async fn the_broadcast_and_its_viewers_survive_a_lost_node() {
     let opened = json!({ "edge": edge.id(), "opened": [super::edge_sessions::viewer(&scene, viewer)] });
     edge.post(control, "/internal/v1/sessions", &opened).await.is(200);
     let second = Node::second(control).await;
-    control.parts.jobs.claims.end_run(&scene.node.id(), &scene.node.service()).await.unwrap();
+    control.parts.jobs.claims.end_instance(&scene.node.id(), &scene.node.service()).await.unwrap();
     let returned = edge.admit(control, &scene.stream, &second, &scene.key).await;
     assert_eq!(second.hook(control, &second.publish(&returned, "c2")).await, 0);
     assert_eq!(scene.show("").await["live"]["viewers"], 1);

@@ -96,7 +96,7 @@ async fn a_redis_that_fell_back_in_time_gives_no_revoked_or_used_right_back() {
     assert_eq!(node.hook(control, &node.unpublish(&other.stream.id, "c2")).await, 0);
     // Seen whole by the job that fills it, behind the last token.
     let issued_ms = kit::clock::unix_ms() + 1_000;
-    let whole = &control.parts.jobs.reconciler.whole_ms;
+    let whole = &control.parts.jobs.reconciler.complete_ms;
     until("Redis is whole", async || (whole.load(std::sync::atomic::Ordering::Relaxed) > issued_ms).then_some(()))
         .await;
     control.parts.ports.kv.one(Cmd::new("SAVE")).await.unwrap();

@@ -212,7 +212,7 @@ async fn prober_cut(sim: &Sim) {
         let n = w.dice.index(count);
         let id = w.nodes[n].id.clone();
         let prober = (0..w.controls.len())
-            .find(|c| w.life(Proc::C(*c)).is_some() && w.controls[*c].health.is_judged(&id))
+            .find(|c| w.life(Proc::C(*c)).is_some() && w.controls[*c].health.is_prober_of(&id))
             .unwrap_or(0);
         w.seen("node cut off from its prober only");
         (prober, n)

@@ -316,7 +316,7 @@ impl Pg {
             Which::Credential(credential) => self.end_where(|_, claim| claim.credential == *credential),
             Which::Node(node, None) => self.end_where(|_, claim| node_of(claim) == Some(node)),
             Which::Node(node, Some(service)) => self.end_where(|_, claim| rules::lost(claim, node, service)),
-            Which::Run(node, service) => self.end_run(node, service),
+            Which::Run(node, service) => self.end_instance(node, service),
         };
         for over in &mut all {
             over.reconnect_ms = self.finish(&over.stream, over.epoch, reason, now);
@@ -328,7 +328,7 @@ impl Pg {
     }
 
     /// Frees what one run of a node held.
-    fn end_run(&mut self, node: &NodeId, service: &ServiceId) -> Vec<Ended> {
+    fn end_instance(&mut self, node: &NodeId, service: &ServiceId) -> Vec<Ended> {
         let all = self.end_where(|_, claim| match &claim.state {
             State::Free { .. } => false,
             State::Reserved { node: n, service: s, .. } => n == node && s == service,

@@ -22,7 +22,7 @@ use proto::{
 use std::time::Duration;
 
 /// Maximum concurrent announcements or session closes. Each takes two round trips to Redis.
-const AT_ONCE: usize = 32;
+const CONCURRENCY: usize = 32;
 
 impl<P: Ports> Claims<P> {
     /// Announces an accepted publisher, after the end of any that it evicted.
@@ -54,7 +54,7 @@ impl<P: Ports> Claims<P> {
 
     /// Announces several ends concurrently.
     pub(super) async fn announce_ends(&self, all: &[Ended], reason: EndReason) {
-        stream::iter(all).for_each_concurrent(AT_ONCE, |claim| self.announce_end(claim, reason)).await;
+        stream::iter(all).for_each_concurrent(CONCURRENCY, |claim| self.announce_end(claim, reason)).await;
     }
 
     /// Announces the end of a publisher that the claim store may not know. Its encoder may have been lost, so the
@@ -79,7 +79,7 @@ impl<P: Ports> Claims<P> {
 
     /// Ends all claims and sessions of a node instance. One statement releases the claims, so a second caller gets
     /// none.
-    pub async fn end_run(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
+    pub async fn end_instance(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         let reason = EndReason::NodeLost;
         let ended = self.ports.store().end(Which::Run(node, service), reason).await?;
         self.ports.count_claims("lost", ended.len());
@@ -92,7 +92,7 @@ impl<P: Ports> Claims<P> {
     }
 
     /// Ends the claims and sessions of all other instances of a node.
-    pub async fn end_other_runs(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
+    pub async fn end_other_instances(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         let ended = self.end_all(Which::Node(node, Some(service)), EndReason::NodeLost).await?;
         self.ports.count_claims("lost", ended);
         self.ports.store().remove_kicks_of_other_runs(node, service).await?;
@@ -173,7 +173,7 @@ impl<P: Ports> Claims<P> {
         }
         self.announce_ends(&publishers, reason).await;
         let close = |known: &Known| self.ports.close_session(known.session.id, reason);
-        stream::iter(&viewers).for_each_concurrent(AT_ONCE, close).await;
+        stream::iter(&viewers).for_each_concurrent(CONCURRENCY, close).await;
         let count = publishers.iter().filter(|claim| claim.live).count().saturating_add(viewers.len());
         if count > 0 {
             self.kicks.pending(count);

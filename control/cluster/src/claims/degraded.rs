@@ -24,7 +24,7 @@ use std::{
 
 /// How long degraded mode lasts after a statement finds the store unavailable, so that not every publisher has to wait
 /// for a timeout.
-const LASTS_MS: u64 = 1_000;
+const DEGRADED_MS: u64 = 1_000;
 /// Maximum number of revoked tokens in memory. At the limit, expired ones are evicted.
 const REVOKED_MAX: usize = 100_000;
 
@@ -49,7 +49,7 @@ impl DegradedMode {
     pub fn observe_error(&self, error: &StoreError, now_ms: u64) -> bool {
         let unavailable = matches!(error, StoreError::Unavailable(_));
         if unavailable {
-            self.until_ms.store(now_ms.saturating_add(LASTS_MS), Ordering::Relaxed);
+            self.until_ms.store(now_ms.saturating_add(DEGRADED_MS), Ordering::Relaxed);
         }
         unavailable
     }

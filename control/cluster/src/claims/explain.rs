@@ -67,7 +67,7 @@ pub fn explained(route: &mut Route, known: &Known<'_>) {
     route.refusal = decision.refusal.map(|refusal| refusal.to_string());
     route.membership = Some(known.nodes.version);
     route.bound_percent = Some(policy.bound_percent);
-    route.why = Some(words(route));
+    route.why = Some(summary(route));
 }
 
 /// The relays of a stream in each region but that of its node.
@@ -123,7 +123,7 @@ fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) ->
 }
 
 /// A human-readable summary.
-fn words(route: &Route) -> String {
+fn summary(route: &Route) -> String {
     let Some(choice) = &route.choice else {
         let why = route.refusal.as_deref().unwrap_or("no node is available");
         return match &route.placement {

@@ -318,15 +318,15 @@ pub const fn stays(claimed_ms: u64, journaled_ms: u64) -> bool {
 
 /// The session id of a direct publisher in degraded mode. Every replay of its hook derives the same one.
 pub fn session_of(from: &ConnectionId, at_ms: u64) -> SessionId {
-    drawn("session", from, "", at_ms)
+    derive_id("session", from, "", at_ms)
 }
 
 /// The broadcast id for a journaled publish hook. Every replay derives the same one, which reveals duplicates.
 pub fn broadcast_of(from: &ConnectionId, stream: &StreamId, at_ms: u64) -> BroadcastId {
-    BroadcastId::from_uuid(drawn("broadcast", from, stream.as_str(), at_ms).uuid())
+    BroadcastId::from_uuid(derive_id("broadcast", from, stream.as_str(), at_ms).uuid())
 }
 
-fn drawn(what: &str, from: &ConnectionId, stream: &str, at_ms: u64) -> SessionId {
+fn derive_id(what: &str, from: &ConnectionId, stream: &str, at_ms: u64) -> SessionId {
     // Ids cannot contain a newline.
     let text = format!("{what}\n{}\n{}\n{}\n{stream}\n{at_ms}", from.node, from.service, from.client);
     let [a, b, c, d, e, f, g, h, i, j, ..] = sha256(text.as_bytes());

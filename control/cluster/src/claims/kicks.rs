@@ -9,31 +9,31 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use tokio::{sync::Notify, time::timeout};
 
 /// How often the queue is polled without a wake-up.
-pub const EVERY: Duration = Duration::from_secs(1);
+pub const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const BATCH: u8 = 32;
 /// SRS keeps a rejected WHIP session while it reads our response. An earlier kick would end a session that it is about
 /// to reject.
-const AFTER_REFUSAL: Duration = Duration::from_millis(200);
+const REFUSAL_DELAY: Duration = Duration::from_millis(200);
 /// How long a takeover waits for a kicked client to disconnect. SRS needs a few milliseconds, or up to 3 s for
 /// HTTP-FLV.
-const LET_GO_MAX: Duration = Duration::from_millis(3_500);
+const DISCONNECT_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// How often a kicked client is polled.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const DISCONNECT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// An older publisher predates the request that its node dropped, because edges give up after 4.5 s.
 const LEFTOVER_SECONDS_MAX: f64 = 5.0;
-const UNWRITTEN_MAX: usize = 1024;
+const UNQUEUED_MAX: usize = 1024;
 
 /// Ends connections at media nodes, and remembers those that could not be queued.
 #[derive(Debug)]
 pub struct Kicks<P> {
     ports: P,
     wake: Notify,
-    unwritten: Mutex<VecDeque<ConnectionId>>,
+    unqueued: Mutex<VecDeque<ConnectionId>>,
 }
 
 impl<P: Ports> Kicks<P> {
     pub fn new(ports: P) -> Self {
-        Self { ports, wake: Notify::new(), unwritten: Mutex::default() }
+        Self { ports, wake: Notify::new(), unqueued: Mutex::default() }
     }
 
     /// Queues kicks and wakes the worker.
@@ -59,21 +59,21 @@ impl<P: Ports> Kicks<P> {
 
     /// Keeps a kick in memory because it could not be queued. At the limit, the oldest is dropped.
     pub fn remember(&self, client: ConnectionId) {
-        let mut unwritten = self.unwritten.lock();
-        if unwritten.len() >= UNWRITTEN_MAX
-            && let Some(oldest) = unwritten.pop_front()
+        let mut unqueued = self.unqueued.lock();
+        if unqueued.len() >= UNQUEUED_MAX
+            && let Some(oldest) = unqueued.pop_front()
         {
             tracing::warn!(node = %oldest.node, client = %oldest.client, "kick dropped: too many are waiting for the database");
             self.ports.count_kick("given_up");
         }
-        unwritten.push_back(client);
+        unqueued.push_back(client);
     }
 
     /// Takes a batch of the oldest, skipping those of `unreachable` nodes.
-    fn take_unwritten(&self, unreachable: &[NodeId]) -> Vec<ConnectionId> {
-        let mut unwritten = self.unwritten.lock();
+    fn take_unqueued(&self, unreachable: &[NodeId]) -> Vec<ConnectionId> {
+        let mut unqueued = self.unqueued.lock();
         let mut taken = Vec::new();
-        unwritten.retain(|client| {
+        unqueued.retain(|client| {
             let stays = taken.len() >= usize::from(BATCH) || unreachable.contains(&client.node);
             if !stays {
                 taken.push(client.clone());
@@ -86,7 +86,7 @@ impl<P: Ports> Kicks<P> {
     /// Queues the kick of a rejected client. Call it before responding to the hook.
     pub async fn enqueue_refused(&self, client: &ConnectionId) {
         if let Err(error) =
-            self.ports.store().enqueue_kicks(std::slice::from_ref(client), "refused", AFTER_REFUSAL).await
+            self.ports.store().enqueue_kicks(std::slice::from_ref(client), "refused", REFUSAL_DELAY).await
         {
             tracing::warn!(%error, node = %client.node, "cannot queue a kick; keeping it in memory");
             self.remember(client.clone());
@@ -125,10 +125,10 @@ impl<P: Ports> Kicks<P> {
     pub async fn wait_gone(&self, client: &ConnectionId) {
         let gone = async {
             while let Ok(Some(_)) | Err(NodeError::Unavailable(_)) = self.ports.client(client).await {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(DISCONNECT_POLL_INTERVAL).await;
             }
         };
-        if timeout(LET_GO_MAX, gone).await.is_err() {
+        if timeout(DISCONNECT_TIMEOUT, gone).await.is_err() {
             tracing::warn!(node = %client.node, client = %client.client, "kicked client is still connected");
         }
     }
@@ -154,19 +154,19 @@ impl<P: Ports> Kicks<P> {
 
     /// Executes the due kicks, and returns the delay until the next run. `woken`: a notification triggered this run.
     pub async fn run_once(&self, woken: bool) -> (Duration, Result<(), StoreError>) {
-        let done = self.carry_out().await;
+        let done = self.execute_due().await;
         let again = match &done {
             Ok(due) if *due >= usize::from(BATCH) => Duration::ZERO,
-            Ok(_) | Err(_) if woken => AFTER_REFUSAL,
-            Ok(_) | Err(_) => EVERY,
+            Ok(_) | Err(_) if woken => REFUSAL_DELAY,
+            Ok(_) | Err(_) => POLL_INTERVAL,
         };
         (again, done.map(|_| ()))
     }
 
-    async fn carry_out(&self) -> Result<usize, StoreError> {
+    async fn execute_due(&self) -> Result<usize, StoreError> {
         let unreachable = self.ports.unreachable();
         // Concurrently, so that an unresponsive node does not delay the others.
-        let tries = self.take_unwritten(&unreachable).into_iter().map(|client| async move {
+        let tries = self.take_unqueued(&unreachable).into_iter().map(|client| async move {
             if !self.kick(&client).await {
                 self.remember(client);
             }

@@ -86,7 +86,7 @@ pub fn member(member: &node::Member) -> Member {
 
 /// A decision with its inputs, so that it can be explained.
 #[derive(Debug, Clone)]
-pub struct Decided {
+pub struct PlacementDecision {
     pub nodes: std::sync::Arc<Nodes>,
     /// Each node's load. A missing node has none.
     pub loads: BTreeMap<NodeId, Load>,
@@ -98,9 +98,9 @@ pub fn decided(
     loads: BTreeMap<NodeId, Load>,
     stream: &StreamId,
     policy: &Policy<'_>,
-) -> Decided {
+) -> PlacementDecision {
     let decision = decide(&nodes.ring, &loads, stream.as_str().as_bytes(), policy);
-    Decided { nodes, loads, decision }
+    PlacementDecision { nodes, loads, decision }
 }
 
 /// The bound that a claim checks atomically against a node's stream count: ⌈[`placement::BOUND_PERCENT`] % of its
@@ -115,7 +115,7 @@ pub struct Room {
     pub limit: Option<u32>,
 }
 
-impl Decided {
+impl PlacementDecision {
     /// The nodes to try, in order: the eligible ones that the edge proposes, or else our own candidates.
     pub fn order(&self, proposed: &[ProposedNode]) -> Vec<ProposedNode> {
         let fit = |entry: &&ProposedNode| {
@@ -155,22 +155,22 @@ impl Decided {
     }
 
     /// Explains why no node is available: lists each that was skipped, or proposed with an outdated instance.
-    pub fn why_none(&self, proposed: &[ProposedNode]) -> String {
-        let mut words: Vec<String> =
+    pub fn no_node_reason(&self, proposed: &[ProposedNode]) -> String {
+        let mut reasons: Vec<String> =
             self.decision.passed_over.iter().map(|passed| format!("{} {}", passed.node, passed.reason)).collect();
         for entry in proposed {
             match self.nodes.runs.get(&entry.node) {
                 _ if self.nodes.ring.member(&entry.node).is_none() => {
-                    words.push(format!("{} is not enrolled", entry.node));
+                    reasons.push(format!("{} is not enrolled", entry.node));
                 }
-                Some(run) if *run != entry.service => words.push(format!("{} was restarted", entry.node)),
+                Some(run) if *run != entry.service => reasons.push(format!("{} was restarted", entry.node)),
                 Some(_) | None => {}
             }
         }
-        if let (true, Some(refusal)) = (words.is_empty(), self.decision.refusal) {
-            words.push(refusal.to_string());
+        if let (true, Some(refusal)) = (reasons.is_empty(), self.decision.refusal) {
+            reasons.push(refusal.to_string());
         }
-        words.join(", ")
+        reasons.join(", ")
     }
 }
 
@@ -208,7 +208,7 @@ mod tests {
         entries.iter().map(|(node, service)| ProposedNode { node: id(node), service: run(service) }).collect()
     }
 
-    fn with(members: Vec<node::Member>, loads: &[(&str, u32)]) -> Decided {
+    fn with(members: Vec<node::Member>, loads: &[(&str, u32)]) -> PlacementDecision {
         let nodes = Nodes::of(&Membership { version: 3, members }).unwrap();
         let loads = loads.iter().map(|(node, streams)| (id(node), Load { streams: *streams, ..Load::default() }));
         let stream = StreamId::parse("cam").unwrap();
@@ -257,7 +257,7 @@ mod tests {
         assert_eq!(all.order(&asked(&[("n4", "run1"), ("n2", "old"), ("n1", "run1")])), asked(&[("n1", "run1")]));
         let own = all.order(&asked(&[("n4", "run1"), ("n2", "old"), ("n9", "run1")]));
         assert_eq!(own.len(), 3, "none of the proposed is fit, so the own order: {own:?}");
-        let why = all.why_none(&asked(&[("n2", "old"), ("n9", "run1")]));
+        let why = all.no_node_reason(&asked(&[("n2", "old"), ("n9", "run1")]));
         assert!(why.contains("n2 was restarted") && why.contains("n9 is not enrolled"), "{why}");
         let bound = with(members, &[("n1", 4), ("n2", 0), ("n3", 1)]);
         assert_eq!(bound.order(&asked(&[("n1", "run1"), ("n2", "run1")])), asked(&[("n2", "run1")]), "over its bound");

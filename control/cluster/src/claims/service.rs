@@ -4,7 +4,7 @@ use super::{
     contest::{ClaimRequest, Claimed},
     degraded::DegradedMode,
     kicks::Kicks,
-    placement::{Decided, Nodes, decided},
+    placement::{Nodes, PlacementDecision, decided},
     ports::{Ports, StoreError, StoreResult},
     records::{Ended, Held, Present, Publisher, Taken, Which},
     rules::{self, Claim, Confirm},
@@ -144,7 +144,7 @@ impl<P: Ports> Claims<P> {
         stream: &StreamId,
         srt: Option<SrtPort>,
         region: Option<&str>,
-    ) -> Result<Decided, ReserveError> {
+    ) -> Result<PlacementDecision, ReserveError> {
         let nodes = self.ports.ring()?;
         let streams = self.ports.store().streams_by_node().await?;
         let load = |member: &placement::Member| {
@@ -174,7 +174,7 @@ impl<P: Ports> Claims<P> {
             let decided = self.decide(&request.stream, request.srt, request.region.as_deref()).await?;
             let order = decided.order_for_claim(&request.nodes);
             if order.is_empty() {
-                return Err(ReserveError::NoNode { why: decided.why_none(&request.nodes) });
+                return Err(ReserveError::NoNode { why: decided.no_node_reason(&request.nodes) });
             }
             for place in order.iter().take(NODES_TRIED_MAX) {
                 let publisher = Publisher {

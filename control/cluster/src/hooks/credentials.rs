@@ -63,7 +63,7 @@ pub(super) fn presented<'a>(param: Param<'a>, protocol: Protocol) -> Result<Pres
 }
 
 /// Checks a verified ticket against its hook. Expiry applies only until a hook has `bound` its session.
-pub(super) fn ticket_fits(
+pub(super) fn validate_ticket(
     ticket: &Ticket,
     role: Role,
     param: Param<'_>,
@@ -83,7 +83,7 @@ pub(super) fn bound_to(known: Option<&ClientId>, client: &ClientId) -> Result<()
 }
 
 /// Checks a verified token's claims against the request.
-pub(super) fn token_fits(
+pub(super) fn validate_token(
     claims: &MediaClaims,
     stream: &StreamId,
     role: Role,
@@ -101,7 +101,7 @@ impl<P: HookPorts> Hooks<P> {
     /// The id of a play token for `stream`, if it passes every check that needs no store. It is not consumed.
     pub fn play_token(&self, text: &str, stream: &StreamId, from: IpAddr) -> Option<proto::TokenId> {
         let claims = self.ports.verify_token(text, self.unix()).ok()?;
-        token_fits(&claims, stream, Role::Play, Some(from)).ok()?;
+        validate_token(&claims, stream, Role::Play, Some(from)).ok()?;
         (!self.claims.degraded.is_revoked(&claims.jti)).then_some(claims.jti)
     }
 
@@ -136,7 +136,7 @@ impl<P: HookPorts> Hooks<P> {
         session: SessionId,
     ) -> Result<Credential, Refusal> {
         let claims = self.ports.verify_token(text, self.unix())?;
-        token_fits(&claims, stream, role, from)?;
+        validate_token(&claims, stream, role, from)?;
         // Redis may have rolled back to an older state.
         if self.claims.degraded.is_revoked(&claims.jti) {
             return Err(Refusal::TokenSpent);
@@ -208,7 +208,7 @@ mod tests {
     #[test]
     fn a_ticket_binds_role_ufrag_and_time() {
         let with = Param::new("kst=T&ice-ufrag=abcd&ice-pwd=x");
-        let fits = |t: &Ticket, role, param, now, bound| ticket_fits(t, role, param, now, bound);
+        let fits = |t: &Ticket, role, param, now, bound| validate_ticket(t, role, param, now, bound);
         let whip = ticket(Role::Publish, "abcd");
         assert_eq!(fits(&whip, Role::Publish, with, 99, false), Ok(()));
         assert_eq!(fits(&whip, Role::Play, with, 99, false), Err(Refusal::TicketRole));
@@ -245,14 +245,17 @@ mod tests {
             viewer_id: None,
         };
         let here = "192.0.2.1".parse().ok();
-        assert_eq!(token_fits(&claims, &cam, Role::Play, None), Ok(()));
-        assert_eq!(token_fits(&claims, &cam, Role::Publish, here), Err(Refusal::TokenScope));
-        assert_eq!(token_fits(&claims, &StreamId::parse("cat").unwrap(), Role::Play, here), Err(Refusal::TokenScope));
+        assert_eq!(validate_token(&claims, &cam, Role::Play, None), Ok(()));
+        assert_eq!(validate_token(&claims, &cam, Role::Publish, here), Err(Refusal::TokenScope));
+        assert_eq!(
+            validate_token(&claims, &StreamId::parse("cat").unwrap(), Role::Play, here),
+            Err(Refusal::TokenScope)
+        );
         claims.ip = here;
-        assert_eq!(token_fits(&claims, &cam, Role::Play, here), Ok(()));
-        assert_eq!(token_fits(&claims, &cam, Role::Play, "::ffff:192.0.2.1".parse().ok()), Ok(()));
-        assert_eq!(token_fits(&claims, &cam, Role::Play, "192.0.2.2".parse().ok()), Err(Refusal::TokenScope));
-        assert_eq!(token_fits(&claims, &cam, Role::Play, None), Err(Refusal::TokenScope));
+        assert_eq!(validate_token(&claims, &cam, Role::Play, here), Ok(()));
+        assert_eq!(validate_token(&claims, &cam, Role::Play, "::ffff:192.0.2.1".parse().ok()), Ok(()));
+        assert_eq!(validate_token(&claims, &cam, Role::Play, "192.0.2.2".parse().ok()), Err(Refusal::TokenScope));
+        assert_eq!(validate_token(&claims, &cam, Role::Play, None), Err(Refusal::TokenScope));
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use super::{
     Hooks, Refusal,
-    credentials::{Presented, presented, ticket_fits, token_fits},
+    credentials::{Presented, presented, validate_ticket, validate_token},
     ports::HookPorts,
     stream as hook_stream,
 };
@@ -30,7 +30,7 @@ use proto::{
 };
 use std::collections::{HashMap, VecDeque};
 
-const STREAMS_AT_ONCE: usize = 16;
+const REPLAY_CONCURRENCY: usize = 16;
 const NAME: &str = "journal";
 
 /// Hooks that this process accepted in degraded mode.
@@ -93,7 +93,7 @@ impl Queue {
 }
 
 /// A journaled hook, its connection, and when it was accepted in Unix milliseconds.
-struct Waiting {
+struct PendingHook {
     hook: Hook,
     from: ConnectionId,
     at_ms: u64,
@@ -107,13 +107,13 @@ struct Admitted {
 }
 
 /// Groups hooks by stream, in order, and counts invalid entries. A hook without a stream joins its client's group.
-fn by_stream(entries: &[JournalEntry]) -> (Vec<Vec<Waiting>>, usize) {
-    let mut groups: Vec<Vec<Waiting>> = Vec::new();
+fn by_stream(entries: &[JournalEntry]) -> (Vec<Vec<PendingHook>>, usize) {
+    let mut groups: Vec<Vec<PendingHook>> = Vec::new();
     let (mut streams, mut clients) = (HashMap::new(), HashMap::new());
-    let mut unread = 0_usize;
+    let mut invalid = 0_usize;
     for entry in entries {
         let Some(waiting) = read(entry) else {
-            unread = unread.saturating_add(1);
+            invalid = invalid.saturating_add(1);
             continue;
         };
         let of_client = clients.get(&waiting.from).copied();
@@ -128,20 +128,20 @@ fn by_stream(entries: &[JournalEntry]) -> (Vec<Vec<Waiting>>, usize) {
             None => groups.push(vec![waiting]),
         }
     }
-    (groups, unread)
+    (groups, invalid)
 }
 
-fn read(entry: &JournalEntry) -> Option<Waiting> {
+fn read(entry: &JournalEntry) -> Option<PendingHook> {
     let body = Some(&entry.body).filter(|body| body.len() <= BODY_BYTES_MAX)?;
     let hook: Hook = serde_json::from_str(body).ok()?;
     let (node, service, client) = hook.origin().ok()?;
     let from = ConnectionId { node, service, client };
-    (from.node == entry.node).then_some(Waiting { hook, from, at_ms: entry.at_ms })
+    (from.node == entry.node).then_some(PendingHook { hook, from, at_ms: entry.at_ms })
 }
 
 impl<P: HookPorts> Hooks<P> {
     /// Journals a hook that was accepted at `at_ms` (Unix milliseconds).
-    pub(super) async fn keep(&self, hook: &Hook, node: &NodeId, at_ms: u64) {
+    pub(super) async fn append_to_journal(&self, hook: &Hook, node: &NodeId, at_ms: u64) {
         let Ok(body) = serde_json::to_string(hook) else { return };
         let entry = JournalEntry { node: node.clone(), body, at_ms };
         let json = serde_json::to_vec(&entry).unwrap_or_default();
@@ -205,14 +205,14 @@ impl<P: HookPorts> Hooks<P> {
 
     /// Persists entries, skipping obsolete ones. After a failure some may be persisted; retry with all of them.
     pub async fn replay(&self, entries: &[JournalEntry]) -> StoreResult<()> {
-        let (groups, unread) = by_stream(entries);
-        self.ports.count_journal("void", unread);
+        let (groups, invalid) = by_stream(entries);
+        self.ports.count_journal("void", invalid);
         // Streams are replayed concurrently, because one with an unresponsive node takes seconds.
         let written = groups.into_iter().map(|group| self.replay_in_order(group));
-        stream::iter(written).buffer_unordered(STREAMS_AT_ONCE).try_collect().await
+        stream::iter(written).buffer_unordered(REPLAY_CONCURRENCY).try_collect().await
     }
 
-    async fn replay_in_order(&self, group: Vec<Waiting>) -> StoreResult<()> {
+    async fn replay_in_order(&self, group: Vec<PendingHook>) -> StoreResult<()> {
         for waiting in &group {
             let done = match self.replay_one(waiting).await {
                 Ok(true) => "written",
@@ -229,10 +229,10 @@ impl<P: HookPorts> Hooks<P> {
     }
 
     /// Returns whether it was persisted.
-    async fn replay_one(&self, waiting: &Waiting) -> StoreResult<bool> {
-        let Waiting { hook, from, at_ms } = waiting;
+    async fn replay_one(&self, waiting: &PendingHook) -> StoreResult<bool> {
+        let PendingHook { hook, from, at_ms } = waiting;
         // No client survives the restart of its node.
-        let over = self.health.run_of(&from.node).is_some_and(|run| run != from.service);
+        let over = self.health.instance_of(&from.node).is_some_and(|run| run != from.service);
         match hook.action {
             Action::OnPublish | Action::OnPlay if over => Ok(false),
             Action::OnPublish => self.replay_publisher(waiting).await,
@@ -264,7 +264,7 @@ impl<P: HookPorts> Hooks<P> {
         let Ok(Presented::Ticket(text)) = presented(hook.param(), hook.protocol()) else { return None };
         let scope = Scope { node: &from.node, service: &from.service, stream: &stream };
         let ticket = self.ports.open_ticket(text, scope).ok()?;
-        ticket_fits(&ticket, Role::Play, hook.param(), 0, true).ok()?;
+        validate_ticket(&ticket, Role::Play, hook.param(), 0, true).ok()?;
         let session = self.session(hook, from, &stream, Some(&ticket), ticket.epoch);
         let owner = self.claims.degraded.homes().get(&stream).and_then(|home| home.owner);
         self.ports.open_session(Known { session, owner, credential: ticket.credential }).await;
@@ -272,8 +272,8 @@ impl<P: HookPorts> Hooks<P> {
     }
 
     /// `None` if the client may not publish.
-    async fn admitted(&self, waiting: &Waiting, stream: &StreamId) -> StoreResult<Option<Admitted>> {
-        let Waiting { hook, from, at_ms } = waiting;
+    async fn admitted(&self, waiting: &PendingHook, stream: &StreamId) -> StoreResult<Option<Admitted>> {
+        let PendingHook { hook, from, at_ms } = waiting;
         let at = at_ms / 1000;
         let (epoch, known) = match self.claims.degraded.homes().get(stream) {
             Some(home) if matches!(&home.hold, Hold::Live { from: f, .. } if f == from) => {
@@ -287,7 +287,7 @@ impl<P: HookPorts> Hooks<P> {
             Ok(Presented::Ticket(text)) => {
                 let scope = Scope { node: &from.node, service: &from.service, stream };
                 self.ports.open_ticket(text, scope).and_then(|ticket| {
-                    ticket_fits(&ticket, Role::Publish, hook.param(), at, true)?;
+                    validate_ticket(&ticket, Role::Publish, hook.param(), at, true)?;
                     Ok(Some(Admitted {
                         session: ticket.session,
                         epoch: epoch.max(ticket.epoch),
@@ -298,7 +298,7 @@ impl<P: HookPorts> Hooks<P> {
             }
             Ok(Presented::Key(text)) => self.check_key(text, stream).await.map(direct),
             Ok(Presented::Token(text)) => match self.ports.verify_token(text, at) {
-                Ok(claims) if token_fits(&claims, stream, Role::Publish, hook.address()).is_ok() => {
+                Ok(claims) if validate_token(&claims, stream, Role::Publish, hook.address()).is_ok() => {
                     let valid = self.ports.is_token_valid(stream, &claims.jti).await?;
                     Ok(valid.then(|| direct(Credential::Token { jti: claims.jti })).flatten())
                 }
@@ -314,8 +314,8 @@ impl<P: HookPorts> Hooks<P> {
         }
     }
 
-    async fn replay_publisher(&self, waiting: &Waiting) -> StoreResult<bool> {
-        let Waiting { hook, from, at_ms } = waiting;
+    async fn replay_publisher(&self, waiting: &PendingHook) -> StoreResult<bool> {
+        let PendingHook { hook, from, at_ms } = waiting;
         let Ok(stream) = hook_stream(hook) else { return Ok(false) };
         let Some(admitted) = self.admitted(waiting, &stream).await? else { return Ok(false) };
         // The revocation could not end this publisher at the time.

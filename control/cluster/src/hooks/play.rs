@@ -3,7 +3,7 @@
 
 use super::{
     Hooks, Refusal,
-    credentials::{Presented, bound_to, presented, ticket_fits},
+    credentials::{Presented, bound_to, presented, validate_ticket},
     ports::{HookPorts, Playing},
     stream,
 };
@@ -57,12 +57,12 @@ impl<P: HookPorts> Hooks<P> {
         let ticket = self.ports.open_ticket(text, Scope { node: &from.node, service: &from.service, stream })?;
         if ticket.pull {
             // An edge's pull is not a viewer. It may start before the publisher, and outlast it.
-            return ticket_fits(&ticket, Role::Play, hook.param(), self.unix(), false);
+            return validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), false);
         }
         let facts = self.facts(from, stream, Some(&ticket)).await?;
         let client = facts.session.as_ref().map(|known| &known.session.client_id);
         bound_to(client, &from.client)?;
-        ticket_fits(&ticket, Role::Play, hook.param(), self.unix(), client.is_some())?;
+        validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), client.is_some())?;
         at_home(&facts.placement, from)?;
         // The stream became private after the edge's check.
         if facts.visibility == Some(Visibility::Private) && ticket.credential == Some(Credential::Open) {

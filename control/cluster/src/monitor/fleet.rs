@@ -59,7 +59,7 @@ impl Fleet {
 }
 
 /// Maximum attempts after write conflicts. The write is tried again a second later.
-const TRIES: usize = 8;
+const WRITE_ATTEMPTS_MAX: usize = 8;
 
 /// A node instance, and when another control-api received a hook or heartbeat from it, in Unix milliseconds on that
 /// control-api's clock.
@@ -82,7 +82,7 @@ impl<P: MonitorPorts> Monitor<P> {
     fn learn_membership(&self, membership: Membership) {
         let now_ms = self.ports.unix_ms();
         for member in &membership.members {
-            self.health.step(&member.id, Input::JudgedElsewhere(member.state, member.service.clone()), now_ms);
+            self.health.step(&member.id, Input::ProberVerdict(member.state, member.service.clone()), now_ms);
         }
         self.fleet.learn(membership);
     }
@@ -90,10 +90,10 @@ impl<P: MonitorPorts> Monitor<P> {
     /// Writes our nodes' states to Redis where they differ. Without Redis, it updates only this process's copy.
     pub(super) async fn write_membership(&self) {
         let _one_at_a_time = self.health.hold().await;
-        for _ in 0..TRIES {
+        for _ in 0..WRITE_ATTEMPTS_MAX {
             let read = self.ports.membership().await;
             let last = read.clone().unwrap_or_else(|_| self.fleet.membership().as_ref().clone());
-            let Some(next) = self.judged_over(&last) else {
+            let Some(next) = self.merge_own_states(&last) else {
                 self.learn_membership(last);
                 return;
             };
@@ -110,19 +110,19 @@ impl<P: MonitorPorts> Monitor<P> {
     }
 
     /// `last`, updated with the states of the nodes that this process probes.
-    fn judged_over(&self, last: &Membership) -> Option<Membership> {
+    fn merge_own_states(&self, last: &Membership) -> Option<Membership> {
         let now_ms = self.ports.unix_ms();
-        let judged = self.health.judged();
-        if judged.is_empty() && last.members.is_empty() {
+        let own_states = self.health.own_states();
+        if own_states.is_empty() && last.members.is_empty() {
             return None;
         }
         let member =
             |(node, state, service): &(NodeId, _, Option<ServiceId>)| self.ports.member(node, *state, service.as_ref());
-        let members: Vec<Member> = judged.iter().filter_map(member).collect();
+        let members: Vec<Member> = own_states.iter().filter_map(member).collect();
         let enrolled = self.ports.enrolled();
         let is_ours = |node: &NodeId| {
-            judged.iter().any(|(id, ..)| id == node)
-                || (!enrolled.contains(node) && !judged.is_empty() && self.health.controls.is_ours(node, now_ms))
+            own_states.iter().any(|(id, ..)| id == node)
+                || (!enrolled.contains(node) && !own_states.is_empty() && self.health.controls.is_ours(node, now_ms))
         };
         compose(last, members, is_ours, self.fleet.membership().version, now_ms)
     }

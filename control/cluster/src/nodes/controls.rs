@@ -10,7 +10,7 @@ const CONTROLS_MAX: usize = 256;
 
 /// Another control-api.
 #[derive(Debug, Clone)]
-struct Other {
+struct Peer {
     url: String,
     seen_at_ms: u64,
     /// When `seen_at_ms` was last seen to increase. It uses the local clock, because clocks differ.
@@ -20,8 +20,8 @@ struct Other {
 }
 
 #[derive(Debug, Default)]
-struct Inside {
-    others: BTreeMap<ControlId, Other>,
+struct State {
+    others: BTreeMap<ControlId, Peer>,
     read_ms: u64,
     own_url: String,
 }
@@ -29,72 +29,72 @@ struct Inside {
 #[derive(Debug)]
 pub struct Controls {
     me: ControlId,
-    inside: Mutex<Inside>,
+    state: Mutex<State>,
 }
 
 impl Controls {
     pub fn new(me: ControlId) -> Self {
-        Self { me, inside: Mutex::default() }
+        Self { me, state: Mutex::default() }
     }
 
     /// Applies the control-apis' entries from Redis.
     pub fn learn(&self, infos: Vec<ControlInfo>, now_ms: u64) {
-        let mut inside = self.inside.lock();
-        let first = inside.read_ms == 0;
-        inside.read_ms = now_ms;
+        let mut state = self.state.lock();
+        let first = state.read_ms == 0;
+        state.read_ms = now_ms;
         if let Some(own) = infos.iter().find(|info| info.id == self.me) {
-            inside.own_url.clone_from(&own.url);
+            state.own_url.clone_from(&own.url);
         }
         for info in infos.into_iter().filter(|info| info.id != self.me).take(CONTROLS_MAX) {
-            let known = inside.others.get(&info.id);
+            let known = state.others.get(&info.id);
             if known.is_some_and(|other| other.seen_at_ms >= info.seen_at_ms) {
                 continue;
             }
             // On the first read, it is unknown whether an entry is still being renewed.
             let received_ms = if known.is_none() && first { now_ms.min(info.seen_at_ms) } else { now_ms };
-            let other = Other { url: info.url, seen_at_ms: info.seen_at_ms, received_ms, missed: false };
-            inside.others.insert(info.id, other);
+            let other = Peer { url: info.url, seen_at_ms: info.seen_at_ms, received_ms, missed: false };
+            state.others.insert(info.id, other);
         }
-        inside.others.retain(|_, other| now_ms.saturating_sub(other.received_ms) < 60_000);
+        state.others.retain(|_, other| now_ms.saturating_sub(other.received_ms) < 60_000);
     }
 
     /// Whether the entries were read recently. If not, liveness is unknown, and each process probes every node itself.
     pub fn is_informed(&self, now_ms: u64) -> bool {
-        now_ms.saturating_sub(self.inside.lock().read_ms) < ALIVE_MS
+        now_ms.saturating_sub(self.state.lock().read_ms) < ALIVE_MS
     }
 
     /// Empty until this control-api has read its own entry.
     pub fn own_url(&self) -> String {
-        self.inside.lock().own_url.clone()
+        self.state.lock().own_url.clone()
     }
 
     /// Whether every other one renews its entry, or has a successor at its address. One that does not may be taking heartbeats that it cannot relay.
     pub fn all_relay(&self, now_ms: u64) -> bool {
-        let inside = self.inside.lock();
-        let is_alive = |other: &&Other| now_ms.saturating_sub(other.received_ms) < ALIVE_MS;
+        let state = self.state.lock();
+        let is_alive = |other: &&Peer| now_ms.saturating_sub(other.received_ms) < ALIVE_MS;
         let is_served =
-            |url: &str| url == inside.own_url || inside.others.values().filter(is_alive).any(|it| it.url == url);
-        inside.others.values().all(|other| is_served(&other.url))
+            |url: &str| url == state.own_url || state.others.values().filter(is_alive).any(|it| it.url == url);
+        state.others.values().all(|other| is_served(&other.url))
     }
 
     /// Marks a control-api as unresponsive. It is not a prober until it renews its entry.
     pub fn missed(&self, control: &ControlId) {
-        if let Some(other) = self.inside.lock().others.get_mut(control) {
+        if let Some(other) = self.state.lock().others.get_mut(control) {
             other.missed = true;
         }
     }
 
     /// The number of known control-apis, including this one. It scales the probe interval while liveness is unknown.
     pub fn known(&self) -> u64 {
-        u64::try_from(self.inside.lock().others.len()).unwrap_or(u64::MAX).saturating_add(1)
+        u64::try_from(self.state.lock().others.len()).unwrap_or(u64::MAX).saturating_add(1)
     }
 
     /// Those that are alive, in the order in which they would probe a node, with their URLs; `None` is this process.
     pub fn order(&self, node: &NodeId, now_ms: u64) -> Vec<(ControlId, Option<String>)> {
-        let inside = self.inside.lock();
-        let alive = inside.others.iter().filter(|(_, o)| !o.missed && now_ms.saturating_sub(o.received_ms) < ALIVE_MS);
+        let state = self.state.lock();
+        let alive = state.others.iter().filter(|(_, o)| !o.missed && now_ms.saturating_sub(o.received_ms) < ALIVE_MS);
         let ids: Vec<&ControlId> = alive.map(|(id, _)| id).chain(std::iter::once(&self.me)).collect();
-        let url = |id: &ControlId| inside.others.get(id).map(|other| other.url.clone());
+        let url = |id: &ControlId| state.others.get(id).map(|other| other.url.clone());
         probers(ids, node).into_iter().map(|id| (id.clone(), url(id))).collect()
     }
 

@@ -24,7 +24,7 @@ pub fn check(what: &str, answer: Result<&str, String>) -> NodeCheck {
 }
 
 /// Checks the identity that the API reports against that of the heartbeat.
-pub fn api_says(head: &Head, node: &NodeId, service: &ServiceId) -> Result<(), String> {
+pub fn check_api_identity(head: &Head, node: &NodeId, service: &ServiceId) -> Result<(), String> {
     if head.code != 0 {
         return Err(format!("SRS returned code {}", head.code));
     }
@@ -55,7 +55,7 @@ pub fn rtmp_hello() -> [u8; RTMP_HELLO_BYTES] {
     hello
 }
 
-pub fn rtmp_answers(first: u8) -> Result<(), String> {
+pub fn check_rtmp_response(first: u8) -> Result<(), String> {
     if first == RTMP_VERSION { Ok(()) } else { Err("the service on this port does not speak RTMP".to_owned()) }
 }
 
@@ -87,7 +87,7 @@ pub fn srt_hello(socket: u32) -> [u8; SRT_HELLO_BYTES] {
 }
 
 /// Validates the response to [`srt_hello`].
-pub fn srt_answers(answer: &[u8], socket: u32) -> Result<(), String> {
+pub fn check_srt_response(answer: &[u8], socket: u32) -> Result<(), String> {
     let field = |at: usize| {
         answer.get(at..at.saturating_add(4)).and_then(|bytes| bytes.try_into().ok()).map(u32::from_be_bytes)
     };
@@ -111,7 +111,7 @@ pub fn stun_hello(transaction: &[u8; 12]) -> Vec<u8> {
 }
 
 /// Validates the response to [`stun_hello`]: a success or an error of the same transaction.
-pub fn stun_answers(answer: &[u8], transaction: &[u8; 12]) -> Result<(), String> {
+pub fn check_stun_response(answer: &[u8], transaction: &[u8; 12]) -> Result<(), String> {
     let kind = answer.get(..2);
     let known = kind == Some(&[1, 1]) || kind == Some(&[1, 0x11]);
     if known && answer.get(8..20) == Some(transaction) {
@@ -132,10 +132,10 @@ mod tests {
     #[test]
     fn an_srt_listener_is_recognised() {
         let answer = data_encoding::HEXLOWER.decode(SRT_ANSWER.as_bytes()).unwrap();
-        assert_eq!(srt_answers(&answer, 0x1234_5678), Ok(()));
-        assert!(srt_answers(&answer, 1).is_err(), "an answer to somebody else");
-        assert!(srt_answers(&answer[..63], 0x1234_5678).is_err());
-        assert!(srt_answers(&srt_hello(0x1234_5678), 0x1234_5678).is_err(), "an echo");
+        assert_eq!(check_srt_response(&answer, 0x1234_5678), Ok(()));
+        assert!(check_srt_response(&answer, 1).is_err(), "an answer to somebody else");
+        assert!(check_srt_response(&answer[..63], 0x1234_5678).is_err());
+        assert!(check_srt_response(&srt_hello(0x1234_5678), 0x1234_5678).is_err(), "an echo");
     }
 
     #[test]
@@ -144,11 +144,11 @@ mod tests {
         let hello = stun_hello(&transaction);
         assert_eq!((hello.len(), &hello[..2]), (40, &[0, 1][..]));
         let mut answer = hello.clone();
-        assert!(stun_answers(&answer, &transaction).is_err(), "an echo");
+        assert!(check_stun_response(&answer, &transaction).is_err(), "an echo");
         answer[0] = 1;
         answer[1] = 1;
-        assert_eq!(stun_answers(&answer, &transaction), Ok(()));
-        assert!(stun_answers(&answer, &[8; 12]).is_err());
+        assert_eq!(check_stun_response(&answer, &transaction), Ok(()));
+        assert!(check_stun_response(&answer, &[8; 12]).is_err());
     }
 
     #[test]
@@ -160,9 +160,9 @@ mod tests {
             service: service.into(),
             pid: String::new(),
         };
-        assert_eq!(api_says(&head(0, "n1", "s1"), &node, &run), Ok(()));
+        assert_eq!(check_api_identity(&head(0, "n1", "s1"), &node, &run), Ok(()));
         for head in [head(1, "n1", "s1"), head(0, "n2", "s1"), head(0, "n1", "s2"), head(0, "", "")] {
-            assert!(api_says(&head, &node, &run).is_err(), "{head:?}");
+            assert!(check_api_identity(&head, &node, &run).is_err(), "{head:?}");
         }
     }
 
@@ -176,8 +176,8 @@ mod tests {
     proptest! {
         #[test]
         fn no_answer_panics(answer: Vec<u8>) {
-            prop_assert!(srt_answers(&answer, 1).is_err() || answer.len() >= SRT_HELLO_BYTES);
-            prop_assert!(stun_answers(&answer, &[1; 12]).is_err() || answer.len() >= 20);
+            prop_assert!(check_srt_response(&answer, 1).is_err() || answer.len() >= SRT_HELLO_BYTES);
+            prop_assert!(check_stun_response(&answer, &[1; 12]).is_err() || answer.len() >= 20);
         }
     }
 }

@@ -4,7 +4,7 @@
 //! API does not list its ports. `device_id` is the only free text, so it carries whatever differs from SRS's defaults:
 //! `NAME[@IP][,KIND=PORT|off]...`, for example `srs-0@10.0.0.5,rtmp=11935,srt=off`.
 
-use super::heartbeat_validation::{Unfit, Verdict};
+use super::heartbeat_validation::{InvalidHeartbeat, Verdict};
 use proto::{fleet::NodeInfo, srs::heartbeat::Heartbeat};
 use std::{net::IpAddr, num::NonZeroU16};
 
@@ -16,16 +16,17 @@ const START_TOLERANCE_MS: u64 = 2_000;
 const UPTIME_MIN_SECONDS: u64 = 10;
 
 /// Fills in the address and endpoints from `device_id` and the default ports, unless the heartbeat reports its own.
-pub fn fill_endpoints(beat: &mut Heartbeat) -> Result<(), Unfit> {
+pub fn fill_endpoints(beat: &mut Heartbeat) -> Result<(), InvalidHeartbeat> {
     if !beat.endpoints().is_empty() {
         return Ok(());
     }
-    let (ip, ports) = parse_device_id(beat.device_id.as_deref().unwrap_or_default()).ok_or_else(|| Unfit {
-        verdict: Verdict::Address,
-        why: "`device_id` must be NAME[@IP][,KIND=PORT|off] with KIND one of api, http, rtmp, srt and rtc, \
+    let (ip, ports) =
+        parse_device_id(beat.device_id.as_deref().unwrap_or_default()).ok_or_else(|| InvalidHeartbeat {
+            verdict: Verdict::Address,
+            why: "`device_id` must be NAME[@IP][,KIND=PORT|off] with KIND one of api, http, rtmp, srt and rtc, \
               for example srs-0@10.0.0.5,rtmp=11935"
-            .to_owned(),
-    })?;
+                .to_owned(),
+        })?;
     if let Some(ip) = ip {
         beat.ip = ip.to_string();
     }

@@ -25,28 +25,28 @@ pub const ALONE_MS: u64 = 15_000;
 /// make a node suspect.
 pub const FRESH_MS: u64 = 1_500;
 /// Consecutive successful probes that a suspect or recovered node needs.
-pub const GOOD: u8 = 2;
+pub const SUCCESSES_MIN: u8 = 2;
 /// Interval between requests that another control-api probe a suspect node.
-pub const ASK_MS: u64 = 1_000;
+pub const ASK_INTERVAL_MS: u64 = 1_000;
 /// Interval between checks for orphans on a recovered node.
-pub const CLEAR_MS: u64 = 250;
+pub const ORPHAN_CHECK_INTERVAL_MS: u64 = 250;
 /// Maximum witnesses per node. The oldest report is evicted.
 pub const WITNESSES_MAX: usize = 16;
-const OVER_MAX: usize = 4;
+const RETIRED_MAX: usize = 4;
 
 #[derive(Debug, Clone)]
 pub struct Health {
     state: NodeState,
-    judges: bool,
+    is_prober: bool,
     service: Option<ServiceId>,
-    over: VecDeque<ServiceId>,
-    beaten: bool,
-    sign_ms: u64,
+    retired: VecDeque<ServiceId>,
+    has_heartbeat: bool,
+    last_seen_ms: u64,
     pub(super) hooks: Hooks,
     /// The membership has named `service`.
     confirmed: bool,
     reports: BTreeMap<Witness, (ProbeOutcome, u64)>,
-    good: u8,
+    successes: u8,
     missing_since: Option<u64>,
     others_ms: u64,
     checked: bool,
@@ -61,15 +61,15 @@ impl Default for Health {
     fn default() -> Self {
         Self {
             state: NodeState::Joining,
-            judges: true,
+            is_prober: true,
             service: None,
-            over: VecDeque::new(),
-            beaten: false,
-            sign_ms: 0,
+            retired: VecDeque::new(),
+            has_heartbeat: false,
+            last_seen_ms: 0,
             hooks: Hooks::default(),
             confirmed: false,
             reports: BTreeMap::new(),
-            good: 0,
+            successes: 0,
             missing_since: None,
             others_ms: 0,
             checked: false,
@@ -92,24 +92,24 @@ impl Health {
     }
 
     /// The last sign of life of any kind, 0 for none.
-    pub const fn sign_ms(&self) -> u64 {
-        self.sign_ms
+    pub const fn last_seen_ms(&self) -> u64 {
+        self.last_seen_ms
     }
 
     /// Whether the current instance's sessions may be ended, possibly again: it is down, our own probe failed, and it
     /// has no recent sign of life. Another control-api's verdict is not enough, as it may predate a recovery.
     pub fn is_gone(&self, now_ms: u64) -> bool {
         let missed = matches!(self.own(), Some((ProbeOutcome::Refused | ProbeOutcome::Silent, _)));
-        self.state == NodeState::Down && missed && now_ms.saturating_sub(self.sign_ms) >= VETO_MS
+        self.state == NodeState::Down && missed && now_ms.saturating_sub(self.last_seen_ms) >= VETO_MS
     }
 
     /// Whether it should be probed more often than a healthy node.
-    pub const fn is_uneasy(&self) -> bool {
+    pub const fn needs_fast_probes(&self) -> bool {
         match self.state {
             NodeState::Suspect => true,
-            NodeState::Joining => self.beaten,
+            NodeState::Joining => self.has_heartbeat,
             NodeState::Up => self.missing_since.is_some(),
-            NodeState::Down => self.good > 0,
+            NodeState::Down => self.successes > 0,
         }
     }
 
@@ -126,49 +126,49 @@ impl Health {
     }
 
     /// Sets whether this process is the node's prober. A new prober starts from the previous one's state.
-    pub fn judge(&mut self, judges: bool) {
-        if judges && !self.judges {
+    pub fn set_prober(&mut self, is_prober: bool) {
+        if is_prober && !self.is_prober {
             self.reports.remove(&Witness::Prober);
-            (self.good, self.missing_since) = (0, None);
+            (self.successes, self.missing_since) = (0, None);
         }
-        self.judges = judges;
+        self.is_prober = is_prober;
     }
 
     /// Handles one input. A hook or another prober's verdict triggers no transition, so their callers may ignore every
     /// output but [`Output::Probe`].
     pub fn step(&mut self, input: Input, now_ms: u64) -> Vec<Output> {
         let mut out = Vec::new();
-        let settles = !matches!(input, Input::Hook(_) | Input::JudgedElsewhere(..));
+        let settles = !matches!(input, Input::Hook(_) | Input::ProberVerdict(..));
         match input {
             Input::Heartbeat(service) => self.beat(service, now_ms, &mut out),
             Input::RelayedHeartbeat(service) => self.relayed_heartbeat(service, now_ms, &mut out),
             Input::Hook(service) => {
                 if self.service.as_ref() == Some(&service) {
-                    (self.sign_ms, self.hooks.heard_ms) = (now_ms, now_ms);
+                    (self.last_seen_ms, self.hooks.heard_ms) = (now_ms, now_ms);
                     if self.state == NodeState::Down {
                         out.push(Output::Probe);
                     }
                 }
             }
-            Input::Report(Witness::Prober, service, met) => self.probed(service, met, now_ms, &mut out),
-            Input::Report(by, service, met) => self.witnessed(by, &service, met, now_ms, &mut out),
-            Input::Checked(good) => self.checked = good,
+            Input::Report(Witness::Prober, service, outcome) => self.probed(service, outcome, now_ms, &mut out),
+            Input::Report(by, service, outcome) => self.witnessed(by, &service, outcome, now_ms, &mut out),
+            Input::Checked(successes) => self.checked = successes,
             Input::Stale(left) => self.stale = left,
-            Input::JudgedElsewhere(state, service) => self.judged_elsewhere(state, service),
+            Input::ProberVerdict(state, service) => self.follow_prober(state, service),
             Input::Disconnected => self.forget_silence(now_ms),
             Input::Tick => {}
         }
-        if settles && self.judges {
+        if settles && self.is_prober {
             self.settle(now_ms, &mut out);
         }
         out
     }
 
     fn beat(&mut self, service: ServiceId, now_ms: u64, out: &mut Vec<Output>) {
-        if self.over.contains(&service) {
+        if self.retired.contains(&service) {
             return;
         }
-        (self.beaten, self.sign_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
+        (self.has_heartbeat, self.last_seen_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
         if self.service.as_ref() != Some(&service) {
             self.run(service, out);
         } else if matches!(self.state, NodeState::Down | NodeState::Suspect) {
@@ -180,48 +180,55 @@ impl Health {
     fn relayed_heartbeat(&mut self, service: ServiceId, now_ms: u64, out: &mut Vec<Output>) {
         match &self.service {
             None => {
-                self.next_run(service);
-                (self.beaten, self.sign_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
+                self.set_instance(service);
+                (self.has_heartbeat, self.last_seen_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
                 out.push(Output::Probe);
             }
             Some(known) if *known == service => self.beat(service, now_ms, out),
-            Some(_) if self.over.contains(&service) => {}
+            Some(_) if self.retired.contains(&service) => {}
             Some(_) => out.push(Output::Probe),
         }
     }
 
-    fn probed(&mut self, service: ServiceId, met: ProbeOutcome, now_ms: u64, out: &mut Vec<Output>) {
-        match met {
+    fn probed(&mut self, service: ServiceId, outcome: ProbeOutcome, now_ms: u64, out: &mut Vec<Output>) {
+        match outcome {
             ProbeOutcome::Answered => {
-                if self.over.contains(&service) {
+                if self.retired.contains(&service) {
                     return;
                 }
                 if self.service.as_ref() != Some(&service) {
                     self.run(service, out);
                 }
-                self.good = self.good.saturating_add(1);
+                self.successes = self.successes.saturating_add(1);
                 self.missing_since = None;
             }
             ProbeOutcome::Refused | ProbeOutcome::Silent => {
-                self.good = 0;
+                self.successes = 0;
                 self.missing_since.get_or_insert(now_ms);
             }
             ProbeOutcome::OtherRun => return,
         }
-        self.reports.insert(Witness::Prober, (met, now_ms));
+        self.reports.insert(Witness::Prober, (outcome, now_ms));
     }
 
     /// Only reports on the current instance count. Others are stale.
-    fn witnessed(&mut self, by: Witness, service: &ServiceId, met: ProbeOutcome, now_ms: u64, out: &mut Vec<Output>) {
-        if met == ProbeOutcome::OtherRun {
+    fn witnessed(
+        &mut self,
+        by: Witness,
+        service: &ServiceId,
+        outcome: ProbeOutcome,
+        now_ms: u64,
+        out: &mut Vec<Output>,
+    ) {
+        if outcome == ProbeOutcome::OtherRun {
             out.push(Output::Probe);
             return;
         }
         if self.service.as_ref() != Some(service) {
             return;
         }
-        match met {
-            ProbeOutcome::Answered => self.sign_ms = now_ms,
+        match outcome {
+            ProbeOutcome::Answered => self.last_seen_ms = now_ms,
             ProbeOutcome::Refused | ProbeOutcome::Silent | ProbeOutcome::OtherRun => out.push(Output::Probe),
         }
         self.others_ms = now_ms;
@@ -231,18 +238,18 @@ impl Health {
                 self.reports.remove(&oldest);
             }
         }
-        self.reports.insert(by, (met, now_ms));
+        self.reports.insert(by, (outcome, now_ms));
     }
 
-    fn judged_elsewhere(&mut self, state: NodeState, service: Option<ServiceId>) {
-        if self.judges || service.as_ref().is_some_and(|service| self.over.contains(service)) {
+    fn follow_prober(&mut self, state: NodeState, service: Option<ServiceId>) {
+        if self.is_prober || service.as_ref().is_some_and(|service| self.retired.contains(service)) {
             return;
         }
         if let Some(service) = service {
             if self.service.as_ref() != Some(&service) {
                 // An instance that the membership has never named may be the newer one, so it is not recorded as over.
                 self.service.take_if(|_| !self.confirmed);
-                self.next_run(service);
+                self.set_instance(service);
             }
             self.confirmed = true;
         }
@@ -252,28 +259,28 @@ impl Health {
             self.state = state;
         }
         if matches!(state, NodeState::Up | NodeState::Suspect) {
-            (self.beaten, self.checked) = (true, true);
+            (self.has_heartbeat, self.checked) = (true, true);
         }
     }
 
-    fn next_run(&mut self, service: ServiceId) {
+    fn set_instance(&mut self, service: ServiceId) {
         if let Some(before) = self.service.replace(service) {
-            if self.over.len() >= OVER_MAX {
-                self.over.pop_front();
+            if self.retired.len() >= RETIRED_MAX {
+                self.retired.pop_front();
             }
-            self.over.push_back(before);
+            self.retired.push_back(before);
         }
         self.reports.clear();
-        (self.good, self.missing_since) = (0, None);
+        (self.successes, self.missing_since) = (0, None);
         (self.checked, self.stale, self.returned, self.confirmed) = (false, false, false, false);
     }
 
     /// Handles the first instance, or a new one after a restart. It has no leftover clients.
     fn run(&mut self, service: ServiceId, out: &mut Vec<Output>) {
-        self.next_run(service.clone());
-        out.push(Output::NewRun(service));
+        self.set_instance(service.clone());
+        out.push(Output::NewInstance(service));
         out.push(Output::Probe);
-        if self.judges && self.state != NodeState::Joining {
+        if self.is_prober && self.state != NodeState::Joining {
             self.change(NodeState::Joining, Cause::Restarted, out);
         } else if self.state == NodeState::Down {
             // Another prober's verdict was about the previous instance.
@@ -290,14 +297,14 @@ impl Health {
         self.reports.retain(|_, (_, at)| now_ms.saturating_sub(*at) < REPORT_MS);
         match self.state {
             NodeState::Joining => {
-                if let Some(cause) = self.doomed(now_ms) {
+                if let Some(cause) = self.down_cause(now_ms) {
                     self.change(NodeState::Down, cause, out);
                 } else {
                     self.join(now_ms, out);
                 }
             }
             NodeState::Up | NodeState::Suspect => {
-                if let Some(cause) = self.doomed(now_ms) {
+                if let Some(cause) = self.down_cause(now_ms) {
                     self.change(NodeState::Down, cause, out);
                 } else if self.missed(now_ms) {
                     if self.state == NodeState::Up {
@@ -306,15 +313,15 @@ impl Health {
                     }
                     self.ask(now_ms, out);
                 } else if self.hooks.are_missing(now_ms) {
-                    self.beaten = false;
+                    self.has_heartbeat = false;
                     self.change(NodeState::Down, Cause::NoHooks, out);
-                } else if self.state == NodeState::Suspect && self.good >= GOOD {
+                } else if self.state == NodeState::Suspect && self.successes >= SUCCESSES_MIN {
                     self.change(NodeState::Up, Cause::Answers, out);
                 }
             }
             NodeState::Down => {
-                if self.good > 0 && (self.beaten || !self.hooks.are_missing(now_ms)) {
-                    (self.good, self.returned, self.stale) = (0, true, true);
+                if self.successes > 0 && (self.has_heartbeat || !self.hooks.are_missing(now_ms)) {
+                    (self.successes, self.returned, self.stale) = (0, true, true);
                     self.change(NodeState::Joining, Cause::Back, out);
                     self.clear(now_ms, out);
                 }
@@ -323,27 +330,27 @@ impl Health {
     }
 
     fn join(&mut self, now_ms: u64, out: &mut Vec<Output>) {
-        let needed = if self.returned { GOOD } else { 1 };
+        let needed = if self.returned { SUCCESSES_MIN } else { 1 };
         if self.missing_since.is_some() {
             if self.service.is_some() {
                 self.ask(now_ms, out);
             }
-        } else if self.good >= needed && self.stale {
+        } else if self.successes >= needed && self.stale {
             self.clear(now_ms, out);
-        } else if self.good >= needed && self.beaten && self.checked {
+        } else if self.successes >= needed && self.has_heartbeat && self.checked {
             self.change(NodeState::Up, Cause::Answers, out);
         }
     }
 
     fn ask(&mut self, now_ms: u64, out: &mut Vec<Output>) {
-        if now_ms.saturating_sub(self.asked_ms) >= ASK_MS {
+        if now_ms.saturating_sub(self.asked_ms) >= ASK_INTERVAL_MS {
             self.asked_ms = now_ms;
             out.push(Output::AskAnother);
         }
     }
 
     fn clear(&mut self, now_ms: u64, out: &mut Vec<Output>) {
-        if now_ms.saturating_sub(self.cleared_ms) >= CLEAR_MS {
+        if now_ms.saturating_sub(self.cleared_ms) >= ORPHAN_CHECK_INTERVAL_MS {
             self.cleared_ms = now_ms;
             out.push(Output::EndOrphans);
         }
@@ -354,41 +361,42 @@ impl Health {
     }
 
     fn others(&self) -> impl Iterator<Item = ProbeOutcome> {
-        self.reports.iter().filter(|(who, _)| **who != Witness::Prober).map(|(_, (met, _))| *met)
+        self.reports.iter().filter(|(who, _)| **who != Witness::Prober).map(|(_, (outcome, _))| *outcome)
     }
 
     /// Whether a witness cannot reach the node, and no recent probe contradicts that.
     fn missed(&self, now_ms: u64) -> bool {
-        let known_well = match self.own() {
+        let recently_responded = match self.own() {
             Some((ProbeOutcome::Refused | ProbeOutcome::Silent, _)) => return true,
             Some((ProbeOutcome::Answered | ProbeOutcome::OtherRun, at)) => now_ms.saturating_sub(at) < FRESH_MS,
             None => false,
         };
-        !known_well && self.others().any(|met| matches!(met, ProbeOutcome::Refused | ProbeOutcome::Silent))
+        !recently_responded
+            && self.others().any(|outcome| matches!(outcome, ProbeOutcome::Refused | ProbeOutcome::Silent))
     }
 
     /// Why the node is down, if it is. This requires a failed probe of our own, and a second report if another witness
     /// is active.
-    fn doomed(&self, now_ms: u64) -> Option<Cause> {
+    fn down_cause(&self, now_ms: u64) -> Option<Cause> {
         self.service.as_ref()?;
         let own = match self.own()? {
-            (met @ (ProbeOutcome::Refused | ProbeOutcome::Silent), _) => met,
+            (outcome @ (ProbeOutcome::Refused | ProbeOutcome::Silent), _) => outcome,
             (ProbeOutcome::Answered | ProbeOutcome::OtherRun, _) => return None,
         };
-        if own == ProbeOutcome::Refused && self.others().any(|met| met == ProbeOutcome::Refused) {
+        if own == ProbeOutcome::Refused && self.others().any(|outcome| outcome == ProbeOutcome::Refused) {
             return Some(Cause::TwoRefused);
         }
         let since = |at: u64| now_ms.saturating_sub(at);
-        if since(self.sign_ms) < VETO_MS {
+        if since(self.last_seen_ms) < VETO_MS {
             return None;
         }
         let long = self.missing_since.is_some_and(|at| since(at) >= ALONE_MS);
         if (self.others_are_up || long)
-            && self.others().any(|met| matches!(met, ProbeOutcome::Refused | ProbeOutcome::Silent))
+            && self.others().any(|outcome| matches!(outcome, ProbeOutcome::Refused | ProbeOutcome::Silent))
         {
             return Some(Cause::TwoMissed);
         }
-        (long && since(self.sign_ms) >= ALONE_MS && since(self.others_ms) >= ALONE_MS).then_some(Cause::Silence)
+        (long && since(self.last_seen_ms) >= ALONE_MS && since(self.others_ms) >= ALONE_MS).then_some(Cause::Silence)
     }
 }
 

@@ -17,9 +17,9 @@ use std::{
 use tokio::sync::Notify;
 
 /// Probe interval for a healthy node: at most one probe per second across the cluster.
-const PROBE_EVERY_MS: u64 = 1_000;
+const PROBE_INTERVAL_MS: u64 = 1_000;
 /// Probe interval for a node that is suspect or joining.
-const PROBE_UNEASY_MS: u64 = 250;
+const FAST_PROBE_INTERVAL_MS: u64 = 250;
 /// How long edges have to move their publishers off a failed node. Remaining sessions are then ended, and again at this
 /// interval to catch late ones.
 pub const END_AFTER_MS: u64 = 5_000;
@@ -86,7 +86,7 @@ impl HealthTable {
     }
 
     /// A node's current instance, from its last heartbeat or probe.
-    pub fn run_of(&self, node: &NodeId) -> Option<ServiceId> {
+    pub fn instance_of(&self, node: &NodeId) -> Option<ServiceId> {
         self.nodes.lock().get(node).and_then(|entry| entry.health.service().cloned())
     }
 
@@ -153,7 +153,7 @@ impl HealthTable {
             | Input::Report(..)
             | Input::Checked(_)
             | Input::Stale(_)
-            | Input::JudgedElsewhere(..)
+            | Input::ProberVerdict(..)
             | Input::Disconnected
             | Input::Tick => false,
         };
@@ -172,7 +172,7 @@ impl HealthTable {
                     entry.due_ms = now_ms;
                     self.wake.notify_one();
                 }
-                Output::Changed { .. } | Output::NewRun(_) | Output::AskAnother | Output::EndOrphans => {}
+                Output::Changed { .. } | Output::NewInstance(_) | Output::AskAnother | Output::EndOrphans => {}
             }
         }
         (outputs, (before > 0).then(|| now_ms.saturating_sub(before)))
@@ -201,7 +201,7 @@ impl HealthTable {
             return;
         }
         // The first value read can be of any age.
-        let received_ms = if previous.is_none() { at_ms.min(now_ms).max(entry.health.sign_ms()) } else { now_ms };
+        let received_ms = if previous.is_none() { at_ms.min(now_ms).max(entry.health.last_seen_ms()) } else { now_ms };
         entry.health.step(Input::Hook(service.clone()), received_ms);
     }
 
@@ -209,7 +209,7 @@ impl HealthTable {
     pub fn ensure(&self, node: &NodeId) {
         self.nodes.lock().entry(node.clone()).or_insert_with(|| {
             let mut entry = Entry::default();
-            entry.health.judge(false);
+            entry.health.set_prober(false);
             entry
         });
     }
@@ -229,25 +229,25 @@ impl HealthTable {
     }
 
     /// Sets whether this process is the node's prober, and returns whether that changed.
-    pub fn take_on(&self, node: &NodeId, ours: bool, now_ms: u64) -> bool {
+    pub fn set_prober(&self, node: &NodeId, ours: bool, now_ms: u64) -> bool {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return false };
         let changed = entry.ours != ours;
         if changed {
             entry.ours = ours;
             entry.due_ms = now_ms;
-            entry.health.judge(ours);
+            entry.health.set_prober(ours);
         }
         changed
     }
 
     /// Whether this process is the node's prober.
-    pub fn is_judged(&self, node: &NodeId) -> bool {
+    pub fn is_prober_of(&self, node: &NodeId) -> bool {
         self.nodes.lock().get(node).is_some_and(|entry| entry.ours)
     }
 
     /// The nodes that this process probes, each with its state and instance.
-    pub fn judged(&self) -> Vec<(NodeId, NodeState, Option<ServiceId>)> {
+    pub fn own_states(&self) -> Vec<(NodeId, NodeState, Option<ServiceId>)> {
         let nodes = self.nodes.lock();
         let ours = nodes.iter().filter(|(_, entry)| entry.ours);
         ours.map(|(node, entry)| (node.clone(), entry.health.state(), entry.health.service().cloned())).collect()
@@ -297,9 +297,9 @@ impl HealthTable {
         let mut nodes = self.nodes.lock();
         let Some(entry) = nodes.get_mut(node) else { return };
         entry.busy.remove(&Work::Probe);
-        let every = if entry.health.is_uneasy() { PROBE_UNEASY_MS } else { PROBE_EVERY_MS };
+        let every = if entry.health.needs_fast_probes() { FAST_PROBE_INTERVAL_MS } else { PROBE_INTERVAL_MS };
         // A probe that was requested meanwhile can wait for the short interval.
-        let asked = if entry.due_ms == u64::MAX { every } else { every.min(PROBE_UNEASY_MS) };
+        let asked = if entry.due_ms == u64::MAX { every } else { every.min(FAST_PROBE_INTERVAL_MS) };
         entry.due_ms = now_ms.saturating_add(asked.saturating_mul(stretch));
     }
 }
@@ -317,27 +317,27 @@ mod tests {
         table.ensure(&node);
         table.step(&node, Input::Heartbeat(new.clone()), 1_000);
         for service in [&old, &new, &old] {
-            table.step(&node, Input::JudgedElsewhere(NodeState::Up, Some(service.clone())), 2_000);
+            table.step(&node, Input::ProberVerdict(NodeState::Up, Some(service.clone())), 2_000);
         }
-        assert_eq!(table.run_of(&node), Some(new));
+        assert_eq!(table.instance_of(&node), Some(new));
     }
 
     /// Two nodes that were up at 1 s. Until 30 s, the first is silent and the second does what `second` says.
     fn state_of_silent_node(second: impl Fn(u64) -> ProbeOutcome) -> NodeState {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
         let (nodes, service) = (["n1", "n2"].map(|id| NodeId::parse(id).unwrap()), ServiceId::parse("run1").unwrap());
-        let probed = |met| Input::Report(Witness::Prober, service.clone(), met);
+        let probed = |outcome| Input::Report(Witness::Prober, service.clone(), outcome);
         for node in &nodes {
             table.ensure(node);
-            table.take_on(node, true, 0);
+            table.set_prober(node, true, 0);
             for input in [Input::Heartbeat(service.clone()), Input::Checked(true), probed(ProbeOutcome::Answered)] {
                 table.step(node, input, 1_000);
             }
             assert_eq!(table.state(node), Some(NodeState::Up));
         }
         for now_ms in (2_000..=30_000).step_by(1_000) {
-            for (node, met) in nodes.iter().zip([ProbeOutcome::Silent, second(now_ms)]) {
-                table.step(node, probed(met), now_ms);
+            for (node, outcome) in nodes.iter().zip([ProbeOutcome::Silent, second(now_ms)]) {
+                table.step(node, probed(outcome), now_ms);
             }
         }
         table.state(&nodes[0]).unwrap()
@@ -359,7 +359,7 @@ mod tests {
         for second in 1..90 {
             for (index, node) in nodes.iter().enumerate() {
                 table.ensure(node);
-                table.take_on(node, true, 0);
+                table.set_prober(node, true, 0);
                 let heartbeat = heard(index, second).then(|| Input::Heartbeat(service.clone()));
                 let probed = Input::Report(Witness::Prober, service.clone(), ProbeOutcome::Answered);
                 for input in heartbeat.into_iter().chain([Input::Checked(true), Input::Stale(false), probed]) {
@@ -388,11 +388,11 @@ mod tests {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
         let (node, service) = (NodeId::parse("n1").unwrap(), ServiceId::parse("run1").unwrap());
         table.ensure(&node);
-        table.take_on(&node, true, 0);
+        table.set_prober(&node, true, 0);
         table.step(&node, Input::Heartbeat(service.clone()), 1_000);
         let signs = [(5_000, 5_100), (4_000, 6_000), (4_000, 7_000)].map(|(at_ms, now_ms)| {
             table.relayed_hook(&node, &service, at_ms, now_ms);
-            table.nodes.lock()[&node].health.sign_ms()
+            table.nodes.lock()[&node].health.last_seen_ms()
         });
         assert_eq!(signs, [5_000, 6_000, 6_000]);
     }

@@ -30,33 +30,33 @@ impl Case {
         case
     }
 
-    fn tell(&mut self, input: Input) -> &mut Self {
+    fn feed(&mut self, input: Input) -> &mut Self {
         let out = self.health.step(input, self.now_ms);
         self.out.extend(out);
         self
     }
 
     fn beat(&mut self, n: u8) -> &mut Self {
-        self.tell(Input::Heartbeat(run(n)))
+        self.feed(Input::Heartbeat(run(n)))
     }
 
     fn checked(&mut self) -> &mut Self {
-        self.tell(Input::Checked(true))
+        self.feed(Input::Checked(true))
     }
 
-    fn probe(&mut self, met: ProbeOutcome) -> &mut Self {
+    fn probe(&mut self, outcome: ProbeOutcome) -> &mut Self {
         let service = self.health.service().cloned().unwrap_or_else(|| run(1));
-        self.tell(Input::Report(Witness::Prober, service, met))
+        self.feed(Input::Report(Witness::Prober, service, outcome))
     }
 
-    fn report(&mut self, by: Witness, met: ProbeOutcome) -> &mut Self {
+    fn report(&mut self, by: Witness, outcome: ProbeOutcome) -> &mut Self {
         let service = self.health.service().cloned().unwrap_or_else(|| run(1));
-        self.tell(Input::Report(by, service, met))
+        self.feed(Input::Report(by, service, outcome))
     }
 
     fn after(&mut self, ms: u64) -> &mut Self {
         self.now_ms += ms;
-        self.tell(Input::Tick)
+        self.feed(Input::Tick)
     }
 
     #[track_caller]
@@ -69,7 +69,7 @@ impl Case {
     fn because(&mut self, cause: Cause) -> &mut Self {
         let last = self.out.iter().rev().find_map(|output| match output {
             Output::Changed { cause, .. } => Some(*cause),
-            Output::NewRun(_) | Output::Probe | Output::AskAnother | Output::EndOrphans => None,
+            Output::NewInstance(_) | Output::Probe | Output::AskAnother | Output::EndOrphans => None,
         });
         assert_eq!(last, Some(cause), "{:?}", self.out);
         self
@@ -86,15 +86,15 @@ fn a_node_joins_after_a_heartbeat_a_check_and_a_probe() {
     case.probe(ProbeOutcome::Answered).is(NodeState::Joining);
     case.beat(1).is(NodeState::Joining);
     case.checked().is(NodeState::Up).because(Cause::Answers);
-    assert_eq!(case.count(&Output::NewRun(run(1))), 1);
+    assert_eq!(case.count(&Output::NewInstance(run(1))), 1);
 }
 
 #[test]
 fn a_prober_ends_no_sessions_before_its_own_probe_fails() {
     let mut case = Case::up();
-    case.health.judge(false);
-    case.after(4_000).tell(Input::JudgedElsewhere(NodeState::Down, Some(run(1)))).is(NodeState::Down);
-    case.health.judge(true);
+    case.health.set_prober(false);
+    case.after(4_000).feed(Input::ProberVerdict(NodeState::Down, Some(run(1)))).is(NodeState::Down);
+    case.health.set_prober(true);
     case.after(0);
     assert!(!case.health.is_gone(case.now_ms), "it may have come back since");
     case.probe(ProbeOutcome::Silent).is(NodeState::Down);
@@ -108,29 +108,29 @@ fn a_prober_ends_no_sessions_before_its_own_probe_fails() {
 #[test]
 fn a_verdict_on_an_earlier_instance_does_not_apply_to_the_next() {
     let mut case = Case::up();
-    case.health.judge(false);
-    case.tell(Input::JudgedElsewhere(NodeState::Down, Some(run(1)))).is(NodeState::Down);
+    case.health.set_prober(false);
+    case.feed(Input::ProberVerdict(NodeState::Down, Some(run(1)))).is(NodeState::Down);
     case.beat(2).is(NodeState::Joining);
-    case.tell(Input::JudgedElsewhere(NodeState::Down, Some(run(1)))).is(NodeState::Joining);
-    case.tell(Input::JudgedElsewhere(NodeState::Down, Some(run(2)))).is(NodeState::Down);
+    case.feed(Input::ProberVerdict(NodeState::Down, Some(run(1)))).is(NodeState::Joining);
+    case.feed(Input::ProberVerdict(NodeState::Down, Some(run(2)))).is(NodeState::Down);
 }
 
 #[test]
 fn a_relayed_heartbeat_from_another_instance_only_triggers_a_probe() {
     let mut case = Case { health: Health::default(), now_ms: 1_000_000, out: Vec::new() };
-    case.tell(Input::RelayedHeartbeat(run(1)));
+    case.feed(Input::RelayedHeartbeat(run(1)));
     assert_eq!(
-        (case.health.service(), case.count(&Output::NewRun(run(1)))),
+        (case.health.service(), case.count(&Output::NewInstance(run(1)))),
         (Some(&run(1)), 0),
         "nothing is ended by hearsay"
     );
     case.checked().probe(ProbeOutcome::Answered).is(NodeState::Up);
-    case.tell(Input::RelayedHeartbeat(run(2))).is(NodeState::Up);
+    case.feed(Input::RelayedHeartbeat(run(2))).is(NodeState::Up);
     assert_eq!((case.health.service(), case.out.last()), (Some(&run(1)), Some(&Output::Probe)));
-    case.tell(Input::Report(Witness::Prober, run(2), ProbeOutcome::Answered)).is(NodeState::Joining);
-    assert_eq!(case.count(&Output::NewRun(run(2))), 1);
+    case.feed(Input::Report(Witness::Prober, run(2), ProbeOutcome::Answered)).is(NodeState::Joining);
+    assert_eq!(case.count(&Output::NewInstance(run(2))), 1);
     let looks = case.count(&Output::Probe);
-    case.tell(Input::RelayedHeartbeat(run(1)));
+    case.feed(Input::RelayedHeartbeat(run(1)));
     assert_eq!((case.health.service(), case.count(&Output::Probe)), (Some(&run(2)), looks), "that run is over");
 }
 
@@ -158,7 +158,7 @@ fn two_timeouts_count_only_without_a_recent_sign_of_life() {
     let mut case = Case::up();
     case.after(1_000).beat(1).probe(ProbeOutcome::Silent).report(other(), ProbeOutcome::Silent).is(NodeState::Suspect);
     case.after(2_000).probe(ProbeOutcome::Silent).report(edge(), ProbeOutcome::Refused).is(NodeState::Suspect);
-    case.tell(Input::Hook(run(1)))
+    case.feed(Input::Hook(run(1)))
         .after(2_900)
         .probe(ProbeOutcome::Silent)
         .report(other(), ProbeOutcome::Silent)
@@ -203,7 +203,7 @@ fn a_node_partitioned_only_from_its_prober_stays_suspect() {
 fn an_isolated_control_api_marks_no_node_down() {
     let mut case = Case::up();
     for _ in 0..60 {
-        case.after(1_000).probe(ProbeOutcome::Silent).tell(Input::Disconnected).is(NodeState::Suspect);
+        case.after(1_000).probe(ProbeOutcome::Silent).feed(Input::Disconnected).is(NodeState::Suspect);
     }
     for _ in 0..14 {
         case.after(1_000).probe(ProbeOutcome::Silent).is(NodeState::Suspect);
@@ -236,10 +236,10 @@ fn a_recovered_node_stays_joining_until_its_orphans_are_gone() {
     case.after(500).beat(1).is(NodeState::Down);
     case.probe(ProbeOutcome::Answered).is(NodeState::Joining).because(Cause::Back);
     for _ in 0..5 {
-        case.after(250).probe(ProbeOutcome::Answered).tell(Input::Stale(true)).is(NodeState::Joining);
+        case.after(250).probe(ProbeOutcome::Answered).feed(Input::Stale(true)).is(NodeState::Joining);
     }
     assert!(case.count(&Output::EndOrphans) >= 5);
-    case.tell(Input::Stale(false)).checked().is(NodeState::Up);
+    case.feed(Input::Stale(false)).checked().is(NodeState::Up);
 }
 
 #[test]
@@ -253,13 +253,13 @@ fn a_new_instance_is_a_restart_in_any_state() {
             case.report(edge(), ProbeOutcome::Refused);
         }
         case.is(before);
-        case.tell(Input::Report(Witness::Prober, run(2), ProbeOutcome::Answered))
+        case.feed(Input::Report(Witness::Prober, run(2), ProbeOutcome::Answered))
             .is(NodeState::Joining)
             .because(Cause::Restarted);
-        assert_eq!(case.count(&Output::NewRun(run(2))), 1);
+        assert_eq!(case.count(&Output::NewInstance(run(2))), 1);
         case.checked().is(NodeState::Up);
         // Late messages from the old instance are ignored.
-        case.beat(1).tell(Input::Hook(run(1))).is(NodeState::Up);
+        case.beat(1).feed(Input::Hook(run(1))).is(NodeState::Up);
         assert_eq!(case.health.service(), Some(&run(2)));
         case.beat(3).is(NodeState::Joining);
     }
@@ -268,14 +268,14 @@ fn a_new_instance_is_a_restart_in_any_state() {
 #[test]
 fn a_follower_tracks_the_prober_and_takes_over_its_state() {
     let mut case = Case { health: Health::default(), now_ms: 1_000_000, out: Vec::new() };
-    case.health.judge(false);
-    case.beat(1).tell(Input::JudgedElsewhere(NodeState::Up, Some(run(1)))).is(NodeState::Up);
+    case.health.set_prober(false);
+    case.beat(1).feed(Input::ProberVerdict(NodeState::Up, Some(run(1)))).is(NodeState::Up);
     case.report(edge(), ProbeOutcome::Refused).probe(ProbeOutcome::Refused).is(NodeState::Up);
-    case.health.judge(true);
+    case.health.set_prober(true);
     case.after(10).is(NodeState::Suspect);
     case.probe(ProbeOutcome::Answered).probe(ProbeOutcome::Answered).is(NodeState::Up);
     case.after(2_000).probe(ProbeOutcome::Answered).is(NodeState::Up);
-    case.tell(Input::JudgedElsewhere(NodeState::Down, None)).is(NodeState::Up);
+    case.feed(Input::ProberVerdict(NodeState::Down, None)).is(NodeState::Up);
 }
 
 #[test]
@@ -285,13 +285,13 @@ fn witnesses_are_bounded_and_the_probers_report_is_never_evicted() {
     for n in 0..100_u64 {
         let edge = Witness::Edge(EdgeId::parse(&format!("e{n}")).unwrap());
         let report = Input::Report(edge, run(1), ProbeOutcome::Silent);
-        case.tell(report);
+        case.feed(report);
     }
     assert!(case.health.reports.len() <= WITNESSES_MAX);
     assert!(case.health.reports.contains_key(&Witness::Prober));
 }
 
-fn met() -> impl Strategy<Value = ProbeOutcome> {
+fn outcome() -> impl Strategy<Value = ProbeOutcome> {
     prop_oneof![
         Just(ProbeOutcome::Answered),
         Just(ProbeOutcome::Refused),
@@ -306,7 +306,7 @@ fn input() -> impl Strategy<Value = Input> {
         (1..3_u8).prop_map(|n| Input::Heartbeat(run(n))),
         (1..3_u8).prop_map(|n| Input::RelayedHeartbeat(run(n))),
         (1..3_u8).prop_map(|n| Input::Hook(run(n))),
-        (by, 1..3_u8, met()).prop_map(|(by, n, met)| Input::Report(by, run(n), met)),
+        (by, 1..3_u8, outcome()).prop_map(|(by, n, outcome)| Input::Report(by, run(n), outcome)),
         any::<bool>().prop_map(Input::Checked),
         any::<bool>().prop_map(Input::Stale),
         Just(Input::Tick),
@@ -320,31 +320,31 @@ proptest! {
     ) {
         let mut health = Health::default();
         let mut now_ms = 1_000_000;
-        let (mut sign_ms, mut refused, mut bad) = (0, BTreeMap::new(), BTreeMap::new());
+        let (mut last_seen_ms, mut refused, mut bad) = (0, BTreeMap::new(), BTreeMap::new());
         for (input, pause) in steps {
             now_ms += pause;
             let present = health.service().cloned();
             match &input {
                 Input::Heartbeat(service) | Input::RelayedHeartbeat(service) | Input::Hook(service) if Some(service) == present.as_ref() => {
-                    sign_ms = now_ms;
+                    last_seen_ms = now_ms;
                 }
-                Input::Report(by, service, met)
-                    if *met != ProbeOutcome::OtherRun
+                Input::Report(by, service, outcome)
+                    if *outcome != ProbeOutcome::OtherRun
                         && (*by == Witness::Prober || Some(service) == present.as_ref())
-                        && !(*met == ProbeOutcome::Answered && health.over.contains(service)) =>
+                        && !(*outcome == ProbeOutcome::Answered && health.retired.contains(service)) =>
                 {
                     refused.remove(by);
                     bad.remove(by);
-                    if *met == ProbeOutcome::Refused { refused.insert(by.clone(), now_ms); }
-                    if matches!(met, ProbeOutcome::Refused | ProbeOutcome::Silent) { bad.insert(by.clone(), now_ms); }
+                    if *outcome == ProbeOutcome::Refused { refused.insert(by.clone(), now_ms); }
+                    if matches!(outcome, ProbeOutcome::Refused | ProbeOutcome::Silent) { bad.insert(by.clone(), now_ms); }
                 }
-                Input::Heartbeat(_) | Input::RelayedHeartbeat(_) | Input::Hook(_) | Input::Report(..) | Input::Checked(_) | Input::Stale(_) | Input::JudgedElsewhere(..)
+                Input::Heartbeat(_) | Input::RelayedHeartbeat(_) | Input::Hook(_) | Input::Report(..) | Input::Checked(_) | Input::Stale(_) | Input::ProberVerdict(..)
                 | Input::Disconnected
                 | Input::Tick => {}
             }
             let before = health.state();
             let out = health.step(input, now_ms);
-            prop_assert!(health.reports.len() <= WITNESSES_MAX && health.over.len() <= OVER_MAX);
+            prop_assert!(health.reports.len() <= WITNESSES_MAX && health.retired.len() <= RETIRED_MAX);
             for output in &out {
                 if let Output::Changed { from, to, cause } = output {
                     prop_assert_ne!(from, to);
@@ -352,8 +352,8 @@ proptest! {
                         NodeState::Down => {
                             let young = |map: &BTreeMap<Witness, u64>| map.values().filter(|at| now_ms - **at < REPORT_MS).count();
                             let gone = young(&refused) >= 2;
-                            prop_assert!(gone || now_ms - sign_ms >= VETO_MS, "{cause:?} against a sign of life");
-                            prop_assert!(young(&bad) >= 2 || (*cause == Cause::Silence && now_ms - sign_ms >= ALONE_MS));
+                            prop_assert!(gone || now_ms - last_seen_ms >= VETO_MS, "{cause:?} against a sign of life");
+                            prop_assert!(young(&bad) >= 2 || (*cause == Cause::Silence && now_ms - last_seen_ms >= ALONE_MS));
                         }
                         NodeState::Up => prop_assert!(matches!(from, NodeState::Joining | NodeState::Suspect)),
                         NodeState::Joining => prop_assert!(matches!(cause, Cause::Restarted | Cause::Back)),

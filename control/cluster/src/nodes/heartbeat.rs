@@ -8,7 +8,7 @@ pub const SILENT_MS: u64 = 15_000;
 const OLDEST_5: u32 = 200;
 
 /// Whether a heartbeat from a different instance is from a newer one. The old instance's may be handled late.
-pub fn is_later_run(known: &NodeInfo, beat: &NodeInfo) -> bool {
+pub fn is_newer_instance(known: &NodeInfo, beat: &NodeInfo) -> bool {
     let started = |info: &NodeInfo| info.seen_at_ms.saturating_sub(info.uptime_s.saturating_mul(1000));
     // SRS reports whole seconds, so allow two of slack.
     started(beat).saturating_add(2_000) >= started(known)
@@ -16,7 +16,7 @@ pub fn is_later_run(known: &NodeInfo, beat: &NodeInfo) -> bool {
 
 /// The averaging window for a node's traffic. SRS updates its counters slowly, so a single heartbeat shows either
 /// nothing or twice the rate.
-const AVERAGED_MS: u64 = 30_000;
+const AVERAGE_WINDOW_MS: u64 = 30_000;
 
 /// Updates the moving average of a node's inbound plus outbound kbit/s from two heartbeats.
 pub fn bandwidth_kbps(before: &NodeInfo, beat: &NodeInfo) -> u64 {
@@ -26,8 +26,8 @@ pub fn bandwidth_kbps(before: &NodeInfo, beat: &NodeInfo) -> u64 {
     let bytes = beat.traffic_bytes.saturating_sub(before.traffic_bytes);
     let ms = beat.seen_at_ms.saturating_sub(before.seen_at_ms);
     // An instance's first interval initialises the average.
-    let weight_ms = if before.bandwidth_kbps == 0 { ms } else { ms.min(AVERAGED_MS) };
-    let span_ms = if before.bandwidth_kbps == 0 { ms } else { AVERAGED_MS };
+    let weight_ms = if before.bandwidth_kbps == 0 { ms } else { ms.min(AVERAGE_WINDOW_MS) };
+    let span_ms = if before.bandwidth_kbps == 0 { ms } else { AVERAGE_WINDOW_MS };
     // Bits per millisecond equal kbit/s.
     let Some(now) = bytes.saturating_mul(8).checked_div(ms) else { return before.bandwidth_kbps };
     let old = before.bandwidth_kbps.saturating_mul(span_ms.saturating_sub(weight_ms));
@@ -82,7 +82,7 @@ const FAULTS: [Fault; 4] = [
 ];
 
 impl Fault {
-    fn touches(&self, major: u32, revision: u32) -> bool {
+    fn affects(&self, major: u32, revision: u32) -> bool {
         match self.fixed.iter().find(|(fixed, _)| *fixed == major) {
             Some((_, fixed)) => revision < *fixed,
             None => major >= self.since && self.fixed.iter().max().is_none_or(|(latest, _)| major < *latest),
@@ -105,7 +105,7 @@ pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>)
         return (VersionVerdict::Warn, vec!["version unknown: set `summaries on` in SRS's heartbeat".to_owned()]);
     };
     let mut lines: Vec<String> =
-        FAULTS.iter().filter(|fault| fault.touches(major, revision)).map(|fault| fault.advice.to_owned()).collect();
+        FAULTS.iter().filter(|fault| fault.affects(major, revision)).map(|fault| fault.advice.to_owned()).collect();
     match (major, revision) {
         (5, revision) if revision < OLDEST_5 => {
             return (VersionVerdict::Refuse, vec![format!("SRS {text} is older than 5.0.200; upgrade it")]);
@@ -145,9 +145,9 @@ mod tests {
     #[test]
     fn a_late_heartbeat_from_the_old_instance_is_not_a_restart() {
         let known = NodeInfo { uptime_s: 3, ..info("1985", "") };
-        assert!(!is_later_run(&known, &NodeInfo { uptime_s: 500, seen_at_ms: 100_500, ..info("1985", "") }));
-        assert!(is_later_run(&known, &NodeInfo { uptime_s: 1, seen_at_ms: 130_000, ..info("1985", "") }));
-        assert!(is_later_run(&known, &NodeInfo { uptime_s: 0, seen_at_ms: 130_000, ..info("1985", "") }));
+        assert!(!is_newer_instance(&known, &NodeInfo { uptime_s: 500, seen_at_ms: 100_500, ..info("1985", "") }));
+        assert!(is_newer_instance(&known, &NodeInfo { uptime_s: 1, seen_at_ms: 130_000, ..info("1985", "") }));
+        assert!(is_newer_instance(&known, &NodeInfo { uptime_s: 0, seen_at_ms: 130_000, ..info("1985", "") }));
     }
 
     #[test]

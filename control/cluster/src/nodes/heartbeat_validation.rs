@@ -46,14 +46,14 @@ proto::labels! {
 
 /// Why a heartbeat was rejected, for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unfit {
+pub struct InvalidHeartbeat {
     pub verdict: Verdict,
     /// What is wrong and what to do.
     pub why: String,
 }
 
-fn unfit<T>(verdict: Verdict, why: impl Into<String>) -> Result<T, Unfit> {
-    Err(Unfit { verdict, why: why.into() })
+fn unfit<T>(verdict: Verdict, why: impl Into<String>) -> Result<T, InvalidHeartbeat> {
+    Err(InvalidHeartbeat { verdict, why: why.into() })
 }
 
 /// Reads SRS's forms of an endpoint: `1935`, `ip:1935`, `[v6]:1935`, `udp://ip:port`, `tcp://ip:port`. No address: it is bound to all of them.
@@ -106,7 +106,7 @@ fn resolve(ip: &str, endpoints: &BTreeMap<String, Vec<String>>) -> Option<NodeAd
 }
 
 /// Checks a heartbeat against what is enrolled. A node without enrolled addresses must be within `allowed`.
-pub fn fits(node: &Enrolment, beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool) -> Result<(), Unfit> {
+pub fn fits(node: &Enrolment, beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool) -> Result<(), InvalidHeartbeat> {
     numbers(beat)?;
     let endpoints = beat.endpoints();
     for (kind, list) in &endpoints {
@@ -143,7 +143,7 @@ fn may_be((bound, port): (Option<IpAddr>, u16), enrolled: &str) -> bool {
     }
 }
 
-fn within(beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool) -> Result<(), Unfit> {
+fn within(beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool) -> Result<(), InvalidHeartbeat> {
     let Some(at) = reported_addresses(beat) else { return Ok(()) };
     let all = [Some(&at.api), at.http.as_ref(), at.rtmp.as_ref(), at.srt.as_ref(), at.rtc.as_ref()];
     for text in all.into_iter().flatten() {
@@ -157,7 +157,7 @@ fn within(beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool) -> Result<(), Unfi
     Ok(())
 }
 
-fn numbers(beat: &Heartbeat) -> Result<(), Unfit> {
+fn numbers(beat: &Heartbeat) -> Result<(), InvalidHeartbeat> {
     let wrong = |why: &str| unfit(Verdict::Numbers, why);
     if !(beat.ip.is_empty() || beat.ip.parse::<IpAddr>().is_ok()) {
         return wrong("`ip` is not an IP address; check SRS_DEVICE_IP and `stats.network`");

@@ -11,7 +11,7 @@ use std::{collections::HashMap, future::Future};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Contents {
-    Whole,
+    Complete,
     /// It lacks the changes made while it was unavailable.
     Behind,
     /// Its data cannot be trusted.
@@ -25,7 +25,7 @@ pub trait ReconcilePorts: HookPorts {
     /// A node has confirmed that a session's client is there.
     fn confirm_session(&self, id: SessionId);
     /// Whether the session table has finished synchronising.
-    fn has_whole_table(&self) -> bool;
+    fn has_complete_table(&self) -> bool;
     /// Each node's instance and uptime in seconds, from its last heartbeat.
     fn runs(&self) -> Vec<(NodeId, ServiceId, u64)>;
     /// Whether this process must reconcile regardless of leases, because its table was incomplete. Clears the flag.
@@ -55,10 +55,10 @@ pub trait ReconcilePorts: HookPorts {
     /// Marks its data as lost, for every control-api.
     fn mark_redis_lost(&self) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
     /// Marks it as complete, and skips `events` sequence numbers, so that earlier readers see a gap and reload.
-    fn mark_redis_whole(&self, events: u64) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
+    fn mark_redis_complete(&self, events: u64) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
     /// Writes recently changed streams, stream keys and tokens, and returns the number of tokens. If data was `lost`,
-    /// single-use tokens become valid again only if they were issued after `whole_ms`.
-    fn refill_rights(&self, lost: bool, whole_ms: u64) -> impl Future<Output = Result<usize, Failure>> + Send;
+    /// single-use tokens become valid again only if they were issued after `complete_ms`.
+    fn refill_rights(&self, lost: bool, complete_ms: u64) -> impl Future<Output = Result<usize, Failure>> + Send;
     /// Counts a refill of Redis.
     fn count_refill(&self);
 }

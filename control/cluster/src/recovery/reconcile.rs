@@ -52,17 +52,17 @@ pub struct Reconciler<P> {
     /// Detects that Redis has rolled back to an older state.
     pub event_number: EventNumber,
     /// When this process last saw Redis complete, in Unix milliseconds; 0 for never.
-    pub whole_ms: AtomicU64,
+    pub complete_ms: AtomicU64,
 }
 
 /// One instance of a node.
 #[derive(Debug, Clone, Copy)]
-struct Run<'a> {
+struct Instance<'a> {
     node: &'a NodeId,
     service: &'a ServiceId,
 }
 
-impl Run<'_> {
+impl Instance<'_> {
     fn client(&self, client: ClientId) -> ConnectionId {
         ConnectionId { node: self.node.clone(), service: self.service.clone(), client }
     }
@@ -71,8 +71,8 @@ impl Run<'_> {
 impl<P: ReconcilePorts> Reconciler<P> {
     /// Starts with no unclaimed publishers.
     pub fn new(ports: P, claims: Arc<Claims<P>>, journal: Arc<Journal>) -> Self {
-        let (unclaimed, event_number, whole_ms) = Default::default();
-        Self { ports, claims, journal, unclaimed, event_number, whole_ms }
+        let (unclaimed, event_number, complete_ms) = Default::default();
+        Self { ports, claims, journal, unclaimed, event_number, complete_ms }
     }
 
     /// Compares all nodes that sent a heartbeat.
@@ -95,7 +95,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     /// Reconciles the instance from a node's last heartbeat. `settled`: edges have had time to move the previous
     /// instance's publishers. An unresponsive node is not an error.
     async fn compare(&self, node: &NodeId, service: &ServiceId, settled: bool) -> Result<(), Failure> {
-        let run = Run { node, service };
+        let instance = Instance { node, service };
         let sessions = self.ports.sessions_on(node);
         let live = self.ports.store().live(Some(node)).await?;
         let clients = match self.ports.clients(node, service).await {
@@ -115,49 +115,54 @@ impl<P: ReconcilePorts> Reconciler<P> {
             && live.iter().any(|held| held.from.service != *service)
             && !self.journal.is_pending(&self.ports).await
         {
-            self.claims.end_other_runs(node, service).await?;
+            self.claims.end_other_instances(node, service).await?;
         }
         let present: HashSet<&str> = clients.iter().map(|client| client.id.as_str()).collect();
-        self.kick_unclaimed(run, &clients).await?;
-        self.end_lost_publishers(run, &live, &present).await?;
-        self.compare_sessions(run, &sessions, &present, settled).await;
-        if self.ports.has_whole_table() {
-            self.adopt_viewers(run, &live, &sessions, &clients).await?;
+        self.kick_unclaimed(instance, &clients).await?;
+        self.end_lost_publishers(instance, &live, &present).await?;
+        self.compare_sessions(instance, &sessions, &present, settled).await;
+        if self.ports.has_complete_table() {
+            self.adopt_viewers(instance, &live, &sessions, &clients).await?;
         }
         self.renew(&live, &sessions.iter().map(|entry| entry.session).collect()).await?;
-        self.watch(run, &live, &clients).await
+        self.watch(instance, &live, &clients).await
     }
 
     /// Kicks publishers that have had no claim for a while, because it was presumed lost or their rejection never
     /// reached SRS. Viewers cannot find them, and they block the stream name on that node.
-    async fn kick_unclaimed(&self, run: Run<'_>, clients: &[Client]) -> StoreResult<()> {
+    async fn kick_unclaimed(&self, instance: Instance<'_>, clients: &[Client]) -> StoreResult<()> {
         // Their claims may still be in the journal.
         if !self.journal.is_saved() {
             return Ok(());
         }
         // Read after the node's list, so that a claim made meanwhile counts.
-        let live = self.ports.store().live(Some(run.node)).await?;
+        let live = self.ports.store().live(Some(instance.node)).await?;
         let owners: HashSet<&str> = live.iter().map(|held| held.from.client.as_str()).collect();
         let without = clients.iter().filter(|client| client.publish && !owners.contains(client.id.as_str()));
         let without = without.filter_map(|client| ClientId::parse(&client.id).ok()).collect();
-        let over = self.unclaimed.see(run.service, without, self.ports.unix_ms());
+        let over = self.unclaimed.observe(instance.service, without, self.ports.unix_ms());
         if !over.is_empty() {
-            tracing::warn!(node = %run.node, publishers = over.len(), "publishers without a claim are kicked");
+            tracing::warn!(node = %instance.node, publishers = over.len(), "publishers without a claim are kicked");
             self.ports.count_claims("unclaimed", over.len());
         }
-        let over: Vec<ConnectionId> = over.into_iter().map(|client| run.client(client)).collect();
+        let over: Vec<ConnectionId> = over.into_iter().map(|client| instance.client(client)).collect();
         self.claims.kicks.enqueue(&over, "no_claim").await
     }
 
     /// Frees claims whose publisher the node does not know.
-    async fn end_lost_publishers(&self, run: Run<'_>, live: &[Held], present: &HashSet<&str>) -> StoreResult<()> {
+    async fn end_lost_publishers(
+        &self,
+        instance: Instance<'_>,
+        live: &[Held],
+        present: &HashSet<&str>,
+    ) -> StoreResult<()> {
         let now_ms = self.ports.unix_ms();
-        for held in live.iter().filter(|held| held.from.service == *run.service) {
+        for held in live.iter().filter(|held| held.from.service == *instance.service) {
             let old = now_ms.saturating_sub(held.since_ms) >= GRACE_MS;
             if !old || present.contains(held.from.client.as_str()) || self.journal.is_pending(&self.ports).await {
                 continue;
             }
-            tracing::warn!(stream = %held.stream, node = %run.node, session = %held.session, "publisher is missing from its node");
+            tracing::warn!(stream = %held.stream, node = %instance.node, session = %held.session, "publisher is missing from its node");
             let ended = self.claims.end_all(Which::Client(&held.from), EndReason::Reconciled).await?;
             self.ports.count_claims("reconciled", ended);
         }
@@ -166,16 +171,22 @@ impl<P: ReconcilePorts> Reconciler<P> {
 
     /// Closes sessions whose client or instance is gone. Confirms those that only this process knows after a long
     /// partition.
-    async fn compare_sessions(&self, run: Run<'_>, sessions: &[OnNode], present: &HashSet<&str>, settled: bool) {
+    async fn compare_sessions(
+        &self,
+        instance: Instance<'_>,
+        sessions: &[OnNode],
+        present: &HashSet<&str>,
+        settled: bool,
+    ) {
         let now_ms = self.ports.unix_ms();
-        if settled && sessions.iter().any(|entry| entry.service != *run.service) {
-            self.ports.close_other_runs(run.node, Some(run.service));
+        if settled && sessions.iter().any(|entry| entry.service != *instance.service) {
+            self.ports.close_other_runs(instance.node, Some(instance.service));
         }
-        for entry in sessions.iter().filter(|entry| entry.service == *run.service) {
+        for entry in sessions.iter().filter(|entry| entry.service == *instance.service) {
             let old = now_ms.saturating_sub(entry.opened_ms) >= GRACE_MS;
             if old && !present.contains(entry.client.as_str()) {
                 // By connection: after a failover or a replayed ticket, the session id can resolve to another one.
-                self.ports.close_client(&run.client(entry.client.clone()), EndReason::Reconciled).await;
+                self.ports.close_client(&instance.client(entry.client.clone()), EndReason::Reconciled).await;
             } else if !entry.sure {
                 self.ports.confirm_session(entry.session);
             }
@@ -237,14 +248,14 @@ impl<P: ReconcilePorts> Reconciler<P> {
     }
 
     /// Samples publishers' byte counts, so that a takeover can detect a silent one at once.
-    async fn watch(&self, run: Run<'_>, live: &[Held], clients: &[Client]) -> Result<(), Failure> {
+    async fn watch(&self, instance: Instance<'_>, live: &[Held], clients: &[Client]) -> Result<(), Failure> {
         let publishing: HashSet<&str> = live.iter().map(|held| held.from.client.as_str()).collect();
         let publishers: Vec<&Client> =
             clients.iter().filter(|client| publishing.contains(client.id.as_str())).collect();
         if publishers.is_empty() {
             return Ok(());
         }
-        let before = self.ports.watches(run.node, run.service).await?;
+        let before = self.ports.watches(instance.node, instance.service).await?;
         let now_ms = self.ports.unix_ms();
         let watch = |client: &&Client| {
             let id = ClientId::parse(&client.id).ok()?;
@@ -252,15 +263,15 @@ impl<P: ReconcilePorts> Reconciler<P> {
             Some((id, watch))
         };
         let watches: HashMap<ClientId, _> = publishers.iter().filter_map(watch).collect();
-        Ok(self.ports.replace_watches(run.node, run.service, watches).await?)
+        Ok(self.ports.replace_watches(instance.node, instance.service, watches).await?)
     }
 }
 
 /// How long this process must see a publisher without a claim before kicking it. An edge that admitted it submits its
 /// journal within a second of a control-api's recovery.
-const PATIENCE_MS: u64 = 15_000;
+const UNCLAIMED_TIMEOUT_MS: u64 = 15_000;
 /// An entry expires if it is not seen for this long. The control-apis take turns to reconcile.
-const FORGET_MS: u64 = 120_000;
+const UNCLAIMED_TTL_MS: u64 = 120_000;
 
 /// When each was first and last seen without a claim.
 #[derive(Debug, Default)]
@@ -268,20 +279,20 @@ struct Unclaimed(Mutex<HashMap<(ServiceId, ClientId), (u64, u64)>>);
 
 impl Unclaimed {
     fn has_any_of(&self, service: &ServiceId) -> bool {
-        self.0.lock().keys().any(|(run, _)| run == service)
+        self.0.lock().keys().any(|(instance, _)| instance == service)
     }
 
     /// Records an instance's currently unclaimed publishers, and returns those that have timed out.
-    fn see(&self, service: &ServiceId, now: Vec<ClientId>, now_ms: u64) -> Vec<ClientId> {
+    fn observe(&self, service: &ServiceId, now: Vec<ClientId>, now_ms: u64) -> Vec<ClientId> {
         let mut all = self.0.lock();
         let present: HashSet<&ClientId> = now.iter().collect();
-        all.retain(|(run, client), (_, last)| {
-            now_ms.saturating_sub(*last) < FORGET_MS && (run != service || present.contains(client))
+        all.retain(|(instance, client), (_, last)| {
+            now_ms.saturating_sub(*last) < UNCLAIMED_TTL_MS && (instance != service || present.contains(client))
         });
         let long = |client: &ClientId| {
             let (first, last) = all.entry((service.clone(), client.clone())).or_insert((now_ms, now_ms));
             *last = now_ms;
-            now_ms.saturating_sub(*first) >= PATIENCE_MS
+            now_ms.saturating_sub(*first) >= UNCLAIMED_TIMEOUT_MS
         };
         now.into_iter().filter(long).collect()
     }
@@ -293,19 +304,19 @@ mod tests {
 
     #[test]
     fn a_publisher_is_kicked_only_after_staying_unclaimed() {
-        let (run, other) = (ServiceId::parse("s1").unwrap(), ServiceId::parse("s2").unwrap());
+        let (instance, other) = (ServiceId::parse("s1").unwrap(), ServiceId::parse("s2").unwrap());
         let id = |text: &str| ClientId::parse(text).unwrap();
         let all = Unclaimed::default();
-        let see = |at: u64, ids: &[&str]| all.see(&run, ids.iter().map(|text| id(text)).collect(), at);
-        assert!(see(0, &["a", "b"]).is_empty());
-        assert!(see(5_000, &["a"]).is_empty(), "b has a claim by now, or is gone");
-        assert!(see(14_999, &["a", "b"]).is_empty());
-        assert_eq!(see(15_000, &["a", "b"]), [id("a")]);
-        assert!(all.has_any_of(&run) && !all.has_any_of(&other));
-        assert_eq!(see(29_999, &["b"]), [id("b")]);
-        assert!(all.see(&other, Vec::new(), 30_000).is_empty());
+        let observe = |at: u64, ids: &[&str]| all.observe(&instance, ids.iter().map(|text| id(text)).collect(), at);
+        assert!(observe(0, &["a", "b"]).is_empty());
+        assert!(observe(5_000, &["a"]).is_empty(), "b has a claim by now, or is gone");
+        assert!(observe(14_999, &["a", "b"]).is_empty());
+        assert_eq!(observe(15_000, &["a", "b"]), [id("a")]);
+        assert!(all.has_any_of(&instance) && !all.has_any_of(&other));
+        assert_eq!(observe(29_999, &["b"]), [id("b")]);
+        assert!(all.observe(&other, Vec::new(), 30_000).is_empty());
         assert_eq!(all.0.lock().len(), 1, "another run's list says nothing of this one");
-        all.see(&other, Vec::new(), 29_999 + FORGET_MS);
+        all.observe(&other, Vec::new(), 29_999 + UNCLAIMED_TTL_MS);
         assert!(all.0.lock().is_empty());
     }
 }

@@ -36,8 +36,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         let known = self.event_number.known();
         let (contents, number) = self.ports.redis_contents().await?;
         let fell = self.event_number.fell(known, number);
-        if contents == Contents::Whole && !fell {
-            self.whole_ms.store(now_ms, Ordering::Relaxed);
+        if contents == Contents::Complete && !fell {
+            self.complete_ms.store(now_ms, Ordering::Relaxed);
             return Ok(());
         }
         if fell {
@@ -60,13 +60,13 @@ impl<P: ReconcilePorts> Reconciler<P> {
     /// `behind`: how far the event sequence number went back.
     async fn refill(&self, lost: bool, behind: u64) -> Result<(), Failure> {
         tracing::info!(lost, "refilling Redis from the database");
-        let tokens = self.ports.refill_rights(lost, self.whole_ms.load(Ordering::Relaxed)).await?;
+        let tokens = self.ports.refill_rights(lost, self.complete_ms.load(Ordering::Relaxed)).await?;
         let live = self.ports.store().live(None).await?;
         for held in &live {
             self.restore(held, None).await?;
         }
-        self.ports.mark_redis_whole(behind.saturating_add(1)).await?;
-        self.whole_ms.store(self.ports.unix_ms(), Ordering::Relaxed);
+        self.ports.mark_redis_complete(behind.saturating_add(1)).await?;
+        self.complete_ms.store(self.ports.unix_ms(), Ordering::Relaxed);
         self.ports.count_refill();
         tracing::info!(tokens, streams = live.len(), "Redis refill complete");
         Ok(())

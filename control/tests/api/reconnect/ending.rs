@@ -41,7 +41,7 @@ async fn nothing_kicks_a_session_that_an_edge_is_deleting() {
             "kick" => drop(control.delete(&format!("/v1/sessions/{session}"), owner).await.is(204)),
             "end" => scene.end_broadcast().await,
             "revoke" => drop(control.post(&scene.path(":rotate-key"), owner, json!({})).await.is(200)),
-            _ => control.parts.jobs.claims.end_run(&node.id(), &node.service()).await.unwrap(),
+            _ => control.parts.jobs.claims.end_instance(&node.id(), &node.service()).await.unwrap(),
         }
         assert!(scene.route().await.is_null(), "{rival}");
         control.parts.jobs.claims.kicks.run_once(true).await.1.unwrap();

@@ -2,11 +2,11 @@
 
 use super::ports::monitor;
 use crate::{exec::Sim, net::Proc};
-use cluster::{hooks::Answered, nodes::health::Input};
+use cluster::{hooks::HookOutcome, nodes::health::Input};
 use proto::{ClientId, NodeId, ServiceId, journal::JournalEntry, srs::hook::Hook};
 use std::sync::Arc;
 
-pub(crate) async fn decide(sim: Sim, c: usize, hook: Hook) -> Answered {
+pub(crate) async fn decide(sim: Sim, c: usize, hook: Hook) -> HookOutcome {
     if hook.param().get("takeover").is_some()
         && let Ok(client) = ClientId::parse(&hook.client_id)
     {

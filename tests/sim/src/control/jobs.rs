@@ -5,7 +5,7 @@ use super::{
     unix_ms,
 };
 use crate::{exec::Sim, net::Proc};
-use cluster::{Failure, claims::kicks::EVERY, monitor::LastSeen, nodes::health::Input, recovery::Reconciler};
+use cluster::{Failure, claims::kicks::POLL_INTERVAL, monitor::LastSeen, nodes::health::Input, recovery::Reconciler};
 use proto::fleet::ControlInfo;
 use std::sync::Arc;
 
@@ -99,7 +99,7 @@ async fn fleet(sim: Sim, c: usize) {
 fn kicks(sim: &Sim, c: usize) {
     let kicks = Arc::clone(&sim.w().controls[c].kicks);
     sim.spawn(Proc::C(c), async move {
-        let mut again = EVERY;
+        let mut again = POLL_INTERVAL;
         loop {
             let woken = kicks.wait(again).await;
             (again, _) = kicks.run_once(woken).await;

@@ -29,7 +29,7 @@ pub enum Input {
     /// Whether orphaned clients remain on it.
     Stale(bool),
     /// The verdict of its prober, which is another control-api.
-    JudgedElsewhere(NodeState, Option<ServiceId>),
+    ProberVerdict(NodeState, Option<ServiceId>),
     /// This control-api is partitioned, so its failed probes prove nothing. Silence is timed again once it reconnects.
     Disconnected,
     Tick,
@@ -61,7 +61,7 @@ pub enum Output {
     /// The state changed.
     Changed { from: NodeState, to: NodeState, cause: Cause },
     /// This is now the current instance. The sessions of all others are lost.
-    NewRun(ServiceId),
+    NewInstance(ServiceId),
     /// Probe the node now.
     Probe,
     /// Ask another control-api to probe it.

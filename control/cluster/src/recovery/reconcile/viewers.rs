@@ -3,7 +3,7 @@
 //!
 //! They get new ids, because those from their tickets are lost. They can then be counted and disconnected again.
 
-use super::{ReconcilePorts, Reconciler, Run};
+use super::{Instance, ReconcilePorts, Reconciler};
 use crate::{
     claims::{
         ports::{ClaimStore as _, StoreResult},
@@ -34,13 +34,13 @@ impl<P: ReconcilePorts> Reconciler<P> {
     /// Opens the missing sessions of viewers, both of `live` streams and of those that await their next publisher.
     pub(super) async fn adopt_viewers(
         &self,
-        run: Run<'_>,
+        instance: Instance<'_>,
         live: &[Held],
         sessions: &[OnNode],
         clients: &[Client],
     ) -> StoreResult<()> {
         let known: HashSet<&str> = sessions.iter().map(|entry| entry.client.as_str()).collect();
-        let here = live.iter().filter(|held| held.from.service == *run.service);
+        let here = live.iter().filter(|held| held.from.service == *instance.service);
         let streams: HashMap<&str, &Held> = here.map(|held| (held.stream.as_str(), held)).collect();
         let mut adopted = 0_usize;
         let settled = |client: &&Client| !client.publish && client.alive >= SETTLED_SECONDS;
@@ -48,36 +48,41 @@ impl<P: ReconcilePorts> Reconciler<P> {
             let Some(name) = client.url.strip_prefix("/live/") else { continue };
             let watched = match streams.get(name) {
                 Some(held) => Some(Watched { stream: held.stream.clone(), owner: held.owner, epoch: held.epoch }),
-                None => self.watched_or_kick(run, name, client).await?,
+                None => self.watched_or_kick(instance, name, client).await?,
             };
-            if let Some(known) = watched.and_then(|watched| self.session(run, watched, client)) {
+            if let Some(known) = watched.and_then(|watched| self.session(instance, watched, client)) {
                 self.ports.open_session(known).await;
                 adopted = adopted.saturating_add(1);
             }
         }
         if adopted > 0 {
             self.ports.count_claims("viewers_adopted", adopted);
-            tracing::info!(node = %run.node, adopted, "recreated the sessions of unknown viewers");
+            tracing::info!(node = %instance.node, adopted, "recreated the sessions of unknown viewers");
         }
         Ok(())
     }
 
     /// A stream that exists and has no publisher. If it is live on another node, the viewer would wait here forever, and is kicked instead.
-    async fn watched_or_kick(&self, run: Run<'_>, name: &str, client: &Client) -> StoreResult<Option<Watched>> {
+    async fn watched_or_kick(
+        &self,
+        instance: Instance<'_>,
+        name: &str,
+        client: &Client,
+    ) -> StoreResult<Option<Watched>> {
         let (Ok(stream), Ok(id)) = (StreamId::parse(name), ClientId::parse(&client.id)) else { return Ok(None) };
         let Some(present) = self.ports.store().of_stream(&stream).await? else { return Ok(None) };
         let Some(held) = present.live else {
             return Ok(Some(Watched { stream, owner: Some(present.owner), epoch: 0 }));
         };
-        if held.from.node != *run.node {
-            self.claims.kicks.enqueue(&[run.client(id)], EndReason::StreamMoved.as_str()).await?;
+        if held.from.node != *instance.node {
+            self.claims.kicks.enqueue(&[instance.client(id)], EndReason::StreamMoved.as_str()).await?;
         }
         Ok(None)
     }
 
-    fn session(&self, run: Run<'_>, watched: Watched, client: &Client) -> Option<Known> {
+    fn session(&self, instance: Instance<'_>, watched: Watched, client: &Client) -> Option<Known> {
         let now_ms = self.ports.unix_ms();
-        let (id, from) = (session_id(now_ms, self.ports.random()), run.client(ClientId::parse(&client.id).ok()?));
+        let (id, from) = (session_id(now_ms, self.ports.random()), instance.client(ClientId::parse(&client.id).ok()?));
         let session = viewer(id, from, watched.stream, protocol(&client.kind)?, watched.epoch, now_ms);
         let session = Session { ip: client.ip.parse().ok(), ..session };
         Some(Known { session, owner: watched.owner, credential: None })

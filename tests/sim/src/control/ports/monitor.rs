@@ -58,7 +58,7 @@ impl MonitorPorts for Ports {
         if self.sim.w().broken == Broken::OneWitness {
             // Broken on purpose: the prober's report counts for two, and no sign of life stands against it.
             let monitor = monitor(&self.sim, self.c);
-            let service = self.sim.w().controls[self.c].health.run_of(node)?;
+            let service = self.sim.w().controls[self.c].health.instance_of(node)?;
             for by in [Witness::Edge(EdgeId::parse("itself").ok()?), Witness::Prober] {
                 monitor.feed(node, Input::Report(by, service.clone(), ProbeOutcome::Refused), self.unix_ms());
             }

@@ -20,14 +20,14 @@ impl ReconcilePorts for Ports {
         self.table(|table, now| table.confirm(now, id));
     }
 
-    fn has_whole_table(&self) -> bool {
+    fn has_complete_table(&self) -> bool {
         self.sim.w().controls[self.c].table.ready()
     }
 
     fn runs(&self) -> Vec<(NodeId, ServiceId, u64)> {
         let w = self.sim.w();
         let run = |(node, _): (&NodeId, &u8)| {
-            let run = w.controls[self.c].health.run_of(node)?;
+            let run = w.controls[self.c].health.instance_of(node)?;
             // As its last heartbeat would say.
             let began = w.node_index(node).map_or(0, |n| w.nodes[n].began);
             Some((node.clone(), run, w.now.saturating_sub(began) / 1_000))
@@ -77,14 +77,14 @@ impl ReconcilePorts for Ports {
     }
 
     async fn redis_contents(&self) -> Result<(Contents, u64), RedisUnavailable> {
-        self.redis(|redis, _| (if redis.filled { Contents::Whole } else { Contents::Lost }, redis.events)).await
+        self.redis(|redis, _| (if redis.filled { Contents::Complete } else { Contents::Lost }, redis.events)).await
     }
 
     async fn mark_redis_lost(&self) -> Result<(), RedisUnavailable> {
         self.redis(|redis, _| redis.filled = false).await
     }
 
-    async fn mark_redis_whole(&self, events: u64) -> Result<(), RedisUnavailable> {
+    async fn mark_redis_complete(&self, events: u64) -> Result<(), RedisUnavailable> {
         self.redis(|redis, _| {
             redis.events += events;
             redis.filled = true;
