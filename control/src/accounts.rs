@@ -8,7 +8,7 @@ pub mod totp;
 use crate::{
     domain::{
         account::{
-            Email, INVITATION_LIFE, REFRESH_BYTES, REFRESH_LIFE, RefreshDecision, RefreshRefused, RefreshToken,
+            Email, INVITATION_TTL, REFRESH_BYTES, REFRESH_TTL, RefreshDecision, RefreshRefused, RefreshToken,
             RefreshUse, check_password, decide_refresh, display_name,
         },
         user_agent::Device,
@@ -124,7 +124,7 @@ impl Accounts {
         let id = UserId::from_bytes(kit::random::bytes());
         let made = users::insert(&transaction, id, &email, &name, role, &hash).await?;
         let user = users::provision(&transaction, made.ok_or(ApiError::EmailTaken)?.id, body.watch_only).await?;
-        let reset = own::put_code(&transaction, id, INVITATION_LIFE).await?.ok_or(ApiError::UserNotFound)?;
+        let reset = own::put_code(&transaction, id, INVITATION_TTL).await?.ok_or(ApiError::UserNotFound)?;
         audit::commit(transaction, by, "user.create", ("user", id), json!({ "role": role })).await?;
         Ok(NewUser { user, reset })
     }
@@ -183,7 +183,7 @@ impl Accounts {
             return Err(ApiError::BadLogin);
         }
         store::set_used(&transaction, family, client.device, client.ip).await?;
-        store::insert(&transaction, &token, family, crate::clock::now() + REFRESH_LIFE).await?;
+        store::insert(&transaction, &token, family, crate::clock::now() + REFRESH_TTL).await?;
         let by = Actor { user: user.id, ip: client.ip };
         audit::commit(transaction, &by, "user.login", ("user", user.id), json!({})).await?;
         Ok(Granted { user, family, token })
@@ -343,6 +343,6 @@ async fn rotate(
     let exchange = RefreshUse { at: now, client: by.fingerprint.clone(), salt };
     store::mark_used(db, token, &exchange).await?;
     store::set_used(db, found.family, by.device, by.ip).await?;
-    store::insert(db, &next, found.family, now + REFRESH_LIFE).await?;
+    store::insert(db, &next, found.family, now + REFRESH_TTL).await?;
     Ok(next)
 }

@@ -106,7 +106,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(60_000, "audience", |jobs| Box::pin(audience::revoke_lapsed(&jobs.ports, &jobs.claims)));
     every(10_000, "samples", |jobs| Box::pin(samples::run_once(&jobs.ports)));
     every(5_000, "views", |jobs| Box::pin(store_views(jobs)));
-    every(1_000, "recordings", |jobs| Box::pin(recordings::keep_up(jobs).err_into()));
+    every(1_000, "recordings", |jobs| Box::pin(recordings::maintain(jobs).err_into()));
     every(5_000, "recording retention", |jobs| Box::pin(recordings::expire(jobs).err_into()));
     every(60_000, "disk forecast", |jobs| Box::pin(recordings::forecast(jobs).err_into()));
     every(2_000, "node events", |jobs| Box::pin(node_events(&jobs.ports)));
@@ -302,7 +302,7 @@ async fn signs(ports: &Ports) -> Result<BTreeMap<EdgeId, u64>, Failure> {
 /// Disconnects tokenless viewers of streams that have become private. The request that makes the change does this too, but its process may
 /// have died, Redis may have missed the change, or a viewer may have been connecting.
 async fn end_private_viewers(ports: &Ports, claims: &Claims<Ports>) -> Result<(), Failure> {
-    let watched = ports.sessions.watched_openly();
+    let watched = ports.sessions.streams_with_anonymous_viewers();
     if watched.is_empty() || !ports.lease("private", PRIVATE_LEASE).await {
         return Ok(());
     }

@@ -4,7 +4,7 @@ mod attempts;
 
 pub use attempts::{Attempts, LINK, REFRESH, SSO};
 
-use crate::{domain::account::REFRESH_LIFE, error::ApiError, metrics::Metrics};
+use crate::{domain::account::REFRESH_TTL, error::ApiError, metrics::Metrics};
 use kit::{
     clock,
     kv::{Cmd, Kv, KvError},
@@ -136,15 +136,15 @@ impl Limits {
 
     /// After a successful attempt, resets the address's limit and remembers the address for the lifetime of a sign-in.
     pub async fn signed_in(&self, account: &str, address: IpAddr) {
-        self.forgive(LOGIN_BY_ACCOUNT, &account_at(account, address)).await;
+        self.reset_counter(LOGIN_BY_ACCOUNT, &account_at(account, address)).await;
         let key = keys::signed_in_from(account, subnet(address));
-        if self.kv.one(Cmd::set(&key, "1", Some(REFRESH_LIFE.unsigned_abs()))).await.is_err() {
+        if self.kv.one(Cmd::set(&key, "1", Some(REFRESH_TTL.unsigned_abs()))).await.is_err() {
             self.metrics.api.redis_skipped.with_label_values(&["limit"]).inc();
         }
     }
 
     /// Resets the counter of a user or account.
-    pub async fn forgive(&self, rule: Rule, id: &str) {
+    pub async fn reset_counter(&self, rule: Rule, id: &str) {
         let key = keys::limit_by_id(rule.name, id);
         self.slot(&key).store(0, Ordering::Relaxed);
         if self.kv.one(Cmd::del(&key)).await.is_err() {

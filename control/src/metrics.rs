@@ -72,7 +72,7 @@ impl Default for Metrics {
             (&all.media.claims, &["reserved", "confirmed", "lost", "busy"]),
             (&all.media.strangers, &["secret", "name"]),
             (&all.media.deliveries, &["delivered", "failed", "given_up"]),
-            (&all.gossip.refused, &Error::WORDS),
+            (&all.gossip.refused, &Error::LABELS),
         ];
         for (counter, labels) in always {
             labels.iter().for_each(|label| counter.with_label_values(&[*label]).reset());

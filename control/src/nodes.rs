@@ -36,7 +36,7 @@ pub struct Due {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Beat {
+pub enum HeartbeatOutcome {
     /// The first heartbeat that this process has seen from the node.
     First,
     Same,
@@ -102,22 +102,22 @@ impl Nodes {
         self.changed.notified().await;
     }
 
-    pub fn hear(&self, mut info: NodeInfo) -> Beat {
+    pub fn record_heartbeat(&self, mut info: NodeInfo) -> HeartbeatOutcome {
         let mut last = self.last.write();
         if self.enrolment(&info.id).is_none() {
-            return Beat::Stale;
+            return HeartbeatOutcome::Stale;
         }
         if let Some(known) = last.get(&info.id) {
             info.bandwidth_kbps = nodes::bandwidth_kbps(known, &info);
         }
         let beat = match last.get(&info.id) {
-            None => Beat::First,
-            Some(known) if known.service == info.service => Beat::Same,
-            Some(known) if nodes::is_newer_instance(known, &info) => Beat::Restarted,
-            Some(_) => return Beat::Stale,
+            None => HeartbeatOutcome::First,
+            Some(known) if known.service == info.service => HeartbeatOutcome::Same,
+            Some(known) if nodes::is_newer_instance(known, &info) => HeartbeatOutcome::Restarted,
+            Some(_) => return HeartbeatOutcome::Stale,
         };
         last.insert(info.id.clone(), info);
-        if beat != Beat::Same {
+        if beat != HeartbeatOutcome::Same {
             self.checks.due.notify_one();
         }
         beat
@@ -165,7 +165,7 @@ impl Nodes {
         self.checks.of(node).0
     }
 
-    pub fn why_refused(&self, node: &NodeId) -> Option<String> {
+    pub fn rejection_reason(&self, node: &NodeId) -> Option<String> {
         self.checks.of(node).1
     }
 
@@ -175,12 +175,12 @@ impl Nodes {
     }
 
     /// Records that a heartbeat was accepted (`None`) or rejected. Returns whether that changed.
-    pub fn beat_refused(&self, node: &NodeId, why: Option<String>) -> bool {
+    pub fn set_rejection(&self, node: &NodeId, why: Option<String>) -> bool {
         self.enrolments().contains_key(node) && self.checks.refuse(node, why)
     }
 
     /// Applies the heartbeat rate limit. The error is the time to wait, in milliseconds.
-    pub fn may_beat(&self, node: &NodeId, now_ms: u64) -> Result<(), u64> {
+    pub fn check_heartbeat_rate(&self, node: &NodeId, now_ms: u64) -> Result<(), u64> {
         self.checks.beat(node, now_ms)
     }
 

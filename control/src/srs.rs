@@ -75,13 +75,13 @@ impl Srs {
     /// One client; `None` when SRS does not know it.
     pub async fn client(&self, api: &str, service: &ServiceId, client: &ClientId) -> Result<Option<Client>, NodeError> {
         #[derive(serde::Deserialize)]
-        struct Answer {
+        struct ClientResponse {
             #[serde(flatten)]
             head: Head,
             #[serde(default)]
             client: Option<Client>,
         }
-        let answer: Answer = read(self.0.get(format!("{api}/api/v1/clients/{client}"))).await?;
+        let answer: ClientResponse = read(self.0.get(format!("{api}/api/v1/clients/{client}"))).await?;
         if answer.head.code == CODE_CLIENT_NOT_FOUND {
             return Ok(None);
         }

@@ -98,7 +98,7 @@ impl Streams {
         }
         let id = insert(db, by.user, &title, body).await?;
         store::update(db, &id, &settings).await?;
-        let key = self.draw_key(&id)?;
+        let key = self.generate_key(&id)?;
         stream_keys::insert(db, &id, &key.hash(), None, Some(by.user)).await?;
         let detail = json!({ "title": title, "visibility": body.visibility });
         audit::log(db, by, "stream.create", ("stream", &id), detail).await?;
@@ -228,7 +228,7 @@ impl Streams {
     pub async fn directory(&self) -> Result<Arc<Listing>, ApiError> {
         let read = async {
             let rows = store::directory(&self.pg, LISTED_MAX).await?;
-            Ok(self.with_viewers(rows.into_iter().map(StreamRow::for_strangers).collect()))
+            Ok(self.with_viewers(rows.into_iter().map(StreamRow::redacted).collect()))
         };
         self.directory.listing(read).await
     }
@@ -284,7 +284,7 @@ const DIRECTORY_TTL_FACTOR: u32 = 20;
 const STALE_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Default)]
-struct Kept {
+struct CachedDirectory {
     listing: Option<(Instant, Arc<Listing>)>,
     /// The earliest time of the next query.
     next_read: Option<Instant>,
@@ -294,7 +294,7 @@ struct Kept {
 
 #[derive(Debug)]
 pub struct Directory {
-    kept: Mutex<Kept>,
+    kept: Mutex<CachedDirectory>,
     metrics: Metrics,
 }
 

@@ -1,7 +1,7 @@
 //! Adoption of a dead control-api's entries by one survivor, and recovery after a long partition.
 
 use crate::{
-    core::{Channel, Core, Event, Now, Output, Why},
+    core::{Channel, Core, Event, Now, Output, ReconcileReason},
     limits::{ADOPT_BATCH, DEAD_MS, FORGET_MS, LOST_MS, MENTION_MS, SILENT_MS, TIDY_MS},
     origin::{NO_ORIGIN, OriginState},
     slot::{Life, Stamp},
@@ -50,7 +50,7 @@ impl Core {
         if room == ADOPT_BATCH && !self.adopted.is_empty() {
             // Adoption is complete.
             let nodes = std::mem::take(&mut self.adopted);
-            self.out.push(Output::Reconcile { nodes, why: Why::Adopted });
+            self.out.push(Output::Reconcile { nodes, why: ReconcileReason::Adopted });
         }
     }
 
@@ -129,7 +129,7 @@ impl Core {
         self.behind_ms = None;
         self.out.push(Output::Event(Event::Dropped { entries: dropped }));
         if !nodes.is_empty() {
-            self.out.push(Output::Reconcile { nodes: nodes.into_iter().collect(), why: Why::CutOff });
+            self.out.push(Output::Reconcile { nodes: nodes.into_iter().collect(), why: ReconcileReason::CutOff });
         }
     }
 

@@ -15,13 +15,13 @@ impl Census {
         self.0.get_mut(role as usize)?.get_mut(protocol as usize)
     }
 
-    pub(crate) fn came(&mut self, role: Role, protocol: Protocol) {
+    pub(crate) fn increment(&mut self, role: Role, protocol: Protocol) {
         if let Some(count) = self.cell(role, protocol) {
             *count = count.saturating_add(1);
         }
     }
 
-    pub(crate) fn went(&mut self, role: Role, protocol: Protocol) {
+    pub(crate) fn decrement(&mut self, role: Role, protocol: Protocol) {
         if let Some(count) = self.cell(role, protocol) {
             *count = count.saturating_sub(1);
         }

@@ -46,13 +46,13 @@ pub enum Output {
         ours: bool,
     },
     /// Reconcile the table with these media nodes soon, because it may have stale or missing sessions.
-    Reconcile { nodes: Vec<NodeId>, why: Why },
+    Reconcile { nodes: Vec<NodeId>, why: ReconcileReason },
     /// An event for metrics and logs.
     Event(Event),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Why {
+pub enum ReconcileReason {
     /// A dead peer's entries were adopted, and it may have had unsent changes.
     Adopted,
     /// This node was partitioned for so long that the others' tombstones may have expired.
@@ -328,11 +328,11 @@ impl Core {
         match message.body {
             Body::Beacon(beacon) => {
                 self.beacon_asked |= beacon.asks;
-                self.hear_beacon(now, &message.from, beacon);
+                self.handle_beacon(now, &message.from, beacon);
             }
             Body::Want { id, wants } => return self.answer(now, &message.from.control, id, &wants),
             Body::Parts { answers, last, sections } => {
-                self.hear_parts(now, &message.from, (answers, last), sections, lag_ms);
+                self.handle_parts(now, &message.from, (answers, last), sections, lag_ms);
             }
         }
         Ok(())

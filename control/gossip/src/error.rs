@@ -37,7 +37,7 @@ pub enum Error {
 
 impl Error {
     /// The metric labels of all variants.
-    pub const WORDS: [&'static str; 11] = [
+    pub const LABELS: [&'static str; 11] = [
         "too_long",
         "damaged",
         "stranger",

@@ -74,7 +74,7 @@ mod view;
 mod wire;
 
 pub use codec::{FORMAT, Keys};
-pub use core::{Core, Event, Now, Output, Why};
+pub use core::{Core, Event, Now, Output, ReconcileReason};
 pub use error::Error;
 pub use key::{Key, Run};
 pub use local::Opened;

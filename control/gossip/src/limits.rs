@@ -10,7 +10,7 @@ pub const ORIGINS_MAX: usize = 4_096;
 pub const VECTOR_LINES_MAX: usize = 1_024;
 pub const WANTS_MAX: usize = 512;
 /// Messages per repair response, about 700 entries each. The requester then asks for the rest.
-pub const ANSWER_MESSAGES_MAX: usize = 8;
+pub const RESPONSE_MESSAGES_MAX: usize = 8;
 /// Repair requests per peer and second. A peer has only one in flight, so only a faulty one exceeds this.
 pub const WANTS_A_SECOND_MAX: u32 = 1_000;
 /// The highest sequence number: enough for 10,000 changes a second for 28,000 years.
@@ -33,7 +33,7 @@ pub const BEACON_ASKED_MS: u64 = 100;
 /// How long to wait for a late message before requesting the missing range.
 pub const GAP_WAIT_MS: u64 = 50;
 /// The timeout for a repair response, after which another peer is asked.
-pub const ANSWER_WAIT_MS: u64 = 1_000;
+pub const RESPONSE_TIMEOUT_MS: u64 = 1_000;
 /// How long an unresponsive peer is the last choice for repairs.
 pub const AVOID_MS: u64 = 3_000;
 /// A peer is dead after this much silence: seven beacons.

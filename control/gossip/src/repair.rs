@@ -5,10 +5,10 @@
 
 use crate::{
     codec::{self, Beacon, Body, Message, PartsWriter, Section, Want},
-    core::{Channel, Core, Event, Now, Output, Why},
+    core::{Channel, Core, Event, Now, Output, ReconcileReason},
     error::Error,
     limits::{
-        ANSWER_MESSAGES_MAX, ANSWER_WAIT_MS, AVOID_MS, BEACON_MS, GAP_WAIT_MS, ORIGINS_MAX, WANTS_A_SECOND_MAX,
+        AVOID_MS, BEACON_MS, GAP_WAIT_MS, ORIGINS_MAX, RESPONSE_MESSAGES_MAX, RESPONSE_TIMEOUT_MS, WANTS_A_SECOND_MAX,
         WANTS_MAX,
     },
     origin::{Have, Origin},
@@ -77,7 +77,7 @@ impl Core {
         }
     }
 
-    fn hear(&mut self, now: Now, from: &Origin) -> Option<u16> {
+    fn record_peer(&mut self, now: Now, from: &Origin) -> Option<u16> {
         self.peers.entry(from.control.clone()).or_default().received_ms = now.mono_ms;
         let origin = self.table.origins.take(from)?;
         if let Some(state) = self.table.origins.get_mut(origin) {
@@ -87,8 +87,8 @@ impl Core {
         Some(origin)
     }
 
-    pub(crate) fn hear_beacon(&mut self, now: Now, from: &Origin, beacon: Beacon) {
-        let Some(sender) = self.hear(now, from) else { return };
+    pub(crate) fn handle_beacon(&mut self, now: Now, from: &Origin, beacon: Beacon) {
+        let Some(sender) = self.record_peer(now, from) else { return };
         let mut vector = BTreeMap::new();
         for (origin, have) in beacon.vector {
             if let Some(at) = self.table.origins.take(&origin) {
@@ -117,7 +117,7 @@ impl Core {
             self.out.push(Output::Event(Event::Diverged { peer: from.control.clone() }));
             // Only the media nodes can tell which of the two is right.
             let nodes = self.table.nodes_with_open();
-            self.out.push(Output::Reconcile { nodes: nodes.into_iter().collect(), why: Why::Diverged });
+            self.out.push(Output::Reconcile { nodes: nodes.into_iter().collect(), why: ReconcileReason::Diverged });
         }
     }
 
@@ -125,7 +125,7 @@ impl Core {
         self.table.origins.get(origin).map_or(Have::default(), |state| state.seen.have())
     }
 
-    pub(crate) fn hear_parts(
+    pub(crate) fn handle_parts(
         &mut self,
         now: Now,
         from: &Origin,
@@ -133,7 +133,7 @@ impl Core {
         sections: Vec<Section>,
         lag_ms: u64,
     ) {
-        self.hear(now, from);
+        self.record_peer(now, from);
         let (mut changes, mut effects) = (0_usize, Vec::new());
         for section in sections {
             // This node is authoritative for its own changes.
@@ -169,7 +169,7 @@ impl Core {
     /// Handles a repair response, and immediately requests more if needed.
     fn pulled(&mut self, now: Now, answers: u64, last: bool) {
         let Some(pull) = self.pull.as_mut().filter(|pull| pull.id == answers && answers != 0) else { return };
-        pull.deadline_ms = now.mono_ms.saturating_add(ANSWER_WAIT_MS);
+        pull.deadline_ms = now.mono_ms.saturating_add(RESPONSE_TIMEOUT_MS);
         if !last {
             return;
         }
@@ -253,7 +253,7 @@ impl Core {
         self.out.push(Output::Event(Event::Asked { ranges: wants.len(), snapshot }));
         let bytes = codec::want(&self.keys, &self.me, &peer, now.unix_ms, id, &wants);
         self.out.push(Output::Send { to: peer.clone(), bytes });
-        let deadline_ms = now.mono_ms.saturating_add(ANSWER_WAIT_MS);
+        let deadline_ms = now.mono_ms.saturating_add(RESPONSE_TIMEOUT_MS);
         self.pull = Some(Pull { id, peer, deadline_ms, held: self.held() });
     }
 
@@ -275,7 +275,7 @@ impl Core {
                 while after < upto {
                     if !writer.has_room() {
                         messages.push(std::mem::replace(&mut writer, PartsWriter::new(now.unix_ms)));
-                        if messages.len() >= ANSWER_MESSAGES_MAX {
+                        if messages.len() >= RESPONSE_MESSAGES_MAX {
                             break 'wants;
                         }
                     }
@@ -283,7 +283,7 @@ impl Core {
                 }
             }
         }
-        if messages.len() < ANSWER_MESSAGES_MAX && (messages.is_empty() || !writer.is_empty()) {
+        if messages.len() < RESPONSE_MESSAGES_MAX && (messages.is_empty() || !writer.is_empty()) {
             messages.push(writer);
         }
         let count = messages.len();

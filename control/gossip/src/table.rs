@@ -260,7 +260,7 @@ impl Table {
         let before = self.open.get(&id).copied().filter(|before| *before != at);
         self.open.entry(id).or_insert(at);
         self.open_count = self.open_count.saturating_add(1);
-        self.census.came(slot.role, slot.protocol);
+        self.census.increment(slot.role, slot.protocol);
         if confirmed {
             self.digest = self.digest.wrapping_add(self.fingerprint(at));
         }
@@ -285,7 +285,7 @@ impl Table {
         let Some(slot) = self.slots.get(at) else { return };
         let (run, stream, id, viewer) = (slot.run, slot.stream, slot.session, slot.role == Role::Play);
         let (of_stream, of_run) = (slot.of_stream, slot.of_run);
-        self.census.went(slot.role, slot.protocol);
+        self.census.decrement(slot.role, slot.protocol);
         if slot.stamp.origin != NO_ORIGIN {
             self.digest = self.digest.wrapping_sub(self.fingerprint(at));
         }

@@ -95,7 +95,7 @@ impl Core {
 
     /// Streams with viewers who were admitted without a credential. Excludes HLS viewers, who are authorized on every request. Scans each
     /// stream's sessions up to the first match.
-    pub fn watched_openly(&self) -> Vec<StreamId> {
+    pub fn streams_with_anonymous_viewers(&self) -> Vec<StreamId> {
         let asked_anew = |slot: &Slot| slot.protocol == Protocol::Hls;
         let openly = |slot: &Slot| slot.open && slot.role == Role::Play && !asked_anew(slot);
         let streams = self.table.shared.streams.iter().filter(|(_, _, heads)| heads.viewers > 0);

@@ -2,7 +2,7 @@
 
 use super::Accounts;
 use crate::{
-    domain::account::{Email, RESET_LIFE, ResetCode, check_display_name, check_password, is_last_admin},
+    domain::account::{Email, RESET_TTL, ResetCode, check_display_name, check_password, is_last_admin},
     error::ApiError,
     limits,
     store::pg::{
@@ -114,7 +114,7 @@ impl Accounts {
         if !self.hasher.verify(password, Some(known.clone())).await? {
             return Err(ApiError::WrongPassword);
         }
-        self.limits.forgive(limits::LOGIN_BY_ACCOUNT, &tries).await;
+        self.limits.reset_counter(limits::LOGIN_BY_ACCOUNT, &tries).await;
         Ok(known)
     }
 
@@ -132,7 +132,7 @@ impl Accounts {
     /// Creates a reset code, which invalidates the account's previous one.
     pub async fn make_reset_code(&self, of: UserId, by: &Actor) -> Result<PasswordReset, ApiError> {
         let transaction = self.pg.begin().await?;
-        let made = put_code(&transaction, of, RESET_LIFE).await?.ok_or(ApiError::UserNotFound)?;
+        let made = put_code(&transaction, of, RESET_TTL).await?.ok_or(ApiError::UserNotFound)?;
         audit::commit(transaction, by, "user.reset_code", ("user", of), json!({})).await?;
         Ok(made)
     }
@@ -148,7 +148,7 @@ impl Accounts {
             return Ok(None);
         };
         let transaction = self.pg.begin().await?;
-        let reset = put_code(&transaction, user.id, RESET_LIFE).await?;
+        let reset = put_code(&transaction, user.id, RESET_TTL).await?;
         resets::mark_self_service(&transaction, user.id).await?;
         audit::commit(transaction, None, "user.reset_code", ("user", user.id), json!({ "requested_from": ip })).await?;
         Ok(reset.map(|reset| (user, reset)))

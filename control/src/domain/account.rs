@@ -14,13 +14,13 @@ pub const PASSWORD_CHARS: std::ops::RangeInclusive<usize> = 10..=256;
 /// Longest email, in bytes (RFC 5321, 4.5.3.1.3 less the angle brackets).
 pub const EMAIL_BYTES_MAX: usize = 254;
 pub const DISPLAY_NAME_CHARS_MAX: usize = 80;
-pub const ACCESS_LIFE: Duration = Duration::minutes(15);
+pub const ACCESS_TTL: Duration = Duration::minutes(15);
 /// The lifetime of an unused refresh token.
-pub const REFRESH_LIFE: Duration = Duration::days(30);
+pub const REFRESH_TTL: Duration = Duration::days(30);
 /// The lifetime of a password reset code.
-pub const RESET_LIFE: Duration = Duration::hours(24);
+pub const RESET_TTL: Duration = Duration::hours(24);
 /// The lifetime of an invitation code.
-pub const INVITATION_LIFE: Duration = Duration::days(7);
+pub const INVITATION_TTL: Duration = Duration::days(7);
 /// Two tabs that refresh at once send the same token; within this time the second gets the first one's successor.
 pub const REUSE_GRACE: Duration = Duration::seconds(10);
 
@@ -267,7 +267,7 @@ mod tests {
     #[test]
     fn reuse_is_allowed_only_for_a_concurrent_tab() {
         let start = OffsetDateTime::UNIX_EPOCH;
-        let fresh = RefreshRecord { expires_at: start + REFRESH_LIFE, revoked: false, used: None };
+        let fresh = RefreshRecord { expires_at: start + REFRESH_TTL, revoked: false, used: None };
         let used = RefreshRecord {
             used: Some(RefreshUse { at: start, client: "tab".into(), salt: vec![1] }),
             ..fresh.clone()
@@ -277,7 +277,7 @@ mod tests {
         let late = start + REUSE_GRACE;
         assert_eq!(decide_refresh(None, "tab", start), refuse(RefreshRefused::Unknown));
         assert_eq!(decide_refresh(Some(&fresh), "tab", soon), RefreshDecision::Rotate);
-        assert_eq!(decide_refresh(Some(&fresh), "tab", start + REFRESH_LIFE), refuse(RefreshRefused::Expired));
+        assert_eq!(decide_refresh(Some(&fresh), "tab", start + REFRESH_TTL), refuse(RefreshRefused::Expired));
         assert_eq!(decide_refresh(Some(&used), "tab", soon), RefreshDecision::Repeat(vec![1]));
         assert_eq!(decide_refresh(Some(&used), "other", soon), refuse(RefreshRefused::Reused));
         assert_eq!(decide_refresh(Some(&used), "tab", late), refuse(RefreshRefused::Reused));

@@ -3,14 +3,14 @@
 use super::{
     body::{Json, MaybeJson},
     caller::{AccessClaims, Anyone, User as SignedIn, bearer, identity},
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
     public,
     query::Query,
 };
 use crate::{
     accounts::{Accounts, Client, Granted},
     config::Config,
-    domain::account::{ACCESS_LIFE, REFRESH_LIFE, RefreshRefused, RefreshToken},
+    domain::account::{ACCESS_TTL, REFRESH_TTL, RefreshRefused, RefreshToken},
     error::ApiError,
     limits,
     store::pg::{Pg, audit::Actor, users},
@@ -88,7 +88,7 @@ pub async fn register(
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
     accounts.limits.take_at(limits::REGISTER, anyone.ip).await?;
-    let work = async { Answer::created(&accounts.register(&body.value, anyone.ip).await?, None) };
+    let work = async { StoredResponse::created(&accounts.register(&body.value, anyone.ip).await?, None) };
     idempotency.once(&req, format_args!("address-{}", anyone.ip), &body.hash, work).await
 }
 
@@ -191,7 +191,7 @@ fn answer(
     granted: &Granted,
     by_cookie: bool,
 ) -> Result<HttpResponse, ApiError> {
-    let life = ACCESS_LIFE.whole_seconds().unsigned_abs();
+    let life = ACCESS_TTL.whole_seconds().unsigned_abs();
     let now = clock::unix();
     let claims = AccessClaims {
         iss: ISSUER.to_owned(),
@@ -223,6 +223,6 @@ pub(super) fn cookie(req: &HttpRequest, config: &Config, value: String) -> Cooki
         .http_only(true)
         .same_site(SameSite::Strict)
         .secure(public::is_https(req, config))
-        .max_age(actix_web::cookie::time::Duration::seconds(REFRESH_LIFE.whole_seconds()))
+        .max_age(actix_web::cookie::time::Duration::seconds(REFRESH_TTL.whole_seconds()))
         .finish()
 }

@@ -30,7 +30,7 @@ use proto::{
 };
 use std::time::Instant;
 
-const YES: &str = r#"{"code":0}"#;
+const ACCEPTED: &str = r#"{"code":0}"#;
 /// SRS expects a list of forwarding destinations; there are none.
 const FORWARD: &str = r#"{"code":0,"data":{"urls":[]}}"#;
 
@@ -66,12 +66,12 @@ pub async fn srs(
     Ok(match answered {
         HookOutcome::Refused(refusal) => no(refusal),
         HookOutcome::Accepted | HookOutcome::Nothing if hook.action == Action::OnForward => reply(FORWARD),
-        HookOutcome::Accepted | HookOutcome::Nothing => reply(YES),
+        HookOutcome::Accepted | HookOutcome::Nothing => reply(ACCEPTED),
     })
 }
 
 fn limited(ports: &Ports, node: &NodeId) -> Result<(), ApiError> {
-    ports.nodes.may_beat(node, clock::unix_ms()).map_err(|wait_ms| {
+    ports.nodes.check_heartbeat_rate(node, clock::unix_ms()).map_err(|wait_ms| {
         count(ports, Verdict::TooMany);
         ApiError::RateLimited { retry_after: wait_ms.div_ceil(1_000) }
     })
@@ -132,9 +132,9 @@ async fn take(heartbeats: &Heartbeats, node: &NodeId, beat: Heartbeat) -> Result
     match heartbeats.validate(node, beat).await {
         Ok(info) => {
             count(&heartbeats.ports, Verdict::Accepted);
-            heartbeats.ports.nodes.beat_refused(node, None);
+            heartbeats.ports.nodes.set_rejection(node, None);
             heartbeats.accept(info).await;
-            Ok(reply(YES))
+            Ok(reply(ACCEPTED))
         }
         Err(InvalidHeartbeat { verdict, why }) => {
             count(&heartbeats.ports, verdict);

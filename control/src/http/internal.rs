@@ -174,7 +174,7 @@ pub async fn hand_in(_: Edge, payload: web::Payload, hooks: Data<Hooks<Ports>>) 
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Way {
+pub struct ReportQuery {
     #[serde(default)]
     forwarded: bool,
 }
@@ -189,13 +189,13 @@ fn enrolled(health: &HealthTable, text: &str) -> Result<NodeId, ApiError> {
 pub async fn report(
     edge: Edge,
     path: web::Path<String>,
-    way: web::Query<Way>,
+    query: web::Query<ReportQuery>,
     body: Json<NodeReport>,
     monitor: Data<Monitor<Ports>>,
     health: Data<HealthTable>,
 ) -> Result<HttpResponse, ApiError> {
     let node = enrolled(&health, &path)?;
-    monitor.reported(&node, &edge.edge, body.value, way.forwarded);
+    monitor.reported(&node, &edge.edge, body.value, query.forwarded);
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -3,7 +3,7 @@
 use super::{
     body::Json,
     caller::Owner,
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
 };
 use crate::{
     error::ApiError,
@@ -32,7 +32,8 @@ pub async fn create(
     streams: Data<Streams>,
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
-    let work = async { Answer::created(&streams.create_key(&owner.stream.0.id, &body.value, &owner.by).await?, None) };
+    let work =
+        async { StoredResponse::created(&streams.create_key(&owner.stream.0.id, &body.value, &owner.by).await?, None) };
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 

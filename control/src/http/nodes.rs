@@ -3,7 +3,7 @@
 use super::{
     body::{Json, MaybeJson},
     caller::Admin,
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
 };
 use crate::{config::Config, error::ApiError, monitor::drain::Drains, ports::Ports};
 use actix_web::{
@@ -72,7 +72,7 @@ impl NodeList {
             let rejection = match &rejections {
                 Ok(shared) => shared.get(id.as_str()).and_then(|entry| recent_rejection(entry, clock::unix_ms())),
                 // Without Redis, only this process's own rejections are known.
-                Err(_) => self.ports.nodes.why_refused(&id),
+                Err(_) => self.ports.nodes.rejection_reason(&id),
             };
             let streams: Vec<_> = live.iter().filter(|held| held.from.node == id).map(|held| &held.stream).collect();
             Some(Node {
@@ -167,7 +167,7 @@ pub async fn create(
         let (secret, srs_conf) = nodes.drains.enrolments.create(&body.value, &admin.by).await?;
         let node = nodes.show(&body.value.id).await?;
         let location = format!("{}/v1/nodes/{}", config.public_path, node.id);
-        Answer::created(&NewNode { node, secret, srs_conf }, Some(location))
+        StoredResponse::created(&NewNode { node, secret, srs_conf }, Some(location))
     };
     idempotency.once(&req, admin.by.user, &body.hash, work).await
 }
@@ -206,7 +206,7 @@ pub async fn rotate_secret(
 ) -> Result<HttpResponse, ApiError> {
     let id = node_in_path(&path)?;
     let asked = body.value.unwrap_or_default();
-    let work = async { Answer::ok(&nodes.drains.enrolments.rotate(&id, &asked, &admin.by).await?) };
+    let work = async { StoredResponse::ok(&nodes.drains.enrolments.rotate(&id, &asked, &admin.by).await?) };
     idempotency.once(&req, admin.by.user, &body.hash, work).await
 }
 

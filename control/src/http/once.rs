@@ -21,7 +21,7 @@ const PENDING: &str = "pending";
 const KEY_LEN_MAX: usize = 128;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Answer {
+pub struct StoredResponse {
     status: u16,
     location: Option<String>,
     body: serde_json::Value,
@@ -29,7 +29,7 @@ pub struct Answer {
     request: String,
 }
 
-impl Answer {
+impl StoredResponse {
     /// 201 with a body; `location` relative to the request.
     pub fn created(body: &impl Serialize, location: Option<String>) -> Result<Self, ApiError> {
         Self::new(StatusCode::CREATED, body, location)
@@ -73,7 +73,7 @@ impl Idempotency {
         req: &HttpRequest,
         scope: impl Display,
         body_hash: &str,
-        work: impl Future<Output = Result<Answer, ApiError>>,
+        work: impl Future<Output = Result<StoredResponse, ApiError>>,
     ) -> Result<HttpResponse, ApiError> {
         let Some(key) = key(req)? else { return Ok(work.await?.response(false)) };
         let request = sha256_hex(format!("{} {} {body_hash}", req.method(), req.path()).as_bytes());
@@ -101,11 +101,11 @@ impl Idempotency {
             return Err(ApiError::IdempotencyBusy);
         };
         let opened = self.secrets.sealer.open(key, bytes).map_err(ApiError::internal)?;
-        let answer: Answer = serde_json::from_slice(&opened.plain).map_err(ApiError::internal)?;
+        let answer: StoredResponse = serde_json::from_slice(&opened.plain).map_err(ApiError::internal)?;
         if answer.request == request { Ok(answer.response(true)) } else { Err(ApiError::IdempotencyMismatch) }
     }
 
-    async fn keep(&self, key: &str, answer: &Answer) {
+    async fn keep(&self, key: &str, answer: &StoredResponse) {
         let plain = serde_json::to_vec(answer).unwrap_or_default();
         match self.secrets.sealer.seal(key, &plain) {
             Ok(sealed) => _ = self.cache.write("idempotency", vec![Cmd::set(key, sealed, Some(RESPONSE_TTL))]).await,

@@ -24,7 +24,7 @@ async fn public_stream(pg: &Pg, id: Option<StreamId>) -> Result<StreamRow, ApiEr
     let found = streams::get(pg, &id).await?;
     found
         .filter(|stream| stream.0.visibility == Visibility::Public && !stream.0.owner_disabled)
-        .map(StreamRow::for_strangers)
+        .map(StreamRow::redacted)
         .ok_or(ApiError::StreamNotFound)
 }
 

@@ -37,7 +37,7 @@ pub async fn schedule(
     let viewer = anyone.identity?.map(|identity| identity.user);
     let _turn = limits.queue().await?;
     let rows = store::schedule(&streams.pg, viewer, LISTED_MAX).await?;
-    let items = streams.with_viewers(rows.into_iter().map(StreamRow::for_strangers).collect());
+    let items = streams.with_viewers(rows.into_iter().map(StreamRow::redacted).collect());
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 

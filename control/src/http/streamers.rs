@@ -32,7 +32,7 @@ pub async fn get(
     let (id, streamer) = store::find(&**pg, &wanted).await?.ok_or(ApiError::UserNotFound)?;
     let present = store::present(&**pg, id, STREAMS_MAX).await?;
     let recent = store::recent(&**pg, id, RECENT_MAX).await?;
-    let present = streams.with_viewers(present.into_iter().map(StreamRow::for_strangers).collect());
+    let present = streams.with_viewers(present.into_iter().map(StreamRow::redacted).collect());
     let (live, scheduled) = present.into_iter().partition(|stream| stream.live.is_some());
     Ok(web::Json(Streamer { live, scheduled, recent, ..streamer }))
 }

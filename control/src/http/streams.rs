@@ -3,7 +3,7 @@
 use super::{
     body::{Json, MaybeJson},
     caller::{Anyone, Owner, User},
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
     page::{ByTime, ByViewers, PageQuery, page},
     public,
     query::Query,
@@ -145,7 +145,7 @@ pub async fn create(
         let (bases, stream_key) = (public::bases(&req, &config), key.expose().to_owned());
         let (ingest, playback) = (bases.ingest(&stream.id, &stream_key), bases.playback(&stream.id));
         let location = format!("{}/v1/streams/{}", config.public_path, stream.id);
-        Answer::created(&NewStream { stream, stream_key, ingest, playback, play_token }, Some(location))
+        StoredResponse::created(&NewStream { stream, stream_key, ingest, playback, play_token }, Some(location))
     };
     idempotency.once(&req, user.by.user, &body.hash, work).await
 }
@@ -159,7 +159,7 @@ pub async fn create(
 pub async fn get(anyone: Anyone, req: HttpRequest, streams: Data<Streams>) -> Result<web::Json<Stream>, ApiError> {
     let (snapshot, audience) = visible(anyone, &req).await?;
     let (row, snapshots) = (snapshot.status.stream.clone(), &streams.cache.snapshots);
-    let row = if audience == Audience::Owner { row } else { row.for_strangers() };
+    let row = if audience == Audience::Owner { row } else { row.redacted() };
     let mut stream = streams.with_viewers(vec![row]).pop().ok_or(ApiError::StreamNotFound)?;
     stream.recordings_version = Some(snapshot.status.recordings_version(audience).to_owned());
     if let Some(live) = &mut stream.live {
@@ -213,7 +213,7 @@ pub async fn rotate_key(
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
     let overlap = body.value.unwrap_or_default().overlap_seconds;
-    let work = async { Answer::ok(&streams.rotate_key(&owner.stream.0.id, overlap, &owner.by).await?) };
+    let work = async { StoredResponse::ok(&streams.rotate_key(&owner.stream.0.id, overlap, &owner.by).await?) };
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 

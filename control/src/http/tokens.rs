@@ -3,7 +3,7 @@
 use super::{
     body::Json,
     caller::{Anyone, Owner, User},
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
     page::{ByTime, PageQuery, page},
     query::Query,
 };
@@ -41,7 +41,7 @@ pub async fn issue(
 ) -> Result<HttpResponse, ApiError> {
     let work = async {
         let issued = tokens.issue(&owner.stream.0, &body.value, &owner.by).await?;
-        Answer::created(&issued, None)
+        StoredResponse::created(&issued, None)
     };
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }

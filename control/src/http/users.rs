@@ -3,7 +3,7 @@
 use super::{
     body::Json,
     caller::Admin,
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
     page::{ByTime, PageQuery, page},
     query::Query,
     recovery::deliver,
@@ -75,7 +75,7 @@ pub async fn create(
     let work = async {
         let mut created = accounts.create(&body.value, &admin.by).await?;
         deliver(&req, Purpose::Invitation, &created.user, &mut created.reset).await;
-        Answer::created(&created, None)
+        StoredResponse::created(&created, None)
     };
     idempotency.once(&req, admin.by.user, &body.hash, work).await
 }

@@ -3,7 +3,7 @@
 use super::{
     body::Json,
     caller::User,
-    once::{Answer, Idempotency},
+    once::{Idempotency, StoredResponse},
     page::{PageQuery, page},
     query::Query,
 };
@@ -69,7 +69,7 @@ pub async fn create(
     let work = async {
         let owner = (!user.identity.is_admin()).then_some(user.by.user);
         let made = webhooks.create(owner, &body.value, &user.by).await?;
-        Answer::created(&made, Some(format!("webhooks/{}", made.webhook.id)))
+        StoredResponse::created(&made, Some(format!("webhooks/{}", made.webhook.id)))
     };
     idempotency.once(&req, user.by.user, &body.hash, work).await
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const RETENTION_LEASE: Duration = Duration::from_millis(4_500);
 
-pub async fn keep_up(Jobs { ports, quotas, .. }: &Jobs) -> StoreResult<()> {
+pub async fn maintain(Jobs { ports, quotas, .. }: &Jobs) -> StoreResult<()> {
     recordings::stop_ended(&ports.pg).await?;
     series::end_pauses(&ports.pg).await?;
     for streams in series::resumable(&ports.pg).await?.chunk_by(|a, b| a.0 == b.0) {

@@ -52,7 +52,7 @@ impl Enrolments {
         let mut bootstrapped = self.ports.nodes.reading().await;
         if !*bootstrapped {
             if self.enrol_bootstrap().await? {
-                self.tell().await;
+                self.notify_peers().await;
             }
             *bootstrapped = true;
         }
@@ -83,14 +83,14 @@ impl Enrolments {
     }
 
     /// Notifies the other control-apis of a change. One that misses this reloads within 5 s.
-    pub async fn tell(&self) {
+    pub async fn notify_peers(&self) {
         self.ports.cache.write("enrolments", vec![Cmd::on("PUBLISH", keys::ENROLMENTS).arg("")]).await;
     }
 
     /// Reloads the enrolments, and notifies the other control-apis.
     pub(crate) async fn changed(&self) -> Result<(), ApiError> {
         self.load().await?;
-        self.tell().await;
+        self.notify_peers().await;
         Ok(())
     }
 

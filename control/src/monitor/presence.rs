@@ -1,7 +1,7 @@
 //! Node heartbeats, and the state that control-apis share through Redis: their own presence, the membership, and each node's latest
 //! heartbeat and hook.
 
-use crate::{config::Config, nodes::Beat, ports::Ports};
+use crate::{config::Config, nodes::HeartbeatOutcome, ports::Ports};
 use cluster::{
     Failure,
     monitor::{LastSeen, Monitor},
@@ -166,7 +166,7 @@ impl Heartbeats {
     /// Records why a heartbeat was rejected. Logs only when the reason changes.
     pub async fn reject(&self, node: &NodeId, why: &str) {
         let why: String = why.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect();
-        if self.ports.nodes.beat_refused(node, Some(why.clone())) {
+        if self.ports.nodes.set_rejection(node, Some(why.clone())) {
             tracing::warn!(%node, why, "rejecting heartbeats of a media node");
         }
         // Shared, because the node list may be requested from a control-api that receives no heartbeats.
@@ -180,8 +180,8 @@ impl Heartbeats {
 
     /// Applies a heartbeat. A restart is handled after the response, because SRS sends heartbeats from a timer that must not block.
     pub async fn accept(&self, info: NodeInfo) {
-        let beat = self.ports.nodes.hear(info.clone());
-        if beat == Beat::Stale {
+        let beat = self.ports.nodes.record_heartbeat(info.clone());
+        if beat == HeartbeatOutcome::Stale {
             tracing::info!(node = %info.id, "ignored a stale heartbeat: the instance has ended or the node was removed");
             return;
         }
@@ -193,7 +193,7 @@ impl Heartbeats {
             tracing::error!(%error, node = %info.id, "a heartbeat cannot be written to Redis");
         }
         self.monitor.feed(&info.id, Input::Heartbeat(info.service.clone()), clock::unix_ms());
-        if beat == Beat::Same {
+        if beat == HeartbeatOutcome::Same {
             return;
         }
         let (verdict, lines) = version(&info.version, self.config.allow_unknown_srs);

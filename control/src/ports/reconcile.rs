@@ -126,7 +126,8 @@ const COMMANDS_MAX: usize = 1_000;
 impl Ports {
     /// Refreshes recently changed streams and keys, for which Redis may still have stale entries.
     async fn refill_changes(&self) -> Result<(), Failure> {
-        let (changed, ended) = (streams::changed_lately(&self.pg).await?, stream_keys::ended_lately(&self.pg).await?);
+        let (changed, ended) =
+            (streams::recently_changed(&self.pg).await?, stream_keys::recently_expired(&self.pg).await?);
         let stream = |(facts, deleted): &(Facts, bool)| {
             if *deleted { Cmd::del(&keys::stream(&facts.id)) } else { cache::stream(facts) }
         };

@@ -143,7 +143,7 @@ pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Re
 }
 
 /// Announces ends that arrived by gossip or in bulk. This runs separately, so that neither hooks nor gossip wait for it.
-pub(super) async fn tell(table: &SessionTable, ids: Vec<SessionId>) {
+pub(super) async fn announce_ended(table: &SessionTable, ids: Vec<SessionId>) {
     for batch in ids.chunks(BATCH) {
         // A session that is still open has moved; only its connection to the previous node has ended.
         let over = batch.iter().filter_map(|id| table.find(*id)).filter(|known| known.session.closed_at.is_some());

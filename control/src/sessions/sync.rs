@@ -44,14 +44,14 @@ struct Task<'a> {
     subscribed: bool,
     up: bool,
     retry: Instant,
-    tell: mpsc::Sender<Vec<SessionId>>,
+    announce_ended: mpsc::Sender<Vec<SessionId>>,
     warned: Option<Instant>,
 }
 
 /// Gossips as `me` until `stop`, then announces its departure.
 pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: ControlId, stop: CancellationToken) {
     let mut messages = table.kv().messages();
-    let (tell, ended) = mpsc::channel(ENDED_QUEUE);
+    let (announce_ended, ended) = mpsc::channel(ENDED_QUEUE);
     let mut task = Task {
         channels: [keys::GOSSIP.to_owned(), keys::control_channel(&me)],
         table: &table,
@@ -61,7 +61,7 @@ pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: Cont
         subscribed: false,
         up: false,
         retry: Instant::now(),
-        tell,
+        announce_ended,
         warned: None,
     };
     let gossip = async {
@@ -76,7 +76,7 @@ pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: Cont
 async fn report_ends(table: &SessionTable, mut ended: mpsc::Receiver<Vec<SessionId>>) {
     while let Some(mut ids) = ended.recv().await {
         ids.extend(std::iter::from_fn(|| ended.try_recv().ok()).take(ENDED_QUEUE).flatten());
-        records::tell(table, ids).await;
+        records::announce_ended(table, ids).await;
     }
 }
 
@@ -239,7 +239,7 @@ impl Task<'_> {
                 Output::Event(event) => self.event(&event),
             }
         }
-        if !ended.is_empty() && self.tell.try_send(ended).is_err() {
+        if !ended.is_empty() && self.announce_ended.try_send(ended).is_err() {
             self.table.skipped();
         }
         for batch in send.chunks(PUBLISH_BATCH) {

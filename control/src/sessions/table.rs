@@ -120,8 +120,8 @@ impl SessionTable {
         self.core().busiest(most)
     }
 
-    pub fn watched_openly(&self) -> Vec<StreamId> {
-        self.core().watched_openly()
+    pub fn streams_with_anonymous_viewers(&self) -> Vec<StreamId> {
+        self.core().streams_with_anonymous_viewers()
     }
 
     pub fn publishers_by_node(&self) -> BTreeMap<NodeId, u32> {

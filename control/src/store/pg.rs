@@ -83,17 +83,17 @@ const TRIES_MAX: usize = 3;
 
 /// Where statements run: the pool, or a transaction.
 pub trait Db: Sync {
-    fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<Answer>>;
+    fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<QueryResult>>;
 }
 
 #[derive(Debug)]
-pub struct Answer {
+pub struct QueryResult {
     rows: Vec<Row>,
     /// Rows that were written or returned.
     pub changed: u64,
 }
 
-impl Answer {
+impl QueryResult {
     pub fn all<T>(&self, read: impl Fn(&Row) -> StoreResult<T>) -> StoreResult<Vec<T>> {
         self.rows.iter().map(read).collect()
     }
@@ -194,13 +194,13 @@ impl Pg {
     }
 
     /// Runs a statement that may read many rows while a user waits.
-    pub(super) async fn report(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<Answer> {
+    pub(super) async fn report(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<QueryResult> {
         self.without_jit(sql, params, REPORT_TIMEOUT).await
     }
 
     /// Runs a statement whose estimated cost may exceed `jit_above_cost`. Compiling it would take longer than running it, and load
     /// LLVM into the backend. Only a setting that is local to a transaction works behind every pooler.
-    async fn without_jit(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<Answer> {
+    async fn without_jit(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<QueryResult> {
         let mut transaction = Transaction { connection: self.connection().await?, committed: false };
         for setup in ["BEGIN", "SET LOCAL jit = off"] {
             transaction.connection.run(setup, &[], limit).await?;
@@ -212,7 +212,7 @@ impl Pg {
     }
 
     /// Runs a statement that SRS waits for.
-    pub(super) async fn urgent(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<Answer> {
+    pub(super) async fn urgent(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<QueryResult> {
         let connection = self.connection().await?;
         for _ in 1..=TRIES_MAX {
             match connection.run(sql, params, URGENT_TIMEOUT).await {
@@ -240,7 +240,7 @@ impl Pg {
 }
 
 impl Db for Pg {
-    fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<Answer>> {
+    fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<QueryResult>> {
         async move { self.connection().await?.run(sql, params, STATEMENT_TIMEOUT).await }.boxed()
     }
 }
@@ -269,7 +269,7 @@ impl Drop for Transaction {
 }
 
 impl Db for Transaction {
-    fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<Answer>> {
+    fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<QueryResult>> {
         self.connection.run(sql, params, STATEMENT_TIMEOUT).boxed()
     }
 }

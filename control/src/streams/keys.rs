@@ -25,14 +25,14 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 impl Streams {
-    pub(super) fn draw_key(&self, stream: &StreamId) -> Result<StreamKey, ApiError> {
+    pub(super) fn generate_key(&self, stream: &StreamId) -> Result<StreamKey, ApiError> {
         Ok(StreamKey::make(stream, kit::random::bytes(), &self.secrets.get()?.stream_key_check()))
     }
 
     /// Creates a named key.
     pub async fn create_key(&self, id: &StreamId, body: &CreateKey, by: &Actor) -> Result<NewKey, ApiError> {
         let name = key_name(&body.name)?;
-        let key = self.draw_key(id)?;
+        let key = self.generate_key(id)?;
         let (transaction, _) = self.lock(id, by).await?;
         if stream_keys::count_named(&transaction, id).await? >= KEYS_PER_STREAM_MAX {
             return Err(ApiError::TooManyKeys { limit: KEYS_PER_STREAM_MAX });
@@ -51,24 +51,29 @@ impl Streams {
             return Err(ApiError::KeyNotFound);
         }
         audit::commit(transaction, by, "stream.revoke_key", ("stream", id), json!({ "key": key })).await?;
-        self.tell_retired(id, &retired, true).await
+        self.announce_retired(id, &retired, true).await
     }
 
     /// Gives a stream a new main key. The old one stays valid for the overlap. Without one, the encoders of all replaced keys are disconnected.
     pub async fn rotate_key(&self, id: &StreamId, overlap_seconds: u32, by: &Actor) -> Result<RotatedKey, ApiError> {
         let overlap_seconds = key_overlap(overlap_seconds)?;
-        let key = self.draw_key(id)?;
+        let key = self.generate_key(id)?;
         let (transaction, _) = self.lock(id, by).await?;
         let retired = stream_keys::retire(&transaction, id, Which::Main, overlap_seconds).await?;
         stream_keys::insert(&transaction, id, &key.hash(), None, Some(by.user)).await?;
         let detail = json!({ "overlap_seconds": overlap_seconds });
         audit::commit(transaction, by, "stream.rotate_key", ("stream", id), detail).await?;
-        self.tell_retired(id, &retired, overlap_seconds == 0).await?;
+        self.announce_retired(id, &retired, overlap_seconds == 0).await?;
         let until = retired.iter().map(|key| key.until).max().unwrap_or_else(OffsetDateTime::now_utc);
         Ok(RotatedKey { stream_key: key.expose().to_owned(), previous_valid_until: until })
     }
 
-    pub(super) async fn tell_retired(&self, id: &StreamId, retired: &[Retired], at_once: bool) -> Result<(), ApiError> {
+    pub(super) async fn announce_retired(
+        &self,
+        id: &StreamId,
+        retired: &[Retired],
+        at_once: bool,
+    ) -> Result<(), ApiError> {
         if !at_once {
             for key in retired {
                 self.cache.key_retired(id, &key.hash, cache::unix(key.until)).await;

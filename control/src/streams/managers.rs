@@ -168,7 +168,7 @@ impl Streams {
             let keys = stream_keys::retire(db, &id, Which::MadeBy(user), 0).await?;
             if !stream_keys::has_main(db, &id).await? {
                 // Nobody knows this key. Rotating it gives a usable one.
-                stream_keys::insert(db, &id, &self.draw_key(&id)?.hash(), None, None).await?;
+                stream_keys::insert(db, &id, &self.generate_key(&id)?.hash(), None, None).await?;
             }
             withdrawn.keys.push((id, keys));
         }
@@ -178,7 +178,7 @@ impl Streams {
     pub async fn disconnect(&self, withdrawn: Withdrawn) -> Result<(), ApiError> {
         announce_revoked(&self.cache, &self.claims, withdrawn.tokens).await?;
         for (stream, keys) in withdrawn.keys {
-            self.tell_retired(&stream, &keys, true).await?;
+            self.announce_retired(&stream, &keys, true).await?;
         }
         Ok(())
     }

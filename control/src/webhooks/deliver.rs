@@ -4,7 +4,7 @@
 use super::{Webhooks, purpose};
 use crate::store::pg::{
     StoreResult, audit,
-    webhooks::{self as store, Outgoing, Sealed, Tried},
+    webhooks::{self as store, AttemptResult, Outgoing, Sealed},
 };
 use aws_lc_rs::hmac;
 use data_encoding::BASE64;
@@ -158,11 +158,13 @@ fn take_turns(due: Vec<(Uuid, bool)>, busy: &mut HashMap<Uuid, bool>) -> Vec<Uui
     started
 }
 
-fn tried(answer: Result<u16, String>) -> Tried {
+fn tried(answer: Result<u16, String>) -> AttemptResult {
     match answer {
-        Ok(status @ 200..=299) => Tried { status: Some(status.into()), error: None },
-        Ok(status) => Tried { status: Some(status.into()), error: Some(format!("answered with status {status}")) },
-        Err(error) => Tried { status: None, error: Some(error.chars().take(ERROR_CHARS_MAX).collect()) },
+        Ok(status @ 200..=299) => AttemptResult { status: Some(status.into()), error: None },
+        Ok(status) => {
+            AttemptResult { status: Some(status.into()), error: Some(format!("answered with status {status}")) }
+        }
+        Err(error) => AttemptResult { status: None, error: Some(error.chars().take(ERROR_CHARS_MAX).collect()) },
     }
 }
 

@@ -78,10 +78,10 @@ async fn a_node_that_is_no_longer_enrolled_is_a_stranger_soon() {
     assert_eq!(beat(control, "node-one-secret").await, 200);
     let before = control.parts.ports.nodes.info(&n("n1")).unwrap();
     test.database.run("DELETE FROM nodes WHERE id = 'n1'").await;
-    control.parts.jobs.enrolments.tell().await;
+    control.parts.jobs.enrolments.notify_peers().await;
     until("it is forgotten", async || (beat(control, "node-one-secret").await == 403).then_some(())).await;
     until("what it said too", async || control.parts.ports.nodes.info(&n("n1")).is_none().then_some(())).await;
-    control.parts.ports.nodes.hear(before);
+    control.parts.ports.nodes.record_heartbeat(before);
     assert!(control.parts.ports.nodes.info(&n("n1")).is_none(), "a heartbeat that was under way brings nothing back");
     assert_eq!(control.parts.ports.nodes.all().len(), 1);
     // Another start with the same list enrols it again, as the operator says.

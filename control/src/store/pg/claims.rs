@@ -73,7 +73,7 @@ use cluster::{
 use proto::{
     BroadcastId, ClientId, NodeId, SessionId, StreamId, UserId, internal::RESERVATION_SECONDS, session::EndReason,
 };
-use rows::{asked, claim, credential_words, ended, held};
+use rows::{asked, claim, credential_columns, ended, held};
 use std::collections::BTreeMap;
 
 /// The SQLSTATE that `claims_room` raises (migration 5).
@@ -210,7 +210,7 @@ impl ClaimStore for Pg {
     }
 
     async fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> StoreResult<Asked> {
-        let (kind, credential) = credential_words(it.credential);
+        let (kind, credential) = credential_columns(it.credential);
         let ConnectionId { node, service, client } = it.from;
         let fenced = fence.map(|fence| fence.epoch);
         let params: [&dyn Param; 16] = [
@@ -250,7 +250,7 @@ impl ClaimStore for Pg {
             }
             Which::Session(id) => session = Some(id),
             Which::Stream(id) => stream = Some(id),
-            Which::Credential(by) => credential = Some(credential_words(by)),
+            Which::Credential(by) => credential = Some(credential_columns(by)),
             Which::Node(id, run) => (node, other_run) = (Some(id), run),
             Which::Run(id, run) => (node, service) = (Some(id), Some(run)),
         }
@@ -324,7 +324,7 @@ async fn take(
     fence: Option<Fence>,
     room: Option<&Room>,
 ) -> StoreResult<Asked> {
-    let (kind, credential) = credential_words(by.credential);
+    let (kind, credential) = credential_columns(by.credential);
     let (client, broadcast) = live.unzip();
     let epoch = fence.map(|fence| fence.epoch);
     // The holder was not taken over, and did not end the stream itself.

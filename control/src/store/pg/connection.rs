@@ -1,6 +1,6 @@
 //! A pooled connection that is never reused with a statement outstanding, or after its server has become read-only.
 
-use super::{Answer, Param, StoreError, StoreResult, failed, failover::Failover};
+use super::{Param, QueryResult, StoreError, StoreResult, failed, failover::Failover};
 use deadpool_postgres::Object;
 use futures_util::{FutureExt as _, TryStreamExt as _};
 use kit::pg::CONNECT_MAX;
@@ -31,12 +31,12 @@ impl Connection {
         Self { client: Some(client), failover, is_read_only: AtomicBool::new(false), outstanding: AtomicUsize::new(0) }
     }
 
-    pub(super) async fn run(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<Answer> {
+    pub(super) async fn run(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<QueryResult> {
         let client = self.client.as_ref().ok_or_else(|| StoreError::Unavailable("the connection is closed".into()))?;
         let response = self.failover.monitor(async {
             let mut stream = pin!(client.query_typed_raw(sql, params.iter().map(|param| param.value())).await?);
             let rows = stream.as_mut().try_collect().await?;
-            Ok::<_, tokio_postgres::Error>(Answer { rows, changed: stream.rows_affected().unwrap_or_default() })
+            Ok::<_, tokio_postgres::Error>(QueryResult { rows, changed: stream.rows_affected().unwrap_or_default() })
         });
         self.outstanding.fetch_add(1, Ordering::Relaxed);
         let result = timeout(limit, response).await.map_err(|elapsed| StoreError::Unavailable(elapsed.into()))?;

@@ -2,7 +2,7 @@
 
 use super::{Db, Row, StoreResult, column};
 use crate::domain::{
-    account::{REFRESH_LIFE, RefreshRecord, RefreshToken, RefreshUse},
+    account::{REFRESH_TTL, RefreshRecord, RefreshToken, RefreshUse},
     user_agent::Device,
 };
 use proto::{
@@ -103,7 +103,7 @@ pub async fn list(
                WHERE user_id = $1 AND revoked_at IS NULL AND used_at > $2
                  AND ($3::timestamptz IS NULL OR (created_at, id) < ($3, $4))
                ORDER BY created_at DESC, id DESC LIMIT $5";
-    let ((at, id), oldest) = (after.unzip(), crate::clock::now() - REFRESH_LIFE);
+    let ((at, id), oldest) = (after.unzip(), crate::clock::now() - REFRESH_TTL);
     let answer = db.run(sql, &[&user, &oldest, &at, &id, &rows_max, &current]).await?;
     answer.all(|row| read!(row, SignIn { id, current, browser, system, ip, created_at, last_used_at }))
 }

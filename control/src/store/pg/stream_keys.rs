@@ -90,7 +90,7 @@ pub async fn find(db: &impl Db, hash: &str) -> StoreResult<Option<KeyCache>> {
 }
 
 /// Keys that expired in the last 2 minutes, which is twice their cache TTL, with their hashes.
-pub async fn ended_lately(db: &impl Db) -> StoreResult<Vec<(String, KeyCache)>> {
+pub async fn recently_expired(db: &impl Db) -> StoreResult<Vec<(String, KeyCache)>> {
     let sql =
         "SELECT hash, stream_id AS stream, floor(extract(epoch FROM expires_at))::int8 AS expires_at FROM stream_keys
                WHERE expires_at BETWEEN now() - interval '2 minutes' AND now()";

@@ -61,7 +61,7 @@ impl StreamRow {
     }
 
     /// Without what only its managers may know, which includes every trace of a rehearsal.
-    pub fn for_strangers(mut self) -> Self {
+    pub fn redacted(mut self) -> Self {
         let (stream, rehearsed_until) = (&mut self.0, self.1.rehearsal_media_at);
         (stream.description, stream.metadata, stream.allowed_sites) = (None, None, None);
         (stream.can_manage, stream.review_recordings) = (false, false);
@@ -172,7 +172,7 @@ pub async fn rehearsing(db: &impl Db) -> StoreResult<Vec<Facts>> {
 }
 
 /// Streams that changed in the last 2 minutes, which is twice their cache TTL, and whether each is deleted or hidden.
-pub async fn changed_lately(db: &impl Db) -> StoreResult<Vec<(Facts, bool)>> {
+pub async fn recently_changed(db: &impl Db) -> StoreResult<Vec<(Facts, bool)>> {
     let sql = format!("SELECT {FACTS}, deleted_at IS NOT NULL
                    OR EXISTS (SELECT 1 FROM users u WHERE u.id = owner_id AND u.disabled_at IS NOT NULL) AS deleted FROM streams
                WHERE updated_at > now() - interval '2 minutes'");

@@ -239,7 +239,7 @@ pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> Store
 
 /// The result of a delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Tried {
+pub struct AttemptResult {
     pub status: Option<u32>,
     /// Why it failed.
     pub error: Option<String>,
@@ -249,7 +249,7 @@ pub struct Tried {
 pub async fn tried(
     pg: &Pg,
     (webhook, event): (Uuid, i64),
-    what: &Tried,
+    what: &AttemptResult,
     pause_seconds: i64,
 ) -> StoreResult<Option<DeliveryState>> {
     let sql = "UPDATE deliveries SET tried_at = now(), status = $3, error = $4, next_at = now() + $5 * interval '1 second',

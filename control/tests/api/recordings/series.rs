@@ -32,7 +32,7 @@ impl Scene {
     async fn resumes(&self, status: Value) -> bool {
         self.report_status("edge-2", status).await;
         self.test.database.run("UPDATE recording_pauses SET started_at = started_at - interval '1 minute'").await;
-        control::jobs::recordings::keep_up(&self.control().parts.jobs).await.unwrap();
+        control::jobs::recordings::maintain(&self.control().parts.jobs).await.unwrap();
         self.running().await == 1
     }
 }

@@ -1,7 +1,7 @@
 //! Reconnect windows, silence reports and standby leases. The triggers of migration 32 open a window and resume a broadcast.
 
-use super::rows::{claim, credential_in, credential_words, held, status};
-use crate::store::pg::{Answer, Param, Pg, Row, StoreResult, column};
+use super::rows::{claim, credential_columns, credential_in, held, status};
+use crate::store::pg::{Param, Pg, QueryResult, Row, StoreResult, column};
 use cluster::claims::{
     ports::EncoderStore,
     records::{ClosedWindow, Target},
@@ -126,7 +126,7 @@ impl EncoderStore for Pg {
         let answer = if expected == Some(*session) {
             self.urgent(RENEW_STANDBY, &[session, &(*state == StandbyState::Ready), &seconds, &request.twin]).await?
         } else {
-            let (kind, credential) = credential_words(&request.credential);
+            let (kind, credential) = credential_columns(&request.credential);
             self.urgent(ADMIT_STANDBY, &[stream, session, protocol, &kind, &credential, backup, &seconds, &expected])
                 .await?
         };
@@ -162,11 +162,11 @@ pub async fn standby_stream(pg: &Pg, session: SessionId) -> StoreResult<Option<(
 }
 
 /// Runs a statement with the target as $1 stream, $2 session, $3 credential kind and $4 credential.
-async fn run_for(pg: &Pg, sql: &str, target: Target<'_>, more: &[&dyn Param]) -> StoreResult<Answer> {
+async fn run_for(pg: &Pg, sql: &str, target: Target<'_>, more: &[&dyn Param]) -> StoreResult<QueryResult> {
     let (stream, session, credential) = match target {
         Target::Stream(stream) => (Some(stream), None, None),
         Target::Session(session) => (None, Some(session), None),
-        Target::Credential(stream, credential) => (Some(stream), None, Some(credential_words(credential))),
+        Target::Credential(stream, credential) => (Some(stream), None, Some(credential_columns(credential))),
     };
     let (kind, credential) = credential.unzip();
     let mut params: Vec<&dyn Param> = vec![&stream, &session, &kind, &credential];

@@ -11,7 +11,7 @@ use cluster::{
 };
 use proto::{TokenId, internal::Credential, session::Protocol};
 
-pub(super) fn credential_words(credential: &Credential) -> (&'static str, String) {
+pub(super) fn credential_columns(credential: &Credential) -> (&'static str, String) {
     match credential {
         Credential::StreamKey { hash } => ("stream_key", hash.clone()),
         Credential::Token { jti } => ("token", jti.to_string()),
