@@ -6,7 +6,7 @@
 
 use super::{
     heartbeat::memory_kib,
-    http::{Answer, Call, reply},
+    http::{Call, HandlerResult, reply},
     identity::{Identity, VERSION},
     query::Query,
     registry::{Client, Registry, Stream},
@@ -22,7 +22,7 @@ const PAGE_MIN: usize = 10;
 /// The one virtual host.
 const VHOST: &str = "vid-default";
 
-pub(crate) async fn handle(node: Node, call: Call) -> Answer {
+pub(crate) async fn handle(node: Node, call: Call) -> HandlerResult {
     let path = call.path.trim_end_matches('/');
     if path == "/metrics" {
         return reply(StatusCode::OK, "text/plain; version=0.0.4", metrics(&node));

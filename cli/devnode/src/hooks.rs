@@ -29,7 +29,7 @@ pub(crate) struct Hooks {
 proto::debug_fields!(Hooks {});
 
 impl Hooks {
-    /// Also returns the worker's queue, for [`Hooks::tell_in_order`].
+    /// Also returns the worker's queue, for [`Hooks::send_queued`].
     pub(crate) fn new(identity: Identity, target: Option<(reqwest::Client, String)>) -> (Self, mpsc::Receiver<Hook>) {
         let (queue, jobs) = mpsc::channel(QUEUE_MAX);
         (Self { identity, target, queue }, jobs)
@@ -71,7 +71,7 @@ impl Hooks {
     }
 
     /// Queues a hook whose response does not matter.
-    pub(crate) fn tell(&self, hook: Hook) {
+    pub(crate) fn enqueue(&self, hook: Hook) {
         let (action, client_id) = (hook.action, hook.client_id.clone());
         if self.target.is_some() && self.queue.try_send(hook).is_err() {
             tracing::error!(action = action.as_str(), client.id = client_id, "hook queue is full, dropped");
@@ -79,7 +79,7 @@ impl Hooks {
     }
 
     /// The worker, which sends the queued hooks one at a time.
-    pub(crate) async fn tell_in_order(&self, mut jobs: mpsc::Receiver<Hook>) {
+    pub(crate) async fn send_queued(&self, mut jobs: mpsc::Receiver<Hook>) {
         while let Some(hook) = jobs.recv().await {
             self.send(&hook).await;
         }

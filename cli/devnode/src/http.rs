@@ -51,9 +51,9 @@ impl Call {
 }
 
 /// A handler's result.
-pub(crate) type Answer = Result<Response<Full<Bytes>>, Hangup>;
+pub(crate) type HandlerResult = Result<Response<Full<Bytes>>, Hangup>;
 
-pub(crate) fn reply(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> Answer {
+pub(crate) fn reply(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> HandlerResult {
     let mut response = Response::new(Full::new(body.into()));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
@@ -88,7 +88,7 @@ where
 pub(crate) async fn serve<H, F>(listener: TcpListener, software: String, handler: H)
 where
     H: Fn(Call) -> F + Clone + Send + Sync + 'static,
-    F: Future<Output = Answer> + Send + 'static,
+    F: Future<Output = HandlerResult> + Send + 'static,
 {
     accept(listener, CONNECTIONS_MAX, |stream, peer| connection(stream, peer, software.clone(), handler.clone())).await;
 }
@@ -96,7 +96,7 @@ where
 async fn connection<H, F>(stream: TcpStream, peer: SocketAddr, software: String, handler: H)
 where
     H: Fn(Call) -> F + Clone + Send + 'static,
-    F: Future<Output = Answer> + Send + 'static,
+    F: Future<Output = HandlerResult> + Send + 'static,
 {
     let service = service_fn(move |request: Request<Incoming>| {
         let (software, handler) = (software.clone(), handler.clone());
@@ -120,10 +120,10 @@ where
     }
 }
 
-async fn answer<H, F>(request: Request<Incoming>, peer: IpAddr, handler: H) -> Answer
+async fn answer<H, F>(request: Request<Incoming>, peer: IpAddr, handler: H) -> HandlerResult
 where
     H: Fn(Call) -> F + Send + 'static,
-    F: Future<Output = Answer> + Send + 'static,
+    F: Future<Output = HandlerResult> + Send + 'static,
 {
     let (parts, body) = request.into_parts();
     let body = Limited::new(body, BODY_BYTES_MAX).collect().await.map_err(|_| Hangup)?.to_bytes();

@@ -167,7 +167,7 @@ pub async fn start(config: DevNodeConfig) -> anyhow::Result<DevNode> {
     let mut tasks = JoinSet::new();
     let at = || Arc::clone(&node);
     let (hooked, swept, served) = (at(), at(), at());
-    tasks.spawn(async move { hooked.hooks.tell_in_order(jobs).await });
+    tasks.spawn(async move { hooked.hooks.send_queued(jobs).await });
     tasks.spawn(sfu::Sfu::new(at(), rtc).run(commands));
     tasks.spawn(http::serve(api, node.identity.software(), move |call| api_call(Arc::clone(&served), call)));
     tasks.spawn(rtmp::serve(at(), rtmp));
@@ -185,7 +185,7 @@ pub async fn start(config: DevNodeConfig) -> anyhow::Result<DevNode> {
 }
 
 /// The API port: WHIP and WHEP, and everything else.
-async fn api_call(node: Node, call: http::Call) -> http::Answer {
+async fn api_call(node: Node, call: http::Call) -> http::HandlerResult {
     match call.path.as_str() {
         // A session is some 20 kB until it is handed to the media task.
         "/rtc/v1/whip/" | "/rtc/v1/whep/" => Box::pin(whip::handle(node, call)).await,

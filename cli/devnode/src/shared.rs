@@ -61,7 +61,7 @@ impl Shared {
         let Some(client) = self.registry().remove(client_id) else { return };
         client.cancel.cancel();
         let action = if client.kind.publishes() { Action::OnUnpublish } else { Action::OnStop };
-        self.hooks.tell(self.hooks.about(action, &client.subject));
+        self.hooks.enqueue(self.hooks.about(action, &client.subject));
     }
 
     /// Kicks a client; false if it does not exist. As in SRS, the peer is not notified.

@@ -7,7 +7,7 @@
 
 use super::{
     command::{Command, Joining},
-    http::{Answer, Call, Hangup, empty, reply},
+    http::{Call, HandlerResult, Hangup, empty, reply},
     query::{Query, stream_url},
     registry::{Client, Kind, Subject},
     shared::Node,
@@ -24,7 +24,7 @@ use str0m::{Candidate, IceCreds, Rtc, change::SdpOffer};
 const UFRAG_LENGTH: std::ops::RangeInclusive<usize> = 4..=32;
 const PWD_LENGTH: std::ops::RangeInclusive<usize> = 22..=32;
 
-pub(crate) async fn handle(node: Node, call: Call) -> Answer {
+pub(crate) async fn handle(node: Node, call: Call) -> HandlerResult {
     let query = Query::parse(&call.query);
     if call.method == Method::DELETE {
         return delete(&node, &query).await;
@@ -92,7 +92,7 @@ async fn admit(node: &Node, client: Client, role: Role) -> Result<(), Hangup> {
 }
 
 /// `DELETE` requires the session's token, and succeeds if the session no longer exists.
-async fn delete(node: &Node, query: &Query) -> Answer {
+async fn delete(node: &Node, query: &Query) -> HandlerResult {
     let (Some(token), Some(session)) = (query.get("token"), query.get("session")) else { return Err(Hangup) };
     let found = {
         let registry = node.registry();

@@ -73,6 +73,6 @@ fn summary(findings: &[Finding]) -> String {
 
 /// `keystone probe URL`.
 pub async fn probe(url: &str) -> anyhow::Result<ExitCode> {
-    local::ready::Ready::Http { url: url.to_owned() }.look().await.map_err(|why| anyhow::anyhow!("{url}: {why}"))?;
+    local::ready::Ready::Http { url: url.to_owned() }.probe().await.map_err(|why| anyhow::anyhow!("{url}: {why}"))?;
     Ok(ExitCode::SUCCESS)
 }

@@ -35,11 +35,11 @@ pub use client::ClientError;
 pub use drill::drill;
 use local::{config::Config, say};
 use serde_json::json;
-use shown::Shown;
+use shown::CommandOutput;
 use std::{process::ExitCode, time::Duration};
 
 /// The refresh interval of `keystone status --watch`.
-const WATCH_EVERY: Duration = Duration::from_secs(2);
+const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 /// Clears the terminal.
 const CLEAR: &str = "\x1b[H\x1b[2J";
 
@@ -59,17 +59,17 @@ pub async fn logout(args: ApiArgs, config: Config) -> anyhow::Result<ExitCode> {
 pub async fn status(args: Status, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&args.api, &config).await?;
     loop {
-        let seen = status::Seen::look(&mut client).await;
+        let snapshot = status::Snapshot::fetch(&mut client).await;
         let written = if args.api.json {
-            say::write(&seen.json())
+            say::write(&snapshot.json())
         } else {
-            let lines = seen.lines(kit::clock::unix_ms(), usize::from(args.sessions)).join("\n");
+            let lines = snapshot.lines(kit::clock::unix_ms(), usize::from(args.sessions)).join("\n");
             say::write(&format!("{}{lines}", if args.watch { CLEAR } else { "" }))
         };
         if !args.watch || !written {
-            return Ok(if seen.whole() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
+            return Ok(if snapshot.whole() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
         }
-        tokio::time::sleep(WATCH_EVERY).await;
+        tokio::time::sleep(WATCH_INTERVAL).await;
     }
 }
 
@@ -209,7 +209,7 @@ pub async fn webhooks(api: ApiArgs, command: WebhooksCommand, config: Config) ->
 pub async fn health(api: ApiArgs, stream: &str, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     let report = health::fetch(&mut client, stream).await?;
-    Shown::lines(health::lines(stream, &report), report).print(api.json);
+    CommandOutput::lines(health::lines(stream, &report), report).print(api.json);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -224,7 +224,7 @@ pub async fn ladder(api: ApiArgs, stream: &str, set: Option<Ladder>, config: Con
 pub async fn route(api: ApiArgs, stream: &str, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     let explained = client.get(&format!("/v1/streams/{stream}/route?explain=1")).await?;
-    Shown::lines(route::lines(stream, &explained), explained).print(api.json);
+    CommandOutput::lines(route::lines(stream, &explained), explained).print(api.json);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -232,6 +232,6 @@ pub async fn route(api: ApiArgs, stream: &str, config: Config) -> anyhow::Result
 pub async fn kick(api: ApiArgs, session: &str, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     client.delete(&format!("/v1/sessions/{session}")).await?;
-    Shown::line(format!("Session {session} is disconnected."), json!({})).print(api.json);
+    CommandOutput::line(format!("Session {session} is disconnected."), json!({})).print(api.json);
     Ok(ExitCode::SUCCESS)
 }

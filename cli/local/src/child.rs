@@ -127,13 +127,13 @@ pub(crate) struct Running {
 
 /// A child that exited without being stopped.
 #[derive(Debug, Clone)]
-pub struct Death {
+pub struct UnexpectedExit {
     pub name: String,
     pub status: ExitStatus,
     pub log: PathBuf,
 }
 
-impl fmt::Display for Death {
+impl fmt::Display for UnexpectedExit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // A drained edge exits with status 0.
         let verb = if self.status.success() { "has exited" } else { "stopped unexpectedly" };
@@ -169,12 +169,12 @@ impl Spec {
 }
 
 /// Starts the child and the task that owns it. The task reports unrequested exits on `deaths`.
-pub(crate) fn start(spec: Spec, deaths: mpsc::Sender<Death>) -> Result<Running, ChildError> {
+pub(crate) fn start(spec: Spec, deaths: mpsc::Sender<UnexpectedExit>) -> Result<Running, ChildError> {
     let child = spec.spawn(Stdio::null()).map_err(|source| spec.failed(source))?;
     let pid = child.id().expect("a child that was not waited for has a pid");
     let (orders, inbox) = mpsc::channel(4);
-    let (tell, gone) = watch::channel(None);
-    tokio::spawn(supervise(child, spec.clone(), inbox, tell, deaths));
+    let (exit_sender, gone) = watch::channel(None);
+    tokio::spawn(supervise(child, spec.clone(), inbox, exit_sender, deaths));
     Ok(Running { spec, pid, orders, gone })
 }
 
@@ -183,17 +183,17 @@ async fn supervise(
     mut child: Child,
     spec: Spec,
     mut inbox: mpsc::Receiver<Order>,
-    tell: watch::Sender<Option<ExitStatus>>,
-    deaths: mpsc::Sender<Death>,
+    exit_sender: watch::Sender<Option<ExitStatus>>,
+    deaths: mpsc::Sender<UnexpectedExit>,
 ) {
     let deadline = loop {
         tokio::select! {
             biased;
             status = child.wait() => {
                 let status = status.unwrap_or_default();
-                tell.send_replace(Some(status));
+                exit_sender.send_replace(Some(status));
                 // If the channel is full or closed, it is no longer being read.
-                drop(deaths.try_send(Death { name: spec.name, status, log: spec.log }));
+                drop(deaths.try_send(UnexpectedExit { name: spec.name, status, log: spec.log }));
                 return;
             }
             () = tokio::time::sleep(ROTATE_INTERVAL), if spec.log != Path::new(STDOUT) => {
@@ -225,7 +225,7 @@ async fn supervise(
             Some(Order::Kill) = inbox.recv() => deadline = Duration::ZERO,
         }
     };
-    tell.send_replace(Some(status));
+    exit_sender.send_replace(Some(status));
 }
 
 fn signal(child: &Child, signal: Signal) {

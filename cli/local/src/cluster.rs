@@ -3,7 +3,7 @@
 use crate::{
     admin::{self, Admin},
     caddy,
-    child::Death,
+    child::UnexpectedExit,
     config::Config,
     data::{remove, write_private},
     plan::{ClusterError, Options, Plan, PortBase, Programs},
@@ -92,7 +92,7 @@ impl Cluster {
     }
 
     /// Waits for the next child to exit unexpectedly.
-    pub async fn died(&mut self) -> Death {
+    pub async fn died(&mut self) -> UnexpectedExit {
         self.supervisor.died().await
     }
 

@@ -113,7 +113,7 @@ impl DataDir {
 
     /// The folder for PostgreSQL and Redis: this one, or one in `/var/tmp` if their users cannot reach it, as under `/root`.
     pub fn stores(&self, cluster: &str) -> Result<PathBuf, DataError> {
-        if ["postgres", "redis"].iter().all(|store| of_store(store).barred_at(&self.root).is_none()) {
+        if ["postgres", "redis"].iter().all(|store| of_store(store).inaccessible_ancestor(&self.root).is_none()) {
             return Ok(self.root.clone());
         }
         let elsewhere = PathBuf::from(format!("{STORES_ELSEWHERE}{cluster}"));

@@ -48,8 +48,8 @@ impl fmt::Debug for Ready {
 }
 
 impl Ready {
-    pub async fn look(&self) -> Result<(), String> {
-        let look = async {
+    pub async fn probe(&self) -> Result<(), String> {
+        let probe = async {
             match self {
                 Self::Running => Ok(()),
                 Self::Postgres { url } => connect(url).await.map(|_| ()).map_err(|error| error.to_string()),
@@ -59,7 +59,7 @@ impl Ready {
                 Self::Srs { url } => srs(url).await,
             }
         };
-        tokio::time::timeout(CHECK_TIMEOUT, look)
+        tokio::time::timeout(CHECK_TIMEOUT, probe)
             .await
             .unwrap_or_else(|_| Err(format!("no answer in {CHECK_TIMEOUT:?}")))
     }

@@ -37,7 +37,7 @@ impl Secrets {
     ///
     /// If the system's random number generator fails.
     pub fn load(data: &DataDir, nodes: impl Iterator<Item = String>) -> Result<Self, DataError> {
-        let mut secrets = Self::read(data.root())?.unwrap_or_else(Self::draw);
+        let mut secrets = Self::read(data.root())?.unwrap_or_else(Self::generate);
         for id in nodes {
             secrets.nodes.entry(id).or_insert_with(random_text);
         }
@@ -68,7 +68,7 @@ impl Secrets {
     }
 
     /// Random secrets for a new cluster.
-    pub fn draw() -> Self {
+    pub fn generate() -> Self {
         Self {
             cluster: random_text().to_ascii_lowercase().chars().filter(char::is_ascii_alphanumeric).take(16).collect(),
             jwt: random_text(),
@@ -100,7 +100,7 @@ mod tests {
     fn only_a_new_public_cluster_closes_registration() {
         let released = include_str!("../../../tests/compat/tests/0.2.0/data/secrets.json");
         let defaults = |secrets: Secrets| [false, true].map(|public| secrets.default_registration(public));
-        assert_eq!(defaults(Secrets::draw()), [Some("open"), Some("closed")]);
+        assert_eq!(defaults(Secrets::generate()), [Some("open"), Some("closed")]);
         assert_eq!(defaults(serde_json::from_str(released).unwrap()), [Some("open"), None]);
     }
 

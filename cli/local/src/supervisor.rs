@@ -3,7 +3,7 @@
 //! It restarts nothing by itself: the caller of [`Supervisor::died`] decides.
 
 use crate::{
-    child::{ChildError, Death, Order, Running, STDOUT, Spec, start, tail},
+    child::{ChildError, Order, Running, STDOUT, Spec, UnexpectedExit, start, tail},
     ready::Ready,
 };
 use futures_util::future::{join_all, try_join_all};
@@ -27,8 +27,8 @@ const DEATHS_QUEUED: usize = 256;
 pub struct Supervisor {
     /// In start order. The children of a group are started concurrently.
     groups: Vec<Vec<Running>>,
-    deaths: mpsc::Receiver<Death>,
-    report: mpsc::Sender<Death>,
+    deaths: mpsc::Receiver<UnexpectedExit>,
+    report: mpsc::Sender<UnexpectedExit>,
     to_stdout: bool,
 }
 
@@ -75,7 +75,7 @@ impl Supervisor {
     }
 
     /// Waits for the next child to exit unexpectedly.
-    pub async fn died(&mut self) -> Death {
+    pub async fn died(&mut self) -> UnexpectedExit {
         match self.deaths.recv().await {
             Some(death) => death,
             // `self.report` is a sender that lives as long as we do.
@@ -84,7 +84,7 @@ impl Supervisor {
     }
 
     /// A child that has died since the last call.
-    pub fn died_already(&mut self) -> Option<Death> {
+    pub fn died_already(&mut self) -> Option<UnexpectedExit> {
         self.deaths.try_recv().ok()
     }
 
@@ -198,7 +198,7 @@ async fn ended(gone: &mut watch::Receiver<Option<ExitStatus>>) -> ExitStatus {
 }
 
 /// Restarts a child that has exited, and waits until it is ready.
-async fn restart(child: &mut Running, report: mpsc::Sender<Death>) -> Result<(), ChildError> {
+async fn restart(child: &mut Running, report: mpsc::Sender<UnexpectedExit>) -> Result<(), ChildError> {
     *child = start(child.spec.clone(), report)?;
     until_ready(child).await
 }
@@ -225,7 +225,7 @@ async fn until_ready(child: &Running) -> Result<(), ChildError> {
 async fn look_until(ready: &Ready, within: Duration) -> Result<(), String> {
     let deadline = Instant::now() + within;
     loop {
-        match ready.look().await {
+        match ready.probe().await {
             Ok(()) => return Ok(()),
             Err(last) if Instant::now() >= deadline => return Err(last),
             Err(_) => tokio::time::sleep(POLL_INTERVAL).await,

@@ -2,7 +2,7 @@
 
 use crate::{
     args::Up,
-    child::Death,
+    child::UnexpectedExit,
     cluster::Cluster,
     config::Config,
     dotenv,
@@ -19,7 +19,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 /// The delay before a dead child is restarted: long enough to observe how the others react.
-const AGAIN: Duration = Duration::from_secs(10);
+const RESTART_DELAY: Duration = Duration::from_secs(10);
 
 /// Runs the command. Exit code 0 after Ctrl-C or SIGTERM.
 pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi>) -> anyhow::Result<ExitCode> {
@@ -104,13 +104,13 @@ fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>),
 pub async fn keep(cluster: &mut Cluster) {
     loop {
         if !cluster.children().has_ended() {
-            tell(&cluster.died().await);
+            report_exit(&cluster.died().await);
         }
-        let pause = tokio::time::sleep(AGAIN);
+        let pause = tokio::time::sleep(RESTART_DELAY);
         tokio::pin!(pause);
         loop {
             tokio::select! {
-                death = cluster.died() => tell(&death),
+                death = cluster.died() => report_exit(&death),
                 () = &mut pause => break,
             }
         }
@@ -123,8 +123,8 @@ pub async fn keep(cluster: &mut Cluster) {
     }
 }
 
-fn tell(death: &Death) {
-    say::note(&format!("{death}. It is restarted within {} s.", AGAIN.as_secs()));
+fn report_exit(death: &UnexpectedExit) {
+    say::note(&format!("{death}. It is restarted within {} s.", RESTART_DELAY.as_secs()));
 }
 
 /// Stops the cluster in order, and prints which children had to be killed.

@@ -65,7 +65,7 @@ impl RunAs {
     }
 
     /// The first ancestor of the absolute `path` that this user cannot traverse.
-    pub fn barred_at(&self, path: &Path) -> Option<PathBuf> {
+    pub fn inaccessible_ancestor(&self, path: &Path) -> Option<PathBuf> {
         let Self::Other { uid, gid, .. } = self else { return None };
         let mut ways: Vec<_> = path.ancestors().collect();
         ways.reverse();
@@ -106,8 +106,8 @@ mod tests {
         std::fs::create_dir_all(dir.join("inside")).unwrap();
         std::fs::set_permissions(&dir, std::fs::Permissions::from_mode(0o700)).unwrap();
         let other = RunAs::Other { name: "x".into(), uid: 4_000_000, gid: 4_000_000 };
-        assert_eq!(other.barred_at(&dir.join("inside")), Some(dir.clone()));
-        assert_eq!(RunAs::Us.barred_at(&dir.join("inside")), None);
+        assert_eq!(other.inaccessible_ancestor(&dir.join("inside")), Some(dir.clone()));
+        assert_eq!(RunAs::Us.inaccessible_ancestor(&dir.join("inside")), None);
         std::fs::remove_dir_all(&dir).unwrap();
     }
 }

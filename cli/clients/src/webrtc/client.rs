@@ -77,7 +77,7 @@ proto::debug_fields!(SessionHandle { stats });
 /// Publishes: POSTs the offer and sends as soon as ICE and DTLS are up.
 pub async fn publish(options: PublishOptions) -> Result<SessionHandle, MediaError> {
     let PublishOptions { url, token, local_ip, via, replaces, dtls_passive, wraps_after, source } = options;
-    open(&url, Endpoint::new(token, replaces)?, (local_ip, via), Does::Publish { source, dtls_passive, wraps_after })
+    open(&url, Endpoint::new(token, replaces)?, (local_ip, via), Purpose::Publish { source, dtls_passive, wraps_after })
         .await
 }
 
@@ -87,7 +87,7 @@ pub async fn publish(options: PublishOptions) -> Result<SessionHandle, MediaErro
 /// See [`MediaError`]; a stream nobody publishes is 409 with `retry_after` behind a gateway.
 pub async fn play(options: PlayOptions) -> Result<SessionHandle, MediaError> {
     let PlayOptions { url, token, local_ip, via, light } = options;
-    open(&url, Endpoint::new(token, None)?, (local_ip, via), if light { Does::Count } else { Does::Play }).await
+    open(&url, Endpoint::new(token, None)?, (local_ip, via), if light { Purpose::Count } else { Purpose::Play }).await
 }
 
 /// Plays, and passes each video frame to `on_video`, in Annex B.
@@ -98,11 +98,11 @@ pub async fn observe(
     token: &str,
     on_video: impl FnMut(&[u8]) + Send + 'static,
 ) -> Result<SessionHandle, MediaError> {
-    open(url, Endpoint::new(Some(token.to_owned()), None)?, (None, None), Does::Observe(Box::new(on_video))).await
+    open(url, Endpoint::new(Some(token.to_owned()), None)?, (None, None), Purpose::Observe(Box::new(on_video))).await
 }
 
 /// What a session is for.
-enum Does {
+enum Purpose {
     Publish { source: Source, dtls_passive: bool, wraps_after: Duration },
     Play,
     Count,
@@ -113,22 +113,22 @@ async fn open(
     url: &str,
     endpoint: Endpoint,
     (local_ip, via): (Option<IpAddr>, Option<SocketAddr>),
-    does: Does,
+    does: Purpose,
 ) -> Result<SessionHandle, MediaError> {
     let started = Instant::now();
     let url = Url::parse(url).map_err(|_| MediaError::Url(url.into()))?;
     let mut rtc = Rtc::builder().clear_codecs().enable_opus(true, false).enable_h264(true).build(started);
     let offered = match (&does, local_ip) {
-        (Does::Observe(_), _) => None,
+        (Purpose::Observe(_), _) => None,
         (_, Some(ip)) => Some(bind(&mut rtc, ip).await?),
         (_, None) => Some(bind(&mut rtc, route(resolve(&url).await?)?).await?),
     };
-    let passive = matches!(does, Does::Publish { dtls_passive: true, .. });
+    let passive = matches!(does, Purpose::Publish { dtls_passive: true, .. });
     let (source, numbers, wraps_after, on_video) = match does {
-        Does::Publish { source, wraps_after, .. } => (Some(source), None, wraps_after, None),
-        Does::Play => (None, None, Duration::ZERO, None),
-        Does::Observe(on_video) => (None, None, Duration::ZERO, Some(on_video)),
-        Does::Count => (None, Some(Numbers::default()), Duration::ZERO, None),
+        Purpose::Publish { source, wraps_after, .. } => (Some(source), None, wraps_after, None),
+        Purpose::Play => (None, None, Duration::ZERO, None),
+        Purpose::Observe(on_video) => (None, None, Duration::ZERO, Some(on_video)),
+        Purpose::Count => (None, Some(Numbers::default()), Duration::ZERO, None),
     };
     let direction = if source.is_some() { Direction::SendOnly } else { Direction::RecvOnly };
     let mut changes = rtc.sdp_api();

@@ -13,7 +13,7 @@ const TICKS_PER_MS: u64 = 90;
 
 /// Where numbers are written, bytes: behind parameter sets and slice header, and more often than there are packets.
 const MARKED_FROM: usize = 120;
-const MARKED_EVERY: usize = 500;
+const MARK_INTERVAL_BYTES: usize = 500;
 
 /// The pictures, of which the first is a keyframe, and how often one is sent. Cloning shares them.
 #[derive(Clone)]
@@ -86,7 +86,7 @@ fn marked(picture: &[u8], number: u32) -> Arc<[u8]> {
     let mut marked: Arc<[u8]> = picture.into();
     let last = picture.len().saturating_sub(1);
     if let Some(bytes) = Arc::get_mut(&mut marked) {
-        for at in (MARKED_FROM..last).step_by(MARKED_EVERY).chain([last]).filter(|at| *at >= MARKED_FROM) {
+        for at in (MARKED_FROM..last).step_by(MARK_INTERVAL_BYTES).chain([last]).filter(|at| *at >= MARKED_FROM) {
             for (place, shift) in (at.saturating_sub(3)..=at).zip([0, 7, 14, 21]) {
                 // At least 128, so that no start code comes about.
                 let digit = u8::try_from(number >> shift & 127).unwrap_or_default();

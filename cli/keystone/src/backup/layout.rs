@@ -135,7 +135,7 @@ mod tests {
         assert_eq!(store(""), Some(Some("/data/recordings".into())));
         assert_eq!(store("file:///mnt/big%20disk"), Some(Some("/mnt/big disk".into())));
         assert_eq!([store("s3://bucket"), store("/mnt"), store("file://host/a")], [Some(None), None, None]);
-        let secrets = Secrets::draw();
+        let secrets = Secrets::generate();
         let is_external = |url: &str| with(root, "DATABASE_URL", url).unwrap().external_database(&secrets).is_some();
         assert!(is_external("postgres://a:b@db/c"));
         assert!(!is_external(&format!("postgres://keystone:{}@127.0.0.1/keystone", secrets.postgres)));

@@ -108,7 +108,7 @@ fn own_secrets(data: &DataDir) -> Result<Secrets, DataError> {
     match Secrets::read(data.root()) {
         Ok(Some(secrets)) => Ok(secrets),
         Ok(None) | Err(DataError::Damaged { .. }) => {
-            let new = Secrets::draw();
+            let new = Secrets::generate();
             Ok(Secrets { cluster: data.linked_cluster().unwrap_or(new.cluster), ..new })
         }
         Err(error) => Err(error),

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// A query's result, or its error message.
-pub type Answer<T> = Result<T, String>;
+pub type ProbeResult<T> = Result<T, String>;
 
 /// The data gathered about a cluster.
 #[derive(Debug, Default)]
@@ -16,25 +16,25 @@ pub struct Facts {
     pub on_server: bool,
     /// The base of the API that `doctor` is signed in to.
     pub api: Option<String>,
-    pub diagnostics: Option<Answer<Diagnostics>>,
-    pub storage: Option<Answer<Storage>>,
+    pub diagnostics: Option<ProbeResult<Diagnostics>>,
+    pub storage: Option<ProbeResult<Storage>>,
     /// control-api has `RECORDINGS_URL`.
     pub recordings_enabled: bool,
-    pub postgres: Option<Answer<Postgres>>,
-    pub redis: Option<Answer<Redis>>,
+    pub postgres: Option<ProbeResult<Postgres>>,
+    pub redis: Option<ProbeResult<Redis>>,
     /// Media nodes as control-api lists them.
-    pub nodes: Option<Answer<Vec<Node>>>,
-    pub services: Option<Answer<Vec<Service>>>,
+    pub nodes: Option<ProbeResult<Vec<Node>>>,
+    pub services: Option<ProbeResult<Vec<Service>>>,
     /// Configurations of media nodes that are on this machine, by file.
     pub srs_confs: Vec<(String, HookLines)>,
     /// The result of an HTTPS request to each public origin.
-    pub tls: Vec<(String, Answer<Certificate>)>,
+    pub tls: Vec<(String, ProbeResult<Certificate>)>,
     /// The results of requests to public paths.
     pub paths: Vec<Path>,
     /// The results of probes of public ports.
     pub ports: Vec<Port>,
     /// Each entry of `TURN_URLS`. Those of UDP are not inspected.
-    pub turn: Vec<(String, Option<Answer<Relay>>)>,
+    pub turn: Vec<(String, Option<ProbeResult<Relay>>)>,
     /// How far other clocks are ahead of this machine's, in milliseconds.
     pub clocks: Vec<(String, i64)>,
     /// Each folder's path, free bytes and total bytes.
@@ -127,7 +127,7 @@ pub struct Service {
     pub url: String,
     pub version: String,
     /// The status or error of `/healthz`, `/readyz` and `/metrics`.
-    pub answers: Vec<(&'static str, Answer<u16>)>,
+    pub answers: Vec<(&'static str, ProbeResult<u16>)>,
     /// False for an edge that serves the HLS of SRS. `None` if control-api is too old to report it.
     pub packages_hls: Option<bool>,
     /// Of an edge's UDP sockets.
@@ -165,7 +165,7 @@ pub struct Path {
     pub url: String,
     /// The expected statuses.
     pub wanted: &'static [u16],
-    pub got: Answer<u16>,
+    pub got: ProbeResult<u16>,
 }
 
 /// The result of a port probe.
@@ -176,7 +176,7 @@ pub struct Port {
     /// Whether it must be open; else it must be closed.
     pub open: bool,
     /// `Ok(true)` if accepted, `Ok(false)` if refused, and an error if inconclusive.
-    pub got: Answer<bool>,
+    pub got: ProbeResult<bool>,
 }
 
 /// The parts of `GET /v1/diagnostics` that are checked.

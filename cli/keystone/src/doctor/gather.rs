@@ -1,7 +1,7 @@
 //! Gathers the facts, without evaluating them.
 
 use super::{
-    facts::{Answer, Facts, Node, Service},
+    facts::{Facts, Node, ProbeResult, Service},
     settings, srs_conf, stores, turn, web,
 };
 use crate::{
@@ -72,7 +72,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     let offset_ms = web::clock_offset(&http, client.base()).await;
     facts.clocks.extend(offset_ms.map(|ms| ("the API".to_owned(), ms)));
     let now = stores::now_ms().saturating_add(offset_ms.unwrap_or_default());
-    let list = async |client: &mut ApiClient, path: &str| -> Answer<Vec<Value>> {
+    let list = async |client: &mut ApiClient, path: &str| -> ProbeResult<Vec<Value>> {
         client.all(path, LIST_MAX).await.map(|(items, _)| items).map_err(|error| error.to_string())
     };
     facts.nodes =
@@ -100,7 +100,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     facts.services = Some(failed.map_or(Ok(asked), Err));
 }
 
-async fn report<T: DeserializeOwned>(client: &mut ApiClient, path: &str) -> Answer<T> {
+async fn report<T: DeserializeOwned>(client: &mut ApiClient, path: &str) -> ProbeResult<T> {
     match client.get(path).await {
         Ok(report) => {
             serde_json::from_value(report).map_err(|error| format!("unexpected response from {path}: {error}"))

@@ -8,7 +8,7 @@ mod secrets;
 mod storage;
 mod turn;
 
-use super::facts::{Answer, Facts};
+use super::facts::{Facts, ProbeResult};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
 pub const MIGRATION: i32 = 61;
@@ -98,7 +98,7 @@ pub fn judge(facts: &Facts) -> Vec<Finding> {
 /// The query's result, or a finding that explains why it is missing.
 fn answered<'a, T>(
     check: &'static str,
-    answer: Option<&'a Answer<T>>,
+    answer: Option<&'a ProbeResult<T>>,
     unasked: &str,
     remedy: &str,
 ) -> Result<&'a T, Finding> {
@@ -198,7 +198,7 @@ fn tls(facts: &Facts) -> Vec<Finding> {
     if facts.tls.is_empty() {
         return vec![skipped("tls", "no HTTPS address to check")];
     }
-    let judge = |(url, answer): &(String, Answer<super::facts::Certificate>)| match answer {
+    let judge = |(url, answer): &(String, ProbeResult<super::facts::Certificate>)| match answer {
         Err(why) => {
             fail("tls", format!("{url}: {why}"), "set KEYSTONE_DOMAIN, or install a trusted certificate on the Ingress")
         }

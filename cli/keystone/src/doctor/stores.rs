@@ -1,6 +1,6 @@
 //! Queries the stores through the same clients as the services.
 
-use super::facts::{Answer, Postgres, Redis};
+use super::facts::{Postgres, ProbeResult, Redis};
 use kit::{
     env::Env,
     kv::{Cmd, Kv, Redis as RedisStore, RedisConfig},
@@ -9,14 +9,14 @@ use secrecy::SecretString;
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 /// The timeout per store.
-const ASK_FOR: Duration = Duration::from_secs(8);
+const STORE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Redis's state, and how far its clock is ahead in milliseconds.
-pub(super) async fn postgres(url: &str) -> (Answer<Postgres>, Option<i64>) {
-    match tokio::time::timeout(ASK_FOR, ask_postgres(url)).await {
+pub(super) async fn postgres(url: &str) -> (ProbeResult<Postgres>, Option<i64>) {
+    match tokio::time::timeout(STORE_TIMEOUT, ask_postgres(url)).await {
         Ok(Ok((store, ahead))) => (Ok(store), Some(ahead)),
         Ok(Err(why)) => (Err(why), None),
-        Err(_) => (Err(format!("timed out after {ASK_FOR:?}")), None),
+        Err(_) => (Err(format!("timed out after {STORE_TIMEOUT:?}")), None),
     }
 }
 
@@ -41,11 +41,11 @@ async fn ask_postgres(url: &str) -> Result<(Postgres, i64), String> {
 }
 
 /// Redis's state, and how far its clock is ahead in milliseconds.
-pub(super) async fn redis(settings: &BTreeMap<String, String>) -> (Answer<Redis>, Option<i64>) {
-    match tokio::time::timeout(ASK_FOR, ask_redis(settings)).await {
+pub(super) async fn redis(settings: &BTreeMap<String, String>) -> (ProbeResult<Redis>, Option<i64>) {
+    match tokio::time::timeout(STORE_TIMEOUT, ask_redis(settings)).await {
         Ok(Ok((store, ahead))) => (Ok(store), Some(ahead)),
         Ok(Err(why)) => (Err(why), None),
-        Err(_) => (Err(format!("timed out after {ASK_FOR:?}")), None),
+        Err(_) => (Err(format!("timed out after {STORE_TIMEOUT:?}")), None),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Opens an allocation at a TURN server as a client would, and asks which peers it relays to (RFC 8656). No data is relayed.
 
-use super::facts::{Answer, Relay};
+use super::facts::{ProbeResult, Relay};
 use anyhow::{Context as _, bail, ensure};
 use md5::{Digest as _, Md5};
 use proto::{
@@ -27,10 +27,10 @@ const NONCE: u16 = 0x0015;
 const REQUESTED_TRANSPORT: u16 = 0x0019;
 const UDP: [u8; 4] = [17, 0, 0, 0];
 /// A documentation address (RFC 5737), which is no edge's.
-const STRANGER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
+const FOREIGN_ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
 /// `url` must be one of TCP or TLS. `edge` is a WebRTC candidate.
-pub(super) async fn inspect(url: &TurnUrl, secret: &str, edge: Option<IpAddr>) -> Answer<Relay> {
+pub(super) async fn inspect(url: &TurnUrl, secret: &str, edge: Option<IpAddr>) -> ProbeResult<Relay> {
     let (credentials, host) =
         (Credentials::new(secret, "doctor", kit::clock::unix()), url.host.trim_matches(['[', ']']));
     let inspection = async {
@@ -62,7 +62,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Client<S> {
             Some(401) => bail!("it rejects the credentials"),
             Some(code) => bail!("it refuses an allocation with error {code}"),
         }
-        let permits_strangers = self.request(CREATE_PERMISSION, Some(STRANGER.into())).await?.is_none();
+        let permits_strangers = self.request(CREATE_PERMISSION, Some(FOREIGN_ADDRESS.into())).await?.is_none();
         let refuses_edge = edge.is_some() && self.request(CREATE_PERMISSION, edge).await?.is_some();
         Ok(Relay { permits_strangers, refuses_edge })
     }

@@ -1,6 +1,6 @@
 //! Probes the public addresses and the services.
 
-use super::facts::{Answer, Certificate, Path, Port, Service};
+use super::facts::{Certificate, Path, Port, ProbeResult, Service};
 use local::ready::root_cause;
 use std::{net::SocketAddr, time::Duration};
 use tokio::net::{TcpStream, UdpSocket};
@@ -27,7 +27,7 @@ pub(super) fn client() -> reqwest::Client {
 }
 
 /// The certificate of an https origin, verified as a browser would.
-pub(super) async fn certificate(http: &reqwest::Client, origin: &str) -> Answer<Certificate> {
+pub(super) async fn certificate(http: &reqwest::Client, origin: &str) -> ProbeResult<Certificate> {
     let answer = http.get(origin).send().await.map_err(|error| root_cause(&error))?;
     let info = answer.extensions().get::<reqwest::tls::TlsInfo>();
     let der = info.and_then(reqwest::tls::TlsInfo::peer_certificate).ok_or("the server sent no certificate")?;
@@ -57,7 +57,7 @@ pub(super) async fn paths(http: &reqwest::Client, origin: &str, api: &str) -> Ve
     asked
 }
 
-async fn status(http: &reqwest::Client, url: &str) -> Answer<u16> {
+async fn status(http: &reqwest::Client, url: &str) -> ProbeResult<u16> {
     http.get(url).send().await.map(|answer| answer.status().as_u16()).map_err(|error| root_cause(&error))
 }
 
@@ -117,7 +117,7 @@ pub(super) async fn closed(host: &str) -> Vec<Port> {
     probed
 }
 
-async fn tcp(host: &str, port: u16) -> Answer<bool> {
+async fn tcp(host: &str, port: u16) -> ProbeResult<bool> {
     match tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(_)) => Ok(true),
         Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => Ok(false),
@@ -126,7 +126,7 @@ async fn tcp(host: &str, port: u16) -> Answer<bool> {
     }
 }
 
-async fn udp(host: &str, port: u16) -> Answer<bool> {
+async fn udp(host: &str, port: u16) -> ProbeResult<bool> {
     let text = |error: std::io::Error| error.to_string();
     let at: SocketAddr =
         tokio::net::lookup_host((host, port)).await.map_err(text)?.next().ok_or("the host name does not resolve")?;

@@ -1,6 +1,6 @@
 //! The commands for managers, audiences, rehearsals and replays.
 
-use super::{client::ApiClient, read::text, shown::Shown, table::Table, users};
+use super::{client::ApiClient, read::text, shown::CommandOutput, table::Table, users};
 use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
 use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ fn path(stream: &str, rest: &str) -> String {
     format!("/v1/streams/{stream}{rest}")
 }
 
-pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Result<Shown> {
+pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Result<CommandOutput> {
     let (line, response) = match command {
         AccessCommand::Managers { stream, add, remove } => return managers(client, &stream, add, remove).await,
         AccessCommand::Audience { stream, audience: args } => return audience(client, &stream, args).await,
@@ -29,10 +29,10 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         AccessCommand::RevokeViewer { stream, viewer_id } => {
             let done = client.post(&path(&stream, "/tokens:revoke"), &json!({ "viewer_id": viewer_id })).await?;
             let (is_unknown, shown) =
-                (done["revoked"] == 0, Shown::line(format!("Revoked tokens: {}.", done["revoked"]), done));
+                (done["revoked"] == 0, CommandOutput::line(format!("Revoked tokens: {}.", done["revoked"]), done));
             let hint =
                 "No token has this viewer id. That of an account is `user:` and its id, as the attendance lists it.";
-            return Ok(if is_unknown { shown.noting(hint) } else { shown });
+            return Ok(if is_unknown { shown.with_note(hint) } else { shown });
         }
         AccessCommand::Rehearse { stream } => {
             let changed = client.patch(&path(&stream, ""), &json!({ "rehearsal": true })).await?;
@@ -52,7 +52,7 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
             (format!("The replay of {stream} is published."), client.put(&path(&stream, "/replay"), &body).await?)
         }
     };
-    Ok(Shown::line(line, response))
+    Ok(CommandOutput::line(line, response))
 }
 
 fn changes(settings: StreamSettings) -> Value {
@@ -66,7 +66,12 @@ fn changes(settings: StreamSettings) -> Value {
     fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
-async fn managers(client: &mut ApiClient, stream: &str, add: Option<String>, remove: Option<String>) -> Result<Shown> {
+async fn managers(
+    client: &mut ApiClient,
+    stream: &str,
+    add: Option<String>,
+    remove: Option<String>,
+) -> Result<CommandOutput> {
     let path = path(stream, "/managers");
     if let Some(email) = add {
         client.post(&path, &json!({ "email": email })).await?;
@@ -81,10 +86,10 @@ async fn managers(client: &mut ApiClient, stream: &str, add: Option<String>, rem
     for manager in &managers {
         table.row(["/email", "/display_name", "/id"].map(|field| text(manager, &[field])).to_vec());
     }
-    Ok(Shown::lines(table.lines(), Value::Array(managers)))
+    Ok(CommandOutput::lines(table.lines(), Value::Array(managers)))
 }
 
-async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Result<Shown> {
+async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Result<CommandOutput> {
     let AudienceArgs { signed_in, groups, users, none } = args;
     let stream = if none || signed_in || !groups.is_empty() || !users.is_empty() {
         let audience = json!({ "signed_in": signed_in, "groups": groups, "users": users });
@@ -94,28 +99,29 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
     };
     let audience = &stream["audience"];
     let lines = ["signed_in", "groups", "users"].map(|field| format!("{field:<10}  {}", text(&audience[field], &[""])));
-    let shown = Shown::lines(lines.to_vec(), audience.clone());
+    let shown = CommandOutput::lines(lines.to_vec(), audience.clone());
     Ok(if stream["visibility"] != "private" {
-        shown.noting("The stream is not private, so anyone can watch it.")
+        shown.with_note("The stream is not private, so anyone can watch it.")
     } else if signed_in && client.get("/v1/auth/register").await?["open"] == true {
-        shown.noting("Registration is open, so anyone can sign in and watch.")
+        shown.with_note("Registration is open, so anyone can sign in and watch.")
     } else {
         shown
     })
 }
 
 /// `keystone users watch-only`.
-pub(crate) async fn watch_only(client: &mut ApiClient, email: &str, is_on: bool) -> Result<Shown> {
+pub(crate) async fn watch_only(client: &mut ApiClient, email: &str, is_on: bool) -> Result<CommandOutput> {
     let path = format!("/v1/users/{}", users::find(client, email).await?);
     let user = client.patch(&path, &json!({ "watch_only": is_on })).await?;
     let right = if user["watch_only"] == true { "can only watch" } else { "can run streams" };
-    Ok(Shown::line(format!("{email} {right}."), user))
+    Ok(CommandOutput::line(format!("{email} {right}."), user))
 }
 
 /// `keystone users disable --transfer-to`.
-pub(crate) async fn replace_owner(client: &mut ApiClient, email: &str, successor: &str) -> Result<Shown> {
+pub(crate) async fn replace_owner(client: &mut ApiClient, email: &str, successor: &str) -> Result<CommandOutput> {
     let path = format!("/v1/users/{}", users::find(client, email).await?);
     let user = client.patch(&path, &json!({ "disabled": true, "transfer_to": successor })).await?;
     let note = "The stream keys that they made are revoked. Give the encoders new ones.";
-    Ok(Shown::line(format!("{email} is disabled, and their streams belong to {successor}."), user).noting(note))
+    Ok(CommandOutput::line(format!("{email} is disabled, and their streams belong to {successor}."), user)
+        .with_note(note))
 }

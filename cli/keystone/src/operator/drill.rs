@@ -9,7 +9,7 @@ mod viewer;
 
 use super::{
     client::{ApiClient, ClientError},
-    shown::Shown,
+    shown::CommandOutput,
 };
 use crate::cli::Drill;
 use anyhow::Context as _;
@@ -53,7 +53,7 @@ struct Runner {
 impl Runner {
     async fn once(&mut self) -> ExitCode {
         let Some(report) = self.round().await else { return ExitCode::from(INTERRUPTED) };
-        Shown::lines(report.lines(), report.json()).print(self.args.api.json);
+        CommandOutput::lines(report.lines(), report.json()).print(self.args.api.json);
         if report.passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 

@@ -3,7 +3,7 @@
 use super::{
     client::{ApiClient, ClientError},
     read::{number, span},
-    shown::Shown,
+    shown::CommandOutput,
     status::edge_table,
 };
 use local::say;
@@ -15,9 +15,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// An edge that is seen this close to its deadline has probably not emptied its spool.
 const LAST_REPORT_AGE_MS: u64 = 2_000;
 
-pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
     let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
-    Ok(Shown::lines(edge_table(&edges, kit::clock::unix_ms()).lines(), Value::Array(edges)))
+    Ok(CommandOutput::lines(edge_table(&edges, kit::clock::unix_ms()).lines(), Value::Array(edges)))
 }
 
 pub(crate) async fn drain(
@@ -26,16 +26,16 @@ pub(crate) async fn drain(
     deadline: Option<Duration>,
     wait: bool,
     quiet: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let body = deadline.map_or_else(|| json!({}), |deadline| json!({ "deadline_seconds": deadline.as_secs() }));
     let response = client.post(&format!("/v1/edges/{edge}:drain"), &body).await?;
     if !wait {
-        return Ok(Shown::line(format!("{edge} is draining."), response));
+        return Ok(CommandOutput::line(format!("{edge} is draining."), response));
     }
     say::note(&format!("{edge} is draining; Ctrl-C doesn't stop that."));
     tokio::select! {
-        result = wait_for_exit(client, edge, quiet) => result.map(|stranded| Shown::line(exited(edge, stranded), response)),
-        _ = tokio::signal::ctrl_c() => Ok(Shown::line(format!("{edge} continues draining."), response)),
+        result = wait_for_exit(client, edge, quiet) => result.map(|stranded| CommandOutput::line(exited(edge, stranded), response)),
+        _ = tokio::signal::ctrl_c() => Ok(CommandOutput::line(format!("{edge} continues draining."), response)),
     }
 }
 

@@ -3,12 +3,16 @@
 use super::{
     client::{ApiClient, ClientError},
     read::text,
-    shown::Shown,
+    shown::CommandOutput,
 };
 use crate::cli::Ladder;
 use serde_json::{Value, json};
 
-pub(crate) async fn run(client: &mut ApiClient, stream: &str, set: Option<Ladder>) -> Result<Shown, ClientError> {
+pub(crate) async fn run(
+    client: &mut ApiClient,
+    stream: &str,
+    set: Option<Ladder>,
+) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/streams/{stream}");
     let settings = match set {
         None => client.get(&path).await?,
@@ -19,7 +23,7 @@ pub(crate) async fn run(client: &mut ApiClient, stream: &str, set: Option<Ladder
         None => json!({ "ladder": client.get("/v1/site").await?["default_ladder"], "default": true }),
         Some(own) => json!({ "ladder": own, "default": false }),
     };
-    Ok(Shown::line(line(stream, &report), report))
+    Ok(CommandOutput::line(line(stream, &report), report))
 }
 
 fn line(stream: &str, report: &Value) -> String {

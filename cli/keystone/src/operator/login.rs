@@ -4,7 +4,7 @@ use super::{
     address::find_api,
     client::{ClientError, explain},
     profile::{DEFAULT, Profile, file},
-    shown::Shown,
+    shown::CommandOutput,
 };
 use crate::cli::{ApiArgs, Login};
 use local::{api::Api, config::Config, say};
@@ -19,7 +19,7 @@ pub(crate) fn profile_file(args: &ApiArgs, config: &Config) -> Result<PathBuf, C
     file(&folder, args.profile.as_deref().or(config.profile.as_deref()).unwrap_or(DEFAULT))
 }
 
-pub(crate) async fn login(args: &Login, config: &Config) -> Result<Shown, ClientError> {
+pub(crate) async fn login(args: &Login, config: &Config) -> Result<CommandOutput, ClientError> {
     let (base, file) = (find_api(&args.url).await?, profile_file(&args.api, config)?);
     let email = match &args.email {
         Some(email) => email.clone(),
@@ -38,22 +38,22 @@ pub(crate) async fn login(args: &Login, config: &Config) -> Result<Shown, Client
     let signed_in = signed_in.map_err(|error| explain(&base, error))?;
     let (is_admin, name) = (signed_in.user.role == UserRole::Admin, file.file_stem().unwrap_or_default().to_owned());
     let profile = Profile::create(&base, signed_in, file)?;
-    let mut shown = Shown::line(
+    let mut shown = CommandOutput::line(
         format!("Signed in to {base} as {}.", profile.email),
         json!({ "api": base, "email": profile.email, "profile": name.to_string_lossy() }),
     );
     if !is_admin {
-        shown = shown.noting("This account is not an administrator: most commands will be refused.");
+        shown = shown.with_note("This account is not an administrator: most commands will be refused.");
     }
     Ok(shown)
 }
 
-pub(crate) async fn logout(args: &ApiArgs, config: &Config) -> Result<Shown, ClientError> {
+pub(crate) async fn logout(args: &ApiArgs, config: &Config) -> Result<CommandOutput, ClientError> {
     let file = profile_file(args, config)?;
     let Some(profile) = Profile::read(&file)? else { return Err(ClientError::SignedOut { base: None }) };
     let line = format!("Signed out of {}.", profile.api);
     profile.end().await?;
-    Ok(Shown::line(line, json!({})))
+    Ok(CommandOutput::line(line, json!({})))
 }
 
 /// Prompts on the terminal, without echo for secrets. Piped input works too.

@@ -3,7 +3,7 @@
 use super::{
     client::{ApiClient, ClientError},
     read::{age, number, span, text},
-    shown::Shown,
+    shown::CommandOutput,
     table::Table,
 };
 use crate::cli::AddNode;
@@ -82,18 +82,18 @@ fn state(node: &Value) -> String {
     format!("{state}{beside}")
 }
 
-pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
     let (nodes, _) = client.all("/v1/nodes", NODES_MAX).await?;
-    Ok(Shown::lines(node_table(&nodes, kit::clock::unix_ms()).lines(), Value::Array(nodes)))
+    Ok(CommandOutput::lines(node_table(&nodes, kit::clock::unix_ms()).lines(), Value::Array(nodes)))
 }
 
-pub(crate) async fn show(client: &mut ApiClient, node: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn show(client: &mut ApiClient, node: &str) -> Result<CommandOutput, ClientError> {
     let answer = client.get(&format!("/v1/nodes/{node}")).await?;
     let mut lines = details(&answer, kit::clock::unix_ms());
     if !std::io::stdout().is_terminal() {
         append_fields("", &answer, &mut lines);
     }
-    Ok(Shown::lines(lines, answer))
+    Ok(CommandOutput::lines(lines, answer))
 }
 
 /// Adds a line for every field that has none yet, with keys such as `info.version`. Scripts written for 0.2 read them.
@@ -153,16 +153,16 @@ fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-pub(crate) async fn add(client: &mut ApiClient, add: &AddNode) -> Result<Shown, ClientError> {
+pub(crate) async fn add(client: &mut ApiClient, add: &AddNode) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/nodes", &body_of(add)).await?;
     Ok(secret(created, &format!("Node {} is added.", add.node)))
 }
 
 /// Standard output has only the secret, for scripts. The lines for `srs.conf` go to standard error.
-fn secret(created: Value, what: &str) -> Shown {
+fn secret(created: Value, what: &str) -> CommandOutput {
     let lines = text(&created, &["/srs_conf"]);
-    Shown::line(text(&created, &["/secret"]), created)
-        .noting(format!("{what} Put these lines into its srs.conf:\n\n{lines}\n\nIts secret, shown only once:"))
+    CommandOutput::line(text(&created, &["/secret"]), created)
+        .with_note(format!("{what} Put these lines into its srs.conf:\n\n{lines}\n\nIts secret, shown only once:"))
 }
 
 fn body_of(add: &AddNode) -> Value {
@@ -194,27 +194,27 @@ fn forced(force: bool) -> &'static str {
     if force { "?force=1" } else { "" }
 }
 
-pub(crate) async fn cordon(client: &mut ApiClient, node: &str, force: bool) -> Result<Shown, ClientError> {
+pub(crate) async fn cordon(client: &mut ApiClient, node: &str, force: bool) -> Result<CommandOutput, ClientError> {
     let answer = client.post(&format!("/v1/nodes/{node}:cordon{}", forced(force)), &json!({})).await?;
     let line = format!("{node} gets no new streams; its current ones stay. To undo: keystone nodes undrain {node}");
-    Ok(Shown::line(line, answer))
+    Ok(CommandOutput::line(line, answer))
 }
 
-pub(crate) async fn undrain(client: &mut ApiClient, node: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn undrain(client: &mut ApiClient, node: &str) -> Result<CommandOutput, ClientError> {
     let answer = client.post(&format!("/v1/nodes/{node}:undrain"), &json!({})).await?;
-    Ok(Shown::line(format!("{node} accepts streams again."), answer))
+    Ok(CommandOutput::line(format!("{node} accepts streams again."), answer))
 }
 
-pub(crate) async fn remove(client: &mut ApiClient, node: &str, force: bool) -> Result<Shown, ClientError> {
+pub(crate) async fn remove(client: &mut ApiClient, node: &str, force: bool) -> Result<CommandOutput, ClientError> {
     client.delete(&format!("/v1/nodes/{node}{}", forced(force))).await?;
-    Ok(Shown::line(format!("{node} is removed, and its secret no longer works."), json!({})))
+    Ok(CommandOutput::line(format!("{node} is removed, and its secret no longer works."), json!({})))
 }
 
 pub(crate) async fn rotate(
     client: &mut ApiClient,
     node: &str,
     overlap: Option<Duration>,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let body = overlap.map_or_else(|| json!({}), |overlap| json!({"overlap_seconds": overlap.as_secs()}));
     let created = client.post(&format!("/v1/nodes/{node}:rotate-secret"), &body).await?;
     let until = text(&created, &["/previous_valid_until"]);
@@ -229,21 +229,21 @@ pub(crate) async fn drain(
     wait: bool,
     force: bool,
     quiet: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let body = deadline.map_or_else(|| json!({}), |deadline| json!({"deadline_seconds": deadline.as_secs()}));
     let answer = client.post(&format!("/v1/nodes/{node}:drain{}", forced(force)), &body).await?;
     let undo = format!("To undo: keystone nodes undrain {node}");
     if !wait {
-        return Ok(Shown::line(format!("{node} is draining. {undo}"), answer));
+        return Ok(CommandOutput::line(format!("{node} is draining. {undo}"), answer));
     }
     say::note(&format!("{node} is draining; Ctrl-C doesn't stop that. {undo}"));
     tokio::select! {
         done = follow(client, node, quiet) => done,
-        _ = tokio::signal::ctrl_c() => Ok(Shown::line(format!("{node} continues draining."), answer)),
+        _ = tokio::signal::ctrl_c() => Ok(CommandOutput::line(format!("{node} continues draining."), answer)),
     }
 }
 
-async fn follow(client: &mut ApiClient, node: &str, quiet: bool) -> Result<Shown, ClientError> {
+async fn follow(client: &mut ApiClient, node: &str, quiet: bool) -> Result<CommandOutput, ClientError> {
     let mut last = String::new();
     loop {
         let now = client.get(&format!("/v1/nodes/{node}")).await?;
@@ -254,7 +254,7 @@ async fn follow(client: &mut ApiClient, node: &str, quiet: bool) -> Result<Shown
             last = line;
         }
         if left.nothing() {
-            return Ok(Shown::line(format!("{node} is empty."), now));
+            return Ok(CommandOutput::line(format!("{node} is empty."), now));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

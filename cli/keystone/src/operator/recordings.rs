@@ -4,7 +4,7 @@ use super::{
     client::{ApiClient, ClientError},
     download,
     read::{number, since, size, span, text},
-    shown::Shown,
+    shown::CommandOutput,
     storage::forecast,
     table::Table,
 };
@@ -33,11 +33,11 @@ fn path(RecordingArgs { stream, recording }: &RecordingArgs) -> String {
     format!("/v1/streams/{stream}/recordings/{recording}")
 }
 
-pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/streams/{stream}/recordings?limit=200");
     let (recordings, more) = client.all(&path, RECORDINGS_MAX).await?;
-    let shown = Shown::lines(table(&recordings, kit::clock::unix_ms()).lines(), Value::Array(recordings));
-    Ok(if more { shown.noting(format!("Only the newest {RECORDINGS_MAX} recordings are listed.")) } else { shown })
+    let shown = CommandOutput::lines(table(&recordings, kit::clock::unix_ms()).lines(), Value::Array(recordings));
+    Ok(if more { shown.with_note(format!("Only the newest {RECORDINGS_MAX} recordings are listed.")) } else { shown })
 }
 
 fn table(recordings: &[Value], now_ms: u64) -> Table {
@@ -76,20 +76,20 @@ pub(crate) async fn set_private(
     client: &mut ApiClient,
     recording: &RecordingArgs,
     private: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let updated = client.patch(&path(recording), &json!({ "private": private })).await?;
     let result = if private { "private" } else { "published: it has the same visibility as its stream" };
-    Ok(Shown::line(format!("Recording {} is {result}.", recording.recording), updated))
+    Ok(CommandOutput::line(format!("Recording {} is {result}.", recording.recording), updated))
 }
 
 pub(crate) async fn set_keep(
     client: &mut ApiClient,
     recording: &RecordingArgs,
     keep: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let updated = client.patch(&path(recording), &json!({ "keep": keep })).await?;
     let result = if keep { "exempt from" } else { "subject to" };
-    Ok(Shown::line(format!("Recording {} is {result} retention.", recording.recording), updated))
+    Ok(CommandOutput::line(format!("Recording {} is {result} retention.", recording.recording), updated))
 }
 
 pub(crate) async fn retention(
@@ -98,7 +98,7 @@ pub(crate) async fn retention(
     days: Option<u32>,
     max_bytes: Option<u64>,
     reset: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/streams/{stream}/retention");
     let mut found = client.get(&path).await?;
     if reset || days.is_some() || max_bytes.is_some() {
@@ -118,7 +118,7 @@ pub(crate) async fn retention(
     ];
     lines.extend(serde_json::from_value(found["disk"].clone()).map(|disk| format!("disk        {}", forecast(disk))));
     lines.extend(found["paused"]["reason"].as_str().map(|reason| format!("paused      {reason}")));
-    Ok(Shown::lines(lines, found))
+    Ok(CommandOutput::lines(lines, found))
 }
 
 /// The times are in UTC, so they need no escaping.
@@ -132,7 +132,7 @@ pub(crate) async fn timeline(
     stream: &str,
     from: Option<OffsetDateTime>,
     to: Option<OffsetDateTime>,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let found = client.get(&format!("/v1/streams/{stream}/timeline?{}", range_query(from, to))).await?;
     let mut items = Vec::from_iter(["spans", "gaps"].into_iter().filter_map(|list| found[list].as_array()).flatten());
     items.sort_by_cached_key(|item| timestamp::parse(&text(item, &["/from"])));
@@ -141,7 +141,7 @@ pub(crate) async fn timeline(
         let [from, to, recording, reason] = ["/from", "/to", "/recording", "/reason"].map(|field| text(item, &[field]));
         table.row(vec![format!("{from:.19}Z"), format!("{to:.19}Z"), recording, reason]);
     }
-    Ok(Shown::lines(table.lines(), found))
+    Ok(CommandOutput::lines(table.lines(), found))
 }
 
 pub(crate) async fn export(
@@ -150,16 +150,16 @@ pub(crate) async fn export(
     file: &Path,
     range: Range<OffsetDateTime>,
     quiet: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let query = range_query(Some(range.start), Some(range.end));
     let found = client.get(&format!("/v1/streams/{stream}/timeline?{query}")).await?;
     let url = format!("{}?{query}", text(&found, &["/mp4"]));
     let bytes = download::save(&url, &play_token(client, stream).await?, file, quiet).await?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
-    let shown = Shown::line(line, json!({ "file": file, "bytes": bytes, "gaps": found["gaps"] }));
+    let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": found["gaps"] }));
     let has_gaps = found["gaps"].get(0).is_some();
     Ok(if has_gaps {
-        shown.noting("The range has gaps, which are cut out. `keystone recordings timeline` lists them.")
+        shown.with_note("The range has gaps, which are cut out. `keystone recordings timeline` lists them.")
     } else {
         shown
     })
@@ -171,13 +171,16 @@ async fn play_token(client: &mut ApiClient, stream: &str) -> Result<String, Clie
     Ok(text(&client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?, &["/token"]))
 }
 
-pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let recording = client.post(&format!("/v1/streams/{stream}/recordings"), &json!({})).await?;
     let id = text(&recording, &["/id"]);
-    Ok(Shown::line(format!("{stream} is recorded as {id}. To stop: keystone recordings stop {stream}"), recording))
+    Ok(CommandOutput::line(
+        format!("{stream} is recorded as {id}. To stop: keystone recordings stop {stream}"),
+        recording,
+    ))
 }
 
-pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let newest = client.get(&format!("/v1/streams/{stream}/recordings")).await?;
     let id = running(&newest["items"]).ok_or_else(|| ClientError::Refused {
         code: "recording-not-found".to_owned(),
@@ -186,7 +189,7 @@ pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Shown, 
     })?;
     let stopped = client.post(&format!("/v1/streams/{stream}/recordings/{id}:stop"), &json!({})).await?;
     let line = format!("{stream} is no longer recorded. To download it: keystone recordings download {stream} {id}");
-    Ok(Shown::line(line, stopped))
+    Ok(CommandOutput::line(line, stopped))
 }
 
 /// The recording in progress. A stream has at most one.
@@ -194,14 +197,14 @@ fn running(recordings: &Value) -> Option<&str> {
     recordings.as_array()?.iter().find(|recording| recording["state"] == "recording")?["id"].as_str()
 }
 
-pub(crate) async fn delete(client: &mut ApiClient, recording: &RecordingArgs) -> Result<Shown, ClientError> {
+pub(crate) async fn delete(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
     client.delete(&path(recording)).await?;
-    Ok(Shown::line(format!("Recording {} is deleted.", recording.recording), json!({})))
+    Ok(CommandOutput::line(format!("Recording {} is deleted.", recording.recording), json!({})))
 }
 
-pub(crate) async fn adopt_store(client: &mut ApiClient, edge: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn adopt_store(client: &mut ApiClient, edge: &str) -> Result<CommandOutput, ClientError> {
     client.post("/v1/recordings/storage:adopt", &json!({ "edge": edge })).await?;
-    Ok(Shown::line(format!("The store of {edge} is now the cluster's store."), json!({})))
+    Ok(CommandOutput::line(format!("The store of {edge} is now the cluster's store."), json!({})))
 }
 
 pub(crate) async fn download(
@@ -210,7 +213,7 @@ pub(crate) async fn download(
     file: Option<PathBuf>,
     clip: &ClipArgs,
     quiet: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let RecordingArgs { stream, recording: id } = recording;
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{stream}-{id}.mp4")));
     let found = wait_until_saved(client, recording).await?;
@@ -227,11 +230,11 @@ pub(crate) async fn download(
     };
     let complete = found["state"] == "ready";
     let line = format!("{} is saved: {}", file.display(), size(bytes));
-    let shown = Shown::line(line, json!({ "file": file, "bytes": bytes, "recording_complete": complete }));
+    let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "recording_complete": complete }));
     Ok(if complete {
         shown
     } else {
-        shown.noting("The recording is not complete yet. The file has only what is saved so far.")
+        shown.with_note("The recording is not complete yet. The file has only what is saved so far.")
     })
 }
 

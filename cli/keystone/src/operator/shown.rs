@@ -6,14 +6,14 @@ use serde_json::Value;
 
 /// The result of a command.
 #[derive(Debug)]
-pub(crate) struct Shown {
+pub(crate) struct CommandOutput {
     /// Printed to standard error, so that they do not reach a pipe.
     notes: Vec<String>,
     lines: Vec<String>,
     value: Value,
 }
 
-impl Shown {
+impl CommandOutput {
     pub(crate) const fn lines(lines: Vec<String>, value: Value) -> Self {
         Self { notes: Vec::new(), lines, value }
     }
@@ -22,7 +22,7 @@ impl Shown {
         Self::lines(vec![line.into()], value)
     }
 
-    pub(crate) fn noting(mut self, note: impl Into<String>) -> Self {
+    pub(crate) fn with_note(mut self, note: impl Into<String>) -> Self {
         self.notes.push(note.into());
         self
     }

@@ -22,7 +22,7 @@ type Part = Result<Vec<Value>, ClientError>;
 
 /// A snapshot of the cluster's state.
 #[derive(Debug)]
-pub(crate) struct Seen {
+pub(crate) struct Snapshot {
     /// `None` if control-api is too old for them, or did not respond.
     totals: Option<ClusterTotals>,
     nodes: Part,
@@ -37,9 +37,9 @@ pub(crate) struct Seen {
     health: BTreeMap<String, Value>,
 }
 
-impl Seen {
+impl Snapshot {
     /// Asks for all parts, one after the other.
-    pub(crate) async fn look(client: &mut ApiClient) -> Self {
+    pub(crate) async fn fetch(client: &mut ApiClient) -> Self {
         let list = |result: Result<(Vec<Value>, bool), ClientError>| result.map(|(items, _)| items);
         let nodes = list(client.all("/v1/nodes", SESSIONS_MAX).await);
         let edges = list(client.all("/v1/edges", SESSIONS_MAX).await);
@@ -327,14 +327,14 @@ fn streams(sessions: &[Value]) -> BTreeMap<String, Stream> {
 mod tests {
     use super::*;
 
-    fn seen() -> Seen {
+    fn snapshot() -> Snapshot {
         let sessions = vec![
             json!({"id": "s1", "stream": "cam1", "role": "publish", "protocol": "webrtc", "node": "node-0", "epoch": 3}),
             json!({"id": "s2", "stream": "cam1", "role": "play", "protocol": "webrtc", "node": "node-0", "kbps": 900, "loss_percent": 0.4,
                 "jitter_ms": 0, "first_picture_ms": 180, "rendition": "480p"}),
             json!({"id": "s3", "stream": "cam2", "role": "play", "protocol": "hls", "node": "node-1"}),
         ];
-        Seen {
+        Snapshot {
             totals: None,
             nodes: Ok(vec![json!({"id": "node-0", "state": "up", "streams": 1, "sessions": 2})]),
             edges: Err(ClientError::UnexpectedResponse("dependency-unavailable: not now".into())),
@@ -363,7 +363,7 @@ mod tests {
             problems: Vec::new(),
         });
         let edges = Ok(vec![json!({ "id": "edge-1", "load": { "kbps_out": 580 } })]);
-        let lines = Seen { totals, edges, ..seen() }.lines(0, 0);
+        let lines = Snapshot { totals, edges, ..snapshot() }.lines(0, 0);
         assert_eq!(lines[0], "OK: 1 of 1 nodes up, 2 live, 25002 sessions, 25000 viewers, 11.6 Mbit/s outgoing");
         assert!(lines.iter().any(|line| line.contains("edge-1") && line.contains("580 kbit/s")), "{lines:?}");
     }
@@ -372,8 +372,9 @@ mod tests {
     fn problems_follow_the_first_line() {
         let problems = [json!({ "code": "node_unreachable", "detail": "an edge cannot reach node-0" })];
         let totals = json!({ "live_streams": 0, "publishers": 0, "viewers": 0, "problems": problems });
-        let seen = Seen { totals: serde_json::from_value(totals).ok(), edges: Ok(vec![json!({})]), ..seen() };
-        let lines = seen.lines(0, 0);
+        let snapshot =
+            Snapshot { totals: serde_json::from_value(totals).ok(), edges: Ok(vec![json!({})]), ..snapshot() };
+        let lines = snapshot.lines(0, 0);
         assert!(lines[0].starts_with("PROBLEM: 1 of 1 nodes up"), "{lines:?}");
         assert_eq!(lines[1], "  an edge cannot reach node-0");
     }
@@ -384,7 +385,7 @@ mod tests {
             ["store_unavailable", "store_not_shared", "delete_denied", "spool_unwritable", "disk_full", "newer"];
         let reports = codes.map(|code| json!({ "edge": "e1", "problem": code }));
         for report in reports.into_iter().chain([json!({ "edge": "e1", "segments_waiting": 300 })]) {
-            let lines = Seen { storage: Ok(vec![report]), edges: Ok(vec![json!({})]), ..seen() }.lines(0, 0);
+            let lines = Snapshot { storage: Ok(vec![report]), edges: Ok(vec![json!({})]), ..snapshot() }.lines(0, 0);
             assert!(lines[0].starts_with("PROBLEM") && lines[1].starts_with("  recordings at e1: "), "{lines:?}");
         }
     }
@@ -398,9 +399,9 @@ mod tests {
 
     #[test]
     fn an_unavailable_part_does_not_hide_the_others() {
-        let seen = seen();
-        assert!(!seen.whole());
-        let text = seen.lines(0, 1).join("\n");
+        let snapshot = snapshot();
+        assert!(!snapshot.whole());
+        let text = snapshot.lines(0, 1).join("\n");
         for line in [
             "PROBLEM: 1 of 1 nodes up, 1 live, 3 sessions",
             "nodes: 1",
@@ -414,15 +415,15 @@ mod tests {
             assert!(text.contains(line), "{line}: {text}");
         }
         assert!(text.contains("  cam1    node-0  webrtc        3        1"), "{text}");
-        let rows = seen.lines(0, 2);
+        let rows = snapshot.lines(0, 2);
         let viewer: Vec<&str> = rows.iter().find(|row| row.contains("  s2 ")).unwrap().split_whitespace().collect();
         assert_eq!(viewer[7..], ["900", "0.4", "0", "-", "180", "480p"], "what was not measured is no 0");
-        let json: Value = serde_json::from_str(&seen.json()).unwrap();
+        let json: Value = serde_json::from_str(&snapshot.json()).unwrap();
         assert_eq!((&json["streams"][0]["viewers"], &json["streams"][0]["publishers"]), (&json!(1), &json!(1)));
         assert_eq!(json["edges"]["error"], "dependency-unavailable: not now");
-        let no_edge = Seen { edges: Ok(Vec::new()), ..seen };
+        let no_edge = Snapshot { edges: Ok(Vec::new()), ..snapshot };
         assert!(no_edge.lines(0, 0)[0].starts_with("PROBLEM"));
-        let whole = Seen { edges: Ok(vec![json!({ "id": "edge-1" })]), ..no_edge };
+        let whole = Snapshot { edges: Ok(vec![json!({ "id": "edge-1" })]), ..no_edge };
         assert_eq!(whole.lines(0, 0)[0], "OK: 1 of 1 nodes up, 1 live, 3 sessions");
     }
 }

@@ -3,7 +3,7 @@
 use super::{
     client::{ApiClient, ClientError},
     read::text,
-    shown::Shown,
+    shown::CommandOutput,
     table::Table,
 };
 use crate::cli::SourceArgs;
@@ -33,7 +33,7 @@ const DETAILS: [(&str, &str); 14] = [
     ("play token", "/play_token/token"),
 ];
 
-pub(crate) async fn list(client: &mut ApiClient, all: bool) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient, all: bool) -> Result<CommandOutput, ClientError> {
     let owner = if all { "all" } else { "me" };
     let (streams, more) = client.all(&format!("/v1/streams?owner={owner}&limit=200"), STREAMS_MAX).await?;
     let mut table = Table::new(&["stream", "state", "viewers", "visibility", "owner", "title"]);
@@ -48,8 +48,8 @@ pub(crate) async fn list(client: &mut ApiClient, all: bool) -> Result<Shown, Cli
             of("/title"),
         ]);
     }
-    let shown = Shown::lines(table.lines(), Value::Array(streams));
-    Ok(if more { shown.noting(format!("Only the newest {STREAMS_MAX} streams are listed.")) } else { shown })
+    let shown = CommandOutput::lines(table.lines(), Value::Array(streams));
+    Ok(if more { shown.with_note(format!("Only the newest {STREAMS_MAX} streams are listed.")) } else { shown })
 }
 
 pub(crate) async fn create(
@@ -57,26 +57,26 @@ pub(crate) async fn create(
     title: &str,
     visibility: &str,
     record: bool,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let created =
         client.post("/v1/streams", &json!({ "title": title, "visibility": visibility, "record": record })).await?;
-    Ok(Shown::lines(details(&created), created).noting("The stream is created. Its key is shown only once."))
+    Ok(CommandOutput::lines(details(&created), created).with_note("The stream is created. Its key is shown only once."))
 }
 
-pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<CommandOutput, ClientError> {
     let stream = client.get(&format!("/v1/streams/{id}")).await?;
     let ingest = client.get(&format!("/v1/streams/{id}/ingest")).await?;
     let playback = client.get(&format!("/v1/streams/{id}/playback")).await?;
     let report = json!({ "stream": stream, "ingest": ingest, "playback": playback });
-    let shown = Shown::lines(details(&report), report);
+    let shown = CommandOutput::lines(details(&report), report);
     Ok(if stream["rehearsal"] == true {
-        shown.noting("The stream is in rehearsal. Only its managers can watch.")
+        shown.with_note("The stream is in rehearsal. Only its managers can watch.")
     } else {
         shown
     })
 }
 
-pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::Result<Shown> {
+pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::Result<CommandOutput> {
     let SourceArgs {
         stream,
         url,
@@ -93,12 +93,12 @@ pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::
     let path = format!("/v1/streams/{stream}/source");
     if remove {
         client.delete(&path).await?;
-        return Ok(Shown::line(format!("{stream} has no source."), json!({})));
+        return Ok(CommandOutput::line(format!("{stream} has no source."), json!({})));
     }
     let url = if url.as_deref() == Some("-") { Some(std::io::read_to_string(std::io::stdin())?) } else { url };
     if url.is_none() && recordings.is_empty() {
         let source = client.get(&path).await?;
-        return Ok(Shown::lines(source_details(&source), source));
+        return Ok(CommandOutput::lines(source_details(&source), source));
     }
     let mut body = json!({
         "url": url, "recordings": Some(recordings).filter(|ids| !ids.is_empty()), "start_at": start_at, "loop": repeats, "zone": zone,
@@ -113,7 +113,7 @@ pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::
     }
     let source = client.put(&path, &body).await?;
     let note = format!("The source is set. To see its state: keystone streams source {stream}");
-    Ok(Shown::lines(source_details(&source), source).noting(note))
+    Ok(CommandOutput::lines(source_details(&source), source).with_note(note))
 }
 
 fn source_details(source: &Value) -> Vec<String> {
@@ -127,22 +127,22 @@ fn source_details(source: &Value) -> Vec<String> {
     rows.map(|(label, value)| format!("{label:<10}  {value}")).collect()
 }
 
-pub(crate) async fn slate(client: &mut ApiClient, id: &str, state: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn slate(client: &mut ApiClient, id: &str, state: &str) -> Result<CommandOutput, ClientError> {
     let stream = client.patch(&format!("/v1/streams/{id}"), &json!({ "slate": state == "on" })).await?;
-    Ok(Shown::line(format!("The slate of {id} is {state}."), stream))
+    Ok(CommandOutput::line(format!("The slate of {id} is {state}."), stream))
 }
 
-pub(crate) async fn end(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn end(client: &mut ApiClient, id: &str) -> Result<CommandOutput, ClientError> {
     client.post(&format!("/v1/streams/{id}:end"), &json!({})).await?;
-    Ok(Shown::line(format!("{id} is offline."), json!({})))
+    Ok(CommandOutput::line(format!("{id} is offline."), json!({})))
 }
 
-pub(crate) async fn delete(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn delete(client: &mut ApiClient, id: &str) -> Result<CommandOutput, ClientError> {
     client.delete(&format!("/v1/streams/{id}")).await?;
-    Ok(Shown::line(format!("{id} is deleted."), json!({})))
+    Ok(CommandOutput::line(format!("{id} is deleted."), json!({})))
 }
 
-pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -> anyhow::Result<Shown> {
+pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -> anyhow::Result<CommandOutput> {
     let mut csv = Vec::new();
     let read = if file.as_os_str() == "-" {
         std::io::stdin().take(LIST_BYTES_MAX + 1).read_to_end(&mut csv)
@@ -170,7 +170,7 @@ pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -
     let ignored = ignored.map(|names| format!(" Ignored columns: {}.", text(names, &[""]))).unwrap_or_default();
     let note =
         format!("{new} {}, {} already there.{ignored}", if dry_run { "to add" } else { "added" }, rows.len() - new);
-    Ok(Shown::lines(table.lines(), report).noting(note))
+    Ok(CommandOutput::lines(table.lines(), report).with_note(note))
 }
 
 fn state(stream: &Value) -> &'static str {

@@ -3,7 +3,7 @@
 use super::{
     client::{ApiClient, ClientError},
     read::{since, text},
-    shown::Shown,
+    shown::CommandOutput,
     table::Table,
 };
 use crate::cli::CreateToken;
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 /// The maximum number of tokens listed.
 const TOKENS_MAX: usize = 10_000;
 
-pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let (tokens, more) = client.all(&format!("/v1/streams/{stream}/tokens?limit=200"), TOKENS_MAX).await?;
     let now_ms = kit::clock::unix_ms();
     let mut table = Table::new(&["id", "action", "expires", "revoked", "viewer", "name"]);
@@ -21,11 +21,11 @@ pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Shown, 
         let revoked = since(token, "/revoked_at", now_ms);
         table.row(vec![of("/id"), of("/action"), of("/expires_at"), revoked, of("/viewer_id"), of("/name")]);
     }
-    let shown = Shown::lines(table.lines(), Value::Array(tokens));
-    Ok(if more { shown.noting(format!("Only the newest {TOKENS_MAX} tokens are listed.")) } else { shown })
+    let shown = CommandOutput::lines(table.lines(), Value::Array(tokens));
+    Ok(if more { shown.with_note(format!("Only the newest {TOKENS_MAX} tokens are listed.")) } else { shown })
 }
 
-pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<Shown, ClientError> {
+pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<CommandOutput, ClientError> {
     let CreateToken { stream, publish, ttl, single_use, name, viewer_id } = args;
     let action = if publish { "publish" } else { "play" };
     let mut body = serde_json::Map::from_iter([
@@ -40,11 +40,11 @@ pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<
     let created = client.post(&format!("/v1/streams/{stream}/tokens"), &body.into()).await?;
     let (id, expiry) = (text(&created, &["/id"]), text(&created, &["/expires_at"]));
     // Standard output has only the token, for scripts.
-    Ok(Shown::line(text(&created, &["/token"]), created)
-        .noting(format!("The {action} token with the id {id} expires at {expiry}. It is shown only once:")))
+    Ok(CommandOutput::line(text(&created, &["/token"]), created)
+        .with_note(format!("The {action} token with the id {id} expires at {expiry}. It is shown only once:")))
 }
 
-pub(crate) async fn revoke(client: &mut ApiClient, stream: &str, id: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn revoke(client: &mut ApiClient, stream: &str, id: &str) -> Result<CommandOutput, ClientError> {
     client.delete(&format!("/v1/streams/{stream}/tokens/{id}")).await?;
-    Ok(Shown::line(format!("Token {id} is revoked."), json!({})))
+    Ok(CommandOutput::line(format!("Token {id} is revoked."), json!({})))
 }

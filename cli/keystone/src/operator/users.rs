@@ -3,7 +3,7 @@
 use super::{
     client::{ApiClient, ClientError},
     read::{since, size, text},
-    shown::Shown,
+    shown::CommandOutput,
     table::Table,
 };
 use crate::cli::{Limit, QuotaArgs};
@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 /// The maximum number of accounts listed.
 const USERS_MAX: usize = 10_000;
 
-pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
     let (users, more) = client.all("/v1/users", USERS_MAX).await?;
-    let shown = Shown::lines(table(&users, kit::clock::unix_ms()).lines(), Value::Array(users));
-    Ok(if more { shown.noting(format!("Only the newest {USERS_MAX} users are listed.")) } else { shown })
+    let shown = CommandOutput::lines(table(&users, kit::clock::unix_ms()).lines(), Value::Array(users));
+    Ok(if more { shown.with_note(format!("Only the newest {USERS_MAX} users are listed.")) } else { shown })
 }
 
 fn table(users: &[Value], now_ms: u64) -> Table {
@@ -51,19 +51,19 @@ pub(crate) async fn add(
     email: &str,
     name: Option<&str>,
     role: &str,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/users", &json!({ "email": email, "display_name": name, "role": role })).await?;
     Ok(code(client, email, created["reset"].clone()))
 }
 
-pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
     let user = find(client, email).await?;
     let created = client.post(&format!("/v1/users/{user}:reset-password"), &json!({})).await?;
     Ok(code(client, email, created))
 }
 
 /// The code alone on standard output, for scripts.
-fn code(client: &ApiClient, email: &str, mut created: Value) -> Shown {
+fn code(client: &ApiClient, email: &str, mut created: Value) -> CommandOutput {
     let (code, until) = (text(&created, &["/code"]), text(&created, &["/expires_at"]));
     // A server that is reached directly, and has no public address set, knows only its own port.
     let is_public = |url: &&str| {
@@ -81,29 +81,29 @@ fn code(client: &ApiClient, email: &str, mut created: Value) -> Shown {
     if let Some(fields) = created.as_object_mut() {
         fields.insert("url".to_owned(), link.into());
     }
-    Shown::line(code, created).noting(note)
+    CommandOutput::line(code, created).with_note(note)
 }
 
-pub(crate) async fn disable(client: &mut ApiClient, email: &str, disabled: bool) -> Result<Shown, ClientError> {
+pub(crate) async fn disable(client: &mut ApiClient, email: &str, disabled: bool) -> Result<CommandOutput, ClientError> {
     let user = find(client, email).await?;
     let answer = client.patch(&format!("/v1/users/{user}"), &json!({ "disabled": disabled })).await?;
     let done = if disabled { "is disabled and signed out, and their live streams are stopped" } else { "is enabled" };
-    Ok(Shown::line(format!("{email} {done}."), answer))
+    Ok(CommandOutput::line(format!("{email} {done}."), answer))
 }
 
-pub(crate) async fn set_role(client: &mut ApiClient, email: &str, role: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn set_role(client: &mut ApiClient, email: &str, role: &str) -> Result<CommandOutput, ClientError> {
     let user = find(client, email).await?;
     let answer = client.patch(&format!("/v1/users/{user}"), &json!({ "role": role })).await?;
-    Ok(Shown::line(format!("{email} has the role {role}."), answer))
+    Ok(CommandOutput::line(format!("{email} has the role {role}."), answer))
 }
 
-pub(crate) async fn unlink_sso(client: &mut ApiClient, email: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn unlink_sso(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
     let user = find(client, email).await?;
     client.delete(&format!("/v1/users/{user}/sso")).await?;
-    Ok(Shown::line(format!("{email} is unlinked from SSO."), json!({})))
+    Ok(CommandOutput::line(format!("{email} is unlinked from SSO."), json!({})))
 }
 
-pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<Shown, ClientError> {
+pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/users/{}/quota", find(client, &args.email).await?);
     let mut quota = client.get(&path).await?;
     if let Some(overrides) = changed_overrides(&quota["overrides"], args) {
@@ -128,7 +128,7 @@ pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<Sh
         let source = if quota["overrides"][field].is_null() { "default" } else { "override" };
         table.row(vec![name.to_owned(), amount("usage"), amount("limits"), source.to_owned()]);
     }
-    Ok(Shown::lines(table.lines(), quota))
+    Ok(CommandOutput::lines(table.lines(), quota))
 }
 
 /// Applies the flags to the current overrides, because the API replaces them all. `None` if no flag was given.

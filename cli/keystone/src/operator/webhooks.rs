@@ -3,7 +3,7 @@
 use super::{
     client::{ApiClient, ClientError},
     read::{since, text},
-    shown::Shown,
+    shown::CommandOutput,
     table::Table,
 };
 use serde_json::{Value, json};
@@ -13,21 +13,21 @@ const WEBHOOKS_MAX: usize = 10_000;
 /// The maximum number of deliveries listed.
 const DELIVERIES_MAX: usize = 1_000;
 
-pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
+pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
     let (webhooks, _) = client.all("/v1/webhooks", WEBHOOKS_MAX).await?;
     let mut table = Table::new(&["webhook", "url", "enabled", "waiting", "failed", "events"]);
     for webhook in &webhooks {
         table.row(["/id", "/url", "/enabled", "/pending", "/failed", "/events"].map(|at| text(webhook, &[at])).into());
     }
-    Ok(Shown::lines(table.lines(), Value::Array(webhooks)))
+    Ok(CommandOutput::lines(table.lines(), Value::Array(webhooks)))
 }
 
-pub(crate) async fn create(client: &mut ApiClient, url: &str, events: &[String]) -> Result<Shown, ClientError> {
+pub(crate) async fn create(client: &mut ApiClient, url: &str, events: &[String]) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/webhooks", &body_of(url, events)).await?;
     let id = text(&created, &["/webhook/id"]);
     // The secret alone on standard output, for scripts.
-    Ok(Shown::line(text(&created, &["/secret"]), created)
-        .noting(format!("Webhook {id} is created. Its signing secret, shown only once:")))
+    Ok(CommandOutput::line(text(&created, &["/secret"]), created)
+        .with_note(format!("Webhook {id} is created. Its signing secret, shown only once:")))
 }
 
 /// Without types, the API chooses.
@@ -35,22 +35,22 @@ fn body_of(url: &str, events: &[String]) -> Value {
     if events.is_empty() { json!({ "url": url }) } else { json!({ "url": url, "events": events }) }
 }
 
-pub(crate) async fn delete(client: &mut ApiClient, webhook: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn delete(client: &mut ApiClient, webhook: &str) -> Result<CommandOutput, ClientError> {
     client.delete(&format!("/v1/webhooks/{webhook}")).await?;
-    Ok(Shown::line(format!("Webhook {webhook} is deleted."), json!({})))
+    Ok(CommandOutput::line(format!("Webhook {webhook} is deleted."), json!({})))
 }
 
-pub(crate) async fn test(client: &mut ApiClient, webhook: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn test(client: &mut ApiClient, webhook: &str) -> Result<CommandOutput, ClientError> {
     let answer = client.post(&format!("/v1/webhooks/{webhook}:test"), &json!({})).await?;
     let line = format!("A test event is being sent. To see whether it arrived: keystone webhooks deliveries {webhook}");
-    Ok(Shown::line(line, answer))
+    Ok(CommandOutput::line(line, answer))
 }
 
-pub(crate) async fn deliveries(client: &mut ApiClient, webhook: &str) -> Result<Shown, ClientError> {
+pub(crate) async fn deliveries(client: &mut ApiClient, webhook: &str) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/webhooks/{webhook}/deliveries?limit=200");
     let (deliveries, more) = client.all(&path, DELIVERIES_MAX).await?;
-    let shown = Shown::lines(table(&deliveries, kit::clock::unix_ms()).lines(), Value::Array(deliveries));
-    Ok(if more { shown.noting(format!("Only the newest {DELIVERIES_MAX} deliveries are listed.")) } else { shown })
+    let shown = CommandOutput::lines(table(&deliveries, kit::clock::unix_ms()).lines(), Value::Array(deliveries));
+    Ok(if more { shown.with_note(format!("Only the newest {DELIVERIES_MAX} deliveries are listed.")) } else { shown })
 }
 
 fn table(deliveries: &[Value], now_ms: u64) -> Table {
@@ -74,9 +74,9 @@ pub(crate) async fn replay(
     webhook: &str,
     from: &str,
     to: Option<&str>,
-) -> Result<Shown, ClientError> {
+) -> Result<CommandOutput, ClientError> {
     let answer = client.post(&format!("/v1/webhooks/{webhook}:replay"), &json!({ "from": from, "to": to })).await?;
-    Ok(Shown::line(format!("{} events are sent again.", text(&answer, &["/events"])), answer))
+    Ok(CommandOutput::line(format!("{} events are sent again.", text(&answer, &["/events"])), answer))
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! The TURN servers in `TURN_URLS`.
 
 use super::{Finding, fail, ok, skipped};
-use crate::doctor::facts::{Answer, Facts, Relay};
+use crate::doctor::facts::{Facts, ProbeResult, Relay};
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     facts.turn.iter().map(|(url, relay)| finding(url, relay.as_ref())).collect()
 }
 
-fn finding(url: &str, relay: Option<&Answer<Relay>>) -> Finding {
+fn finding(url: &str, relay: Option<&ProbeResult<Relay>>) -> Finding {
     match relay {
         None => skipped("turn", format!("{url}: only TCP and TLS are checked")),
         Some(Err(why)) => fail(
