@@ -152,7 +152,7 @@ impl Health {
             }
             Input::Report(Witness::Prober, service, outcome) => self.probed(service, outcome, now_ms, &mut out),
             Input::Report(by, service, outcome) => self.witnessed(by, &service, outcome, now_ms, &mut out),
-            Input::Checked(successes) => self.checked = successes,
+            Input::Checked(passed) => self.checked = passed,
             Input::Stale(left) => self.stale = left,
             Input::ProberVerdict(state, service) => self.follow_prober(state, service),
             Input::Disconnected => self.forget_silence(now_ms),
