@@ -1,4 +1,4 @@
-//! Another password, other rights, and accounts that are disabled.
+//! Password changes, role changes and disabled accounts.
 use crate::{
     edge::key_of,
     helpers::{Answer, Control, PASSWORD, Session, Test, send},
@@ -55,7 +55,7 @@ async fn a_changed_password_ends_the_other_sign_ins() {
 }
 
 #[actix_web::test]
-async fn tries_at_the_current_password_are_limited_like_sign_ins() {
+async fn current_password_attempts_are_rate_limited_like_sign_ins() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -69,7 +69,7 @@ async fn tries_at_the_current_password_are_limited_like_sign_ins() {
 }
 
 #[actix_web::test]
-async fn a_code_sets_a_password_once_and_within_a_day() {
+async fn a_reset_code_works_once_and_expires_after_a_day() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, root) = (control.user("ann").await, control.admin("root").await);
@@ -86,7 +86,7 @@ async fn a_code_sets_a_password_once_and_within_a_day() {
         reset(bad).await.is_problem(403, "reset-invalid");
     }
     login(control, &ann.email, PASSWORD).await.is(200);
-    // Of two at once one gets it.
+    // Only one of two concurrent resets succeeds.
     let mut both: Vec<u16> = join_all([reset(&good), reset(&good)]).await.iter().map(|a| a.status.as_u16()).collect();
     both.sort_unstable();
     assert_eq!(both, [204, 403]);
@@ -97,7 +97,7 @@ async fn a_code_sets_a_password_once_and_within_a_day() {
     let late = code_for(control, &root, &ann).await;
     test.database.run("UPDATE password_resets SET expires_at = now()").await;
     reset(&late).await.is_problem(403, "reset-invalid");
-    // A password that its owner changed is no longer forgotten.
+    // Changing the password invalidates a pending reset code.
     let unused = code_for(control, &root, &ann).await;
     let again: Session =
         Session { email: ann.email.clone(), token: login(control, &ann.email, OTHER).await.is(200).read() };
@@ -115,7 +115,7 @@ async fn a_code_sets_a_password_once_and_within_a_day() {
 }
 
 #[actix_web::test]
-async fn with_registration_closed_admins_make_accounts() {
+async fn admins_create_accounts_while_registration_is_closed() {
     let test = Test::start().await;
     let root = test.control.admin("root").await;
     let control = test.another(&[("REGISTRATION", "closed")]).await;
@@ -156,14 +156,14 @@ async fn a_disabled_account_neither_signs_in_nor_publishes() {
 
     let since = set(true).await["disabled_at"].clone();
     assert!(since.is_string());
-    assert_eq!(set(true).await["disabled_at"], since, "it is disabled since then, not since now");
+    assert_eq!(set(true).await["disabled_at"], since, "disabling it again keeps the original time");
     node.has_kicked("pub1").await;
     node.has_kicked("view1").await;
     edge.get(control, &format!("/internal/v1/route/{}", scene.stream)).await.is_problem(404, "stream-not-found");
     login(control, &owner.email, PASSWORD).await.is_problem(403, "account-disabled");
     login(control, &owner.email, "not the password").await.is_problem(401, "bad-login");
     refresh(control, owner).await.is_problem(401, "refresh-invalid");
-    // The access token is good for minutes yet: for reading only.
+    // The access token stays valid for some minutes, but only for reading.
     control.get("/v1/auth/me", Some(owner)).await.is(200);
     let body = json!({ "title": "More", "visibility": "public" });
     control.post("/v1/streams", Some(owner), body.clone()).await.is_problem(401, "unauthenticated");
@@ -180,7 +180,7 @@ async fn a_disabled_account_neither_signs_in_nor_publishes() {
 }
 
 #[actix_web::test]
-async fn rights_are_given_and_taken_and_nobody_takes_their_own() {
+async fn admins_change_roles_but_cannot_demote_themselves() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, root) = (control.user("ann").await, control.admin("root").await);
@@ -199,15 +199,15 @@ async fn rights_are_given_and_taken_and_nobody_takes_their_own() {
     assert_eq!(found["items"].as_array().map(Vec::len), Some(1));
     assert_eq!(found["items"][0]["email"], root.email);
     assert_eq!(control.get("/v1/users?email=x@y.zz", Some(&ann)).await.is(200).body["items"], json!([]));
-    // What the admin's access token says is good for reading; what is changed is asked after.
+    // The role in an access token suffices for reads. Writes check the current role.
     role(&ann, &root, "user").await.is(200);
     role(&root, &ann, "user").await.is_problem(403, "forbidden");
     test.stop().await;
 }
 
-/// Sign-ins against the old password while it is changed: whatever the order, none of them outlives the change.
+/// Sign-ins with the old password race its change. None may survive, in any order.
 #[actix_web::test]
-async fn no_sign_in_slips_past_a_change() {
+async fn no_concurrent_sign_in_survives_a_password_change() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, root) = (control.user("ann").await, control.admin("root").await);
@@ -224,7 +224,7 @@ async fn no_sign_in_slips_past_a_change() {
     test.stop().await;
 }
 
-/// Somebody changes the password with the old one while its owner sets another by a code: the code's stands.
+/// A change with the old password races the owner's reset by code. The reset must win.
 #[actix_web::test]
 async fn a_change_does_not_overwrite_a_reset() {
     let test = Test::start().await;
@@ -232,7 +232,7 @@ async fn a_change_does_not_overwrite_a_reset() {
     let (ann, root) = (control.user("ann").await, control.admin("root").await);
     let code = code_for(control, &root, &ann).await;
     let mut holder = test.database.client().await;
-    // Both have checked what they were given once they wait for the account's row, and get it in the order in which they came.
+    // Both have verified their credentials when they wait for the account's row lock, which is granted in order.
     let held = holder.transaction().await.unwrap();
     held.query_typed("SELECT 1 FROM users WHERE email = 'ann@example.org' FOR UPDATE", &[]).await.unwrap();
     let reset =

@@ -8,7 +8,7 @@ use serde_json::json;
 use std::process::Stdio;
 use tokio::{io::AsyncWriteExt as _, process::Command};
 
-/// Runs the command with [`OTHER`] as password; what it says.
+/// Runs the command with the password [`OTHER`], and returns its output.
 async fn create(test: &Test, email: &str) -> String {
     let mut child = Command::new(env!("CARGO_BIN_EXE_control-api"))
         .args(["admin", "create", "--email", email, "--password-stdin"])
@@ -25,9 +25,9 @@ async fn create(test: &Test, email: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Whoever registered the address first is not the admin.
+/// Whoever registered the email first must not become the admin.
 #[actix_web::test]
-async fn an_admin_made_of_an_account_leaves_nobody_signed_in() {
+async fn promoting_an_existing_account_ends_its_sign_ins() {
     let test = Test::start().await;
     let control = &test.control;
     let output = create(&test, "root@example.org").await;

@@ -32,7 +32,7 @@ async fn a_key_acts_as_its_account_within_its_scopes_until_it_is_revoked() {
     refused.is_problem(403, "scope-missing");
     assert_eq!(refused.body["detail"], "this API key needs the scope streams:write");
     by(control, key, Method::GET, "/v1/events", Value::Null).await.is_problem(403, "scope-missing");
-    // No key opens its account, or makes another key.
+    // A key cannot access its account's settings, or create another key.
     for path in ["/v1/auth/me", "/v1/auth/api-keys", "/v1/users"] {
         by(control, key, Method::GET, path, Value::Null).await.is_problem(403, "forbidden");
     }
@@ -81,7 +81,7 @@ async fn event_streams_end_with_their_key_and_keys_with_their_account() {
     by(control, key, Method::GET, "/v1/sessions", Value::Null).await.is(200);
     let path = format!("/v1/users/{}", ann.token.user.id);
     control.patch(&path, Some(&admin), json!({ "disabled": true })).await.is(200);
-    until("the key is no good", async || {
+    until("the key is rejected", async || {
         let answer = by(control, key, Method::GET, "/v1/sessions", Value::Null).await;
         (answer.status == StatusCode::UNAUTHORIZED).then_some(())
     })

@@ -11,7 +11,7 @@ async fn admins_see_who_did_what() {
     control.patch(&format!("/v1/streams/{id}"), Some(&ann), json!({ "title": "New" })).await.is(200);
     let tokens = format!("/v1/streams/{id}/tokens");
     control.post(&tokens, Some(&ann), json!({ "action": "play", "link": true })).await.is(201);
-    // What its owner's own player takes is not worth an entry; what somebody else takes is.
+    // A token for the owner's own player is not audited. One for anyone else is.
     control.post(&tokens, Some(&ann), json!({ "action": "play" })).await.is(201);
     control.post(&tokens, Some(&root), json!({ "action": "play" })).await.is(201);
     for path in ["/v1/audit", "/v1/users"] {
@@ -32,7 +32,7 @@ async fn admins_see_who_did_what() {
     let found = async |q: &str| control.get(&format!("/v1/audit?q={q}"), Some(&root)).await.is(200).body;
     assert_eq!(actions(&found("ANN%20link").await), ["link.create"]);
     assert_eq!(actions(&found("new%20update").await), ["stream.update"]);
-    assert!(actions(&found("ann%20%25").await).is_empty(), "signs are no patterns");
+    assert!(actions(&found("ann%20%25").await).is_empty(), "wildcard characters are matched literally");
     control.get(&format!("/v1/audit?q={}", "x".repeat(129)), Some(&root)).await.is_problem(422, "invalid-value");
     let text = control.get("/v1/audit", Some(&root)).await.body.to_string();
     assert!(!text.contains("sk_") && !text.contains("rt_"), "the audit log shows a secret");

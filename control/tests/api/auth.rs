@@ -42,7 +42,7 @@ async fn register_login_me() {
 }
 
 #[actix_web::test]
-async fn what_breaks_a_rule_is_named_with_its_field() {
+async fn validation_errors_name_their_field() {
     let test = Test::start().await;
     let cases = [
         (json!({ "email": "x", "password": PASSWORD }), 422, "invalid-value", Some("email")),
@@ -70,7 +70,7 @@ async fn refresh_rotates_and_two_tabs_get_one_successor() {
     let b = refresh(control, &first, "tab").await.is(200).body["refresh_token"].clone();
     assert_eq!(a, b, "the second tab gets the first one's successor");
     assert_ne!(a, json!(first));
-    // The first tab goes on; a tab that still holds the very first token follows it.
+    // The first tab refreshes again. A tab that still holds the original token follows it.
     let next = refresh(control, a.as_str().unwrap(), "tab").await.is(200).body["refresh_token"].clone();
     assert_eq!(refresh(control, &first, "tab").await.is(200).body["refresh_token"], next);
     assert!(control.metric("keystone_control_refreshes_total{outcome=\"repeated\"}").await >= 2.0);
@@ -78,7 +78,7 @@ async fn refresh_rotates_and_two_tabs_get_one_successor() {
 }
 
 #[actix_web::test]
-async fn of_many_refreshes_at_once_all_get_one_successor() {
+async fn concurrent_refreshes_get_the_same_successor() {
     let test = Test::start().await;
     let other = test.another(&[]).await;
     let user = test.control.user("ann").await;
@@ -133,7 +133,7 @@ async fn logout_here_and_everywhere() {
     control.post("/v1/auth/logout", None, body(&a)).await.is(204);
     refresh(control, &refresh_token(&a), "x").await.is_problem(401, "refresh-invalid");
     refresh(control, &refresh_token(&b), "x").await.is(200);
-    // With no refresh token at hand the bearer does.
+    // Without a refresh token, the bearer token suffices.
     send(signed(control.request(Method::POST, "/v1/auth/logout"), Some(&b))).await.is(204);
     control.post("/v1/auth/logout?everywhere=1", None, body(&c)).await.is(204);
     refresh(control, &refresh_token(&user), "x").await.is_problem(401, "refresh-invalid");
@@ -142,7 +142,7 @@ async fn logout_here_and_everywhere() {
 }
 
 #[actix_web::test]
-async fn the_cookie_form() {
+async fn refresh_tokens_work_as_cookies() {
     let test = Test::start_with(&[("EDGE_BASE_URL", "https://live.example.org")]).await;
     let control = &test.control;
     let user = control.user("ann").await;
@@ -179,7 +179,7 @@ async fn a_rotated_jwt_secret_signs_nobody_out() {
     let previous = crate::helpers::JWT_SECRET;
     let rotated = test.another(&[("JWT_SECRET", new), ("JWT_SECRET_PREVIOUS", previous)]).await;
     rotated.get("/v1/auth/me", Some(&user)).await.is(200);
-    // The first start with the new secret sealed the cluster's secrets again, so the old one may go.
+    // The first start with the new secret resealed the cluster's secrets, so the old one can be removed.
     let later = test.another(&[("JWT_SECRET", new)]).await;
     later.get("/v1/auth/me", Some(&user)).await.is_problem(401, "unauthenticated");
     let again = later.login(&user.email).await;

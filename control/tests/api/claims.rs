@@ -1,4 +1,4 @@
-//! Reserving, taking over, giving up; and the statements against the rules they carry out.
+//! Reserving, taking over and releasing claims.
 
 use super::{
     claims_placing::{LATER, member},
@@ -15,7 +15,7 @@ use proto::{
 use serde_json::json;
 
 #[actix_web::test]
-async fn of_fifty_at_once_on_two_control_nodes_exactly_one_gets_the_stream() {
+async fn one_of_fifty_concurrent_reservations_on_two_control_apis_wins() {
     let scene = Scene::start("public").await;
     let other = scene.test.another(&[]).await;
     scene.node.beat(&other).await;
@@ -34,7 +34,7 @@ async fn of_fifty_at_once_on_two_control_nodes_exactly_one_gets_the_stream() {
 }
 
 #[actix_web::test]
-async fn a_reservation_that_is_given_up_or_runs_out_is_free() {
+async fn a_released_or_expired_reservation_frees_the_stream() {
     let scene = Scene::start("public").await;
     let (control, edge) = (scene.control(), &scene.edge);
     let first = edge.admit(control, &scene.stream, &scene.node, &scene.key).await;
@@ -43,7 +43,7 @@ async fn a_reservation_that_is_given_up_or_runs_out_is_free() {
     edge.reserve(control, &scene.stream, &scene.node, &scene.key).await.is_problem(409, "stream-busy");
     edge.post(control, "/internal/v1/claims:release", &give_up(first.epoch)).await.is(204);
     edge.post(control, "/internal/v1/claims:release", &give_up(first.epoch)).await.is(204);
-    assert_eq!(scene.node.hook(control, &scene.node.publish(&first, "c1")).await, 409, "it was given up");
+    assert_eq!(scene.node.hook(control, &scene.node.publish(&first, "c1")).await, 409, "it was released");
     let second = edge.admit(control, &scene.stream, &scene.node, &scene.key).await;
     assert_eq!(second.epoch, 2);
     scene.test.database.run("UPDATE claims SET reserved_until = now() - interval '1 second'").await;
@@ -53,7 +53,7 @@ async fn a_reservation_that_is_given_up_or_runs_out_is_free() {
 }
 
 #[actix_web::test]
-async fn a_publisher_that_its_node_kept_after_hanging_up_is_ended_before_the_reservation_is_free() {
+async fn a_leftover_publisher_is_kicked_before_its_reservation_is_released() {
     let scene = Scene::start("public").await;
     let (control, edge, node) = (scene.control(), &scene.edge, &scene.node);
     let first = edge.admit(control, &scene.stream, node, &scene.key).await;
@@ -66,14 +66,14 @@ async fn a_publisher_that_its_node_kept_after_hanging_up_is_ended_before_the_res
     edge.post(control, "/internal/v1/claims:release", &refused(first.epoch + 1)).await.is(204);
     node.connect_for(0.1, "kept", scene.stream.as_str(), true, 0);
     edge.post(control, "/internal/v1/claims:release", &refused(first.epoch + 1)).await.is(204);
-    assert_eq!(node.kicked(), [""; 0], "it is another's reservation");
+    assert_eq!(node.kicked(), [""; 0], "the reservation belongs to another session");
     edge.post(control, "/internal/v1/claims:release", &refused(first.epoch)).await.is(204);
     assert_eq!(node.kicked(), ["kept"]);
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_stream_is_reserved_again_once_its_node_has_let_go_of_the_publisher_before() {
+async fn a_reservation_waits_until_the_node_has_released_the_previous_publisher() {
     let scene = Scene::start("public").await;
     let (control, edge, node) = (scene.control(), &scene.edge, &scene.node);
     let first = edge.admit(control, &scene.stream, node, &scene.key).await;
@@ -85,14 +85,14 @@ async fn a_stream_is_reserved_again_once_its_node_has_let_go_of_the_publisher_be
     until("it is kicked", async || node.kicked().contains(&"c1".to_owned()).then_some(())).await;
     let mut next = Box::pin(edge.reserve(control, &scene.stream, node, &scene.key));
     let early = tokio::time::timeout(std::time::Duration::from_millis(200), next.as_mut()).await;
-    assert!(early.is_err(), "SRS would die of the next publisher: {early:?}");
+    assert!(early.is_err(), "the next publisher would crash SRS: {early:?}");
     node.stubborn(false);
     next.await.is(200);
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn the_job_frees_what_ran_out() {
+async fn the_job_frees_expired_reservations() {
     let scene = Scene::start("public").await;
     scene.edge.admit(scene.control(), &scene.stream, &scene.node, &scene.key).await;
     scene.test.database.run("UPDATE claims SET reserved_until = now()").await;
@@ -102,7 +102,7 @@ async fn the_job_frees_what_ran_out() {
 }
 
 #[actix_web::test]
-async fn an_edge_that_asks_twice_gets_the_same_answer() {
+async fn a_repeated_reservation_is_idempotent() {
     let scene = Scene::start("public").await;
     let body = scene.edge.reservation(&scene.stream, new_session(), &scene.node, &scene.key, false);
     for _ in 0..2 {
@@ -112,9 +112,9 @@ async fn an_edge_that_asks_twice_gets_the_same_answer() {
     scene.stop().await;
 }
 
-/// An edge asks a second control node when the first is slow.
+/// An edge retries at a second control-api if the first is slow.
 #[actix_web::test]
-async fn a_publish_hook_that_comes_twice_at_once_is_taken_twice() {
+async fn concurrent_duplicates_of_a_publish_hook_are_both_accepted() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admitted = scene.edge.admit(control, &scene.stream, node, &scene.key).await;
@@ -139,12 +139,16 @@ async fn a_takeover_ends_the_old_publisher_first() {
     let old = scene.live("c1").await;
     scene.edge.reserve(control, &scene.stream, node, &scene.key).await.is_problem(409, "stream-busy");
     let new = scene.edge.admit_with(control, &scene.stream, node, &scene.key, true).await;
-    assert_eq!(node.kicked(), ["c1"], "before the new one hears that it may come");
+    assert_eq!(node.kicked(), ["c1"], "kicked before the new publisher is admitted");
     assert_eq!(new.epoch, 2);
     let ended = control.get(&format!("/v1/sessions/{}", old.session), Some(&scene.owner)).await.is(200).body;
     assert_eq!(ended["reason"], "taken_over");
     assert_eq!(scene.placement().await, None);
-    assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "c1")).await, 0, "SRS tells the kicked one's end");
+    assert_eq!(
+        node.hook(control, &node.unpublish(&scene.stream, "c1")).await,
+        0,
+        "SRS reports the kicked publisher's end"
+    );
     assert_eq!(node.hook(control, &node.publish(&new, "c2")).await, 0);
     assert_eq!(node.hook(control, &node.publish(&old, "c1")).await, 409);
     let broadcasts = control.get(&scene.path("/broadcasts"), Some(&scene.owner)).await.is(200).body;
@@ -153,11 +157,11 @@ async fn a_takeover_ends_the_old_publisher_first() {
 }
 
 #[actix_web::test]
-async fn a_publisher_that_comes_back_replaces_its_own_session_at_once() {
+async fn a_reconnecting_publisher_replaces_its_own_session_at_once() {
     let scene = Scene::start("public").await;
     let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
     let old = scene.live("c1").await;
-    // Pages have a new token each time.
+    // The web UI uses a new token each time.
     let token = Credential::Token { jti: proto::TokenId::from_bytes([1; 16]) };
     let naming = |session| {
         let mut body = edge.reservation(&scene.stream, new_session(), node, &token, false);
@@ -173,7 +177,7 @@ async fn a_publisher_that_comes_back_replaces_its_own_session_at_once() {
     scene.expire_window().await;
     let broadcasts = control.get(&scene.path("/broadcasts"), Some(&scene.owner)).await.is(200).body;
     let reasons = (&ended["reason"], &broadcasts["items"][0]["reason"]);
-    assert_eq!(reasons, (&json!("client_left"), &json!("connection_lost")), "nobody took it from them");
+    assert_eq!(reasons, (&json!("client_left"), &json!("connection_lost")), "a reconnect is not a takeover");
     scene.stop().await;
 }
 
@@ -190,12 +194,12 @@ async fn in_open_mode_there_is_no_takeover() {
 }
 
 #[actix_web::test]
-async fn the_same_key_replaces_a_publisher_that_is_gone_or_silent_and_nobody_elses() {
+async fn the_same_key_replaces_only_a_lost_or_silent_publisher() {
     let scene = Scene::start("public").await;
     let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
     scene.live("c1").await;
     edge.reserve(control, &scene.stream, node, &scene.key).await.is_problem(409, "stream-busy");
-    // What a look 7 s ago would have left.
+    // Simulates a sample taken 7 s ago.
     let then = kit::clock::unix_ms() - 7_000;
     let watch = kit::kv::Cmd::hset(&proto::keys::node_watch(&node.id()), "run1/c1", format!("1 {then}"));
     control.parts.ports.kv.one(watch.clone()).await.unwrap();
@@ -209,13 +213,13 @@ async fn the_same_key_replaces_a_publisher_that_is_gone_or_silent_and_nobody_els
     assert_eq!(second.epoch, 2);
     node.has_kicked("c1").await;
     assert_eq!(node.hook(control, &node.publish(&second, "c2")).await, 0);
-    // c2 is not shown by the node's API: gone.
+    // The node's API does not list c2, so it counts as gone.
     assert_eq!(edge.admit(control, &scene.stream, node, &scene.key).await.epoch, 3);
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_node_that_died_holds_nobody_up() {
+async fn a_dead_node_does_not_block_the_next_publisher() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     scene.live("c1").await;
@@ -226,7 +230,7 @@ async fn a_node_that_died_holds_nobody_up() {
 }
 
 #[actix_web::test]
-async fn what_cannot_be_reserved_says_why() {
+async fn a_failed_reservation_gives_its_reason() {
     let scene = Scene::start("public").await;
     let (control, edge) = (scene.control(), &scene.edge);
     let stranger = Node::quiet("n9", "x");
@@ -251,7 +255,7 @@ async fn what_cannot_be_reserved_says_why() {
 }
 
 #[actix_web::test]
-async fn a_deleted_stream_is_claimed_by_nobody_and_its_publisher_is_ended() {
+async fn deleting_a_stream_ends_its_publisher_and_prevents_claims() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("c1").await;
@@ -294,7 +298,7 @@ async fn edges_ask_for_keys_streams_routes_and_sessions() {
 }
 
 #[actix_web::test]
-async fn a_publisher_of_an_open_edge_makes_the_stream_it_names_where_somebody_owns_such() {
+async fn an_open_edge_creates_unknown_streams_if_an_owner_is_configured() {
     let scene = Scene::start("public").await;
     let nobody_made: StreamId = StreamId::parse("livestream").unwrap();
     let refused = scene.edge.reserve(scene.control(), &nobody_made, &scene.node, &Credential::Open).await;

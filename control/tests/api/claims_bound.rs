@@ -1,4 +1,4 @@
-//! The bound of a node holds while everybody reserves at once.
+//! A node's load bound holds under concurrent reservations.
 
 use super::{
     edge::new_session,
@@ -33,7 +33,7 @@ fn room(number: usize, limit: Option<u32>) -> Room {
     Room { among, weight: WEIGHTS[number], weights: WEIGHTS.iter().sum(), limit }
 }
 
-/// Reserves on the first node that has room, from `first` on round the nodes; the node.
+/// Reserves on the first node with capacity, starting at `first` and wrapping around. Returns that node.
 async fn reserve(pg: &Pg, stream: &StreamId, first: usize, limit: Option<u32>) -> Option<usize> {
     let service = ServiceId::parse("run1").unwrap();
     for step in 0..WEIGHTS.len() * 4 {
@@ -56,7 +56,7 @@ async fn reserve(pg: &Pg, stream: &StreamId, first: usize, limit: Option<u32>) -
     None
 }
 
-/// Every claim in the order they were made, against the bound of that moment: the counts can be told from the order alone while nothing ends.
+/// Checks each node's claim count against the bound for the current total. This holds only while no claim ends.
 fn check(counts: &BTreeMap<NodeId, u32>) {
     let all: u32 = counts.values().sum();
     for (number, weight) in WEIGHTS.iter().enumerate() {
@@ -100,7 +100,7 @@ fn membership(version: u64) -> Membership {
     Membership { version, members: WEIGHTS.iter().enumerate().map(member).collect() }
 }
 
-/// What an edge would ask that wants the first node and proposes the others after it.
+/// A reservation request that proposes all nodes in order.
 fn ask(stream: &StreamId) -> ReserveRequest {
     let nodes = (0..WEIGHTS.len())
         .map(|number| ProposedNode { node: node(number), service: ServiceId::parse("run1").unwrap() });
@@ -121,7 +121,7 @@ fn ask(stream: &StreamId) -> ReserveRequest {
 }
 
 #[actix_web::test]
-async fn two_hundred_at_once_from_four_tasks_on_two_control_nodes_break_no_bound() {
+async fn two_hundred_concurrent_reservations_on_two_control_apis_respect_the_bounds() {
     let (test, streams) = set_up().await;
     let other = test.another(&[("DATABASE_POOL_SIZE", "16")]).await;
     let controls = [&test.control, &other].map(|control| control.parts.clone());
@@ -129,7 +129,7 @@ async fn two_hundred_at_once_from_four_tasks_on_two_control_nodes_break_no_bound
     let mut held = Vec::new();
     for parts in &controls {
         held.push(parts.ports.health.hold().await);
-        // Later than any the control node makes itself meanwhile.
+        // A higher version than any that the control-api writes meanwhile.
         assert!(parts.ports.fleet.learn(membership(far)));
     }
     let streams = Arc::new(streams);
@@ -140,7 +140,8 @@ async fn two_hundred_at_once_from_four_tasks_on_two_control_nodes_break_no_bound
                 let (parts, stream) = (&parts, &streams[n]);
                 async move { parts.jobs.claims.reserve(&ask(stream)).await.unwrap() }
             });
-            // Far fewer at once than there are connections, so that none waits for one until it is refused, however slow the machine.
+            // Concurrency stays far below the pool size, so that no request times out on the pool, even on a slow
+            // machine.
             stream::iter(asks).buffered(2).collect::<Vec<_>>().await
         })
     });
@@ -166,7 +167,7 @@ async fn two_hundred_at_once_from_four_tasks_on_two_control_nodes_break_no_bound
 }
 
 #[actix_web::test]
-async fn loads_are_right_after_claims_came_moved_and_went_at_once() {
+async fn loads_are_correct_after_concurrent_claims_moves_and_ends() {
     let (test, streams) = set_up().await;
     let pg = pool(&test.database);
     let turns = (0..6).map(|task| {
@@ -194,7 +195,7 @@ async fn loads_are_right_after_claims_came_moved_and_went_at_once() {
 }
 
 #[actix_web::test]
-async fn a_limit_holds_whatever_the_bound_allows() {
+async fn a_stream_limit_overrides_the_bound() {
     let (test, streams) = set_up().await;
     let pg = pool(&test.database);
     for stream in streams.iter().take(WEIGHTS.len() * 2) {

@@ -8,10 +8,10 @@ use super::{
 use proto::node::{Member, Membership, NodeAddresses, NodeLimits, NodeState};
 use serde_json::{Value, json};
 
-/// Versions that no control node makes by itself.
+/// Higher than any version that a control-api writes itself.
 pub(crate) const LATER: u64 = 1 << 60;
 
-/// A node as the membership names it.
+/// A node's membership entry.
 pub(crate) fn member(node: &Node, state: NodeState) -> Member {
     Member {
         id: node.id(),
@@ -28,7 +28,7 @@ pub(crate) fn member(node: &Node, state: NodeState) -> Member {
     }
 }
 
-/// Reserves for a new stream, proposing these nodes; the node it got, or the problem's detail.
+/// Reserves a new stream, proposing these nodes. Returns the assigned node, or the problem's detail.
 async fn reserved(scene: &Scene, proposed: &[&Node]) -> Result<String, String> {
     let made = scene.control().stream(&scene.owner, "public").await;
     let mut body = scene.edge.reservation(&made.stream.id, new_session(), proposed[0], &key_of(&made), false);
@@ -39,7 +39,7 @@ async fn reserved(scene: &Scene, proposed: &[&Node]) -> Result<String, String> {
 }
 
 #[actix_web::test]
-async fn the_edges_order_is_taken_where_it_is_fit_and_the_own_one_where_not() {
+async fn the_edges_proposal_is_used_if_eligible_and_otherwise_our_own_order() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let two = Node::second(control).await;
@@ -59,13 +59,13 @@ async fn the_edges_order_is_taken_where_it_is_fit_and_the_own_one_where_not() {
     assert_eq!(reserved(&scene, &[one, &two]).await.as_deref(), Ok("n2"), "suspect, and none is up");
     let other = proto::ServiceId::parse("run9").unwrap();
     learn(5, vec![Member { service: Some(other), ..member(one, up) }, member(&two, NodeState::Down)]);
-    assert_eq!(reserved(&scene, &[one]).await.as_deref(), Ok("n1"), "under the run that the cluster knows");
+    assert_eq!(reserved(&scene, &[one]).await.as_deref(), Ok("n1"), "with the instance that the cluster knows");
     drop(held);
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn an_srt_caller_gets_a_node_whose_port_takes_its_kind() {
+async fn an_srt_caller_gets_a_node_with_matching_encryption() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let two = Node::second(control).await;
@@ -98,7 +98,7 @@ async fn an_srt_caller_gets_a_node_whose_port_takes_its_kind() {
 }
 
 #[actix_web::test]
-async fn a_node_over_its_bound_is_passed_over() {
+async fn a_node_over_its_bound_is_skipped() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let two = Node::second(control).await;
@@ -113,7 +113,7 @@ async fn a_node_over_its_bound_is_passed_over() {
 }
 
 #[actix_web::test]
-async fn a_node_that_is_full_by_its_own_heartbeats_is_passed_over() {
+async fn a_node_whose_heartbeats_show_it_full_is_skipped() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let (one, two, up) = (&scene.node, Node::second(control).await, NodeState::Up);
@@ -132,12 +132,12 @@ async fn a_node_that_is_full_by_its_own_heartbeats_is_passed_over() {
     beat(49, 0).await;
     assert_eq!(reserved(&scene, &nodes).await.as_deref(), Ok("n1"));
     beat(50, 0).await;
-    assert_eq!(reserved(&scene, &nodes).await.as_deref(), Ok("n2"), "50 clients are all it may have");
+    assert_eq!(reserved(&scene, &nodes).await.as_deref(), Ok("n2"), "its limit is 50 clients");
     beat(49, 0).await;
     assert_eq!(reserved(&scene, &nodes).await.as_deref(), Ok("n1"));
-    // Far more in a heartbeat than 8 Mbit/s make in the time between two of them.
+    // Each heartbeat adds far more bytes than 8 Mbit/s would.
     let mut bytes = 0;
-    until("the heartbeats say that it sends too much", async || {
+    until("the heartbeats exceed the bandwidth limit", async || {
         bytes += 1 << 33;
         beat(1, bytes).await;
         control.parts.ports.nodes.info(&one.id()).filter(|info| info.bandwidth_kbps > 8_000)

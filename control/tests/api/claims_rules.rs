@@ -1,4 +1,4 @@
-//! The claim statements do what the claim rules say: both are run side by side over random steps.
+//! Checks the claim statements against the pure rules, by running both on the same random steps.
 
 use super::{
     edge::new_session,
@@ -20,7 +20,7 @@ use proto::{
 };
 use secrecy::SecretString;
 
-/// Draws numbers from a seed, so that a failing run can be had again.
+/// A seeded random generator, so that a failure is reproducible.
 struct Dice(u64);
 
 impl Dice {
@@ -48,7 +48,8 @@ struct Run<'a> {
 
 impl Run<'_> {
     async fn present(&self) -> (Option<Claim>, u64) {
-        // Asking with a fence that matches nothing changes nothing unless the stream is free; so read by another way: a confirm that fits nobody.
+        // A reservation would claim a free stream even with a non-matching fence. So read with a confirmation that
+        // matches no session.
         let answer = self.pg.confirm(&self.stream, new_session(), 0, &owner(99), broadcast(), false).await.unwrap();
         (answer.claim, answer.now_ms)
     }
@@ -143,7 +144,7 @@ async fn statements_and_rules_agree_step_by_step() {
         streams.push(test.control.stream(&owner, "public").await.stream.id);
     }
     let Test { control, database, redis: _redis } = test;
-    // Its job that frees reservations would step in between.
+    // Its job that expires reservations would interfere.
     control.stop().await;
     let pg = Pg::new(&SecretString::from(database.url.clone()), 2).unwrap();
     for (seed, stream) in (1..).zip(streams) {
@@ -159,10 +160,10 @@ async fn statements_and_rules_agree_step_by_step() {
                 _ => run.run_out().await,
             }
             let now = run.present().await.0.map_or(0, |claim| claim.epoch);
-            assert!(now >= epoch, "seed {seed}: the epoch fell from {epoch} to {now}");
+            assert!(now >= epoch, "seed {seed}: the epoch decreased from {epoch} to {now}");
             epoch = now;
         }
-        assert!(epoch > 3, "seed {seed} went nowhere");
+        assert!(epoch > 3, "seed {seed} made too few claims");
     }
     database.drop_it().await;
 }

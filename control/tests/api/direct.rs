@@ -1,4 +1,4 @@
-//! Clients that reach a media node directly: their key or token is judged by the hook.
+//! Clients that connect directly to a media node, whose key or token the hook validates.
 
 use super::{
     edge::new_session,
@@ -38,7 +38,7 @@ async fn a_stream_key_publishes_its_own_stream_only() {
 }
 
 #[actix_web::test]
-async fn a_rotated_key_publishes_no_more() {
+async fn a_rotated_key_can_no_longer_publish() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let old = format!("?token={}", scene.made.stream_key);
@@ -53,7 +53,7 @@ async fn a_rotated_key_publishes_no_more() {
 }
 
 #[actix_web::test]
-async fn a_token_is_for_its_action_stream_and_address_and_may_be_for_once() {
+async fn a_token_is_limited_by_action_stream_address_and_single_use() {
     let scene = Scene::start("public").await;
     let (control, node, owner) = (scene.control(), &scene.node, &scene.owner);
     let (play, _) = token(&scene, owner, json!({ "action": "play" })).await;
@@ -68,7 +68,7 @@ async fn a_token_is_for_its_action_stream_and_address_and_may_be_for_once() {
 }
 
 #[actix_web::test]
-async fn a_single_use_token_is_given_back_when_the_stream_was_busy() {
+async fn a_single_use_token_is_restored_if_the_stream_was_busy() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("c1").await;
@@ -101,10 +101,10 @@ async fn a_revoked_token_ends_what_it_let_in() {
 }
 
 #[actix_web::test]
-async fn viewers_are_let_in_at_the_streams_home_only() {
+async fn viewers_are_admitted_only_at_the_streams_home() {
     let scene = Scene::start("public").await;
     let control = scene.control();
-    assert_eq!(scene.play("rtmp", "v1", "").await, 404, "nobody publishes");
+    assert_eq!(scene.play("rtmp", "v1", "").await, 404, "the stream is not live");
     scene.live("c1").await;
     for (kind, client) in [("rtmp", "v1"), ("srt", "v2"), ("flv", "v3"), ("hls", "v4"), ("webrtc", "v5")] {
         assert_eq!(scene.play(kind, client, "").await, 0, "{kind}");
@@ -120,7 +120,7 @@ async fn viewers_are_let_in_at_the_streams_home_only() {
 }
 
 #[actix_web::test]
-async fn a_private_stream_wants_a_play_token() {
+async fn a_private_stream_requires_a_play_token() {
     let scene = Scene::start("private").await;
     scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 401);
@@ -151,6 +151,6 @@ async fn a_play_ticket_binds_its_first_client() {
     let two = Node::second(control).await;
     let elsewhere = scene.edge.ticket(control, &scene.stream, new_session(), &two, 1, Role::Play);
     let body = two.body("on_play", "srt", "v4", scene.stream.as_str(), &elsewhere.param());
-    assert_eq!(two.hook(control, &body).await, 409, "the stream is not there");
+    assert_eq!(two.hook(control, &body).await, 409, "the stream is on another node");
     scene.stop().await;
 }

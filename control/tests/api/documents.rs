@@ -1,4 +1,4 @@
-//! What the code says and what the documents say.
+//! Checks that the documentation matches the code.
 use crate::helpers::{Test, send};
 use control::{
     http::Right,
@@ -27,12 +27,12 @@ fn rights() -> String {
 }
 
 #[test]
-fn the_rights_page_is_the_route_table() {
+fn the_rights_page_matches_the_route_table() {
     if std::env::var_os("UPDATE_DOCS").is_some() {
         std::fs::write(RIGHTS, rights()).unwrap();
     }
     let page = std::fs::read_to_string(RIGHTS).unwrap_or_default();
-    assert!(page == rights(), "docs/rights.md is not what the route table says: run this test with UPDATE_DOCS=1");
+    assert!(page == rights(), "docs/rights.md does not match the route table: run this test with UPDATE_DOCS=1");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn every_public_route_is_described() {
     names.sort_unstable();
     let count = names.len();
     names.dedup();
-    assert_eq!(names.len(), count, "two operations have one name");
+    assert_eq!(names.len(), count, "two operations have the same name");
     assert!(names.iter().all(|name| !name.contains(' ')), "{names:?}");
     for operation in operations {
         let mut responses = operation["responses"].as_object().unwrap().values();
@@ -115,18 +115,18 @@ fn every_public_route_is_described() {
     }
 }
 
-/// The page's types are made from this copy.
+/// The web UI's types are generated from this copy.
 #[test]
-fn the_page_knows_this_api() {
+fn the_web_uis_openapi_copy_is_current() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../web/openapi.json");
     let copy: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
     let now = control::http::openapi::describe("/api");
-    assert!(copy == now, "web/openapi.json is not what the code says: make web-types");
+    assert!(copy == now, "web/openapi.json is out of date: run make web-types");
 }
 
-/// Every row answers a stranger, a user and an admin as its right says.
+/// Calls every route anonymously, as a user and as an admin.
 #[actix_web::test]
-async fn the_route_table_is_kept() {
+async fn every_route_enforces_its_declared_right() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, eve, root) = (control.user("ann").await, control.user("eve").await, control.admin("root").await);
@@ -143,7 +143,7 @@ async fn the_route_table_is_kept() {
         let ask = async |who| {
             let request = crate::helpers::signed(control.request(method.clone(), &path), who);
             let request = request.timeout(std::time::Duration::from_secs(5));
-            // An event stream never ends: its head is enough.
+            // An event stream never ends, so read only its headers.
             request.send().await.unwrap().status().as_u16()
         };
         let stranger = ask(None).await;

@@ -1,4 +1,4 @@
-//! An edge's side of the internal API: it admits clients, reserves, makes tickets.
+//! A fake edge for the internal API. It admits clients, reserves streams and issues tickets.
 
 use super::{
     helpers::{Answer, Control, send},
@@ -15,7 +15,7 @@ use proto::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// What an edge got for a client.
+/// A client's admission.
 pub(crate) struct Admitted {
     pub(crate) stream: StreamId,
     pub(crate) session: SessionId,
@@ -32,7 +32,7 @@ impl Admitted {
     }
 }
 
-/// An edge's side.
+/// A fake edge.
 pub(crate) struct Edge {
     id: EdgeId,
 }
@@ -87,7 +87,7 @@ impl Edge {
         self.post(control, "/internal/v1/claims", &body).await
     }
 
-    /// Reserves and makes the ticket.
+    /// Reserves the stream and issues the ticket.
     pub(crate) async fn admit(
         &self,
         control: &Control,
@@ -113,7 +113,7 @@ impl Edge {
         self.ticket(control, stream, session, node, got.epoch, Role::Publish)
     }
 
-    /// A ticket without asking anybody.
+    /// Issues a ticket without a reservation.
     pub(crate) fn ticket(
         &self,
         control: &Control,
@@ -138,7 +138,7 @@ impl Edge {
         self.ticket_by(control, stream, session, node, (epoch, role, expires_at), None)
     }
 
-    /// A ticket that tells what let its client in.
+    /// Issues a ticket that includes the client's credential.
     pub(crate) fn ticket_by(
         &self,
         control: &Control,
@@ -153,7 +153,7 @@ impl Edge {
             session,
             pull: false,
             role,
-            // Only viewers by SRT are a node's clients.
+            // Only SRT viewers are clients of a node.
             protocol: if role == Role::Play { Protocol::Srt } else { Protocol::Webrtc },
             expires_at,
             epoch,

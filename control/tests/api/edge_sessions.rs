@@ -1,4 +1,4 @@
-//! Sessions that an edge carries alone, `POST /internal/v1/sessions`: in lists, counts and events, kicked, and over with their edge.
+//! Edge-only sessions (`POST /internal/v1/sessions`): lists, counts, events, kicks, and the loss of their edge.
 
 use super::{
     edge::new_session,
@@ -17,7 +17,7 @@ use proto::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// An HLS viewer of the scene's stream, as the edge tells it.
+/// An HLS viewer of the scene's stream, as the edge reports it.
 pub(crate) fn viewer(scene: &Scene, id: SessionId) -> Value {
     json!({ "id": id, "stream": scene.stream, "protocol": "hls", "node": "n1", "service": "run1", "epoch": 1, "client": "198.51.100.9",
             "credential": { "by": "open" }, "opened_ms": kit::clock::unix_ms() })
@@ -29,7 +29,7 @@ pub(crate) async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
     scene.edge.post(scene.control(), "/internal/v1/sessions", &body).await.is(200).read()
 }
 
-/// The edge signs as it does every 3 s.
+/// Writes the heartbeat that an edge sends every 3 s.
 pub(crate) async fn sign(scene: &Scene) {
     let info = EdgeInfo {
         region: None,
@@ -62,7 +62,7 @@ pub(crate) async fn sign(scene: &Scene) {
 }
 
 #[actix_web::test]
-async fn they_are_listed_counted_and_ended_like_all_others() {
+async fn edge_sessions_are_listed_counted_and_ended_like_others() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     sign(&scene).await;
@@ -73,7 +73,7 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
         SessionsAnswer::default()
     );
     let again = tell(&scene, json!({ "opened": [viewer(&scene, one)], "alive": [two] })).await;
-    assert_eq!(again, SessionsAnswer::default(), "told twice is as once");
+    assert_eq!(again, SessionsAnswer::default(), "a repeated report is idempotent");
     let live = control.get(&scene.path(""), None).await.is(200).body;
     assert_eq!(live["live"]["viewers"], 2);
 
@@ -113,7 +113,7 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
     assert_eq!(control.get("/v1/nodes", Some(&root)).await.is(200).body["items"][0]["viewers"], 2);
     let edges = control.get("/v1/edges", Some(&root)).await.is(200).body;
     assert_eq!(edges["items"][0]["transcoding"], json!({ "budget_millicores": 2_000, "used_millicores": 600 }));
-    assert_eq!(shown.get("round_trip_ms"), None, "what was not measured is not there");
+    assert_eq!(shown.get("round_trip_ms"), None, "unmeasured values are absent");
     let list = control.get(&scene.path("/sessions?role=play"), owner).await.is(200).body;
     let with_bytes: Vec<_> =
         list["items"].as_array().unwrap().iter().filter(|item| item["bytes_sent"] == 7_000).collect();
@@ -142,7 +142,7 @@ async fn a_delete_at_another_edge_may_overtake_the_report_of_its_session() {
 }
 
 #[actix_web::test]
-async fn a_viewer_is_listed_with_the_share_link_that_let_it_in() {
+async fn a_viewer_is_listed_with_its_share_link() {
     let scene = Scene::start("private").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     sign(&scene).await;
@@ -158,7 +158,7 @@ async fn a_viewer_is_listed_with_the_share_link_that_let_it_in() {
 }
 
 #[actix_web::test]
-async fn a_kick_reaches_the_edge_and_asks_nothing_of_the_node() {
+async fn a_kick_reaches_the_edge_without_a_request_to_the_node() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     sign(&scene).await;
@@ -167,21 +167,21 @@ async fn a_kick_reaches_the_edge_and_asks_nothing_of_the_node() {
     tell(&scene, json!({ "opened": [viewer(&scene, one)] })).await;
     control.delete(&format!("/v1/sessions/{one}"), owner).await.is(204);
     let known: Value = control.parts.ports.kv.json(&keys::session(&one)).await.unwrap().unwrap();
-    assert_eq!(known["reason"], "kicked", "what edges ask, and hear as news");
+    assert_eq!(known["reason"], "kicked", "edges see this reason in lookups and events");
     let answer = tell(&scene, json!({ "alive": [one], "opened": [viewer(&scene, one)] })).await;
-    assert_eq!(answer.ended.len(), 2, "said to run, and opened again: it is over");
+    assert_eq!(answer.ended.len(), 2, "it stays ended, whether reported as alive or reopened");
     assert_eq!(answer.ended[0].reason, proto::session::EndReason::Kicked);
     assert!(scene.node.kicked().is_empty(), "no node knows it");
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn they_stay_while_their_stream_moves_and_end_with_their_edge() {
+async fn edge_sessions_survive_a_stream_move_and_end_with_their_edge() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     sign(&scene).await;
     let one = new_session();
-    // Its stream was elsewhere when it came: an edge follows by itself, so a publish on another node ends nothing here.
+    // It joined while the stream was on another node. Edges follow a move themselves, so the session must survive.
     let mut elsewhere = viewer(&scene, one);
     elsewhere["node"] = json!("n2");
     tell(&scene, json!({ "opened": [elsewhere] })).await;
@@ -191,7 +191,7 @@ async fn they_stay_while_their_stream_moves_and_end_with_their_edge() {
     assert_eq!(control.parts.ports.sessions.edges(), [EdgeId::parse("edge-1").unwrap()]);
 
     assert_eq!(control.parts.ports.sessions.lose_edge(&EdgeId::parse("edge-1").unwrap()), 1);
-    until("its end is told", async || {
+    until("its end is announced", async || {
         let known: Option<Value> = control.parts.ports.kv.json(&keys::session(&one)).await.unwrap();
         (known?["reason"] == "node_lost").then_some(())
     })
@@ -208,7 +208,7 @@ async fn they_stay_while_their_stream_moves_and_end_with_their_edge() {
 }
 
 #[actix_web::test]
-async fn too_many_at_once_and_unknown_streams_are_refused() {
+async fn oversized_batches_and_unknown_streams_are_rejected() {
     let scene = Scene::start("public").await;
     sign(&scene).await;
     let alive: Vec<String> = (0..257).map(|_| new_session().to_string()).collect();
@@ -217,14 +217,14 @@ async fn too_many_at_once_and_unknown_streams_are_refused() {
     let mut gone = viewer(&scene, new_session());
     gone["stream"] = json!("nosuchstream");
     let answer = tell(&scene, json!({ "opened": [gone] })).await;
-    assert_eq!(answer.ended.len(), 1, "nobody could see or end it");
+    assert_eq!(answer.ended.len(), 1, "the session could not be listed or kicked");
     let unknown = new_session();
     assert_eq!(tell(&scene, json!({ "alive": [unknown] })).await.unknown, [unknown]);
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn who_watched_is_kept_also_while_postgres_is_unavailable() {
+async fn views_are_kept_while_postgres_is_unavailable() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     sign(&scene).await;

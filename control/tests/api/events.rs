@@ -28,17 +28,17 @@ impl Events {
         events
     }
 
-    /// Reads until the other side ends it.
+    /// Reads until the server closes the stream.
     pub(crate) async fn end(mut self) {
         let read = async { while self.response.chunk().await.unwrap().is_some() {} };
         tokio::time::timeout(Duration::from_secs(10), read).await.expect("the event stream ends");
     }
 
-    /// Reads until a line holds `wanted`; gives back all that came until then.
+    /// Reads until a line contains `wanted`, and returns everything up to there.
     pub(crate) async fn until(&mut self, wanted: &str) -> String {
         let read = async {
             while !self.text.contains(wanted) {
-                let chunk = self.response.chunk().await.unwrap().expect("the stream goes on");
+                let chunk = self.response.chunk().await.unwrap().expect("the stream stays open");
                 self.text.push_str(std::str::from_utf8(&chunk).unwrap());
             }
         };
@@ -50,7 +50,7 @@ impl Events {
 }
 
 #[actix_web::test]
-async fn owners_hear_of_their_streams_and_nobody_elses() {
+async fn owners_receive_events_only_for_their_own_streams() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let other = control.user("other").await;
@@ -60,7 +60,7 @@ async fn owners_hear_of_their_streams_and_nobody_elses() {
     let mut others = Events::open(control, &other, "").await;
     let mut admins = Events::open(control, &admin, &format!("?stream={}", scene.stream)).await;
     assert_eq!(control.metric(listening).await, 3.0);
-    // The other one's own stream tells when all before it must have come.
+    // An event for the other user's own stream is a marker: all earlier events must have arrived before it.
     let marker = control.stream(&other, "private").await.stream.id;
 
     let admitted = scene.live("c1").await;
@@ -90,7 +90,7 @@ async fn owners_hear_of_their_streams_and_nobody_elses() {
 }
 
 #[actix_web::test]
-async fn events_need_somebody_who_is_signed_in() {
+async fn events_require_authentication() {
     let scene = Scene::start("public").await;
     scene.control().get("/v1/events", None).await.is_problem(401, "unauthenticated");
     scene.stop().await;
@@ -118,8 +118,8 @@ async fn an_event_stream_ends_with_its_access_token() {
     test.stop().await;
 }
 
-/// Whoever is signed out, disabled or no admin any more hears nothing more, at any control-api; an access token that is good for minutes yet
-/// opens no other event stream.
+/// Signing out, disabling or demoting a user stops their events at every control-api. An unexpired access token cannot
+/// open a new event stream with the old rights.
 #[actix_web::test]
 async fn event_streams_end_when_rights_or_sign_ins_change() {
     let test = Test::start().await;
@@ -135,7 +135,7 @@ async fn event_streams_end_when_rights_or_sign_ins_change() {
     open.end().await;
     other.get("/v1/events", Some(&eve)).await.is_problem(401, "unauthenticated");
 
-    // Demoted: another one opens, with the rights of now.
+    // After a demotion, a new event stream has the current rights.
     let eve = control.login(&eve.email).await;
     let open = Events::open(&other, &eve, "").await;
     control.patch(&of_eve, Some(&root), json!({ "role": "user" })).await.is(200);
@@ -157,14 +157,14 @@ async fn event_streams_end_when_rights_or_sign_ins_change() {
     open.end().await;
     other.get("/v1/events", Some(&there)).await.is_problem(401, "unauthenticated");
 
-    // Nobody else's ended.
+    // Other users' event streams stay open.
     bystander.until(own.as_str()).await;
     other.stop().await;
     test.stop().await;
 }
 
 #[actix_web::test]
-async fn an_account_has_its_share_of_the_event_streams() {
+async fn event_streams_are_limited_per_account() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);
@@ -173,7 +173,7 @@ async fn an_account_has_its_share_of_the_event_streams() {
     refused.is_problem(409, "too-many-event-streams");
     assert!(refused.body["detail"].as_str().unwrap().contains("20"), "{refused:?}");
     Events::open(control, &bob, "").await;
-    // What was closed counts no more, once the server has noticed.
+    // A closed stream frees its slot once the server has noticed.
     open.pop();
     let stream = control.stream(&ann, "public").await.stream.id;
     until("one more opens", async || {

@@ -14,7 +14,7 @@ async fn viewers(control: &Control, scene: &Scene) -> Vec<String> {
 }
 
 async fn has_viewers(control: &Control, scene: &Scene, count: usize) -> Vec<String> {
-    until("the table has so many viewers", async || {
+    until("the table has the expected number of viewers", async || {
         let found = viewers(control, scene).await;
         (found.len() == count).then_some(found)
     })
@@ -50,7 +50,7 @@ async fn a_session_opened_at_one_is_seen_counted_and_closed_at_the_other() {
     assert_eq!(scene.node.hook(&b, &stop).await, 0);
     let left = has_viewers(a, &scene, 1).await;
 
-    // Kicked by its id at the node that did not open it.
+    // Kicked by its id at the control-api that did not open it.
     scene.node.connect("v2", scene.stream.as_str(), false, 0);
     b.delete(&format!("/v1/sessions/{}", left[0]), Some(&scene.owner)).await.is(204);
     scene.node.has_kicked("v2").await;
@@ -66,7 +66,7 @@ async fn a_session_opened_at_one_is_seen_counted_and_closed_at_the_other() {
 }
 
 #[actix_web::test]
-async fn a_control_node_that_begins_takes_the_table_over_and_one_that_ends_is_adopted() {
+async fn a_new_control_api_syncs_the_table_and_adopts_a_stopped_peers_sessions() {
     let scene = Scene::start("public").await;
     let a = scene.control();
     ready(a).await;
@@ -74,7 +74,7 @@ async fn a_control_node_that_begins_takes_the_table_over_and_one_that_ends_is_ad
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     let b = scene.test.another(&[]).await;
     ready(&b).await;
-    assert_eq!(viewers(&b, &scene).await.len(), 1, "ready only with the table");
+    assert_eq!(viewers(&b, &scene).await.len(), 1, "it is ready only once it has the table");
     let body = scene.node.body("on_play", "rtmp", "v2", scene.stream.as_str(), "");
     assert_eq!(scene.node.hook(&b, &body).await, 0);
     b.stop().await;
@@ -87,7 +87,7 @@ async fn a_control_node_that_begins_takes_the_table_over_and_one_that_ends_is_ad
 }
 
 #[actix_web::test]
-async fn without_redis_each_goes_on_and_afterwards_the_tables_are_equal() {
+async fn tables_diverge_without_redis_and_converge_afterwards() {
     let mut scene = Scene::start("public").await;
     let b = scene.test.another(&[]).await;
     ready(scene.control()).await;
@@ -100,7 +100,7 @@ async fn without_redis_each_goes_on_and_afterwards_the_tables_are_equal() {
     scene.test.redis.kill();
     let a = scene.control();
     for control in [a, &b] {
-        until("Redis is seen away", async || (!control.parts.ports.kv.connected()).then_some(())).await;
+        until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
     }
     assert_eq!(scene.play("rtmp", "v3", "").await, 0);
     let stop = scene.node.body("on_stop", "rtmp", "v1", scene.stream.as_str(), "");
@@ -108,7 +108,7 @@ async fn without_redis_each_goes_on_and_afterwards_the_tables_are_equal() {
     assert_eq!(
         (viewers(a, &scene).await.len(), viewers(&b, &scene).await.len()),
         (3, 1),
-        "each knows what it was told"
+        "each knows only the hooks that it received"
     );
     scene.test.redis.revive();
     let a = scene.control();
@@ -119,7 +119,7 @@ async fn without_redis_each_goes_on_and_afterwards_the_tables_are_equal() {
 }
 
 #[actix_web::test]
-async fn strangers_on_the_channel_change_nothing_and_are_counted() {
+async fn unauthenticated_gossip_is_ignored_and_counted() {
     let scene = Scene::start("public").await;
     let a = scene.control();
     ready(a).await;

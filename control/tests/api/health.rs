@@ -1,4 +1,4 @@
-//! Health, metrics, request ids, CORS, the description of the API.
+//! Health, metrics, request ids, CORS and the OpenAPI document.
 use crate::helpers::{Test, send, until};
 use reqwest::Method;
 
@@ -25,7 +25,7 @@ async fn health_metrics_and_docs() {
     assert!(described["openapi"].as_str().unwrap().starts_with("3.1"), "{}", described["openapi"]);
     assert_eq!(described["servers"][0]["url"], "/api");
     let to = control.get("/docs", None).await;
-    assert_eq!(to.status, 200, "reqwest followed to the page");
+    assert_eq!(to.status, 200, "reqwest followed the redirect");
     let page = control.request(Method::GET, "/docs/").send().await.unwrap().text().await.unwrap();
     assert!(page.contains("swagger") && !page.contains("https://"), "{page}");
     let start =
@@ -52,7 +52,7 @@ async fn counters_of_alerts_start_at_zero() {
 }
 
 #[actix_web::test]
-async fn request_ids_come_back() {
+async fn request_ids_are_returned() {
     let test = Test::start().await;
     let own = send(test.control.request(Method::GET, "/healthz").header("x-request-id", "mine-1")).await;
     assert_eq!(own.header("x-request-id"), Some("mine-1"));
@@ -62,7 +62,7 @@ async fn request_ids_come_back() {
 }
 
 #[actix_web::test]
-async fn cors_lets_named_origins_in() {
+async fn cors_allows_the_configured_origins() {
     let test = Test::start_with(&[("CONTROL_API_CORS_ORIGINS", "https://app.example")]).await;
     let preflight = |origin: &'static str| {
         let request = test.control.request(Method::OPTIONS, "/v1/streams").header("origin", origin);
@@ -113,7 +113,7 @@ async fn without_cors_settings_a_page_of_our_own_origin_works() {
 }
 
 #[actix_web::test]
-async fn an_open_event_stream_does_not_hold_up_the_stop() {
+async fn an_open_event_stream_does_not_delay_shutdown() {
     let test = Test::start().await;
     let ann = test.control.user("ann").await;
     let request = crate::helpers::signed(test.control.request(Method::GET, "/v1/events"), Some(&ann));

@@ -8,15 +8,15 @@ use kit::clock;
 use proto::node::NodeState;
 use serde_json::json;
 
-/// Waits until the membership says whether `node` takes new streams.
+/// Waits until the node's `draining` flag in the membership has this value.
 async fn takes_none(scene: &Scene, node: &Node, draining: bool) {
     let known =
         async || scene.control().parts.ports.fleet.member(&node.id()).filter(|member| member.draining == draining);
-    until("the membership says so", known).await;
+    until("the membership is updated", known).await;
 }
 
 #[actix_web::test]
-async fn a_cordoned_node_keeps_what_it_has_and_takes_no_more() {
+async fn a_cordoned_node_keeps_its_streams_and_accepts_no_new_ones() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admin = control.admin("admin").await;
@@ -38,7 +38,7 @@ async fn a_cordoned_node_keeps_what_it_has_and_takes_no_more() {
             format!("keystone_control_http_requests_total{{method=\"POST\",route=\"{route}\",status=\"409\"}}");
         assert_eq!(control.metric(&refused).await, 1.0, "{verb}");
     }
-    assert!(!control.parts.ports.fleet.member(&two.id()).unwrap().draining, "nothing moved");
+    assert!(!control.parts.ports.fleet.member(&two.id()).unwrap().draining, "nothing changed");
     control.post("/v1/nodes/n2:cordon?force=1", Some(&admin), json!({})).await.is(200);
     takes_none(&scene, &two, true).await;
     control.post("/v1/nodes/n1:undrain", Some(&admin), json!({})).await.is(200);
@@ -52,7 +52,7 @@ async fn a_cordoned_node_keeps_what_it_has_and_takes_no_more() {
 }
 
 #[actix_web::test]
-async fn at_the_deadline_of_a_drain_the_rest_moves() {
+async fn remaining_streams_move_at_the_drain_deadline() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admin = control.admin("admin").await;
@@ -71,13 +71,13 @@ async fn at_the_deadline_of_a_drain_the_rest_moves() {
     node.has_kicked("v1").await;
     until("the stream is free", async || scene.placement().await.is_none().then_some(())).await;
     let path = format!("/v1/sessions/{}", admitted.session);
-    let ended = until("the session is over", async || {
+    let ended = until("the session has ended", async || {
         let session = control.get(&path, Some(&scene.owner)).await.is(200).body;
         session["reason"].as_str().map(str::to_owned)
     })
     .await;
     assert_eq!(ended, "stream_moved");
-    // The publisher comes back, and is placed elsewhere and let be.
+    // The publisher reconnects, is placed on another node, and stays connected.
     let again = scene.edge.reserve(control, &scene.stream, node, &scene.key).await.is(200).body;
     assert_eq!(again["node"], "n2");
     until("nothing is left", async || {

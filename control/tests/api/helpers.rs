@@ -1,4 +1,4 @@
-//! Starts the service and speaks HTTP to it.
+//! Starts the service and sends it HTTP requests.
 
 mod database;
 
@@ -37,14 +37,14 @@ pub(crate) struct Test {
     pub(crate) database: Database,
 }
 
-/// An answer read whole.
+/// A fully read response.
 #[derive(Debug)]
 pub(crate) struct Answer {
     /// Status.
     pub(crate) status: StatusCode,
     /// Headers.
     pub(crate) headers: HeaderMap,
-    /// Body as JSON; null when it is none.
+    /// The body as JSON; null if it is not JSON.
     pub(crate) body: Value,
 }
 
@@ -77,12 +77,12 @@ impl Answer {
     }
 }
 
-/// Somebody who is signed in.
+/// A signed-in user.
 #[derive(Debug, Clone)]
 pub(crate) struct Session {
     /// Their email.
     pub(crate) email: String,
-    /// Access and refresh token, and who they are.
+    /// Their access token, refresh token and account.
     pub(crate) token: AccessToken,
 }
 
@@ -179,20 +179,20 @@ impl Control {
         send(signed(self.request(Method::DELETE, path), who)).await
     }
 
-    /// Registers somebody and signs them in.
+    /// Registers a user and signs them in.
     pub(crate) async fn user(&self, name: &str) -> Session {
         let email = format!("{name}@example.org");
         self.post("/v1/auth/register", None, json!({ "email": email, "password": PASSWORD })).await.is(201);
         self.login(&email).await
     }
 
-    /// Signs somebody in.
+    /// Signs a user in.
     pub(crate) async fn login(&self, email: &str) -> Session {
         let answer = self.post("/v1/auth/login", None, json!({ "email": email, "password": PASSWORD })).await.is(200);
         Session { email: email.to_owned(), token: answer.read() }
     }
 
-    /// Registers somebody, makes them an admin, and signs them in.
+    /// Registers a user, makes them an admin, and signs them in.
     pub(crate) async fn admin(&self, name: &str) -> Session {
         let user = self.user(name).await;
         let client = self.parts.ports.pg.get().await.unwrap();
@@ -205,13 +205,13 @@ impl Control {
         self.login(&user.email).await
     }
 
-    /// Makes a stream.
+    /// Creates a stream.
     pub(crate) async fn stream(&self, who: &Session, visibility: &str) -> NewStream {
         let body = json!({ "title": "A stream", "visibility": visibility });
         self.post("/v1/streams", Some(who), body).await.is(201).read()
     }
 
-    /// The value of a metric line that begins so; 0 when there is none.
+    /// The value of the metric line with this prefix; 0 if there is none.
     pub(crate) async fn metric(&self, line: &str) -> f64 {
         let text = self.request(Method::GET, "/metrics").send().await.unwrap().text().await.unwrap();
         let value = text.lines().find_map(|found| found.strip_prefix(line)?.split_whitespace().last()?.parse().ok());
@@ -246,7 +246,7 @@ pub(crate) async fn send(request: RequestBuilder) -> Answer {
     Answer { status, headers, body: serde_json::from_slice(&body).unwrap_or(Value::Null) }
 }
 
-/// Waits until `check` gives something, at most 10 s.
+/// Waits up to 10 s for `check` to return a value.
 pub(crate) async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
     for _ in 0..500 {
         if let Some(found) = check().await {

@@ -1,4 +1,4 @@
-//! What SRS asks and tells, from the first hook of a publisher to its last.
+//! SRS's hooks, over a publisher's whole lifecycle.
 
 use super::{
     edge::{Edge, new_session},
@@ -9,11 +9,11 @@ use proto::session::Role;
 use serde_json::json;
 
 #[actix_web::test]
-async fn a_publisher_is_reserved_confirmed_seen_and_gone() {
+async fn a_publisher_is_reserved_confirmed_listed_and_ended() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admitted = scene.edge.admit(control, &scene.stream, node, &scene.key).await;
-    assert!(scene.route().await.is_null(), "a reservation is no placement");
+    assert!(scene.route().await.is_null(), "a reservation is not a placement");
 
     assert_eq!(node.hook(control, &node.publish(&admitted, "c1")).await, 0);
     let placement = scene.placement().await.unwrap();
@@ -26,7 +26,7 @@ async fn a_publisher_is_reserved_confirmed_seen_and_gone() {
     );
     let live = async |by| control.get(&scene.path(""), by).await.is(200).body["live"]["session"].clone();
     assert_eq!(live(Some(&scene.owner)).await, json!(admitted.session));
-    assert!(live(None).await.is_null(), "a stranger sees that it is live, not by which session");
+    assert!(live(None).await.is_null(), "a guest sees that it is live, but not its session");
     let broadcasts = control.get(&scene.path("/broadcasts"), Some(&scene.owner)).await.is(200).body;
     assert!(broadcasts["items"][0]["ended_at"].is_null());
 
@@ -41,9 +41,9 @@ async fn a_publisher_is_reserved_confirmed_seen_and_gone() {
     scene.stop().await;
 }
 
-/// The edge that carried a publisher and the hook of its node tell of its end, and either may be first.
+/// Both the publisher's edge and its node's hook report the end, in either order.
 #[actix_web::test]
-async fn a_broadcast_whose_publisher_was_lost_says_so() {
+async fn a_lost_publisher_ends_its_broadcast_as_connection_lost() {
     let scene = Scene::start("public").await;
     let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
     let reason = async || {
@@ -64,7 +64,7 @@ async fn a_broadcast_whose_publisher_was_lost_says_so() {
         scene.expire_window().await;
         assert_eq!(reason().await, "connection_lost", "hook first: {hook_first}");
     }
-    // Whoever was told to go is not lost.
+    // A kicked publisher does not count as lost.
     let admitted = edge.admit(control, &scene.stream, node, &scene.key).await;
     node.connect("c3", scene.stream.as_str(), true, 1);
     assert_eq!(node.hook(control, &node.publish(&admitted, "c3")).await, 0);
@@ -76,7 +76,7 @@ async fn a_broadcast_whose_publisher_was_lost_says_so() {
 }
 
 #[actix_web::test]
-async fn a_stranger_never_gets_an_answer_that_srs_takes_for_yes() {
+async fn an_unauthenticated_hook_never_gets_a_response_that_srs_accepts() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let body = node.body("on_connect", "rtmp", "c1", scene.stream.as_str(), "");
@@ -94,7 +94,7 @@ async fn a_stranger_never_gets_an_answer_that_srs_takes_for_yes() {
 }
 
 #[actix_web::test]
-async fn a_body_that_is_no_hook_is_refused_as_srs_expects() {
+async fn a_malformed_hook_is_rejected_in_the_format_of_srs() {
     let scene = Scene::start("public").await;
     for body in ["", "null", "[]", "{", r#"{"action":"on_dance","client_id":"c"}"#, r#"{"action":"on_publish"}"#] {
         let answer = scene.node.hook_raw(scene.control(), body.to_owned()).await.is(200);
@@ -106,7 +106,7 @@ async fn a_body_that_is_no_hook_is_refused_as_srs_expects() {
 }
 
 #[actix_web::test]
-async fn a_forward_hook_gets_the_list_it_wants() {
+async fn a_forward_hook_gets_a_url_list() {
     let scene = Scene::start("public").await;
     let body = scene.node.body("on_forward", "rtmp", "c1", scene.stream.as_str(), "");
     let answer = scene.node.hook_raw(scene.control(), body.to_string()).await.is(200);
@@ -122,14 +122,14 @@ async fn a_replayed_ticket_with_another_client_is_refused_and_kicked() {
     node.connect("c2", scene.stream.as_str(), true, 1);
     assert_eq!(node.hook(control, &node.publish(&admitted, "c2")).await, 403);
     node.has_kicked("c2").await;
-    assert_eq!(scene.placement().await.unwrap().session, admitted.session, "the first client goes on");
+    assert_eq!(scene.placement().await.unwrap().session, admitted.session, "the first client is unaffected");
     assert_eq!(node.kicked(), ["c2"]);
     assert_eq!(node.hook(control, &node.publish(&admitted, "c1")).await, 0, "SRS may post a hook again");
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_refused_whip_owes_a_kick_before_srs_hears_of_it() {
+async fn a_rejected_whip_has_its_kick_queued_before_the_response() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let owed = async || {
@@ -140,10 +140,10 @@ async fn a_refused_whip_owes_a_kick_before_srs_hears_of_it() {
     node.connect("zombie", scene.stream.as_str(), true, 1);
     let body = node.body("on_publish", "webrtc", "zombie", scene.stream.as_str(), "app=live&stream=x&token=nonsense");
     assert_eq!(node.hook(control, &body).await, 403);
-    assert!(owed().await == 1 || !node.kicked().is_empty(), "the kick is written down when the refusal is answered");
+    assert!(owed().await == 1 || !node.kicked().is_empty(), "the kick is queued before the hook's response");
     node.has_kicked("zombie").await;
-    until("the debt is struck out", async || (owed().await == 0).then_some(())).await;
-    // RTMP ends by itself when it is refused.
+    until("the kick is removed from the queue", async || (owed().await == 0).then_some(())).await;
+    // A rejected RTMP client disconnects without a kick.
     let body = node.body("on_publish", "rtmp", "c9", scene.stream.as_str(), "?token=nonsense");
     assert_eq!(node.hook(control, &body).await, 403);
     assert_eq!(owed().await, 0);
@@ -151,7 +151,7 @@ async fn a_refused_whip_owes_a_kick_before_srs_hears_of_it() {
 }
 
 #[actix_web::test]
-async fn another_control_node_carries_out_what_this_one_owes() {
+async fn another_control_api_executes_a_queued_kick() {
     let scene = Scene::start("public").await;
     let client = scene.control().parts.ports.pg.get().await.unwrap();
     scene.node.connect("left-over", scene.stream.as_str(), true, 1);
@@ -164,13 +164,13 @@ async fn another_control_node_carries_out_what_this_one_owes() {
         .unwrap();
     drop(client);
     scene.node.has_kicked("left-over").await;
-    assert_eq!(scene.node.kicked().len(), 1, "and only one of them does");
+    assert_eq!(scene.node.kicked().len(), 1, "only one control-api executes it");
     other.stop().await;
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn the_end_of_anybody_but_the_owner_is_nothing() {
+async fn only_the_holders_end_frees_the_stream() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admitted = scene.live("c1").await;
@@ -205,7 +205,7 @@ async fn a_republish_on_the_same_connection_is_a_new_epoch_of_the_same_session()
 }
 
 #[actix_web::test]
-async fn a_ticket_is_good_for_its_role_time_place_and_ufrag() {
+async fn a_ticket_is_bound_to_its_role_expiry_scope_and_ufrag() {
     let scene = Scene::start("public").await;
     let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
     let admitted = edge.admit(control, &scene.stream, node, &scene.key).await;
@@ -223,14 +223,18 @@ async fn a_ticket_is_good_for_its_role_time_place_and_ufrag() {
         control.metric("keystone_control_hooks_total{action=\"on_publish\",verdict=\"ticket_expired\"}").await,
         1.0
     );
-    assert_eq!(node.hook(control, &node.publish(&admitted, "c1")).await, 0, "none of that spoiled the reservation");
+    assert_eq!(
+        node.hook(control, &node.publish(&admitted, "c1")).await,
+        0,
+        "the rejections left the reservation intact"
+    );
     let again = edge.ticket_until(control, &scene.stream, admitted.session, node, (1, Role::Publish), 1);
-    assert_eq!(node.hook(control, &node.publish(&again, "c1")).await, 0, "a bound session is not asked for its time");
+    assert_eq!(node.hook(control, &node.publish(&again, "c1")).await, 0, "expiry does not apply to a bound session");
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn what_only_a_gateway_sets_needs_its_ticket() {
+async fn gateway_only_parameters_require_a_ticket() {
     let scene = Scene::start("public").await;
     let (control, node, stream) = (scene.control(), &scene.node, scene.stream.as_str());
     let key = &scene.made.stream_key;
@@ -261,7 +265,7 @@ async fn a_name_that_srs_aliases_is_refused_from_the_first_hook_on() {
 }
 
 #[actix_web::test]
-async fn every_captured_hook_gets_a_strict_answer() {
+async fn every_captured_hook_gets_a_well_formed_response() {
     let scene = Scene::start("public").await;
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/tests/vectors/srs/hooks");
     for entry in std::fs::read_dir(dir).unwrap() {
@@ -273,13 +277,13 @@ async fn every_captured_hook_gets_a_strict_answer() {
         let asks = ["on_publish", "on_play"].iter().any(|action| body["action"] == *action);
         assert_eq!(code != 0, asks, "{}: {code}; these streams are not ours", path.display());
     }
-    // The WHIP and JSON publishes among them owe kicks.
+    // Their rejected WHIP and JSON publishers must be kicked.
     scene.node.has_kicked("6c8qn6fz").await;
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_restarted_node_has_lost_everything_it_carried() {
+async fn a_node_restart_ends_all_its_sessions() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admitted = scene.live("c1").await;
@@ -290,7 +294,7 @@ async fn a_restarted_node_has_lost_everything_it_carried() {
     let path = format!("/v1/sessions/{}", admitted.session);
     let session = async || control.get(&path, Some(&scene.owner)).await.body;
     until("the session is closed", async || (session().await["reason"] == "node_lost").then_some(())).await;
-    until("the viewer's too", async || {
+    until("the viewer's session is closed", async || {
         let open = control.get("/v1/sessions", Some(&scene.owner)).await.is(200).body;
         (open["items"].as_array()?.is_empty()).then_some(())
     })
@@ -305,7 +309,7 @@ async fn a_restarted_node_has_lost_everything_it_carried() {
 }
 
 #[actix_web::test]
-async fn without_redis_a_publisher_is_still_confirmed_and_viewers_let_in() {
+async fn publishers_and_viewers_are_admitted_without_redis() {
     let mut scene = Scene::start("public").await;
     let admitted = scene.edge.admit(scene.control(), &scene.stream, &scene.node, &scene.key).await;
     scene.test.redis.kill();

@@ -39,7 +39,7 @@ async fn each_key_publishes_until_it_is_revoked() {
     scene.live("pub1").await;
     let of = async |key: &KeyInfo| scene.keys().await.into_iter().find(|found| found.id == key.id).unwrap();
     assert!(of(&office).await.in_use && !of(&phone).await.in_use);
-    // Another key's end is none of this publisher's business.
+    // Revoking another key does not affect this publisher.
     scene.revoke(&phone).await;
     assert!(scene.route().await.is_object());
     scene.revoke(&office).await;
@@ -81,7 +81,7 @@ async fn rotation_replaces_the_main_key_only() {
     let office = (Some("Office encoder".to_owned()), false);
     assert_eq!(rotate(60).await, [(None, false), (None, true), office.clone()]);
     assert_eq!(rotate(0).await, [(None, false), office]);
-    // Without a main key one is made again.
+    // Rotation creates a main key if there is none.
     scene.revoke(&scene.keys().await[0]).await;
     assert_eq!(scene.keys().await.len(), 1);
     assert_eq!(rotate(0).await.len(), 2);
@@ -103,7 +103,7 @@ async fn names_and_numbers_of_keys_have_limits() {
     for _ in 0..19 {
         create("Encoder").await.is(201);
     }
-    // Several at once do not pass the limit either.
+    // Concurrent requests cannot exceed the limit either.
     let mut last: Vec<u16> =
         join_all((0..3).map(|_| create("Encoder"))).await.iter().map(|a| a.status.as_u16()).collect();
     last.sort_unstable();

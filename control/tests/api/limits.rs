@@ -13,9 +13,9 @@ use std::{
 };
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// The flood of ten thousand, a tenth of it: what is hashed is bounded by the limit, not by the number of tries.
+/// A tenth of a flood of 10,000 suffices: the rate limit bounds the number of hashes, whatever the number of attempts.
 #[actix_web::test]
-async fn a_flood_of_sign_ins_is_refused_cheaply_and_harms_nobody_else() {
+async fn a_flood_of_sign_ins_is_rejected_cheaply_without_affecting_others() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -37,21 +37,21 @@ async fn a_flood_of_sign_ins_is_refused_cheaply_and_harms_nobody_else() {
     let allowed = 20 + began.elapsed().as_secs() / 3 + 1;
     assert!(control.parts.accounts.hasher.checked() <= allowed, "{counts:?} in {:?}", began.elapsed());
     assert!(control.metric("keystone_control_rate_limited_total{limit=\"login\"}").await >= 900.0);
-    // Somebody else, from elsewhere, signs in.
+    // Another user signs in from another address.
     let bob = json!({ "email": "bob@example.org", "password": PASSWORD });
     control.post("/v1/auth/register", None, bob.clone()).await.is(201);
     control.post("/v1/auth/login", None, bob).await.is(200);
     test.stop().await;
 }
 
-/// The status of a try to sign in from an address.
+/// The status of a sign-in attempt from an address.
 async fn login_from(control: &Control, address: &str, email: &str, password: &str) -> u16 {
     let request = control.request(Method::POST, "/v1/auth/login").header("x-forwarded-for", address);
     send(request.json(&json!({ "email": email, "password": password }))).await.status.as_u16()
 }
 
 #[actix_web::test]
-async fn a_strangers_wrong_passwords_do_not_lock_the_owner_out() {
+async fn an_attackers_wrong_passwords_do_not_lock_the_owner_out() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -63,13 +63,13 @@ async fn a_strangers_wrong_passwords_do_not_lock_the_owner_out() {
     }
     assert!((5..=6).contains(&refused), "{refused}");
     assert_eq!(login_from(control, "2001:db8:0:2::1", &ann.email, PASSWORD).await, 200);
-    // Nor do they count where the owner changes the password.
+    // They do not block the owner's password change either.
     let body = json!({ "current_password": PASSWORD, "password": "another long password" });
     control.post("/v1/auth/password", Some(&ann), body).await.is(204);
     test.stop().await;
 }
 
-/// Of the tries that many addresses have together, an attacker has left three.
+/// An attacker has used all but three of the attempts that new addresses share.
 #[actix_web::test]
 async fn one_account_is_guarded_against_many_addresses() {
     let test = Test::start().await;
@@ -99,7 +99,7 @@ async fn reads_are_limited_and_probes_are_not() {
     };
     for path in ["/v1/streams", "/v1/streams/x", "/v1/streams/x/playback", "/v1/auth/register", "/openapi.json"] {
         until("a read is refused", async || {
-            // All that the address may read at once. One more is allowed every 10 ms: a slow machine needs another try.
+            // Exhausts the address's burst. It refills by one every 10 ms, so a slow machine needs another attempt.
             while control.parts.limits.take_read(None, stranger).is_ok() {}
             let answer = ask(path, "203.0.113.9").await;
             (answer.status == 429)
@@ -114,11 +114,11 @@ async fn reads_are_limited_and_probes_are_not() {
 }
 
 #[actix_web::test]
-async fn an_unknown_email_costs_what_a_wrong_password_costs() {
+async fn an_unknown_email_costs_as_much_as_a_wrong_password() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
-    // Counted, not timed: this machine does other things too. Each check is a whole argon2id run (src/password.rs).
+    // Counted instead of timed, because the machine may be busy. Each check is a full argon2id run (src/password.rs).
     for email in [ann.email.as_str(), "nobody@example.org"] {
         let before = control.parts.accounts.hasher.checked();
         let body = json!({ "email": email, "password": "guess guess" });
@@ -129,7 +129,7 @@ async fn an_unknown_email_costs_what_a_wrong_password_costs() {
 }
 
 #[actix_web::test]
-async fn a_user_who_writes_too_much_is_slowed() {
+async fn writes_are_rate_limited_per_user() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);
@@ -145,7 +145,7 @@ async fn a_user_who_writes_too_much_is_slowed() {
 }
 
 #[actix_web::test]
-async fn a_body_that_never_ends_is_given_up() {
+async fn an_endless_body_times_out() {
     let test = Test::start().await;
     let address = test.control.url.strip_prefix("http://").unwrap().to_owned();
     let mut socket = tokio::net::TcpStream::connect(&address).await.unwrap();
@@ -156,7 +156,7 @@ async fn a_body_that_never_ends_is_given_up() {
     let mut buffer = [0; 4096];
     let drip = async {
         loop {
-            // A byte a second keeps any idle timer happy.
+            // One byte per second defeats an idle timeout.
             socket.write_all(b"1\r\n \r\n").await.ok();
             match tokio::time::timeout(Duration::from_secs(1), socket.read(&mut buffer)).await {
                 Ok(Ok(0) | Err(_)) => break,

@@ -55,7 +55,7 @@ async fn a_link_opens_its_stream_until_it_is_revoked_or_expires() {
 }
 
 #[actix_web::test]
-async fn a_code_is_shown_once_kept_as_a_hash_and_tried_in_vain() {
+async fn a_code_is_shown_once_stored_hashed_and_rate_limited() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -81,9 +81,10 @@ async fn a_code_is_shown_once_kept_as_a_hash_and_tried_in_vain() {
     for _ in 0..60 {
         open(control, &id, "wrong").await.is_problem(403, "link-invalid");
     }
-    let limited =
-        until("the limit", async || Some(open(control, &id, "wrong").await).filter(|answer| answer.status == 429))
-            .await;
+    let limited = until("the rate limit applies", async || {
+        Some(open(control, &id, "wrong").await).filter(|answer| answer.status == 429)
+    })
+    .await;
     limited.is_problem(429, "rate-limited");
     test.stop().await;
 }

@@ -145,7 +145,7 @@ async fn without_mail_a_company_accepts_whole_links_from_one_address() {
 }
 
 #[test]
-fn mistakes_in_the_settings_are_named_without_the_password() {
+fn invalid_settings_are_reported_without_the_password() {
     for url in
         ["http://u:hunter2@host", "smtp://u:hunter2/x@host", "smtp://u:hunter2@host?tls=maybe", "smtp://hunter2@host"]
     {

@@ -1,4 +1,4 @@
-//! Nodes, edges and controls as admins see them; what the jobs find out and make good.
+//! Nodes, edges and control-apis as admins see them, and what the background jobs detect and repair.
 
 use super::{
     helpers::until,
@@ -41,7 +41,7 @@ async fn an_admin_sees_nodes_edges_and_controls() {
     }
     let edges = control.get("/v1/edges", Some(&admin)).await.is(200).body;
     let shown = edges["items"].as_array().unwrap();
-    assert_eq!(shown.len(), 1, "one that was not heard for long is not shown: {shown:?}");
+    assert_eq!(shown.len(), 1, "a stale entry is not listed: {shown:?}");
     for (name, value) in edge.as_object().unwrap() {
         assert_eq!(&shown[0][name], value, "{name}");
     }
@@ -67,7 +67,7 @@ async fn an_unknown_viewer_on_another_node_than_its_stream_is_kicked() {
 }
 
 #[actix_web::test]
-async fn a_publisher_and_a_viewer_that_srs_lost_are_found_gone() {
+async fn reconciliation_ends_a_publisher_and_a_viewer_that_srs_lost() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let admitted = scene.live("c1").await;
@@ -76,10 +76,10 @@ async fn a_publisher_and_a_viewer_that_srs_lost_are_found_gone() {
     let lease = keys::lease("reconcile:n1");
     control.parts.ports.kv.one(Cmd::del(&lease)).await.unwrap();
     control.parts.jobs.reconciler.compare_all().await.unwrap();
-    assert!(scene.placement().await.is_some(), "too young to be judged");
-    // As if it had come 6 s ago; the viewer is waited for.
+    assert!(scene.placement().await.is_some(), "still within the grace period");
+    // Backdates the claim by 6 s. The viewer's grace period passes in real time.
     scene.test.database.run("UPDATE claims SET since = now() - interval '6 seconds'").await;
-    until("both are found gone", async || {
+    until("both sessions have ended", async || {
         control.parts.ports.kv.one(Cmd::del(&lease)).await.unwrap();
         control.parts.jobs.reconciler.compare_all().await.unwrap();
         let open = control.get("/v1/sessions", Some(&scene.owner)).await.is(200).body;
@@ -96,7 +96,7 @@ async fn a_publisher_and_a_viewer_that_srs_lost_are_found_gone() {
 async fn a_node_known_to_one_control_is_known_to_all() {
     let scene = Scene::start("public").await;
     let other = scene.test.another(&[]).await;
-    until("the other hears of it", async || other.parts.ports.nodes.info(&scene.node.id())).await;
+    until("the other control-api knows the node", async || other.parts.ports.nodes.info(&scene.node.id())).await;
     let two = Node::quiet("n2", "node-two-secret");
     two.beat(&other).await;
     until("and the other way round", async || scene.control().parts.ports.nodes.info(&two.id())).await;
@@ -105,7 +105,7 @@ async fn a_node_known_to_one_control_is_known_to_all() {
 }
 
 #[actix_web::test]
-async fn a_flushed_redis_is_filled_again() {
+async fn a_flushed_redis_is_refilled() {
     let scene = Scene::start("private").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     let issue = async |body| control.post(&scene.path("/tokens"), owner, body).await.is(201).body;
@@ -117,15 +117,15 @@ async fn a_flushed_redis_is_filled_again() {
     let by = |token: &serde_json::Value| format!("?token={}", token["token"].as_str().unwrap());
     assert_eq!(scene.play("rtmp", "v1", &by(&once)).await, 0);
     scene.node.connect("v1", scene.stream.as_str(), false, 1);
-    // A token that came after Redis was last seen whole counts as one that Redis never had.
+    // A token issued after Redis was last seen complete counts as never stored there.
     let used_ms = clock::unix_ms();
-    until("Redis is seen whole", async || {
+    until("Redis is seen as complete", async || {
         (control.parts.jobs.reconciler.complete_ms.load(std::sync::atomic::Ordering::Relaxed) > used_ms).then_some(())
     })
     .await;
 
     control.parts.ports.kv.one(Cmd::new("FLUSHALL")).await.unwrap();
-    until("it is whole again", async || {
+    until("Redis is refilled", async || {
         let filled = control.parts.ports.kv.one(Cmd::get(keys::FILLED)).await.unwrap();
         filled.text().map(|_| ())
     })
@@ -144,7 +144,7 @@ async fn a_flushed_redis_is_filled_again() {
 }
 
 #[actix_web::test]
-async fn viewers_and_bitrates_become_history_also_those_that_waited_in_redis() {
+async fn viewer_and_bitrate_samples_are_stored_including_those_queued_in_redis() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     scene.live("c1").await;

@@ -1,4 +1,4 @@
-//! Nodes are dialled back before they join: liars, closed and silent ports, versions, and real SRS.
+//! Dial-back checks before a node joins: wrong identities, closed and silent ports, versions, and real SRS.
 
 use super::{
     helpers::{Control, Session, Test, send, until},
@@ -19,7 +19,7 @@ async fn beat(control: &Control, body: &Value) {
     send(control.request(Method::POST, PATH).json(body)).await.is(200);
 }
 
-/// What `n1`'s page says once a dial-back is over that fits.
+/// The details of `n1`, once the results of its dial-back satisfy `fits`.
 async fn shown(control: &Control, admin: &Session, fits: impl Fn(&[NodeCheck]) -> bool) -> Value {
     until("the dial-back", async || {
         let page = control.get("/v1/nodes/n1", Some(admin)).await.is(200).body;
@@ -29,7 +29,7 @@ async fn shown(control: &Control, admin: &Session, fits: impl Fn(&[NodeCheck]) -
     .await
 }
 
-/// Its page once it joined.
+/// Its details, once it has joined.
 async fn joined(control: &Control, admin: &Session) -> Value {
     until("it joins", async || {
         let page = control.get("/v1/nodes/n1", Some(admin)).await.is(200).body;
@@ -50,7 +50,7 @@ async fn closed_tcp() -> SocketAddr {
 }
 
 #[actix_web::test]
-async fn who_answers_for_another_node_or_run_does_not_join() {
+async fn a_node_whose_api_reports_another_identity_does_not_join() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -68,7 +68,7 @@ async fn who_answers_for_another_node_or_run_does_not_join() {
     beat(control, &body).await;
     let page = shown(control, &admin, |checks| checks.iter().any(|check| check.why.contains("another node"))).await;
     assert_eq!(page["state"], "joining");
-    // The truth lets it join.
+    // With the correct address, it joins.
     node.beat(control).await;
     let page = joined(control, &admin).await;
     assert_eq!((&page["state"], of(&page, "version")), (&json!("up"), (true, "5.0.216")));
@@ -79,7 +79,7 @@ async fn who_answers_for_another_node_or_run_does_not_join() {
 }
 
 #[actix_web::test]
-async fn closed_and_silent_ports_keep_a_node_out_until_they_answer() {
+async fn closed_and_silent_ports_block_joining_until_they_respond() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -100,7 +100,8 @@ async fn closed_and_silent_ports_keep_a_node_out_until_they_answer() {
     assert_eq!(of(&page, "rtc"), (false, format!("{gone}: the port is closed").as_str()));
     assert!(of(&page, "rtmp").1.contains("no answer within 1 s"), "{page}");
     assert!(of(&page, "srt").1.contains("no answer to an SRT induction"), "{page}");
-    // It is dialled again by itself once the ports are there. What is bound but says nothing is all that WebRTC can be asked.
+    // The dial-back is retried automatically. For WebRTC it can only check that the port is bound, as there is no
+    // response.
     let web = TcpListener::bind(http).await.unwrap();
     let rtc = UdpSocket::bind(gone).await.unwrap();
     let serve = actix_web::rt::spawn(async move {
@@ -129,7 +130,7 @@ async fn closed_and_silent_ports_keep_a_node_out_until_they_answer() {
 }
 
 #[actix_web::test]
-async fn a_version_that_is_refused_keeps_a_node_out() {
+async fn an_unsupported_version_cannot_join() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -157,7 +158,7 @@ async fn a_version_that_is_refused_keeps_a_node_out() {
 }
 
 #[actix_web::test]
-async fn the_dial_back_of_one_run_does_not_count_for_the_next() {
+async fn each_instance_needs_its_own_dial_back() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -171,14 +172,14 @@ async fn the_dial_back_of_one_run_does_not_count_for_the_next() {
     .await;
     let answered = "keystone_control_node_probe_seconds_count{outcome=\"answered\"}";
     let before = control.metric(answered).await;
-    until("it answers more probes", async || (control.metric(answered).await >= before + 4.0).then_some(())).await;
+    until("it responds to more probes", async || (control.metric(answered).await >= before + 4.0).then_some(())).await;
     assert_eq!(control.get("/v1/nodes/n1", Some(&admin)).await.is(200).body["state"], "joining");
     node.beat(control).await;
     joined(control, &admin).await;
     test.stop().await;
 }
 
-/// Where a real SRS is, if there is one.
+/// The path of a real SRS, if one is installed.
 fn srs() -> Option<std::path::PathBuf> {
     if let Some(program) = std::env::var_os("SRS_BIN") {
         return Some(program.into());
@@ -232,10 +233,10 @@ async fn a_real_srs_sends_heartbeats_is_dialled_back_and_joins() {
     for check in ["version", "api", "http", "rtmp", "srt", "rtc"] {
         assert!(of(&page, check).0, "{check}: {page}");
     }
-    assert_eq!(page["info"]["version"], of(&page, "version").1, "the heartbeat and the API report one version");
+    assert_eq!(page["info"]["version"], of(&page, "version").1, "the heartbeat and the API report the same version");
     assert!(!page["warnings"].as_array().unwrap().is_empty());
     let first = page["info"]["service"].clone();
-    // Another run is dialled back too.
+    // A new instance is dialled back too.
     child.kill().await.unwrap();
     let mut child = start();
     until("the restarted node is dialled back and up", async || {

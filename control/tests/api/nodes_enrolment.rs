@@ -1,4 +1,4 @@
-//! Who is enrolled: `NODES_BOOTSTRAP`, the table, and what every control node knows of it.
+//! Node enrolment: `NODES_BOOTSTRAP`, the `nodes` table, and propagation to every control-api.
 
 use super::{
     helpers::{Control, Test, send, settings, signed, until},
@@ -24,7 +24,7 @@ async fn beat(control: &Control, secret: &str) -> u16 {
 }
 
 #[actix_web::test]
-async fn the_bootstrap_list_is_enrolled_once_and_another_secret_rotates() {
+async fn the_bootstrap_list_is_enrolled_once_and_a_changed_secret_is_rotated() {
     let test = Test::start().await;
     let control = &test.control;
     let one = control.parts.ports.nodes.enrolment(&n("n1")).unwrap();
@@ -44,7 +44,7 @@ async fn the_bootstrap_list_is_enrolled_once_and_another_secret_rotates() {
     assert_eq!(hash, one.secrets.current);
     assert!(until_ > OffsetDateTime::now_utc() + time::Duration::hours(23));
     assert!(other.parts.ports.nodes.enrolment(&n("n2")).is_some(), "a node that is not in the list stays");
-    // The first control-api was told.
+    // The first control-api was notified.
     until("the new secret is known here", async || (beat(control, "another-secret").await == 200).then_some(())).await;
     for at in [control, &other] {
         assert_eq!((beat(at, "node-one-secret").await, beat(at, "another-secret").await), (200, 200));
@@ -58,7 +58,7 @@ async fn the_bootstrap_list_is_enrolled_once_and_another_secret_rotates() {
 }
 
 #[actix_web::test]
-async fn without_postgres_the_bootstrap_list_itself_counts_and_what_was_read_goes_on() {
+async fn without_postgres_the_bootstrap_list_and_cached_enrolments_apply() {
     let test = Test::start().await;
     // Nothing listens there.
     let nowhere = "postgres://nobody@127.0.0.1:9/none";
@@ -66,13 +66,13 @@ async fn without_postgres_the_bootstrap_list_itself_counts_and_what_was_read_goe
     assert_eq!((beat(&blind, "another-secret").await, beat(&blind, "node-one-secret").await), (200, 403));
     assert!(blind.parts.ports.nodes.enrolment(&n("n2")).is_none());
     assert!(blind.parts.jobs.enrolments.load().await.is_err());
-    assert!(blind.parts.ports.nodes.enrolment(&n("n1")).is_some(), "a failed reading takes nothing away");
+    assert!(blind.parts.ports.nodes.enrolment(&n("n1")).is_some(), "a failed reload removes nothing");
     blind.stop().await;
     test.stop().await;
 }
 
 #[actix_web::test]
-async fn a_node_that_is_no_longer_enrolled_is_a_stranger_soon() {
+async fn a_removed_node_is_soon_rejected() {
     let test = Test::start().await;
     let control = &test.control;
     assert_eq!(beat(control, "node-one-secret").await, 200);
@@ -80,11 +80,12 @@ async fn a_node_that_is_no_longer_enrolled_is_a_stranger_soon() {
     test.database.run("DELETE FROM nodes WHERE id = 'n1'").await;
     control.parts.jobs.enrolments.notify_peers().await;
     until("it is forgotten", async || (beat(control, "node-one-secret").await == 403).then_some(())).await;
-    until("what it said too", async || control.parts.ports.nodes.info(&n("n1")).is_none().then_some(())).await;
+    until("its heartbeat is forgotten too", async || control.parts.ports.nodes.info(&n("n1")).is_none().then_some(()))
+        .await;
     control.parts.ports.nodes.record_heartbeat(before);
-    assert!(control.parts.ports.nodes.info(&n("n1")).is_none(), "a heartbeat that was under way brings nothing back");
+    assert!(control.parts.ports.nodes.info(&n("n1")).is_none(), "an in-flight heartbeat does not restore it");
     assert_eq!(control.parts.ports.nodes.all().len(), 1);
-    // Another start with the same list enrols it again, as the operator says.
+    // A restart enrols it again, because it is still in the operator's list.
     let app = App::build(settings(&test.database.url, &test.redis.url(), &[])).await.unwrap();
     assert!(app.parts().ports.nodes.enrolment(&n("n1")).is_some());
     test.stop().await;
@@ -156,7 +157,7 @@ async fn an_admin_enrols_changes_rotates_and_removes_a_node() {
 }
 
 #[actix_web::test]
-async fn what_cannot_be_enrolled_says_which_value_is_at_fault() {
+async fn an_invalid_enrolment_names_the_field() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -190,7 +191,7 @@ async fn what_cannot_be_enrolled_says_which_value_is_at_fault() {
 }
 
 #[actix_web::test]
-async fn a_node_that_carries_something_is_removed_by_force_only() {
+async fn removing_a_node_with_sessions_requires_force() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let admin = control.admin("admin").await;
@@ -201,7 +202,7 @@ async fn a_node_that_carries_something_is_removed_by_force_only() {
     assert!(busy.body["detail"].as_str().unwrap().contains("1 streams and 2 sessions"), "{busy:?}");
     assert!(scene.placement().await.is_some());
     control.delete("/v1/nodes/n1?force=1", Some(&admin)).await.is(204);
-    until("the stream is over", async || scene.placement().await.is_none().then_some(())).await;
+    until("the stream has ended", async || scene.placement().await.is_none().then_some(())).await;
     let open = control.get("/v1/sessions", Some(&scene.owner)).await.is(200).body;
     assert_eq!(open["items"], json!([]));
     scene.node.hook_raw(control, "{}".to_owned()).await.is_problem(403, "node-unknown");

@@ -1,4 +1,4 @@
-//! Heartbeats that are not what they should be: a clear error, a metric, nothing moved.
+//! Invalid heartbeats give a clear error and a metric, and change no state.
 
 use super::{
     helpers::{Answer, Control, Test, send, until},
@@ -16,7 +16,7 @@ async fn post(control: &Control, path: &str, body: &Value) -> Answer {
     send(control.request(Method::POST, path).json(body)).await
 }
 
-/// The body of a good heartbeat with one value changed.
+/// The body of a valid heartbeat with one value changed.
 fn with(node: &Node, pointer: &str, value: Value) -> Value {
     let mut body = node.beat_body(1);
     *body.pointer_mut(pointer).unwrap() = value;
@@ -36,7 +36,7 @@ async fn nothing_moved(control: &Control) {
 }
 
 #[actix_web::test]
-async fn strangers_and_thieves_of_an_id_move_nothing() {
+async fn unauthenticated_and_impersonating_heartbeats_change_nothing() {
     let test = Test::start().await;
     let control = &test.control;
     let (one, two) = (Node::quiet("n1", "node-one-secret"), Node::quiet("n2", "node-two-secret"));
@@ -47,7 +47,7 @@ async fn strangers_and_thieves_of_an_id_move_nothing() {
         post(control, path, &body).await.is_problem(403, "node-unknown");
     }
     assert_eq!(control.metric("keystone_control_unauthenticated_hooks_total{reason=\"secret\"}").await, 3.0);
-    // n2, by its own secret, says that it is n1.
+    // n2 uses its own secret, but claims to be n1.
     post(control, "/v1/hooks/heartbeat/n2/node-two-secret", &body).await.is_problem(403, "node-unknown");
     assert_eq!(counted(control, "name").await, 1.0);
     let register = async |secret: Option<&str>, body: &Value| {
@@ -62,7 +62,7 @@ async fn strangers_and_thieves_of_an_id_move_nothing() {
         register(secret, &body).await.is_problem(403, "node-unknown");
     }
     nothing_moved(control).await;
-    // The way of SRS 8, with its own secret.
+    // SRS 8's registration route, with the node's own secret.
     let answer = register(Some("node-two-secret"), &two.beat_body(1)).await.is(200);
     assert_eq!(answer.body["code"], 0);
     assert!(control.parts.ports.nodes.info(&two.id()).is_some());
@@ -77,7 +77,7 @@ async fn nothing_moved_but_n2(control: &Control) {
 }
 
 #[actix_web::test]
-async fn numbers_and_addresses_that_cannot_be_are_refused_with_the_reason() {
+async fn invalid_numbers_and_addresses_are_rejected_with_a_reason() {
     let test = Test::start_with(&[("NODES_CIDR", "127.0.0.1/32")]).await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -148,7 +148,7 @@ async fn numbers_and_addresses_that_cannot_be_are_refused_with_the_reason() {
 }
 
 #[actix_web::test]
-async fn an_enrolled_address_is_kept_whatever_a_heartbeat_says() {
+async fn a_heartbeat_cannot_change_an_enrolled_address() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
@@ -161,10 +161,10 @@ async fn an_enrolled_address_is_kept_whatever_a_heartbeat_says() {
     answer.is_problem(422, "heartbeat-refused");
     assert!(answer.body["detail"].as_str().unwrap().contains("PATCH /v1/nodes"), "{answer:?}");
     nothing_moved(control).await;
-    // A port that is bound to every address may be mapped; where the node is stays as enrolled.
+    // A wildcard port may be mapped, so it is accepted, but the enrolled address is kept.
     post(control, PATH, &with(&node, "/api", json!(["1985"]))).await.is(200);
     assert_eq!(control.parts.ports.nodes.api(&node.id()), Some(format!("http://{own}")));
-    until("it is dialled where it is enrolled", async || {
+    until("it is dialled at its enrolled address", async || {
         control.parts.ports.nodes.checks(&node.id()).filter(|checked| checked.ok).map(|_| ())
     })
     .await;
@@ -172,7 +172,7 @@ async fn an_enrolled_address_is_kept_whatever_a_heartbeat_says() {
 }
 
 #[actix_web::test]
-async fn a_flood_of_heartbeats_is_answered_and_only_a_few_are_taken_in() {
+async fn a_flood_of_heartbeats_is_rate_limited() {
     let test = Test::start().await;
     let control = &test.control;
     let node = Node::quiet("n1", "node-one-secret");
@@ -199,14 +199,14 @@ async fn a_flood_of_heartbeats_is_answered_and_only_a_few_are_taken_in() {
     let taken: u32 = all.iter().map(|(taken, _)| taken).sum();
     let refused: u32 = all.iter().map(|(_, refused)| refused).sum();
     let seconds = u32::try_from((clock::unix_ms() - began).div_ceil(1_000)).unwrap();
-    // 20 at once and 20 a second.
+    // A burst of 20, then 20 per second.
     assert!(taken + refused == 2_500 && taken <= 20 + 20 * (seconds + 1), "{taken} taken in {seconds} s");
     assert_eq!(counted(control, "too_many").await, f64::from(refused));
-    // Strangers cost no store anything either: their number changes nothing.
+    // Unauthenticated heartbeats reach no store either, however many there are.
     for _ in 0..200 {
         post(control, "/v1/hooks/heartbeat/n1/wrong", &json!({})).await.is_problem(403, "node-unknown");
     }
-    // Another node is not kept out by it.
+    // The flood does not block another node.
     Node::second(control).await;
     test.stop().await;
 }

@@ -1,4 +1,4 @@
-//! Signing in with the company's account, against a provider that others wrote.
+//! SSO against a third-party OpenID provider.
 
 use super::helpers::{Control, PASSWORD, Session, Test, until};
 use reqwest::{Client, Method, StatusCode, header, redirect::Policy};
@@ -32,12 +32,12 @@ impl Provider {
         command.args([PROGRAM, &port.to_string(), &redirect]).stdout(Stdio::null()).stderr(Stdio::null());
         let provider = Self { issuer: format!("http://127.0.0.1:{port}"), child: command.spawn().unwrap() };
         let at = format!("{}/.well-known/openid-configuration", provider.issuer);
-        until("the provider answers", async || reqwest::get(&at).await.ok()).await;
+        until("the provider responds", async || reqwest::get(&at).await.ok()).await;
         provider
     }
 }
 
-/// What a browser does: it keeps cookies and follows redirects, and its user fills in forms.
+/// A minimal browser: it keeps cookies, follows redirects and submits forms.
 struct Browser {
     http: Client,
     cookies: BTreeMap<String, String>,
@@ -50,12 +50,12 @@ impl Browser {
         Self { http, cookies: BTreeMap::new(), email }
     }
 
-    /// Signs in; the page's address at the end.
+    /// Signs in, and returns the final URL.
     async fn sign_in(&mut self, control: &Control, to: &str) -> Url {
         let mut url = Url::parse(&format!("{}/v1/auth/oidc?to={to}", control.url)).unwrap();
         let mut form: Option<String> = None;
         for _ in 0..20 {
-            // Before control-api there is no proxy here that takes the path off.
+            // There is no proxy here to strip the path prefix.
             let at = url.as_str().replace("/api/v1/", "/v1/");
             let cookies: Vec<String> = self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
             let method = if form.is_some() { Method::POST } else { Method::GET };
@@ -79,10 +79,10 @@ impl Browser {
             url = url.join(part("action=\"")).unwrap();
             form = Some(format!("prompt={}&login={}&password=x", part("name=\"prompt\" value=\""), self.email));
         }
-        panic!("no end at {url}");
+        panic!("too many redirects, ending at {url}");
     }
 
-    /// The sign-in that the page then has.
+    /// The resulting sign-in of the web UI.
     async fn session(&self, control: &Control) -> Session {
         let cookie = format!("ks_refresh={}", self.cookies["ks_refresh"]);
         let request = control.request(Method::POST, "/v1/auth/refresh?session=cookie").header("x-keystone", "1");
@@ -112,7 +112,7 @@ async fn start(test: &Test) -> (Provider, Control) {
 async fn people_sign_in_with_the_companys_account() {
     let test = Test::start().await;
     test.control.get("/v1/auth/oidc", None).await.is_problem(404, "route-not-found");
-    // Somebody registered with an email that is not theirs, and waits.
+    // An attacker has registered another person's email in advance.
     let waiting = test.control.user("ann").await;
     let key = json!({ "name": "Mine", "scopes": ["streams:write"] });
     test.control.post("/v1/auth/api-keys", Some(&waiting), key).await.is(201);
@@ -131,7 +131,7 @@ async fn people_sign_in_with_the_companys_account() {
     let known = json!({ "email": "ann@example.org", "password": PASSWORD });
     control.post("/v1/auth/login", None, known).await.is_problem(401, "bad-login");
 
-    // The same person again, and somebody new, who runs things.
+    // The same person again, then a new user who is an admin.
     Browser::of("ann@example.org").sign_in(&control, "").await;
     let mut boss = Browser::of("boss@example.org");
     boss.sign_in(&control, "").await;
@@ -145,7 +145,7 @@ async fn people_sign_in_with_the_companys_account() {
 }
 
 #[actix_web::test]
-async fn nobody_signs_in_by_an_email_that_is_not_verified_or_another_browsers_return() {
+async fn an_unverified_email_or_another_browsers_callback_is_rejected() {
     let test = Test::start().await;
     let (provider, control) = start(&test).await;
     test.control.user("new").await;
@@ -165,7 +165,7 @@ async fn nobody_signs_in_by_an_email_that_is_not_verified_or_another_browsers_re
     ]);
     let fresh = fresh.await;
     let page = Browser::of("ann@example.org").sign_in(&fresh, "").await;
-    assert_eq!(page.query(), Some("problem=company-login-failed"), "the provider is not there");
+    assert_eq!(page.query(), Some("problem=company-login-failed"), "the provider is unreachable");
     fresh.stop().await;
     control.stop().await;
     test.stop().await;

@@ -9,7 +9,7 @@ async fn post(control: &Control, who: &Session, path: &str, key: &str, body: &Va
 }
 
 #[actix_web::test]
-async fn a_request_sent_again_gets_the_same_answer_from_any_control() {
+async fn a_repeated_request_gets_the_same_response_from_any_control_api() {
     let test = Test::start().await;
     let other = test.another(&[]).await;
     let (ann, bob) = (test.control.user("ann").await, test.control.user("bob").await);
@@ -24,20 +24,20 @@ async fn a_request_sent_again_gets_the_same_answer_from_any_control() {
     let changed = json!({ "title": "y" });
     post(&other, &ann, "/v1/streams", "k1", &changed).await.is_problem(422, "idempotency-mismatch");
     let theirs = post(&other, &bob, "/v1/streams", "k1", &body).await.is(201);
-    assert_ne!(theirs.body["stream"]["id"], first.body["stream"]["id"], "a key is its user's own");
+    assert_ne!(theirs.body["stream"]["id"], first.body["stream"]["id"], "idempotency keys are per user");
     for bad in ["", &"k".repeat(129)] {
         post(&other, &ann, "/v1/streams", bad, &body).await.is_problem(400, "bad-request");
     }
     let stored =
         test.control.parts.ports.kv.one(kit::kv::Cmd::new("KEYS").arg("ks:idem:*")).await.unwrap().texts().unwrap();
     let stored = test.control.parts.ports.kv.one(kit::kv::Cmd::get(&stored[0])).await.unwrap();
-    assert!(!stored.bytes().unwrap().windows(3).any(|w| w == b"sk_"), "a stream key lies open in Redis");
+    assert!(!stored.bytes().unwrap().windows(3).any(|w| w == b"sk_"), "Redis holds a stream key in plain text");
     other.stop().await;
     test.stop().await;
 }
 
 #[actix_web::test]
-async fn of_requests_at_once_one_is_done() {
+async fn only_one_of_concurrent_duplicates_is_executed() {
     let test = Test::start().await;
     let ann = test.control.user("ann").await;
     let body = json!({ "title": "x" });
@@ -54,7 +54,7 @@ async fn of_requests_at_once_one_is_done() {
 }
 
 #[actix_web::test]
-async fn failures_are_not_kept() {
+async fn failures_are_not_cached() {
     let test = Test::start().await;
     let ann = test.control.user("ann").await;
     post(&test.control, &ann, "/v1/streams", "k", &json!({ "title": "" })).await.is_problem(422, "invalid-value");

@@ -1,4 +1,4 @@
-//! Publishers while Postgres is away, with and without Redis, and what is written down when it is back.
+//! Publishers during a PostgreSQL outage, with and without Redis, and the journal's replay afterwards.
 
 use super::{
     edge::{key_of, new_session},
@@ -28,7 +28,7 @@ fn entry(node: &Node, hook: &Value, at_ms: u64) -> Value {
 }
 
 #[actix_web::test]
-async fn without_postgres_a_stream_stays_at_its_home_and_is_written_down_later() {
+async fn without_postgres_a_stream_stays_at_its_home_and_is_persisted_later() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let two = Node::second(control).await;
@@ -48,10 +48,10 @@ async fn without_postgres_a_stream_stays_at_its_home_and_is_written_down_later()
     assert_eq!(node.hook(control, &node.publish(&admitted, "c2")).await, 0, "the same hook again");
     assert_eq!(node.hook(control, &node.publish(&admitted, "c3")).await, 403, "a replayed ticket");
     assert_eq!(scene.placement().await.unwrap().session, session);
-    assert_eq!(scene.play("rtmp", "v1", "").await, 0, "viewers go on");
+    assert_eq!(scene.play("rtmp", "v1", "").await, 0, "viewers are still admitted");
     control.get(&scene.path(""), None).await.is_problem(503, "dependency-unavailable");
     scene.test.database.open().await;
-    let written = until("it is written down", async || {
+    let written = until("the claim is persisted", async || {
         claim(&scene).await.filter(|(state, _, client)| state == "live" && client.as_deref() == Some("c2"))
     })
     .await;
@@ -65,7 +65,7 @@ async fn without_postgres_a_stream_stays_at_its_home_and_is_written_down_later()
 }
 
 #[actix_web::test]
-async fn without_postgres_a_key_publishes_at_home_only_and_its_end_is_kept_too() {
+async fn without_postgres_a_key_publishes_only_at_home_and_its_end_is_journaled() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let two = Node::second(control).await;
@@ -81,7 +81,7 @@ async fn without_postgres_a_key_publishes_at_home_only_and_its_end_is_kept_too()
     assert_eq!(scene.placement().await, None);
     scene.test.database.open().await;
     let sql = format!("SELECT count(*) FROM broadcasts WHERE stream_id = '{}' AND ended_at IS NOT NULL", scene.stream);
-    until("both are history", async || {
+    until("both broadcasts are in the history", async || {
         (claim(&scene).await?.0 == "free" && count(&scene, &sql).await == 2).then_some(())
     })
     .await;
@@ -89,7 +89,7 @@ async fn without_postgres_a_key_publishes_at_home_only_and_its_end_is_kept_too()
 }
 
 #[actix_web::test]
-async fn a_publisher_let_in_without_postgres_ends_with_the_key_that_let_it_in() {
+async fn a_publisher_admitted_without_postgres_ends_when_its_key_is_revoked() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.test.database.close().await;
@@ -99,14 +99,14 @@ async fn a_publisher_let_in_without_postgres_ends_with_the_key_that_let_it_in() 
     assert_eq!(node.hook(control, &node.publish(&admitted, "c1")).await, 0);
     node.connect("c1", scene.stream.as_str(), true, 1);
     scene.test.database.open().await;
-    until("it is written down", async || claim(&scene).await.filter(|(state, ..)| state == "live")).await;
+    until("the claim is persisted", async || claim(&scene).await.filter(|(state, ..)| state == "live")).await;
     control.post(&scene.path(":rotate-key"), Some(&scene.owner), json!({})).await.is(200);
     node.has_kicked("c1").await;
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_publisher_whose_key_ended_before_it_was_written_down_is_put_out() {
+async fn a_publisher_whose_key_was_revoked_before_replay_is_kicked() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     control.post(&scene.path(":rotate-key"), Some(&scene.owner), json!({})).await.is(200);
@@ -121,7 +121,7 @@ async fn a_publisher_whose_key_ended_before_it_was_written_down_is_put_out() {
 }
 
 #[actix_web::test]
-async fn a_publisher_whose_account_is_disabled_is_put_out_when_postgres_is_back() {
+async fn a_disabled_accounts_publisher_is_kicked_when_postgres_recovers() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let param = format!("?token={}", scene.made.stream_key);
@@ -129,7 +129,7 @@ async fn a_publisher_whose_account_is_disabled_is_put_out_when_postgres_is_back(
     assert_eq!(node.hook(control, &publish("c1")).await, 0);
     assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "c1")).await, 0);
     scene.test.database.run("UPDATE users SET disabled_at = now()").await;
-    assert_eq!(node.hook(control, &publish("c2")).await, 404, "nobody is let in while it can be asked");
+    assert_eq!(node.hook(control, &publish("c2")).await, 404, "rejected while Postgres is available");
     scene.test.database.close().await;
     assert_eq!(node.hook(control, &publish("c3")).await, 0, "from memory");
     node.connect("c3", scene.stream.as_str(), true, 1);
@@ -140,30 +140,30 @@ async fn a_publisher_whose_account_is_disabled_is_put_out_when_postgres_is_back(
 }
 
 #[actix_web::test]
-async fn of_two_publishers_from_an_outage_of_both_stores_the_older_stays() {
+async fn the_older_of_two_publishers_wins_after_an_outage_of_both_stores() {
     let mut scene = Scene::start("public").await;
     let other = scene.test.another(&[]).await;
     scene.node.beat(&other).await;
     scene.test.database.close().await;
     scene.test.redis.kill();
     let (control, node) = (scene.control(), &scene.node);
-    until("Redis is seen away", async || (!control.parts.ports.kv.connected()).then_some(())).await;
+    until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
     let older = scene.edge.admit(control, &scene.stream, node, &scene.key).await;
     assert_eq!(node.hook(control, &node.publish(&older, "old")).await, 0);
     let taken_ms = kit::clock::unix_ms();
     until("a later millisecond", async || (kit::clock::unix_ms() > taken_ms).then_some(())).await;
     let younger = scene.edge.admit(&other, &scene.stream, node, &scene.key).await;
-    assert_eq!(node.hook(&other, &node.publish(&younger, "new")).await, 0, "it cannot know");
+    assert_eq!(node.hook(&other, &node.publish(&younger, "new")).await, 0, "it cannot know of the other publisher");
     for client in ["old", "new"] {
         node.connect(client, scene.stream.as_str(), true, 1);
     }
     scene.test.redis.revive();
     scene.test.database.open().await;
-    until("Postgres answers", async || scene.control().parts.ports.pg.ping().await.ok()).await;
+    until("Postgres responds", async || scene.control().parts.ports.pg.ping().await.ok()).await;
     let back = std::time::Instant::now();
     scene.node.has_kicked("new").await;
     assert!(back.elapsed() < std::time::Duration::from_secs(5), "{:?}", back.elapsed());
-    let held = until("the older has it", async || {
+    let held = until("the older publisher holds the claim", async || {
         claim(&scene).await.filter(|(state, _, client)| state == "live" && client.as_deref() == Some("old"))
     })
     .await;
@@ -173,9 +173,9 @@ async fn of_two_publishers_from_an_outage_of_both_stores_the_older_stays() {
     scene.stop().await;
 }
 
-/// Each control node writes its own journal down when Postgres is back, all at the same moment.
+/// All control-apis replay their own journals at the same time when PostgreSQL recovers.
 #[actix_web::test]
-async fn the_older_stays_also_when_both_are_written_down_at_once() {
+async fn the_older_publisher_wins_when_both_are_replayed_concurrently() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("before").await;
@@ -188,7 +188,7 @@ async fn the_older_stays_also_when_both_are_written_down_at_once() {
         json!({ "entries": [entry(node, &node.publish(&admitted, client), at_ms)] })
     };
     let (younger, older) = (journal("new", now_ms), journal("old", now_ms - 1_000));
-    // Both statements have begun before either is done, and the younger's is the first to have the claim.
+    // Both statements start before either finishes, and the newer publisher gets the claim first.
     let mut holder = scene.test.database.client().await;
     let held = holder.transaction().await.unwrap();
     held.query_typed("SELECT 1 FROM claims FOR UPDATE", &[]).await.unwrap();
@@ -263,7 +263,7 @@ async fn a_claim_is_not_freed_while_its_failover_waits_in_the_journal() {
 }
 
 #[actix_web::test]
-async fn a_journal_handed_in_twice_changes_nothing() {
+async fn replaying_a_journal_twice_changes_nothing() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let now_ms = kit::clock::unix_ms() - 20_000;
@@ -282,7 +282,11 @@ async fn a_journal_handed_in_twice_changes_nothing() {
     ] });
     for _ in 0..2 {
         scene.edge.post(control, "/internal/v1/journal", &begun).await.is(204);
-        assert_eq!(claim(&scene).await, Some(("live".to_owned(), 4, Some("c1".to_owned()))), "judged by its time");
+        assert_eq!(
+            claim(&scene).await,
+            Some(("live".to_owned(), 4, Some("c1".to_owned()))),
+            "expiry is checked against the entry's time"
+        );
     }
     let placed = scene.placement().await.unwrap();
     assert_eq!((placed.epoch, placed.session), (4, first.session));
@@ -305,7 +309,7 @@ async fn a_journal_handed_in_twice_changes_nothing() {
 }
 
 #[actix_web::test]
-async fn without_both_stores_a_token_counts_by_its_signature_and_one_for_once_waits() {
+async fn without_both_stores_a_signature_suffices_except_for_single_use_tokens() {
     let mut scene = Scene::start("public").await;
     let control = scene.control();
     let issue = async |body: Value| control.post(&scene.path("/tokens"), Some(&scene.owner), body).await.is(201).body;
@@ -317,7 +321,7 @@ async fn without_both_stores_a_token_counts_by_its_signature_and_one_for_once_wa
     scene.test.database.close().await;
     scene.test.redis.kill();
     let (control, node) = (scene.control(), &scene.node);
-    until("Redis is seen away", async || (!control.parts.ports.kv.connected()).then_some(())).await;
+    until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
     for (token, wanted) in [(&once, 503), (&revoked, 403), (&good, 0)] {
         let param = format!("?token={}", token["token"].as_str().unwrap());
         let hook = node.body("on_publish", "rtmp", "c1", scene.stream.as_str(), &param);
@@ -325,12 +329,12 @@ async fn without_both_stores_a_token_counts_by_its_signature_and_one_for_once_wa
     }
     scene.test.redis.revive();
     scene.test.database.open().await;
-    until("it is written down", async || claim(&scene).await.filter(|(state, ..)| state == "live")).await;
+    until("the claim is persisted", async || claim(&scene).await.filter(|(state, ..)| state == "live")).await;
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_move_ends_what_is_left_at_the_old_node() {
+async fn a_move_ends_the_sessions_on_the_old_node() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let two = Node::second(control).await;
@@ -348,7 +352,7 @@ async fn a_move_ends_what_is_left_at_the_old_node() {
         node.has_kicked(viewer).await;
     }
     let mut moved = 0;
-    until("both are told", async || {
+    until("both sessions have ended", async || {
         while let Ok(item) = items.try_recv() {
             if let control::event_bus::Item::Event(event) = item
                 && let Event::SessionClosed { reason: proto::session::EndReason::StreamMoved, .. } = &event.event

@@ -80,9 +80,9 @@ async fn edges_are_given_the_outputs_of_live_streams_with_their_keys() {
     let listed = control.get(&path, owner).await.is(200).body["items"][0].clone();
     assert_eq!((&listed["state"], &listed["error"]), (&json!("failed"), &json!("no luck")));
     work(control, &scene.edge, json!([{ "id": made.id, "state": "live", "kbps": 1 }])).await;
-    assert_eq!(control.get(&path, owner).await.body["items"][0]["state"], "failed", "another edge has no say");
+    assert_eq!(control.get(&path, owner).await.body["items"][0]["state"], "failed", "another edge's report is ignored");
 
-    // Under another secret keys open while the former one is known.
+    // After a rotation, keys can be decrypted as long as the previous secret is configured.
     let next = "another secret of 32 bytes or more, for later";
     let rotated = scene.test.another(&[("JWT_SECRET", next), ("JWT_SECRET_PREVIOUS", JWT_SECRET)]).await;
     assert!(work(&rotated, &edge, json!([])).await.contains(&given));

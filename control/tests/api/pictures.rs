@@ -3,7 +3,7 @@
 use super::helpers::{Answer, Control, Session, Test, send, signed};
 use reqwest::Method;
 
-/// The beginning of a PNG: its size is all that is read of it.
+/// A PNG header. Only the dimensions are ever read.
 pub(crate) fn png(width: u32, height: u32, bytes: usize) -> Vec<u8> {
     let size = [width.to_be_bytes(), height.to_be_bytes()].concat();
     let mut picture = [b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR".as_slice(), &size, &[8, 2, 0, 0, 0]].concat();
@@ -16,7 +16,7 @@ pub(crate) async fn put(control: &Control, path: &str, who: Option<&Session>, pi
 }
 
 #[actix_web::test]
-async fn accounts_and_streams_have_pictures_until_they_are_gone() {
+async fn pictures_are_deleted_with_their_account_or_stream() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);
@@ -42,7 +42,7 @@ async fn accounts_and_streams_have_pictures_until_they_are_gone() {
     assert_eq!(control.get("/v1/streamers/ann", None).await.is(200).body["picture"], face);
     assert!(control.get("/v1/auth/me", Some(&bob)).await.is(200).body["picture"].is_null());
 
-    // Another picture has another address, and the one before is gone.
+    // A new picture gets a new URL, and the previous one is deleted.
     let second = put(control, &path, Some(&ann), png(16, 9, 99)).await.is(200).body["picture"].clone();
     assert_ne!(second, first);
     control.get(&at(&first), None).await.is_problem(404, "picture-not-found");

@@ -1,4 +1,4 @@
-//! What other sites show of a link: of public streams their title, streamer and picture, of others nothing.
+//! Link previews show the title, streamer and picture of public streams, and nothing of others.
 use crate::helpers::{Control, Session, Test, send};
 use reqwest::Method;
 use serde_json::json;
@@ -34,7 +34,7 @@ async fn a_public_stream_has_a_preview_and_a_frame() {
     ] {
         assert!(page.contains(&line), "{line}\n{page}");
     }
-    assert!(!page.contains(".jpg"), "who is not live has no picture");
+    assert!(!page.contains(".jpg"), "an offline stream has no thumbnail");
     test.database.run(&super::streams::claim(&id)).await;
     let picture = format!("<meta property=\"og:image\" content=\"https://live.example.org/live/{id}.jpg\">");
     assert!(preview().await.contains(&picture));
@@ -51,7 +51,7 @@ async fn a_public_stream_has_a_preview_and_a_frame() {
 }
 
 #[actix_web::test]
-async fn streams_that_are_not_public_are_as_absent_as_unknown_ones() {
+async fn non_public_streams_are_indistinguishable_from_unknown_ones() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -60,7 +60,7 @@ async fn streams_that_are_not_public_are_as_absent_as_unknown_ones() {
     let hidden = [titled(control, &ann, "unlisted").await, titled(control, &ann, "private").await, deleted];
     let detail = control.get("/v1/streams/nosuchstream/preview", None).await.body["detail"].clone();
     for id in hidden {
-        // Their owner's own sign-in changes nothing: a preview is for everybody in the chat.
+        // Even for the signed-in owner, because a preview is shown to everyone in the chat.
         for who in [None, Some(&ann)] {
             let page = control.get(&format!("/v1/streams/{id}/preview"), who).await;
             assert_eq!(page.is_problem(404, "stream-not-found").body["detail"], detail);

@@ -1,4 +1,4 @@
-//! A stream that becomes private: whom only its visibility let in is out, whoever admitted them and whatever is away at that moment.
+//! Making a stream private disconnects viewers without a token, wherever they were admitted and even during an outage.
 
 use super::{
     edge::new_session,
@@ -21,7 +21,7 @@ async fn make_private(scene: &Scene) {
     scene.control().patch(&scene.path(""), Some(&scene.owner), body).await.is(200);
 }
 
-/// The node's names of the viewers that have sessions.
+/// The node's client ids of the viewers that have sessions.
 async fn viewers(scene: &Scene) -> Vec<String> {
     let list = scene.control().get(&scene.path("/sessions?role=play"), Some(&scene.owner)).await.is(200).body;
     let name = |item: &Value| item["client_id"].as_str().unwrap().to_owned();
@@ -35,7 +35,7 @@ fn show(node: &Node, scene: &Scene, clients: &[&str]) {
 }
 
 #[actix_web::test]
-async fn strangers_are_out_at_once_and_whoever_showed_a_token_stays() {
+async fn anonymous_viewers_are_kicked_at_once_and_token_holders_stay() {
     let scene = Scene::start("public").await;
     let issue = json!({ "action": "play" });
     let issued = scene.control().post(&scene.path("/tokens"), Some(&scene.owner), issue).await.is(201).body;
@@ -54,21 +54,25 @@ async fn strangers_are_out_at_once_and_whoever_showed_a_token_stays() {
     for client in ["by-edge", "direct", "direct-with-junk"] {
         scene.node.has_kicked(client).await;
     }
-    assert_eq!(scene.node.kicked().len(), 3, "neither the publisher nor who showed a token");
+    assert_eq!(scene.node.kicked().len(), 3, "the publisher and token holders are not kicked");
 
-    assert_eq!(admitted(&scene, "late", Some(Credential::Open)).await, 401, "admitted while the change was on its way");
+    assert_eq!(
+        admitted(&scene, "late", Some(Credential::Open)).await,
+        401,
+        "admitted before the change reached the edge"
+    );
     assert_eq!(admitted(&scene, "late", Some(token)).await, 0);
-    assert_eq!(admitted(&scene, "open-edge", None).await, 0, "an open edge lets anybody in");
+    assert_eq!(admitted(&scene, "open-edge", None).await, 0, "an open edge admits everyone");
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn a_change_that_nobody_carried_out_is_caught_up() {
+async fn an_interrupted_change_is_completed_later() {
     let scene = Scene::start("public").await;
     scene.live("c1").await;
     assert_eq!(admitted(&scene, "v1", Some(Credential::Open)).await, 0);
     show(&scene.node, &scene, &["v1"]);
-    // As by a control-api that ended behind its commit.
+    // As if a control-api had crashed right after its commit.
     scene.test.database.run("UPDATE streams SET visibility = 'private', updated_at = now()").await;
     scene.node.has_kicked("v1").await;
     assert!(!scene.node.kicked().contains(&"c1".to_owned()));
@@ -76,20 +80,20 @@ async fn a_change_that_nobody_carried_out_is_caught_up() {
 }
 
 #[actix_web::test]
-async fn without_redis_strangers_are_out_too_and_redis_learns_it_when_it_is_back() {
+async fn anonymous_viewers_are_kicked_without_redis_which_is_updated_later() {
     let mut scene = Scene::start("public").await;
     scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     show(&scene.node, &scene, &["v1"]);
-    // What it holds now it holds again when it is back.
+    // Redis restores this snapshot when it restarts.
     scene.control().parts.ports.kv.one(kit::kv::Cmd::new("SAVE")).await.unwrap();
     scene.test.redis.kill();
-    until("Redis is seen away", async || (!scene.control().parts.ports.kv.connected()).then_some(())).await;
+    until("the Redis outage is detected", async || (!scene.control().parts.ports.kv.connected()).then_some(())).await;
     make_private(&scene).await;
     scene.node.has_kicked("v1").await;
     scene.test.redis.revive();
     let key = proto::keys::stream(&scene.stream);
-    until("Redis knows the stream as private", async || {
+    until("Redis has the stream as private", async || {
         let cached: proto::fleet::StreamCache = scene.control().parts.ports.kv.json(&key).await.ok()??;
         (cached.visibility == Visibility::Private).then_some(())
     })

@@ -1,4 +1,4 @@
-//! What people change of their own account, and its end.
+//! Editing and deleting one's own account.
 use crate::{
     accounts::{OTHER, code_for, login, refresh},
     edge::key_of,
@@ -16,7 +16,7 @@ async fn delete(control: &Control, who: &Session, password: &str) -> Answer {
 }
 
 #[actix_web::test]
-async fn a_name_changes_at_once_and_an_email_by_the_password() {
+async fn changing_the_email_requires_the_password_but_the_name_does_not() {
     let test = Test::start().await;
     let control = &test.control;
     let (here, root) = (control.user("ann").await, control.admin("root").await);
@@ -51,7 +51,7 @@ async fn a_name_changes_at_once_and_an_email_by_the_password() {
 }
 
 #[actix_web::test]
-async fn an_account_goes_with_its_streams_keys_and_tokens() {
+async fn deleting_an_account_deletes_its_streams_keys_and_tokens() {
     let scene = Scene::start("public").await;
     let (control, owner, node) = (scene.control(), &scene.owner, &scene.node);
     let root = control.admin("root").await;
@@ -87,24 +87,24 @@ async fn an_account_goes_with_its_streams_keys_and_tokens() {
     };
     assert_eq!(log(format!("user/{}", owner.token.user.id)).await, "user.delete");
     assert_eq!(log(format!("stream/{}", scene.stream)).await, "stream.delete");
-    // The email is free again, and whoever takes it gets nothing of what was there.
+    // The email is available again, and its next owner inherits nothing.
     let again = control.user("owner").await;
     assert_eq!(control.get("/v1/streams?owner=me", Some(&again)).await.is(200).body["items"], json!([]));
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn the_last_admin_stays() {
+async fn the_last_admin_cannot_be_deleted() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, root) = (control.admin("ann").await, control.admin("root").await);
-    // Both at once: one of them has to stay.
+    // With concurrent deletions, one admin must remain.
     let (first, second) = futures_util::join!(delete(control, &ann, PASSWORD), delete(control, &root, PASSWORD));
     let (gone, stays, left) = if first.status == 204 { (first, second, &root) } else { (second, first, &ann) };
     gone.is(204);
     stays.is_problem(409, "last-admin");
     control.get("/v1/users", Some(left)).await.is(200);
-    // One who is disabled could not help.
+    // A disabled admin does not count.
     let other = control.admin("other").await;
     let path = format!("/v1/users/{}", other.token.user.id);
     control.patch(&path, Some(left), json!({ "disabled": true })).await.is(200);

@@ -44,7 +44,7 @@ impl Scene {
         self.control().get(&self.path("/recordings"), None).await.is(200).read::<Page<Recording>>().items
     }
 
-    /// Has an edge ask until it is given the stream's recording with a task.
+    /// Polls as an edge until it is assigned this task for the stream's recording.
     async fn given(&self, edge: &Edge, task: RecordingTask) -> RecordingWork {
         until("the edge has it", async || {
             work(self.control(), edge, json!({})).await.into_iter().find(|work| work.task == task)
@@ -78,7 +78,7 @@ async fn a_broadcast_is_recorded_by_one_edge_until_another_takes_it() {
     assert_eq!(work(control, &scene.edge, json!({})).await, [], "it is another edge's");
     assert_eq!(scene.recordings().await[0].state, RecordingState::Recording);
 
-    // The encoder reconnects: the recording goes on.
+    // The encoder reconnects, and the recording continues.
     scene.node.hook(control, &scene.node.unpublish(&scene.stream, "pub1")).await;
     scene.live("pub2").await;
     assert_eq!(scene.recordings().await.len(), 1);
@@ -90,7 +90,7 @@ async fn a_broadcast_is_recorded_by_one_edge_until_another_takes_it() {
     scene.ends("pub2").await;
     let id = scene.given(&scene.edge, RecordingTask::Finish).await.id;
     let finished = json!({ "finished": [{ "id": id, "duration_ms": 61_000, "bytes": 7, "gaps": 1 }] });
-    assert_eq!(work(control, &other, finished.clone()).await, [], "an edge that lost it has no say");
+    assert_eq!(work(control, &other, finished.clone()).await, [], "a report from an edge without the lease is ignored");
     assert_eq!(scene.recordings().await[0].state, RecordingState::Saving);
     assert_eq!(work(control, &scene.edge, finished).await, []);
     let ready = scene.recordings().await.remove(0);

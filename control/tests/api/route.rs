@@ -11,14 +11,18 @@ use proto::{
 use serde_json::json;
 
 #[actix_web::test]
-async fn a_stream_is_where_it_is_and_would_be_where_it_would_be() {
+async fn the_route_shows_the_current_and_the_hypothetical_placement() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let two = Node::second(control).await;
     let held = control.parts.ports.health.hold().await;
     let path = scene.path("/route");
     let plain = control.get(&path, Some(&scene.owner)).await.is(200).body;
-    assert_eq!(plain, json!({ "stream": scene.stream, "placement": null }), "without explain nothing else");
+    assert_eq!(
+        plain,
+        json!({ "stream": scene.stream, "placement": null }),
+        "there are no other fields without explain"
+    );
     let learn =
         |at: u64, members| assert!(control.parts.ports.fleet.learn(Membership { version: LATER + at, members }));
     let (one, up) = (&scene.node, NodeState::Up);
@@ -63,7 +67,7 @@ async fn a_stream_is_where_it_is_and_would_be_where_it_would_be() {
 }
 
 #[actix_web::test]
-async fn what_is_explained_is_what_a_reservation_gets() {
+async fn the_explanation_matches_the_actual_reservation() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let two = Node::second(control).await;
@@ -92,7 +96,7 @@ async fn what_is_explained_is_what_a_reservation_gets() {
 }
 
 #[actix_web::test]
-async fn owners_see_their_own_and_nothing_is_shown_of_what_never_was() {
+async fn owners_see_their_own_routes_and_unknown_streams_have_none() {
     let scene = Scene::start("private").await;
     let control = scene.control();
     let (admin, other) = (control.admin("admin").await, control.user("other").await);

@@ -1,4 +1,4 @@
-//! The cluster's secrets: made once, published, rotated.
+//! Generation, publication and rotation of the cluster's secrets.
 use crate::helpers::{JWT_SECRET, Test, settings, until};
 use control::{
     app::App,
@@ -18,7 +18,7 @@ async fn published(test: &Test) -> PublishedSecrets {
 }
 
 #[actix_web::test]
-async fn several_migrations_at_once_make_one_set_of_secrets() {
+async fn concurrent_migrations_create_one_set_of_secrets() {
     kit::tls::install_provider();
     let database = crate::helpers::Database::empty().await;
     let redis = TestRedis::start();
@@ -34,7 +34,7 @@ async fn several_migrations_at_once_make_one_set_of_secrets() {
 }
 
 #[actix_web::test]
-async fn another_jwt_secret_does_not_start() {
+async fn startup_fails_with_a_different_jwt_secret() {
     let test = Test::start().await;
     let other = [("JWT_SECRET", "a secret that sealed nothing here, at all")];
     let error = App::build(settings(&test.database.url, &test.redis.url(), &other)).await.unwrap_err();
@@ -43,7 +43,7 @@ async fn another_jwt_secret_does_not_start() {
 }
 
 #[actix_web::test]
-async fn rotation_overlaps_and_ends_nothing() {
+async fn rotation_overlaps_and_invalidates_nothing() {
     let test = Test::start().await;
     let ports = &test.control.parts.ports;
     let ann = test.control.user("ann").await;
@@ -60,7 +60,7 @@ async fn rotation_overlaps_and_ends_nothing() {
     let again = rotate(&ports.pg, &sealer, Kind::Cluster, true).await;
     assert!(matches!(again, Err(RotateError::Pending)), "{again:?}");
 
-    // Told to everybody, not in use yet.
+    // Published, but not active yet.
     ports.secrets.load().await.unwrap();
     publish(&ports.kv, &ports.secrets.get().unwrap()).await.unwrap();
     let sent = published(&test).await;

@@ -1,4 +1,4 @@
-//! The session table over HTTP: who sees what, pages, kicks.
+//! The session table over HTTP: access, pagination and kicks.
 
 use super::{edge::new_session, media::Scene};
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ fn ids(page: &Value) -> Vec<&str> {
 }
 
 #[actix_web::test]
-async fn owners_see_their_streams_sessions_and_strangers_none() {
+async fn owners_see_their_streams_sessions_and_other_users_none() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     let admitted = scene.live("c1").await;
@@ -25,7 +25,7 @@ async fn owners_see_their_streams_sessions_and_strangers_none() {
     let rest = control.get(&scene.path(&rest), owner).await.is(200).body;
     assert_eq!((ids(&rest).len(), rest.get("next_cursor")), (1, None));
     assert!(!ids(&viewers).contains(&ids(&rest)[0]));
-    assert_eq!(viewers["items"][0]["ip"], "192.0.2.7", "addresses are the owner's to see");
+    assert_eq!(viewers["items"][0]["ip"], "192.0.2.7", "the owner may see addresses");
 
     let stranger = control.user("stranger").await;
     let on = async |node: &str| control.get(&format!("/v1/sessions?node={node}"), owner).await;
@@ -50,7 +50,7 @@ async fn owners_see_their_streams_sessions_and_strangers_none() {
 }
 
 #[actix_web::test]
-async fn bad_queries_are_named() {
+async fn invalid_query_parameters_are_named() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
     control.get("/v1/sessions?limit=0", owner).await.is_problem(422, "invalid-value");
@@ -88,7 +88,7 @@ async fn a_kick_ends_a_viewer_and_a_publisher() {
     scene.stop().await;
 }
 
-/// The page that published it asks for that before it goes live again by itself.
+/// The publishing page checks for a kick before it reconnects automatically.
 #[actix_web::test]
 async fn a_kick_right_after_a_publisher_was_lost_counts() {
     let scene = Scene::start("public").await;
@@ -105,14 +105,14 @@ async fn a_kick_right_after_a_publisher_was_lost_counts() {
 }
 
 #[actix_web::test]
-async fn a_viewer_that_leaves_is_counted_out() {
+async fn a_viewer_that_leaves_is_no_longer_counted() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("c1").await;
     for client in ["v1", "v2"] {
         assert_eq!(scene.play("rtmp", client, "").await, 0);
     }
-    // RTMP tells the end twice.
+    // RTMP reports the end twice.
     for action in ["on_stop", "on_close"] {
         assert_eq!(node.hook(control, &node.body(action, "rtmp", "v1", scene.stream.as_str(), "")).await, 0);
     }

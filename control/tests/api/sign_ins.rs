@@ -1,4 +1,4 @@
-//! Where people are signed in, and how they end it.
+//! Listing and ending sign-ins.
 use crate::{
     accounts::refresh,
     helpers::{Control, PASSWORD, Session, Test, send},
@@ -20,7 +20,7 @@ async fn by_phone(control: &Control, email: &str) -> Session {
 }
 
 #[actix_web::test]
-async fn each_sign_in_is_listed_and_ends_by_itself() {
+async fn each_sign_in_is_listed_and_can_be_ended_individually() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);
@@ -30,10 +30,10 @@ async fn each_sign_in_is_listed_and_ends_by_itself() {
     let (on_phone, here) = (&found[0], &found[1]);
     assert_eq!((&on_phone["current"], &here["current"]), (&json!(false), &json!(true)));
     assert_eq!([&on_phone["browser"], &on_phone["system"], &on_phone["ip"]], ["Safari", "iOS", "127.0.0.1"]);
-    assert_eq!(here.get("browser"), None, "the tests' own client names none");
+    assert_eq!(here.get("browser"), None, "the test client identifies no browser");
     assert_eq!(list(control, &phone).await[0]["current"], true);
 
-    // Renewed by another program: the list follows.
+    // A refresh from another user agent updates the list.
     let body = json!({ "refresh_token": phone.token.refresh_token });
     let request = control.request(Method::POST, "/v1/auth/refresh").header(header::USER_AGENT, "curl/8.14.1");
     let phone = Session { email: phone.email.clone(), token: send(request.json(&body)).await.is(200).read() };
@@ -51,7 +51,7 @@ async fn each_sign_in_is_listed_and_ends_by_itself() {
     refresh(control, &phone).await.is_problem(401, "refresh-invalid");
     control.post("/v1/streams", Some(&phone), json!({ "title": "More" })).await.is_problem(401, "unauthenticated");
     assert_eq!(list(control, &ann).await.len(), 1);
-    // What was stored for the list goes with the sign-in.
+    // The listed details are erased when the sign-in ends.
     let left = "SELECT count(*) FROM refresh_families WHERE revoked_at IS NOT NULL AND coalesce(browser, system, ip::text) IS NOT NULL";
     let client = test.database.client().await;
     assert_eq!(client.query_typed_one(left, &[]).await.unwrap().get::<_, i64>(0), 0);
@@ -60,7 +60,7 @@ async fn each_sign_in_is_listed_and_ends_by_itself() {
 }
 
 #[actix_web::test]
-async fn all_others_end_at_once() {
+async fn all_other_sign_ins_can_be_ended_at_once() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);

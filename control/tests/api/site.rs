@@ -1,4 +1,4 @@
-//! What the page is called and looks like.
+//! The web UI's name and branding.
 use crate::helpers::Test;
 use reqwest::Method;
 use serde_json::json;
@@ -31,7 +31,7 @@ async fn the_page_has_the_name_color_logo_and_panel_of_the_settings() {
     assert!(answer.headers()["content-security-policy"].to_str().unwrap().contains("sandbox"));
     assert_eq!(answer.bytes().await.unwrap(), std::fs::read(logo).unwrap());
 
-    // Links that are shown elsewhere carry the name too.
+    // Link previews include the name too.
     let ann = control.user("ann").await;
     let made =
         control.post("/v1/streams", Some(&ann), json!({ "title": "Tide", "visibility": "public" })).await.is(201);

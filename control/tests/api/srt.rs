@@ -49,7 +49,7 @@ async fn second_node_failure_under_a_stream_names_it() {
     scene.test.database.run("UPDATE node_failures SET at = now() - interval '6 minutes'").await;
     assert!(fail("a").await.is_empty() && fail("a").await.is_empty());
     let events = fail("b").await;
-    assert_eq!(fail("b").await, events, "a repeated report is no new event");
+    assert_eq!(fail("b").await, events, "a repeated report creates no event");
     let [event] = &events[..] else { panic!("{events:?}") };
     assert_eq!(
         [&event["stream"], &event["session"], &event["nodes"]],

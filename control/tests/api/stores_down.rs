@@ -1,4 +1,4 @@
-//! Postgres or Redis away, and back.
+//! Outages and recovery of PostgreSQL and Redis.
 use crate::{
     helpers::{PASSWORD, Test, until},
     media::Scene,
@@ -8,7 +8,7 @@ use proto::{api::IssuedToken, keys};
 use serde_json::json;
 
 #[actix_web::test]
-async fn without_postgres_503_and_then_all_is_well_again() {
+async fn requests_fail_with_503_until_postgres_recovers() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -24,15 +24,15 @@ async fn without_postgres_503_and_then_all_is_well_again() {
         .is_problem(503, "dependency-unavailable");
     control.post("/v1/streams", Some(&ann), json!({ "title": "x" })).await.is_problem(503, "dependency-unavailable");
     control.get("/healthz", None).await.is(200);
-    until("only Postgres is away", async || {
+    until("only Postgres is unavailable", async || {
         let ready = control.get("/readyz", None).await.is(503).body;
         (ready["postgres"] == "unavailable" && ready["redis"] == "ok").then_some(())
     })
     .await;
-    // What an orchestrator asks: hooks and cached reads go on without Postgres.
+    // An orchestrator's readiness probe passes, because hooks and cached reads work without PostgreSQL.
     control.get("/readyz?only=secrets,sessions", None).await.is(200);
     control.get("/readyz?only=secrets,nothing", None).await.is_problem(400, "bad-request");
-    // The directory was asked for before, so it is still shown.
+    // The directory was requested earlier, so it is served from the cache.
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
     control.get("/v1/streams", None).await.is(200);
     assert!(control.metric("keystone_control_stale_answers_total").await >= 1.0);
@@ -43,13 +43,13 @@ async fn without_postgres_503_and_then_all_is_well_again() {
 }
 
 #[actix_web::test]
-async fn without_redis_the_api_goes_on_and_limits_still_bite() {
+async fn without_redis_the_api_works_and_rate_limits_still_apply() {
     let mut test = Test::start().await;
     let ann = test.control.user("ann").await;
     let id = test.control.stream(&ann, "public").await.stream.id;
     test.redis.kill();
     let control = &test.control;
-    until("Redis is seen away", async || (!control.parts.ports.kv.connected()).then_some(())).await;
+    until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
     let body = json!({ "action": "publish" });
     let issued: IssuedToken = control.post(&format!("/v1/streams/{id}/tokens"), Some(&ann), body).await.is(201).read();
     control.get("/v1/streams", None).await.is(200);
@@ -68,7 +68,7 @@ async fn without_redis_the_api_goes_on_and_limits_still_bite() {
     assert!(control.metric("keystone_control_rate_limit_fallback_total{limit=\"login\"}").await >= 20.0);
     assert!(control.metric("keystone_control_redis_skipped_total{kind=\"token\"}").await >= 1.0);
 
-    // What Redis missed it is told when it is back.
+    // Redis gets the missed writes when it recovers.
     test.redis.revive();
     let kv = &test.control.parts.ports.kv;
     until("the token is in Redis", async || {
@@ -80,7 +80,7 @@ async fn without_redis_the_api_goes_on_and_limits_still_bite() {
 }
 
 #[actix_web::test]
-async fn a_redis_that_fell_back_in_time_gives_no_revoked_or_used_right_back() {
+async fn a_redis_rollback_restores_no_revoked_or_spent_credential() {
     let mut scene = Scene::start("private").await;
     let (control, node) = (scene.control(), &scene.node);
     let issue = async |body| -> IssuedToken {
@@ -92,13 +92,15 @@ async fn a_redis_that_fell_back_in_time_gives_no_revoked_or_used_right_back() {
     let other = control.stream(&scene.owner, "public").await;
     let by_key = format!("?token={}", other.stream_key);
     let publish = node.body("on_publish", "rtmp", "c2", other.stream.id.as_str(), &by_key);
-    assert_eq!(node.hook(control, &publish).await, 0, "and now Redis knows the key");
+    assert_eq!(node.hook(control, &publish).await, 0, "this caches the key in Redis");
     assert_eq!(node.hook(control, &node.unpublish(&other.stream.id, "c2")).await, 0);
-    // Seen whole by the job that fills it, behind the last token.
+    // Waits until the refill job has seen Redis complete after the last token was issued.
     let issued_ms = kit::clock::unix_ms() + 1_000;
     let whole = &control.parts.jobs.reconciler.complete_ms;
-    until("Redis is whole", async || (whole.load(std::sync::atomic::Ordering::Relaxed) > issued_ms).then_some(()))
-        .await;
+    until("Redis is seen as complete", async || {
+        (whole.load(std::sync::atomic::Ordering::Relaxed) > issued_ms).then_some(())
+    })
+    .await;
     control.parts.ports.kv.one(Cmd::new("SAVE")).await.unwrap();
 
     let play = async |scene: &Scene, client, token: &IssuedToken| {
@@ -118,13 +120,11 @@ async fn a_redis_that_fell_back_in_time_gives_no_revoked_or_used_right_back() {
         (!listed.is_nil() && gone.is_nil()).then_some(())
     })
     .await;
-    until("Redis is whole again", async || {
-        (kv.one(Cmd::get(keys::FILLED)).await.ok()?.text() == Some("1")).then_some(())
-    })
-    .await;
+    until("Redis is refilled", async || (kv.one(Cmd::get(keys::FILLED)).await.ok()?.text() == Some("1")).then_some(()))
+        .await;
     assert_eq!(play(&scene, "v2", &revoked).await, 403);
-    assert_eq!(play(&scene, "v2", &used).await, 403, "nobody can know any more whether it was used");
+    assert_eq!(play(&scene, "v2", &used).await, 403, "it is no longer known whether it was used");
     assert_eq!(play(&scene, "v2", &good).await, 0);
-    assert_eq!(node.hook(control, &publish).await, 403, "a key that was rotated away");
+    assert_eq!(node.hook(control, &publish).await, 403, "a rotated key");
     scene.stop().await;
 }

@@ -9,7 +9,7 @@ async fn handle(test: &Test, who: &Session) -> String {
 }
 
 #[actix_web::test]
-async fn every_account_has_a_handle_of_its_own_from_its_name() {
+async fn every_account_gets_a_unique_handle_from_its_name() {
     let test = Test::start().await;
     for (name, wanted) in [
         ("Zoë M.", "zoe-m"),
@@ -28,7 +28,7 @@ async fn every_account_has_a_handle_of_its_own_from_its_name() {
 }
 
 #[actix_web::test]
-async fn a_handle_changes_and_the_one_before_still_leads_there() {
+async fn the_previous_handle_still_resolves_after_a_change() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);
@@ -45,7 +45,7 @@ async fn a_handle_changes_and_the_one_before_still_leads_there() {
     change(&bob, "ann").await.is_problem(409, "handle-taken");
     change(&ann, "ann-live").await.is(200);
     shown("ann").await.is(200);
-    // Only the last one is kept, and not for ever.
+    // Only the most recent one is kept, and it expires.
     change(&ann, "ann-3").await.is(200);
     shown("ann").await.is_problem(404, "user-not-found");
     change(&bob, "ann").await.is(200);
@@ -117,7 +117,7 @@ async fn a_page_shows_what_is_public_and_nothing_else() {
     assert!(!shown.to_string().contains("hidden"), "{shown}");
 
     control.patch(&path, Some(&ann), json!({ "title": "Next one" })).await.is(200);
-    assert!(control.get(&path, None).await.body["starts_at"].is_string(), "what is absent stays");
+    assert!(control.get(&path, None).await.body["starts_at"].is_string(), "an omitted field is unchanged");
     control.patch(&path, Some(&ann), json!({ "starts_at": null })).await.is(200);
     assert_eq!(titles(&page().await.body["scheduled"]), [""; 0]);
     test.database.run("UPDATE users SET disabled_at = now()").await;

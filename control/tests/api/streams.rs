@@ -73,7 +73,7 @@ async fn bad_names_and_bodies_are_refused() {
 }
 
 #[actix_web::test]
-async fn lists_have_pages() {
+async fn lists_are_paginated() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, root) = (control.user("ann").await, control.admin("root").await);
@@ -90,7 +90,7 @@ async fn lists_have_pages() {
         path = format!("/v1/streams?owner=me&limit=2&cursor={cursor}");
     }
     assert_eq!(found, ids);
-    assert_eq!(control.get("/v1/streams", None).await.is(200).body["items"], json!([]), "nobody is live");
+    assert_eq!(control.get("/v1/streams", None).await.is(200).body["items"], json!([]), "no stream is live");
     control.get("/v1/streams?owner=me", None).await.is_problem(401, "unauthenticated");
     control.get("/v1/streams?owner=all", Some(&ann)).await.is_problem(403, "forbidden");
     let all = control.get("/v1/streams?owner=all", Some(&root)).await.is(200);
@@ -104,9 +104,9 @@ async fn lists_have_pages() {
     test.stop().await;
 }
 
-/// A cursor is a text that anybody can write: what no list ever gave is refused before Postgres sees it.
+/// Clients can forge cursors, so invalid ones must be rejected before they reach PostgreSQL.
 #[actix_web::test]
-async fn no_cursor_upsets_the_database() {
+async fn invalid_cursors_never_reach_the_database() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, root) = (control.user("ann").await, control.admin("root").await);
@@ -126,7 +126,7 @@ async fn no_cursor_upsets_the_database() {
     let cursors = [
         json!({ "t": 0, "i": "\0" }),
         json!({ "t": 0, "i": "" }),
-        // A time that Postgres cannot hold, and one that is none.
+        // A time outside PostgreSQL's range, and an invalid one.
         json!({ "t": -300_000_000_000_000_000_i64, "i": id }),
         json!({ "t": i64::MAX, "i": id }),
         json!("\0"),
@@ -242,12 +242,12 @@ async fn keys_rotate_with_overlap() {
         control.parts.ports.kv.json(&keys::stream_key(&first.hash())).await.unwrap().unwrap();
     assert_eq!(cached.stream, made.stream.id);
 
-    // No body: no overlap, and what was in its overlap ends too.
+    // Without a body there is no overlap, and keys in an earlier overlap expire too.
     send(signed(control.request(Method::POST, &path), Some(&ann))).await.is(200);
     assert!(valid(&first).await.is_none() && valid(&second).await.is_none());
     let cached: proto::fleet::KeyCache =
         control.parts.ports.kv.json(&keys::stream_key(&first.hash())).await.unwrap().unwrap();
-    assert!(cached.expires_at.unwrap() <= kit::clock::unix(), "whoever read it before cannot write it again");
+    assert!(cached.expires_at.unwrap() <= kit::clock::unix(), "an earlier reader cannot cache it as valid again");
     test.stop().await;
 }
 

@@ -104,7 +104,7 @@ async fn a_play_token_shows_the_private_stream_that_it_plays() {
 }
 
 #[actix_web::test]
-async fn a_deleted_stream_takes_its_tokens_with_it() {
+async fn deleting_a_stream_revokes_its_tokens() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -143,7 +143,7 @@ async fn bad_requests_for_tokens() {
 }
 
 #[actix_web::test]
-async fn a_revocation_is_carried_out_to_its_end_though_the_client_hangs_up() {
+async fn a_revocation_completes_although_the_client_disconnects() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
@@ -157,8 +157,10 @@ async fn a_revocation_is_carried_out_to_its_end_though_the_client_hangs_up() {
     assert!(cut.is_err(), "{cut:?}");
     blocker.batch_execute("COMMIT").await.unwrap();
     let key = keys::token(&issued.info.id);
-    until("Redis is told", async || control.parts.ports.kv.one(Cmd::get(&key)).await.unwrap().is_nil().then_some(()))
-        .await;
+    until("Redis has the revocation", async || {
+        control.parts.ports.kv.one(Cmd::get(&key)).await.unwrap().is_nil().then_some(())
+    })
+    .await;
     test.stop().await;
 }
 

@@ -11,7 +11,7 @@ async fn login(control: &Control, code: Option<&str>) -> Answer {
 }
 
 #[actix_web::test]
-async fn a_code_is_asked_for_and_counts_once() {
+async fn a_code_is_required_and_works_only_once() {
     let test = Test::start().await;
     let (control, path) = (&test.control, "/v1/auth/totp");
     let ann = control.user("ann").await;
@@ -36,7 +36,7 @@ async fn a_code_is_asked_for_and_counts_once() {
     login(control, Some(&next)).await.is(200);
     login(control, Some(&next)).await.is_problem(403, "wrong-code");
 
-    // Who lost their phone gets a link from an administrator.
+    // A user who lost their phone gets a link from an administrator.
     let admin = control.admin("admin").await;
     let id = ann.token.user.id;
     let reset = control.post(&format!("/v1/users/{id}:reset-password"), Some(&admin), json!({})).await.is(200).body;

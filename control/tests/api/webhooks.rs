@@ -20,7 +20,7 @@ use std::{
     time::Duration,
 };
 
-/// What a request of a webhook had, and what it was answered.
+/// A received webhook request, and its response.
 #[derive(Debug, Clone)]
 struct Got {
     id: String,
@@ -30,7 +30,7 @@ struct Got {
     status: u16,
 }
 
-/// Which request this is, of all: its answer, and how long that takes.
+/// Maps a request's index to its response status and delay.
 type Habit = fn(usize) -> (u16, Duration);
 
 struct Receiver {
@@ -132,7 +132,7 @@ async fn a_streams_events_arrive_signed_and_in_order() {
         assert_eq!(got.signatures, [signature(&made.secret, &got.signed)]);
     }
 
-    // With another secret, both count for a day.
+    // After a rotation, both secrets are valid for a day.
     let path = format!("/v1/webhooks/{}", made.webhook.id);
     let rotated: NewWebhook =
         control.post(&format!("{path}:rotate-secret"), Some(&admin), json!({})).await.is(200).read();
@@ -142,9 +142,9 @@ async fn a_streams_events_arrive_signed_and_in_order() {
     assert_eq!(last.body["type"], "webhook.test");
     assert_eq!(last.signatures, [&rotated.secret, &made.secret].map(|secret| signature(secret, &last.signed)));
 
-    // What arrived is listed; sent again, it keeps its id.
+    // Deliveries are listed, and a replayed event keeps its id.
     let list = async || control.get(&format!("{path}/deliveries?limit=2"), Some(&admin)).await.is(200).body;
-    until("it is written down", async || (list().await["items"][0]["state"] == "delivered").then_some(())).await;
+    until("the delivery is stored", async || (list().await["items"][0]["state"] == "delivered").then_some(())).await;
     let page = list().await;
     assert_eq!((&page["items"][0]["id"], &page["items"][0]["status"]), (&json!(last.id), &json!(204)));
     let cursor = page["next_cursor"].as_str().unwrap();
@@ -160,7 +160,7 @@ async fn a_streams_events_arrive_signed_and_in_order() {
 }
 
 #[actix_web::test]
-async fn who_asks_for_viewers_hears_of_each_without_the_address() {
+async fn viewer_events_go_to_subscribers_without_the_address() {
     let scene = Scene::start("public").await;
     let (control, receiver) = (scene.control(), Receiver::start(0, FINE));
     let admin = control.admin("admin").await;
@@ -187,7 +187,7 @@ async fn who_asks_for_viewers_hears_of_each_without_the_address() {
 }
 
 #[actix_web::test]
-async fn a_viewer_who_comes_and_leaves_is_two_events_in_order() {
+async fn a_viewer_joining_and_leaving_gives_two_ordered_events() {
     let scene = Scene::start("public").await;
     let (control, receiver) = (scene.control(), Receiver::start(0, FINE));
     let admin = control.admin("admin").await;
@@ -208,7 +208,7 @@ async fn a_viewer_who_comes_and_leaves_is_two_events_in_order() {
 }
 
 #[actix_web::test]
-async fn media_nodes_that_come_and_fail_are_events_too() {
+async fn nodes_joining_and_failing_produce_events() {
     let test = Test::start().await;
     let (control, receiver) = (&test.control, Receiver::start(0, FINE));
     let admin = control.admin("admin").await;
@@ -253,7 +253,7 @@ async fn private_networks_and_bad_input_are_refused() {
     let changed: Webhook =
         control.patch(&path, Some(&admin), json!({ "events": ["node.down"], "enabled": false })).await.is(200).read();
     assert_eq!((changed.enabled, changed.events.len(), changed.url), (false, 1, made.webhook.url));
-    // Neither the secret nor the rest of the address, which may be one, is in the audit log.
+    // The audit log has neither the secret nor the rest of the URL, which may be secret too.
     let log = control.get("/v1/audit", Some(&admin)).await.is(200).body.to_string();
     assert!(log.contains("webhook.create") && log.contains("example.com"), "{log}");
     assert!(!log.contains("private-part") && !log.contains(&made.secret), "{log}");
@@ -281,9 +281,9 @@ async fn happen(control: &Control, number: usize) {
     client.batch_execute(&sql).await.unwrap();
 }
 
-/// A receiver is down, then slow and fails now and then, while control-apis are killed. Another one gets everything at once meanwhile.
+/// One receiver is down, then slow and flaky, while control-apis are killed. Another gets every event without delay.
 #[actix_web::test]
-async fn nothing_is_missing_and_all_is_in_order_whatever_fails() {
+async fn nothing_is_missing_or_reordered_despite_failures() {
     let test = Test::start().await;
     let admin = test.control.admin("admin").await;
     let quick = Receiver::start(0, FINE);
@@ -299,16 +299,16 @@ async fn nothing_is_missing_and_all_is_in_order_whatever_fails() {
         happen(&test.control, number).await;
     }
     quick.has(SUBJECTS * EVENTS / 2).await;
-    // One in five is refused, one in seven is answered late.
+    // One request in five is rejected, and one in seven is delayed.
     let flaky = Receiver::start(port, |number| {
         let pause = if number.is_multiple_of(7) { Duration::from_millis(400) } else { Duration::ZERO };
         (if number.is_multiple_of(5) { 500 } else { 200 }, pause)
     });
     for number in EVENTS / 2..EVENTS {
         happen(&test.control, number).await;
-        // Killed while it waits for an answer: what it sent is sent again, by others.
+        // It is killed while it waits for a response, so other control-apis must resend the request.
         flaky.has(1).await;
-        until("a request under way", async || flaky.got().iter().any(|got| got.status == 0).then_some(())).await;
+        until("a request is in flight", async || flaky.got().iter().any(|got| got.status == 0).then_some(())).await;
         drop(others.pop());
     }
     let good = async {
@@ -320,14 +320,14 @@ async fn nothing_is_missing_and_all_is_in_order_whatever_fails() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    // What a killed one had taken is free after 15 s, and refusals have pauses.
+    // A killed sender's leases expire after 15 s, and rejections cause a backoff.
     let good = tokio::time::timeout(Duration::from_secs(90), good).await.expect("every event arrives");
     let mut seen: BTreeMap<i64, Vec<(String, i64)>> = BTreeMap::new();
     for got in &good {
         let data = &got.body["data"];
         let event = (got.id.clone(), data["number"].as_i64().unwrap());
         let of = seen.entry(data["stream"].as_i64().unwrap()).or_default();
-        // One that was answered just when its sender was killed comes twice, under the same id.
+        // An event that was acknowledged just as its sender was killed arrives twice, with the same id.
         if !of.contains(&event) {
             of.push(event);
         }
@@ -343,7 +343,7 @@ async fn nothing_is_missing_and_all_is_in_order_whatever_fails() {
         let hooks = test.control.get("/v1/webhooks", Some(&admin)).await.is(200).body;
         hooks["items"].as_array().unwrap().iter().all(|hook| hook["pending"] == 0).then_some(())
     };
-    until("nothing waits any more", left).await;
+    until("no delivery is pending", left).await;
     let state = json!(DeliveryState::Delivered);
     let hooks = test.control.get("/v1/webhooks", Some(&admin)).await.is(200).body;
     for hook in hooks["items"].as_array().unwrap() {

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_that_is_refused_keeps_a_node_out() {
+    fn an_unsupported_version_fails_its_check() {
         assert!(version_check("5.0.216", false).ok && version_check("", false).ok);
         assert!(!version_check("5.0.199", true).ok, "known to be bad");
         assert!(!version_check("9.0.1", false).ok && version_check("9.0.1", true).ok);

@@ -6,7 +6,7 @@ use secrecy::SecretString;
 use tokio_postgres::Client;
 use url::Url;
 
-/// Under this lock one process makes the template.
+/// The advisory lock under which one process creates the template.
 const LOCK: i64 = 0x6b73_7470;
 
 /// One database.
@@ -27,7 +27,7 @@ fn with_name(url: &str, name: &str) -> String {
     url.to_string()
 }
 
-/// Changes with the migrations, so that an old template is not taken for the new one.
+/// Changes with the migrations, so that an outdated template is not reused.
 fn template_name() -> String {
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/migrations");
     let mut files: Vec<_> = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -37,7 +37,7 @@ fn template_name() -> String {
 }
 
 impl Database {
-    /// Clones the template, making it first if nobody has.
+    /// Clones the template, creating it first if needed.
     pub(crate) async fn clone_template() -> Self {
         let admin = kit::testing::database_url();
         let client = connect(&admin).await;
@@ -63,7 +63,7 @@ impl Database {
         Self { url: with_name(&admin, &name), name, admin }
     }
 
-    /// Lets nobody in and throws everybody out, as if Postgres were away.
+    /// Simulates an outage: rejects new connections and terminates existing ones.
     pub(crate) async fn close(&self) {
         let client = connect(&self.admin).await;
         client.batch_execute(&format!("ALTER DATABASE {} ALLOW_CONNECTIONS false", self.name)).await.unwrap();
@@ -71,13 +71,13 @@ impl Database {
         client.simple_query(&sql).await.unwrap();
     }
 
-    /// Lets everybody in again.
+    /// Accepts connections again.
     pub(crate) async fn open(&self) {
         let client = connect(&self.admin).await;
         client.batch_execute(&format!("ALTER DATABASE {} ALLOW_CONNECTIONS true", self.name)).await.unwrap();
     }
 
-    /// A connection of one's own.
+    /// A dedicated connection.
     pub(crate) async fn client(&self) -> Client {
         connect(&self.url).await
     }
@@ -92,7 +92,7 @@ impl Database {
         self.client().await.query_typed_one(&format!("SELECT count(*) FROM {rows}"), &[]).await.unwrap().get(0)
     }
 
-    /// Waits until at least so many statements wait for a lock.
+    /// Waits until at least `wanted` statements are blocked on a lock.
     pub(crate) async fn lock_waits(&self, wanted: i64) {
         let client = connect(&self.admin).await;
         let sql = format!(

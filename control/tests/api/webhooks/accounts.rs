@@ -34,7 +34,7 @@ async fn an_account_gets_the_events_of_its_own_streams_only() {
         assert_eq!(receiver.has(1).await[0].body["data"]["stream"], json!(scene.stream));
     }
     happen(&scene.test, "session.started", &scene.stream).await;
-    assert_eq!(database.count("events WHERE type = 'session.started'").await, 0, "nobody may get it");
+    assert_eq!(database.count("events WHERE type = 'session.started'").await, 0, "no webhook may receive it");
     let replay = format!("/v1/webhooks/{}:replay", eves.id);
     for who in [&eve, &admin] {
         assert_eq!(control.post(&replay, Some(who), json!({ "from": "2020-01-01" })).await.is(200).body["events"], 0);
