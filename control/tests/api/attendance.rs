@@ -2,7 +2,7 @@
 
 use crate::{
     edge::new_session,
-    edge_sessions::{sign, tell, viewer},
+    edge_sessions::{report_sessions, viewer, write_heartbeat},
     helpers::{Answer, Control, Session, signed, until},
     media::Scene,
 };
@@ -102,7 +102,7 @@ async fn invalid_anonymous_and_unwanted_reports_are_not_stored() {
 async fn other_players_count_by_their_sessions_until_the_last_request() {
     let scene = town_hall().await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     scene.live("c1").await;
     let body = json!({ "action": "play", "viewer_id": "guest-7", "name": "Press" });
     let token = control.post(&scene.path("/tokens"), owner, body).await.is(201).body;
@@ -112,9 +112,9 @@ async fn other_players_count_by_their_sessions_until_the_last_request() {
         let mut session = viewer(&scene, id);
         session["credential"] = json!({ "by": "token", "jti": token["id"] });
         session["opened_ms"] = json!(start_ms + from * 1000);
-        tell(&scene, json!({ "opened": [session] })).await;
+        report_sessions(&scene, json!({ "opened": [session] })).await;
         let traffic = Sample { at_ms: start_ms + to * 1000, ..Sample::default() };
-        tell(&scene, json!({ "closed": [{ "id": id, "reason": "client_left", "traffic": traffic }] })).await;
+        report_sessions(&scene, json!({ "closed": [{ "id": id, "reason": "client_left", "traffic": traffic }] })).await;
     }
     let views = until("the views are stored", async || {
         let page: Page<View> = control.get(&scene.path("/views"), owner).await.is(200).read();

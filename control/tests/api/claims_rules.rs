@@ -21,9 +21,9 @@ use proto::{
 use secrecy::SecretString;
 
 /// A seeded random generator, so that a failure is reproducible.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn roll(&mut self, sides: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % sides
@@ -43,7 +43,7 @@ struct Run<'a> {
     database: &'a Database,
     stream: StreamId,
     sessions: Vec<SessionId>,
-    dice: Dice,
+    rng: Rng,
 }
 
 impl Run<'_> {
@@ -56,9 +56,9 @@ impl Run<'_> {
 
     async fn ask(&mut self) {
         let (before, now_ms) = self.present().await;
-        let session = self.sessions[usize::try_from(self.dice.roll(3)).unwrap()];
-        let credential = Credential::StreamKey { hash: format!("{:064}", self.dice.roll(2)) };
-        let from = owner(self.dice.roll(3));
+        let session = self.sessions[usize::try_from(self.rng.roll(3)).unwrap()];
+        let credential = Credential::StreamKey { hash: format!("{:064}", self.rng.roll(2)) };
+        let from = owner(self.rng.roll(3));
         let publisher = Publisher {
             stream: &self.stream,
             session,
@@ -70,8 +70,8 @@ impl Run<'_> {
             edge: None,
             backup: false,
         };
-        let replaces = self.sessions.get(usize::try_from(self.dice.roll(4)).unwrap()).copied();
-        let ask = Ask { session, credential: credential.clone(), takeover: self.dice.roll(2) == 0, replaces };
+        let replaces = self.sessions.get(usize::try_from(self.rng.roll(4)).unwrap()).copied();
+        let ask = Ask { session, credential: credential.clone(), takeover: self.rng.roll(2) == 0, replaces };
         let verdict = rules::ask(before.as_ref(), now_ms, &ask, Holder::Silent);
         let fence = match verdict {
             Verdict::TakeOver { from } => {
@@ -94,9 +94,9 @@ impl Run<'_> {
 
     async fn confirm(&mut self) {
         let (before, _) = self.present().await;
-        let session = self.sessions[usize::try_from(self.dice.roll(3)).unwrap()];
-        let epoch = before.as_ref().map_or(0, |claim| claim.epoch + 1).saturating_sub(self.dice.roll(3));
-        let from = owner(self.dice.roll(3));
+        let session = self.sessions[usize::try_from(self.rng.roll(3)).unwrap()];
+        let epoch = before.as_ref().map_or(0, |claim| claim.epoch + 1).saturating_sub(self.rng.roll(3));
+        let from = owner(self.rng.roll(3));
         let pg = self.pg;
         let answer = pg.confirm(&self.stream, session, epoch, &from, broadcast(), false).await.unwrap();
         let wanted = match rules::confirm(before.as_ref(), session, epoch, &from) {
@@ -108,7 +108,7 @@ impl Run<'_> {
 
     async fn end(&mut self) {
         let (before, _) = self.present().await;
-        let from = owner(self.dice.roll(3));
+        let from = owner(self.rng.roll(3));
         let which = Which::Connection(&from, Some(&self.stream));
         let ended = self.pg.end(which, EndReason::ClientLeft).await.unwrap();
         let wanted = before.as_ref().is_some_and(|claim| rules::ends(claim, &from));
@@ -117,7 +117,7 @@ impl Run<'_> {
 
     async fn give_up(&mut self) {
         let (before, _) = self.present().await;
-        let session = self.sessions[usize::try_from(self.dice.roll(3)).unwrap()];
+        let session = self.sessions[usize::try_from(self.rng.roll(3)).unwrap()];
         let epoch = before.as_ref().map_or(0, |claim| claim.epoch);
         let done = claims::give_up(self.pg, &self.stream, session, epoch).await.unwrap();
         assert_eq!(done, before.as_ref().is_some_and(|claim| rules::gives_up(claim, session, epoch)), "{before:?}");
@@ -125,7 +125,7 @@ impl Run<'_> {
 
     async fn run_out(&mut self) {
         self.database.run("UPDATE claims SET reserved_until = now() - interval '1 ms' WHERE state = 'reserved'").await;
-        if self.dice.roll(2) == 0 {
+        if self.rng.roll(2) == 0 {
             claims::expire(self.pg).await.unwrap();
         }
     }
@@ -149,14 +149,14 @@ async fn statements_and_rules_agree_step_by_step() {
     let pg = Pg::new(&SecretString::from(database.url.clone()), 2).unwrap();
     for (seed, stream) in (1..).zip(streams) {
         let sessions = (0..3).map(|_| new_session()).collect();
-        let mut run = Run { pg: &pg, database: &database, stream, sessions, dice: Dice(seed) };
+        let mut run = Run { pg: &pg, database: &database, stream, sessions, rng: Rng(seed) };
         let mut epoch = 0;
         for _ in 0..60 {
-            match run.dice.roll(8) {
+            match run.rng.roll(8) {
                 0..=2 => run.ask().await,
                 3 | 4 => run.confirm().await,
                 5 | 6 => run.end().await,
-                _ if run.dice.roll(2) == 0 => run.give_up().await,
+                _ if run.rng.roll(2) == 0 => run.give_up().await,
                 _ => run.run_out().await,
             }
             let now = run.present().await.0.map_or(0, |claim| claim.epoch);

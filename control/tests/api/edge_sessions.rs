@@ -23,14 +23,14 @@ pub(crate) fn viewer(scene: &Scene, id: SessionId) -> Value {
             "credential": { "by": "open" }, "opened_ms": kit::clock::unix_ms() })
 }
 
-pub(crate) async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
+pub(crate) async fn report_sessions(scene: &Scene, what: Value) -> SessionsAnswer {
     let mut body = json!({ "edge": "edge-1" });
     what.as_object().unwrap().iter().for_each(|(name, value)| body[name] = value.clone());
     scene.edge.post(scene.control(), "/internal/v1/sessions", &body).await.is(200).read()
 }
 
 /// Writes the heartbeat that an edge sends every 3 s.
-pub(crate) async fn sign(scene: &Scene) {
+pub(crate) async fn write_heartbeat(scene: &Scene) {
     let info = EdgeInfo {
         region: None,
         region_port: None,
@@ -65,14 +65,14 @@ pub(crate) async fn sign(scene: &Scene) {
 async fn edge_sessions_are_listed_counted_and_ended_like_others() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     scene.live("c1").await;
     let (one, two) = (new_session(), new_session());
     assert_eq!(
-        tell(&scene, json!({ "opened": [viewer(&scene, one), viewer(&scene, two)] })).await,
+        report_sessions(&scene, json!({ "opened": [viewer(&scene, one), viewer(&scene, two)] })).await,
         SessionsAnswer::default()
     );
-    let again = tell(&scene, json!({ "opened": [viewer(&scene, one)], "alive": [two] })).await;
+    let again = report_sessions(&scene, json!({ "opened": [viewer(&scene, one)], "alive": [two] })).await;
     assert_eq!(again, SessionsAnswer::default(), "a repeated report is idempotent");
     let live = control.get(&scene.path(""), None).await.is(200).body;
     assert_eq!(live["live"]["viewers"], 2);
@@ -119,7 +119,7 @@ async fn edge_sessions_are_listed_counted_and_ended_like_others() {
         list["items"].as_array().unwrap().iter().filter(|item| item["bytes_sent"] == 7_000).collect();
     assert_eq!((list["items"].as_array().unwrap().len(), with_bytes.len()), (2, 1));
 
-    tell(&scene, json!({ "closed": [{ "id": two, "reason": "client_left" }] })).await;
+    report_sessions(&scene, json!({ "closed": [{ "id": two, "reason": "client_left" }] })).await;
     let live = control.get(&scene.path(""), None).await.is(200).body;
     assert_eq!(live["live"]["viewers"], 1);
     scene.stop().await;
@@ -128,14 +128,14 @@ async fn edge_sessions_are_listed_counted_and_ended_like_others() {
 #[actix_web::test]
 async fn a_delete_at_another_edge_may_overtake_the_report_of_its_session() {
     let scene = Scene::start("public").await;
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     scene.live("c1").await;
     let (gone, stays) = (new_session(), new_session());
     scene.control().parts.ports.kv.one(Cmd::set(&keys::session_deleted(&gone), "1", None)).await.unwrap();
-    tell(&scene, json!({ "closed": [{ "id": gone, "reason": "client_left" }] })).await;
+    report_sessions(&scene, json!({ "closed": [{ "id": gone, "reason": "client_left" }] })).await;
     let mut opened = [gone, stays].map(|id| viewer(&scene, id));
     opened.iter_mut().for_each(|viewer| viewer["protocol"] = json!("webrtc"));
-    let response = tell(&scene, json!({ "opened": opened })).await;
+    let response = report_sessions(&scene, json!({ "opened": opened })).await;
     assert_eq!(response.ended.iter().map(|ended| ended.id).collect::<Vec<_>>(), [gone]);
     assert_eq!(scene.control().get(&scene.path(""), None).await.is(200).body["live"]["viewers"], 1);
     scene.stop().await;
@@ -145,12 +145,12 @@ async fn a_delete_at_another_edge_may_overtake_the_report_of_its_session() {
 async fn a_viewer_is_listed_with_its_share_link() {
     let scene = Scene::start("private").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     let link = json!({ "action": "play", "link": true, "name": "Press" });
     let link = control.post(&scene.path("/tokens"), owner, link).await.is(201).body;
     let mut came = viewer(&scene, new_session());
     came["credential"] = json!({ "by": "token", "jti": link["id"] });
-    tell(&scene, json!({ "opened": [came, viewer(&scene, new_session())] })).await;
+    report_sessions(&scene, json!({ "opened": [came, viewer(&scene, new_session())] })).await;
     let list = control.get(&scene.path("/sessions"), owner).await.is(200).body;
     let links: Vec<_> = list["items"].as_array().unwrap().iter().filter_map(|item| item["link"].as_str()).collect();
     assert_eq!(links, ["Press"]);
@@ -161,14 +161,14 @@ async fn a_viewer_is_listed_with_its_share_link() {
 async fn a_kick_reaches_the_edge_without_a_request_to_the_node() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     scene.live("c1").await;
     let one = new_session();
-    tell(&scene, json!({ "opened": [viewer(&scene, one)] })).await;
+    report_sessions(&scene, json!({ "opened": [viewer(&scene, one)] })).await;
     control.delete(&format!("/v1/sessions/{one}"), owner).await.is(204);
     let known: Value = control.parts.ports.kv.json(&keys::session(&one)).await.unwrap().unwrap();
     assert_eq!(known["reason"], "kicked", "edges see this reason in lookups and events");
-    let answer = tell(&scene, json!({ "alive": [one], "opened": [viewer(&scene, one)] })).await;
+    let answer = report_sessions(&scene, json!({ "alive": [one], "opened": [viewer(&scene, one)] })).await;
     assert_eq!(answer.ended.len(), 2, "it stays ended, whether reported as alive or reopened");
     assert_eq!(answer.ended[0].reason, proto::session::EndReason::Kicked);
     assert!(scene.node.kicked().is_empty(), "no node knows it");
@@ -179,15 +179,15 @@ async fn a_kick_reaches_the_edge_without_a_request_to_the_node() {
 async fn edge_sessions_survive_a_stream_move_and_end_with_their_edge() {
     let scene = Scene::start("public").await;
     let control = scene.control();
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     let one = new_session();
     // It joined while the stream was on another node. Edges follow a move themselves, so the session must survive.
     let mut elsewhere = viewer(&scene, one);
     elsewhere["node"] = json!("n2");
-    tell(&scene, json!({ "opened": [elsewhere] })).await;
+    report_sessions(&scene, json!({ "opened": [elsewhere] })).await;
     assert_eq!(scene.node.hook(control, &scene.node.unpublish(&scene.stream, "c1")).await, 0);
     scene.live("c2").await;
-    assert_eq!(tell(&scene, json!({ "alive": [one] })).await, SessionsAnswer::default());
+    assert_eq!(report_sessions(&scene, json!({ "alive": [one] })).await, SessionsAnswer::default());
     assert_eq!(control.parts.ports.sessions.edges(), [EdgeId::parse("edge-1").unwrap()]);
 
     assert_eq!(control.parts.ports.sessions.lose_edge(&EdgeId::parse("edge-1").unwrap()), 1);
@@ -196,12 +196,12 @@ async fn edge_sessions_survive_a_stream_move_and_end_with_their_edge() {
         (known?["reason"] == "node_lost").then_some(())
     })
     .await;
-    let answer = tell(&scene, json!({ "alive": [one] })).await;
+    let answer = report_sessions(&scene, json!({ "alive": [one] })).await;
     assert_eq!(answer.unknown, [one], "an edge that was only silent opens it again");
     let mut other = json!({ "edge": "edge-1", "opened": [viewer(&scene, one)] });
     other["edge"] = json!("edge-2");
     scene.edge.post(control, "/internal/v1/sessions", &other).await.is_problem(400, "bad-request");
-    assert_eq!(tell(&scene, json!({ "opened": [viewer(&scene, one)] })).await, SessionsAnswer::default());
+    assert_eq!(report_sessions(&scene, json!({ "opened": [viewer(&scene, one)] })).await, SessionsAnswer::default());
     let live = control.get(&scene.path(""), None).await.is(200).body;
     assert_eq!(live["live"]["viewers"], 1);
     scene.stop().await;
@@ -210,16 +210,16 @@ async fn edge_sessions_survive_a_stream_move_and_end_with_their_edge() {
 #[actix_web::test]
 async fn oversized_batches_and_unknown_streams_are_rejected() {
     let scene = Scene::start("public").await;
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     let alive: Vec<String> = (0..257).map(|_| new_session().to_string()).collect();
     let body = json!({ "edge": "edge-1", "alive": alive });
     scene.edge.post(scene.control(), "/internal/v1/sessions", &body).await.is_problem(400, "bad-request");
     let mut gone = viewer(&scene, new_session());
     gone["stream"] = json!("nosuchstream");
-    let answer = tell(&scene, json!({ "opened": [gone] })).await;
+    let answer = report_sessions(&scene, json!({ "opened": [gone] })).await;
     assert_eq!(answer.ended.len(), 1, "the session could not be listed or kicked");
     let unknown = new_session();
-    assert_eq!(tell(&scene, json!({ "alive": [unknown] })).await.unknown, [unknown]);
+    assert_eq!(report_sessions(&scene, json!({ "alive": [unknown] })).await.unknown, [unknown]);
     scene.stop().await;
 }
 
@@ -227,10 +227,10 @@ async fn oversized_batches_and_unknown_streams_are_rejected() {
 async fn views_are_kept_while_postgres_is_unavailable() {
     let scene = Scene::start("public").await;
     let (control, owner) = (scene.control(), Some(&scene.owner));
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     scene.live("c1").await;
     let (good, poor) = (new_session(), new_session());
-    tell(&scene, json!({ "opened": [viewer(&scene, good), viewer(&scene, poor)] })).await;
+    report_sessions(&scene, json!({ "opened": [viewer(&scene, good), viewer(&scene, poor)] })).await;
     scene.test.database.close().await;
     let quality = |first_picture_ms| Quality {
         first_picture_ms: Some(first_picture_ms),
@@ -243,8 +243,8 @@ async fn views_are_kept_while_postgres_is_unavailable() {
         json!({ "id": id, "reason": "client_left", "traffic": traffic })
     };
     let closed = json!({ "closed": [ended(good, 1_000, 200), ended(poor, 500, 3_001)] });
-    tell(&scene, closed.clone()).await;
-    tell(&scene, closed).await;
+    report_sessions(&scene, closed.clone()).await;
+    report_sessions(&scene, closed).await;
     scene.test.database.open().await;
 
     let views = scene.path("/views");

@@ -9,7 +9,7 @@ use proto::node::NodeState;
 use serde_json::json;
 
 /// Waits until the node's `draining` flag in the membership has this value.
-async fn takes_none(scene: &Scene, node: &Node, draining: bool) {
+async fn wait_for_draining(scene: &Scene, node: &Node, draining: bool) {
     let known =
         async || scene.control().parts.ports.fleet.member(&node.id()).filter(|member| member.draining == draining);
     until("the membership is updated", known).await;
@@ -24,7 +24,7 @@ async fn a_cordoned_node_keeps_its_streams_and_accepts_no_new_ones() {
     scene.live("c1").await;
     let shown = control.post("/v1/nodes/n1:cordon", Some(&admin), json!({})).await.is(200).body;
     assert_eq!((&shown["cordoned"], &shown["draining"], &shown["state"]), (&json!(true), &json!(false), &json!("up")));
-    takes_none(&scene, node, true).await;
+    wait_for_draining(&scene, node, true).await;
     let made = control.stream(&scene.owner, "public").await;
     let key = super::edge::key_of(&made);
     let placed = scene.edge.reserve(control, &made.stream.id, node, &key).await.is(200).body;
@@ -40,9 +40,9 @@ async fn a_cordoned_node_keeps_its_streams_and_accepts_no_new_ones() {
     }
     assert!(!control.parts.ports.fleet.member(&two.id()).unwrap().draining, "nothing changed");
     control.post("/v1/nodes/n2:cordon?force=1", Some(&admin), json!({})).await.is(200);
-    takes_none(&scene, &two, true).await;
+    wait_for_draining(&scene, &two, true).await;
     control.post("/v1/nodes/n1:undrain", Some(&admin), json!({})).await.is(200);
-    takes_none(&scene, node, false).await;
+    wait_for_draining(&scene, node, false).await;
     control.post("/v1/nodes/n9:drain", Some(&admin), json!({})).await.is_problem(404, "node-not-found");
     let far = json!({ "deadline_seconds": 604_801 });
     control.post("/v1/nodes/n2:drain", Some(&admin), far).await.is_problem(422, "invalid-value");
@@ -86,7 +86,7 @@ async fn remaining_streams_move_at_the_drain_deadline() {
     })
     .await;
     control.post("/v1/nodes/n1:undrain", Some(&admin), json!({})).await.is(200);
-    takes_none(&scene, node, false).await;
+    wait_for_draining(&scene, node, false).await;
     assert!(two.kicked().is_empty());
     node.is(control, NodeState::Up).await;
     scene.stop().await;

@@ -132,7 +132,7 @@ async fn a_replayed_ticket_with_another_client_is_refused_and_kicked() {
 async fn a_rejected_whip_has_its_kick_queued_before_the_response() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
-    let owed = async || {
+    let queued_kicks = async || {
         let client = control.parts.ports.pg.get().await.unwrap();
         let row = client.query_typed_one("SELECT count(*) FROM owed_kicks", &[]).await.unwrap();
         row.get::<_, i64>(0)
@@ -140,13 +140,13 @@ async fn a_rejected_whip_has_its_kick_queued_before_the_response() {
     node.connect("zombie", scene.stream.as_str(), true, 1);
     let body = node.body("on_publish", "webrtc", "zombie", scene.stream.as_str(), "app=live&stream=x&token=nonsense");
     assert_eq!(node.hook(control, &body).await, 403);
-    assert!(owed().await == 1 || !node.kicked().is_empty(), "the kick is queued before the hook's response");
+    assert!(queued_kicks().await == 1 || !node.kicked().is_empty(), "the kick is queued before the hook's response");
     node.has_kicked("zombie").await;
-    until("the kick is removed from the queue", async || (owed().await == 0).then_some(())).await;
+    until("the kick is removed from the queue", async || (queued_kicks().await == 0).then_some(())).await;
     // A rejected RTMP client disconnects without a kick.
     let body = node.body("on_publish", "rtmp", "c9", scene.stream.as_str(), "?token=nonsense");
     assert_eq!(node.hook(control, &body).await, 403);
-    assert_eq!(owed().await, 0);
+    assert_eq!(queued_kicks().await, 0);
     scene.stop().await;
 }
 

@@ -2,7 +2,7 @@
 
 use crate::{
     edge::new_session,
-    edge_sessions::{sign, tell, viewer},
+    edge_sessions::{report_sessions, viewer, write_heartbeat},
     helpers::{signed, until},
     media::Scene,
 };
@@ -52,7 +52,7 @@ async fn live_scene() -> Scene {
     let url = format!("{}/healthz", scene.control().url);
     let webhook = json!({ "url": url, "events": ["session.started", "session.ended"] });
     scene.control().post("/v1/webhooks", Some(&scene.owner), webhook).await.is(201);
-    sign(&scene).await;
+    write_heartbeat(&scene).await;
     scene.live("pub").await;
     scene
 }
@@ -90,9 +90,9 @@ async fn watch_and_find(scene: &Scene, jti: &serde_json::Value, id: &str) {
     control.patch(&scene.path(""), owner, json!({ "metadata": { "course": "4,2" } })).await.is(200);
     let mut report = viewer(scene, session);
     report["credential"] = json!({ "by": "token", "jti": jti });
-    tell(scene, json!({ "opened": [report] })).await;
+    report_sessions(scene, json!({ "opened": [report] })).await;
     assert_eq!(control.get(&format!("/v1/sessions/{session}"), owner).await.is(200).body["viewer_id"], id);
-    tell(scene, json!({ "closed": [{ "id": session, "reason": "client_left" }] })).await;
+    report_sessions(scene, json!({ "closed": [{ "id": session, "reason": "client_left" }] })).await;
     let view = until("the view is stored", async || {
         control.get(&scene.path("/views"), owner).await.body["items"].get(0).cloned()
     })

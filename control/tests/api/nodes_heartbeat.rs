@@ -28,7 +28,7 @@ async fn counted(control: &Control, what: &str) -> f64 {
 }
 
 /// Nothing of `n1` is known, here or in Redis.
-async fn nothing_moved(control: &Control) {
+async fn assert_unchanged(control: &Control) {
     let one = NodeId::parse("n1").unwrap();
     assert!(control.parts.ports.nodes.info(&one).is_none());
     let known = control.parts.ports.kv.one(Cmd::hgetall(keys::NODES)).await.unwrap().map().unwrap();
@@ -61,7 +61,7 @@ async fn unauthenticated_and_impersonating_heartbeats_change_nothing() {
     for secret in [None, Some("wrong-secret"), Some("node-two-secret")] {
         register(secret, &body).await.is_problem(403, "node-unknown");
     }
-    nothing_moved(control).await;
+    assert_unchanged(control).await;
     // SRS 8's registration route, with the node's own secret.
     let answer = register(Some("node-two-secret"), &two.beat_body(1)).await.is(200);
     assert_eq!(answer.body["code"], 0);
@@ -136,7 +136,7 @@ async fn invalid_numbers_and_addresses_are_rejected_with_a_reason() {
     let long = send(control.request(Method::POST, PATH).body(vec![b' '; 64 * 1024 + 1])).await;
     long.is_problem(413, "body-too-large");
     assert_eq!(counted(control, "body").await, 1.0);
-    nothing_moved(control).await;
+    assert_unchanged(control).await;
     node.beat(control).await;
     let shown = until("it joins", async || {
         let shown = control.get("/v1/nodes/n1", Some(&admin)).await.is(200).body;
@@ -160,7 +160,7 @@ async fn a_heartbeat_cannot_change_an_enrolled_address() {
     let answer = post(control, PATH, &thief).await;
     answer.is_problem(422, "heartbeat-refused");
     assert!(answer.body["detail"].as_str().unwrap().contains("PATCH /v1/nodes"), "{answer:?}");
-    nothing_moved(control).await;
+    assert_unchanged(control).await;
     // A wildcard port may be mapped, so it is accepted, but the enrolled address is kept.
     post(control, PATH, &with(&node, "/api", json!(["1985"]))).await.is(200);
     assert_eq!(control.parts.ports.nodes.api(&node.id()), Some(format!("http://{own}")));
@@ -278,7 +278,7 @@ async fn every_control_api_shows_why_a_heartbeat_is_unusable() {
         let shown = reason(&peer).await.unwrap();
         assert!(shown.contains(expected), "{shown}");
     }
-    nothing_moved(control).await;
+    assert_unchanged(control).await;
     post(&peer, PATH, &legacy_beat(api_address(&node), 1)).await.is(200);
     assert_eq!(reason(control).await, None);
     peer.stop().await;

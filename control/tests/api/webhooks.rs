@@ -31,7 +31,7 @@ struct Got {
 }
 
 /// Maps a request's index to its response status and delay.
-type Habit = fn(usize) -> (u16, Duration);
+type ResponsePolicy = fn(usize) -> (u16, Duration);
 
 struct Receiver {
     port: u16,
@@ -46,7 +46,7 @@ impl Drop for Receiver {
 }
 
 impl Receiver {
-    fn start(port: u16, habit: Habit) -> Self {
+    fn start(port: u16, policy: ResponsePolicy) -> Self {
         let got = Arc::new(Mutex::new(Vec::new()));
         let data = web::Data::new(Arc::clone(&got));
         let take = move |req: HttpRequest, body: String, got: web::Data<Arc<Mutex<Vec<Got>>>>| async move {
@@ -56,7 +56,7 @@ impl Receiver {
             let signatures = header("webhook-signature").split(' ').map(str::to_owned).collect();
             let (number, status, pause) = {
                 let mut got = got.lock().unwrap();
-                let (status, pause) = habit(got.len());
+                let (status, pause) = policy(got.len());
                 got.push(Got { id, signed, signatures, body: serde_json::from_str(&body).unwrap(), status: 0 });
                 (got.len() - 1, status, pause)
             };
@@ -90,7 +90,7 @@ impl Receiver {
     }
 }
 
-const FINE: Habit = |_| (204, Duration::ZERO);
+const FINE: ResponsePolicy = |_| (204, Duration::ZERO);
 
 fn signature(secret: &str, signed: &str) -> String {
     let key = BASE64.decode(secret.strip_prefix("whsec_").unwrap().as_bytes()).unwrap();
@@ -271,7 +271,7 @@ const SUBJECTS: usize = 6;
 const EVENTS: usize = 8;
 
 /// Writes an event of each subject, as a change in Postgres does.
-async fn happen(control: &Control, number: usize) {
+async fn emit_events(control: &Control, number: usize) {
     let client = control.parts.ports.pg.get().await.unwrap();
     let sql = format!(
         "INSERT INTO events (type, subject, data)
@@ -296,7 +296,7 @@ async fn nothing_is_missing_or_reordered_despite_failures() {
     }
     let mut others = vec![test.another(&[]).await, test.another(&[]).await];
     for number in 0..EVENTS / 2 {
-        happen(&test.control, number).await;
+        emit_events(&test.control, number).await;
     }
     quick.has(SUBJECTS * EVENTS / 2).await;
     // One request in five is rejected, and one in seven is delayed.
@@ -305,7 +305,7 @@ async fn nothing_is_missing_or_reordered_despite_failures() {
         (if number.is_multiple_of(5) { 500 } else { 200 }, pause)
     });
     for number in EVENTS / 2..EVENTS {
-        happen(&test.control, number).await;
+        emit_events(&test.control, number).await;
         // It is killed while it waits for a response, so other control-apis must resend the request.
         flaky.has(1).await;
         until("a request is in flight", async || flaky.got().iter().any(|got| got.status == 0).then_some(())).await;

@@ -10,7 +10,7 @@ use proto::{StreamId, api::EventType};
 use reqwest::Method;
 use serde_json::json;
 
-async fn happen(test: &Test, kind: &str, stream: &StreamId) {
+async fn emit_events(test: &Test, kind: &str, stream: &StreamId) {
     let data = json!({ "stream": stream });
     test.database
         .run(&format!("INSERT INTO events (type, subject, data) VALUES ('{kind}', 'stream/{stream}', '{data}')"))
@@ -33,7 +33,7 @@ async fn an_account_gets_the_events_of_its_own_streams_only() {
     for receiver in [&own, &all] {
         assert_eq!(receiver.has(1).await[0].body["data"]["stream"], json!(scene.stream));
     }
-    happen(&scene.test, "session.started", &scene.stream).await;
+    emit_events(&scene.test, "session.started", &scene.stream).await;
     assert_eq!(database.count("events WHERE type = 'session.started'").await, 0, "no webhook may receive it");
     let replay = format!("/v1/webhooks/{}:replay", eves.id);
     for who in [&eve, &admin] {
@@ -44,7 +44,7 @@ async fn an_account_gets_the_events_of_its_own_streams_only() {
     assert_eq!(database.count(&format!("deliveries WHERE webhook_id = '{}'", eves.id)).await, 0);
 
     let stream = control.stream(&eve, "private").await.stream.id;
-    happen(&scene.test, "session.started", &stream).await;
+    emit_events(&scene.test, "session.started", &stream).await;
     assert_eq!(other.has(1).await[0].body["data"]["stream"], json!(stream));
     assert_eq!(control.post(&replay, Some(&eve), json!({ "from": "2020-01-01" })).await.is(200).body["events"], 1);
     scene.stop().await;
@@ -124,7 +124,7 @@ async fn webhooks_pause_while_their_account_is_disabled_and_are_deleted_with_it(
     let account = format!("/v1/users/{}", ann.token.user.id);
 
     control.patch(&account, Some(&admin), json!({ "disabled": true })).await.is(200);
-    happen(&test, "stream.ended", &stream).await;
+    emit_events(&test, "stream.ended", &stream).await;
     assert!(store::due(pg).await.unwrap().is_empty() && store::take(pg, id, 9, 9).await.unwrap().is_empty());
     assert_eq!(test.database.count("deliveries WHERE tries = 0").await, 1);
     control.patch(&account, Some(&admin), json!({ "disabled": false })).await.is(200);
