@@ -151,7 +151,7 @@ impl Health {
                 }
             }
             Input::Report(Witness::Prober, service, outcome) => self.probed(service, outcome, now_ms, &mut out),
-            Input::Report(by, service, outcome) => self.witnessed(by, &service, outcome, now_ms, &mut out),
+            Input::Report(by, service, outcome) => self.report(by, &service, outcome, now_ms, &mut out),
             Input::Checked(passed) => self.checked = passed,
             Input::Stale(left) => self.stale = left,
             Input::ProberVerdict(state, service) => self.follow_prober(state, service),
@@ -170,7 +170,7 @@ impl Health {
         }
         (self.has_heartbeat, self.last_seen_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
         if self.service.as_ref() != Some(&service) {
-            self.run(service, out);
+            self.new_instance(service, out);
         } else if matches!(self.state, NodeState::Down | NodeState::Suspect) {
             out.push(Output::Probe);
         }
@@ -197,7 +197,7 @@ impl Health {
                     return;
                 }
                 if self.service.as_ref() != Some(&service) {
-                    self.run(service, out);
+                    self.new_instance(service, out);
                 }
                 self.successes = self.successes.saturating_add(1);
                 self.missing_since = None;
@@ -212,14 +212,7 @@ impl Health {
     }
 
     /// Only reports on the current instance count. Others are stale.
-    fn witnessed(
-        &mut self,
-        by: Witness,
-        service: &ServiceId,
-        outcome: ProbeOutcome,
-        now_ms: u64,
-        out: &mut Vec<Output>,
-    ) {
+    fn report(&mut self, by: Witness, service: &ServiceId, outcome: ProbeOutcome, now_ms: u64, out: &mut Vec<Output>) {
         if outcome == ProbeOutcome::OtherRun {
             out.push(Output::Probe);
             return;
@@ -276,7 +269,7 @@ impl Health {
     }
 
     /// Handles the first instance, or a new one after a restart. It has no leftover clients.
-    fn run(&mut self, service: ServiceId, out: &mut Vec<Output>) {
+    fn new_instance(&mut self, service: ServiceId, out: &mut Vec<Output>) {
         self.set_instance(service.clone());
         out.push(Output::NewInstance(service));
         out.push(Output::Probe);
