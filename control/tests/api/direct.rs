@@ -80,7 +80,7 @@ async fn a_single_use_token_is_restored_if_the_stream_was_busy() {
 }
 
 #[actix_web::test]
-async fn a_revoked_token_ends_what_it_let_in() {
+async fn revoking_a_token_ends_its_sessions() {
     let scene = Scene::start("private").await;
     let (control, node, owner) = (scene.control(), &scene.node, &scene.owner);
     let (publisher, publisher_id) = token(&scene, owner, json!({ "action": "publish" })).await;

@@ -16,7 +16,7 @@ pub(crate) async fn put(control: &Control, path: &str, who: Option<&Session>, pi
 }
 
 #[actix_web::test]
-async fn pictures_are_deleted_with_their_account_or_stream() {
+async fn account_and_stream_pictures_are_set_replaced_and_deleted() {
     let test = Test::start().await;
     let control = &test.control;
     let (ann, bob) = (control.user("ann").await, control.user("bob").await);

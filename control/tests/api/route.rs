@@ -96,7 +96,7 @@ async fn the_explanation_matches_the_actual_reservation() {
 }
 
 #[actix_web::test]
-async fn owners_see_their_own_routes_and_unknown_streams_have_none() {
+async fn a_route_requires_access_a_known_stream_and_a_valid_query() {
     let scene = Scene::start("private").await;
     let control = scene.control();
     let (admin, other) = (control.admin("admin").await, control.user("other").await);
