@@ -169,7 +169,7 @@ impl Control {
         send(signed(self.request(Method::PATCH, path), who).json(&body)).await
     }
 
-    /// `PATCH` of JSON.
+    /// `PUT` of JSON.
     pub(crate) async fn put(&self, path: &str, who: Option<&Session>, body: Value) -> Answer {
         send(signed(self.request(Method::PUT, path), who).json(&body)).await
     }
