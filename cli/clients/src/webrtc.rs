@@ -1,12 +1,12 @@
 //! WHIP publisher and WHEP viewer.
 //!
-//! Both are real WebRTC clients on str0m: they POST an offer, follow `Location`, do ICE, DTLS and SRTP,
-//! and count only what the protocol stack delivered. [`publish`] sends a moving test picture with sound
-//! made by `ffmpeg`, or pictures that were encoded once ([`Clip`]); [`play`] counts depacketised frames, and of the video only those that parse as an
-//! H.264 access unit. One UDP socket and one task each; nothing here is shared between clients.
+//! Both are real WebRTC clients on str0m: they POST an offer, follow `Location`, do ICE, DTLS and SRTP, and count only
+//! what the protocol stack delivered. [`publish`] sends a moving test pattern with audio from `ffmpeg`, or pre-encoded
+//! frames ([`Clip`]); [`play`] counts depacketised frames, and of the video only those that parse as an H.264 access
+//! unit. One UDP socket and one task each; nothing here is shared between clients.
 //!
-//! Limits: UDP host candidates only (no TURN, no ICE-TCP), one audio and one video track, H.264 and Opus,
-//! no trickle ICE, no reconnect: a session that ended stays ended and says so in [`Stats::state`].
+//! Limits: UDP host candidates only (no TURN, no ICE-TCP), one audio and one video track, H.264 and Opus, no trickle
+//! ICE, no reconnect: a session that ended stays ended and says so in [`Stats::state`].
 
 mod client;
 mod clip;

@@ -1,4 +1,4 @@
-//! Starting a session and holding it.
+//! Starts and controls a session.
 
 use super::{
     session::{Media, Numbers, OnVideo, Session},
@@ -22,7 +22,7 @@ use str0m::{
 use tokio::{net::UdpSocket, sync::watch};
 use tokio_util::sync::CancellationToken;
 
-/// Socket buffer asked of the kernel, bytes: a keyframe of a few hundred kilobytes must fit.
+/// The requested socket buffer size. A keyframe of a few hundred kilobytes must fit.
 const SOCKET_BUFFER_BYTES: usize = 1024 * 1024;
 
 #[derive(Clone, Default)]
@@ -34,7 +34,7 @@ pub struct PublishOptions {
     pub local_ip: Option<IpAddr>,
     /// Media goes there instead of to the answer's candidates: a load balancer between client and edges.
     pub via: Option<SocketAddr>,
-    /// The URL of this publisher's session before, which makes way.
+    /// The URL of this publisher's previous session, which it replaces.
     pub replaces: Option<String>,
     /// Offers `a=setup:passive`, as FFmpeg does, which makes the server the DTLS client.
     pub dtls_passive: bool,
@@ -52,7 +52,7 @@ pub struct PlayOptions {
     pub local_ip: Option<IpAddr>,
     /// As [`PublishOptions::via`].
     pub via: Option<SocketAddr>,
-    /// Count RTP packets by their numbers and do not decrypt them: for crowds.
+    /// Count RTP packets by sequence number without decrypting them, to simulate many viewers.
     pub light: bool,
 }
 
@@ -81,10 +81,9 @@ pub async fn publish(options: PublishOptions) -> Result<SessionHandle, MediaErro
         .await
 }
 
-/// Plays: POSTs the offer and counts what comes.
+/// Plays: POSTs the offer and counts the received media.
 ///
-/// # Errors
-/// See [`MediaError`]; a stream nobody publishes is 409 with `retry_after` behind a gateway.
+/// See [`MediaError`] for failures. A gateway responds with 409 and `retry_after` if the stream is not live.
 pub async fn play(options: PlayOptions) -> Result<SessionHandle, MediaError> {
     let PlayOptions { url, token, local_ip, via, light } = options;
     open(&url, Endpoint::new(token, None)?, (local_ip, via), if light { Purpose::Count } else { Purpose::Play }).await
@@ -290,10 +289,9 @@ impl SessionHandle {
         (&mut self.task).await.ok().flatten()
     }
 
-    /// DELETEs the session, says goodbye over DTLS and returns the last counters.
+    /// DELETEs the session, closes DTLS and returns the final counters.
     ///
-    /// # Errors
-    /// The DELETE was refused or unanswered; the media has stopped all the same.
+    /// Fails if the DELETE is rejected or gets no response. The media stops regardless.
     pub async fn stop(self) -> Result<Stats, MediaError> {
         let deleted = self.endpoint.delete(&self.answer.session).await;
         self.cancel.cancel();
@@ -304,7 +302,7 @@ impl SessionHandle {
         Ok(*self.stats.borrow())
     }
 
-    /// Ends at once without DELETE, as a client does that lost its power.
+    /// Ends at once without DELETE, like a client that loses power.
     pub fn abandon(self) {
         self.task.abort();
     }

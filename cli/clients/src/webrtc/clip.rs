@@ -1,4 +1,4 @@
-//! Pictures that were encoded once and are sent over and over: a source that costs next to nothing, for crowds of publishers.
+//! Pre-encoded frames sent in a loop: a source that is cheap enough to simulate many publishers.
 
 use super::{
     h264::AccessUnits,
@@ -8,14 +8,14 @@ use super::{
 use std::{process::Stdio, sync::Arc, time::Duration};
 use tokio::{process::Command, sync::mpsc, time::MissedTickBehavior};
 
-/// RTP clock of video, ticks a millisecond.
+/// The video RTP clock rate.
 const TICKS_PER_MS: u64 = 90;
 
-/// Where numbers are written, bytes: behind parameter sets and slice header, and more often than there are packets.
+/// Where frame numbers are written: after the parameter sets and slice header, and at least once per packet.
 const MARKED_FROM: usize = 120;
 const MARK_INTERVAL_BYTES: usize = 500;
 
-/// The pictures, of which the first is a keyframe, and how often one is sent. Cloning shares them.
+/// The frames, starting with a keyframe, and their interval. Clones share them.
 #[derive(Clone)]
 pub struct Clip {
     pictures: Arc<[Arc<[u8]>]>,
@@ -34,7 +34,7 @@ impl Clip {
         Self::encode("color=gray:size=64x64", "-frames:v 1", every).await
     }
 
-    /// 2 s of a test picture with about 250 kbit/s, so many pictures a second and one keyframe.
+    /// 2 s of a test pattern at about 250 kbit/s, with one keyframe.
     pub async fn moving(fps: u32) -> Result<Self, MediaError> {
         let frames = fps * 2;
         let args =
@@ -52,7 +52,7 @@ impl Clip {
         let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await.map_err(|error| missing(&error))?;
         let (mut units, mut pictures) = (AccessUnits::default(), Vec::<Arc<[u8]>>::new());
         units.push(&output.stdout);
-        // Only the next picture's delimiter ends one.
+        // A frame is complete only when the next delimiter arrives.
         units.push(&[0, 0, 0, 1, 9, 0xf0]);
         while let Some(unit) = units.next_unit().map_err(|why| MediaError::Source(why.to_owned()))? {
             pictures.push(unit.as_ref().into());
@@ -64,7 +64,7 @@ impl Clip {
         Ok(Self { pictures: pictures.into(), every })
     }
 
-    /// Sends until nobody takes.
+    /// Sends until the receiver is dropped.
     pub(crate) async fn send(self, frames: mpsc::Sender<Frame>) {
         let mut beats = tokio::time::interval(self.every);
         beats.set_missed_tick_behavior(MissedTickBehavior::Burst);
@@ -80,15 +80,15 @@ impl Clip {
     }
 }
 
-/// The picture with its number in each part of it that may become a packet: no two pictures of a real stream are equal, and edges know them by that.
-/// It cannot be decoded any more; its headers are untouched.
+/// Writes the frame's number into each of its packets, because edges identify frames by content, which is unique in a
+/// real stream. The frame is no longer decodable, but its headers are intact.
 fn marked(picture: &[u8], number: u32) -> Arc<[u8]> {
     let mut marked: Arc<[u8]> = picture.into();
     let last = picture.len().saturating_sub(1);
     if let Some(bytes) = Arc::get_mut(&mut marked) {
         for at in (MARKED_FROM..last).step_by(MARK_INTERVAL_BYTES).chain([last]).filter(|at| *at >= MARKED_FROM) {
             for (place, shift) in (at.saturating_sub(3)..=at).zip([0, 7, 14, 21]) {
-                // At least 128, so that no start code comes about.
+                // At least 128, so that it cannot form a start code.
                 let digit = u8::try_from(number >> shift & 127).unwrap_or_default();
                 if let Some(byte) = bytes.get_mut(place) {
                     *byte = 128 | digit;
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_packet_of_a_picture_is_sent_twice() {
+    fn every_packet_of_a_repeated_frame_is_unique() {
         let picture: Vec<u8> = (0..5_000_u32).map(|at| u8::try_from(at % 251).unwrap()).collect();
         let (one, other) = (marked(&picture, 1), marked(&picture, 1 + 60 * 250));
         assert_eq!(one[..100], picture[..100]);

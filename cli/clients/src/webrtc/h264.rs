@@ -1,14 +1,14 @@
-//! H.264 byte streams (Annex B): cutting into NAL units and access units, and telling a picture from noise.
+//! H.264 byte streams (Annex B): splits them into NAL units and access units, and validates frames.
 //!
-//! Pure; every length is checked and nothing panics on foreign bytes.
+//! Pure; every length is checked and nothing panics on untrusted input.
 //!
 //! Source: ITU-T H.264 (08/2021) 7.3.1, 7.3.3, 7.4.1.2.4 and annex B, read 2026-11-24.
 
 use bytes::{Bytes, BytesMut};
 
-/// Longest access unit taken from a byte stream, bytes: 2 s of 8 Mbit/s, far above one picture of ours.
+/// Maximum access unit size: 2 s at 8 Mbit/s, far more than any of our frames.
 const ACCESS_UNIT_BYTES_MAX: usize = 2 * 1024 * 1024;
-/// More NAL units in one picture than this is noise.
+/// A frame with more NAL units is treated as corrupt.
 const NAL_UNITS_MAX: usize = 512;
 
 const NAL_SLICE: u8 = 1;
@@ -48,7 +48,7 @@ pub fn is_keyframe(data: &[u8]) -> Option<bool> {
             return None;
         }
         if matches!(kind, NAL_SLICE | NAL_IDR) {
-            // The slices of a picture are of one kind.
+            // A frame cannot mix IDR and non-IDR slices.
             if !slice_fits(payload, keyframe.is_none()) || keyframe.is_some_and(|idr| idr != (kind == NAL_IDR)) {
                 return None;
             }

@@ -51,17 +51,17 @@ pub(crate) struct Media {
     pub(crate) audio: Mid,
     pub(crate) video: Mid,
     pub(crate) keyframe_asked: Option<Instant>,
-    /// Somebody who only counts.
+    /// Set for a viewer that only counts packets.
     pub(crate) numbers: Option<Numbers>,
     pub(crate) wraps_after: Duration,
 }
 
-/// The newest RTP number of each payload type, and its first timestamp.
+/// The newest sequence number of each payload type, and its first timestamp.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers(HashMap<u8, (u16, u32)>);
 
 impl Numbers {
-    /// By how much a packet changes the count of missing ones, and the ticks since the first of its kind; `None`: it is cut off.
+    /// Returns the change in the loss count, and the ticks since the payload type's first packet. `None` if truncated.
     fn take(&mut self, packet: &[u8]) -> Option<(i64, i32)> {
         let &[_, kind, high, low, t3, t2, t1, t0, ..] = packet else { return None };
         let (number, ticks) = (u16::from_be_bytes([high, low]), u32::from_be_bytes([t3, t2, t1, t0]));
@@ -114,7 +114,7 @@ impl Session {
         }
     }
 
-    /// Runs to the end; says why it ended unless it was stopped.
+    /// Runs until the session ends. Returns the reason, unless it was stopped.
     pub(crate) async fn run(mut self, cancel: CancellationToken) -> Option<String> {
         let why = self.run_inner(&cancel).await;
         let state = if cancel.is_cancelled() { State::Stopped } else { State::Lost };

@@ -3,9 +3,9 @@
 use reqwest::{StatusCode, Url, header};
 use std::{sync::OnceLock, time::Duration};
 
-/// Whole time for one POST or DELETE; a gateway that asks a hook server first needs a second or two.
+/// Timeout for one POST or DELETE. A gateway that calls a hook server first needs a second or two.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
-/// Longest part of a refusal kept for the error, bytes.
+/// How much of an error response is kept.
 const DETAIL_BYTES_MAX: usize = 2_000;
 
 /// Why a session did not start, or did not end as asked.
@@ -14,10 +14,10 @@ pub enum MediaError {
     /// The URL does not parse or has no host.
     #[error("{0:?} is no usable URL")]
     Url(String),
-    /// Nothing answered: connection refused, timed out, or closed without a word (SRS 5 refuses that way).
+    /// No response: the connection was refused, timed out, or was closed, which is how SRS 5 rejects a request.
     #[error("no answer: {0}")]
     NoAnswer(#[source] reqwest::Error),
-    /// The server said no.
+    /// The server rejected the request.
     #[error("refused with {status}: {detail}")]
     Refused {
         status: u16,
@@ -31,13 +31,13 @@ pub enum MediaError {
     /// 201 without an SDP answer or `Location` that can be used.
     #[error("unusable answer: {0}")]
     Answer(String),
-    /// str0m refused what was asked of it.
+    /// An error from str0m.
     #[error("WebRTC: {0}")]
     Rtc(#[from] str0m::RtcError),
     /// A socket could not be made.
     #[error("socket: {0}")]
     Socket(#[from] std::io::Error),
-    /// `ffmpeg` is missing or gave up.
+    /// `ffmpeg` is missing or failed.
     #[error("{0}")]
     Source(String),
     /// A condition did not come true in time.
@@ -59,7 +59,7 @@ impl MediaError {
     }
 }
 
-/// Where a session lives and what opens it.
+/// The HTTP client and credentials of a session.
 #[derive(Clone)]
 pub(crate) struct Endpoint {
     http: reqwest::Client,
@@ -78,7 +78,7 @@ pub(crate) struct Answer {
     pub(crate) id: Option<String>,
 }
 
-/// One for all: each would read the machine's certificates. Connections are not shared.
+/// A shared client, because each new one would load the system's certificates. Connections are not shared.
 fn http() -> Result<reqwest::Client, MediaError> {
     static HTTP: OnceLock<reqwest::Client> = OnceLock::new();
     if let Some(http) = HTTP.get() {
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-    /// Answers one request with `head` and `body`; gives what was asked.
+    /// Responds to one request with `head` and `body`, and returns that request.
     async fn server(head: &'static str, body: &'static str) -> (Url, tokio::task::JoinHandle<String>) {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = Url::parse(&format!("http://{}/rtc/v1/whip/s", listener.local_addr().unwrap())).unwrap();

@@ -1,8 +1,8 @@
-//! A moving test picture with sound, from two `ffmpeg` children (one pipe each).
+//! A moving test pattern with audio, from two `ffmpeg` children (one pipe each).
 //!
-//! The children run in real time (`-re`); each frame is given a timestamp by its number, not by its arrival, and
-//! waits for its moment, so that a burst from a pipe never becomes a burst on the network. They end when their
-//! pipe closes, thus also when this process is killed.
+//! The children run in real time (`-re`); each frame is given a timestamp by its number, not by its arrival, and is
+//! paced by it, so that a burst from a pipe never becomes a burst on the network. They end when their pipe closes, thus
+//! also when this process is killed.
 
 use super::{clip::Clip, h264::AccessUnits, ogg::OggPackets, signal::MediaError};
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use tokio::{
 const QUEUE_FRAMES: usize = 80;
 /// Bytes read from a pipe at once.
 const READ_BYTES: usize = 16 * 1024;
-/// Kept of a child's last words, bytes.
+/// How much of a child's stderr is kept.
 const STDERR_BYTES_MAX: usize = 1_000;
 /// Opus packets of 20 ms at 48 kHz.
 const OPUS_TICKS: u64 = 960;
@@ -30,7 +30,7 @@ const VIDEO_HZ: u64 = 90_000;
 pub enum Source {
     /// `ffmpeg` draws and encodes it live.
     TestPicture(TestPicture),
-    /// The same pictures over and over, without sound.
+    /// A loop of video frames, without audio.
     Clip(Clip),
     /// Annex B video with access unit delimiters, and Opus packets of 20 ms, sent once. Either may be empty.
     Encoded { h264: Bytes, ogg_opus: Bytes, fps: u32 },
@@ -51,7 +51,7 @@ pub struct TestPicture {
     pub fps: u32,
     pub keyframe_seconds: u32,
     pub video_kbps: u32,
-    /// Tone of the sound, Hz.
+    /// The frequency of the audio tone.
     pub tone_hz: u32,
     /// Shown in the picture; other than letters, digits, space, `-` and `_` is left out.
     pub label: String,
@@ -82,11 +82,11 @@ pub(crate) enum Frame {
         ticks: u64,
         data: Arc<[u8]>,
     },
-    /// The source is over; why.
+    /// The source has ended, with the reason.
     End(String),
 }
 
-/// Running children; they die with it.
+/// The running children, which are killed on drop.
 #[derive(Debug)]
 pub(crate) struct Running {
     pub(crate) frames: mpsc::Receiver<Frame>,
@@ -196,7 +196,7 @@ fn is_header(packet: &Result<Bytes, &'static str>) -> bool {
     packet.as_ref().is_ok_and(|packet| packet.starts_with(b"OpusHead") || packet.starts_with(b"OpusTags"))
 }
 
-/// Reads a pipe to its end, one frame at its moment after the other; says why it ended. `clock` is the ticks of a frame and those of a second.
+/// Reads and paces frames until the pipe ends, and returns the reason. `clock` is ticks per frame and per second.
 async fn pump(
     pipe: Option<impl AsyncRead + Unpin>,
     mut cut: impl FnMut(&[u8]) -> Result<Vec<Bytes>, &'static str>,
@@ -230,7 +230,7 @@ async fn pump(
     }
 }
 
-/// Collects a child's last words and tells the session that there is no more.
+/// Collects a child's stderr, and tells the session that the source has ended.
 async fn end(mut child: Child, why: String, what: &str, tx: &mpsc::Sender<Frame>) {
     let mut words = String::new();
     if let Some(stderr) = child.stderr.take() {
@@ -239,11 +239,11 @@ async fn end(mut child: Child, why: String, what: &str, tx: &mpsc::Sender<Frame>
             tracing::debug!(%error, "ffmpeg's last words were unreadable");
         }
     }
-    // The session may be over already, then nobody asks why.
+    // The session may already have ended, and then the reason is not needed.
     drop(tx.send(Frame::End(format!("ffmpeg's {what} {why}: {}", words.trim()))).await);
 }
 
-/// Starts one that writes to its pipe. `filter` may have blanks.
+/// Starts an ffmpeg that writes to its stdout. `filter` may contain spaces.
 fn ffmpeg(args: &str, filter: Option<&str>) -> Result<Child, MediaError> {
     Command::new("ffmpeg")
         .args(["-hide_banner", "-loglevel", "error", "-nostdin"])

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Where a session is in its life; it only moves downwards in this list.
+/// A session's state. It only advances, in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum State {
     /// The answer is applied; ICE and DTLS are under way.
@@ -49,14 +49,14 @@ pub struct Stats {
     pub frames_audio: u64,
     /// Video frames a viewer got that did not parse; 0 at a publisher.
     pub frames_bad: u64,
-    /// Datagrams that arrived, of any kind: also a publisher hears from its node each second.
+    /// Received datagrams of any kind. Even a publisher gets one from its node every second.
     pub datagrams: u64,
-    /// Times the viewer's RTP was not contiguous, and packets missing where it only counts; 0 at a publisher.
+    /// Discontinuities in a viewer's RTP, or missing packets for a light viewer; 0 for a publisher.
     pub gaps: u64,
     /// Payload bytes of all counted frames, without RTP, SRTP and UDP headers.
     pub bytes: u64,
-    /// How much later than its own timestamp the newest piece of sound, and the newest picture, came to a viewer, in milliseconds from the POST.
-    /// Somebody who only counts takes everything for pictures.
+    /// The arrival time of a viewer's newest audio and video frame, in milliseconds since the POST, minus its
+    /// timestamp. A light viewer counts every packet as video.
     pub late_ms: [i32; 2],
     /// From the POST to ICE and DTLS being up.
     pub connected_after: Option<Duration>,
