@@ -1,4 +1,4 @@
-//! The health of media nodes: who finds out that one is gone, how fast, and what ends with it.
+//! Media node health: which process detects a failure, how quickly, and which sessions end.
 #![expect(clippy::print_stdout, reason = "the times that were measured")]
 
 use super::{
@@ -13,10 +13,10 @@ use proto::{
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-/// The bound of the design is 3 s; machines that run all tests at once get more.
+/// The design target is 3 s. This allows for a machine that runs all tests at once.
 const SOON: Duration = Duration::from_secs(8);
 
-/// Waits until each of them knows that the others are there.
+/// Waits until the control-apis have discovered each other.
 async fn know_each_other(controls: &[&Control]) {
     let now_ms = clock::unix_ms;
     for control in controls {
@@ -55,18 +55,18 @@ async fn a_killed_node_is_down_and_its_claims_are_free_soon() {
     let open = control.get("/v1/sessions?role=play", Some(&scene.owner)).await.is(200).body;
     assert!(open["items"].as_array().unwrap().is_empty(), "{open}");
     let line = "keystone_control_node_verdicts_total{cause=\"two_refused\",to=\"down\"}";
-    assert_eq!(control.metric(line).await + other.metric(line).await, 1.0, "one of them judged");
+    assert_eq!(control.metric(line).await + other.metric(line).await, 1.0, "exactly one of them decided");
     other.stop().await;
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn an_edge_is_a_witness_whichever_control_it_tells() {
+async fn an_edges_report_counts_at_any_control_api() {
     let scene = Scene::start("public").await;
     let other = scene.test.another(&[]).await;
     let control = scene.control();
     know_each_other(&[control, &other]).await;
-    // The node that is not this control's to judge, so that the word has to travel.
+    // Picks a node that this control-api does not probe, so that the report must be forwarded.
     let two = Node::second(control).await;
     let node =
         if control.parts.ports.health.controls.is_ours(&two.id(), clock::unix_ms()) { &scene.node } else { &two };
@@ -75,7 +75,7 @@ async fn an_edge_is_a_witness_whichever_control_it_tells() {
     scene.edge.post(control, &path, &answered).await.is(204);
     scene.edge.post(control, "/internal/v1/nodes/n9:report", &answered).await.is_problem(404, "node-not-found");
     scene.edge.post(control, &path, &json!({ "met": "gone" })).await.is_problem(400, "bad-request");
-    // What an edge says of a node that answers others makes it no suspect, however often it says so.
+    // Repeated reports from one edge cannot make a node suspect while it responds to others.
     let lost = json!({ "service": node.service(), "met": "refused" });
     for _ in 0..20 {
         scene.edge.post(control, &path, &lost).await.is(204);
@@ -92,13 +92,13 @@ async fn an_edge_is_a_witness_whichever_control_it_tells() {
 }
 
 #[actix_web::test]
-async fn a_node_that_misses_probes_only_is_a_suspect_and_keeps_its_streams() {
+async fn a_node_that_only_misses_probes_is_suspect_and_keeps_its_streams() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("c1").await;
     node.deaf(true);
     node.is(control, NodeState::Suspect).await;
-    // An edge misses it too; hooks still come.
+    // An edge cannot reach it either, but its hooks still arrive.
     let lost = json!({ "service": node.service(), "met": "silent" });
     let began = Instant::now();
     while began.elapsed() < Duration::from_secs(7) {
@@ -114,19 +114,19 @@ async fn a_node_that_misses_probes_only_is_a_suspect_and_keeps_its_streams() {
 }
 
 #[actix_web::test]
-async fn a_restarted_node_lost_everything_at_once_and_joins_again() {
+async fn a_restarted_node_loses_its_sessions_and_rejoins() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("c1").await;
     let mut events = control.parts.jobs.events.listen().unwrap();
     node.restart("run2");
-    // No heartbeat: the probe finds it.
+    // There is no heartbeat, so the probe must detect the restart.
     until("its stream is free", async || scene.placement().await.is_none().then_some(())).await;
-    // It joins by a dial-back of its own, which its first heartbeat brings about.
+    // The new instance needs its own dial-back, which its first heartbeat triggers.
     node.beat(control).await.is(200);
     node.has_joined(control).await;
     let mut names = Vec::new();
-    until("node_up is told", async || {
+    until("node_up is published", async || {
         while let Ok(control::event_bus::Item::Event(event)) = events.try_recv() {
             names.push(serde_json::to_value(&event.event).unwrap()["event"].clone());
         }
@@ -138,16 +138,16 @@ async fn a_restarted_node_lost_everything_at_once_and_joins_again() {
 }
 
 #[actix_web::test]
-async fn a_node_that_comes_back_steals_nothing() {
+async fn a_recovered_node_does_not_reclaim_its_streams() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     let two = Node::second(control).await;
     scene.live("c1").await;
     node.connect("v1", scene.stream.as_str(), false, 1);
-    // A cut: the process lives on with its clients.
+    // A partition: the process keeps running with its clients.
     node.deaf(true);
     let lost = json!({ "service": node.service(), "met": "silent" });
-    until("it is given up", async || {
+    until("it is declared down", async || {
         scene.edge.post(control, "/internal/v1/nodes/n1:report", &lost).await.is(204);
         (control.parts.ports.health.state(&node.id()) == Some(NodeState::Down)).then_some(())
     })
@@ -166,20 +166,20 @@ async fn a_node_that_comes_back_steals_nothing() {
     node.is(control, NodeState::Up).await;
     let mut kicked = node.kicked();
     kicked.sort();
-    assert_eq!(kicked, ["c1", "v1"], "SRS dies of a client that is ended twice");
+    assert_eq!(kicked, ["c1", "v1"], "SRS crashes if a client is ended twice");
     assert_eq!(scene.placement().await.unwrap().node, two.id());
     assert!(two.kicked().is_empty());
     scene.stop().await;
 }
 
 #[actix_web::test]
-async fn the_membership_survives_a_flush_and_grows() {
+async fn the_membership_survives_a_flush_with_a_higher_version() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let other = scene.test.another(&[]).await;
     know_each_other(&[control, &other]).await;
     let read = async || control.parts.ports.kv.json::<Membership>(keys::MEMBERS).await.unwrap();
-    // Its prober may be the second control-api now, which dials the node back itself before it says so.
+    // Its prober may be the second control-api now, which dials the node back itself before it reports it as up.
     let (before, one) = until("it is up in Redis", async || {
         let before = read().await?;
         let one = before.members.iter().find(|member| member.id == scene.node.id())?.clone();
@@ -204,7 +204,7 @@ async fn the_membership_survives_a_flush_and_grows() {
 }
 
 #[actix_web::test]
-async fn a_control_that_starts_takes_the_states_over() {
+async fn a_new_control_api_adopts_the_node_states() {
     let scene = Scene::start("public").await;
     let admin = scene.control().admin("admin").await;
     let before = scene.control().parts.ports.fleet.membership();
@@ -216,7 +216,7 @@ async fn a_control_that_starts_takes_the_states_over() {
         assert!(!states.contains(&NodeState::Down) && !states.contains(&NodeState::Suspect), "{states:?}");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    assert_eq!(other.parts.ports.fleet.membership().members, before.members, "nobody had reason to change anything");
+    assert_eq!(other.parts.ports.fleet.membership().members, before.members, "the membership is unchanged");
     assert_eq!(other.get("/v1/nodes/n1", Some(&admin)).await.is(200).body["state"], "up");
     other.stop().await;
     scene.stop().await;

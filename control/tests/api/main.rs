@@ -1,4 +1,4 @@
-//! control-api over HTTP: the service that ships, on port 0, with a database and a Redis of its own for each test.
+//! Tests the real control-api over HTTP, on port 0. Each test has its own database and Redis.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on says so by its panic")]
 
 mod disclosure;

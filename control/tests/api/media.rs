@@ -1,4 +1,4 @@
-//! The other side of hooks and the internal API: a media node that posts and answers as SRS does, and an edge that admits.
+//! Test doubles for hooks and the internal API: a media node that behaves like SRS, and a scene with an edge.
 #![allow(dead_code, reason = "each file of tests uses a part of these")]
 
 use super::{
@@ -19,7 +19,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// What a node's API shows and what was done to it.
+/// The state behind a fake node's API, and the kicks that it received.
 #[derive(Debug, Default)]
 struct Inside {
     name: &'static str,
@@ -32,7 +32,7 @@ struct Inside {
 
 type Shared = Arc<Mutex<Inside>>;
 
-/// A media node: the API it answers, the hooks it posts.
+/// A fake media node, which serves SRS's API and posts hooks.
 pub(crate) struct Node {
     pub(crate) name: &'static str,
     pub(crate) secret: &'static str,
@@ -58,7 +58,7 @@ fn with(mut head: Value, name: &str, value: Value) -> HttpResponse {
 
 async fn versions(data: web::Data<Shared>) -> HttpResponse {
     if data.lock().unwrap().deaf {
-        // Longer than anybody waits for a probe.
+        // Longer than any probe timeout.
         actix_web::rt::time::sleep(std::time::Duration::from_secs(2)).await;
     }
     HttpResponse::Ok().json(head(&data.lock().unwrap(), 0))
@@ -99,7 +99,7 @@ async fn kick(data: web::Data<Shared>, path: web::Path<String>) -> HttpResponse 
 }
 
 impl Node {
-    /// Starts the API of node `n1`, run `run1`, and has it heard by `control`.
+    /// Starts node `n1` as instance `run1`, and sends its heartbeat to `control`.
     pub(crate) async fn start(control: &Control) -> Self {
         let node = Self::quiet("n1", "node-one-secret");
         node.beat(control).await;
@@ -115,7 +115,7 @@ impl Node {
         node
     }
 
-    /// One that was not heard yet.
+    /// A node that has not sent a heartbeat yet.
     pub(crate) fn quiet(name: &'static str, secret: &'static str) -> Self {
         let inside: Shared = Arc::new(Mutex::new(Inside { name, service: "run1".into(), ..Inside::default() }));
         let data = web::Data::new(Arc::clone(&inside));
@@ -136,17 +136,17 @@ impl Node {
         Self { name, secret, port, inside, server: handle }
     }
 
-    /// Waits until the membership says so.
+    /// Waits until the membership shows this state.
     pub(crate) async fn is(&self, control: &Control, state: NodeState) {
         let id = self.id();
         until(state.as_str(), async || control.parts.ports.fleet.member(&id).filter(|member| member.state == state))
             .await;
     }
 
-    /// Waits until its present run takes streams.
+    /// Waits until its current instance accepts streams.
     pub(crate) async fn has_joined(&self, control: &Control) {
         let ready = |member: &Member| member.state == NodeState::Up && member.service == Some(self.service());
-        until("its present run is up", async || control.parts.ports.fleet.member(&self.id()).filter(ready)).await;
+        until("its current instance is up", async || control.parts.ports.fleet.member(&self.id()).filter(ready)).await;
     }
 
     pub(crate) fn id(&self) -> NodeId {
@@ -157,23 +157,23 @@ impl Node {
         ServiceId::parse(&self.inside.lock().unwrap().service).unwrap()
     }
 
-    /// Starts another run: nobody is connected any more.
+    /// Starts a new instance, without clients.
     pub(crate) fn restart(&self, service: &str) {
         let name = self.name;
         *self.inside.lock().unwrap() = Inside { name, service: service.into(), ..Inside::default() };
     }
 
-    /// Stops answering, as a process that is gone.
+    /// Stops listening, like a crashed process.
     pub(crate) async fn die(&self) {
         self.server.stop(false).await;
     }
 
-    /// Answers probes too late, or again in time.
+    /// Sets whether its responses to probes come too late.
     pub(crate) fn deaf(&self, deaf: bool) {
         self.inside.lock().unwrap().deaf = deaf;
     }
 
-    /// Lists clients that were kicked still for a while, as SRS does, or lets them go.
+    /// Sets whether kicked clients stay listed, as they do for a while in SRS.
     pub(crate) fn stubborn(&self, stubborn: bool) {
         let mut inside = self.inside.lock().unwrap();
         inside.stubborn = stubborn;
@@ -186,7 +186,7 @@ impl Node {
         self.connect_for(60.0, client, stream, publish, recv_bytes);
     }
 
-    /// The same, there for so many seconds.
+    /// The same, connected for `alive` seconds.
     pub(crate) fn connect_for(&self, alive: f64, client: &str, stream: &str, publish: bool, recv_bytes: u64) {
         let entry = json!({ "id": client, "ip": "192.0.2.7", "url": format!("/live/{stream}"), "name": stream,
             "type": if publish { "rtc-publish" } else { "rtc-play" }, "publish": publish, "alive": alive,
@@ -198,7 +198,7 @@ impl Node {
         self.inside.lock().unwrap().clients.remove(client);
     }
 
-    /// Who was kicked so far.
+    /// The clients that were kicked so far.
     pub(crate) fn kicked(&self) -> Vec<String> {
         self.inside.lock().unwrap().kicked.clone()
     }
@@ -216,7 +216,7 @@ impl Node {
             "api": [format!("127.0.0.1:{}", self.port)] })
     }
 
-    /// Sends a heartbeat, and waits until its run was dialled back.
+    /// Sends a heartbeat, and waits until its instance was dialled back.
     pub(crate) async fn beat(&self, control: &Control) -> Answer {
         let path = format!("/v1/hooks/heartbeat/{}/{}", self.name, self.secret);
         let answer = control.post(&path, None, self.beat_body(0)).await.is(200);
@@ -229,14 +229,14 @@ impl Node {
         answer
     }
 
-    /// Posts a hook and gives back the `code` of the answer.
+    /// Posts a hook and returns the response's `code`.
     pub(crate) async fn hook(&self, control: &Control, body: &Value) -> i64 {
         let answer = self.hook_raw(control, body.to_string()).await.is(200);
         assert!(
             answer.header("content-length").is_some() && answer.header("transfer-encoding").is_none(),
             "{answer:?}"
         );
-        answer.body["code"].as_i64().unwrap_or_else(|| panic!("SRS wants an integer code: {answer:?}"))
+        answer.body["code"].as_i64().unwrap_or_else(|| panic!("SRS requires an integer code: {answer:?}"))
     }
 
     pub(crate) async fn hook_raw(&self, control: &Control, body: String) -> Answer {
@@ -270,7 +270,7 @@ impl Node {
     }
 }
 
-/// A stream, its owner, a node and an edge: what most tests begin with.
+/// The fixture of most tests: a stream, its owner, a node and an edge.
 pub(crate) struct Scene {
     pub(crate) test: Test,
     pub(crate) owner: Session,
@@ -294,7 +294,7 @@ impl Scene {
         &self.test.control
     }
 
-    /// Publishes by an edge as `client`.
+    /// Publishes through an edge as `client`.
     pub(crate) async fn live(&self, client: &str) -> Admitted {
         let admitted = self.edge.admit(self.control(), &self.stream, &self.node, &self.key).await;
         assert_eq!(self.node.hook(self.control(), &self.node.publish(&admitted, client)).await, 0);
@@ -308,18 +308,18 @@ impl Scene {
         self.node.hook(self.control(), &body).await
     }
 
-    /// Where the stream is, by the internal API.
+    /// The stream's placement according to the internal API.
     pub(crate) async fn route(&self) -> Value {
         let path = format!("/internal/v1/route/{}", self.stream);
         self.edge.get(self.control(), &path).await.is(200).body["placement"].clone()
     }
 
-    /// Where the stream is, by Redis.
+    /// The stream's placement according to Redis.
     pub(crate) async fn placement(&self) -> Option<proto::fleet::Placement> {
         self.control().parts.ports.kv.json(&proto::keys::placement(&self.stream)).await.unwrap()
     }
 
-    /// The stream's path, with what follows it.
+    /// The stream's API path, followed by `rest`.
     pub(crate) fn path(&self, rest: &str) -> String {
         format!("/v1/streams/{}{rest}", self.stream)
     }
