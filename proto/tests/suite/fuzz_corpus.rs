@@ -13,11 +13,11 @@ use std::{
 /// Sizes of which the larger may take at most [`GROWTH_MAX`] times as long.
 const SMALL_BYTES: usize = 64 * 1024;
 const LARGE_BYTES: usize = 512 * 1024;
-/// Linear time is 8, quadratic 64; the room is for caches, allocation and a machine that does other things.
+/// Linear time gives 8, and quadratic 64. The margin is for caches, allocation and a busy machine.
 const GROWTH_MAX: u128 = 24;
 /// The small input is repeated until a round takes this long.
 const ROUND_MIN: Duration = Duration::from_millis(1);
-/// Rounds of which the quickest counts, where the first looked slow.
+/// If the first round looks slow, the fastest of this many counts.
 const ROUNDS: usize = 5;
 /// Seeds of a target that are grown, and pieces of a seed that it is grown with.
 const SEEDS: usize = 3;
@@ -56,12 +56,12 @@ fn no_seed_fails() {
     }
 }
 
-/// Plain noise of one byte.
+/// Inputs of one repeated byte.
 fn noise(bytes: usize) -> Vec<Vec<u8>> {
     [0, b'a', b'\n', b'=', 0xff].iter().map(|byte| vec![*byte; bytes]).collect()
 }
 
-/// A seed filled up to `bytes` with one of its lines or pieces: what a parser that looks back would be slow on. Deterministic.
+/// Pads a seed to `bytes` by repeating one of its lines or pieces, which slows a backtracking parser. Deterministic.
 fn grown(seed: &[u8], bytes: usize) -> Vec<Vec<u8>> {
     let mut pieces: Vec<(usize, usize)> = Vec::new();
     let mut at = 0;
@@ -74,7 +74,7 @@ fn grown(seed: &[u8], bytes: usize) -> Vec<Vec<u8>> {
         pieces.push((from, (from + length).min(seed.len())));
     }
     pieces.retain(|(from, to)| from < to);
-    // Long seeds have many lines like each other.
+    // Long seeds have many similar lines.
     let step = pieces.len().div_ceil(PIECES).max(1);
     let grow = |(from, to): (usize, usize)| {
         let mut input = seed[..from].to_vec();
@@ -117,7 +117,7 @@ fn growth(target: fn(&[u8]), small: &[u8], large: &[u8], rounds: usize) -> u128 
 }
 
 #[test]
-fn time_grows_with_length_and_not_with_its_square() {
+fn parse_time_is_not_quadratic() {
     let mut slow = Vec::new();
     for (name, target) in targets::ALL {
         let mut seeds = seeds(name);
@@ -128,7 +128,7 @@ fn time_grows_with_length_and_not_with_its_square() {
             large.extend(grown(seed, LARGE_BYTES));
         }
         for (at, (small, large)) in small.iter().zip(&large).enumerate() {
-            // Once is enough where it is quick; a slow round on a busy machine is looked at again.
+            // One fast round suffices. A slow one is measured again, because the machine may be busy.
             let grew = |rounds| growth(*target, small, large, rounds);
             if grew(1) > GROWTH_MAX && grew(ROUNDS) > GROWTH_MAX {
                 slow.push(format!("{name}, input {at}: {} times as long", grew(ROUNDS)));
@@ -138,7 +138,7 @@ fn time_grows_with_length_and_not_with_its_square() {
     assert!(slow.is_empty(), "8 times the bytes took more than {GROWTH_MAX} times as long:\n{}", slow.join("\n"));
 }
 
-/// The guard itself: something quadratic is noticed.
+/// Tests the guard itself.
 #[test]
 fn a_target_of_quadratic_time_is_noticed() {
     let quadratic: fn(&[u8]) = |data| {

@@ -1,4 +1,4 @@
-//! Everything that was captured from a real SRS reads as what it is. `vectors/srs/README.md` says where it comes from.
+//! Parses messages captured from a real SRS. `vectors/srs/README.md` describes their origin.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot read its vectors has nothing to say")]
 use proto::{
@@ -35,7 +35,7 @@ fn hook(name: &str) -> Hook {
     serde_json::from_str(&fs::read_to_string(folder("hooks").join(name)).unwrap()).unwrap()
 }
 
-/// An API answer, out of its wrapping if it has one.
+/// An API response, unwrapped if necessary.
 fn answer(value: Value) -> Value {
     if value.get("request").is_some() { value["body"].clone() } else { value }
 }
@@ -81,7 +81,7 @@ fn tokens_are_found_in_every_shape_of_param() {
 }
 
 #[test]
-fn what_a_body_may_leave_out_is_left_out_somewhere() {
+fn the_captures_cover_absent_optional_fields() {
     assert_eq!(hook("whip.on_unpublish.no-stream_id.json").action, Action::OnUnpublish);
     assert_eq!(hook("rtmp.on_close.json").stream, "");
     assert!(hook("rtmp.on_forward.json").stream_url.is_empty());
@@ -118,7 +118,7 @@ fn whole_recordings_are_read_and_streams_that_alias_are_distinguished() {
 }
 
 #[test]
-fn every_api_answer_has_a_head() {
+fn every_api_response_has_the_common_fields() {
     for (name, value) in files("api") {
         let body = answer(value);
         if body.get("code").is_some() {
@@ -160,7 +160,7 @@ fn the_figures_in_a_captured_stream_are_the_ones_read() {
 }
 
 #[test]
-fn a_heartbeat_tells_node_run_load_and_endpoints() {
+fn a_heartbeat_reports_node_instance_load_and_endpoints() {
     let text = fs::read_to_string(folder("heartbeat-body.json")).unwrap();
     let beat: Heartbeat = serde_json::from_str(&text).unwrap();
     let info = beat.info(5).unwrap();

@@ -62,7 +62,7 @@ fn rewriting_makes_the_bytes_that_srs_accepted() {
 }
 
 #[test]
-fn an_induction_is_answered_as_srs_answers_but_for_the_cookie() {
+fn the_induction_response_matches_srs_except_for_the_cookie() {
     let (asked, answer) = (vector("induction"), vector("induction-answer"));
     let theirs = Handshake::read(&answer).unwrap();
     let mut ours = induction_reply(&Handshake::read(&asked).unwrap(), theirs.cookie);
@@ -72,7 +72,7 @@ fn an_induction_is_answered_as_srs_answers_but_for_the_cookie() {
 }
 
 #[test]
-fn the_machine_leads_a_captured_call() {
+fn the_state_machine_relays_a_captured_handshake() {
     let ms = Duration::from_millis;
     let held = |name, micros: u32| {
         let mut packet = vector(name);
