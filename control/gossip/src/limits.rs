@@ -12,7 +12,7 @@ pub const WANTS_MAX: usize = 512;
 /// Messages per repair response, about 700 entries each. The requester then asks for the rest.
 pub const RESPONSE_MESSAGES_MAX: usize = 8;
 /// Repair requests per peer and second. A peer has only one in flight, so only a faulty one exceeds this.
-pub const WANTS_A_SECOND_MAX: u32 = 1_000;
+pub const WANTS_PER_SECOND_MAX: u32 = 1_000;
 /// The highest sequence number: enough for 10,000 changes a second for 28,000 years.
 pub const SEQ_MAX: u64 = 1 << 53;
 /// Received ranges beyond a gap that are tracked per origin. Further ones are requested again.

@@ -8,8 +8,8 @@ use crate::{
     core::{Channel, Core, Event, Now, Output, ReconcileReason},
     error::Error,
     limits::{
-        AVOID_MS, BEACON_MS, GAP_WAIT_MS, ORIGINS_MAX, RESPONSE_MESSAGES_MAX, RESPONSE_TIMEOUT_MS, WANTS_A_SECOND_MAX,
-        WANTS_MAX,
+        AVOID_MS, BEACON_MS, GAP_WAIT_MS, ORIGINS_MAX, RESPONSE_MESSAGES_MAX, RESPONSE_TIMEOUT_MS, WANTS_MAX,
+        WANTS_PER_SECOND_MAX,
     },
     origin::{Have, Origin},
 };
@@ -263,7 +263,7 @@ impl Core {
         peer.received_ms = now.mono_ms;
         let second = now.mono_ms.checked_div(1_000).unwrap_or(0);
         peer.wants = if peer.wants.0 == second { (second, peer.wants.1.saturating_add(1)) } else { (second, 1) };
-        if peer.wants.1 > WANTS_A_SECOND_MAX {
+        if peer.wants.1 > WANTS_PER_SECOND_MAX {
             return Err(Error::TooOften);
         }
         let mut messages: Vec<PartsWriter> = Vec::new();

@@ -1,7 +1,7 @@
 //! Password changes, role changes and disabled accounts.
 use crate::{
     edge::key_of,
-    helpers::{Answer, Control, PASSWORD, Session, Test, send},
+    helpers::{Control, PASSWORD, Session, Test, TestResponse, send},
     media::Scene,
 };
 use futures_util::future::join_all;
@@ -10,11 +10,11 @@ use serde_json::json;
 
 pub(crate) const OTHER: &str = "another long password";
 
-pub(crate) async fn login(control: &Control, email: &str, password: &str) -> Answer {
+pub(crate) async fn login(control: &Control, email: &str, password: &str) -> TestResponse {
     control.post("/v1/auth/login", None, json!({ "email": email, "password": password })).await
 }
 
-pub(crate) async fn refresh(control: &Control, session: &Session) -> Answer {
+pub(crate) async fn refresh(control: &Control, session: &Session) -> TestResponse {
     let body = json!({ "refresh_token": session.token.refresh_token });
     send(control.request(Method::POST, "/v1/auth/refresh").json(&body)).await
 }

@@ -1,11 +1,11 @@
 //! API keys: programs that act as an account, within scopes.
 
-use super::helpers::{Answer, Control, Test, send, until};
+use super::helpers::{Control, Test, TestResponse, send, until};
 use futures_util::StreamExt as _;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-async fn by(control: &Control, key: &str, method: Method, path: &str, body: Value) -> Answer {
+async fn by(control: &Control, key: &str, method: Method, path: &str, body: Value) -> TestResponse {
     let request = control.request(method.clone(), path).bearer_auth(key);
     send(if method == Method::GET { request } else { request.json(&body) }).await
 }

@@ -3,7 +3,7 @@
 use crate::{
     edge::new_session,
     edge_sessions::{report_sessions, viewer, write_heartbeat},
-    helpers::{Answer, Control, Session, signed, until},
+    helpers::{Control, Session, TestResponse, signed, until},
     media::Scene,
 };
 use proto::{
@@ -31,7 +31,7 @@ async fn join(scene: &Scene, who: &Session) -> Value {
 }
 
 /// A span is its age and duration in seconds, and whether it is of a replay.
-async fn report(control: &Control, scene: &Scene, token: &Value, spans: &[(u32, u32, bool)]) -> Answer {
+async fn report(control: &Control, scene: &Scene, token: &Value, spans: &[(u32, u32, bool)]) -> TestResponse {
     let span = |&(age, duration, replay): &(u32, u32, bool)| json!({ "age_ms": age * 1000, "duration_ms": duration * 1000, "replay": replay });
     let body = json!({ "token": token["token"], "spans": Vec::from_iter(spans.iter().map(span)) });
     control.post(&scene.path("/attendance"), None, body).await

@@ -1,9 +1,9 @@
 //! Accounts and sign-ins.
-use crate::helpers::{Answer, Control, PASSWORD, Session, Test, send, signed};
+use crate::helpers::{Control, PASSWORD, Session, Test, TestResponse, send, signed};
 use reqwest::Method;
 use serde_json::json;
 
-async fn refresh(control: &Control, token: &str, agent: &str) -> Answer {
+async fn refresh(control: &Control, token: &str, agent: &str) -> TestResponse {
     let request = control.request(Method::POST, "/v1/auth/refresh").header("user-agent", agent);
     send(request.json(&json!({ "refresh_token": token }))).await
 }

@@ -79,14 +79,14 @@ async fn a_reservation_waits_until_the_node_has_released_the_previous_publisher(
     let first = edge.admit(control, &scene.stream, node, &scene.key).await;
     node.connect("c1", scene.stream.as_str(), true, 1);
     assert_eq!(node.hook(control, &node.publish(&first, "c1")).await, 0);
-    node.stubborn(true);
+    node.keep_kicked(true);
     let ended = json!({ "edge": edge.id(), "opened": [], "alive": [], "closed": [{ "id": first.session, "reason": "client_left" }] });
     edge.post(control, "/internal/v1/sessions", &ended).await.is(200);
     until("it is kicked", async || node.kicked().contains(&"c1".to_owned()).then_some(())).await;
     let mut next = Box::pin(edge.reserve(control, &scene.stream, node, &scene.key));
     let early = tokio::time::timeout(std::time::Duration::from_millis(200), next.as_mut()).await;
     assert!(early.is_err(), "the next publisher would crash SRS: {early:?}");
-    node.stubborn(false);
+    node.keep_kicked(false);
     next.await.is(200);
     scene.stop().await;
 }

@@ -1,7 +1,7 @@
 //! A fake edge for the internal API. It admits clients, reserves streams and issues tickets.
 
 use super::{
-    helpers::{Answer, Control, send},
+    helpers::{Control, TestResponse, send},
     media::Node,
 };
 use control::secrets::Secrets;
@@ -54,12 +54,12 @@ impl Edge {
         bearer(&secrets.keyring.current, &self.id, kit::clock::unix())
     }
 
-    pub(crate) async fn post(&self, control: &Control, path: &str, body: &Value) -> Answer {
+    pub(crate) async fn post(&self, control: &Control, path: &str, body: &Value) -> TestResponse {
         let token = self.bearer(&control.parts.ports.secrets.get().unwrap());
         send(control.request(Method::POST, path).bearer_auth(token).json(body)).await
     }
 
-    pub(crate) async fn get(&self, control: &Control, path: &str) -> Answer {
+    pub(crate) async fn get(&self, control: &Control, path: &str) -> TestResponse {
         let token = self.bearer(&control.parts.ports.secrets.get().unwrap());
         send(control.request(Method::GET, path).bearer_auth(token)).await
     }
@@ -82,7 +82,7 @@ impl Edge {
         stream: &StreamId,
         node: &Node,
         credential: &Credential,
-    ) -> Answer {
+    ) -> TestResponse {
         let body = self.reservation(stream, new_session(), node, credential, false);
         self.post(control, "/internal/v1/claims", &body).await
     }

@@ -14,7 +14,7 @@ use serde_json::json;
 use std::time::{Duration, Instant};
 
 /// The design target is 3 s. This allows for a machine that runs all tests at once.
-const SOON: Duration = Duration::from_secs(8);
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Waits until the control-apis have discovered each other.
 async fn know_each_other(controls: &[&Control]) {
@@ -51,7 +51,7 @@ async fn a_killed_node_is_down_and_its_claims_are_free_soon() {
     let placed = began.elapsed();
     println!("down after {down:?}, placed elsewhere after {placed:?}");
     assert_eq!(reserved["node"], "n2");
-    assert!(placed < SOON, "{placed:?}");
+    assert!(placed < DETECTION_TIMEOUT, "{placed:?}");
     let open = control.get("/v1/sessions?role=play", Some(&scene.owner)).await.is(200).body;
     assert!(open["items"].as_array().unwrap().is_empty(), "{open}");
     let line = "keystone_control_node_verdicts_total{cause=\"two_refused\",to=\"down\"}";
@@ -86,7 +86,7 @@ async fn an_edges_report_counts_at_any_control_api() {
     scene.edge.post(control, &path, &lost).await.is(204);
     node.is(control, NodeState::Down).await;
     println!("down after {:?}", began.elapsed());
-    assert!(began.elapsed() < SOON);
+    assert!(began.elapsed() < DETECTION_TIMEOUT);
     other.stop().await;
     scene.stop().await;
 }
@@ -96,7 +96,7 @@ async fn a_node_that_only_misses_probes_is_suspect_and_keeps_its_streams() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);
     scene.live("c1").await;
-    node.deaf(true);
+    node.unresponsive(true);
     node.is(control, NodeState::Suspect).await;
     // An edge cannot reach it either, but its hooks still arrive.
     let lost = json!({ "service": node.service(), "met": "silent" });
@@ -108,7 +108,7 @@ async fn a_node_that_only_misses_probes_is_suspect_and_keeps_its_streams() {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     assert!(scene.placement().await.is_some());
-    node.deaf(false);
+    node.unresponsive(false);
     node.is(control, NodeState::Up).await;
     scene.stop().await;
 }
@@ -145,7 +145,7 @@ async fn a_recovered_node_does_not_reclaim_its_streams() {
     scene.live("c1").await;
     node.connect("v1", scene.stream.as_str(), false, 1);
     // A partition: the process keeps running with its clients.
-    node.deaf(true);
+    node.unresponsive(true);
     let lost = json!({ "service": node.service(), "met": "silent" });
     until("it is declared down", async || {
         scene.edge.post(control, "/internal/v1/nodes/n1:report", &lost).await.is(204);
@@ -156,13 +156,13 @@ async fn a_recovered_node_does_not_reclaim_its_streams() {
     let admitted = scene.edge.admit(control, &scene.stream, &two, &scene.key).await;
     assert_eq!(two.hook(control, &two.publish(&admitted, "c2")).await, 0);
     two.connect("c2", scene.stream.as_str(), true, 1);
-    node.stubborn(true);
-    node.deaf(false);
+    node.keep_kicked(true);
+    node.unresponsive(false);
     node.has_kicked("c1").await;
     node.has_kicked("v1").await;
     let state = control.parts.ports.fleet.member(&node.id()).unwrap().state;
     assert_eq!(state, NodeState::Joining, "they are not gone yet");
-    node.stubborn(false);
+    node.keep_kicked(false);
     node.is(control, NodeState::Up).await;
     let mut kicked = node.kicked();
     kicked.sort();

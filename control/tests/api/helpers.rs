@@ -39,7 +39,7 @@ pub(crate) struct Test {
 
 /// A fully read response.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct TestResponse {
     /// Status.
     pub(crate) status: StatusCode,
     /// Headers.
@@ -48,7 +48,7 @@ pub(crate) struct Answer {
     pub(crate) body: Value,
 }
 
-impl Answer {
+impl TestResponse {
     /// A header's text.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
@@ -155,27 +155,27 @@ impl Control {
     }
 
     /// `GET`, signed in or not.
-    pub(crate) async fn get(&self, path: &str, who: Option<&Session>) -> Answer {
+    pub(crate) async fn get(&self, path: &str, who: Option<&Session>) -> TestResponse {
         send(signed(self.request(Method::GET, path), who)).await
     }
 
     /// `POST` of JSON.
-    pub(crate) async fn post(&self, path: &str, who: Option<&Session>, body: Value) -> Answer {
+    pub(crate) async fn post(&self, path: &str, who: Option<&Session>, body: Value) -> TestResponse {
         send(signed(self.request(Method::POST, path), who).json(&body)).await
     }
 
     /// `PATCH` of JSON.
-    pub(crate) async fn patch(&self, path: &str, who: Option<&Session>, body: Value) -> Answer {
+    pub(crate) async fn patch(&self, path: &str, who: Option<&Session>, body: Value) -> TestResponse {
         send(signed(self.request(Method::PATCH, path), who).json(&body)).await
     }
 
     /// `PUT` of JSON.
-    pub(crate) async fn put(&self, path: &str, who: Option<&Session>, body: Value) -> Answer {
+    pub(crate) async fn put(&self, path: &str, who: Option<&Session>, body: Value) -> TestResponse {
         send(signed(self.request(Method::PUT, path), who).json(&body)).await
     }
 
     /// `DELETE`.
-    pub(crate) async fn delete(&self, path: &str, who: Option<&Session>) -> Answer {
+    pub(crate) async fn delete(&self, path: &str, who: Option<&Session>) -> TestResponse {
         send(signed(self.request(Method::DELETE, path), who)).await
     }
 
@@ -239,11 +239,11 @@ pub(crate) fn signed(request: RequestBuilder, who: Option<&Session>) -> RequestB
 }
 
 /// Sends and reads.
-pub(crate) async fn send(request: RequestBuilder) -> Answer {
+pub(crate) async fn send(request: RequestBuilder) -> TestResponse {
     let response = request.send().await.unwrap();
     let (status, headers) = (response.status(), response.headers().clone());
     let body = response.bytes().await.unwrap();
-    Answer { status, headers, body: serde_json::from_slice(&body).unwrap_or(Value::Null) }
+    TestResponse { status, headers, body: serde_json::from_slice(&body).unwrap_or(Value::Null) }
 }
 
 /// Waits up to 10 s for `check` to return a value.

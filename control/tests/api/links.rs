@@ -1,10 +1,10 @@
 //! Share links of a private stream: a short code that opens a play token.
-use crate::helpers::{Answer, Control, Test, until};
+use crate::helpers::{Control, Test, TestResponse, until};
 use kit::token::MediaKeys;
 use proto::{StreamId, api::IssuedToken, keys, secret::PublishedSecrets};
 use serde_json::{Value, json};
 
-async fn open(control: &Control, stream: &StreamId, code: &str) -> Answer {
+async fn open(control: &Control, stream: &StreamId, code: &str) -> TestResponse {
     control.post(&format!("/v1/streams/{stream}/tokens:open"), None, json!({ "code": code })).await
 }
 

@@ -1,7 +1,7 @@
 //! Invitations and forgotten passwords, against aiosmtpd.
 
 use crate::{
-    helpers::{Answer, Control, Test},
+    helpers::{Control, Test, TestResponse},
     postgres::certificate,
 };
 use reqwest::Method;
@@ -44,12 +44,12 @@ fn code_in(message: &Value) -> &str {
     lines.find_map(|line| line.strip_prefix("https://live.example.org/reset#")).unwrap()
 }
 
-async fn forgot(control: &Control, email: &str) -> Answer {
+async fn forgot(control: &Control, email: &str) -> TestResponse {
     let request = control.request(Method::POST, "/v1/auth/password:forgot").header("x-forwarded-host", "other.example");
     crate::helpers::send(request.json(&json!({ "email": email }))).await
 }
 
-async fn reset(control: &Control, code: &str) -> Answer {
+async fn reset(control: &Control, code: &str) -> TestResponse {
     control.post("/v1/auth/password:reset", None, json!({ "code": code, "password": NEW_PASSWORD })).await
 }
 

@@ -3,7 +3,7 @@
 
 use super::{
     edge::{Admitted, Edge, key_of},
-    helpers::{Answer, Control, Session, Test, send, until},
+    helpers::{Control, Session, Test, TestResponse, send, until},
 };
 use actix_web::{App, HttpResponse, HttpServer, dev::ServerHandle, web};
 use proto::{
@@ -26,8 +26,8 @@ struct Inside {
     service: String,
     clients: BTreeMap<String, Value>,
     kicked: Vec<String>,
-    deaf: bool,
-    stubborn: bool,
+    unresponsive: bool,
+    keep_kicked: bool,
 }
 
 type Shared = Arc<Mutex<Inside>>;
@@ -57,7 +57,7 @@ fn with(mut head: Value, name: &str, value: Value) -> HttpResponse {
 }
 
 async fn versions(data: web::Data<Shared>) -> HttpResponse {
-    if data.lock().unwrap().deaf {
+    if data.lock().unwrap().unresponsive {
         // Longer than any probe timeout.
         actix_web::rt::time::sleep(std::time::Duration::from_secs(2)).await;
     }
@@ -91,7 +91,7 @@ async fn kick(data: web::Data<Shared>, path: web::Path<String>) -> HttpResponse 
     let mut inside = data.lock().unwrap();
     inside.kicked.push(path.clone());
     let known = inside.clients.contains_key(&*path);
-    if !inside.stubborn {
+    if !inside.keep_kicked {
         inside.clients.remove(&*path);
     }
     let code = if known { 0 } else { 2049 };
@@ -169,16 +169,16 @@ impl Node {
     }
 
     /// Sets whether its responses to probes come too late.
-    pub(crate) fn deaf(&self, deaf: bool) {
-        self.inside.lock().unwrap().deaf = deaf;
+    pub(crate) fn unresponsive(&self, unresponsive: bool) {
+        self.inside.lock().unwrap().unresponsive = unresponsive;
     }
 
     /// Sets whether kicked clients stay listed, as they do for a while in SRS.
-    pub(crate) fn stubborn(&self, stubborn: bool) {
+    pub(crate) fn keep_kicked(&self, keep_kicked: bool) {
         let mut inside = self.inside.lock().unwrap();
-        inside.stubborn = stubborn;
+        inside.keep_kicked = keep_kicked;
         let Inside { kicked, clients, .. } = &mut *inside;
-        clients.retain(|client, _| stubborn || !kicked.contains(client));
+        clients.retain(|client, _| keep_kicked || !kicked.contains(client));
     }
 
     /// Shows a client in the API.
@@ -217,7 +217,7 @@ impl Node {
     }
 
     /// Sends a heartbeat, and waits until its instance was dialled back.
-    pub(crate) async fn beat(&self, control: &Control) -> Answer {
+    pub(crate) async fn beat(&self, control: &Control) -> TestResponse {
         let path = format!("/v1/hooks/heartbeat/{}/{}", self.name, self.secret);
         let answer = control.post(&path, None, self.beat_body(0)).await.is(200);
         let nodes = &control.parts.ports.nodes;
@@ -239,7 +239,7 @@ impl Node {
         answer.body["code"].as_i64().unwrap_or_else(|| panic!("SRS requires an integer code: {answer:?}"))
     }
 
-    pub(crate) async fn hook_raw(&self, control: &Control, body: String) -> Answer {
+    pub(crate) async fn hook_raw(&self, control: &Control, body: String) -> TestResponse {
         let path = format!("/v1/hooks/srs/{}/{}", self.name, self.secret);
         send(control.request(Method::POST, &path).header("content-type", "application/json").body(body)).await
     }

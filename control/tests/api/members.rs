@@ -1,7 +1,7 @@
 //! Who is in a stream's audience, and how they leave it.
 
 use crate::{
-    helpers::{Answer, PASSWORD, Session},
+    helpers::{PASSWORD, Session, TestResponse},
     media::Scene,
     sso::Sso,
 };
@@ -9,11 +9,11 @@ use futures_util::{StreamExt as _, stream};
 use serde_json::{Value, json};
 
 impl Scene {
-    pub(crate) async fn configure(&self, settings: Value) -> Answer {
+    pub(crate) async fn configure(&self, settings: Value) -> TestResponse {
         self.control().patch(&self.path(""), Some(&self.owner), settings).await
     }
 
-    pub(crate) async fn join(&self, who: &Session) -> Answer {
+    pub(crate) async fn join(&self, who: &Session) -> TestResponse {
         self.control().post(&self.path("/tokens:join"), Some(who), json!({})).await
     }
 }

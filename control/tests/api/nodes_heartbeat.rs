@@ -1,7 +1,7 @@
 //! Invalid heartbeats give a clear error and a metric, and change no state.
 
 use super::{
-    helpers::{Answer, Control, Test, send, until},
+    helpers::{Control, Test, TestResponse, send, until},
     media::Node,
 };
 use kit::{clock, kv::Cmd};
@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 
 const PATH: &str = "/v1/hooks/heartbeat/n1/node-one-secret";
 
-async fn post(control: &Control, path: &str, body: &Value) -> Answer {
+async fn post(control: &Control, path: &str, body: &Value) -> TestResponse {
     send(control.request(Method::POST, path).json(body)).await
 }
 

@@ -1,9 +1,9 @@
 //! `Idempotency-Key`.
-use crate::helpers::{Answer, Control, Session, Test, send, signed};
+use crate::helpers::{Control, Session, Test, TestResponse, send, signed};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-async fn post(control: &Control, who: &Session, path: &str, key: &str, body: &Value) -> Answer {
+async fn post(control: &Control, who: &Session, path: &str, key: &str, body: &Value) -> TestResponse {
     let request = signed(control.request(Method::POST, path), Some(who)).header("idempotency-key", key);
     send(request.json(body)).await
 }

@@ -1,6 +1,6 @@
 //! Pictures of accounts and streams.
 
-use super::helpers::{Answer, Control, Session, Test, send, signed};
+use super::helpers::{Control, Session, Test, TestResponse, send, signed};
 use reqwest::Method;
 
 /// A PNG header. Only the dimensions are ever read.
@@ -11,7 +11,7 @@ pub(crate) fn png(width: u32, height: u32, bytes: usize) -> Vec<u8> {
     picture
 }
 
-pub(crate) async fn put(control: &Control, path: &str, who: Option<&Session>, picture: Vec<u8>) -> Answer {
+pub(crate) async fn put(control: &Control, path: &str, who: Option<&Session>, picture: Vec<u8>) -> TestResponse {
     send(signed(control.request(Method::PUT, path), who).body(picture)).await
 }
 

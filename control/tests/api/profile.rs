@@ -2,7 +2,7 @@
 use crate::{
     accounts::{OTHER, code_for, login, refresh},
     edge::key_of,
-    helpers::{Answer, Control, PASSWORD, Session, Test, send, signed},
+    helpers::{Control, PASSWORD, Session, Test, TestResponse, send, signed},
     media::Scene,
 };
 use reqwest::Method;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 const ME: &str = "/v1/auth/me";
 
-async fn delete(control: &Control, who: &Session, password: &str) -> Answer {
+async fn delete(control: &Control, who: &Session, password: &str) -> TestResponse {
     let body = json!({ "current_password": password });
     send(signed(control.request(Method::DELETE, ME), Some(who)).json(&body)).await
 }

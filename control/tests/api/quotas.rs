@@ -2,14 +2,14 @@
 
 use crate::{
     edge::key_of,
-    helpers::{Answer, Session, Test, until},
+    helpers::{Session, Test, TestResponse, until},
     media::Scene,
     pictures,
 };
 use serde_json::{Value, json};
 
 #[track_caller]
-fn assert_refused(response: &Answer, quota: &str, limit: &str) {
+fn assert_refused(response: &TestResponse, quota: &str, limit: &str) {
     assert_eq!(response.is_problem(409, "quota-exceeded").body["field"], quota);
     assert!(response.body["detail"].as_str().unwrap().contains(limit), "{response:?}");
 }

@@ -8,7 +8,7 @@ mod views;
 use super::{
     edge::{Admitted, Edge, new_session},
     events::Events,
-    helpers::{Answer, Test, until},
+    helpers::{Test, TestResponse, until},
     media::{Node, Scene},
 };
 use cluster::claims::reconnect::waits;
@@ -29,7 +29,7 @@ fn other_credential() -> Value {
 }
 
 impl Scene {
-    async fn reserve_with(&self, session: SessionId, fields: Value) -> Answer {
+    async fn reserve_with(&self, session: SessionId, fields: Value) -> TestResponse {
         let body = merged(self.edge.reservation(&self.stream, session, &self.node, &self.key, false), &fields);
         self.edge.post(self.control(), "/internal/v1/claims", &body).await
     }
@@ -42,7 +42,7 @@ impl Scene {
         admitted
     }
 
-    async fn ending(&self, session: SessionId, reason: &str) -> Answer {
+    async fn ending(&self, session: SessionId, reason: &str) -> TestResponse {
         self.edge
             .post(self.control(), "/internal/v1/sessions:ending", &json!({ "id": session, "reason": reason }))
             .await

@@ -1,11 +1,11 @@
 //! Two-factor codes at sign-in.
 
-use super::helpers::{Answer, Control, PASSWORD, Test, send, signed};
+use super::helpers::{Control, PASSWORD, Test, TestResponse, send, signed};
 use control::domain::totp::{code_of, read};
 use proto::api::NewTotp;
 use serde_json::json;
 
-async fn login(control: &Control, code: Option<&str>) -> Answer {
+async fn login(control: &Control, code: Option<&str>) -> TestResponse {
     let body = json!({ "email": "ann@example.org", "password": PASSWORD, "code": code });
     control.post("/v1/auth/login", None, body).await
 }

@@ -132,7 +132,7 @@ fn a_request_for_somebody_else_is_refused() {
         .find_map(|output| if let Output::Send { bytes, .. } = output { Some(bytes) } else { None });
     if let Some(bytes) = asked {
         assert_eq!(unchanged(&mut quiet("c-z"), &bytes, LATER), Error::NotForUs);
-        for _ in 0..limits::WANTS_A_SECOND_MAX {
+        for _ in 0..limits::WANTS_PER_SECOND_MAX {
             owner.message(LATER, &bytes).unwrap();
         }
         assert_eq!(owner.message(LATER, &bytes), Err(Error::TooOften));

@@ -94,7 +94,7 @@ async fn a_delete_is_refused_after_a_kick_or_takeover() {
 async fn a_delete_that_races_a_kick_has_one_winner() {
     let scene = Scene::start("public").await;
     let (session, database) = (scene.live("c1").await.session, &scene.test.database);
-    scene.node.stubborn(true);
+    scene.node.keep_kicked(true);
     let mut client = database.client().await;
     let lock = client.transaction().await.unwrap();
     lock.query_typed("SELECT 1 FROM claims FOR UPDATE", &[]).await.unwrap();
@@ -108,6 +108,6 @@ async fn a_delete_that_races_a_kick_has_one_winner() {
     };
     join!(scene.end_broadcast(), delete, release).1.is_problem(409, "session-ending");
     scene.node.has_kicked("c1").await;
-    scene.node.stubborn(false);
+    scene.node.keep_kicked(false);
     scene.stop().await;
 }

@@ -1,7 +1,7 @@
 //! Sources that play recordings: consent to private ones, their copies, and the timetable.
 
 use crate::{
-    helpers::{Answer, Session, until},
+    helpers::{Session, TestResponse, until},
     media::Scene,
 };
 use proto::{
@@ -36,7 +36,7 @@ impl Channel {
         ids
     }
 
-    async fn put(&self, body: Value) -> Answer {
+    async fn put(&self, body: Value) -> TestResponse {
         self.scene.control().put(&self.scene.path("/source"), Some(&self.admin), body).await
     }
 
