@@ -34,8 +34,9 @@ use kit::{
     random,
 };
 use proto::{
-    ClientId, ControlId, NodeId, ServiceId, SessionId, StreamId, UserId,
+    ClientId, ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
     event::Event,
+    fleet::EdgeInfo,
     keys,
     node::NodeState,
     session::{EndReason, Role},
@@ -45,6 +46,8 @@ use std::{future::Future, sync::Arc, time::Duration};
 
 /// How long a sample of a publisher's byte count is kept, unless it is renewed.
 const WATCH_TTL: Duration = Duration::from_secs(60);
+/// An edge registers every 3 s. This is below [`cluster::claims::rules::SILENT_MS`], so it does not delay the replacement of a failed one.
+const EDGE_TIMEOUT_MS: u64 = 5_000;
 const VIEWERS_MAX: usize = 100_000;
 
 /// Clones share the same state.
@@ -152,6 +155,14 @@ impl WatchStore for Ports {
         let field = watch_field(&client.service, &client.client);
         let write = vec![Cmd::hset(&key, &field, watch_text(watch)), Cmd::expire(&key, WATCH_TTL)];
         self.cache.write("watch", write).await;
+    }
+
+    async fn reports_silence(&self, edge: &EdgeId) -> bool {
+        let reply = self.kv.one(Cmd::on("HGET", keys::EDGES).arg(edge.as_str())).await;
+        let info: Option<EdgeInfo> = reply.ok().and_then(|reply| reply.json().ok()?);
+        info.is_some_and(|info| {
+            !info.control_unreachable && clock::unix_ms().abs_diff(info.seen_at_ms) < EDGE_TIMEOUT_MS
+        })
     }
 }
 

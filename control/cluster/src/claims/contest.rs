@@ -9,7 +9,11 @@ use super::{
     service::{Accepted, Claims, Eviction},
 };
 use crate::claims::ports::ClaimStore as _;
-use proto::{BroadcastId, ClientId, SessionId, UserId, node::NodeState, session::EndReason};
+use proto::{
+    BroadcastId, ClientId, SessionId, UserId,
+    node::NodeState,
+    session::{EndReason, Protocol},
+};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -168,7 +172,11 @@ impl<P: Ports> Claims<P> {
         if before != Some(watch) {
             self.ports.write_watch(&held.from, watch).await;
         }
-        holder
+        // SRS stops counting bytes while its heartbeat waits for a response. A WHIP publisher may be at another edge than its claim names.
+        match held.edge.as_ref().filter(|_| holder == Holder::Silent && held.protocol != Protocol::Webrtc) {
+            Some(edge) if self.ports.reports_silence(edge).await => Holder::Active,
+            Some(_) | None => holder,
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use super::{
 use crate::connection::ConnectionId;
 use placement::{Member, RingError};
 use proto::{
-    BroadcastId, ClientId, NodeId, ServiceId, SessionId, StreamId, UserId,
+    BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
     internal::{SilenceReport, StandbyRequest},
     node::NodeState,
     session::{EndReason, Known},
@@ -187,6 +187,8 @@ pub trait Sessions {
 pub trait WatchStore {
     fn watch(&self, client: &ConnectionId) -> impl Future<Output = Option<Watch>> + Send;
     fn write_watch(&self, client: &ConnectionId, watch: Watch) -> impl Future<Output = ()> + Send;
+    /// Whether the edge is known to be running and to reach control-api, so that it would report a silent publisher itself.
+    fn reports_silence(&self, edge: &EdgeId) -> impl Future<Output = bool> + Send;
 }
 
 /// Why a request to a media node failed.

@@ -166,3 +166,22 @@ async fn the_nodes_byte_count_reveals_silence_that_no_edge_reports() {
     until("the backup takes over", async || (scene.standby(backup, "ready").await == expected).then_some(())).await;
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn a_stalled_byte_count_replaces_no_publisher_whose_edge_is_running() {
+    let scene = Scene::start("public").await;
+    scene.live_with("c1", new_session(), json!({ "protocol": "rtmp" })).await;
+    let backup = scene.ready_standby(true).await;
+    for (edge_age_ms, status) in [(0, 409), (7_000, 200)] {
+        let (id, now_ms) = (scene.edge.id(), kit::clock::unix_ms());
+        let edge = json!({ "id": id, "listen": "", "version": "1", "sessions": 1, "seen_at_ms": now_ms - edge_age_ms });
+        let writes = vec![
+            kit::kv::Cmd::hset(proto::keys::EDGES, id.as_str(), edge.to_string()),
+            kit::kv::Cmd::hset(&proto::keys::node_watch(&scene.node.id()), "run1/c1", format!("1 {}", now_ms - 7_000)),
+        ];
+        scene.control().parts.ports.kv.run(writes).await.unwrap();
+        scene.reserve_with(new_session(), json!({})).await.is(status);
+        assert_eq!(scene.standby(backup, "ready").await, Wait);
+    }
+    scene.stop().await;
+}

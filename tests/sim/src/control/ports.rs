@@ -30,7 +30,7 @@ use cluster::{
 use gossip::Run;
 use placement::{Member, RingError};
 use proto::{
-    BroadcastId, ClientId, NodeId, ServiceId, SessionId, StreamId, UserId,
+    BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
     event::Event,
     node::{Membership, NodeState},
     session::{EndReason, Known, Role},
@@ -266,6 +266,11 @@ impl WatchStore for Ports {
         if self.redis(|redis, _| redis.watches.insert(client.clone(), watch)).await.is_err() {
             self.sim.w().seen("watch not written");
         }
+    }
+
+    /// Simulated edges do not register in Redis, and simulated nodes never stop counting bytes.
+    async fn reports_silence(&self, _: &EdgeId) -> bool {
+        false
     }
 }
 
