@@ -93,6 +93,8 @@ pub(crate) struct Renditions {
     status: watch::Sender<LadderStatus>,
     hls_wants_copy: AtomicBool,
     demand_changed: Notify,
+    /// Signals a new `derived`.
+    started: Notify,
 }
 
 impl Child for Renditions {
@@ -151,16 +153,30 @@ impl Renditions {
         Some(feed)
     }
 
-    /// The same from whichever edge makes them.
+    /// The same from whichever edge makes them. Fails with [`io::ErrorKind::Interrupted`] when the publisher is replaced.
     pub(crate) async fn subscribe(
         upstream: &Upstream,
         stream: &Stream,
         at: &Placement,
         track: Track,
     ) -> io::Result<Messages> {
-        match Self::serve(stream, track) {
-            Some(own) => Ok(Messages::new(own)),
-            None => Subscription::find(&upstream.cluster, at, track).await.map(Messages::new),
+        // A takeover at this edge wakes subscribers and `make` in any order.
+        if let Some(renditions) = stream.ingest(at.session).and_then(|_| stream.find::<Self>()) {
+            let started = renditions.started.notified();
+            if renditions.derived.lock().strong_count() == 0 {
+                timeout(UPDATE_INTERVAL, started).await.ok();
+            }
+        }
+        if let Some(own) = Self::serve(stream, track) {
+            return Ok(Messages::new(own));
+        }
+        let mut state = stream.state();
+        tokio::select! {
+            result = Subscription::find(&upstream.cluster, at, track) => result.map(Messages::new),
+            // A frozen edge must not delay the subscription at its successor.
+            _ = state.wait_for(|state| state.live().is_some_and(|now| now.session != at.session)) => {
+                Err(io::ErrorKind::Interrupted.into())
+            }
         }
     }
 
@@ -170,13 +186,14 @@ impl Renditions {
         let ((buffer, _demand), transcoder) = (node::source(upstream, stream, origin), upstream.transcoder.clone());
         let (derived, policy) = (Arc::new(Derived::new(upstream.cluster.clone(), buffer)), transcoder.policy(stream));
         *self.derived.lock() = Arc::downgrade(&derived);
+        self.started.notify_waiters();
         let (mut reader, mut policy_changes) = (derived.reader(Selection::MainVideo), policy.subscribe());
         // A twin replays enough to be inspected at once.
         reader.rewind();
         let (context, mut slots) =
             (Context { transcoder, derived, stream: stream.id().clone(), policy }, <[Slot; 2]>::default());
         let (mut inspected, mut inspector, mut has_own_ladder) = (None, Box::<Inspector>::default(), false);
-        let (mut started, mut updated_at) = (Instant::now(), Instant::now());
+        let (mut started, mut updated_at) = (Instant::now(), None::<Instant>);
         loop {
             let batch = async {
                 if started.elapsed() >= STARTUP_DURATION {
@@ -198,10 +215,10 @@ impl Renditions {
                 inspector.push(started.elapsed(), frame);
                 has_own_ladder = frame.payload.catalog.tracks().any(|track| track.rendition.is_some());
             }
-            if (is_urgent || updated_at.elapsed() >= UPDATE_INTERVAL)
+            if (is_urgent || updated_at.is_none_or(|at| at.elapsed() >= UPDATE_INTERVAL))
                 && let Some(source) = inspector.video_profile()
             {
-                updated_at = Instant::now();
+                updated_at = Some(Instant::now());
                 self.update(&context, &mut slots, (publisher, source), has_own_ladder);
             }
         }

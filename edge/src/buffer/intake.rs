@@ -56,13 +56,20 @@ impl Intake {
         if self.is_splicing() { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL }
     }
 
+    /// Whether sources are joined by this frame's track.
+    pub(crate) fn is_leading(&self, frame: &Frame) -> bool {
+        frame.track == if self.buffer.read(Buffer::has_video) { TrackId::VIDEO } else { TrackId::AUDIO }
+    }
+
+    /// How long ago this frame of another source was written, if it is buffered.
+    pub(crate) fn age_of(&self, frame: &Frame) -> Option<MediaTime> {
+        let is_same = |known: &&Frame| known.track == frame.track && known.data() == frame.data();
+        self.buffer.read(|buffer| buffer.frames_from(0).rfind(is_same).map(|known| buffer.age(known)))
+    }
+
     /// Whether this frame of another source was written just now, so that the source has caught up.
     pub(crate) fn has_recent(&self, frame: &Frame) -> bool {
-        self.buffer.read(|buffer| {
-            let track = buffer.frames_from(0).rev().filter(|known| known.track == frame.track);
-            (frame.track == TrackId::VIDEO || !buffer.has_video())
-                && track.take_while(|known| buffer.age(known) <= RECENT).any(|known| known.data() == frame.data())
-        })
+        self.is_leading(frame) && self.age_of(frame).is_some_and(|age| age <= RECENT)
     }
 
     /// Whether frames are held back.

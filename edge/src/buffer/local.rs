@@ -12,7 +12,7 @@ use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::interval;
 use tokio_util::sync::CancellationToken;
 
-/// How much of what a failed publisher's edge had may not have reached the other edges.
+/// How much of what a failed edge or node had may not have reached the other edges.
 const IN_FLIGHT_MAX: MediaTime = MediaTime::from_millis(700);
 
 /// Joins successive publishers into one buffer.
@@ -20,7 +20,7 @@ const IN_FLIGHT_MAX: MediaTime = MediaTime::from_millis(700);
 pub(crate) struct LocalSource {
     pub(crate) buffer: Arc<SharedBuffer>,
     intake: Mutex<Intake>,
-    /// The position from which a twin overlaps what pulls have.
+    /// The position from which the frames overlap what pulls had at the latest takeover or change of node.
     overlap: Mutex<Option<u64>>,
 }
 
@@ -79,17 +79,24 @@ impl LocalSource {
             let age = Duration::from_millis((end - frame.dts).millis().try_into().unwrap_or(0));
             intake.push_delayed(Demuxed::Frame(frame), age);
         }
-        let is_needed = |age| age <= (end - common).max(MediaTime::ZERO) + IN_FLIGHT_MAX;
-        *self.overlap.lock() = self.buffer.read(|buffer| {
-            let main = buffer
-                .positions()
-                .rev()
-                .filter_map(|at| Some((at, buffer.get(at).filter(|frame| frame.track.is_main())?)));
-            main.take_while(|(_, frame)| is_needed(buffer.age(frame))).last().map(|(position, _)| position)
-        });
+        *self.overlap.lock() = self.overlap_start((end - common).max(MediaTime::ZERO));
     }
 
-    /// Makes a reader for another edge's pull start where a twin has taken over. The newest keyframe may be too late, or needlessly early.
+    /// The push has left a node that has not acknowledged this much of the newest media.
+    pub(crate) fn change_node(&self, unacknowledged: MediaTime) {
+        let first = self.buffer.publisher_from().map_or(0, |(_, first)| first);
+        *self.overlap.lock() = self.overlap_start(unacknowledged).map(|position| position.max(first));
+    }
+
+    /// It is a keyframe, because a new pull has nothing to continue.
+    fn overlap_start(&self, undelivered: MediaTime) -> Option<u64> {
+        self.buffer.read(|buffer| {
+            let start = buffer.entry_points().rfind(|(_, frame)| buffer.age(frame) >= undelivered + IN_FLIGHT_MAX);
+            start.or_else(|| buffer.entry_points().next()).map(|(position, _)| position)
+        })
+    }
+
+    /// Makes a reader for a pull start before a recent takeover or change of node. The newest keyframe may be too late.
     pub(crate) fn seek_overlap(&self, reader: &mut Reader) {
         self.overlap.lock().iter().for_each(|position| reader.seek(*position));
     }
@@ -142,6 +149,25 @@ mod tests {
             .map(|(publish, frame)| (publish.epoch, frame.data()[0]))
             .collect();
         assert_eq!(received, [(3, 1), (5, 2)]);
+    }
+
+    #[test]
+    fn a_pull_starts_at_the_keyframe_before_a_takeover_or_a_change_of_node() {
+        let (metrics, at) = (Metrics::default(), |number: u8| MediaTime::from_millis(i64::from(number) * 100));
+        let source = LocalSource::empty(&Budget::new(1 << 30), metrics.media.clone());
+        let [old, session] = [1, 2].map(|byte| SessionId::from_bytes([byte; 16]));
+        let frame = |number: u8| video(at(number), number.is_multiple_of(20), &[number]);
+        let start = || {
+            let mut reader = Reader::new(source.buffer.clone(), media::Selection::Published, &metrics);
+            source.seek_overlap(&mut reader);
+            reader.frames()[0].data()[0]
+        };
+        source.begin_twin(Publish { session, epoch: 2, since_ms: 0 }, old, (0..42).map(frame).collect(), at(38));
+        assert_eq!(start(), 20);
+        (42..82).for_each(|number| source.write(session, &frame(number)));
+        assert_eq!(start(), 80);
+        source.change_node(at(1));
+        assert_eq!(start(), 60);
     }
 
     #[test]

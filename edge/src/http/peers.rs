@@ -81,9 +81,8 @@ pub(super) async fn stand_in(req: HttpRequest, body: web::Payload, services: web
     let body = body.to_bytes_limited(STAND_IN_BYTES_MAX).await.ok().and_then(Result::ok);
     let stand_in = body.and_then(|body| serde_json::from_slice::<StandIn>(&body).ok());
     let stand_in = stand_in.ok_or_else(|| ApiError::BadRequest("not a stand-in".into()))?;
-    if let Some(stream) = services.broker.streams.find(&stand_in.placement.stream) {
-        stream.stand_in(stand_in.into());
-    }
+    // An edge without viewers needs it too, because those of the failed edge are about to come.
+    services.broker.streams.get(&stand_in.placement.stream)?.stand_in(stand_in.into());
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -174,7 +174,7 @@ impl Publishing {
     async fn forward(&mut self, upstream: &Upstream, encoder: &mut impl Encoder) -> Ended {
         let (mut ticks, mut probe) = (interval(2 * PING_INTERVAL), pin!(Fuse::terminated()));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut frames = Vec::new();
+        let (mut frames, mut was_idle) = (Vec::new(), false);
         loop {
             if let Some(node) = self.push.as_mut().and_then(|push| push.ping(&self.buffer))
                 && probe.is_terminated()
@@ -212,7 +212,9 @@ impl Publishing {
                 () = &mut probe => None,
                 _ = ticks.tick() => {
                     self.may_wrap = !upstream.cluster.peers.has_previous_release();
-                    (!blocked && encoder.idle() >= CLIENT_TIMEOUT).then_some(Ended::Slow)
+                    // After this edge was suspended, timers fire before sockets become readable.
+                    let is_idle = !blocked && encoder.idle() >= CLIENT_TIMEOUT;
+                    (std::mem::replace(&mut was_idle, is_idle) && is_idle).then_some(Ended::Slow)
                 }
             };
             if let Some(how) = end {
@@ -275,6 +277,7 @@ impl Publishing {
             |error: &ApiError| tracing::info!(session.id = %old.id(), %error, "a replaced encoder cannot stand by");
         let mut next = self.read_during(encoder, Box::pin(open)).await.inspect_err(log).ok()?;
         next.lease.session.redundancy.is_flapping.store(readmission.is_flapping(), Relaxed);
+        old.probe.with(|old, _| next.lease.session.probe.with(|inspector, _| inspector.inherit_gop(old)));
         encoder.set_session(next.lease.session.clone());
         std::mem::swap(&mut next.buffer, &mut self.buffer);
         *self = Self { readmission: Some(readmission), ..next };
@@ -310,6 +313,9 @@ impl Publishing {
             };
             frames.iter().for_each(|frame| opened.send(frame, self.may_wrap));
             self.local.begin(publish(&target));
+            if let Some(alive_at) = acknowledged {
+                self.local.change_node(self.buffer.end() - alive_at);
+            }
             // Only a standby's frames are new to the packager.
             if self.push.is_none() && stood_in_from.is_none() {
                 frames.iter().for_each(|frame| self.local.write(target.session, frame));

@@ -1,7 +1,7 @@
 //! Brings the H.264 copy of a stream and its audio from the publisher's edge, once for all readers at this one.
 
 use crate::{
-    buffer::{Intake, SharedBuffer},
+    buffer::{Intake, Publish, SharedBuffer},
     renditions::Renditions,
     stream::{Child, LINGER, Stream},
     subscription::{Messages, Subscriber, Track},
@@ -44,7 +44,8 @@ impl CopyPull {
             let at = subscriber.next_attempt().await;
             let Ok(messages) = Renditions::subscribe(upstream, stream, &at, Track::H264).await else { continue };
             subscriber.connected(&at);
-            self.buffer.follow((&*at).into());
+            let since_ms = stream.state().borrow().media_since_ms;
+            self.buffer.follow(Publish { since_ms, ..(&*at).into() });
             intake.lock().switch_source(false);
             tokio::select! {
                 () = receive(messages, intake) => {}

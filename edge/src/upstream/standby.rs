@@ -111,6 +111,8 @@ impl Task {
                     {
                         stand_in.send_replace(Some(started));
                         sleep(ANNOUNCE_DELAY).await;
+                        // The broadcast may have been ended meanwhile, or the credential revoked.
+                        continue;
                     }
                     let Err(error) = self.take_over(standby, replaces, &mut failed, push).await else {
                         return tracing::info!(session.id = %id, stream.id = %stream, "standby encoder took over");

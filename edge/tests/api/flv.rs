@@ -33,6 +33,15 @@ async fn read(response: &mut Response, at_least: usize) -> Vec<u8> {
     got
 }
 
+/// Reads into `file` until that has the last video frame of `sent`.
+async fn read_through(response: &mut Response, sent: &[Tag], file: &mut Vec<u8>) {
+    let last = &sent.iter().rfind(|tag| tag.tag_type == kind::VIDEO).unwrap().body;
+    while !file.windows(last.len()).any(|bytes| bytes == *last) {
+        let chunk = tokio::time::timeout(Duration::from_secs(20), response.chunk()).await;
+        file.extend_from_slice(&chunk.unwrap().unwrap().unwrap());
+    }
+}
+
 #[actix_web::test]
 async fn viewers_share_what_the_node_sends_once() {
     let (world, node, _publisher) = live().await;
@@ -56,30 +65,46 @@ async fn a_viewer_whose_edge_cannot_pull_from_the_node_gets_every_frame_from_the
     let ((first, rest), mut publisher) = (split(&tags, 1_500), world.publish_rtmp().await);
     let (missed, rest) = split(rest, 1_900);
     let mut file = Vec::new();
-    let mut read_through = async |response: &mut Response, sent: &[Tag]| {
-        let last = &sent.iter().rfind(|tag| tag.tag_type == kind::VIDEO).unwrap().body;
-        while !file.windows(last.len()).any(|bytes| bytes == *last) {
-            let chunk = tokio::time::timeout(Duration::from_secs(20), response.chunk()).await;
-            file.extend_from_slice(&chunk.unwrap().unwrap().unwrap());
-        }
-    };
     publisher.send_tags(first).await;
     let mut response = world.get(other, "/live/cam.flv").await;
-    read_through(&mut response, first).await;
+    read_through(&mut response, first, &mut file).await;
 
     nodes[0].bar_players();
     until("the pull is cut", || async { nodes[0].closed() > 0 }).await;
     publisher.send_tags(missed).await;
-    read_through(&mut response, missed).await;
+    read_through(&mut response, missed, &mut file).await;
     for second in rest.chunk_by(|one, next| one.timestamp / 1_000 == next.timestamp / 1_000) {
         publisher.send_tags(second).await;
         if second.iter().any(|tag| tag.tag_type == kind::VIDEO) {
-            read_through(&mut response, second).await;
+            read_through(&mut response, second, &mut file).await;
         }
     }
     assert_eq!(decode(file).0, 80);
     let metrics = world.get(other, "/metrics").await.text().await.unwrap();
     assert!(metrics.contains("keystone_edge_fallback_pulls_total 1\n"), "{metrics}");
+}
+
+#[actix_web::test]
+async fn frames_before_the_next_nodes_cached_gop_come_from_the_publishers_edge() {
+    let (mut world, nodes) = World::with_media(2, &[]).await;
+    let (other, tags) = (super::hls_cluster::add_peer(&mut world).await, clip(8, "-bf 0"));
+    let ((first, rest), mut publisher) = (split(&tags, 1_500), world.publish_rtmp().await);
+    let ((rest, _), home) = (split(rest, 2_990), usize::from(nodes[0].names().is_empty()));
+    publisher.send_tags(first).await;
+    let mut viewers = Vec::new();
+    for edge in [0, other] {
+        let (mut response, mut file) = (world.get(edge, "/live/cam.flv").await, Vec::new());
+        read_through(&mut response, first, &mut file).await;
+        viewers.push((response, file));
+    }
+    nodes[1 - home].cache_from(2_000);
+    world.nodes[home].kill().await;
+    nodes[home].kill();
+    publisher.send_tags(rest).await;
+    for (mut response, mut file) in viewers {
+        read_through(&mut response, rest, &mut file).await;
+        assert_eq!(decode(file).0, 30);
+    }
 }
 
 #[actix_web::test]

@@ -1,6 +1,6 @@
 //! Silent publishers, standby encoders, and who ends a publisher at its node.
 
-use super::helpers::{Opened, World, rtmp::Caller, sdp::fixture, until};
+use super::helpers::{Opened, World, live::clip, rtmp::Caller, sdp::fixture, until};
 use proto::{
     internal::{StandbyAnswer, StandbyState},
     keys,
@@ -69,6 +69,24 @@ async fn backup_reaches_the_node_only_after_the_takeover_and_from_a_recent_keyfr
         nodes[0].media().iter().map(|frame| u32::from_be_bytes(frame.payload[5..].try_into().unwrap())).collect();
     assert!(numbers[0] > 0 && numbers[0] % GOP_FRAMES == 0, "{numbers:?}");
     assert!(numbers.windows(2).all(|pair| pair[1] == pair[0] + 1), "{numbers:?}");
+}
+
+#[actix_web::test]
+async fn a_twin_is_a_separate_backup_while_an_edge_of_the_previous_release_runs() {
+    let ((world, _nodes), tags) = (World::with_rtmp(1, &[]).await, clip(40, "-an"));
+    let (mut feeds, mut tags) = ([world.publish_rtmp().await, backup(&world).await], tags.chunks(1));
+    let mut pace = tokio::time::interval(Duration::from_millis(50));
+    for (version, is_twin) in [("0.4.0", true), ("0.3.0", false), ("0.4.0", true)] {
+        while world.truth.publishers(|all| all.is_twin) != is_twin {
+            let edge = serde_json::json!({ "id": "other", "listen": "", "version": version, "sessions": 0, "seen_at_ms": kit::clock::unix_ms() });
+            world.truth.redis(&["HSET", keys::EDGES, "other", &edge.to_string()]);
+            pace.tick().await;
+            let tag = tags.next().expect(version);
+            for feed in &mut feeds {
+                feed.send_tags(tag).await;
+            }
+        }
+    }
 }
 
 #[actix_web::test]

@@ -38,6 +38,14 @@ pub(crate) struct GopMeter {
     last_intra_frame: Option<u64>,
 }
 
+impl super::Inspector {
+    /// For a connection that continues under a new session, in the middle of a GOP. Players would take its video for one without keyframes.
+    pub fn inherit_gop(&mut self, previous: &Self) {
+        let GopMeter { b_frames, has_keyframe, ref intervals, .. } = previous.gop;
+        self.gop = GopMeter { b_frames, has_keyframe, intervals: intervals.clone(), ..GopMeter::default() };
+    }
+}
+
 impl GopMeter {
     /// Adds a frame or a part of one. Timestamps must not decrease.
     pub(super) fn frame(&mut self, timestamp: u64) {

@@ -49,6 +49,8 @@ pub(crate) struct State {
     pub(crate) ingest: Option<Origin>,
     /// Set during a takeover and briefly after it. The stream is then live with that publisher.
     pub(crate) stand_in: Option<Arc<StandIn>>,
+    /// The earliest Unix time of that publisher's media. A takeover or a change of node replays frames that are older than its placement.
+    pub(crate) media_since_ms: u64,
 }
 
 impl State {
@@ -123,7 +125,12 @@ impl Lifecycle {
             Phase::Ended
         };
         let stand_in = self.stand_in.as_ref().map(|(stand_in, _)| stand_in.clone());
-        self.state = State { phase, placement, ingest, stand_in };
+        let media_since_ms = placement.as_ref().map_or(0, |at| {
+            let is_kept = |known: &Arc<Placement>| known.session == at.session || stand_in.is_some();
+            let known = self.state.placement.as_ref().is_some_and(is_kept).then_some(self.state.media_since_ms);
+            known.map_or(at.since_ms, |known| known.min(at.since_ms))
+        });
+        self.state = State { phase, placement, ingest, stand_in, media_since_ms };
         self.state.clone()
     }
 }
@@ -161,6 +168,26 @@ mod tests {
                 lifecycle.state(Duration::from_secs(seconds), &cache, None, |_| None);
             }
             assert_eq!(lifecycle.state.live().map(AsRef::as_ref), expected.as_ref(), "{updates:?}");
+        }
+    }
+
+    /// Otherwise a replayed GOP of a rehearsal would pass for live.
+    #[test]
+    fn replayed_media_keeps_its_date_across_a_takeover_and_a_change_of_node() {
+        let at = |session, epoch, since_ms| Placement {
+            session: SessionId::from_bytes([session; 16]),
+            since_ms,
+            ..Placement::clone(&placement("n1", epoch))
+        };
+        let (mut lifecycle, mut cache) = (Lifecycle::default(), PlacementCache::new(true));
+        let stand_in = StandIn { placement: at(2, 2, 100), replaces: at(1, 1, 100).session, lost: None };
+        lifecycle.stand_in(Duration::ZERO, stand_in.into());
+        for (seconds, at, expected) in
+            [(0, at(1, 1, 100), 100), (1, at(2, 2, 200), 100), (9, at(2, 3, 300), 100), (9, at(3, 4, 400), 400)]
+        {
+            let now = Duration::from_secs(seconds);
+            cache.update(now, &Update::Live(at.into()));
+            assert_eq!(lifecycle.state(now, &cache, None, |_| None).media_since_ms, expected);
         }
     }
 

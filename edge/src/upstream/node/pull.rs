@@ -2,7 +2,7 @@
 
 use super::Opened;
 use crate::{
-    buffer::{Intake, LocalSource, Reader, SharedBuffer},
+    buffer::{Intake, LocalSource, Publish, Reader, SharedBuffer},
     cluster::{Cluster, srs::SrsError},
     metrics::{DropReason, MediaMetrics},
     sessions::Session,
@@ -11,9 +11,9 @@ use crate::{
     upstream::{Pull, PullTransport, Target, Transport, Upstream},
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream};
-use media::{Demuxed, Selection, format::wire::Message, source::Instance};
+use media::{Demuxed, Frame, Selection, format::wire::Message, source::Instance};
 use parking_lot::Mutex;
-use proto::{SessionId, session::Protocol};
+use proto::{SessionId, fleet::Placement, session::Protocol};
 use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::watch,
@@ -25,6 +25,9 @@ use tokio_util::sync::CancellationToken;
 const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a node may take to catch up with the edge of a stand-in.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(8);
+/// After a change of node: the longest wait for its first frame, and for the frames before that from the publisher's edge.
+const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(1);
+const BACKFILL_TIMEOUT: Duration = Duration::from_millis(500);
 const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The buffer with a stream's frames from this origin. It is filled for as long as the demand lasts.
@@ -45,7 +48,6 @@ pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) 
 pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: bool) -> Option<Feed> {
     let mut state = stream.state();
     let ingest = state.borrow().ingest;
-    let stand_in = state.borrow().stand_in.as_ref().and(ingest).is_some();
     let (buffer, over) = if let Some(origin) = ingest {
         let (buffer, demand) = source(upstream, stream, origin);
         let left = async move {
@@ -58,7 +60,9 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         (pull.buffer.clone(), async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed())
     };
     let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
-    if stand_in && let Some(local) = stream.find::<LocalSource>() {
+    if ingest == Some(Origin::Local)
+        && let Some(local) = stream.find::<LocalSource>()
+    {
         local.seek_overlap(&mut reader);
     }
     let batches = stream::unfold(reader, async |mut reader| {
@@ -95,11 +99,14 @@ impl Child for RtmpPull {
             metrics,
             input: None,
             stand_in: None,
+            publisher: None,
             is_cut_off: &self.is_cut_off,
             failing_since: None,
         };
         let follow = state.wait_for(|state| {
-            state.live().into_iter().for_each(|at| self.buffer.follow((&**at).into()));
+            if let Some(at) = state.live() {
+                self.buffer.follow(Publish { since_ms: state.media_since_ms, ..(&**at).into() });
+            }
             false
         });
         tokio::select! {
@@ -141,6 +148,8 @@ struct Receiver<'a> {
     input: Option<Input>,
     /// The publisher whose edge is the input since its takeover.
     stand_in: Option<SessionId>,
+    /// Whose frames were received last.
+    publisher: Option<SessionId>,
     is_cut_off: &'a watch::Sender<bool>,
     failing_since: Option<Instant>,
 }
@@ -150,6 +159,48 @@ impl Receiver<'_> {
         self.intake.lock().switch_source(matches!(input, Input::Node(..)));
         (self.input, self.failing_since, self.stand_in) = (Some(input), None, None);
         self.is_cut_off.send_replace(false);
+    }
+
+    /// A node caches only one GOP, so the next one may start after the last frame of the previous one. The publisher's edge has those between.
+    ///
+    /// Appends what was read from the node meanwhile to `items`.
+    async fn close_gap(&mut self, at: &Placement, node: &mut Opened, items: &mut Vec<Demuxed>) {
+        let Ok(Some(first)) = timeout(FIRST_FRAME_TIMEOUT, first_frame(node, self.intake, items)).await else { return };
+        if self.intake.lock().age_of(&first).is_some() {
+            return;
+        }
+        let is_complete = timeout(BACKFILL_TIMEOUT, self.backfill(at, &first)).await == Ok(Some(()));
+        tracing::info!(stream.id = %at.stream, is_complete, "asked the publisher's edge for the frames before a node's first keyframe");
+    }
+
+    async fn backfill(&mut self, at: &Placement, until: &Frame) -> Option<()> {
+        let subscription = match self.stream.ingest(at.session) {
+            Some(Origin::Local) => self.local()?,
+            Some(Origin::Node) => return None,
+            None => Subscription::find(&self.upstream.cluster, at, Track::Frames).await.ok()?,
+        };
+        self.switch(Input::Edge(Messages::new(subscription)));
+        let mut items = Vec::new();
+        loop {
+            self.input.as_mut()?.receive(&mut items).await?;
+            let is_last = items.iter().filter_map(Demuxed::frame).any(|frame| frame.data() == until.data());
+            items.drain(..).for_each(|item| self.intake.lock().push(item));
+            if is_last {
+                return self.intake.lock().age_of(until).map(drop);
+            }
+        }
+    }
+}
+
+/// Reads into `items` until they have a frame of the leading track. Cancel safe.
+async fn first_frame(node: &mut Opened, intake: &Mutex<Intake>, items: &mut Vec<Demuxed>) -> Option<Frame> {
+    loop {
+        let known = items.len();
+        node.receive(items).await?;
+        if let Some(frame) = items.iter().skip(known).filter_map(Demuxed::frame).find(|it| intake.lock().is_leading(it))
+        {
+            return Some(frame.clone());
+        }
     }
 }
 
@@ -177,10 +228,17 @@ impl Transport for Receiver<'_> {
                 () = self.lost() => {}
             }
         }
-        let (opened, items) = match caught_up {
+        let (mut opened, mut items) = match caught_up {
             Some(caught_up) => caught_up,
             None => (target.play_rtmp().await?, Vec::new()),
         };
+        let live = self.stream.state().borrow().live().cloned();
+        // A WHIP publisher's edge has its frames only from the node.
+        if let Some(at) = live.filter(|at| Some(at.session) == self.publisher && at.protocol != Protocol::Webrtc)
+            && items.is_empty()
+        {
+            Box::pin(self.close_gap(&at, &mut opened, &mut items)).await;
+        }
         self.switch(Input::Node(opened, target.instance));
         items.into_iter().for_each(|item| intake.lock().push(item));
         // SRS caches no GOP of a WHIP publisher until its first RTMP player.
@@ -190,11 +248,16 @@ impl Transport for Receiver<'_> {
 
     async fn lost(&mut self) {
         let Some(input) = &mut self.input else { return };
-        let mut items = Vec::new();
+        let (mut items, publisher) = (Vec::new(), self.stream.state().borrow().live().map(|at| at.session));
         loop {
             let wait = self.intake.lock().poll_interval();
             match timeout(wait, input.receive(&mut items)).await {
-                Ok(Some(true)) => items.drain(..).for_each(|item| self.intake.lock().push(item)),
+                Ok(Some(true)) => {
+                    for item in items.drain(..) {
+                        self.publisher = publisher;
+                        self.intake.lock().push(item);
+                    }
+                }
                 Ok(Some(false)) => self.metrics.dropped(DropReason::Malformed, 1),
                 Ok(None) => break,
                 Err(_) => {

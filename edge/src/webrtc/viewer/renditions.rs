@@ -53,9 +53,13 @@ impl<'a> RenditionFeed<'a> {
         let (Webrtc { upstream, gateway }, mut subscriber) = (self.webrtc, Subscriber::new(stream));
         loop {
             let at = subscriber.next_attempt().await;
-            let Ok(mut messages) = Renditions::subscribe(upstream, stream, &at, Track::Renditions).await else {
-                self.awaits_status.cancel();
-                continue;
+            let mut messages = match Renditions::subscribe(upstream, stream, &at, Track::Renditions).await {
+                Ok(messages) => messages,
+                Err(error) if error.kind() == std::io::ErrorKind::Interrupted => continue,
+                Err(_) => {
+                    self.awaits_status.cancel();
+                    continue;
+                }
             };
             subscriber.connected(&at);
             let (mut started, mut state) = (HashSet::new(), stream.state());

@@ -8,6 +8,8 @@ use serde_json::json;
 pub(crate) struct Publishers {
     pub(crate) silences: Vec<SilenceReport>,
     pub(crate) standby_states: Vec<StandbyState>,
+    /// As the standby reported last.
+    pub(crate) is_twin: bool,
     /// The response to a backup that is ready. Without one, it waits.
     pub(crate) decision: Option<StandbyAnswer>,
     /// control-api is ending the publisher at its node.
@@ -20,8 +22,9 @@ impl Publishers {
     pub(super) fn respond(&mut self, request: &Request) -> Option<Reply> {
         match request.path.as_str() {
             "/internal/v1/publishers:standby" => {
-                let StandbyRequest { backup, state, .. } = serde_json::from_slice(&request.body).unwrap();
+                let StandbyRequest { backup, state, twin, .. } = serde_json::from_slice(&request.body).unwrap();
                 self.standby_states.push(state);
+                self.is_twin = twin;
                 let decision = self.decision.filter(|_| state == StandbyState::Ready).unwrap_or(StandbyAnswer::Wait);
                 return Some(Reply::json(200, &json!(if backup { decision } else { StandbyAnswer::End })));
             }

@@ -55,6 +55,8 @@ struct State {
     media: Vec<(Option<StreamId>, Message)>,
     /// Where the current publisher of each stream starts in `media`.
     publish_start: HashMap<StreamId, usize>,
+    /// Players get no frame with an earlier timestamp.
+    cached_from: u32,
     names: Vec<String>,
     clients: usize,
     closed: Vec<String>,
@@ -109,6 +111,11 @@ impl FakeRtmp {
 
     pub(crate) fn manner(&self, manner: Manner) {
         self.state().manner = manner;
+    }
+
+    /// As if the keyframe with this timestamp had replaced the cached GOP before any player came.
+    pub(crate) fn cache_from(&self, timestamp: u32) {
+        self.state().cached_from = timestamp;
     }
 
     /// Audio and video that came.
@@ -279,10 +286,12 @@ impl Host {
         let start = self.state.lock().unwrap().publish_start.get(name).copied();
         let mut sent = start.filter(|_| manner == Manner::Live).unwrap_or(0);
         let mut input = [0; 1024];
+        let cached_from = self.state.lock().unwrap().cached_from;
         loop {
             let mut out = Vec::new();
             for (published, message) in &self.state.lock().unwrap().media[sent..] {
-                if published.as_ref().is_none_or(|published| published == name) {
+                let is_cached = message.header.timestamp >= cached_from || message.payload.get(1) == Some(&0);
+                if is_cached && published.as_ref().is_none_or(|published| published == name) {
                     push_message(&message.header, &message.payload, session::CHUNK_SIZE, &mut out);
                 }
                 sent += 1;

@@ -71,22 +71,20 @@ fn distinct<'a>(list: &'a Value, field: &str) -> BTreeSet<&'a str> {
     list.as_array().unwrap().iter().filter_map(|item| item[field].as_str()).collect()
 }
 
-/// All but those of the expected failure below.
-fn problems(report: &Value) -> Vec<&str> {
-    let all = report["problems"].as_array().unwrap().iter().map(|problem| problem.as_str().unwrap());
-    all.filter(|problem| !(problem.starts_with("webrtc") && problem.ends_with("ms in the step node"))).collect()
-}
+mod all_only {
+    use super::{Up, Watch, json};
 
-#[tokio::test]
-#[ignore = "expected failure: a node move loses the WebRTC frames before a keyframe that coincides with it"]
-async fn ten_rounds_lose_no_frame() {
-    let up = Up::start_default(&[]).await;
-    let mut watch = Watch::start(&up, kit::testing::free_port());
-    for _ in 0..10 {
-        assert_eq!(watch.report().await["problems"], json!([]));
+    /// In some rounds, a keyframe coincides with the move between nodes.
+    #[tokio::test]
+    async fn ten_rounds_lose_no_frame() {
+        let up = Up::start_default(&[]).await;
+        let mut watch = Watch::start(&up, kit::testing::free_port());
+        for _ in 0..10 {
+            assert_eq!(watch.report().await["problems"], json!([]));
+        }
+        watch.stop().await;
+        up.stop().await;
     }
-    watch.stop().await;
-    up.stop().await;
 }
 
 #[tokio::test]
@@ -97,7 +95,7 @@ async fn it_moves_its_own_stream_and_no_other() {
     let before = up.live(&other).await;
 
     let report = run(&up).await;
-    assert_eq!((problems(&report), &report["notes"]), (vec![], &json!([])), "{report:#}");
+    assert_eq!((&report["problems"], &report["notes"]), (&json!([]), &json!([])), "{report:#}");
     assert_eq!(distinct(&report["moves"], "step"), ["edge", "node"].into());
     assert_eq!(distinct(&report["results"], "edge"), distinct(&get(&up, "/v1/edges").await["items"], "id"));
     let rows = report["results"].as_array().unwrap();
@@ -159,8 +157,8 @@ async fn it_fails_when_udp_is_blocked_or_an_address_is_wrong() {
     let blocked = public(1).await;
     let (second, _) = up.edges().await.into_iter().find(|(_, port)| *port == ports.edge_http(1)).unwrap();
     let has_only = |report: Value, problem: String| {
-        let problems = problems(&report);
-        assert!(problems.len() == 1 && problems[0].contains(&problem), "{report:#}");
+        let problems = report["problems"].as_array().unwrap();
+        assert!(problems.len() == 1 && problems[0].as_str().unwrap().contains(&problem), "{report:#}");
     };
 
     let port = kit::testing::free_port();

@@ -14,7 +14,7 @@ async fn listed(up: &Up, edge: u16) -> Option<Value> {
     page["items"].as_array_mut().unwrap().drain(..).find(|info| info["url"] == url)
 }
 
-async fn drain(up: &Up, edge: u16, seconds: u64) -> Result<Value, String> {
+pub(crate) async fn drain(up: &Up, edge: u16, seconds: u64) -> Result<Value, String> {
     let path = format!("/v1/edges/{}:drain", listed(up, edge).await.unwrap()["id"].as_str().unwrap());
     let body = json!({ "deadline_seconds": seconds });
     up.admin.value(Method::POST, &path, Some(&body)).await.map_err(|error| error.to_string())

@@ -1,15 +1,19 @@
 //! One ffmpeg sends the same frames to two edges. A frame's number is its place in the source file.
 
 use crate::{
+    edges::drain,
     recordings::{decode, ffmpeg},
     support::{PATIENCE, Scratch, Up, eventually},
 };
 use proto::{
     StreamId,
     api::{EncoderRole, StreamHealth},
+    session::Role,
+    stream::Visibility,
 };
 use reqwest::Method;
 use rustix::process::Signal;
+use serde_json::json;
 use std::process::Stdio;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, Lines},
@@ -30,7 +34,7 @@ impl Twins {
     async fn start(outputs: &str) -> Self {
         let folder = Scratch::new("twins");
         let file = folder.path().join("source.mp4").display().to_string();
-        let encode = "-f lavfi -i testsrc2=s=160x90:r=25 -f lavfi -i sine=r=22050 -t 70 -c:v libx264 -preset superfast -g 50 -c:a aac -aac_coder fast";
+        let encode = "-f lavfi -i testsrc2=s=160x90:r=25 -f lavfi -i sine=r=22050 -t 80 -c:v libx264 -preset superfast -g 50 -c:a aac -aac_coder fast";
         assert!(ffmpeg(encode).arg(&file).status().await.unwrap().success());
         let source = decode(&file).await;
         let tee = "-map 0 -c copy -tag:v 7 -tag:a 10 -f tee -use_fifo 1 -fifo_options queue_size=5000";
@@ -72,6 +76,15 @@ impl Viewer {
     }
 }
 
+/// It exits when both feeds have been disconnected.
+fn encode_live(primary: &str, backup: &str) -> Child {
+    let args = format!(
+        "-re -f lavfi -i testsrc2=s=160x90 -map 0 -c:v libx264 -tune zerolatency -flags +global_header \
+         -f tee [f=flv:onfail=ignore]{primary}|[f=flv:onfail=ignore]{backup}&backup=1"
+    );
+    ffmpeg(&args).spawn().unwrap()
+}
+
 async fn health(up: &Up, id: &StreamId) -> Option<StreamHealth> {
     serde_json::from_value(up.user.value(Method::GET, &format!("/v1/streams/{id}/health"), None).await.ok()?).ok()
 }
@@ -101,7 +114,8 @@ async fn a_frozen_and_a_killed_edge_cost_no_frame() {
             up.cluster.children().kill(&name).await.unwrap();
         } else {
             up.cluster.children().signal(&name, Signal::STOP).unwrap();
-            viewer.read(75).await;
+            // RTMP outlasts the 10 s that a silent encoder gets. An SRT caller would give up.
+            viewer.read(if edge == 0 { 300 } else { 75 }).await;
             up.cluster.children().signal(&name, Signal::CONT).unwrap();
         }
         watched = twins.assert_consecutive(viewer.read(FRAMES).await);
@@ -122,17 +136,66 @@ async fn a_frozen_and_a_killed_edge_cost_no_frame() {
 async fn twins_at_one_edge_get_a_warning_and_both_end_with_the_broadcast() {
     let up = Up::start_default(&[]).await;
     let (stream, rtmp) = up.recorded_stream().await;
-    let mut encoder = ffmpeg(&format!(
-        "-re -f lavfi -i testsrc2=s=160x90 -map 0 -c:v libx264 -tune zerolatency -flags +global_header \
-         -f tee [f=flv:onfail=ignore]{rtmp}|[f=flv:onfail=ignore]{rtmp}&backup=1"
-    ))
-    .spawn()
-    .unwrap();
+    let mut encoder = encode_live(&rtmp, &rtmp);
     assert_eq!(active_edge(&up, &stream.id).await, 0);
     let warning = async || health(&up, &stream.id).await?.warnings.into_iter().find(|it| it.code == "shared_edge");
     eventually("health warns", warning).await;
     up.user.value(Method::POST, &format!("/v1/streams/{}:end", stream.id), None).await.unwrap();
     eventually("both feeds are disconnected", async || encoder.try_wait().unwrap()).await;
     assert!(up.user.stream(&stream.id).await.unwrap().live.is_none());
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_revocation_ends_only_its_own_feed_and_that_does_not_return() {
+    let up = Up::start_default(&[]).await;
+    for (revoked, remaining) in [(0, EncoderRole::Backup), (1, EncoderRole::Primary)] {
+        let id = &up.stream(Visibility::Public).await.id;
+        let tokens = [up.token(id, Role::Publish).await, up.token(id, Role::Publish).await];
+        let url = |edge: u16| format!("{}?token={}", up.rtmp(edge, id), tokens[usize::from(edge)].token);
+        let mut encoder = encode_live(&url(0), &url(1));
+        assert_eq!(active_edge(&up, id).await, 0);
+        up.user.revoke_token(id, &tokens[revoked].info.id).await.unwrap();
+        let is_alone = |health: &StreamHealth| health.active_encoder == Some(remaining) && health.standby.is_none();
+        eventually("the other feed is alone on air", async || health(&up, id).await.filter(is_alone)).await;
+        Viewer::start(&up.rtmp(0, id)).await;
+        up.user.revoke_token(id, &tokens[1 - revoked].info.id).await.unwrap();
+        eventually("both feeds are disconnected", async || encoder.try_wait().unwrap()).await;
+        assert!(up.user.stream(id).await.unwrap().live.is_none());
+    }
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_rehearsal_stays_closed_after_a_takeover_and_a_drain_costs_no_frame() {
+    let mut up = Up::start_default(&[]).await;
+    let (stream, rtmp) = up.recorded_stream().await;
+    let (id, key, path) = (&stream.id, rtmp.split_once('?').unwrap().1, format!("/v1/streams/{}", stream.id));
+    let rehearse = |is_on: bool| json!({ "rehearsal": is_on, "review_recordings": false });
+    up.user.value(Method::PATCH, &path, Some(&rehearse(true))).await.unwrap();
+    let outputs = format!("[f=flv:onfail=ignore]{rtmp}|[f=flv:onfail=ignore]{}?{key}&backup=1", up.rtmp(1, id));
+    let twins = Twins::start(&outputs).await;
+    let first = active_edge(&up, id).await;
+    let (second, before) = (1 - first, up.live(id).await.session);
+    up.cluster.children().signal(&format!("edge-{first}"), Signal::STOP).unwrap();
+    eventually("the twin takes over", async || (up.live(id).await.session != before).then_some(())).await;
+    up.cluster.children().signal(&format!("edge-{first}"), Signal::CONT).unwrap();
+    assert_eq!(active_edge(&up, id).await, second);
+    let url = format!("http://127.0.0.1:{}/live/{id}.flv", up.cluster.plan().ports.edge_http(second));
+    let refusal = reqwest::get(url).await.unwrap();
+    assert!(refusal.status().is_client_error() && refusal.text().await.unwrap().contains("stream-not-live"));
+    assert!(up.recording(&stream).await.is_none());
+
+    up.user.value(Method::PATCH, &path, Some(&rehearse(false))).await.unwrap();
+    let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
+    let mut viewer = Viewer::start(&up.rtmp(first, id)).await;
+    let before = up.live(id).await.session;
+    drain(&up, second, 0).await.unwrap();
+    eventually("the twin takes over", async || (up.live(id).await.session != before).then_some(())).await;
+    let watched = twins.assert_consecutive(viewer.read(FRAMES).await);
+    up.grows(&recording, 1).await;
+    assert_eq!(up.complete(&stream).await.gaps, 0);
+    assert!(twins.assert_consecutive(&decode(&recording.mp4).await) >= watched);
+    up.cluster.children().start_again(&format!("edge-{second}")).await.unwrap();
     up.stop().await;
 }
