@@ -32,7 +32,7 @@ export const encoder: typeof english = {
   backupMeans:
     "Optional: Ein zweiter Encoder, der mit demselben Schlüssel hierher sendet, übernimmt, wenn der erste ausfällt.",
   twinMeans:
-    "Sendet ein Encoder dieselben Frames an beide Adressen, geht bei der Übernahme keiner verloren. Damit ein Server ausfallen darf, braucht jede Adresse den Hostnamen einer anderen Edge statt den des Load Balancers.",
+    "Sendet ein Encoder dieselben Frames an beide Adressen, geht bei der Übernahme keiner verloren. Wie angezeigt können beide zur selben Edge führen. Damit diese ausfallen darf, braucht jede Adresse Host und Port einer anderen Edge.",
   twinCommand: "Ein Encoder, zwei Edges",
   backupStreamId: "Backup-Stream-ID",
   backupServer: "Backup-Server",

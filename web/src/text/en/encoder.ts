@@ -33,7 +33,7 @@ export const encoder = {
   backupMeans:
     "Optional: a second encoder that streams here with the same key stands by, and takes over when the first one fails.",
   twinMeans:
-    "If one encoder sends the same frames to both addresses, a takeover loses none. To survive a server failure, give each address the host name of a different edge, not that of the load balancer.",
+    "If one encoder sends the same frames to both addresses, a takeover loses none. As shown, both can lead to the same edge. To survive its failure, give each the host and port of a different edge.",
   twinCommand: "One encoder, two edges",
   backupStreamId: "Backup stream ID",
   backupServer: "Backup server",
