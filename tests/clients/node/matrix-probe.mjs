@@ -33,7 +33,8 @@ function observeVideo(video) {
   let previousTimestamp;
   /** @type {VideoFrameRequestCallback} */
   const onFrame = (_now, { expectedDisplayTime, presentedFrames }) => {
-    video.requestVideoFrameCallback(onFrame);
+    if (window.sampleIntervalMs) setTimeout(() => video.requestVideoFrameCallback(onFrame), window.sampleIntervalMs);
+    else video.requestVideoFrameCallback(onFrame);
     const frame = new VideoFrame(video);
     const [repeated, count] = [frame.timestamp === previousTimestamp, presentedFrames - presented];
     [previousTimestamp, presented] = [frame.timestamp, presentedFrames];
@@ -130,6 +131,15 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
   }
 };
 if (location.hash === "#without-webrtc") Reflect.deleteProperty(window, "RTCPeerConnection");
+if (location.hash === "#choose-webrtc") {
+  // As a viewer does in the player's settings. What played before does not count.
+  const timer = setInterval(() => {
+    frames.length = 0;
+    const choice = document.querySelector("input[name=playback][value=webrtc]");
+    if (choice?.checked) clearInterval(timer);
+    (choice && !choice.checked ? choice : document.querySelector(".stage .settings > button"))?.click();
+  }, 10);
+}
 
 function scan() {
   for (const element of document.querySelectorAll("video, audio")) {

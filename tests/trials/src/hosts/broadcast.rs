@@ -38,7 +38,11 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
     let (stream, browser) =
         tokio::try_join!(Redundant::start(&lab, Standby::Twin, video), lab.viewers_browser("media"))?;
     let [active, _] = stream.edges(&lab).await?;
-    let pages = Pages::open(&browser, &stream.link, Some(active), false).await?;
+    let pages = if args.tuned_encoder {
+        Pages::open(&browser, &stream.link, Some(active), false).await?
+    } else {
+        Pages::open_automatic(&browser, &stream.link, active).await?
+    };
     checks.push(pages.settle("before the faults").await);
     lab.until_healthy().await?;
     report_usage(&lab, "before the faults").await?;
@@ -59,6 +63,7 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             say::note(&format!("broadcast: {fault} at {}", time::OffsetDateTime::now_utc().time()));
             let shown =
                 pages.during(fail_and_recover(&mut lab, &stream, service, failure)).await.context(fault.clone())?;
+            ensure!(shown[1].edge.is_none(), "{fault}: the page that played by HLS has changed to WebRTC");
             checks.extend(play_on(&fault, &shown, [STOP_MAX; 2]));
             for (protocol, silence) in PROTOCOLS.iter().zip(shown.map(|shown| shown.longest_silence)) {
                 checks.push(measure(

@@ -155,6 +155,15 @@ impl<'a> Pages<'a> {
         Ok(Self([webrtc, hls]))
     }
 
+    /// For a stream that "Automatic" plays by HLS. The other page's viewer chooses WebRTC in the player's settings.
+    pub(super) async fn open_automatic(browser: &'a Browser, stream: &str, edge: Host) -> anyhow::Result<Self> {
+        let by_webrtc = format!("{stream}#choose-webrtc");
+        let (webrtc, hls) =
+            tokio::try_join!(Page::open_at(browser, &by_webrtc, Some(edge), false), Page::open(browser, stream))?;
+        ensure!(hls.uses_hls, "the watch page does not choose HLS");
+        Ok(Self([webrtc, hls]))
+    }
+
     /// Waits until both play smoothly, at their usual latency.
     pub(super) async fn settle(&self, when: &str) -> Check {
         const SAMPLE_DURATION: Duration = Duration::from_secs(4);
