@@ -4,13 +4,28 @@ use super::{
     Config,
     tables::{self, Codebook},
 };
-use std::ops::Range;
+use std::{ops::Range, sync::LazyLock};
 
 const MAIN: u8 = 1;
 const LONG_TERM_PREDICTION: u8 = 4;
 const EIGHT_SHORT_WINDOWS: usize = 2;
 const NOISE_CODEBOOK: usize = 13;
 const ESCAPE_PREFIX_MAX: usize = 8;
+/// Most spectral codewords are no longer than this.
+const LOOKUP_BITS: usize = 9;
+
+/// For each spectral codebook, by the next bits: the length of a codeword and its signs. Zero if the codeword is longer, or has escapes.
+static SPECTRUM_LENGTHS: LazyLock<[Vec<u8>; 11]> = LazyLock::new(|| tables::SPECTRUM.each_ref().map(lengths));
+
+fn lengths(codebook: &Codebook) -> Vec<u8> {
+    let counts = (1_u8..).zip(codebook.counts).take(LOOKUP_BITS);
+    let mut table = Vec::new();
+    for (index, len) in counts.flat_map(|(len, count)| std::iter::repeat_n(len, (*count).into())).enumerate() {
+        let total = if let (signs, 0) = codebook.suffix(index) { len + signs } else { 0 };
+        table.resize(table.len() + (1 << LOOKUP_BITS >> len), total);
+    }
+    table
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Error {
@@ -90,6 +105,12 @@ impl Parser<'_> {
         (0..bits).try_fold(0, |value, _| Ok(value << 1 | usize::from(self.flag()?)))
     }
 
+    /// The next [`LOOKUP_BITS`]. `None` in the last byte.
+    fn peek(&self) -> Option<usize> {
+        let word = u16::from_be_bytes(*self.frame.get(self.position / 8..)?.first_chunk()?);
+        Some(usize::from(word << (self.position % 8) >> (16 - LOOKUP_BITS)))
+    }
+
     /// The next read notices if this passes the end.
     const fn skip(&mut self, bits: usize) {
         self.position += bits;
@@ -144,7 +165,8 @@ impl Parser<'_> {
         }
         let widths = if short { tables::short_bands } else { tables::long_bands }(self.config.rate_index).iter();
         let widths = widths.flat_map(|&(width, bands)| std::iter::repeat_n(usize::from(width), bands.into()));
-        let bands: Vec<_> = widths.take(count).collect();
+        let mut bands = Vec::with_capacity(count);
+        bands.extend(widths.take(count));
         if bands.len() < count { Err(Error::Damaged) } else { Ok(Windows { short, groups, bands }) }
     }
 
@@ -188,7 +210,7 @@ impl Parser<'_> {
 
     /// The codebook of each band in each group.
     fn sections(&mut self, windows: &Windows) -> Result<Vec<usize>> {
-        let (bits, mut codebooks) = (if windows.short { 3 } else { 5 }, Vec::new());
+        let (bits, mut codebooks) = (if windows.short { 3 } else { 5 }, Vec::with_capacity(windows.bands.len()));
         for group in 1..=windows.groups.len() {
             let end = group * windows.bands.len();
             while codebooks.len() < end {
@@ -224,15 +246,15 @@ impl Parser<'_> {
     }
 
     fn spectrum(&mut self, number: usize, lines: usize) -> Result<()> {
-        let Some(codebook) = number.checked_sub(1).and_then(|index| tables::SPECTRUM.get(index)) else { return Ok(()) };
+        let found =
+            number.checked_sub(1).and_then(|index| tables::SPECTRUM.get(index).zip(SPECTRUM_LENGTHS.get(index)));
+        let Some((codebook, lengths)) = found else { return Ok(()) };
         for _ in 0..lines / if number <= 4 { 4 } else { 2 } {
-            let (signs, escapes) = match codebook.suffixes.get(self.codeword(codebook)?) {
-                None => (0, 0),
-                Some(b'a') => (1, 1),
-                Some(b'b') => (2, 1),
-                Some(b'c') => (2, 2),
-                Some(digit) => (digit - b'0', 0),
-            };
+            if let Some(len @ 1..) = self.peek().and_then(|bits| lengths.get(bits).copied()) {
+                self.skip(len.into());
+                continue;
+            }
+            let (signs, escapes) = codebook.suffix(self.codeword(codebook)?);
             self.skip(signs.into());
             for _ in 0..escapes {
                 let mut prefix = 0;

@@ -6,7 +6,20 @@ pub(super) struct Codebook {
     pub(super) counts: &'static [u8],
     /// What follows each codeword, in code order. A digit is the number of sign bits. `a` is one sign and one escape, `b` two signs and
     /// one escape, and `c` two of each. Empty if the values are signed.
-    pub(super) suffixes: &'static [u8],
+    suffixes: &'static [u8],
+}
+
+impl Codebook {
+    /// The numbers of sign bits and of escapes that follow a codeword.
+    pub(super) fn suffix(&self, index: usize) -> (u8, u8) {
+        match self.suffixes.get(index) {
+            None => (0, 0),
+            Some(b'a') => (1, 1),
+            Some(b'b') => (2, 1),
+            Some(b'c') => (2, 2),
+            Some(digit) => (digit - b'0', 0),
+        }
+    }
 }
 
 const fn signed(counts: &'static [u8]) -> Codebook {
