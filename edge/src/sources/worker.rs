@@ -12,6 +12,7 @@ use crate::{
     ingest::{PacedEncoder, Publishing},
     metrics::Ended,
 };
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use proto::{
     StreamId,
     api::SourceState,
@@ -170,7 +171,7 @@ impl Worker {
                     outcome.set(if matches!(error, Error::Ended) { Ended::Unpublished } else { Ended::Client });
                     result = Some(Err(error));
                 }
-                how = self.until_changed(item, Some(playback)) => {
+                how = when_woken(self.until_changed(item, Some(playback))) => {
                     outcome.set(how);
                     result = Some(Ok(()));
                 }
@@ -180,7 +181,7 @@ impl Worker {
         let error = tokio::select! {
             biased;
             never = read => never,
-            error = self.publish(item, playback, items, &outcome) => error,
+            error = when_woken(self.publish(item, playback, items, &outcome)) => error,
         };
         let result = result.unwrap_or(Err(error));
         if matches!(result, Ok(()) | Err(Error::Ended | Error::Interrupted)) {
@@ -277,4 +278,10 @@ impl Worker {
             }
         }
     }
+}
+
+/// Gives a future its own waker, so that it is not polled for every packet that wakes its task.
+fn when_woken<F: Future>(future: F) -> impl Future<Output = F::Output> {
+    let mut set = FuturesUnordered::from_iter([future]);
+    async move { set.select_next_some().await }
 }
