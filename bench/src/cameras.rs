@@ -26,6 +26,8 @@ use trials::{
     trial::Scratch,
 };
 
+/// The last packages HLS without viewers, as Keystone does.
+const SERVERS: [&str; 3] = ["Keystone", "MediaMTX", "MediaMTX with hlsAlwaysRemux"];
 const HEVC_CAMERAS: usize = 10;
 const RECORDED_CAMERAS: usize = 100;
 const FRAME_RATE: f64 = 25.0;
@@ -50,17 +52,17 @@ pub enum Part {
     Recorded,
 }
 
-/// Of Keystone and of MediaMTX.
+/// In the order of [`SERVERS`].
 struct Load {
-    cpu_percent: [f64; 2],
-    mib: [f64; 2],
+    cpu_percent: [f64; 3],
+    mib: [f64; 3],
 }
 
 struct Site<'a> {
     cluster: &'a Cluster,
     api: &'a Api,
     pids: Vec<u32>,
-    peer: MediaMtx,
+    peers: [MediaMtx; 2],
     rtsp: SocketAddr,
     dir: &'a Path,
 }
@@ -77,7 +79,8 @@ pub async fn run(part: Part) -> anyhow::Result<Report> {
     settings.extend((part == Part::Hevc).then_some(("EDGE_TRANSCODE_CORES", "2")));
     with_settings(Shape { controls: 1, edges: 1, nodes: 1 }, &settings, async |cluster, api| {
         let pids = cluster.children().running().into_iter().map(|(_, pid)| pid).collect();
-        let site = Site { cluster, api, pids, peer: MediaMtx::for_cameras(&root()?).await?, rtsp, dir: dir.path() };
+        let peers = [MediaMtx::for_cameras(&root()?, false).await?, MediaMtx::for_cameras(&root()?, true).await?];
+        let site = Site { cluster, api, pids, peers, rtsp, dir: dir.path() };
         match part {
             Part::Hevc => site.hevc().await,
             Part::HevcPage => site.page().await,
@@ -106,10 +109,11 @@ async fn publish_hevc(dir: &Scratch, rtsp: SocketAddr) -> anyhow::Result<Child> 
 impl Site<'_> {
     async fn hevc(&self) -> anyhow::Result<Report> {
         let (mut report, idle) = (Report::new("Ten HEVC cameras, 1080p25 at 4 Mbit/s"), self.load().await?);
-        let ids = self.add_to_both(HEVC_CAMERAS, None).await?;
+        let ids = self.add_to_all(HEVC_CAMERAS, None).await?;
         let unwatched = self.load().await?;
         let ours = ids.iter().map(|id| format!("{}/live/{id}.m3u8?video=original", self.cluster.origin()));
-        let theirs = (0..ids.len()).map(|index| format!("http://{}{}", self.peer.hls, MediaMtx::playlist_path(index)));
+        let theirs =
+            (0..ids.len()).map(|index| format!("http://{}{}", self.peers[0].hls, MediaMtx::playlist_path(index)));
         let open = |(index, url): (usize, String)| Viewer::open(&url, self.dir.join(format!("{index}.crc")));
         let viewers = ours.chain(theirs).enumerate().map(open).collect::<anyhow::Result<Vec<_>>>()?;
         sleep(WARM_UP).await;
@@ -120,9 +124,8 @@ impl Site<'_> {
         for (index, (viewer, before)) in viewers.iter().zip(before).enumerate() {
             ensure!((viewer.frames()? - before) as f64 >= due, "viewer {index} fell behind");
         }
-        for (what, load) in [("unwatched", unwatched), ("by HLS", watched)] {
-            let memory = load.compare(&idle, what, &mut report);
-            report.add_wanted(format!("{what}: memory, Keystone / MediaMTX"), memory, "×", MEMORY_RATIO_MAX);
+        for (what, load, servers) in [("unwatched", unwatched, &SERVERS[..]), ("by HLS", watched, &SERVERS[..2])] {
+            load.compare(&idle, what, servers, Some(MEMORY_RATIO_MAX), &mut report);
         }
         report.add_wanted("transcoders", self.transcoders().await?, "jobs", 0.0);
         Ok(report)
@@ -148,13 +151,12 @@ impl Site<'_> {
 
     async fn recorded(&self) -> anyhow::Result<Report> {
         let (mut report, idle) = (Report::new("100 recorded H.264 cameras at 0.5 Mbit/s"), self.load().await?);
-        let ids = self.add_to_both(RECORDED_CAMERAS, Some(self.dir)).await?;
-        let memory = self.load().await?.compare(&idle, "recording", &mut report);
-        report.add("recording: memory, Keystone / MediaMTX", memory, "×");
-        ensure!(
-            std::fs::read_dir(self.dir.join("live"))?.count() == ids.len(),
-            "MediaMTX does not record every camera"
-        );
+        let ids = self.add_to_all(RECORDED_CAMERAS, Some(self.dir)).await?;
+        self.load().await?.compare(&idle, "recording", &SERVERS, None, &mut report);
+        for (index, name) in SERVERS[1..].iter().enumerate() {
+            let folders = std::fs::read_dir(self.dir.join(format!("{index}/live")))?.count();
+            ensure!(folders == ids.len(), "{name} does not record every camera");
+        }
         for id in ids {
             let list = paced(async || self.api.value(Method::GET, &format!("/v1/streams/{id}/recordings"), None).await)
                 .await?;
@@ -186,9 +188,12 @@ impl Site<'_> {
         Ok(ids)
     }
 
-    async fn add_to_both(&self, count: usize, folder: Option<&Path>) -> anyhow::Result<Vec<StreamId>> {
-        let (expected, ids) = (connections(self.rtsp)? + 2 * count, self.add(count, folder.is_some()).await?);
-        self.peer.pull(&camera_url(self.rtsp), count, folder)?;
+    async fn add_to_all(&self, count: usize, folder: Option<&Path>) -> anyhow::Result<Vec<StreamId>> {
+        let (expected, ids) =
+            (connections(self.rtsp)? + SERVERS.len() * count, self.add(count, folder.is_some()).await?);
+        for (index, peer) in self.peers.iter().enumerate() {
+            peer.pull(&camera_url(self.rtsp), count, folder.map(|folder| folder.join(index.to_string())).as_deref())?;
+        }
         sleep(WARM_UP).await;
         let open = connections(self.rtsp)?;
         ensure!(open == expected, "the camera has {open} connections instead of {expected}");
@@ -197,7 +202,12 @@ impl Site<'_> {
 
     async fn load(&self) -> anyhow::Result<Load> {
         let read = || {
-            self.pids.iter().copied().chain([self.peer.process.id()]).map(Usage::of).collect::<anyhow::Result<Vec<_>>>()
+            self.pids
+                .iter()
+                .copied()
+                .chain(self.peers.iter().map(|peer| peer.process.id()))
+                .map(Usage::of)
+                .collect::<anyhow::Result<Vec<_>>>()
         };
         let mut runs = Vec::new();
         for _ in 0..RUNS {
@@ -205,11 +215,11 @@ impl Site<'_> {
             sleep(PERIOD).await;
             let mut ours: Vec<_> = read()?.iter().zip(&before).map(|(after, before)| after.since(before)).collect();
             say::note(&ours.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
-            let theirs = ours.split_off(self.pids.len());
-            runs.push([ours, theirs]);
+            let (packaging, default) = (ours.split_off(self.pids.len() + 1), ours.split_off(self.pids.len()));
+            runs.push([ours, default, packaging]);
         }
         let medians = |figure: fn(&Cost) -> f64| {
-            [0, 1]
+            [0, 1, 2]
                 .map(|server| median(&runs.iter().map(|run| run[server].iter().map(figure).sum()).collect::<Vec<_>>()))
         };
         Ok(Load { cpu_percent: medians(|cost| 100.0 * cost.cores()), mib: medians(Cost::mib) })
@@ -222,16 +232,22 @@ impl Site<'_> {
 }
 
 impl Load {
-    /// Reports both servers above `idle`, and returns the ratio of their memory.
-    fn compare(&self, idle: &Self, what: &str, report: &mut Report) -> f64 {
-        let cpu = [0, 1].map(|server| self.cpu_percent[server] - idle.cpu_percent[server]);
-        let mib = [0, 1].map(|server| self.mib[server] - idle.mib[server]);
-        for (server, name) in ["Keystone", "MediaMTX"].into_iter().enumerate() {
-            report.add(format!("{what}: {name}'s CPU above idle"), cpu[server], "% of a core");
-            report.add(format!("{what}: {name}'s memory above idle"), mib[server], "MiB");
+    /// Reports the servers above `idle`, and Keystone's ratio to each of the others.
+    fn compare(&self, idle: &Self, what: &str, servers: &[&str], memory_max: Option<f64>, report: &mut Report) {
+        let cpu = |server: usize| self.cpu_percent[server] - idle.cpu_percent[server];
+        let mib = |server: usize| self.mib[server] - idle.mib[server];
+        for (server, name) in servers.iter().enumerate() {
+            report.add(format!("{what}: CPU above idle, {name}"), cpu(server), "% of a core");
+            report.add(format!("{what}: memory above idle, {name}"), mib(server), "MiB");
         }
-        report.add_wanted(format!("{what}: CPU, Keystone / MediaMTX"), cpu[0] / cpu[1], "×", CPU_RATIO_MAX);
-        mib[0] / mib[1]
+        for (server, name) in servers.iter().enumerate().skip(1) {
+            report.add_wanted(format!("{what}: CPU, Keystone / {name}"), cpu(0) / cpu(server), "×", CPU_RATIO_MAX);
+            let (label, ratio) = (format!("{what}: memory, Keystone / {name}"), mib(0) / mib(server));
+            match memory_max {
+                Some(limit) => report.add_wanted(label, ratio, "×", limit),
+                None => report.add(label, ratio, "×"),
+            }
+        }
     }
 }
 

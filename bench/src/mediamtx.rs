@@ -59,9 +59,9 @@ impl MediaMtx {
         File::options().append(true).open(self.log.with_extension("yml"))?.write_all(paths.as_bytes())
     }
 
-    /// Packages HLS only for viewers, which is its default.
-    pub(crate) async fn for_cameras(root: &Path) -> anyhow::Result<Self> {
-        Self::with(root, "rtsp: false\nwebrtc: false", "").await
+    /// By default, it packages HLS only for viewers.
+    pub(crate) async fn for_cameras(root: &Path, always_packages: bool) -> anyhow::Result<Self> {
+        Self::with(root, &format!("rtsp: false\nwebrtc: false\nhlsAlwaysRemux: {always_packages}"), "").await
     }
 
     async fn with(root: &Path, settings: &str, path: &str) -> anyhow::Result<Self> {
