@@ -74,7 +74,12 @@ fn warnings(health: &Value) -> impl Iterator<Item = &Value> {
 
 /// What is converted, and the renditions that are being made.
 fn transcoding(state: &Value) -> Vec<String> {
-    let conversions = [("video", "video to H.264"), ("audio", "audio to AAC"), ("webrtc", "video for WebRTC viewers")];
+    let copy = if state["active"] == false {
+        "video for WebRTC viewers (on demand, not running)"
+    } else {
+        "video for WebRTC viewers"
+    };
+    let conversions = [("video", "video to H.264"), ("audio", "audio to AAC"), ("webrtc", copy)];
     let converted = conversions.into_iter().filter(|(field, _)| state[field] == true).map(|(_, what)| what.to_owned());
     let renditions = state["ladder"].as_array().into_iter().flatten().map(|rendition| {
         let [name, width, height] = ["/name", "/width", "/height"].map(|field| text(rendition, &[field]));
@@ -165,6 +170,8 @@ warning b_frames: The video has B-frames.
             "problem transcoding is unavailable: too_slow",
         ];
         assert_eq!(lines("cam1", &health)[5..], expected);
+        let unwatched = json!({ "status": "good", "transcoding": { "webrtc": true, "active": false } });
+        assert_eq!(lines("cam1", &unwatched)[5..], ["convert video for WebRTC viewers (on demand, not running)"]);
         assert_eq!(lines("cam1", &json!({ "status": "good", "transcoding": { "ladder": [] } })).len(), 5);
     }
 
