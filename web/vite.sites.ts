@@ -15,7 +15,8 @@ export default defineConfig(({ mode }) => {
       emptyOutDir: isPackage,
       manifest: !isPackage && ".vite/sites.json",
       license: isPackage && { fileName: "LICENSES.md" },
-      modulePreload: false,
+      // The first WebRTC session waits for lazy chunks, and each level of their imports would cost a round trip.
+      modulePreload: !isPackage && { polyfill: false },
       rolldownOptions: {
         input: { player: "src/element/index.ts", ...(!isPackage && { "keystone-rtc": "rtc/src/index.ts" }) },
         // An entry's URL outlives a release, so lazily loaded chunks must not import from it.

@@ -12,7 +12,7 @@ const POLL_INTERVAL_MS = 200;
 const TOKEN_SECONDS = 6;
 const EVENTS = ["play", "playing", "pause", "ended", "error", "volumechange", "seeked"];
 
-async function until(what, read, accept = Boolean) {
+export async function until(what, read, accept = Boolean) {
   for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(POLL_INTERVAL_MS)) {
     const value = await read();
     if (accept(value)) return value;
@@ -21,7 +21,7 @@ async function until(what, read, accept = Boolean) {
 }
 
 /** Waits until the element's properties have these values. */
-const has = (player, wanted) =>
+export const has = (player, wanted) =>
   until(
     JSON.stringify(wanted),
     () =>
@@ -59,7 +59,7 @@ export async function element(run) {
     <main><h1>Company</h1>
     <keystone-player id="first" stream="${publicId}" width="640" controls autoplay muted></keystone-player>
     <keystone-player id="second" stream="${privateId}" controls></keystone-player></main>`;
-  const policy = `default-src 'none'; style-src 'nonce-page'; script-src ${base}; connect-src ${base}; img-src ${base}; media-src blob: ${base}`;
+  const policy = `default-src 'none'; style-src 'nonce-page'; script-src ${base}; worker-src blob:; connect-src ${base}; img-src ${base}; media-src blob: ${base}`;
   const site = await serve(browser, html, { "Content-Security-Policy": policy });
   const page = await open(browser, said);
   await page.addInitScript(listen, EVENTS);
@@ -167,9 +167,9 @@ async function menus({ step, page, first, second, shot }) {
   await page.keyboard.press("k");
   await second.locator(".stage").focus();
   await page.keyboard.press("c");
-  await has(second, { state: "playing", protocol: "hls" });
   await shows(second, ({ seconds, caption }) => caption === `<Caption> for second ${Math.floor(seconds)}`);
-  await has(first, { state: "playing", protocol: "webrtc" });
+  assert.equal((await onScreen(first)).caption, undefined);
+  for (const player of [first, second]) await has(player, { state: "playing", protocol: "webrtc" });
 
   step("quality menu");
   await first.hover();
@@ -192,7 +192,7 @@ async function menus({ step, page, first, second, shot }) {
   await page.keyboard.press("Escape");
   await second.locator(".stage").focus();
   await page.keyboard.press("c");
-  await has(second, { protocol: "webrtc" });
+  await shows(second, ({ caption }) => caption === undefined);
 }
 
 async function changes({ step, api, page, first, publicId, privateId }) {

@@ -102,14 +102,14 @@ export async function player(run) {
   const page = await open(browser, said);
   await page.goto(`${base}/watch/${id}`);
 
-  step("captions move the viewer from WebRTC to HLS");
+  step("CEA-608 captions by WebRTC");
   await shows(page, "webrtc");
   await page.getByRole("button", { name: "Captions" }).waitFor();
   await press(page, "f");
   await page.locator(".stage:fullscreen").waitFor();
   await press(page, "ArrowDown", "c");
-  await shows(page, "hls", captioned);
-  const live = await shows(page, "hls", (seconds) => seconds > 22);
+  await shows(page, "webrtc", captioned);
+  const live = await shows(page, "webrtc", (seconds) => seconds > 22);
 
   step("rewind and return, in full screen and with sound");
   await press(page, "k", "j");

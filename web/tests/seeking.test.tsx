@@ -17,7 +17,9 @@ vi.mock("../src/play/recording", () => ({
     wake() {}
   },
 }));
+vi.mock("../rtc/src/encoded-frames", () => ({ frameReader: async () => (readsFrames ? vi.fn() : undefined) }));
 
+let readsFrames: boolean;
 let playing: Playing;
 let now: number;
 let requests: string[];
@@ -46,6 +48,7 @@ async function open(wanted: Partial<Wanted> = { running: "r1" }): Promise<HTMLEl
 
 beforeEach(() => {
   now = 0;
+  readsFrames = false;
   localStorage.clear();
   vi.spyOn(performance, "now").mockImplementation(() => now);
   vi.stubGlobal("RTCPeerConnection", class {});
@@ -178,13 +181,23 @@ test.each([1, 100, 86_400])("a recording of %d s has a bounded set of thumbnails
   expect([...times].filter((time) => time < 0 || time >= length)).toEqual([]);
 });
 
-test.each(["auto", "webrtc"] as const)("captions move a viewer from %s to HLS, and are remembered", async (choice) => {
+test("captions keep a viewer on WebRTC", async () => {
+  readsFrames = true;
+  render(<Player captions />);
+  fireEvent.click(await screen.findByRole("button", { name: "Captions", pressed: false }));
+  await act(() => vi.dynamicImportSettled());
+  await screen.findByRole("button", { name: "Captions", pressed: true });
+  expect(place()).toBe("webrtc");
+});
+
+test.each(["auto", "webrtc"] as const)("without encoded frames, captions move from %s to HLS", async (choice) => {
   render(<Player captions choice={choice} />);
+  await waitFor(() => expect(playing.captions.needHls).toBe(true));
   fireEvent.click(await screen.findByRole("button", { name: "Captions", pressed: false }));
   expect(place()).toBe("hls");
   cleanup();
   const { rerender } = render(<Player captions />);
-  expect(place()).toBe("hls");
+  await waitFor(() => expect(place()).toBe("hls"));
   rerender(<Player />);
   expect([place(), screen.queryByRole("button", { name: "Captions" })]).toEqual(["webrtc", null]);
 });

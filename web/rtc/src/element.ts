@@ -1,4 +1,5 @@
 /** The types of `keystone-rtc/player`, whose import defines `<keystone-player>`. */
+import type { Cue } from "./cue.js";
 
 export type PlayerElementState =
   | "idle"
@@ -21,6 +22,9 @@ export interface PlayerElementError {
   /** In English, for developers. */
   readonly message: string;
 }
+
+type ListenerMethod = HTMLElement["addEventListener"] &
+  ((type: "cue", listener: (event: CustomEvent<Cue>) => void, options?: boolean | AddEventListenerOptions) => void);
 
 /** Members without a comment behave as those of `<video>`. */
 export interface KeystonePlayerElement extends HTMLElement {
@@ -66,6 +70,9 @@ export interface KeystonePlayerElement extends HTMLElement {
   /** Returns from a rewound position to the live stream. */
   goLive(): void;
   requestPictureInPicture(): Promise<PictureInPictureWindow>;
+  /** The event `cue` fires when the frame of a caption or of timed metadata is shown. */
+  addEventListener: ListenerMethod;
+  removeEventListener: ListenerMethod;
 }
 
 declare global {

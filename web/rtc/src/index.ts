@@ -1,3 +1,4 @@
+export type { Cue } from "./cue.js";
 export type { PublisherState } from "./keeper.js";
 export { type Player, type PlayerState, type PlayOptions, play, type Token } from "./player.js";
 export { Problem } from "./problem.js";

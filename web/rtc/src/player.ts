@@ -1,12 +1,13 @@
 /** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
 import { JitterTarget, SlowLink } from "./adaptation.js";
+import type { Cue } from "./cue.js";
 import type { Failover } from "./failover.js";
 import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
 import { SILENCE_TIMEOUT_MS, whenGone } from "./link.js";
 import { Problem } from "./problem.js";
 import type { OpenOptions } from "./signal.js";
 import { follow, type Rates } from "./stats.js";
-import { type Watching, watch } from "./whep.js";
+import { type Tap, type Watching, watch } from "./whep.js";
 
 /** All viewers of an edge that dies notice it together: each comes back within this time, ms. */
 const SPREAD_MS = 300;
@@ -54,6 +55,10 @@ export interface PlayOptions {
   onRates?: (now: Rates) => void;
   /** Called with `true` after about a second without media, and with `false` when media resumes or the session ends. */
   onStall?: (stalled: boolean) => void;
+  /** Called for each caption and timed metadata when its frame is shown: once and in order, also across reconnects. */
+  onCue?: (cue: Cue) => void;
+  /** @internal Replaces `onCue` in Keystone's own player. */
+  tap?: Promise<Tap | undefined>;
 }
 
 export interface Player {
@@ -117,10 +122,14 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
 }
 
 function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptions): Player {
-  const { token, audio, onState, onRates, onStall, blockedTimeoutMs = CONNECT_MS } = options;
+  const { token, audio, onState, onRates, onStall, onCue, blockedTimeoutMs = CONNECT_MS } = options;
   const endpoint = audio ? `${url}${url.includes("?") ? "&" : "?"}audio=${encodeURIComponent(audio)}` : url;
   // Playback does not wait for this script. Without it, a silent session is replaced later.
   const script = import("./failover.js");
+  // Sessions do wait for this one, because a tap cannot be added later. If it fails to load, they play without cues.
+  const tap = (onCue ? import("./cues.js").then(({ cueTap }) => cueTap(video, onCue)) : options.tap)?.catch(
+    (cause) => void reportError(cause),
+  );
   let stopped = false;
   let tries = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -147,7 +156,7 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     timer = setTimeout(() => void start(), seconds * 1000 + Math.random() * SPREAD_MS);
   };
   const open = async (signaling?: OpenOptions): Promise<Watching> =>
-    watch(endpoint, await (typeof token === "function" ? token() : token), options.audioOnly, signaling);
+    watch(endpoint, await (typeof token === "function" ? token() : token), options.audioOnly, signaling, await tap);
   const adopt = (next: Watching): void => {
     const wasInterrupted = flow.state === "interrupted";
     drop();
@@ -189,6 +198,7 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
   };
   const observe = (opened: Watching, iceTimeoutMs = CONNECT_MS): void => {
     const { pc, media } = opened;
+    opened.tapped?.start();
     let began = performance.now();
     let connected = false;
     const lost = (): void => {

@@ -2,6 +2,9 @@
 import { withStereo } from "./offer.js";
 import { type Opened, type OpenOptions, open } from "./signal.js";
 
+/** Reads a video receiver's frames. It reports nothing before `start`, because a session may lose a race and never be shown. */
+export type Tap = (receiver: RTCRtpReceiver) => { start(): void; stop(): void };
+
 export interface Watching {
   pc: RTCPeerConnection;
   media: MediaStream;
@@ -9,6 +12,7 @@ export interface Watching {
   url?: string | undefined;
   postMs: number;
   silenceTimeoutMs?: number;
+  tapped?: ReturnType<Tap> | undefined;
   stop(stalledMs?: number): Promise<void>;
 }
 
@@ -18,21 +22,25 @@ export async function watch(
   token: string | undefined,
   audioOnly = false,
   options?: OpenOptions,
+  tap?: Tap,
 ): Promise<Watching> {
   const pc = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
   const media = new MediaStream();
   pc.addEventListener("track", ({ track }) => media.addTrack(track));
   pc.addTransceiver("audio", { direction: "recvonly" });
-  if (!audioOnly) pc.addTransceiver("video", { direction: "recvonly" });
+  const video = audioOnly ? undefined : pc.addTransceiver("video", { direction: "recvonly" });
+  const tapped = video && tap?.(video.receiver);
   try {
     const session: Opened = await open(pc, url, token, { ...options, tune: withStereo });
     const stop = async (stalledMs?: number): Promise<void> => {
       const ended = session.close(stalledMs);
+      tapped?.stop();
       pc.close();
       await ended;
     };
-    return { ...session, pc, media, stop };
+    return { ...session, pc, media, tapped, stop };
   } catch (problem) {
+    tapped?.stop();
     pc.close();
     throw problem;
   }

@@ -25,6 +25,9 @@ let languageRequested = false;
 export class KeystonePlayer extends Base implements KeystonePlayerElement {
   static observedAttributes = [...SOURCE_ATTRIBUTES, ...OTHER_ATTRIBUTES, "width", "height"];
 
+  declare addEventListener: KeystonePlayerElement["addEventListener"];
+  declare removeEventListener: KeystonePlayerElement["removeEventListener"];
+
   #root = this.attachShadow({ mode: "open" });
   #load = new Load();
   #tokens = new Tokens(undefined);
@@ -38,9 +41,10 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   constructor() {
     super();
     // Media events do not bubble, but can be captured.
-    const on = (type: string, listener: () => void): void =>
-      this.#root.addEventListener(type, ({ target }) => target === this.#video && listener(), true);
+    const on = (type: string, listener: (event: Event) => void): void =>
+      this.#root.addEventListener(type, (event) => event.target === this.#video && listener(event), true);
     for (const type of FORWARDED) on(type, () => this.dispatchEvent(new Event(type)));
+    on("cue", (event) => this.dispatchEvent(new CustomEvent("cue", { detail: (event as CustomEvent).detail })));
     for (const type of [PAUSE_CHANGE, "volumechange", "durationchange", "ended"]) on(type, this.#announceSoon);
     for (const type of ["waiting", "playing"]) {
       on(type, () => {

@@ -23,6 +23,7 @@ import { between, day, position } from "../ui/time";
 import { Clip } from "./clip";
 import { EventDetails } from "./event/recording";
 import { Gate } from "./event/viewer";
+import { Transcript } from "./transcript/transcript";
 
 /** How far behind live `?rewind` starts. */
 const REWIND_S = 20;
@@ -92,6 +93,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
   const playFrom = (at: number): void => {
     play(at);
     if (video.current) setPaused(video.current, false);
+    video.current?.scrollIntoView({ block: "nearest" });
   };
   const playhead = () => Math.max(0, replay?.position ?? between(recording.started_at, undefined));
   return (
@@ -124,6 +126,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
         mp4={token.ready ? recordingAt(recording, "mp4", token.value) : undefined}
         playhead={playhead}
       />
+      <Transcript recording={recording} playhead={playhead()} onSeek={playFrom} />
       <EventDetails recording={recording} video={video} playing={playing} playhead={playhead} />
     </article>
   );

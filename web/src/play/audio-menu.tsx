@@ -2,18 +2,8 @@
 import type { JSX } from "preact";
 import type { AudioChoice } from "../api/schema";
 import { bar } from "../text/bar";
-import { locale } from "../text/language";
+import { languageName } from "./language-name";
 import type { Playing } from "./use-player";
-
-/** In that language itself, for viewers who cannot read the page's. */
-function languageName(tag: string): string {
-  try {
-    return new Intl.DisplayNames([tag, locale()], { type: "language" }).of(tag) ?? tag;
-  } catch {
-    // `Intl` rejects some valid BCP 47 tags.
-    return tag;
-  }
-}
 
 export function AudioMenu({ tracks, index, choose }: Playing["audio"]): JSX.Element | null {
   if (tracks.length < 2) return null;

@@ -1,6 +1,6 @@
 /** The player's controls and statistics. Loaded separately, so that they do not delay the first frame. */
 import type { ComponentChildren, JSX, RefObject } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { bar } from "../text/bar";
 import { common } from "../text/common";
 import { locale } from "../text/language";
@@ -9,6 +9,7 @@ import { Figure } from "../ui/parts";
 import { usePopover } from "../ui/popover";
 import { bitrate, delay } from "../ui/time";
 import { AudioMenu } from "./audio-menu";
+import { CaptionMenu, type Captions, useCaptions } from "./caption-menu";
 import { type Controls, canFloat } from "./controls";
 import { useKeys } from "./keys";
 import { SeekBar } from "./seek-bar";
@@ -34,7 +35,7 @@ export function Bar(props: Props): JSX.Element {
   const shown = controls.shown || paused || !flowing;
   const timeline = useTimeline(video.current, playing, paused, shown);
   props.onTimeline?.(timeline);
-  const captions = useCaptions(props);
+  const captions = useCaptions(video.current, playing, () => props.choice === "webrtc" && props.onChoose("auto"));
   useKeys(video, { controls, timeline, theatre, toggleCaptions: captions?.toggle });
   /** Video is about to play, so an open menu stays open. */
   const expected =
@@ -67,7 +68,7 @@ export function Bar(props: Props): JSX.Element {
           {captions && (
             <Press icon="captions" label={bar.captions} keys="c" act={captions.toggle} aria-pressed={captions.on} />
           )}
-          <Settings {...props} stats={stats} onStats={setStats} />
+          <Settings {...props} captions={captions} stats={stats} onStats={setStats} />
           {canFloat() && <Press icon="float" label={bar.float} keys="i" act={float} />}
           {theatre && <Press icon="theatre" label={bar.theatre} keys="t" act={theatre} />}
           <Press icon="full" label={bar.fullScreen} keys="f" act={fullScreen} />
@@ -75,25 +76,6 @@ export function Bar(props: Props): JSX.Element {
       )}
     </>
   );
-}
-
-/** `undefined` without captions. Runs with every report of the player's statistics, which picks up new tracks. */
-function useCaptions({ video, playing, choice, onChoose }: Props): { on: boolean; toggle: () => void } | undefined {
-  const { reported, wanted, setWanted } = playing.captions;
-  const on = wanted && playing.way !== "webrtc";
-  const track = Array.from(video.current?.textTracks ?? []).find(({ kind }) => kind === "captions");
-  useEffect(() => {
-    if (track) track.mode = on ? "showing" : "hidden";
-  }, [track, on]);
-  // Safari lists a caption track whether or not the video has any.
-  if (!reported && !track?.cues?.length) return undefined;
-  return {
-    on,
-    toggle() {
-      setWanted(!on);
-      if (!on && choice === "webrtc") onChoose("auto");
-    },
-  };
 }
 
 function Volume({ sound, setSound }: Controls): JSX.Element {
@@ -204,7 +186,9 @@ function Quality({ playing: { quality, rates } }: { playing: Playing }): JSX.Ele
 
 const shortSide = ({ width, height }: { width: number; height: number }): string => `${Math.min(width, height)}p`;
 
-function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => void }): JSX.Element {
+function Settings(
+  props: Props & { captions: Captions | undefined; stats: boolean; onStats: (on: boolean) => void },
+): JSX.Element {
   const { video, choice, onChoose, stats, onStats } = props;
   const { way } = props.playing;
   const { root, open, set } = usePopover();
@@ -216,6 +200,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
       {open && (
         <div class="options">
           <AudioMenu {...props.playing.audio} />
+          {props.captions && <CaptionMenu {...props.captions} />}
           {way === "recording" && video.current ? (
             <Speed video={video.current} />
           ) : (

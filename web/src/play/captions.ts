@@ -3,7 +3,7 @@
  * emits a caption only once it has ended, which is too late with a second of buffer.
  */
 import { type CaptionScreen, Cta608Parser } from "@svta/cml-608";
-import type Hls from "hls.js/light";
+import { CC1, removeCaptions, showCaption } from "./caption-tracks";
 
 /** Frames with caption data that are kept: over five minutes, which is more than the player buffers. */
 const FRAMES_MAX = 10_000;
@@ -76,28 +76,13 @@ export class CaptionDecoder {
   }
 }
 
-/** A text track cannot be removed, so all sessions of an element share one. */
-const tracks = new WeakMap<HTMLVideoElement, TextTrack>();
-
-/** From the first caption until `hls` is destroyed, keeps one cue with the current text on a text track of `video`. */
-export function decodeCaptions(hls: Hls, video: HTMLVideoElement): void {
-  const { Events } = hls.constructor as typeof Hls;
+/** Shows what the returned decoder gets, until `signal` is aborted. `clock` is the playhead in seconds. */
+export function showClosedCaptions(video: HTMLVideoElement, clock: () => number, signal: AbortSignal): CaptionDecoder {
   const decoder = new CaptionDecoder();
-  let cue: VTTCue | undefined;
   const update = (): void => {
-    if (decoder.isEmpty || video.seeking) return;
-    const text = decoder.textAt(video.currentTime).replaceAll("&", "&amp;").replaceAll("<", "&lt;");
-    if (text === cue?.text) return;
-    const track = tracks.get(video) ?? video.addTextTrack("captions", "CC1");
-    tracks.set(video, track);
-    cue?.track?.removeCue(cue);
-    cue = new VTTCue(0, Number.MAX_SAFE_INTEGER, text);
-    track.addCue(cue);
+    if (!decoder.isEmpty && !video.seeking) showCaption(video, CC1, decoder.textAt(clock()));
   };
-  hls.on(Events.FRAG_PARSING_USERDATA, (_, { samples }) => decoder.add(samples));
-  video.addEventListener("timeupdate", update);
-  hls.once(Events.DESTROYING, () => {
-    video.removeEventListener("timeupdate", update);
-    cue?.track?.removeCue(cue);
-  });
+  video.addEventListener("timeupdate", update, { signal });
+  signal.addEventListener("abort", () => removeCaptions(video, CC1));
+  return decoder;
 }

@@ -96,7 +96,12 @@ export function FrameMessages(props: Props): null {
     // Media events do not bubble, and the element may not exist yet.
     for (const event of [PAUSE_CHANGE, "volumechange"]) addEventListener(event, onChange, { signal, capture: true });
     post("ready");
-    void isSiteAllowed().then((allowed) => allowed || refuseSite(stateOf(latest.current.target(), props.muted)));
+    const siteCheck = isSiteAllowed();
+    // Cues are the stream's content, so they wait for the check.
+    const onCue = (event: Event): void =>
+      void siteCheck.then((allowed) => allowed && post("cue", { cue: (event as CustomEvent).detail }));
+    addEventListener("cue", onCue, { signal, capture: true });
+    void siteCheck.then((allowed) => allowed || refuseSite(stateOf(latest.current.target(), props.muted)));
     return () => listening.abort();
   }, []);
   useEffect(() => report());

@@ -2,8 +2,8 @@
 import type Hls from "hls.js/light";
 import { Problem } from "../../rtc/src/problem";
 import { common } from "../text/common";
-import { decodeCaptions } from "./captions";
 import { hedgedLoader } from "./hedged-loader";
+import { followCues } from "./hls-cues";
 import { holdBack, holdLatency, LIVE_CONFIG } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, LIVE_EDGE, startAt } from "./keyframe";
 import { liveController } from "./long-gop";
@@ -56,6 +56,7 @@ function offerAirPlay(video: HTMLVideoElement, url: string): () => void {
 /** Returns to the live edge after a pause. The seekable range already leaves out the playlist's hold-back. */
 function nativeLiveFeed(video: HTMLVideoElement, url: string, lost: () => void): Feed {
   const feed = nativeFeed(video, url, lost);
+  const stopCues = followCues(video, undefined, "live");
   const resume = () => {
     const { played, seekable } = video;
     if (played.length > 0 && seekable.length > 0) video.currentTime = seekable.end(seekable.length - 1);
@@ -63,6 +64,7 @@ function nativeLiveFeed(video: HTMLVideoElement, url: string, lost: () => void):
   video.addEventListener("play", resume);
   const destroy = () => {
     video.removeEventListener("play", resume);
+    stopCues();
     feed.destroy();
   };
   return { ...feed, destroy };
@@ -114,7 +116,7 @@ function libraryFeed(
   onTrackChange(hls, lost);
   // hls.js replaces its MediaSource after some errors, and leaves the element paused.
   hls.on(Library.Events.MEDIA_DETACHED, () => queueMicrotask(lost));
-  decodeCaptions(hls, video);
+  hls.once(Library.Events.DESTROYING, followCues(video, hls, "live"));
   holdLatency(hls, video);
   followLiveEdge(Library, hls, video, lost);
   followPlaylist(Library, hls, video, feed, lost);

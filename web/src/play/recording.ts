@@ -4,20 +4,22 @@ import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
 import type { AudioChoice } from "../api/schema";
 import { common } from "../text/common";
-import { decodeCaptions } from "./captions";
 import { Cursor, PIECE_S } from "./cursor";
 import { type HlsRates, meter } from "./hls";
+import { followCues } from "./hls-cues";
 import { type Feed, measureBitrate, nativeFeed } from "./hls-feed";
 import { holdBack } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, startAt } from "./keyframe";
+import { stopLiveCues } from "./live-cues";
 import { recordingController } from "./long-gop";
 import { autoplay, setPaused } from "./pause";
 import { BOUNDARY_MARGIN_S, Periods } from "./periods";
 import { getRecorded, getText, rangeQuery, seriesOf } from "./recorded";
+import { type CaptionSource, RecordedCaptions } from "./recorded-captions";
 import { tracksOf } from "./recorded-tracks";
 import { renewalDelay } from "./remote";
 import { canDecode } from "./status";
-import { addressed, recordingAt, timelineAt, timestamp } from "./urls";
+import { addressed, captionsAt, recordingAt, timelineAt, timestamp } from "./urls";
 
 /** Consecutive failures without progress before playback is given up. An unreachable server is retried without limit. */
 const ATTEMPTS_MAX = 8;
@@ -29,6 +31,8 @@ const BUFFER_S = 60;
 const CONVERTED_BUFFER_S = 10;
 /** Native players load their playlists themselves, and get this much of a timeline at once. */
 const NATIVE_RANGE_S = 900;
+/** A caption that is still shown may have started this long ago. */
+const CAPTION_LOOKBACK_S = 30;
 
 /** A viewer's place in a recording. The player keeps it current, so a new session continues there. */
 export interface Replay {
@@ -69,6 +73,7 @@ export class RecordingPlayer implements Player {
   #rate = 1;
   /** The browser has failed to decode the video, such as H.264 without IDR frames. */
   #undecodable = false;
+  readonly #captions: RecordedCaptions;
 
   constructor(
     private readonly video: HTMLVideoElement,
@@ -76,11 +81,14 @@ export class RecordingPlayer implements Player {
     private readonly replay: Replay,
     private readonly options: Options,
   ) {
+    stopLiveCues(video);
+    this.#captions = new RecordedCaptions(video, this.#captionSource());
     this.#restart();
   }
 
   stop(): void {
     this.#session.abort();
+    this.#captions.stop();
   }
 
   wake(): void {}
@@ -126,6 +134,23 @@ export class RecordingPlayer implements Player {
     return addressed(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}`, token);
   }
 
+  #captionSource(): CaptionSource {
+    const { replay, stream, options } = this;
+    const { byClock = false, id = "" } = replay;
+    const source = { stream, server: options.server, id: byClock ? "timeline" : id };
+    return {
+      byClock,
+      playhead: () => this.#date(),
+      available: () => {
+        if (this.#cursor) return { from: this.#date() - CAPTION_LOOKBACK_S, to: this.#cursor.playlist.end };
+        const isGrowing = this.#hls?.latestLevelDetails?.live ?? !Number.isFinite(this.video.duration);
+        return { from: 0, to: isGrowing ? (replay.length ?? 0) : Number.POSITIVE_INFINITY };
+      },
+      url: async (range, query) =>
+        captionsAt(source, "json", await this.#token(), { ...(byClock && rangeQuery(range)), ...query }),
+    };
+  }
+
   /** Returns the query that selects the viewer's audio, and video that this browser decodes. */
   async #chooseTracks(): Promise<Record<string, string>> {
     const { replay, stream, options } = this;
@@ -142,7 +167,7 @@ export class RecordingPlayer implements Player {
 
   #restart(delay = 0): void {
     if (this.#loaded) this.#rate = this.video.playbackRate;
-    this.stop();
+    this.#session.abort();
     this.#session = new AbortController();
     this.#loaded = false;
     const { signal } = this.#session;
@@ -162,7 +187,7 @@ export class RecordingPlayer implements Player {
       this.#restart(Math.min(delay, problem.retryAfter ?? RETRY_INTERVAL_S));
       return;
     }
-    this.stop();
+    this.#session.abort();
     this.#loaded = false;
     this.options.onState({ state: "refused", problem });
   }
@@ -194,9 +219,11 @@ export class RecordingPlayer implements Player {
       replay.date = playingDate ? playingDate.getTime() / 1000 : undefined;
       replay.length = feed.hls?.latestLevelDetails?.edge ?? seekableEnd(video);
       if (rates.played > RETRY_INTERVAL_S) this.#attempts = 0;
+      this.#captions.update();
       options.onRates(rates);
     };
     const timer = setInterval(report, 1000);
+    signal.addEventListener("abort", followCues(video, feed.hls, "recording"));
     signal.addEventListener("abort", () => {
       clearInterval(timer);
       feed.destroy();
@@ -208,7 +235,9 @@ export class RecordingPlayer implements Player {
       report();
     });
     on("timeupdate", () => {
-      if (this.#loaded && video.readyState > 0) this.#setTime(video.currentTime);
+      if (!this.#loaded || video.readyState === 0) return;
+      this.#setTime(video.currentTime);
+      this.#captions.update();
     });
     on("seeked", report);
     on("error", () => {
@@ -275,7 +304,6 @@ export class RecordingPlayer implements Player {
       this.#restart();
     });
     measureBitrate(hls, feed);
-    decodeCaptions(hls, video);
     hls.loadSource(url);
     hls.attachMedia(video);
     return feed;

@@ -37,6 +37,22 @@ const RESTART_TIMEOUT_MS = 20_000;
 export const available = (pinned: string | undefined, renditions: readonly RenditionInfo[]): string | undefined =>
   renditions.find(({ name }) => name === pinned)?.name;
 
+const loadCues = () => import("./live-cues");
+
+/** Whether captions need HLS, because this page cannot read them from WebRTC. It also starts the worker while the stream's status loads. */
+export function useCaptionsNeedHls(): boolean {
+  const [needed, setNeeded] = useState(false);
+  useEffect(() => {
+    loadCues()
+      .then(({ frameReader }) => frameReader())
+      .then(
+        (reader) => setNeeded(!reader),
+        () => setNeeded(true),
+      );
+  }, []);
+  return needed;
+}
+
 export function useSession(
   video: RefObject<HTMLVideoElement | null>,
   { id, server, choice, ready, turn, token, stream, readAt, deferred }: Wanted & { deferred: boolean },
@@ -65,6 +81,8 @@ export function useSession(
     const element = video.current;
     if (!ready || !element) return;
     let open = false;
+    const stopped = new AbortController();
+    const { signal } = stopped;
     const onState = (next: PlayerState) => {
       setState(next);
       if ("interrupted" in next) return;
@@ -79,7 +97,7 @@ export function useSession(
       const { videoWidth: width, videoHeight: height } = element;
       if (width > 0) setRates({ at: 0, frames: 1, audioPackets: 0, bytes: 0, lost: 0, kbps: 0, fps: 0, width, height });
     };
-    element.addEventListener("loadeddata", onFrame);
+    element.addEventListener("loadeddata", onFrame, { signal });
     const hlsToken = () => tokenIfDue.current("hls");
     const player: Session =
       way === "webrtc"
@@ -92,6 +110,7 @@ export function useSession(
             onState,
             onRates: setRates,
             onStall,
+            tap: loadCues().then(({ webrtcTap }) => webrtcTap(element, signal)),
           })
         : replay
           ? lazySession(
@@ -123,7 +142,7 @@ export function useSession(
             );
     current.current = { player, way };
     return () => {
-      element.removeEventListener("loadeddata", onFrame);
+      stopped.abort();
       player.stop();
       current.current = undefined;
       onState({ state: "connecting" });

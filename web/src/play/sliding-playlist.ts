@@ -64,6 +64,11 @@ export class SlidingPlaylist {
     return last ? last.date + last.duration / 2 : this.start;
   }
 
+  /** The date at which the listed media ends. */
+  get end(): number {
+    return this.cursor + (this.segments.at(-1)?.duration ?? 0) / 2;
+  }
+
   /** The media that is listed after a date. */
   ahead(date: number): number {
     return offsetOf(this.segments, Number.POSITIVE_INFINITY) - offsetOf(this.segments, date);

@@ -31,3 +31,12 @@ export const timelineAt = (
   query: Record<string, string>,
 ): string =>
   addressed(onServer(`${LIVE_BASE}/${stream}/timeline.${kind}?${new URLSearchParams(query)}`, server), token);
+
+/** The URL of the captions of a recording, or of the stream's timeline if `id` is `timeline`. */
+export const captionsAt = (
+  { stream, id, server }: { stream: string; id: string; server?: string | undefined },
+  kind: "json" | "vtt",
+  token: string | undefined,
+  query: Record<string, string>,
+): string =>
+  addressed(onServer(`${LIVE_BASE}/${stream}/${id}/captions.${kind}?${new URLSearchParams(query)}`, server), token);

@@ -1,5 +1,5 @@
 /**
- * One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out, for captions,
+ * One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out,
  * and where WebRTC would need a transcoder that HLS does not. Rewinding plays the recording in the same element.
  */
 import type { RefObject } from "preact";
@@ -12,7 +12,7 @@ import type { HlsRates } from "./hls";
 import { useJoinDelay } from "./join-delay";
 import { usePolling } from "./polling";
 import type { Replay } from "./recording";
-import { available, useSession } from "./session";
+import { available, useCaptionsNeedHls, useSession } from "./session";
 import { useSmallAudience } from "./small-audience";
 import {
   canDecode,
@@ -49,7 +49,7 @@ export interface Playing {
   /** "Automatic" uses HLS because the network blocks WebRTC. */
   blocked: boolean;
   /** `reported`: the edge has seen captions in the live stream. */
-  captions: { reported: boolean; wanted: boolean; setWanted: (wanted: boolean) => void };
+  captions: { reported: boolean; needHls: boolean; wanted: boolean; setWanted: (wanted: boolean) => void };
   /** `pinned` is the name of one of `renditions`, or `undefined` for automatic. */
   quality: {
     renditions: readonly RenditionInfo[];
@@ -118,11 +118,12 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
   const { id, server, running, start, ready, token, stream } = wanted;
   const [replay, setReplay] = useState(start);
   const [captions, setCaptions] = useState(() => recall(CAPTIONS_KEY) === "true");
+  const needHls = useCaptionsNeedHls();
   const { seek, ...playback } = usePlayback(
     video,
     replay ? { ...wanted, stream: undefined } : wanted,
     replay,
-    captions,
+    captions && needHls,
   );
   const play = (position: number | undefined, origin?: number): void => {
     if (position === undefined) setReplay(undefined);
@@ -138,7 +139,7 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
   const reported = Boolean(stream?.live?.media?.captions) && (!replay || replay.byClock || replay.id === running);
   return {
     ...playback,
-    captions: { reported, wanted: captions, setWanted },
+    captions: { reported, needHls, wanted: captions, setWanted },
     seeking: {
       stream: id,
       server,

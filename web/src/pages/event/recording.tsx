@@ -9,6 +9,7 @@ import { lazy } from "../../ui/lazy";
 import { Presence } from "./presence";
 
 const PublishReplay = lazy(() => import("./replay").then((module) => module.PublishReplay), null);
+const CaptionFiles = lazy(() => import("../transcript/files").then((module) => module.CaptionFiles), null);
 
 interface Props {
   recording: Recording;
@@ -34,7 +35,10 @@ export function EventDetails({ recording, video, playing, playhead }: Props): JS
         replay={isReady && playing.way === "recording"}
       />
       {stream && manages(stream) && isReady && (
-        <PublishReplay stream={stream} recording={recording} playhead={playhead} />
+        <>
+          <PublishReplay stream={stream} recording={recording} playhead={playhead} />
+          <CaptionFiles recording={recording} video={video} />
+        </>
       )}
       {stream?.summary && stream.replay === recording.id && <p class="summary">{stream.summary}</p>}
     </div>

@@ -47,6 +47,9 @@ export const audit: typeof english = {
     "stream.withdraw_replay": (who, what) => `${who} hat die Wiederholung von „${what}“ zurückgezogen`,
     "stream.revoke_viewer": (who, what) => `${who} hat einem Zuschauer den Zugriff auf „${what}“ entzogen`,
     "stream.unblock_viewer": (who, what) => `${who} hat einem Zuschauer den Zugriff auf „${what}“ zurückgegeben`,
+    "recording.upload_captions": (who, what) => `${who} hat Untertitel für eine Aufzeichnung von „${what}“ hochgeladen`,
+    "recording.delete_captions": (who, what) =>
+      `${who} hat hochgeladene Untertitel einer Aufzeichnung von „${what}“ entfernt`,
     "recording.keep": (who, what) => `${who} bewahrt eine Aufzeichnung von „${what}“ dauerhaft auf`,
     "recording.unkeep": (who, what) => `${who} bewahrt eine Aufzeichnung von „${what}“ nicht mehr dauerhaft auf`,
     "stream.set_retention": (who, what) => `${who} hat die Aufbewahrung von „${what}“ geändert`,

@@ -7,6 +7,8 @@ export const bar: typeof english = {
   seek: "Wiedergabeposition",
   position: (position, length) => `${position} von ${length}`,
   captions: "Untertitel",
+  captionsOff: "Aus",
+  unknownLanguage: "Unbekannte Sprache",
   gap: "Nicht aufgezeichnet",
   audio: "Audiosprache",
   track: (number) => `Spur ${number}`,

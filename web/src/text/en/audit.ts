@@ -49,6 +49,9 @@ export const audit = {
     "stream.withdraw_replay": (who: string, what: string) => `${who} withdrew the replay of “${what}”`,
     "stream.revoke_viewer": (who: string, what: string) => `${who} revoked a viewer’s access to “${what}”`,
     "stream.unblock_viewer": (who: string, what: string) => `${who} restored a viewer’s access to “${what}”`,
+    "recording.upload_captions": (who: string, what: string) => `${who} uploaded captions for a recording of “${what}”`,
+    "recording.delete_captions": (who: string, what: string) =>
+      `${who} removed uploaded captions from a recording of “${what}”`,
     "recording.keep": (who: string, what: string) => `${who} exempted a recording of “${what}” from retention`,
     "recording.unkeep": (who: string, what: string) => `${who} let a recording of “${what}” expire again`,
     "stream.set_retention": (who: string, what: string) => `${who} changed the retention of “${what}”`,

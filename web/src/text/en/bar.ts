@@ -7,6 +7,8 @@ export const bar = {
   seek: "Seek",
   position: (position: string, length: string) => `${position} of ${length}`,
   captions: "Captions",
+  captionsOff: "Off",
+  unknownLanguage: "Unknown language",
   gap: "Not recorded",
   audio: "Audio language",
   track: (number: number) => `Track ${number}`,

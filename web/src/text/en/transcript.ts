@@ -1,0 +1,20 @@
+export const transcript = {
+  title: "Transcript",
+  search: "Search the transcript",
+  language: "Transcript language",
+  matches: (count: number) => (count === 1 ? "1 match" : `${count || "No"} matches`),
+  earlier: "Show earlier lines",
+  later: "Show later lines",
+  files: "Caption files",
+  filesHint:
+    "A WebVTT or SubRip file replaces the captions of its language. Its times are those of the untrimmed recording.",
+  live: "from the broadcast",
+  uploaded: "uploaded",
+  download: "Download WebVTT",
+  remove: "Remove upload",
+  removeConfirm: "The file is deleted. Captions from the broadcast are shown again, if there are any.",
+  code: "Language code",
+  invalidCode: "Enter a language code, such as en or pt-BR.",
+  upload: "Upload captions",
+  saved: (count: number) => (count === 1 ? "Saved 1 caption." : `Saved ${count} captions.`),
+};
