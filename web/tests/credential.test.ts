@@ -21,7 +21,7 @@ afterEach(() => {
   leaveAll();
 });
 
-test("owners watch their own stream by a token, public or not, so that it may become private", async () => {
+test("owners watch their own stream with a token, so that playback continues if it becomes private", async () => {
   for (const visibility of ["public", "unlisted", "private"] as const) {
     const load = async () => ({ id: "cam1", owner: "ann", visibility }) as Stream;
     expect(await credential("cam1", "ann", "webrtc", load)).toBe("token of cam1");
@@ -44,7 +44,7 @@ test.each([
   expect(tokenFor).toHaveBeenLastCalledWith("cam1", "play", true, preview);
 });
 
-test("a link's code is exchanged once for all starts", async () => {
+test("a link's code is exchanged once for all sessions", async () => {
   at("/watch/cam1?k=abc");
   const asked = answers(200, { token: "t1" });
   expect(await credential("cam1", undefined, "webrtc", unseen)).toBe("t1");
@@ -57,7 +57,7 @@ test("a link's code is exchanged once for all starts", async () => {
   expect(behind()).toBe("?k=abc");
 });
 
-test("a link that is no longer good is refused, unless the stream can be seen without it", async () => {
+test("an invalid link is rejected, unless the stream plays without it", async () => {
   at("/watch/cam1?k=old");
   answers(403, { code: "link-invalid", detail: "this link is invalid or has expired" });
   await expect(credential("cam1", undefined, "webrtc", unseen)).rejects.toMatchObject({ code: "link-invalid" });
@@ -65,7 +65,7 @@ test("a link that is no longer good is refused, unless the stream can be seen wi
   expect(await credential("cam1", undefined, "webrtc", load)).toBeUndefined();
 });
 
-test("links of before have the token itself", async () => {
+test("older links contain the token itself", async () => {
   at("/watch/cam1#token=t0");
   expect(await credential("cam1", undefined, "hls", unseen)).toBe("t0");
   expect(behind()).toBe("#token=t0");

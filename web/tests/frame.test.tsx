@@ -36,7 +36,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test("only the parent's commands are obeyed", async () => {
+test("only the parent's commands are accepted", async () => {
   render(<Frame />);
   await send({ type: "keystone:pause" }, {});
   for (const noise of [null, "pause", { type: 1 }, { type: "pause" }]) await send(noise);
@@ -60,7 +60,7 @@ test.each([
   expect(ofType("rejected")).toEqual([{ type: "keystone:rejected", command, error }]);
 });
 
-test("a token is renewed before it expires, without a new session, and is never handed on", async () => {
+test("a token is renewed before it expires, without a new session, and is never exposed", async () => {
   vi.useFakeTimers({ now: 0 });
   render(<Frame />);
   await send({ type: "keystone:token", value: jwt(600) });

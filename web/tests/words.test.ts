@@ -8,7 +8,7 @@ import { reasonName } from "../src/pages/stream/history";
 import { larix, NO_KEY, recipes } from "../src/pages/stream/recipes";
 import { open } from "../src/pages/stream/share";
 import { asWhep } from "../src/play/hls";
-import { addressed } from "../src/play/urls";
+import { withToken } from "../src/play/urls";
 import { common } from "../src/text/common";
 import { columns } from "../src/ui/charts";
 import { adviceFor } from "../src/ui/notice";
@@ -240,8 +240,8 @@ test("a stream that is not live is waited for, by HLS as by WHEP", () => {
 });
 
 test("a token goes behind a playlist whatever is there already", () => {
-  expect(addressed("/live/cam1.m3u8", undefined)).toBe("/live/cam1.m3u8");
-  expect(new URL(addressed("/live/cam1.m3u8?x=1", "a&b")).searchParams.get("token")).toBe("a&b");
+  expect(withToken("/live/cam1.m3u8", undefined)).toBe("/live/cam1.m3u8");
+  expect(new URL(withToken("/live/cam1.m3u8?x=1", "a&b")).searchParams.get("token")).toBe("a&b");
 });
 
 test("places in a video are written as players write them", () => {

@@ -5,10 +5,10 @@ import { isToken, renewalDelay } from "../play/remote";
 
 const CALLBACK_TIMEOUT_MS = 10_000;
 /** How long a result without a readable expiry is used. */
-const REUSE_MS = 30_000;
+const DEFAULT_LIFETIME_MS = 30_000;
 
 export class Tokens {
-  #kept: { token: Promise<string | undefined>; until: number } | undefined;
+  #cached: { token: Promise<string | undefined>; until: number } | undefined;
 
   constructor(readonly given: KeystonePlayerElement["token"]) {}
 
@@ -18,33 +18,33 @@ export class Tokens {
 
   /** Calls the callback only when a token is due. Concurrent requests share one call. */
   async get(): Promise<string | undefined> {
-    if (typeof this.given !== "function") return checked(this.given);
-    if (this.#kept && Date.now() < this.#kept.until) return this.#kept.token;
-    const kept = { token: ask(this.given).then(checked), until: Number.POSITIVE_INFINITY };
-    this.#kept = kept;
+    if (typeof this.given !== "function") return validate(this.given);
+    if (this.#cached && Date.now() < this.#cached.until) return this.#cached.token;
+    const cached = { token: requestToken(this.given).then(validate), until: Number.POSITIVE_INFINITY };
+    this.#cached = cached;
     try {
-      const token = await kept.token;
-      kept.until = Date.now() + (renewalDelay(token, Date.now()) ?? REUSE_MS);
+      const token = await cached.token;
+      cached.until = Date.now() + (renewalDelay(token, Date.now()) ?? DEFAULT_LIFETIME_MS);
       return token;
     } catch (problem) {
-      kept.until = 0;
+      cached.until = 0;
       throw problem;
     }
   }
 
   /** For status polls. They do not call a failing callback, which would defeat the player's backoff. */
   async forPolling(): Promise<string | undefined> {
-    return this.#kept?.until === 0 ? undefined : this.get();
+    return this.#cached?.until === 0 ? undefined : this.get();
   }
 
   /** The server has refused the token. */
   discard(): void {
-    this.#kept = undefined;
+    this.#cached = undefined;
   }
 }
 
 /** A failure counts as one of the network, so the player retries with backoff. */
-async function ask(callback: TokenCallback): Promise<unknown> {
+async function requestToken(callback: TokenCallback): Promise<unknown> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise((_, reject) => {
     const message = `<keystone-player>: the token callback did not return within ${CALLBACK_TIMEOUT_MS} ms`;
@@ -60,7 +60,7 @@ async function ask(callback: TokenCallback): Promise<unknown> {
   }
 }
 
-function checked(value: unknown): string | undefined {
+function validate(value: unknown): string | undefined {
   if (value === undefined || value === null || value === "") return undefined;
   if (isToken(value)) return value;
   throw new Problem(400, "invalid-token", "the page gave the player something that is not a token");

@@ -33,7 +33,7 @@ interface Props {
   poster: string;
   audio: string;
   bare: boolean;
-  /** The sound with which playback starts. */
+  /** The initial audio state. */
   muted: boolean;
   volume: number;
   onPlay: () => void;
@@ -91,7 +91,7 @@ function Started({ load, source, tokens, poster, audio, bare, muted, volume, onC
   );
 }
 
-/** Answers a refusal with a new token, if there is one. Meanwhile the player looks as if it were connecting. */
+/** Retries a rejected session with a new token, if there is one. Meanwhile the player looks as if it were connecting. */
 function useRenewal({ playing, again, refresh }: ReturnType<typeof useEmbedded>, tokens: Tokens): Playing {
   const refused = needsToken(playing);
   const malformed = playing.state.state === "refused" && playing.state.problem.code === "invalid-token";

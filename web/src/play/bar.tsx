@@ -10,7 +10,7 @@ import { usePopover } from "../ui/popover";
 import { bitrate, delay } from "../ui/time";
 import { AudioMenu } from "./audio-menu";
 import { CaptionMenu, type Captions, useCaptions } from "./caption-menu";
-import { type Controls, canFloat } from "./controls";
+import { type Controls, supportsPictureInPicture } from "./controls";
 import { useKeys } from "./keys";
 import { SeekBar } from "./seek-bar";
 import { SKIP_S, type Timeline, useTimeline } from "./timeline";
@@ -29,7 +29,7 @@ interface Props {
 
 export function Bar(props: Props): JSX.Element {
   const { video, playing, controls, theatre, children } = props;
-  const { paused, togglePause, fullScreen, float } = controls;
+  const { paused, togglePause, fullScreen, togglePictureInPicture } = controls;
   const { state, phase, flowing, way } = playing;
   const [stats, setStats] = useState(false);
   const shown = controls.shown || paused || !flowing;
@@ -46,19 +46,21 @@ export function Bar(props: Props): JSX.Element {
       {(flowing || expected || (way === "recording" && timeline)) && (
         <div class="controls" data-shown={shown} onPointerUp={controls.wake}>
           {timeline && <SeekBar timeline={timeline} />}
-          <Press
+          <ControlButton
             icon={paused ? "play" : "pause"}
             label={paused ? common.player.play : bar.pause}
             keys="k"
-            act={togglePause}
+            onClick={togglePause}
           />
-          {timeline && <Press icon="rewind" label={bar.rewind} keys="j" act={() => timeline.skip(-SKIP_S)} />}
           {timeline && (
-            <Press
+            <ControlButton icon="rewind" label={bar.rewind} keys="j" onClick={() => timeline.skip(-SKIP_S)} />
+          )}
+          {timeline && (
+            <ControlButton
               icon="forward"
               label={bar.forward}
               keys="l"
-              act={() => timeline.skip(SKIP_S)}
+              onClick={() => timeline.skip(SKIP_S)}
               aria-disabled={timeline.live}
             />
           )}
@@ -66,12 +68,20 @@ export function Bar(props: Props): JSX.Element {
           <span class="spring" />
           {children}
           {captions && (
-            <Press icon="captions" label={bar.captions} keys="c" act={captions.toggle} aria-pressed={captions.on} />
+            <ControlButton
+              icon="captions"
+              label={bar.captions}
+              keys="c"
+              onClick={captions.toggle}
+              aria-pressed={captions.on}
+            />
           )}
           <Settings {...props} captions={captions} stats={stats} onStats={setStats} />
-          {canFloat() && <Press icon="float" label={bar.float} keys="i" act={float} />}
-          {theatre && <Press icon="theatre" label={bar.theatre} keys="t" act={theatre} />}
-          <Press icon="full" label={bar.fullScreen} keys="f" act={fullScreen} />
+          {supportsPictureInPicture() && (
+            <ControlButton icon="float" label={bar.float} keys="i" onClick={togglePictureInPicture} />
+          )}
+          {theatre && <ControlButton icon="theatre" label={bar.theatre} keys="t" onClick={theatre} />}
+          <ControlButton icon="full" label={bar.fullScreen} keys="f" onClick={fullScreen} />
         </div>
       )}
     </>
@@ -82,11 +92,11 @@ function Volume({ sound, setSound }: Controls): JSX.Element {
   const silent = sound.muted || sound.volume === 0;
   return (
     <span class="volume">
-      <Press
+      <ControlButton
         icon={silent ? "mute" : "sound"}
         label={silent ? common.player.unmute : bar.mute}
         keys="m"
-        act={() => setSound({ muted: !sound.muted, ...(sound.volume === 0 ? { volume: 1 } : {}) })}
+        onClick={() => setSound({ muted: !sound.muted, ...(sound.volume === 0 ? { volume: 1 } : {}) })}
       />
       <input
         type="range"
@@ -101,17 +111,17 @@ function Volume({ sound, setSound }: Controls): JSX.Element {
   );
 }
 
-function Press({
+function ControlButton({
   icon,
   label,
   keys,
-  act,
+  onClick,
   ...state
 }: {
   icon: IconName;
   label: string;
   keys: string;
-  act: () => void;
+  onClick: () => void;
   "aria-pressed"?: boolean;
   "aria-disabled"?: boolean;
 }): JSX.Element {
@@ -121,7 +131,7 @@ function Press({
       class={`press ${icon}`}
       aria-label={label}
       title={`${label} (${keys})`}
-      onClick={act}
+      onClick={onClick}
       {...state}
     >
       <Icon name={icon} />
@@ -233,7 +243,7 @@ function Settings(
   );
 }
 
-/** What this browser measures, for those who want to know. */
+/** Playback statistics, as measured by this browser. */
 function Stats({ playing: { rates, flowing, way }, shown }: { playing: Playing; shown: boolean }): JSX.Element {
   const { figures } = bar;
   const now = flowing ? rates : undefined;

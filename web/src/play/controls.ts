@@ -1,13 +1,13 @@
-/** Pause, sound, picture-in-picture and full screen. They belong to the element, so they outlast a change of source. */
+/** Pause, volume, picture-in-picture and full screen. They belong to the element, so they outlast a change of source. */
 import type { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { recall, remember } from "../ui/storage";
 import { isPaused, PAUSE_CHANGE, setPaused } from "./pause";
 import { followSystemPauses } from "./system-pause";
 
-/** The bar fades when nothing was moved or pressed for this long, ms. */
-const FADES_MS = 3_000;
-const VOLUME = "keystone.volume";
+/** The control bar is hidden after this long without input. */
+const IDLE_TIMEOUT_MS = 3_000;
+const VOLUME_KEY = "keystone.volume";
 
 /** Carries over to the next page, until the tab is reloaded. */
 let startsMuted: boolean | undefined;
@@ -21,31 +21,32 @@ export interface Sound {
 export interface Controls {
   sound: Sound;
   setSound: (sound: Partial<Sound>) => void;
-  /** The viewer has chosen whether to hear it. */
+  /** The viewer has muted, unmuted or set the volume. */
   soundChosen: boolean;
   paused: boolean;
   togglePause: () => void;
   fullScreen: () => void;
-  float: () => void;
-  /** The bar can be seen. */
+  togglePictureInPicture: () => void;
+  /** The control bar is visible. */
   shown: boolean;
-  /** Shows it for a while. */
+  /** Shows the bar, and restarts its idle timeout. */
   wake: () => void;
-  /** Hides it, or shows it: what a tap does. */
+  /** Toggles the bar. */
   tap: () => void;
 }
 
 /** Safari on an iPhone shows nothing but the video itself in full screen. */
 type AppleVideo = HTMLVideoElement & { webkitEnterFullscreen?: () => void };
 
-/** Firefox has its own button over every video, and no such function. */
-export const canFloat = (): boolean => "pictureInPictureEnabled" in document && document.pictureInPictureEnabled;
+/** Firefox has its own button over every video, and no API. */
+export const supportsPictureInPicture = (): boolean =>
+  "pictureInPictureEnabled" in document && document.pictureInPictureEnabled;
 
 /** The document, or the shadow root of `<keystone-player>`, outside of which only that element is visible. */
 export const rootOf = (node: Node | null): Document | ShadowRoot => (node?.getRootNode() ?? document) as Document;
 
 export function storedVolume(): number {
-  const stored = Number.parseFloat(recall(VOLUME));
+  const stored = Number.parseFloat(recall(VOLUME_KEY));
   return stored > 0 && stored <= 1 ? stored : 1;
 }
 
@@ -63,15 +64,15 @@ export function useControls(
   const [soundChosen, setSoundChosen] = useState(source === "preview");
   const [paused, showPaused] = useState(false);
   const [shown, show] = useState(true);
-  const fading = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
+  const idleTimer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
   const wake = () => {
     show(true);
-    clearTimeout(fading.current);
-    fading.current = setTimeout(() => show(false), FADES_MS);
+    clearTimeout(idleTimer.current);
+    idleTimer.current = setTimeout(() => show(false), IDLE_TIMEOUT_MS);
   };
   useEffect(() => {
     wake();
-    return () => clearTimeout(fading.current);
+    return () => clearTimeout(idleTimer.current);
   }, []);
   useLayoutEffect(() => {
     const element = video.current;
@@ -97,7 +98,7 @@ export function useControls(
       const next = { ...sound, ...change };
       if (change.volume !== undefined) {
         next.muted = change.volume === 0;
-        if (change.volume > 0) remember(VOLUME, change.volume);
+        if (change.volume > 0) remember(VOLUME_KEY, change.volume);
       }
       if (source !== "preview") startsMuted = next.muted;
       setSoundChosen(true);
@@ -114,7 +115,7 @@ export function useControls(
       else if (stage.current?.requestFullscreen) void stage.current.requestFullscreen().catch(() => undefined);
       else (video.current as AppleVideo | null)?.webkitEnterFullscreen?.();
     },
-    float: () => {
+    togglePictureInPicture: () => {
       if (rootOf(video.current).pictureInPictureElement) void document.exitPictureInPicture();
       else void video.current?.requestPictureInPicture().catch(() => undefined);
     },

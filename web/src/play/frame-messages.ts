@@ -1,4 +1,4 @@
-/** The `postMessage` interface of the embedded player (docs/player.md). Only the parent window is heard, and no message contains a token. */
+/** The `postMessage` interface of the embedded player (docs/player.md). It accepts only messages of the parent window, and no message contains a token. */
 import { h, type RefObject, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { common } from "../text/common";
@@ -38,7 +38,7 @@ const commandOf = ({ source, data }: MessageEvent): string | undefined =>
     ? data.type.slice(PREFIX.length)
     : undefined;
 
-/** Replaces the player with a notice for good, and keeps answering the parent. */
+/** Replaces the player with a permanent notice, and keeps responding to the parent. */
 function refuseSite(last: RemoteState): void {
   const error = "site-not-allowed";
   const report = (): void => post("state", { ...last, state: "error", error, width: 0, height: 0 });

@@ -1,20 +1,20 @@
 /**
- * What came with the link to a private stream: `?k=`, a code that control-api exchanges for a play token, or `#token=`, a play token itself, as in
- * links of before.
+ * The credential in a link to a private stream: `?k=`, a code that control-api exchanges for a play token, or in older links `#token=`,
+ * the token itself.
  */
 import { networkProblem, type Problem, problemOf } from "../../rtc/src/problem";
 import { API_BASE } from "../config";
 
 /** A link's token is valid for four hours, and is replaced after this time. */
-const KEPT_MS = 3_600_000;
+const RENEWAL_INTERVAL_MS = 3_600_000;
 
-let kept: { link: string; until: number; token: Promise<string> } | undefined;
+let cached: { link: string; until: number; token: Promise<string> } | undefined;
 
 /** The last token of a link that was made for one person. */
 let personalToken: string | undefined;
 export const isPersonal = (token: string): boolean => token === personalToken;
 
-/** From the page around the frame. It replaces what came with the link, and never enters a URL of this page. */
+/** From the parent window. It replaces the link's credential, and never enters a URL of this page. */
 let replacement: string | undefined;
 
 const code = (): string | null => (replacement ? null : new URLSearchParams(location.search).get("k"));
@@ -27,7 +27,7 @@ export function replaceToken(next: string): void {
   replacement = next;
 }
 
-/** It goes on with links to the same stream; empty where nothing came. */
+/** The suffix that passes the credential on in links to the same stream. Empty without one. */
 export function behind(): string {
   if (code() !== null) return `?k=${encodeURIComponent(code() ?? "")}`;
   return token() === null ? "" : `#token=${token()}`;
@@ -38,20 +38,20 @@ export async function givenToken(id: string): Promise<string | undefined> {
   const given = code();
   if (given === null) return currentToken();
   const link = `${id} ${given}`;
-  if (kept?.link !== link || kept.until <= Date.now()) {
+  if (cached?.link !== link || cached.until <= Date.now()) {
     const token = exchange(`${API_BASE}/v1/streams/${id}/tokens:open`, given);
-    const entry = { link, until: Date.now() + KEPT_MS, token };
+    const entry = { link, until: Date.now() + RENEWAL_INTERVAL_MS, token };
     token.catch((problem: Problem) => {
       if (problem.code !== "link-invalid") entry.until = Date.now() + (problem.retryAfter ?? 0) * 1000;
     });
-    kept = entry;
+    cached = entry;
   }
-  return kept.token;
+  return cached.token;
 }
 
 /** Makes the next use exchange the link again. Returns whether the page has a link. */
 export function forgetToken(): boolean {
-  kept = undefined;
+  cached = undefined;
   return code() !== null;
 }
 
@@ -62,7 +62,7 @@ export const statusToken = (id: string): Promise<string | undefined> =>
     return undefined;
   });
 
-/** For a start of the player. A stream that needs no link plays even if the link fails. */
+/** For a new session. A stream that needs no link plays even if the link fails. */
 export function startToken(id: string, load: () => Promise<unknown>): Promise<string | undefined> {
   return givenToken(id).catch((problem) =>
     load().then(
@@ -76,11 +76,11 @@ export function startToken(id: string, load: () => Promise<unknown>): Promise<st
 
 async function exchange(path: string, code: string): Promise<string> {
   const headers = { "Content-Type": "application/json" };
-  const answer = await fetch(path, { method: "POST", headers, body: JSON.stringify({ code }) }).catch(() => {
+  const response = await fetch(path, { method: "POST", headers, body: JSON.stringify({ code }) }).catch(() => {
     throw networkProblem();
   });
-  if (!answer.ok) throw await problemOf(answer);
-  const issued = await answer.json();
+  if (!response.ok) throw await problemOf(response);
+  const issued = await response.json();
   if (issued.identified) personalToken = issued.token;
   return issued.token;
 }

@@ -4,19 +4,19 @@ import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
 import { type Rates, type Reading, rates } from "../../rtc/src/stats";
 import type { RenditionInfo } from "../api/schema";
 import { type Feed, loadFeed } from "./hls-feed";
-import { addressed } from "./urls";
+import { withToken } from "./urls";
 import { type Selection, Variants } from "./variants";
 
-/** The library tries again by itself; what it reports as fatal is begun anew after this time, s. */
-const AGAIN_S = 1;
-/** A picture that stands still for longer is begun anew, ms: longer than a segment takes to come late. */
-const STILL_MS = 12_000;
+/** hls.js retries by itself. After a fatal error, the session restarts with this initial delay. */
+const RESTART_DELAY_S = 1;
+/** A longer freeze restarts the session. A late segment arrives sooner. */
+const FREEZE_TIMEOUT_MS = 12_000;
 const STALL_INTERVAL_MS = 200;
 const STALL_TIMEOUT_MS = 500;
 
-/** Where there is no picture, or its frames are not counted, the time alone tells that it plays. */
+/** Without video, or where frames are not counted, only `played` shows progress. */
 export interface HlsRates extends Rates {
-  /** How much was played, s. */
+  /** In seconds. */
   played: number;
   /** The variants that can be chosen. Native playback has none. */
   renditions?: RenditionInfo[];
@@ -26,15 +26,15 @@ export function playHls(
   video: HTMLVideoElement,
   playlist: string,
   token: () => Promise<string | undefined>,
-  tell: (state: PlayerState) => void,
-  stats: (rates: HlsRates) => void,
+  onState: (state: PlayerState) => void,
+  onRates: (rates: HlsRates) => void,
   audioOnly: boolean,
   onStall: (stalled: boolean) => void,
   selection: () => Selection,
 ): Player {
   const variants = new Variants(selection);
   let stopped = false;
-  let tries = 0;
+  let attempts = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let end: (() => void) | undefined;
   let waiting = false;
@@ -42,47 +42,47 @@ export function playHls(
     end?.();
     end = undefined;
   };
-  const again = (seconds: number): void => {
+  const retryIn = (seconds: number): void => {
     timer = setTimeout(() => void start(), seconds * 1000);
   };
   const lost = (): void => {
     if (stopped || end === undefined) return;
     drop();
-    tell({ state: "connecting" });
-    again(Math.min(15, AGAIN_S * 2 ** Math.min(tries++, 3)));
+    onState({ state: "connecting" });
+    retryIn(Math.min(15, RESTART_DELAY_S * 2 ** Math.min(attempts++, 3)));
   };
   const failed = (thrown: unknown): void => {
     if (stopped) return;
     drop();
     const problem = asWhep(thrown instanceof Problem ? thrown : new Problem(0, "player", String(thrown)));
-    const seconds = pause(problem, tries++);
+    const seconds = pause(problem, attempts++);
     if (seconds === undefined) {
-      tell({ state: "refused", problem });
+      onState({ state: "refused", problem });
     } else {
       waiting = true;
-      tell({ state: "waiting", problem });
-      again(withJitter(seconds, problem));
+      onState({ state: "waiting", problem });
+      retryIn(withJitter(seconds, problem));
     }
   };
   const start = async (): Promise<void> => {
-    if (!waiting) tell({ state: "connecting" });
+    if (!waiting) onState({ state: "connecting" });
     timer = undefined;
     try {
-      const url = addressed(playlist, await token());
-      const [attach] = await Promise.all([loadFeed(), look(url)]);
+      const url = withToken(playlist, await token());
+      const [attach] = await Promise.all([loadFeed(), checkPlaylist(url)]);
       if (stopped) return;
       variants.start();
       const feed = attach(video, url, audioOnly, lost);
       end = feed.destroy;
       waiting = false;
-      tell({ state: "connecting" });
+      onState({ state: "connecting" });
       await feed.ready;
       if (end !== feed.destroy) return;
       const unfollow = followVideo(video, feed, lost, (now) => {
-        if (now.played > 0) tries = 0;
-        if (!feed.hls) return stats(now);
+        if (now.played > 0) attempts = 0;
+        if (!feed.hls) return onRates(now);
         const { renditions, reload } = variants.update(feed.hls, now.at);
-        if (!reload) return stats({ ...now, renditions });
+        if (!reload) return onRates({ ...now, renditions });
         drop();
         void start();
       });
@@ -92,7 +92,7 @@ export function playHls(
         unfollow();
         feed.destroy();
       };
-      tell({ state: "playing" });
+      onState({ state: "playing" });
     } catch (thrown) {
       failed(thrown);
     }
@@ -106,7 +106,7 @@ export function playHls(
     },
     wake() {
       // The first segment may be seconds away, so the backoff starts over.
-      tries = 0;
+      attempts = 0;
       if (timer === undefined) return;
       clearTimeout(timer);
       void start();
@@ -114,22 +114,22 @@ export function playHls(
   };
 }
 
-/** A stream that is not live is 404 among files, where WHEP says 409: come back later. */
+/** Maps HLS's 404 for an offline stream to WHEP's 409, which is retried. */
 export function asWhep(problem: Problem): Problem {
   if (problem.code !== "stream-not-live" || problem.status !== 404) return problem;
   return new Problem(409, problem.code, problem.message, problem.retryAfter);
 }
 
-/** Asks for the playlist first: the library's own errors do not say why. By HEAD, because every GET of it is a viewer who comes. */
-export async function look(url: string): Promise<void> {
-  const ask = (method: string): Promise<Response> =>
+/** Throws the server's error, which hls.js does not report. It uses HEAD, because each GET counts as a new viewer. */
+async function checkPlaylist(url: string): Promise<void> {
+  const request = (method: string): Promise<Response> =>
     fetch(url, { method, cache: "no-store" }).catch(() => {
       throw networkProblem();
     });
-  if ((await ask("HEAD")).ok) return;
-  // An answer to HEAD has no body to say why.
-  const answer = await ask("GET");
-  if (!answer.ok) throw await problemOf(answer);
+  if ((await request("HEAD")).ok) return;
+  // A response to HEAD has no error body.
+  const response = await request("GET");
+  if (!response.ok) throw await problemOf(response);
 }
 
 function seconds(ranges: TimeRanges): number {
@@ -183,23 +183,23 @@ function followVideo(
   video: HTMLVideoElement,
   feed: Feed,
   lost: () => void,
-  tell: (rates: HlsRates) => void,
+  onRates: (rates: HlsRates) => void,
 ): () => void {
   const { hls } = feed;
   const read = meter(video, feed);
   let progress = { played: 0, at: performance.now() };
   const timer = setInterval(() => {
     const now = read();
-    const behind = hls && Number.isFinite(hls.latency) ? Math.round(hls.latency * 1000) : undefined;
+    const latencyMs = hls && Number.isFinite(hls.latency) ? Math.round(hls.latency * 1000) : undefined;
     const { played } = now;
     if (played > progress.played) progress = { played, at: now.at };
     else if (
       feed.ended ||
       video.ended ||
-      (now.at - Math.max(progress.at, feed.starvedAt ?? 0) > STILL_MS && !video.paused)
+      (now.at - Math.max(progress.at, feed.starvedAt ?? 0) > FREEZE_TIMEOUT_MS && !video.paused)
     )
       return lost();
-    tell(behind === undefined || behind <= 0 ? now : { ...now, latency: behind });
+    onRates(latencyMs === undefined || latencyMs <= 0 ? now : { ...now, latency: latencyMs });
   }, 1000);
   return () => clearInterval(timer);
 }

@@ -1,7 +1,7 @@
 /** The player's keyboard shortcuts. */
 import type { RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { type Controls, canFloat, rootOf } from "./controls";
+import { type Controls, rootOf, supportsPictureInPicture } from "./controls";
 import { SKIP_S, type Timeline } from "./timeline";
 
 const VOLUME_STEP = 0.1;
@@ -22,13 +22,13 @@ function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions
   if (focus.closest(inside ? "select" : "input, select, textarea, [contenteditable]")) return {};
   const { sound, setSound } = controls;
   const skip = (seconds: number) => timeline && (() => timeline.skip(seconds));
-  const louder = (by: number) => () => setSound({ volume: Math.max(0, Math.min(1, sound.volume + by)) });
+  const changeVolume = (by: number) => () => setSound({ volume: Math.max(0, Math.min(1, sound.volume + by)) });
   const onSeekBar = focus.closest(".seek") !== null;
   const navigation = {
     arrowleft: skip(-ARROW_STEP_S),
     arrowright: skip(ARROW_STEP_S),
-    arrowup: onSeekBar ? skip(ARROW_STEP_S) : louder(VOLUME_STEP),
-    arrowdown: onSeekBar ? skip(-ARROW_STEP_S) : louder(-VOLUME_STEP),
+    arrowup: onSeekBar ? skip(ARROW_STEP_S) : changeVolume(VOLUME_STEP),
+    arrowdown: onSeekBar ? skip(-ARROW_STEP_S) : changeVolume(-VOLUME_STEP),
     home: timeline && (() => timeline.seek(timeline.start)),
     end: timeline && (() => timeline.seek(timeline.end)),
   };
@@ -37,7 +37,7 @@ function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions
     k: controls.togglePause,
     m: () => setSound({ muted: !sound.muted }),
     f: controls.fullScreen,
-    i: canFloat() ? controls.float : undefined,
+    i: supportsPictureInPicture() ? controls.togglePictureInPicture : undefined,
     t: theatre,
     c: toggleCaptions,
     j: skip(-SKIP_S),
@@ -55,7 +55,7 @@ export function useKeys(video: RefObject<HTMLVideoElement | null>, targets: Targ
       Window,
       "addEventListener" | "removeEventListener"
     >;
-    const pressed = (event: KeyboardEvent): void => {
+    const onKeyDown = (event: KeyboardEvent): void => {
       if (event.ctrlKey || event.metaKey || event.altKey || root.querySelector("dialog[open]")) return;
       const target = event.target instanceof Element ? event.target : document.body;
       // In full screen, the focus can be left on the page behind the player.
@@ -67,7 +67,7 @@ export function useKeys(video: RefObject<HTMLVideoElement | null>, targets: Targ
       action();
       latest.current.controls.wake();
     };
-    scope.addEventListener("keydown", pressed);
-    return () => scope.removeEventListener("keydown", pressed);
+    scope.addEventListener("keydown", onKeyDown);
+    return () => scope.removeEventListener("keydown", onKeyDown);
   }, []);
 }

@@ -2,7 +2,7 @@
 import { networkProblem, problemOf } from "../../rtc/src/problem";
 import type { Timeline } from "../api/schema";
 import { API_BASE, onServer } from "../config";
-import { addressed, timestamp } from "./urls";
+import { timestamp, withToken } from "./urls";
 
 const REQUEST_TIMEOUT_MS = 15_000;
 /** Spans that are closer than this are continuous, as at a rollover. */
@@ -55,7 +55,7 @@ export async function getRecorded(
 ): Promise<Recorded> {
   const query = range ? `?${new URLSearchParams(rangeQuery(range))}` : "";
   const url = onServer(`${API_BASE}/v1/streams/${stream}/timeline${query}`, server);
-  return recordedOf(JSON.parse(await getText(addressed(url, token))));
+  return recordedOf(JSON.parse(await getText(withToken(url, token))));
 }
 
 /** The parts of `range` that no span covers. */

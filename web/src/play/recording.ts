@@ -19,7 +19,7 @@ import { type CaptionSource, RecordedCaptions } from "./recorded-captions";
 import { tracksOf } from "./recorded-tracks";
 import { renewalDelay } from "./remote";
 import { canDecode } from "./status";
-import { addressed, captionsAt, recordingAt, timelineAt, timestamp } from "./urls";
+import { captionsAt, recordingAt, timelineAt, timestamp, withToken } from "./urls";
 
 /** Consecutive failures without progress before playback is given up. An unreachable server is retried without limit. */
 const ATTEMPTS_MAX = 8;
@@ -131,7 +131,7 @@ export class RecordingPlayer implements Player {
     const [{ id = "", byClock }, token] = [this.replay, await this.#token()];
     const source = { stream: this.stream, server: this.options.server, id };
     if (byClock) return timelineAt(source, "m3u8", token, query);
-    return addressed(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}`, token);
+    return withToken(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}`, token);
   }
 
   #captionSource(): CaptionSource {
@@ -274,7 +274,7 @@ export class RecordingPlayer implements Player {
       maxMaxBufferLength: converted ? CONVERTED_BUFFER_S : BUFFER_S,
       ...(this.#cursor && { pLoader: this.#cursor.loader(Library, (cause) => this.#fail(cause)) }),
       xhrSetup: async (xhr, target) => {
-        if (/\.m3u8(\?|$)/.test(target)) xhr.open("GET", addressed(target, await this.#token()));
+        if (/\.m3u8(\?|$)/.test(target)) xhr.open("GET", withToken(target, await this.#token()));
       },
     });
     this.#hls = hls;

@@ -1,4 +1,4 @@
-/** The player as another program sees it: commands, state, and when to ask for a token. Independent of how these travel. */
+/** The player's remote control, independent of its transport: commands, state and token renewal. */
 import { isPaused, setPaused } from "./pause";
 import type { Phase } from "./status";
 import type { Playing } from "./use-player";
@@ -94,7 +94,7 @@ export function stateOf({ video, playing }: Pick<Target, "video" | "playing">, s
 export const needsToken = ({ state }: Playing): boolean =>
   state.state === "refused" && [401, 403].includes(state.problem.status) && state.problem.code !== "site-not-allowed";
 
-/** Milliseconds until a JWT should be renewed. `undefined` if it names no expiry or seems expired: then the server's refusal tells. */
+/** Milliseconds until a JWT should be renewed. `undefined` if it names no expiry or seems expired: then it is renewed when the server rejects it. */
 export function renewalDelay(token: string | undefined, now: number): number | undefined {
   try {
     const { exp } = JSON.parse(atob((token?.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/")));

@@ -181,19 +181,19 @@ function lazySession<M>(
   start: (module: M) => Session,
 ): Session {
   let stopped = false;
-  let present: Session | undefined;
+  let session: Session | undefined;
   script.then(
     (module) => {
-      if (!stopped) present = start(module);
+      if (!stopped) session = start(module);
     },
     () => stopped || onState({ state: "refused", problem: new Problem(0, "player", common.frame.notLoaded) }),
   );
   return {
     stop() {
       stopped = true;
-      present?.stop();
+      session?.stop();
     },
-    wake: () => present?.wake(),
-    seek: () => present?.seek?.(),
+    wake: () => session?.wake(),
+    seek: () => session?.seek?.(),
   };
 }

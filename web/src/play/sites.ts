@@ -1,4 +1,4 @@
-/** Whether the pages around the embedded player are among the stream's allowed sites. */
+/** Whether the iframe's ancestors are among the stream's allowed sites. */
 import { API_BASE } from "../config";
 
 const TIMEOUT_MS = 3_000;
@@ -20,7 +20,7 @@ async function mayEmbed(stream: string): Promise<boolean> {
   return (await Promise.all(ancestors().map((origin) => isAllowed(origin).catch(() => true)))).every(Boolean);
 }
 
-/** The check runs beside the player's start, so it delays nobody. */
+/** The check runs in parallel with playback, so it does not delay the first frame. */
 export async function isSiteAllowed(): Promise<boolean> {
   const stream = /^\/embed\/([\w-]+)/.exec(location.pathname)?.[1];
   return !stream || mayEmbed(stream);

@@ -1,4 +1,4 @@
-/** The picture with its controls, and what stands in its place while there is none. */
+/** The video with its controls, and the overlays that are shown while nothing plays. */
 import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { common } from "../text/common";
@@ -13,8 +13,8 @@ import type { Choice, Playing } from "./use-player";
 const Bar = lazy(() => import("./bar").then((module) => module.Bar), null);
 const Schedule = lazy(() => import("./schedule").then((module) => module.Schedule), null);
 
-/** Two taps within this time are one double tap, ms. */
-const DOUBLE_MS = 300;
+/** Two taps within this time are a double tap. */
+const DOUBLE_TAP_INTERVAL_MS = 300;
 /** In pixels. Between sessions the element is empty, or has a tiny black frame, and the player keeps its shape. */
 const VIDEO_HEIGHT_MIN = 16;
 const NO_COPY = "conversion-unavailable";
@@ -24,20 +24,20 @@ interface Props {
   playing: Playing;
   choice: Choice;
   onChoose: (choice: Choice) => void;
-  /** Ways out of a refusal that only the page around this knows. */
+  /** The page's own actions for an error, such as signing in. */
   onRefused?: ComponentChildren;
-  /** When the stream is going to start, if its owner said so. */
+  /** The scheduled start. */
   startsAt?: string | null | undefined;
   /** The URL of an image that is shown while there is no video. */
   poster?: string | null | undefined;
   again: () => void;
-  /** Makes the picture wider, where there is room. */
+  /** Toggles theatre mode, on pages that have room for it. */
   theatre?: () => void;
   /** The owner's preview, which does not prompt to unmute: that could feed back into the microphone. */
   preview?: boolean;
   /** Overrides whether playback starts muted. */
   muted?: boolean;
-  /** No controls: the page around the player brings its own. */
+  /** Hides the controls, for a page that has its own. */
   bare?: boolean;
   /** Reports the seek bar's timeline whenever it is drawn. */
   onTimeline?: (timeline: Timeline | undefined) => void;
@@ -58,23 +58,23 @@ export function Stage(props: Props): JSX.Element {
     props.muted,
   );
   const [buffering, setBuffering] = useState(false);
-  const [shape, setShape] = useState<number>();
-  const tapped = useRef(0);
+  const [aspectRatio, setAspectRatio] = useState<number>();
+  const tappedAt = useRef(0);
   const { sound, paused } = controls;
-  const pressed = ({ pointerType, button }: PointerEvent) => {
+  const onPointerUp = ({ pointerType, button }: PointerEvent) => {
     if (button !== 0 || bare) return;
     if (pointerType === "mouse") return controls.togglePause();
     const now = performance.now();
-    if (now - tapped.current < DOUBLE_MS) controls.fullScreen();
+    if (now - tappedAt.current < DOUBLE_TAP_INTERVAL_MS) controls.fullScreen();
     else controls.tap();
-    tapped.current = now;
+    tappedAt.current = now;
   };
   return (
     <section
       ref={stage}
       class="stage"
       role={props.role}
-      style={{ "--shape": shape }}
+      style={{ "--shape": aspectRatio }}
       tabIndex={-1}
       aria-label={common.player.player}
       data-state={state.state}
@@ -90,15 +90,15 @@ export function Stage(props: Props): JSX.Element {
         muted
         playsInline
         onResize={({ currentTarget: { videoWidth, videoHeight } }) =>
-          videoHeight >= VIDEO_HEIGHT_MIN && setShape(videoWidth / videoHeight)
+          videoHeight >= VIDEO_HEIGHT_MIN && setAspectRatio(videoWidth / videoHeight)
         }
         onWaiting={() => setBuffering(true)}
         onPlaying={() => setBuffering(false)}
-        onPointerUp={pressed}
+        onPointerUp={onPointerUp}
         onDblClick={bare ? undefined : controls.fullScreen}
       />
       {!flowing && props.poster && <img class="backdrop" src={props.poster} alt="" />}
-      {!flowing && <Curtain {...props} />}
+      {!flowing && <Overlay {...props} />}
       {flowing && !paused && <Banner playing={playing} buffering={buffering} />}
       {flowing && paused && !bare && (
         <button type="button" class="centre" onClick={controls.togglePause}>
@@ -130,7 +130,7 @@ function Banner({ playing, buffering }: { playing: Playing; buffering: boolean }
   );
 }
 
-function Curtain({ playing: { state, phase }, onRefused, startsAt, again, onChoose }: Props): JSX.Element {
+function Overlay({ playing: { state, phase }, onRefused, startsAt, again, onChoose }: Props): JSX.Element {
   const { player } = common;
   const blocked = state.state === "blocked";
   if (blocked || negotiationFailed(state)) {
@@ -151,12 +151,12 @@ function Curtain({ playing: { state, phase }, onRefused, startsAt, again, onChoo
   }
   if (state.state === "refused") {
     const { status, code } = state.problem;
-    const closed = (status === 401 || status === 403) && code !== "link-invalid" && code !== "site-not-allowed";
+    const isDenied = (status === 401 || status === 403) && code !== "link-invalid" && code !== "site-not-allowed";
     const gone = code === "stream-not-found";
     return (
       <div class="curtain" role="alert" data-code={code}>
-        <p class="big">{closed ? player.private : gone ? player.gone : words(state.problem)}</p>
-        <p>{closed ? player.privateWhy : adviceFor(state.problem)}</p>
+        <p class="big">{isDenied ? player.private : gone ? player.gone : words(state.problem)}</p>
+        <p>{isDenied ? player.privateWhy : adviceFor(state.problem)}</p>
         <div class="actions">
           {onRefused}
           <button type="button" class="over" onClick={again}>

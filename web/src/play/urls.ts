@@ -1,7 +1,7 @@
 import { LIVE_BASE, onServer } from "../config";
 
-/** A playlist with its token; `undefined` for none. */
-export function addressed(playlist: string, token: string | undefined): string {
+/** Adds the token to a URL, if there is one. */
+export function withToken(playlist: string, token: string | undefined): string {
   if (token === undefined) return playlist;
   const url = new URL(playlist, location.href);
   url.searchParams.set("token", token);
@@ -15,7 +15,7 @@ export const recordingAt = (
   token: string | undefined,
   second?: number,
 ): string =>
-  addressed(
+  withToken(
     onServer(`${LIVE_BASE}/${stream}/${id}.${kind}${second === undefined ? "" : `?at=${second}`}`, server),
     token,
   );
@@ -30,7 +30,7 @@ export const timelineAt = (
   token: string | undefined,
   query: Record<string, string>,
 ): string =>
-  addressed(onServer(`${LIVE_BASE}/${stream}/timeline.${kind}?${new URLSearchParams(query)}`, server), token);
+  withToken(onServer(`${LIVE_BASE}/${stream}/timeline.${kind}?${new URLSearchParams(query)}`, server), token);
 
 /** The URL of the captions of a recording, or of the stream's timeline if `id` is `timeline`. */
 export const captionsAt = (
@@ -39,4 +39,4 @@ export const captionsAt = (
   token: string | undefined,
   query: Record<string, string>,
 ): string =>
-  addressed(onServer(`${LIVE_BASE}/${stream}/${id}/captions.${kind}?${new URLSearchParams(query)}`, server), token);
+  withToken(onServer(`${LIVE_BASE}/${stream}/${id}/captions.${kind}?${new URLSearchParams(query)}`, server), token);
