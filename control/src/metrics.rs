@@ -2,7 +2,7 @@
 
 use ::gossip::{Error, Event, Size};
 use cluster::{
-    hooks::{Answered, Refusal},
+    hooks::{HookOutcome, Refusal},
     nodes::{health::Cause, heartbeat::VersionVerdict},
 };
 use kit::metrics::Book;
@@ -80,7 +80,7 @@ impl Default for Metrics {
         for action in Action::ALL.map(Action::as_str) {
             all.media.hook_seconds.with_label_values(&[action]);
             for verdict in
-                Refusal::ALL.map(Answered::Refused).into_iter().chain([Answered::Accepted, Answered::Nothing])
+                Refusal::ALL.map(HookOutcome::Refused).into_iter().chain([HookOutcome::Accepted, HookOutcome::Nothing])
             {
                 all.media.hooks.with_label_values(&[action, verdict.as_str()]);
             }
@@ -154,8 +154,8 @@ kit::metrics! {
 }
 
 impl MediaMetrics {
-    pub fn hook(&self, action: Action, answered: Answered, took: Duration) {
-        self.hooks.with_label_values(&[action.as_str(), answered.as_str()]).inc();
+    pub fn hook(&self, action: Action, outcome: HookOutcome, took: Duration) {
+        self.hooks.with_label_values(&[action.as_str(), outcome.as_str()]).inc();
         self.hook_seconds.with_label_values(&[action.as_str()]).observe(took.as_secs_f64());
     }
 
