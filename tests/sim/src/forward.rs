@@ -1,7 +1,7 @@
 //! The edge beside a node, which hands its hooks to one control-api after the other, and what happens when none of them answers.
 
 use crate::{control, exec::Sim, net::Proc, world::EPOCH_MS};
-use cluster::hooks::{Answered, Refusal};
+use cluster::hooks::{HookOutcome, Refusal};
 use proto::{journal::JournalEntry, srs::hook::Hook};
 
 /// How long one control-api may take before the next is asked.
@@ -23,9 +23,9 @@ pub(crate) async fn ask(sim: &Sim, n: usize, hook: Hook) -> bool {
     for c in order(sim) {
         let within = if sim.w().linked(Proc::N(n), Proc::C(c)) { EACH_MS } else { TURN_MS };
         match sim.call(Proc::N(n), Proc::C(c), within, control::hooks::decide(sim.clone(), c, hook.clone())).await {
-            Ok(Answered::Accepted | Answered::Nothing) => return true,
-            Ok(Answered::Refused(Refusal::Unavailable)) => answered = true,
-            Ok(Answered::Refused(_)) => return false,
+            Ok(HookOutcome::Accepted | HookOutcome::Nothing) => return true,
+            Ok(HookOutcome::Refused(Refusal::Unavailable)) => answered = true,
+            Ok(HookOutcome::Refused(_)) => return false,
             Err(_) => {}
         }
     }
