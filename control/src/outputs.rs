@@ -105,6 +105,9 @@ impl Outputs {
         if asked.reports.len() > WORK_ENTRIES_MAX {
             return Err(ApiError::bad_request(format!("`reports` may have at most {WORK_ENTRIES_MAX} entries")));
         }
+        if !leases::OUTPUTS.exists(&self.pg).await? {
+            return Ok(Vec::new());
+        }
         for report in &asked.reports {
             store::report(&self.pg, &asked.edge, report).await?;
         }

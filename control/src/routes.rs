@@ -255,6 +255,8 @@ pub fn configure(app: &mut web::ServiceConfig) {
         }
         by_path.entry(row.path).or_default().push(row);
     }
+    // Paths are tried in order, and each one with a parameter runs a regular expression. A media node waits for its hooks.
+    order.sort_by_key(|path| (path.contains('{'), !path.starts_with("/v1/hooks/")));
     for path in order {
         app.service(resource(path, by_path.remove(path).unwrap_or_default()));
     }

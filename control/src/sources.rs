@@ -181,6 +181,9 @@ impl Sources {
             return Err(ApiError::bad_request(format!("a list may have at most {SOURCES_MAX} entries")));
         }
         let pg = &self.ports.pg;
+        if !leases::SOURCES.exists(pg).await? {
+            return Ok(Vec::new());
+        }
         for report in &request.reports {
             store::report(pg, edge, report).await?;
         }

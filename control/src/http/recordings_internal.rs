@@ -40,7 +40,10 @@ pub async fn exchange(
     let discard = reports::batches(pg, batches).await?;
     store::timeline::save_spans(pg, spans).await?;
     store::series::roll_over(pg, &edge, batches).await?;
-    checks::save(pg, &edge, checks).await?;
+    let is_recording = RECORDINGS.exists(pg).await?;
+    if is_recording {
+        checks::save(pg, &edge, checks).await?;
+    }
     let checks_saved = !checks.is_empty();
     for done in &finished {
         reports::finish(pg, &edge, done).await?;
@@ -66,9 +69,14 @@ pub async fn exchange(
         leases::take_over(pg, &edge, &Vec::from_iter(status.checks.iter().map(|check| check.stream.clone()))).await?;
     }
     reports::status(pg, &edge, &status).await?;
-    ports.schedule(&RECORDINGS, &edge, &Offer { room, capacity, ..Offer::default() }).await?;
-    ports.schedule(&DELETIONS, &edge, &Offer { room: deletions, capacity: deletions, ..Offer::default() }).await?;
-    let mut work = leases::of_edge(pg, &edge).await?;
+    if is_recording {
+        ports.schedule(&RECORDINGS, &edge, &Offer { room, capacity, ..Offer::default() }).await?;
+    }
+    let is_deleting = DELETIONS.exists(pg).await?;
+    if is_deleting {
+        ports.schedule(&DELETIONS, &edge, &Offer { room: deletions, capacity: deletions, ..Offer::default() }).await?;
+    }
+    let mut work = if is_recording || is_deleting { leases::of_edge(pg, &edge).await? } else { Vec::new() };
     store::series::add_bounds(pg, periods, &mut work).await?;
     Ok(RecordingsResponse { work, discard, wrong_store, checks_saved })
 }

@@ -69,6 +69,14 @@ pub const DELETIONS: Kind = Kind {
 };
 
 impl Kind {
+    /// Whether there is any such job. PostgreSQL plans every statement anew, and this one takes far less time to plan than the others.
+    pub async fn exists(&self, db: &impl Db) -> StoreResult<bool> {
+        let Self { table, scope, .. } = self;
+        db.run(&format!("SELECT EXISTS (SELECT FROM {table} s WHERE {scope})"), &[])
+            .await?
+            .one(|row| column(row, "exists"))
+    }
+
     /// Renews an edge's leases on the jobs that are still wanted. Returns those and the jobs without a valid lease, newest first.
     pub async fn renew(&self, db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<Job<Uuid>>> {
         let Self { table, lease_seconds, scope, wanted, facts, set, .. } = self;
