@@ -108,7 +108,7 @@ def check_idle_timeouts(file: pathlib.Path, env: dict[str, str]) -> None:
     services = [proxy for proxy in proxies(config) if proxy["upstreams"][0]["dial"] != env["WEB"]]
     settings = [proxy.get("transport", {}).get("keep_alive") or {} for proxy in services]
     timeouts = ["off" if setting.get("enabled") is False else setting.get("idle_timeout") for setting in settings]
-    if timeouts.count(4_000_000_000) != 4 or timeouts.count("off") != 2:
+    if timeouts.count(4_000_000_000) != 4 or timeouts.count("off") != 3:
         sys.exit(f"idle timeouts in ns are {timeouts}; the API and edges need 4 s, session starts and hooks no keep-alive")
 
 
@@ -186,11 +186,11 @@ def questions(front, inner, hooks):
     return faults
 
 
-def slow_edges(front: int, _inner: int, _hooks: int) -> int:
+def slow_edges(front: int, _inner: int, hooks: int) -> int:
     """Requests leave a hung edge, and still reach the remaining one when it is overloaded or waits for an encoder."""
 
-    def is_served(method: str, path: str, body: str = "") -> bool:
-        return bool(ask(front, method, path, body=body) == (200, f"edge {path} 127.0.0.1{body}"))
+    def is_served(method: str, path: str, body: str = "", port: int = front) -> bool:
+        return bool(ask(port, method, path, body=body) == (200, f"edge {path} 127.0.0.1{body}"))
 
     DELAYS["second"] = 3_600
     results = {"a request at a hung edge": all(is_served("GET", "/live/a.1.ts") for _ in range(2))}
@@ -199,6 +199,7 @@ def slow_edges(front: int, _inner: int, _hooks: int) -> int:
     results["the start of an overload"] = is_served("GET", "/live/a.2.ts")
     results["an offer during an overload"] = is_served("POST", "/rtc/v1/whep/a", "v=0")
     results["no repeats during an overload"] = is_served("GET", "/live/a.3.ts") and REQUESTS.count("/live/a.3.ts") == 1
+    results["a hook during an overload"] = all(is_served("POST", f"/v1/hooks/srs/{node}/s", "{}", hooks) for node in "ab")
     failures = [name for name, passed in results.items() if not passed]
     for name in failures:
         print(f"failed: {name}")
