@@ -58,3 +58,14 @@ test("a stream that shows only audio gets no video from the next session", () =>
   replaceTracks(shown, stream("video2", "audio2"));
   expect(shown.getTracks()).toEqual([{ name: "audio2", kind: "audio" }]);
 });
+
+test("a session without media is checked later", async () => {
+  vi.spyOn(Math, "random").mockReturnValue(0);
+  const fetch = vi.spyOn(globalThis, "fetch").mockResolvedValue(new Response(null, { status: 204 }));
+  const stop = whenDraining("https://example.com/session", vi.fn(), () => true);
+  await pass(9_999);
+  expect(fetch).not.toHaveBeenCalled();
+  await pass(1);
+  expect(fetch).toHaveBeenCalledOnce();
+  stop();
+});

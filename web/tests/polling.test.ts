@@ -5,14 +5,16 @@ import { usePolling } from "../src/play/polling";
 afterEach(() => vi.useRealTimers());
 
 test.each([
-  [1, 4],
-  [1_000, 400],
-])("in a stall of 4 s, %i viewers poll %i times", (viewers, polls) => {
+  [1, "stalled", 1],
+  [1_000, "stalled", 340],
+  [1, "disconnected", 4],
+  [1_000, "disconnected", 400],
+])("in 4 s, %i %s viewers poll %i times", (viewers, state, polls) => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const [refresh, random] = [vi.fn(), vi.spyOn(Math, "random")];
   for (let viewer = 0; viewer < viewers; viewer++) {
     random.mockReturnValue((viewer + 0.5) / viewers);
-    renderHook(() => usePolling(true, true, refresh, viewers));
+    renderHook(() => usePolling(true, state === "stalled", refresh, viewers));
   }
   vi.advanceTimersByTime(4_000);
   expect(refresh).toHaveBeenCalledTimes(polls);

@@ -39,6 +39,7 @@ export class Failover {
     this.#unpoll = whenDraining(
       session.url,
       async () => void (await this.#switchTo(await open(), this.#stopped.signal)),
+      () => this.#isIdle,
     );
   }
 

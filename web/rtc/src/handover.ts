@@ -11,7 +11,7 @@ const CATCH_UP_MS = 1_000;
 const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Polls a session's URL, and calls `move` each time its edge is draining. Returns a function that stops polling. */
-export function whenDraining(url: string | undefined, move: () => Promise<void>): () => void {
+export function whenDraining(url: string | undefined, move: () => Promise<void>, isIdle?: () => boolean): () => void {
   const stopped = new AbortController();
   let timer: ReturnType<typeof setTimeout> | undefined;
   const schedule = (): void => {
@@ -19,6 +19,8 @@ export function whenDraining(url: string | undefined, move: () => Promise<void>)
     timer = setTimeout(() => void check(url).then(schedule, schedule), CHECK_INTERVAL_MS * (0.5 + Math.random()));
   };
   const check = async (session: string): Promise<void> => {
+    // A move needs media. The wait is limited, because a still image is idle most of the time.
+    if (isIdle?.()) await delay(CHECK_INTERVAL_MS / 2);
     const poll = new URL(session);
     poll.searchParams.set("check", "drain");
     const response = await fetch(poll.href, { cache: "no-store", signal: stopped.signal });
