@@ -5,7 +5,8 @@
  *     node driver.mjs SOCKET TABS [SITE]
  *
  * TABS are opened in advance. SITE is the only name that Chromium resolves, and its certificate is not verified.
- * With PROBE=video, only video is recorded. With that or PROBE=media, a site gets the headless shell too, which saves CPU but has no camera.
+ * With PROBE=video, only video is recorded. PROBE=sampled also inspects fewer frames, and counts those between.
+ * With these or PROBE=media, a site gets the headless shell too, which saves CPU but has no camera.
  */
 import { once } from "node:events";
 import http from "node:http";
@@ -15,6 +16,9 @@ import { cameraOn, signIn } from "../../browser/browser.mjs";
 import { launchChromium } from "../../browser/chromium.mjs";
 
 const [socket, tabCount, site] = process.argv.slice(2);
+const sampled = process.env.PROBE === "sampled";
+/** A freeze appears longer by up to twice this. */
+const SAMPLE_INTERVAL_MS = 200;
 const FLAGS = [
   "--allow-loopback-in-peer-connection",
   "--no-proxy-server",
@@ -26,6 +30,7 @@ const FLAGS = [
   ...(site ? ["--ignore-certificate-errors"] : []),
   // Fewer processes exchange fewer messages.
   ...("PROBE" in process.env ? ["--in-process-gpu", "--enable-features=NetworkServiceInProcess2"] : []),
+  ...(sampled ? ["--audio-buffer-size=2048"] : []),
 ];
 const HLS_LIBRARY = "../../../web/node_modules/hls.js/dist/hls.min.js";
 /** With these, Chromium offers its addresses instead of announcing mDNS names. */
@@ -71,7 +76,7 @@ async function inject(tab, file, name) {
 
 // The studio of a site gets no camera in the headless shell.
 const browser = await launchChromium(FLAGS, { light: !site || "PROBE" in process.env });
-const videoOnly = process.env.PROBE === "video";
+const videoOnly = sampled || process.env.PROBE === "video";
 const latencyMs = videoOnly ? undefined : await outputLatency();
 
 /** @type {import("playwright-core").Page[]} */
@@ -85,7 +90,8 @@ const signedIn = new Set();
 async function createTab() {
   // A context has its own window; background tabs of a shared one are rendered once a second.
   const context = await browser.newContext({ viewport: VIEWPORT, locale: "en", reducedMotion: "reduce", permissions: PERMISSIONS });
-  await context.addInitScript((settings) => Object.assign(window, settings), { outputLatencyMs: latencyMs, videoOnly });
+  const probe = { outputLatencyMs: latencyMs, videoOnly, sampleIntervalMs: sampled ? SAMPLE_INTERVAL_MS : 0 };
+  await context.addInitScript((settings) => Object.assign(window, settings), probe);
   await context.addInitScript({ path: here("matrix-probe.mjs") });
   const tab = await context.newPage();
   tab.on("pageerror", (error) => console.error(`${tab.url()}: ${error}`));

@@ -157,7 +157,7 @@ impl Lab {
             .await
     }
 
-    /// A lighter one for two watch pages. `probe` is `video`, or `media` to record their audio too.
+    /// A lighter one for two watch pages. `probe` is `video`, `media` to record their audio too, or `sampled` to inspect only some frames.
     pub(super) async fn viewers_browser(&self, probe: &str) -> anyhow::Result<Browser> {
         let node = Host::Client.command("env", &format!("PROBE={probe} node"));
         Browser::start_with(node, Some(SITE), &self.root, &self.logs.join("browser.log"), 2).await

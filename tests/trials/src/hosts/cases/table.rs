@@ -119,7 +119,7 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
     let (first, second, browser) = tokio::try_join!(
         lab.broadcast_on(Host::EdgeA, Host::NodeA),
         lab.broadcast_on(Host::EdgeB, Host::NodeB),
-        lab.viewers_browser("video")
+        lab.viewers_browser("sampled")
     )?;
     let (mut broadcasts, mut viewers) = ([(Host::EdgeA, first), (Host::EdgeB, second)], Vec::new());
     let healthy_edges = || Host::EDGES.into_iter().filter(|edge| Some(*edge) != fault.victim());
