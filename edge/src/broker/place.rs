@@ -14,8 +14,11 @@ use proto::{
     internal::{Credential, EdgeSession, Reservation, ReserveRequest, StandbyAnswer, StandbyState},
     session::Protocol,
 };
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::OwnedSemaphorePermit;
+
+/// A viewer who has left a failed edge may come before the standby of that edge's publisher has taken over.
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) enum Place {
     /// A viewer, with the stream's placement if that is known.
@@ -42,7 +45,13 @@ impl Client<'_> {
         let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
         let placement = match actor.locate(known).await {
             Err(offline @ ApiError::StreamNotLive) => {
-                Some(self.broker.upstream.demands.start_source(&cluster.control, actor).await.ok_or(offline)?)
+                if self.request.replaces.is_some()
+                    && let Some(placement) = actor.successor(TAKEOVER_TIMEOUT).await
+                {
+                    Some(placement)
+                } else {
+                    Some(self.broker.upstream.demands.start_source(&cluster.control, actor).await.ok_or(offline)?)
+                }
             }
             located => located?,
         };

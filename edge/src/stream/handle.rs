@@ -179,9 +179,24 @@ impl Stream {
         };
         match seen {
             Some(Seen::Live(placement)) => Ok(Some(placement)),
-            Some(Seen::Absent) => Err(ApiError::StreamNotLive),
+            // The claim is free for a moment during a takeover, just when the failed edge's viewers come.
+            Some(Seen::Absent) => {
+                let state = self.0.state.borrow();
+                state.stand_in.as_ref().and(state.live()).cloned().map(Some).ok_or(ApiError::StreamNotLive)
+            }
             None => Ok(None),
         }
+    }
+
+    /// The placement of a publisher that continues an interrupted stream within `wait`.
+    pub(crate) async fn successor(&self, wait: Duration) -> Option<Arc<Placement>> {
+        let mut state = self.state();
+        timeout(wait, state.wait_for(|state| state.phase != super::Phase::Interrupted))
+            .await
+            .ok()?
+            .ok()?
+            .live()
+            .cloned()
     }
 
     /// Only one publisher of a stream reserves it through this edge at a time.

@@ -259,3 +259,16 @@ async fn a_placement_that_was_read_before_its_end_does_not_revive_the_stream() {
     assert!(matches!(world.stream.locate(None).await, Err(ApiError::StreamNotLive)));
     assert_eq!(world.stream.state().borrow().phase, Phase::Ended);
 }
+
+#[actix_web::test]
+async fn viewers_find_a_stand_in_while_the_claim_is_free() {
+    let (world, old) = (World::new(&[]), placement("n1", 1));
+    assert!(matches!(world.stream.locate(None).await, Err(ApiError::StreamNotLive)));
+    let mut early = std::pin::pin!(world.stream.successor(Duration::from_secs(60)));
+    assert_eq!(early.as_mut().now_or_never(), None);
+    let mut next = Arc::unwrap_or_clone(placement("n1", 2));
+    next.session = proto::SessionId::from_bytes([42; 16]);
+    world.stream.stand_in(StandIn { placement: next.clone(), replaces: old.session, lost: None }.into());
+    assert_eq!(early.await.as_deref(), Some(&next));
+    assert_eq!(world.stream.locate(None).await.unwrap().as_deref(), Some(&next));
+}
