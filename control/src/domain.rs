@@ -3,6 +3,7 @@
 pub mod account;
 pub mod api_key;
 pub mod calendar;
+pub mod captions;
 pub mod listing;
 pub mod metadata;
 pub mod output;

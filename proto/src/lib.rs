@@ -17,6 +17,7 @@ pub mod internal;
 pub mod journal;
 pub mod keys;
 mod labels;
+mod language;
 pub mod node;
 pub mod secret;
 pub mod session;
@@ -33,3 +34,4 @@ pub mod wire;
 pub use ids::{
     BroadcastId, ClientId, ControlId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
 };
+pub use language::{CaptionLanguage, Language};

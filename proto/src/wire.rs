@@ -8,3 +8,4 @@ pub mod rtp;
 pub mod sdp;
 pub mod srt;
 pub mod stun;
+pub mod subtitles;

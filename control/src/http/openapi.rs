@@ -58,6 +58,8 @@ pub struct ProblemBody {
         http::recordings::list_own, http::recordings::download, http::recordings::delete, http::recordings::storage, http::recordings::adopt_store,
         http::recordings::timeline::get_timeline, http::recordings::timeline::download_range,
         http::recordings::retention::get_retention, http::recordings::retention::set_retention,
+        http::recordings::captions::download_captions, http::recordings::captions::upload_captions,
+        http::recordings::captions::delete_captions,
         http::sources::get, http::sources::put, http::sources::delete, http::sources::list, http::sources::test, http::sources::import,
         http::outputs::list, http::outputs::create, http::outputs::update, http::outputs::delete,
         http::pictures::get, http::pictures::put, http::pictures::delete, http::pictures::put_own, http::pictures::delete_own,

@@ -1,5 +1,6 @@
 //! `/v1/streams/{stream}/recordings`. Edges serve the media, at the URLs in these responses.
 
+pub mod captions;
 pub mod retention;
 pub mod timeline;
 

@@ -60,6 +60,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V55__timeline", include_str!("../../migrations/0055_timeline.sql")),
     ("V60__twins", include_str!("../../migrations/0060_twins.sql")),
     ("V61__drills", include_str!("../../migrations/0061_drills.sql")),
+    ("V62__captions", include_str!("../../migrations/0062_captions.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

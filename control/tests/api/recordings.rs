@@ -1,6 +1,7 @@
 //! Recordings: which edge works on them and for how long, and what their owner does with them.
 
 mod access;
+mod captions;
 mod checks;
 mod leases;
 mod migration;

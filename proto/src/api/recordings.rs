@@ -111,6 +111,26 @@ pub struct UpdateRecording {
     pub keep: Option<bool>,
 }
 
+/// Plain text, and when it is shown.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Caption {
+    pub start_ms: u64,
+    pub end_ms: u64,
+    pub text: String,
+}
+
+/// The most caption languages that a stream lists, and that can be uploaded for a recording.
+pub const CAPTION_LANGUAGES_MAX: usize = 32;
+
+/// `PUT /v1/streams/{stream}/recordings/{recording}/captions/{language}`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct UploadedCaptions {
+    /// The language, as a canonical BCP 47 tag.
+    pub language: String,
+    /// How many captions the file has.
+    pub captions: u64,
+}
+
 /// `GET /v1/recordings/storage`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RecordingStorage {

@@ -211,6 +211,23 @@ pub struct RecordingAccess {
     /// The only part that the caller may play.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trim: Option<Trim>,
+    /// Changes with its uploaded captions. Zero if it never had any.
+    #[serde(default)]
+    pub captions_revision: u64,
+}
+
+/// `POST /internal/v1/recordings:captions`. The response is [`CaptionUploads`].
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct CaptionsRequest {
+    pub recording: RecordingId,
+    pub language: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CaptionUploads {
+    pub languages: Vec<String>,
+    /// Those of the requested language, in order of their start. Times are positions in the untrimmed recording.
+    pub captions: Vec<crate::api::Caption>,
 }
 
 /// A shorter page of [`TimelineEntry`] is the last.

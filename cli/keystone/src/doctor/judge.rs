@@ -11,7 +11,7 @@ mod turn;
 use super::facts::{Facts, ProbeResult};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
-pub const MIGRATION: i32 = 61;
+pub const MIGRATION: i32 = 62;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Warn this many days before a certificate expires.
 const CERTIFICATE_DAYS: i64 = 14;

@@ -1,5 +1,6 @@
 //! Recordings. Triggers start them with their broadcasts, and edges lease them.
 
+pub mod captions;
 pub mod checks;
 pub mod leases;
 pub mod reports;
@@ -193,7 +194,8 @@ pub async fn forget(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
 }
 
 pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResult<RecordingAccess> {
-    let sql = "SELECT r.private, EXISTS (SELECT 1 FROM tokens WHERE id = $3 AND revoked_at IS NOT NULL)
+    let sql = "SELECT r.private, r.captions_revision,
+                   EXISTS (SELECT 1 FROM tokens WHERE id = $3 AND revoked_at IS NOT NULL)
                    OR EXISTS (SELECT 1 FROM downloads WHERE token = $3 AND NOT may_download_stream(credential, s.id)) AS token_revoked,
                    CASE WHEN token_audience($3) <> 'owner' THEN recording_trim(r) END AS trim,
                    greatest(extract(epoch FROM coalesce(r.stopped_at, now()) - r.started_at), 0)::int8 AS duration_seconds
@@ -201,8 +203,9 @@ pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResu
                WHERE r.stream_id = $1 AND r.id = $2 AND r.deleted_at IS NULL AND u.disabled_at IS NULL
                  AND (token_audience($3) = 'owner' OR NOT recording_is_withheld(r))";
     let rows = db.run(sql, &[&request.stream, &request.recording, &request.token]).await?;
-    let found =
-        rows.first(|row| read!(row, RecordingAccess { exists: true, private, token_revoked, duration_seconds, trim }))?;
+    let found = rows.first(|row| {
+        read!(row, RecordingAccess { exists: true, private, token_revoked, duration_seconds, trim, captions_revision })
+    })?;
     Ok(found.unwrap_or_default())
 }
 

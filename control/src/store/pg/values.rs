@@ -5,7 +5,7 @@ use bytes::BytesMut;
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
     access::Rehearsal,
-    api::{Audience, DeliveryState, EventType, Quota, Rendition, Trim, UserRole},
+    api::{Audience, Caption, DeliveryState, EventType, Quota, Rendition, Trim, UserRole},
     session::{EndReason, Protocol, Role},
     stream::{Latency, VideoMode, Visibility},
 };
@@ -134,7 +134,7 @@ columns! {
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
-    Value: BTreeMap<String, String> | Audience | Rehearsal | Trim, |json| serde_json::from_value(json).ok();
+    Value: BTreeMap<String, String> | Audience | Rehearsal | Trim | Vec<Caption>, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 

@@ -61,6 +61,22 @@ impl fmt::Debug for Language {
     }
 }
 
+/// The language of captions. An unknown one is written as `und`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct CaptionLanguage(pub Option<Language>);
+
+impl CaptionLanguage {
+    pub fn parse(text: &str) -> Option<Self> {
+        Some(Self(Language::parse(text))).filter(|parsed| parsed.0.is_some() || text == "und")
+    }
+}
+
+impl fmt::Display for CaptionLanguage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.as_ref().map_or("und", Language::as_str))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,0 +1,37 @@
+//! The captions that were uploaded for recordings.
+
+use crate::store::pg::{Db, StoreResult, column};
+use proto::{
+    RecordingId, StreamId,
+    api::CAPTION_LANGUAGES_MAX,
+    internal::{CaptionUploads, CaptionsRequest},
+};
+use serde_json::Value;
+
+/// Locks a recording and gives it a new revision, which does not repeat after a restore. Returns its title if it exists.
+pub async fn revise(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreResult<Option<String>> {
+    let sql = "UPDATE recordings SET captions_revision = greatest(captions_revision + 1, time_to_ms(now()))
+               WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING title";
+    db.run(sql, &[stream, &id]).await?.first(|row| column(row, "title"))
+}
+
+/// Returns false if the recording has too many other languages.
+pub async fn save(db: &impl Db, id: RecordingId, language: &str, captions: &Value) -> StoreResult<bool> {
+    let sql = "INSERT INTO recording_captions SELECT $1, $2, $3
+               WHERE (SELECT count(*) FROM recording_captions WHERE recording_id = $1 AND language <> $2) < $4
+               ON CONFLICT (recording_id, language) DO UPDATE SET captions = excluded.captions RETURNING language";
+    Ok(db.run(sql, &[&id, &language, captions, &(CAPTION_LANGUAGES_MAX as u64)]).await?.first(|_| Ok(()))?.is_some())
+}
+
+pub async fn delete(db: &impl Db, id: RecordingId, language: &str) -> StoreResult<()> {
+    db.run("DELETE FROM recording_captions WHERE recording_id = $1 AND language = $2", &[&id, &language])
+        .await
+        .map(drop)
+}
+
+pub async fn get(db: &impl Db, request: &CaptionsRequest) -> StoreResult<CaptionUploads> {
+    let sql = "SELECT ARRAY(SELECT language FROM recording_captions WHERE recording_id = $1 ORDER BY language) AS languages,
+                   coalesce((SELECT captions FROM recording_captions WHERE recording_id = $1 AND language = $2), '[]') AS captions";
+    let rows = db.run(sql, &[&request.recording, &request.language]).await?;
+    Ok(rows.first(|row| read!(row, CaptionUploads { languages, captions }))?.unwrap_or_default())
+}

@@ -1,0 +1,213 @@
+//! Reads `WebVTT` and `SubRip` files as editors save them. Only times and plain text are kept.
+
+use crate::api::Caption;
+
+const ARROW: &str = "-->";
+const TEXT_LEN_MAX: usize = 4_096;
+/// Other text in angle brackets is not markup, and stays.
+const TAGS: [&str; 11] = ["b", "i", "u", "s", "c", "v", "font", "span", "lang", "ruby", "rt"];
+const MARKUP_LEN_MAX: usize = 200;
+const ENTITIES: [(&str, char); 8] = [
+    ("amp", '&'),
+    ("lt", '<'),
+    ("gt", '>'),
+    ("quot", '"'),
+    ("apos", '\''),
+    ("nbsp", '\u{a0}'),
+    ("lrm", '\u{200e}'),
+    ("rlm", '\u{200f}'),
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {fault}")]
+pub struct Error {
+    pub line: usize,
+    pub fault: Fault,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Fault {
+    #[error("expected the times of a WebVTT or SubRip caption, such as 00:01:02.500 --> 00:01:04.000")]
+    Timing,
+    #[error("the caption ends before it starts")]
+    Reversed,
+    #[error("the caption is longer than {TEXT_LEN_MAX} bytes")]
+    TooLong,
+    #[error("a character is damaged or not text; save the file as UTF-8")]
+    Encoding,
+}
+
+/// A line's number and its trimmed text.
+type Line<'a> = (usize, &'a str);
+
+/// The captions in order of their start. Only a `WebVTT` file may have none.
+pub fn parse(text: &str) -> Result<Vec<Caption>, Error> {
+    let text = text.trim_end_matches(['\0', '\u{1a}']).replace("\r\r\n", "\n").replace("\r\n", "\n");
+    let is_space = |letter: char| letter.is_whitespace() || letter == '\u{feff}';
+    let mut lines = Vec::<Line<'_>>::new();
+    for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
+        // YouTube starts captions with a line that has only a space.
+        if line != " " || !lines.last().is_some_and(|(_, previous)| is_timing(previous)) {
+            lines.push((number, line.trim_matches(is_space)));
+        }
+    }
+    if let Some((line, _)) = lines.iter().find(|(_, text)| text.contains(|it: char| it.is_control() && it != '\t')) {
+        return Err(Error { line: *line, fault: Fault::Encoding });
+    }
+    let mut blocks = lines.split(|(_, text)| text.is_empty()).filter(|block| !block.is_empty()).peekable();
+    let is_webvtt = keyword(blocks.peek().ok_or(Error { line: 1, fault: Fault::Timing })?) == "WEBVTT";
+    let mut captions = Vec::new();
+    for block in blocks {
+        let timing = block.iter().position(|(_, text)| is_timing(text));
+        let is_comment = is_webvtt && matches!(keyword(block), "WEBVTT" | "NOTE" | "STYLE" | "REGION");
+        match (timing, block) {
+            // One line before the times is the caption's identifier.
+            (Some(at), _) if at <= 1 || is_comment => read_block(block.split_at(at).1, &mut captions)?,
+            _ if is_comment => {}
+            (_, [(_, first), (line, _), ..]) if is_number(first) => {
+                return Err(Error { line: *line, fault: Fault::Timing });
+            }
+            _ => return Err(Error { line: block.first().map_or(1, |(line, _)| *line), fault: Fault::Timing }),
+        }
+    }
+    captions.sort_by_key(|caption| caption.start_ms);
+    Ok(captions)
+}
+
+fn keyword<'a>(block: &[Line<'a>]) -> &'a str {
+    block.first().and_then(|(_, text)| text.split_whitespace().next()).unwrap_or_default()
+}
+
+fn is_number(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Whether a line is meant as times, even if they are mistyped.
+fn is_timing(line: &str) -> bool {
+    line.split_once("->").is_some_and(|(start, _)| {
+        start.contains(':')
+            && (line.contains(ARROW) || start.contains([',', '.']))
+            && start.chars().all(|letter| letter.is_ascii_digit() || ":,.- \t".contains(letter))
+    })
+}
+
+/// `block` starts with times. It has several captions if the blank lines between them are missing.
+fn read_block(block: &[Line<'_>], captions: &mut Vec<Caption>) -> Result<(), Error> {
+    let mut chunks = block.chunk_by(|_, (_, text)| !is_timing(text)).peekable();
+    while let Some([(line, timing), rest @ ..]) = chunks.next() {
+        let error = |fault| Error { line: *line, fault };
+        let (start_ms, end_ms) = times(timing).ok_or(error(Fault::Timing))?;
+        let mut lines: Vec<_> = rest.iter().map(|(_, text)| *text).collect();
+        lines.pop_if(|last| chunks.peek().is_some() && is_number(last));
+        let text = plain(&lines.join("\n"));
+        if end_ms < start_ms {
+            return Err(error(Fault::Reversed));
+        }
+        if text.len() > TEXT_LEN_MAX {
+            return Err(error(Fault::TooLong));
+        }
+        captions.extend((!text.is_empty() && start_ms < end_ms).then_some(Caption { start_ms, end_ms, text }));
+    }
+    Ok(())
+}
+
+fn times(line: &str) -> Option<(u64, u64)> {
+    let (start, rest) = line.split_once(ARROW)?;
+    millis(start.trim()).zip(millis(rest.split_whitespace().next()?))
+}
+
+fn millis(time: &str) -> Option<u64> {
+    let number = |text: &str| text.parse::<u16>().ok().filter(|_| is_number(text)).map(u64::from);
+    let (clock, fraction) = time.split_once([',', '.']).unwrap_or((time, "0"));
+    let mut fields = clock.rsplitn(3, ':').map(number);
+    let (seconds, minutes, hours) = (fields.next()??, fields.next()??, fields.next().unwrap_or(Some(0))?);
+    let ms = number(&format!("{fraction:0<3.3}")).filter(|_| is_number(fraction))?;
+    (seconds < 60 && minutes < 60).then_some(((hours * 60 + minutes) * 60 + seconds) * 1_000 + ms)
+}
+
+fn plain(mut text: &str) -> String {
+    let mut out = String::new();
+    while let Some(letter) = text.chars().next() {
+        let (replacement, len) = markup(text).unwrap_or_else(|| (letter.into(), letter.len_utf8()));
+        out += &replacement;
+        text = text.split_at(len).1;
+    }
+    out.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
+}
+
+/// What replaces the tag or character reference at the start of `text`, and its length.
+fn markup(text: &str) -> Option<(String, usize)> {
+    let (_, close) = [("<", b'>'), ("&", b';'), ("{\\", b'}')].into_iter().find(|(open, _)| text.starts_with(open))?;
+    let end = text.bytes().take(MARKUP_LEN_MAX).position(|byte| byte == close)?;
+    let content = text.get(1..end)?;
+    let replacement = match close {
+        b'>' => tag(content)?,
+        b';' => character(content)?.into(),
+        _ => String::new(),
+    };
+    Some((replacement, end + 1))
+}
+
+fn tag(content: &str) -> Option<String> {
+    let name = content.trim_start_matches('/').split([' ', '.', '/']).next()?.to_ascii_lowercase();
+    match (name.as_str(), content.split_once(' ')) {
+        ("br", _) => Some("\n".into()),
+        ("v", Some((_, speaker))) => Some(format!("{}: ", plain(speaker))),
+        (name, _) => (TAGS.contains(&name) || millis(content).is_some()).then(String::new),
+    }
+}
+
+fn character(name: &str) -> Option<char> {
+    let Some(number) = name.strip_prefix('#') else {
+        return ENTITIES.into_iter().find(|(known, _)| *known == name).map(|(_, letter)| letter);
+    };
+    let code = number.strip_prefix(['x', 'X']).map_or_else(|| number.parse(), |hex| u32::from_str_radix(hex, 16));
+    char::from_u32(code.ok()?).filter(|letter| !letter.is_control())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SUBRIP: &str =
+        "1\n00:00:01,500 --> 00:00:03,000\nAnn: Q&A\n1 < 2 --> <script>\n\n2\n01:00:00,000 --> 01:00:02,000\n42\n";
+
+    #[test]
+    fn every_spelling_gives_the_same_captions() {
+        let expected = [(1_500, 3_000, "Ann: Q&A\n1 < 2 --> <script>"), (3_600_000, 3_602_000, "42")]
+            .map(|(start_ms, end_ms, text)| Caption { start_ms, end_ms, text: text.into() });
+        for text in [
+            SUBRIP,
+            &format!("\u{feff}\n{}\u{1a}", SUBRIP.replace('\n', " \r\n")),
+            &SUBRIP.replace('\n', "\r"),
+            &SUBRIP.replace("\n\n", "\n"),
+            &SUBRIP.replace("00:00:01,500 --> 00:00:03,000", "0:0:1.5-->00:00:03 X1:40 X2:600"),
+            &SUBRIP.replace("42", "{\\an8}<font color=\"#fff\"><I>42</I></font>"),
+            "WEBVTT - Town hall\nKind: captions\n\nSTYLE\n::cue { color: red }\n\nNOTE checked\n\n\
+             last\n01:00:00.000 --> 01:00:02.000 line:0\n<c.loud>4</c><01:00:01.000>&#x32;\n\n00:05.000 --> 00:06.000\n\n\
+             00:01.500 --> 00:03.000\n<v.host Ann>Q&amp;A</v><br/>1 &lt; 2 --&gt; &lt;script&gt;",
+        ] {
+            assert_eq!(parse(text).unwrap(), expected, "{text}");
+        }
+        assert_eq!(parse("WEBVTT\n"), Ok(Vec::new()));
+        let automatic = parse("WEBVTT\n\n00:01.000 --> 00:02.000\n \nafter a space\n").unwrap();
+        assert_eq!(automatic[0].text, "after a space");
+    }
+
+    #[test]
+    fn a_fault_names_its_line() {
+        for (right, wrong, line, fault) in [
+            (SUBRIP, " \n", 1, Fault::Timing),
+            (SUBRIP, "[Script Info]\nTitle: x", 1, Fault::Timing),
+            ("000 --> 01", "000 -> 01", 7, Fault::Timing),
+            ("01:00:00", "01:0O:00", 7, Fault::Timing),
+            ("01:00:02", "01:00:62", 7, Fault::Timing),
+            ("01:00:02", "00:00:02", 7, Fault::Reversed),
+            ("Q&A\n", "Q&A\n\n", 5, Fault::Timing),
+            ("42", &"4".repeat(5_000), 7, Fault::TooLong),
+            ("42", "4\u{0}2", 8, Fault::Encoding),
+        ] {
+            assert_eq!(parse(&SUBRIP.replace(right, wrong)), Err(Error { line, fault }), "{wrong}");
+        }
+    }
+}
