@@ -41,7 +41,7 @@ use crate::{
         Admission, {self},
     },
     broker::Broker,
-    cluster::Cluster,
+    cluster::{Cluster, control::Control},
     config::Config,
     error::ApiError,
     metrics::gauge,
@@ -129,6 +129,10 @@ impl Hls {
     pub(crate) fn transcoder(&self, stream: &StreamId) -> Result<(Arc<Transcoder>, Policy), ApiError> {
         let transcoder = &self.channels.upstream.transcoder;
         Ok((transcoder.clone(), transcoder.policy(&self.channels.streams.get(stream)?)))
+    }
+
+    pub(crate) fn control(&self) -> &Control {
+        &self.cluster.control
     }
 
     /// Where a stream is live now.

@@ -6,10 +6,12 @@
 
 mod backoff;
 mod batch;
+mod captions;
 mod capture;
 mod check;
 mod checks;
 mod convert;
+mod cues;
 mod cursor;
 mod index;
 mod lists;
@@ -17,6 +19,7 @@ mod metrics;
 mod monitor;
 mod mp4;
 mod name;
+mod padding;
 mod playlist;
 mod reader;
 mod recorder;
@@ -30,11 +33,12 @@ mod upload;
 mod variants;
 mod version;
 
+pub(crate) use captions::Transcript;
 pub use check::check_recordings;
 pub(crate) use lists::PlaylistRequest;
 pub(crate) use metrics::StorageMetrics;
 pub(crate) use mp4::{Clip, Download};
-pub(crate) use name::content_type;
+pub(crate) use name::{PADDED, content_type};
 pub(crate) use playlist::Form;
 pub(crate) use timeline::{End, Range};
 pub(crate) use variants::{Offer, TrackRequest};
@@ -56,7 +60,7 @@ use moka::future::Cache;
 use monitor::Monitor;
 use mp4::Downloads;
 use name::{FileName, SegmentName};
-use proto::{RecordingId, StreamId, api::Trim};
+use proto::{RecordingId, StreamId, api::Trim, internal::RecordingAccess};
 use reader::{FileCache, Reader};
 use scheduler::Scheduler;
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -76,6 +80,13 @@ pub(crate) struct Playable {
     pub(crate) value: Option<String>,
     /// The client gets only this part, as if it were the whole.
     pub(crate) trim: Option<Trim>,
+    captions_revision: u64,
+}
+
+impl Playable {
+    pub(crate) fn new(stream: StreamId, id: RecordingId, (value, access): (Option<String>, RecordingAccess)) -> Self {
+        Self { stream, id, value, trim: access.trim, captions_revision: access.captions_revision }
+    }
 }
 
 #[derive(Debug)]
@@ -92,6 +103,7 @@ pub(crate) struct Recordings {
     pages: timeline::Pages,
     lists: Lists,
     files: FileCache,
+    uploads: captions::Uploads,
     conversions: convert::Conversions,
     thumbnails: Cache<(String, SegmentName), Arc<Jpeg>>,
 }
@@ -118,6 +130,7 @@ impl Recordings {
             pages: timeline::Pages::default(),
             lists: Lists::default(),
             files: FileCache::default(),
+            uploads: captions::Uploads::default(),
             conversions: convert::Conversions::default(),
             thumbnails: Cache::builder()
                 .max_capacity(THUMBNAIL_CACHE_BYTES)
@@ -148,7 +161,7 @@ impl Recordings {
         id: RecordingId,
         request: PlaylistRequest,
     ) -> Result<Bytes, ApiError> {
-        self.playlist_of(&Playable { stream: stream.clone(), id, value: None, trim: None }, request, Form::Whole).await
+        self.playlist_of(&Playable::new(stream.clone(), id, Default::default()), request, Form::Whole).await
     }
 
     pub(crate) async fn playlist_of(

@@ -2,27 +2,35 @@
 //!
 //! A [`Segmenter`] turns frames into [`Event`]s. Every [`Window`] that applies the same events serves the same playlists and bytes.
 
+mod cue_index;
+mod date_range;
 pub mod election;
 mod event;
 mod ladder;
 mod layout;
 mod multivariant;
 mod name;
+mod padding;
 mod playlist;
 mod presentation;
 mod segmenter;
+mod subtitles;
 mod variant;
+pub mod webvtt;
 mod window;
 
+pub use date_range::{DateRanges, date_time};
 pub use event::Event;
 pub use ladder::{Ladder, Plan};
 pub use layout::Layout;
 pub use multivariant::Choice;
 pub use name::Name;
+pub use padding::pad;
 pub use playlist::PlaylistOptions;
 pub use presentation::{AudioRequest, Presentation};
 pub use segmenter::Segmenter;
 pub(crate) use segmenter::silent_frame;
+pub use subtitles::CaptionRequest;
 pub use variant::Variant;
 pub use window::{Assembly, Found, Reload, Window};
 

@@ -4,6 +4,7 @@
 //! that responded last is tried first.
 
 mod forward;
+mod recordings;
 mod sources;
 mod work;
 
@@ -13,15 +14,14 @@ use crate::{
     metrics::Metrics,
 };
 use proto::{
-    EdgeId, NodeId, RecordingId, SessionId, StreamId,
+    EdgeId, NodeId, SessionId, StreamId,
     access::StreamAccess,
     api::{HealthReport, SrtPassphrase},
     fleet::{KeyCache, Placement},
     internal::{
-        EndedSession, InventoryEntry, InventoryRequest, NodeFailure, OutputWork, OutputsRequest, RecordingAccess,
-        RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
-        RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
-        TimelineEntry, TimelineRequest, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
+        EndedSession, NodeFailure, OutputWork, OutputsRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest,
+        Reservation, ReserveRequest, RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport,
+        StandbyAnswer, StandbyRequest, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
     },
     journal::JournalRequest,
     node::NodeReport,
@@ -211,20 +211,6 @@ impl Control {
     /// Reports the progress of recordings, and returns those assigned to this edge.
     pub async fn recordings(&self, request: &RecordingsRequest) -> Result<RecordingsResponse, ControlError> {
         self.exchange(("/internal/v1/recordings", request), |all| &mut all.recordings, |all| &all.recordings).await
-    }
-
-    pub async fn recording_access(&self, request: &RecordingAccessRequest) -> Result<RecordingAccess, ControlError> {
-        self.post("/internal/v1/recordings:access", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
-    }
-
-    pub async fn recording_timeline(&self, request: &TimelineRequest) -> Result<Vec<TimelineEntry>, ControlError> {
-        self.post("/internal/v1/recordings:timeline", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
-    }
-
-    /// The next page of all recordings; empty after the last.
-    pub async fn recording_inventory(&self, after: Option<RecordingId>) -> Result<Vec<InventoryEntry>, ControlError> {
-        let request = InventoryRequest { after };
-        self.post("/internal/v1/recordings:list", &request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
     }
 
     /// Reports the status of outputs, and returns those assigned to this edge.

@@ -3,7 +3,7 @@
 use crate::error::ApiError;
 use media::{
     format::cmaf::{Init, Selection},
-    hls::{AudioRequest, Choice, Container, Layout, Presentation, Variant, Window},
+    hls::{AudioRequest, CaptionRequest, Choice, Container, Layout, Presentation, Variant, Window},
 };
 use proto::{api::VideoMode, stream::Latency};
 
@@ -24,6 +24,7 @@ pub(crate) struct Format {
     pub(crate) is_chromium: bool,
     pub(crate) video: Option<VideoMode>,
     pub(crate) audio: Option<AudioRequest>,
+    pub(crate) captions: Option<CaptionRequest>,
 }
 
 impl Format {
@@ -45,11 +46,17 @@ impl Format {
         }
         let tracks =
             if has_previous_release { Selection::Stored } else { Presentation::new([init]).select(self.audio) };
+        let captions = if has_previous_release { CaptionRequest::default() } else { self.caption_request() };
         Some(match (window.offered(layout, video).is_empty(), self.video) {
-            (false, _) => Ok((layout, Choice { video, tracks })),
+            (false, _) => Ok((layout, Choice { video, tracks, captions })),
             (true, Some(VideoMode::Original)) => Err(Self::unfit_for_mpegts()),
             (true, Some(VideoMode::H264) | None) => Err(NO_COPY),
         })
+    }
+
+    /// FFmpeg gets subtitles only on request, so that the streams of a command's input do not change with the first caption.
+    pub(crate) fn caption_request(self) -> CaptionRequest {
+        self.captions.or(self.preferred.is_none().then_some(CaptionRequest::ALL)).unwrap_or_default()
     }
 
     fn container_and_video(self, window: &Window, init: &Init) -> (Container, Option<VideoMode>) {

@@ -17,6 +17,9 @@ use std::{
 const PLACEHOLDER: &str = "\u{1}";
 const PLAYLIST_PLACEHOLDER: &str = "\u{2}";
 
+/// Clients can name any caption language.
+const CACHED_MAX: usize = 512;
+
 const LAYOUTS: usize = 8;
 /// The media playlists of a stream, by what follows the stream id and its dot.
 const FILES: [(&str, Layout); LAYOUTS] = {
@@ -139,6 +142,9 @@ impl Playlists {
         };
         let key = (variant, index(layout), skip);
         let known = self.0.read().get(&key).cloned();
-        known.unwrap_or_else(|| self.0.write().entry(key).or_insert_with(render).clone())
+        known.unwrap_or_else(|| {
+            let mut all = self.0.write();
+            if all.len() < CACHED_MAX { all.entry(key).or_insert_with(render).clone() } else { render() }
+        })
     }
 }

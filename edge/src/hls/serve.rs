@@ -14,10 +14,7 @@ use crate::{
     stream::Held,
 };
 use bytes::Bytes;
-use media::{
-    format::cmaf::Selection,
-    hls::{Assembly, Container, Found, Layout, Name, Reload, Variant, Window},
-};
+use media::hls::{Assembly, Container, Found, Layout, Name, Reload, Variant, Window, webvtt};
 use moka::{policy::EvictionPolicy, sync::Cache};
 use proto::{StreamId, api::Rendition, session::Role};
 use std::{sync::Arc, time::Duration};
@@ -187,7 +184,7 @@ impl Hls {
             });
         };
         viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target_duration(layout) * POLL_TARGET_DURATIONS);
-        if has_ladder && !matches!(variant.tracks, Selection::Audio(_)) {
+        if has_ladder && variant.tracks.has_video() {
             viewer.traffic.watching(variant.rendition.unwrap_or(Rendition::Source));
         }
         let playlist = template.fill(ask.viewer.as_deref(), right.token.is_some(), directives.compressed);
@@ -242,7 +239,9 @@ impl Hls {
     ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
         let (variant, name) = Variant::split(file);
-        let name = Name::parse(name).ok_or(ApiError::SegmentNotFound)?;
+        let is_captions = variant.tracks.is_captions();
+        let name = if is_captions { name.strip_suffix(webvtt::EXTENSION) } else { Some(name) };
+        let name = name.and_then(Name::parse).ok_or(ApiError::SegmentNotFound)?;
         let find_in = |window: &Window| {
             window.variant(variant).map_or(Found::Absent, |window| window.find_tracks(&name, variant.tracks))
         };
@@ -260,7 +259,7 @@ impl Hls {
             Some(Found::Assemble(assembly)) => self.assemble(stream, variant, name, &assembly)?,
             Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
         };
-        Ok(Served { content: (body, name.content_type()), viewer })
+        Ok(Served { content: (body, if is_captions { webvtt::CONTENT_TYPE } else { name.content_type() }), viewer })
     }
 
     fn assemble(

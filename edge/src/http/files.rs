@@ -23,7 +23,7 @@ impl File {
         let (_, name) = path.rsplit_once('/').filter(|(folder, _)| FOLDERS.contains(folder))?;
         match name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty())?.1 {
             "m3u8" => Some(Self::Playlist),
-            "ts" | "m4s" | "mp4" => Some(Self::Segment),
+            "ts" | "m4s" | "mp4" | "vtt" => Some(Self::Segment),
             "flv" => Some(Self::Flv),
             "jpg" => Some(Self::Thumbnail),
             _ => None,

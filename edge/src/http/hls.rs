@@ -23,7 +23,7 @@ use actix_web::{
     },
     web,
 };
-use media::hls::{AudioRequest, Container, Layout, Variant};
+use media::hls::{AudioRequest, CaptionRequest, Container, Layout, Variant};
 use proto::{StreamId, api::VideoMode, stream::Latency};
 use std::{str::FromStr, sync::Arc};
 
@@ -62,6 +62,11 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         AudioRequest::parse(&text)
             .ok_or(ApiError::BadRequest("audio must be a language, a track's index or all".into()))
     });
+    let captions = request::value(req.query_string(), "captions").map(|text| {
+        let rule =
+            format!("captions must be all, none, or up to {} languages such as en,de", CaptionRequest::NAMED_MAX);
+        CaptionRequest::parse(&text).ok_or(ApiError::BadRequest(rule))
+    });
     let agent = req.headers().get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
     let needs_ts = TS_AGENTS.iter().any(|name| agent.contains(name));
     Ok(Format {
@@ -71,6 +76,7 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         short_segments,
         video,
         audio: audio.transpose()?,
+        captions: captions.transpose()?,
         // A media element asks for a range of the playlist, which players that run in a page do not.
         is_chromium: agent.contains("Chrome/") && req.headers().contains_key(header::RANGE),
     })

@@ -1,5 +1,6 @@
 //! Recordings under `/live/{stream}/`: playlist, segments, pictures, and all of it as one MP4.
 
+pub(super) mod captions;
 pub(super) mod timeline;
 mod tracks;
 
@@ -7,9 +8,12 @@ use super::{Services, file, media, request};
 use crate::{
     error::ApiError,
     hls,
-    recordings::{Clip, Download, Form, Offer, Playable, PlaylistRequest, Recordings, content_type},
+    recordings::{Clip, Download, Form, Offer, PADDED, Playable, PlaylistRequest, Recordings, content_type},
 };
-use ::media::hls::Variant;
+use ::media::{
+    format::cmaf::Selection,
+    hls::{Variant, webvtt},
+};
 use actix_web::{
     HttpRequest, HttpResponse,
     body::SizedStream,
@@ -40,8 +44,7 @@ async fn admit(req: &HttpRequest, services: &Services) -> Result<(Arc<Recordings
     if admitted.is_err() || req.method() == Method::HEAD {
         playback.release().await;
     }
-    let (value, trim) = admitted?;
-    Ok((recordings, Playable { stream, id, value, trim }))
+    Ok((recordings, Playable::new(stream, id, admitted?)))
 }
 
 fn cache_control(playable: &Playable) -> String {
@@ -60,8 +63,8 @@ async fn playlist_response(
     let body = match offer {
         Offer::Multivariant(text) if gzip => hls::gzip(text.as_bytes()),
         Offer::Multivariant(text) => text.into(),
-        Offer::Media(variant, container) => {
-            let request = PlaylistRequest { container: Some(container), viewer: None, variant, gzip };
+        Offer::Media { variant, container, is_padded } => {
+            let request = PlaylistRequest { container: Some(container), viewer: None, variant, is_padded, gzip };
             render(request, if skips { Form::Delta } else { Form::Whole }).await?
         }
     };
@@ -89,8 +92,17 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     let (recordings, playable) = admit(&req, &services).await?;
     let name = request::last(&req);
     let (variant, stored) = Variant::split(name);
+    if let Selection::Captions(language) = variant.tracks {
+        let text = Box::pin(recordings.subtitles(&playable, language, stored)).await?;
+        return Ok(captions::respond(&req, text.into(), webvtt::CONTENT_TYPE));
+    }
+    let (stored, is_padded) = stored.strip_prefix(PADDED).map_or((stored, false), |rest| (rest, true));
     recordings.check_trim(&playable, stored).await?;
-    let body = recordings.variant_file(&playable, variant, stored).await?;
+    let body = if is_padded {
+        Box::pin(recordings.padded_file(&playable, variant, stored)).await?
+    } else {
+        recordings.variant_file(&playable, variant, stored).await?
+    };
     // Two conversions of a segment may differ.
     let etag = if variant.is_copy() { hls::etag(&body) } else { format!("\"{}-{name}\"", playable.id) };
     Ok(file::answer(&req, body, &etag, content_type(name), cache_control(&playable)).0)

@@ -67,6 +67,21 @@ impl Recordings {
     ) -> Result<Bytes, ApiError> {
         let reader = self.reader(&of.stream, of.id);
         let data = reader.file(FileName::Segment(name)).await?;
+        let body = match self.converted(of, init, name).await? {
+            Some(frames) => cmaf::with_video(init, &data, tracks, &frames),
+            None => tracks.mpegts(init, &data),
+        };
+        body.map_err(|_| DAMAGED)
+    }
+
+    /// A segment's video as H.264. `None` if browsers decode the original.
+    pub(super) async fn converted(
+        &self,
+        of: &Playable,
+        init: &Init,
+        name: SegmentName,
+    ) -> Result<Option<Arc<[Frame]>>, ApiError> {
+        let reader = self.reader(&of.stream, of.id);
         let convert = async {
             let _place = self.conversions.places.try_acquire().map_err(|_| unavailable(Problem::NoCapacity))?;
             let (transcoder, policy) = self.hls.transcoder(&of.stream)?;
@@ -79,11 +94,7 @@ impl Recordings {
             Ok(Some(frames.map_err(unavailable)?.into()))
         };
         let frames = self.conversions.frames.try_get_with((reader.folder.to_string(), name), Box::pin(convert)).await;
-        let body = match frames.map_err(Arc::<ApiError>::unwrap_or_clone)? {
-            Some(frames) => cmaf::with_video(init, &data, tracks, &frames),
-            None => tracks.mpegts(init, &data),
-        };
-        body.map_err(|_| DAMAGED)
+        frames.map_err(Arc::<ApiError>::unwrap_or_clone)
     }
 }
 

@@ -2,14 +2,15 @@
 
 use super::{
     Playable,
-    name::SegmentName,
+    name::{PADDED, SegmentName},
     playlist::{self, Form, Location, Options},
+    segments::Entry,
     store::{Folder, Listing},
     timeline::Range,
 };
 use crate::{error::ApiError, hls::gzip};
 use bytes::Bytes;
-use media::hls::{Container, Variant};
+use media::hls::{Container, Variant, webvtt};
 use moka::{Expiry, future::Cache, policy::EvictionPolicy};
 use proto::{RecordingId, api::Trim, viewer};
 use std::{
@@ -33,13 +34,16 @@ pub(crate) struct PlaylistRequest {
     /// The viewer value that segments need.
     pub(crate) viewer: Option<String>,
     pub(crate) variant: Variant,
+    pub(crate) is_padded: bool,
     pub(crate) gzip: bool,
 }
 
 impl PlaylistRequest {
     fn location(&self, first: SegmentName, id: RecordingId, value: Option<&str>) -> Location {
         let suffix = value.map(|value| format!("?{}={value}", viewer::PARAM)).unwrap_or_default();
-        Location { first, prefix: format!("{id}/{}", self.variant), suffix }
+        let padded = if self.is_padded { PADDED } else { "" };
+        let extension = if self.variant.tracks.is_captions() { webvtt::EXTENSION } else { "" };
+        Location { first, prefix: format!("{id}/{}{padded}", self.variant), suffix: format!("{extension}{suffix}") }
     }
 }
 
@@ -76,7 +80,8 @@ impl Default for Lists {
     fn default() -> Self {
         // A recording of 0.3 can be longer than the whole cache, and must not be read again for every request.
         let count = |_: &String, list: &Arc<Listing>| {
-            u32::try_from(list.segments.all().len() + 1).unwrap_or(u32::MAX).min(SEGMENTS_MAX / 4 * 3)
+            let len = list.segments.all().len() + list.cues.bytes / size_of::<Entry>();
+            u32::try_from(len + 1).unwrap_or(u32::MAX).min(SEGMENTS_MAX / 4 * 3)
         };
         let lists =
             || Cache::builder().max_capacity(SEGMENTS_MAX.into()).weigher(count).eviction_policy(EvictionPolicy::lru());
@@ -101,11 +106,31 @@ impl Lists {
             let key = format!("{folder}/{trim:?}/{}/{}", listing.segments.all().len(), listing.is_complete());
             let trimmed = async {
                 let has_end = trim.to_ms.is_some_and(|to_ms| to_ms <= listing.segments.duration_ms());
-                Arc::new(Listing::of(listing.segments.trimmed(trim), listing.is_complete() || has_end))
+                Arc::new(Listing::of(
+                    listing.segments.trimmed(trim),
+                    listing.cues.clone(),
+                    listing.is_complete() || has_end,
+                ))
             };
             listing = Box::pin(self.trimmed.get_with(key, trimmed)).await;
         }
         if listing.segments.all().len() == 0 { Err(ApiError::RecordingNotFound) } else { Ok(listing) }
+    }
+
+    /// Waits for the next listing if this one lacks the segment, because the player's playlist may be from another edge.
+    pub(super) async fn entry(
+        &self,
+        folder: &Folder,
+        trim: Option<Trim>,
+        name: SegmentName,
+    ) -> Result<Entry, ApiError> {
+        let find = |listing: &Listing| listing.segments.all().rfind(|entry| entry.name == name).copied();
+        let mut listing = self.get(folder, trim).await?;
+        if !listing.is_complete() && find(&listing).is_none() {
+            tokio::time::sleep(GROWING_INTERVAL).await;
+            listing = self.get(folder, trim).await?;
+        }
+        find(&listing).ok_or(ApiError::SegmentNotFound)
     }
 
     /// Notices at once that the recording was completed, so that a download right after `recording.ready` is whole.
@@ -166,7 +191,14 @@ impl Lists {
         let permit = self.renders.clone().acquire_owned().await;
         let render = move || {
             let (container, complete) = (Some(listing.segments.container(request.container)), listing.is_complete());
-            let options = Options { container, complete, locations: &locations, form, ..Options::default() };
+            let options = Options {
+                container,
+                complete,
+                locations: &locations,
+                form,
+                cues: Some(&listing.cues),
+                ..Options::default()
+            };
             let text = playlist::render(&listing.segments, options);
             if request.gzip { gzip(text.as_bytes()) } else { text.into_bytes().into_boxed_slice().into() }
         };

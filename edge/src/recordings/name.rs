@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+/// Precedes a name in a URL to ask for [padding](super::padding).
+pub(crate) const PADDED: &str = "padded.";
 /// An MPEG-TS name is one integer, with the epoch above this many bits of segment number.
 const TS_NUMBER_BITS: u32 = 26;
 

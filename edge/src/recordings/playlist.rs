@@ -1,12 +1,12 @@
 //! Writes a recording's playlists, and reads those in the store. No I/O.
 
 use super::{
+    cues::Cues,
     name::{FileName, SegmentName},
     segments::{Details, Entry, Segments},
     version,
 };
-use media::hls::Container;
-use time::{OffsetDateTime, macros::format_description};
+use media::hls::{Container, DateRanges, date_time};
 
 /// Comment lines that store [`Entry::follows_loss`] and [`Entry::details`].
 const LOSS_COMMENT: &str = "#KEYSTONE-FOLLOWS-LOSS";
@@ -44,6 +44,8 @@ pub(super) struct Options<'a> {
     /// For a time range. Each replaces `prefix` and `suffix`.
     pub(super) locations: &'a [Location],
     pub(super) form: Form,
+    /// For the markers.
+    pub(super) cues: Option<&'a Cues>,
 }
 
 /// Also returns how many segments a delta update skips.
@@ -80,6 +82,8 @@ pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
     let (is_ts, is_stored) = (container == Some(Container::Ts), container.is_none());
     let ((mut out, skipped), mut locations) = (header(segments, options), locations.iter().peekable());
     let (mut map, mut is_map_due) = (String::new(), false);
+    let dated = |entry| Some(options.cues?.of(entry, entry.date()?));
+    let mut ranges = DateRanges::new(segments.all().filter_map(dated).flatten(), 0);
     for (number, (previous, entry)) in segments.with_previous().enumerate() {
         if let Some(location) = locations.next_if(|location| location.first == entry.name) {
             (prefix, suffix) = (&location.prefix, &location.suffix);
@@ -103,6 +107,7 @@ pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
         if let Some(details) = entry.details.filter(|_| is_stored) {
             out.push_str(&format!("{DETAILS_COMMENT}{details}\n"));
         }
+        out.extend(entry.date().map(|date| ranges.take(date.saturating_add(entry.duration_ms))));
         if let Some(date) = entry.details.and_then(|details| date_time(details.unix_ms)) {
             out.extend(["#EXT-X-PROGRAM-DATE-TIME:", &date, "\n"]);
         }
@@ -114,11 +119,6 @@ pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
         out.push_str("#EXT-X-ENDLIST\n");
     }
     out
-}
-
-fn date_time(unix_ms: u64) -> Option<String> {
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(unix_ms) * 1_000_000).ok()?;
-    time.format(format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:3]Z")).ok()
 }
 
 /// The segments of a playlist in the store. Unknown lines are skipped.

@@ -18,6 +18,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 /// Memory for segments, init sections and sample indexes that were read lately.
 const CACHE_BYTES: u64 = 64 * 1024 * 1024;
+const CACHED_SIZES_MAX: u64 = 4_096;
 const CACHE_LIFETIME: Duration = Duration::from_secs(60);
 /// How far back a clip or thumbnail looks for a keyframe.
 const KEYFRAME_DISTANCE_MAX_MS: u64 = 300_000;
@@ -27,12 +28,18 @@ pub(super) const DAMAGED: ApiError = ApiError::DownloadFailed { reason: "a file 
 
 /// Shared by all recordings of an edge.
 #[derive(Debug, Clone)]
-pub(super) struct FileCache(Cache<String, Bytes>);
+pub(super) struct FileCache {
+    files: Cache<String, Bytes>,
+    sizes: Cache<String, u64>,
+}
 
 impl Default for FileCache {
     fn default() -> Self {
         let weigh = |key: &String, body: &Bytes| u32::try_from(key.len() + body.len()).unwrap_or(u32::MAX);
-        Self(Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_live(CACHE_LIFETIME).build())
+        Self {
+            files: Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_live(CACHE_LIFETIME).build(),
+            sizes: Cache::builder().max_capacity(CACHED_SIZES_MAX).time_to_live(CACHE_LIFETIME).build(),
+        }
     }
 }
 
@@ -80,7 +87,7 @@ impl Reader {
         read: impl Future<Output = Result<Bytes, ApiError>>,
     ) -> Result<Bytes, ApiError> {
         let key = format!("{}/{file}/{part:?}", self.folder_of(file));
-        Box::pin(self.cache.0.try_get_with(key, read)).await.map_err(Arc::unwrap_or_clone)
+        Box::pin(self.cache.files.try_get_with(key, read)).await.map_err(Arc::unwrap_or_clone)
     }
 
     /// A file that a playlist names, through the cache.
@@ -103,6 +110,13 @@ impl Reader {
             return Err(DAMAGED);
         }
         Ok(body)
+    }
+
+    /// Zero if the segment is missing.
+    pub(super) async fn size(&self, name: SegmentName) -> Result<u64, ApiError> {
+        let folder = self.folder_of(FileName::Segment(name));
+        let read = async { Ok(folder.size(FileName::Segment(name)).await?) };
+        Box::pin(self.cache.sizes.try_get_with(format!("{folder}/{name}"), read)).await.map_err(Arc::unwrap_or_clone)
     }
 
     pub(super) async fn init(&self, checksum: u32) -> Result<Init, ApiError> {

@@ -4,7 +4,7 @@ mod picker;
 
 pub(crate) use picker::End;
 
-use super::{Playable, Recordings, mp4::Clip, name::SegmentName, reader::Reader, store::Listing};
+use super::{Playable, Recordings, cues::Cues, mp4::Clip, name::SegmentName, reader::Reader, store::Listing};
 use crate::{cluster::control::Control, error::ApiError};
 use moka::future::Cache;
 use picker::Picker;
@@ -66,7 +66,7 @@ pub(crate) struct Range {
 /// The state of a search through a stream's recordings.
 struct Search {
     picker: Picker,
-    visited: Vec<Playable>,
+    visited: Vec<(Playable, Arc<Cues>)>,
     /// The last visited recording, if it may get more segments.
     growing: Option<TimelineEntry>,
 }
@@ -83,7 +83,7 @@ impl Search {
         }
         if let Some(listing) = listing {
             self.picker.add(self.visited.len(), entry.started_ms, &listing.segments);
-            self.visited.push(playable);
+            self.visited.push((playable, listing.cues.clone()));
         }
         let is_growing = entry.until_ms.is_none() || listing.is_some_and(|listing| !listing.is_complete());
         self.growing = is_growing.then_some(entry);
@@ -142,9 +142,10 @@ impl Recordings {
             End::At(_) => (picker.is_full || growing.is_none(), picker.media_ms == 0),
             End::After(_) => (!picker.is_full && growing.is_none(), picker.media_ms == 0 && growing.is_none()),
         };
-        let (mut reader, mut recordings) = (None::<Reader>, Vec::new());
+        let (mut reader, mut recordings, mut cues) = (None::<Reader>, Vec::new(), Cues::default());
         for picked in picker.picked.chunk_by(|a, b| a.recording == b.recording) {
-            let playable = &visited[picked[0].recording];
+            let (playable, own_cues) = &visited[picked[0].recording];
+            picked.iter().for_each(|picked| cues.copy(own_cues, picked.entry.name));
             let own = self.reader(&playable.stream, playable.id);
             match &mut reader {
                 Some(reader) => reader.include(own.folder, picked.iter().map(|picked| &picked.entry)),
@@ -153,7 +154,8 @@ impl Recordings {
             recordings.push((picked[0].entry.name, playable.clone()));
         }
         let reader = reader.filter(|_| !is_empty).ok_or(ApiError::RangeEmpty)?;
-        let listing = Arc::new(Listing::of(picker.picked.iter().map(|picked| picked.entry).collect(), is_complete));
+        let segments = picker.picked.iter().map(|picked| picked.entry).collect();
+        let listing = Arc::new(Listing::of(segments, cues.into(), is_complete));
         Ok(Range { reader, listing, recordings, clip: picker.clip() })
     }
 }

@@ -1,7 +1,7 @@
 //! Moves a batch's segments from the spool to the store.
 
 use super::{
-    Recordings,
+    Recordings, cues,
     name::FileName,
     segments::{Entry, Segments},
     spool::{self, Directory},
@@ -50,6 +50,8 @@ impl Uploader {
         // Without the lease, another edge may complete the recording at any time, and delete a part that holds no index.
         let mut part = if is_full || !(has_lease || self.part.has_index()) { Part::new() } else { self.part.clone() };
         let (mut stored, mut uploads, mut bytes) = (Vec::new(), Vec::new(), 0);
+        // Readers find captions and markers only in playlists.
+        let mut has_cues = false;
         for entry in entries {
             let content = match tokio::fs::read(directory.path_of(entry)).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => None,
@@ -73,13 +75,14 @@ impl Uploader {
                 self.saved_init = Some(checksum);
             }
             bytes += data.len();
+            has_cues |= line.as_deref().is_some_and(cues::is_in);
             part.add(*entry, line);
             stored.push(*entry);
             uploads.push(self.folder.save_segment(entry, data));
         }
         try_join_all(uploads).await?;
         let lost = entries.len() - stored.len();
-        if has_lease && lost == 0 && self.may_stay_unlisted(entries).await? {
+        if has_lease && lost == 0 && !has_cues && self.may_stay_unlisted(entries).await? {
             self.unlisted += entries.len();
         } else {
             self.folder.save_part(&part).await?;

@@ -3,19 +3,26 @@
 use super::{
     Playable, Range, Recordings,
     name::FileName,
+    padding::adds_track,
     reader::{DAMAGED, Reader},
     segments::Segments,
+    store::Listing,
 };
 use crate::{error::ApiError, hls::Format};
 use bytes::Bytes;
+use futures_util::future::try_join_all;
 use media::{
     format::cmaf::{Init, Selection},
-    hls::{AudioRequest, Container, Presentation, Variant},
+    hls::{AudioRequest, CaptionRequest, Container, Presentation, Variant},
 };
-use proto::api::VideoMode;
+use proto::{CaptionLanguage, api::VideoMode};
 
 /// How many init sections are read to find a recording's tracks.
-const INSPECTED_INITS_MAX: usize = 32;
+pub(super) const INSPECTED_INITS_MAX: usize = 32;
+const MEASURED_SEGMENTS_MAX: usize = 16;
+const PEAK_DURATION_MIN_MS: u64 = 1_000;
+/// Players of a growing recording reload its URL, and must get a media playlist there until they have seen its end.
+const LAST_RELOAD_TIMEOUT_MS: u64 = 10_000;
 
 /// What a request for a playlist says about its tracks.
 #[derive(Debug, Clone, Copy)]
@@ -27,18 +34,51 @@ pub(crate) struct TrackRequest {
 
 pub(crate) enum Offer {
     Multivariant(String),
-    Media(Variant, Container),
+    Media { variant: Variant, container: Container, is_padded: bool },
 }
 
 impl Recordings {
     pub(crate) async fn offer(
         &self,
         of: &Playable,
-        request: TrackRequest,
+        mut request: TrackRequest,
         uri: impl Fn(Variant) -> String,
     ) -> Result<Offer, ApiError> {
         let reader = self.reader(&of.stream, of.id);
-        offer(&reader, &self.lists.get(&reader.folder, of.trim).await?.segments, request, uri).await
+        let listing = self.lists.get(&reader.folder, of.trim).await?;
+        let languages = self.listed_languages(&listing, &[of], &request).await?;
+        if request.format.captions.is_none()
+            && request.format.audio.is_none()
+            && listing.is_complete()
+            && languages.as_ref().is_some_and(|known| !known.is_empty())
+            && reader.folder.completed_ms().await?.is_some_and(|ms| ms + LAST_RELOAD_TIMEOUT_MS < kit::clock::unix_ms())
+        {
+            request.format.captions = Some(CaptionRequest::ALL);
+        }
+        offer(&reader, &listing.segments, request, languages, uri).await
+    }
+
+    pub(crate) async fn range_offer(
+        &self,
+        range: &Range,
+        request: TrackRequest,
+        uri: impl Fn(Variant) -> String,
+    ) -> Result<Offer, ApiError> {
+        let recordings = Vec::from_iter(range.recordings.iter().map(|(_, of)| of));
+        let languages = self.listed_languages(&range.listing, &recordings, &request).await?;
+        offer(&range.reader, &range.listing.segments, request, languages, uri).await
+    }
+
+    async fn listed_languages(
+        &self,
+        listing: &Listing,
+        recordings: &[&Playable],
+        request: &TrackRequest,
+    ) -> Result<Option<Vec<CaptionLanguage>>, ApiError> {
+        if !request.may_list_captions(&listing.segments) {
+            return Ok(None);
+        }
+        Ok(Some(self.languages(listing, recordings).await?.into_iter().map(|(language, _)| language).collect()))
     }
 
     /// A segment or init section of a variant.
@@ -66,44 +106,68 @@ impl Recordings {
     }
 }
 
-impl Range {
-    pub(crate) async fn offer(
-        &self,
-        request: TrackRequest,
-        uri: impl Fn(Variant) -> String,
-    ) -> Result<Offer, ApiError> {
-        offer(&self.reader, &self.listing.segments, request, uri).await
+impl TrackRequest {
+    /// Whether the response can be a multivariant playlist with subtitles. The segments of 0.1 have no known timestamps.
+    fn may_list_captions(&self, segments: &Segments) -> bool {
+        let Self { format, tracks } = self;
+        tracks.is_none()
+            && format.caption_request() != CaptionRequest::default()
+            && (format.captions.is_some() || matches!(format.audio, None | Some(AudioRequest::All)))
+            && segments.all().all(|entry| entry.details.is_some())
     }
 }
 
+/// `languages` are those of the captions, if any may be listed.
 async fn offer(
     reader: &Reader,
     segments: &Segments,
     request: TrackRequest,
+    languages: Option<Vec<CaptionLanguage>>,
     uri: impl Fn(Variant) -> String,
 ) -> Result<Offer, ApiError> {
-    let (inits, TrackRequest { format, tracks }) = (read_inits(reader, segments).await?, request);
+    let TrackRequest { format, tracks } = request;
+    if let Some(tracks @ Selection::Captions(_)) = tracks {
+        return Ok(Offer::Media {
+            variant: Variant { rendition: None, tracks },
+            container: Container::Ts,
+            is_padded: false,
+        });
+    }
+    let inits = read_inits(reader, segments).await?;
     let (presentation, (container, converts)) = (Presentation::new(&inits), container(segments, &inits, format)?);
+    let has_late_track = inits.first().is_some_and(|first| inits.iter().any(|later| adds_track(first, later)));
+    let is_padded = has_late_track && format.preferred.is_some() && tracks != Some(Selection::Stored);
     // A playlist must keep its kind and its URIs when a language is added later.
     let starts_with_several = inits.first().is_some_and(|init| !init.further_audio.is_empty());
-    let is_multivariant =
-        format.audio.map_or(starts_with_several && tracks.is_none(), |audio| audio == AudioRequest::All);
+    let lists_audio = format.audio.map_or(starts_with_several && tracks.is_none(), |audio| audio == AudioRequest::All);
     let is_needed =
-        |selected: &Selection| starts_with_several || is_multivariant || matches!(selected, Selection::Muxed(1..));
+        |selected: &Selection| starts_with_several || lists_audio || matches!(selected, Selection::Muxed(1..));
     let tracks = tracks.or(Some(presentation.select(format.audio)).filter(is_needed)).unwrap_or_default();
-    let rendition = Variant::COPY.rendition.filter(|_| converts && !matches!(tracks, Selection::Audio(_)));
-    let variant = Variant { rendition, tracks };
-    if !is_multivariant {
-        return Ok(Offer::Media(variant, container));
+    let variant = Variant { rendition: Variant::COPY.rendition.filter(|_| converts && tracks.has_video()), tracks };
+    if !lists_audio && (languages.is_none() || format.captions.is_none()) {
+        return Ok(Offer::Media { variant, container, is_padded });
     }
-    // There is one variant, so an estimate is enough.
-    let first = segments.all().next().ok_or(ApiError::RecordingNotFound)?;
-    let bitrate = reader.file(FileName::Segment(first.name)).await?.len() as u64 * 8_000 / first.duration_ms.max(1);
-    let (group, attributes) = (presentation.audio_group(tracks, &uri), presentation.attributes(variant));
+    let (peak, average) = Box::pin(bitrates(reader, segments)).await?;
+    let (audio, attributes) = (presentation.audio_group(tracks, &uri), presentation.attributes(variant));
+    let (text, subtitles) = languages.map(|known| format.caption_request().group(&known, &uri)).unwrap_or_default();
     Ok(Offer::Multivariant(format!(
-        "#EXTM3U\n{group}#EXT-X-STREAM-INF:BANDWIDTH={bitrate},AVERAGE-BANDWIDTH={bitrate}{attributes}\n{}\n",
+        "#EXTM3U\n{audio}{text}#EXT-X-STREAM-INF:BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{attributes}{subtitles}\n{}\n",
         uri(variant)
     )))
+}
+
+/// The peak and the average of evenly spread segments. There is one variant, so an estimate is enough.
+async fn bitrates(reader: &Reader, segments: &Segments) -> Result<(u64, u64), ApiError> {
+    // With a power of two, a growing recording keeps measuring the same segments.
+    let step = segments.all().len().div_ceil(MEASURED_SEGMENTS_MAX).next_power_of_two();
+    let measured = Vec::from_iter(segments.all().step_by(step));
+    let sizes = try_join_all(measured.iter().map(|entry| reader.size(entry.name))).await?;
+    let bitrate = |bytes: u64, ms: u64| bytes * 8_000 / ms.max(PEAK_DURATION_MIN_MS);
+    let average = bitrate(sizes.iter().sum(), measured.iter().map(|entry| entry.duration_ms).sum());
+    Ok((
+        sizes.iter().zip(measured).map(|(size, entry)| bitrate(*size, entry.duration_ms)).fold(average, u64::max),
+        average,
+    ))
 }
 
 /// Also returns whether the video is converted. That takes MPEG-TS, because no init section could describe segments that are yet to be encoded.

@@ -137,8 +137,13 @@ impl Reader<'_> {
 
     /// Empty if the recording has no files.
     async fn playlist(&self, (stream, id): &(StreamId, RecordingId)) -> Result<Vec<Segment>, Error> {
-        let request =
-            PlaylistRequest { container: Some(Container::Fmp4), viewer: None, variant: Variant::ORIGINAL, gzip: false };
+        let request = PlaylistRequest {
+            container: Some(Container::Fmp4),
+            viewer: None,
+            variant: Variant::ORIGINAL,
+            is_padded: false,
+            gzip: false,
+        };
         let text = readable(self.recordings.playlist(stream, *id, request).await)?;
         self.playback.set_readable(*id, text.is_some());
         let Some(text) = text else { return Ok(Vec::new()) };

@@ -4,6 +4,7 @@ mod access;
 mod clips;
 mod completeness;
 mod continuity;
+mod cues;
 mod decoded;
 mod durability;
 mod legacy;

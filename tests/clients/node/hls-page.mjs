@@ -10,6 +10,9 @@ context.imageSmoothingEnabled = false;
 
 /** @type {[number, number, string][]} */
 const frames = [];
+/** @type {[number, string][]} */
+const captions = [];
+let caption = "";
 /** @type {string[]} */
 const log = [];
 /** @type {string | undefined} */
@@ -21,9 +24,17 @@ function fail(error) {
   failure ??= String(error);
 }
 
+function noteCaption() {
+  const cues = [...video.textTracks].filter(({ mode }) => mode === "showing").flatMap(({ activeCues }) => [...activeCues]);
+  const text = cues.map((cue) => cue.getCueAsHTML().textContent).join("\n");
+  if (text !== caption) captions.push([performance.timeOrigin + performance.now(), text]);
+  caption = text;
+}
+
 /** @type {VideoFrameRequestCallback} */
 function onFrame(now, { presentedFrames }) {
   video.requestVideoFrameCallback(onFrame);
+  noteCaption();
   context.drawImage(video, 0, 0, WIDTH, HEIGHT);
   const green = context.getImageData(0, 0, WIDTH, HEIGHT).data.filter((_, index) => index % 4 === 1);
   const [pixels, count] = [btoa(String.fromCharCode(...green)), Math.max(1, presentedFrames - presented)];
@@ -41,6 +52,7 @@ const libraries = {
       log.push(`${details}: ${error.message}`);
       if (fatal) fail(details);
     });
+    player.on(window.Hls.Events.SUBTITLE_TRACKS_UPDATED, () => queueMicrotask(() => player.setSubtitleOption({ lang: "en" })));
     player.loadSource(url);
     player.attachMedia(video);
   },
@@ -50,6 +62,7 @@ const libraries = {
     player.addEventListener("error", ({ detail }) => fail(JSON.stringify(detail)));
     await player.attach(video);
     await player.load(url);
+    player.selectTextTrack(player.getTextTracks()[0]);
   },
   async native(url) {
     video.src = url;
@@ -69,6 +82,6 @@ video.requestVideoFrameCallback(onFrame);
 libraries[query.get("library")](query.get("url")).catch((error) => fail(error.message));
 for (;;) {
   await new Promise((resolve) => setTimeout(resolve, POST_INTERVAL_MS));
-  const body = JSON.stringify({ frames: frames.splice(0, frames.length - 1), log: log.splice(0), failure });
+  const body = JSON.stringify({ frames: frames.splice(0, frames.length - 1), captions: captions.splice(0), log: log.splice(0), failure });
   await fetch("/report", { method: "POST", body });
 }

@@ -39,8 +39,8 @@ const env = {
   DBUS_SYSTEM_BUS_ADDRESS: "disabled:",
   GST_REGISTRY: new URL("node_modules/.gstreamer-registry", import.meta.url).pathname,
 };
-/** @type {{frames: [number, number, string][], audio: [number, string][]}} */
-const samples = { frames: [], audio: [] };
+/** @type {{frames: [number, number, string][], audio: [number, string][], captions: [number, string][]}} */
+const samples = { frames: [], audio: [], captions: [] };
 /** @type {import("node:child_process").ChildProcess[]} */
 const children = [];
 /** @type {string | undefined} */
@@ -112,6 +112,7 @@ async function servePage(library) {
     if (request.url !== "/report") return response.writeHead(404).end();
     const report = await json(request);
     samples.frames.push(...report.frames);
+    samples.captions.push(...report.captions);
     for (const line of report.log) console.error(line);
     fail(report.failure);
     response.end();

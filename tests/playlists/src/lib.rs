@@ -7,7 +7,7 @@ mod parse;
 
 pub use parse::{Part, Playlist, Segment};
 
-use parse::{Attributes, attributes};
+use parse::{Attributes, attributes, date};
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -41,18 +41,23 @@ const MULTIVARIANT: &[Rule<Holds>] = &[
             .all(|(variant, _)| variant.get("CODECS").is_some_and(is_video) == variant.contains_key("RESOLUTION"))
     }),
     ("4.4.6.2, Apple 4.4", "captions and alternative audio have a group with a LANGUAGE", |list| {
-        ["CLOSED-CAPTIONS", "AUDIO"].into_iter().all(|kind| {
+        ["CLOSED-CAPTIONS", "SUBTITLES", "AUDIO"].into_iter().all(|kind| {
             let tags = renditions(list, kind);
             let group = tags.first().and_then(|tag| tag.get("GROUP-ID"));
             tags.iter().all(|tag| tag.contains_key("LANGUAGE"))
                 && list.variants.iter().all(|(variant, _)| variant.get(kind) == group)
         })
     }),
-    ("4.4.6.1.1", "the audio renditions have different names and at most one default", |list| {
-        let tags = renditions(list, "AUDIO");
-        let defaults = tags.iter().filter(|tag| tag.get("DEFAULT").is_some_and(|value| value == "YES"));
-        defaults.count() <= 1
-            && tags.iter().filter_map(|tag| tag.get("NAME")).collect::<BTreeSet<_>>().len() == tags.len()
+    ("4.4.6.1.1", "the renditions of a group have different names and at most one default", |list| {
+        ["AUDIO", "SUBTITLES"].into_iter().all(|kind| {
+            let tags = renditions(list, kind);
+            let defaults = tags.iter().filter(|tag| tag.get("DEFAULT").is_some_and(|value| value == "YES"));
+            defaults.count() <= 1
+                && tags.iter().filter_map(|tag| tag.get("NAME")).collect::<BTreeSet<_>>().len() == tags.len()
+        })
+    }),
+    ("4.4.6.2.1", "subtitles have a URI", |list| {
+        renditions(list, "SUBTITLES").iter().all(|tag| tag.contains_key("URI"))
     }),
 ];
 
@@ -68,7 +73,8 @@ const MEDIA: &[Rule<Holds>] = &[
     }),
     ("4.4.4.1", "every segment has a duration", |list| complete(list).all(|segment| segment.duration > 0)),
     ("3.1.2", "fragmented MP4 has an initialization section", |list| {
-        let is_mp4 = |segment: &&Segment| segment.uri.as_ref().is_none_or(|uri| uri.contains(".m4s"));
+        let is_mp4 =
+            |segment: &&Segment| !is_webvtt(segment) && segment.uri.as_ref().is_none_or(|uri| uri.contains(".m4s"));
         list.segments.values().filter(is_mp4).all(|segment| segment.map.is_some())
     }),
     ("6.2.1", "a new initialization section follows a discontinuity", |list| {
@@ -82,6 +88,23 @@ const MEDIA: &[Rule<Holds>] = &[
     }),
     ("B.1, Apple 8.4", "a live playlist has dates", |list| {
         list.has("PLAYLIST-TYPE") || list.segments.values().all(|segment| segment.is_gap || segment.date.is_some())
+    }),
+    ("3.1.4", "subtitles do not have the media's initialization section", |list| {
+        list.segments.values().all(|segment| !is_webvtt(segment) || segment.map.is_none())
+    }),
+    ("4.4.5.1", "a date range has an ID and a start, in a playlist with dates", |list| {
+        ranges(list).all(|range| {
+            range.contains_key("ID")
+                && range.get("START-DATE").and_then(|text| date(text)).is_some()
+                && list.has("PROGRAM-DATE-TIME")
+        })
+    }),
+    ("4.4.5.1", "date ranges with the same ID agree", |list| ranges_agree(list, list)),
+    ("4.4.5.1.1", "a marker is a splice_info_section in hexadecimal", |list| {
+        let mut markers = ranges(list).flatten().filter(|(name, _)| name.starts_with("SCTE35-"));
+        markers.all(|(_, value)| {
+            value.strip_prefix("0xFC").is_some_and(|rest| rest.bytes().all(|digit| digit.is_ascii_hexdigit()))
+        })
     }),
     ("4.4.3.5", "a VOD playlist has ended", |list| list.values("PLAYLIST-TYPE") != ["VOD"] || list.has("ENDLIST")),
     ("4.4.3.7", "parts have a part target", |list| !list.has("PART") || list.part_target().is_some()),
@@ -122,6 +145,7 @@ const MEDIA: &[Rule<Holds>] = &[
 ];
 
 const UPDATE: &[Rule<HoldsForUpdate>] = &[
+    ("4.4.5.1", "a date range does not change", ranges_agree),
     ("6.2.1", "the targets do not change", |old, new| {
         (old.target(), old.part_target()) == (new.target(), new.part_target())
     }),
@@ -156,6 +180,21 @@ fn renditions(list: &Playlist, kind: &str) -> Vec<Attributes> {
         .map(|tag| attributes(tag))
         .filter(|tag| tag.get("TYPE").is_some_and(|own| own == kind))
         .collect()
+}
+
+fn is_webvtt(segment: &Segment) -> bool {
+    segment.uri.iter().chain(segment.parts.iter().map(|part| &part.uri)).any(|uri| uri.contains(".vtt"))
+}
+
+fn ranges(list: &Playlist) -> impl Iterator<Item = Attributes> {
+    list.values("DATERANGE").iter().map(|tag| attributes(tag))
+}
+
+fn ranges_agree(old: &Playlist, new: &Playlist) -> bool {
+    ranges(old).all(|was| {
+        let mut same = ranges(new).filter(|is| is.get("ID") == was.get("ID")).flatten();
+        same.all(|(name, value)| was.get(&name).is_none_or(|known| *known == value))
+    })
 }
 
 fn is_low_latency(list: &Playlist) -> bool {
@@ -203,6 +242,7 @@ mod tests {
         "#EXTM3U\n#EXT-X-VERSION:9\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:4\n#EXT-X-PART-INF:PART-TARGET=1.0\n\
          #EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES,PART-HOLD-BACK=3.0,CAN-SKIP-UNTIL=12\n#EXT-X-MAP:URI=\"i\"\n"
             .to_owned()
+            + "#EXT-X-DATERANGE:ID=\"1\",START-DATE=\"2027-01-01T00:00:01Z\",SCTE35-OUT=0xFC30\n"
             + &"#EXT-X-GAP\n#EXTINF:2,\ngap\n".repeat(5)
             + "#EXT-X-PROGRAM-DATE-TIME:2027-01-01T00:00:00Z\n#EXTINF:2.4,\na.m4s\n\
                #EXT-X-PROGRAM-DATE-TIME:2027-01-01T00:00:02.4Z\n#EXT-X-PART:DURATION=0.9,URI=\"p\"\n#EXT-X-PRELOAD-HINT:TYPE=PART,URI=\"q\"\n"
@@ -222,6 +262,10 @@ mod tests {
             ("UNTIL=12", "UNTIL=11", "4.4.3.8"),
             ("URI=\"q\"\n", "URI=\"q\"\n#EXT-X-ENDLIST\n", "4.4.5.3, B.1"),
             ("#EXT-X-GAP\n#EXTINF:2,\ngap\n", "", "Apple 8.11"),
+            ("START-DATE", "END-DATE", "4.4.5.1"),
+            ("00:01Z", "00:02Z", "4.4.5.1"),
+            ("0xFC30", "/DA=", "4.4.5.1.1"),
+            ("a.m4s", "a.vtt", "3.1.4"),
             ("SEQUENCE:4", "SEQUENCE:3", "6.2.2"),
             ("a.m4s", "b.m4s", "6.2.1"),
         ] {

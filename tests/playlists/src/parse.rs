@@ -125,6 +125,6 @@ fn millis(seconds: &str) -> Option<i64> {
     format!("{whole}{fraction:0<3.3}").parse().ok()
 }
 
-fn date(text: &str) -> Option<i64> {
+pub(crate) fn date(text: &str) -> Option<i64> {
     (OffsetDateTime::parse(text, &Rfc3339).ok()?.unix_timestamp_nanos() / 1_000_000).try_into().ok()
 }

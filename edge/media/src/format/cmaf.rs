@@ -2,15 +2,20 @@
 //!
 //! Players see at most one audio and one video track. Any other audio is embedded in boxes that they skip, and a [`Selection`] extracts it.
 
+mod elng;
 mod embedded;
+mod emsg;
 mod fragment;
 mod init;
 mod remux;
 mod selection;
 mod track;
 
+pub use elng::extended_language;
 pub use embedded::{EmbeddedAudio, embedded_audio};
 pub(crate) use embedded::{copy_embedded, embed};
+pub(crate) use emsg::with_cues;
+pub use emsg::{TimedCue, cues};
 pub(crate) use fragment::{Sample, fragment, read};
 pub use fragment::{SampleInfo, samples};
 pub use init::Init;

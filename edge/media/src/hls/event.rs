@@ -4,6 +4,7 @@
 
 use super::{
     Error, PART_SIZE_MAX,
+    cue_index::CueIndex,
     variant::{parse_rendition, rendition_label},
 };
 use crate::{MediaTime, format::cmaf::Init, time::ms};
@@ -22,6 +23,7 @@ const LATENCY: u8 = 8;
 const BITRATE: u8 = 9;
 const GAPS: u8 = 10;
 const COPY_OFFER: u8 = 11;
+const CUES: u8 = 12;
 const LENGTH_LEN: usize = 4;
 const EVENT_LEN_MAX: usize = PART_SIZE_MAX + 128 * 1024;
 /// Counters and milliseconds are far below this, so sums of them cannot overflow.
@@ -51,6 +53,8 @@ pub enum Event {
     Gaps { total: u64 },
     /// The width and height of the H.264 copy, if a request would start one.
     CopyOffer(Option<(u32, u32)>),
+    /// In a snapshot, because parts have only the cues that have not expired.
+    Cues(CueIndex),
 }
 
 /// What is known about a segment when it starts.
@@ -130,6 +134,10 @@ impl Event {
                 event.write(out);
             }
             Self::Announce { renditions } => out.extend([ANNOUNCE, *renditions]),
+            Self::Cues(index) => {
+                out.push(CUES);
+                index.write(out);
+            }
             Self::Withdraw => out.push(WITHDRAW),
             Self::Latency(latency) => {
                 out.push(LATENCY);
@@ -197,6 +205,7 @@ impl Event {
             Ok(RESTORE) => {
                 Self::Restore { listed_from: number(body)?, keyframe: detached(body)?, keyframe_ms: number(body)? }
             }
+            Ok(CUES) => Self::Cues(CueIndex::read(Bytes::copy_from_slice(body)).ok_or(Error::Malformed)?),
             Ok(WITHDRAW) => Self::Withdraw,
             Ok(LATENCY) => {
                 return Ok(std::str::from_utf8(&bytes(body)?).ok().and_then(Latency::parse).map(Self::Latency));

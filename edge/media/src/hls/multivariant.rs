@@ -1,6 +1,6 @@
 //! Writes a window's multivariant playlist.
 
-use super::{Container, Layout, Presentation, Segment, Variant, Window, layout::Unit};
+use super::{CaptionRequest, Container, Layout, Presentation, Segment, Variant, Window, layout::Unit};
 use crate::{
     MediaTime, TrackKind,
     codec::{Codec, h264::length_prefixed, nal::Syntax},
@@ -26,6 +26,7 @@ pub struct Choice {
     pub video: Option<VideoMode>,
     /// The tracks of the variants, as [`Presentation`] selects them.
     pub tracks: Selection,
+    pub captions: CaptionRequest,
 }
 
 impl Window {
@@ -43,12 +44,18 @@ impl Window {
             text += CAPTIONS;
         }
         text += &Presentation::new(self.init()).audio_group(choice.tracks, &uri);
+        let (tags, subtitles) = choice.captions.group(&self.index.languages, &uri);
+        text += &tags;
         let captions = if has_captions { ",CLOSED-CAPTIONS=\"cc\"" } else { "" };
         for rendition in self.offered(layout, choice.video) {
             let variant = Variant { rendition, tracks: choice.tracks };
             // The copy is described by its source, because it may not run yet.
             let window = self.variant(variant).filter(|_| !variant.is_copy()).unwrap_or(self);
-            text += &format!("#EXT-X-STREAM-INF:{}{captions}\n{}\n", window.attributes(layout, variant), uri(variant));
+            text += &format!(
+                "#EXT-X-STREAM-INF:{}{captions}{subtitles}\n{}\n",
+                window.attributes(layout, variant),
+                uri(variant)
+            );
         }
         text
     }

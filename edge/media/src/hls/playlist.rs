@@ -1,15 +1,15 @@
 //! Writes a window's media playlists.
 
 use super::{
-    Container, Layout, Name, PART_TARGET, TARGET_DURATION, Variant, Window,
+    Container, Layout, Name, PART_TARGET, TARGET_DURATION, Variant, Window, date_time,
     layout::Unit,
     name::{GAP, Kind},
+    webvtt,
     window::GAPS_MAX,
 };
 use crate::{MediaTime, format::cmaf::Selection, time::ms};
 use proto::stream::Latency;
 use std::fmt::{self, Display, Formatter};
-use time::OffsetDateTime;
 
 /// Players start three part targets or three target durations from the end, as 4.4.3.8 recommends.
 const HOLD_BACK_TARGETS: i64 = 3;
@@ -41,7 +41,12 @@ impl fmt::Debug for PlaylistOptions<'_> {
 impl Window {
     /// `None` if there is no such rendition.
     pub fn media_playlist(&self, variant: Variant, options: &PlaylistOptions<'_>) -> Option<String> {
-        let (window, layout) = (self.variant(variant)?, options.layout);
+        let (window, is_captions) = (self.variant(variant)?, variant.tracks.is_captions());
+        let container =
+            if is_captions && !options.layout.has_parts() { Container::Ts } else { options.layout.container };
+        let (layout, extension) =
+            (Layout { container, ..options.layout }, if is_captions { webvtt::EXTENSION } else { "" });
+        let options = &PlaylistOptions { suffix: &format!("{extension}{}", options.suffix), ..*options };
         let mut units = window.listed_units(layout.whole_gops);
         // A rendition can start at any segment of a broadcast.
         let may_start_late = variant.rendition.is_some() && !layout.whole_gops;
@@ -64,8 +69,9 @@ impl Window {
         });
         units.pop_if(|unit| !unit.is_complete && (!layout.has_parts() || unit.parts(layout).is_empty()));
         let end = units.last().map_or(MediaTime::ZERO, Unit::end);
-        let is_audio = matches!(variant.tracks, Selection::Audio(_));
-        let mut text = MediaPlaylist { window, options, layout, units, gaps, end, is_audio }.to_string();
+        let mut text =
+            MediaPlaylist { window, options, layout, units, gaps, end, tracks: variant.tracks, parent: self }
+                .to_string();
         if window.is_ended() {
             text += "#EXT-X-ENDLIST\n";
         } else if let Some(name) = next_part.filter(|_| layout.has_parts()) {
@@ -100,7 +106,9 @@ impl Window {
 }
 
 struct MediaPlaylist<'a> {
-    is_audio: bool,
+    tracks: Selection,
+    /// It has the markers from before a rendition started.
+    parent: &'a Window,
     window: &'a Window,
     options: &'a PlaylistOptions<'a>,
     layout: Layout,
@@ -125,9 +133,11 @@ impl Display for MediaPlaylist<'_> {
         if skipped > 0 {
             writeln!(f, "#EXT-X-SKIP:SKIPPED-SEGMENTS={skipped}")?;
         }
+        let mut ranges = self.parent.date_ranges(self.units.first().map_or(0, |unit| unit.first.segment.unix_ms));
         for (index, unit) in self.units.iter().enumerate().skip(skipped) {
-            let has_map =
-                self.layout.container == Container::Fmp4 && (index == skipped || unit.first.segment.discontinuity);
+            let has_map = self.layout.container == Container::Fmp4
+                && !self.tracks.is_captions()
+                && (index == skipped || unit.first.segment.discontinuity);
             let map = fmt::from_fn(|f| match has_map {
                 true => writeln!(f, "#EXT-X-MAP:URI=\"{}\"", self.uri(Kind::Init, unit, unit.first.header.init_number)),
                 false => Ok(()),
@@ -135,6 +145,7 @@ impl Display for MediaPlaylist<'_> {
             let discontinuity = if unit.first.header.has_discontinuity_tag() { "#EXT-X-DISCONTINUITY\n" } else { "" };
             write!(f, "{discontinuity}{map}")?;
             self.write_gaps(f, if index == 0 { self.gaps } else { 0 })?;
+            f.write_str(&ranges.take(unit.first.segment.unix_ms + unit.duration().millis().unsigned_abs()))?;
             self.write_segment(f, unit)?;
             let following = self.units.get(index + 1).map_or(self.window.gaps, |next| next.first.header.gaps);
             self.write_gaps(f, following.saturating_sub(unit.first.header.gaps))?;
@@ -202,9 +213,8 @@ impl MediaPlaylist<'_> {
     }
 
     fn write_segment(&self, f: &mut Formatter<'_>, unit: &Unit<'_>) -> fmt::Result {
-        if let Ok(at) = OffsetDateTime::from_unix_timestamp_nanos(i128::from(unit.first.segment.unix_ms) * 1_000_000) {
-            let (hour, minute, second, milli) = at.to_hms_milli();
-            writeln!(f, "#EXT-X-PROGRAM-DATE-TIME:{}T{hour:02}:{minute:02}:{second:02}.{milli:03}Z", at.date())?;
+        if let Some(date) = date_time(unit.first.segment.unix_ms) {
+            writeln!(f, "#EXT-X-PROGRAM-DATE-TIME:{date}")?;
         }
         let listed = if self.layout.latency == Latency::Low { PARTS_LISTED } else { LONG_PARTS_LISTED };
         // With parts in an ended playlist, hls.js waits forever if one track ends before the middle of the last.
@@ -215,7 +225,7 @@ impl MediaPlaylist<'_> {
                 let duration =
                     run.iter().fold(MediaTime::ZERO, |sum, part| sum + part.duration).min(self.layout.part_target());
                 let uri = self.uri(self.layout.part_kind(), unit, first.number);
-                let independent = if first.independent || self.is_audio { ",INDEPENDENT=YES" } else { "" };
+                let independent = if first.independent || !self.tracks.has_video() { ",INDEPENDENT=YES" } else { "" };
                 writeln!(f, "#EXT-X-PART:DURATION={},URI=\"{uri}\"{independent}", seconds(duration))?;
             }
         }

@@ -55,7 +55,8 @@ impl<'a> Presentation<'a> {
             Some(AudioRequest::Language(wanted)) => self
                 .audio
                 .iter()
-                .find(|(_, format)| format.language.is_some_and(|own| own.primary() == wanted.primary())),
+                .filter(|(_, format)| format.language.is_some_and(|own| own.primary() == wanted.primary()))
+                .min_by_key(|(_, format)| format.language != Some(wanted)),
         };
         Selection::Muxed(found.map_or(0, |(index, _)| *index))
     }

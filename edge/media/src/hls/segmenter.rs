@@ -5,6 +5,7 @@
 
 mod audio;
 mod clock;
+mod cues;
 mod cut;
 mod deferral;
 mod output;
@@ -15,6 +16,7 @@ mod tracks;
 mod video;
 
 pub(crate) use audio::silent_frame;
+pub(super) use deferral::silent_frames;
 pub(super) use rendition::RenditionSegmenter;
 
 use super::{Event, Window};
@@ -77,7 +79,7 @@ impl Segmenter {
             expected: PerTrack::from_fn(|kind| continued.is_none_or(|entry| entry.header.init.tracks[kind].is_some())),
             continues_playlist: continued.is_some(),
             positions: PerTrack::default(),
-            tracks: Tracks::default(),
+            tracks: Tracks::new(cues::Cues::after(window)),
             clock: WallClock::default(),
             output: Output::new(run, window),
             shifts: Shifts::default(),
@@ -104,11 +106,13 @@ impl Segmenter {
                 }
             }
             TrackKind::Video if index > 0 => return,
+            TrackKind::Data => return frame.cue().into_iter().for_each(|cue| self.tracks.cues.push(frame.pts, cue)),
             TrackKind::Video => match self.video.read(frame) {
                 Some(video::Read::Frame(sample)) => {
                     let times = (sample.dts, sample.pts(), sample.keyframe);
-                    if let Some(sample) = self.adopt(frame.track, sample) {
-                        self.add(unix_ms, sample, events);
+                    match self.adopt(frame.track, sample) {
+                        Some(sample) => self.add(unix_ms, sample, events),
+                        None => self.tracks.cues.skip(),
                     }
                     self.shifts.note(times, self.tracks.offset);
                 }
@@ -176,6 +180,7 @@ impl Segmenter {
         }
         self.positions[kind] = Some(dts);
         self.clock.observe(unix_ms, self.newest().unwrap_or(dts));
+        self.tracks.cues.attach(dts);
         match &mut self.probe {
             Some(probe) => probe.push(sample),
             None => self.tracks.push(sample, self.output.position()),

@@ -1,10 +1,11 @@
 //! What a media playlist has of a stream.
 
 use crate::format::cmaf::Selection;
-use proto::api::Rendition;
+use proto::{CaptionLanguage, api::Rendition};
 use std::fmt;
 
 const COPY: &str = "h264";
+const CAPTIONS: &str = "t-";
 
 /// It is written as a prefix of file names, such as `480p.va1.`, which is empty for [`Self::ORIGINAL`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -37,7 +38,10 @@ impl Variant {
             [b'v'] => Some(Selection::Video),
             [b'a', digit @ b'0'..=b'9'] if rendition.is_none() => Some(Selection::Audio(digit - b'0')),
             [b'v', b'a', digit @ b'0'..=b'9'] => Some(Selection::Muxed(digit - b'0')),
-            _ => None,
+            _ => {
+                let tag = label.strip_prefix(CAPTIONS).filter(|_| rendition.is_none())?;
+                CaptionLanguage::parse(tag).filter(|language| language.to_string() == tag).map(Selection::Captions)
+            }
         });
         (Self { rendition, tracks: tracks.unwrap_or_default() }, file)
     }
@@ -51,6 +55,7 @@ impl fmt::Display for Variant {
             Selection::Video => write!(f, "v."),
             Selection::Audio(index) => write!(f, "a{index}."),
             Selection::Muxed(index) => write!(f, "va{index}."),
+            Selection::Captions(language) => write!(f, "{CAPTIONS}{language}."),
         }
     }
 }
@@ -75,12 +80,12 @@ mod tests {
 
     #[test]
     fn a_variant_has_one_spelling() {
-        for prefix in ["", "h264.", "480p.", "v.", "a0.", "h264.va7."] {
+        for prefix in ["", "h264.", "480p.", "v.", "a0.", "h264.va7.", "t-pt-BR.", "t-und."] {
             let file = format!("{prefix}ts.m3u8");
             let (variant, rest) = Variant::split(&file);
             assert_eq!((variant.to_string().as_str(), rest), (prefix, "ts.m3u8"));
         }
-        for file in ["source.ts.m3u8", "a01.ts.m3u8", "v.480p.ts.m3u8", "h264.a1.ts.m3u8"] {
+        for file in ["source.ts.m3u8", "a01.ts.m3u8", "t-ger.ts.m3u8", "v.480p.ts.m3u8", "h264.a1.ts.m3u8"] {
             assert_ne!(Variant::split(file).1, "ts.m3u8");
         }
     }

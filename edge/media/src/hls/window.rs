@@ -1,5 +1,6 @@
 //! The most recent segments of a stream.
 
+mod cues;
 mod keyframe;
 mod renditions;
 mod requests;
@@ -10,6 +11,7 @@ pub use requests::{Assembly, Found, Reload};
 use super::{
     Container, Error, Event, HOLD_BACK, Layout, PART_DURATION_MIN, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX,
     Segment, TARGET_DURATION,
+    cue_index::CueIndex,
     event::{Header, Part},
 };
 use crate::{MediaTime, codec::Codec, format::cmaf, time::ms};
@@ -115,6 +117,7 @@ pub struct Window {
     pub(super) first_permitted: Option<u64>,
     pub(super) latency: Latency,
     pub(super) announced_kbps: u32,
+    pub(super) index: CueIndex,
 }
 
 impl Window {
@@ -128,6 +131,7 @@ impl Window {
                 }
                 let open = self.open.as_mut().ok_or(Error::OutOfOrder)?;
                 open.segment.duration = open.segment.duration + part.duration;
+                open.index(&part).for_each(|cue| self.index.add(cue));
                 open.parts.push(part);
                 if last {
                     self.complete_segment();
@@ -152,6 +156,7 @@ impl Window {
                     window.gaps = total;
                 }
             }
+            Event::Cues(index) => self.index = index,
             Event::Latency(latency) => self.latency = latency,
             Event::Bitrate { kbps } => self.announced_kbps = kbps,
             Event::Withdraw => return Err(Error::Malformed),
@@ -195,7 +200,7 @@ impl Window {
             header.init = previous.header.init.clone();
         }
         if std::mem::take(&mut self.ended) || self.complete.is_empty() {
-            self.listed_from = header.sequence;
+            (self.listed_from, self.index) = (header.sequence, CueIndex::default());
         }
         if independent {
             self.expired_keyframe = Bytes::new();
@@ -235,6 +240,7 @@ impl Window {
     fn drop_oldest(&mut self) {
         let Some(oldest) = self.complete.pop_front() else { return };
         self.listed_from = self.listed_from.max(oldest.header.sequence + 1);
+        self.index.expire(oldest.segment.end().millis().unsigned_abs());
         for window in self.renditions.values_mut() {
             if window.complete.len() > 1
                 && window.segments().next().is_some_and(|own| own.sequence <= oldest.header.sequence)
@@ -279,6 +285,7 @@ impl Window {
             events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
             let (keyframe, keyframe_ms) = (self.expired_keyframe.clone(), self.expired_keyframe_ms);
             events.push(Event::Restore { listed_from: self.listed_from, keyframe, keyframe_ms });
+            events.push(Event::Cues(self.index.clone()));
         }
         events.extend((self.latency != Latency::default()).then_some(Event::Latency(self.latency)));
         events.extend((self.announced_kbps > 0).then_some(Event::Bitrate { kbps: self.announced_kbps }));

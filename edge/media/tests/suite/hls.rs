@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod codecs;
+mod cues;
 mod decoding;
 mod ingest;
 mod ladders;

@@ -8,7 +8,6 @@ use crate::{
 };
 use proto::{
     EdgeId, RecordingId, StreamId,
-    api::Trim,
     internal::{ALL_RECORDINGS, RecordingAccess, RecordingAccessRequest},
     viewer::{Viewer, playback_id},
 };
@@ -49,14 +48,14 @@ impl Hls {
 }
 
 impl Playback<'_> {
-    /// Returns the viewer value for the recording's files, if they need one, and the part that the client may play.
+    /// Returns the viewer value for the recording's files, if they need one, and what control-api knows of it.
     ///
     /// The value stays valid for longer by the `delay` until playback reaches the recording.
     pub(crate) async fn admit(
         &self,
         recording: RecordingId,
         delay: Duration,
-    ) -> Result<(Option<String>, Option<Trim>), ApiError> {
+    ) -> Result<(Option<String>, RecordingAccess), ApiError> {
         let access = self.access(recording).await?;
         if !access.exists {
             return Err(ApiError::RecordingNotFound);
@@ -72,7 +71,7 @@ impl Playback<'_> {
             Pass::Value(value) => check_value(value, recording, &access).map(|()| self.ask.viewer.clone())?,
             Pass::Admitted(..) | Pass::Anonymous => None,
         };
-        Ok((value, access.trim))
+        Ok((value, access))
     }
 
     /// Returns the single-use token that the request took, if any.

@@ -1,6 +1,10 @@
 //! `/live/{stream}/timeline.*`: a stream's recordings by clock time.
 
-use super::{HttpResult, media_uri, playlist_response, position_ms, send_download, track_request};
+use super::{
+    HttpResult,
+    captions::{language, respond_json},
+    media_uri, playlist_response, position_ms, send_download, track_request,
+};
 use crate::{
     error::ApiError,
     http::{Services, file, media, request},
@@ -30,7 +34,7 @@ async fn open<'a>(
     let ask = media::ask(req, services)?;
     let playback = services.hls.range_playback(&stream, &ask).await?;
     let admit = async |id, delay| match playback.admit(id, delay).await {
-        Ok((value, trim)) => Ok(Some(Playable { stream: stream.clone(), id, value, trim })),
+        Ok(admitted) => Ok(Some(Playable::new(stream.clone(), id, admitted))),
         Err(ApiError::RecordingNotFound | ApiError::TokenMissing) => Ok(None),
         Err(error) => Err(error),
     };
@@ -56,7 +60,7 @@ pub(crate) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
         }
     };
     let (recordings, range) = open(&req, &services, (from_ms, end)).await?;
-    let offer = Box::pin(range.offer(tracks, |variant| media_uri(&req, None, variant))).await?;
+    let offer = Box::pin(recordings.range_offer(&range, tracks, |variant| media_uri(&req, None, variant))).await?;
     playlist_response(&req, offer, async |request, form| recordings.range_playlist(range, request, form).await).await
 }
 
@@ -76,6 +80,13 @@ pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
         .map(|time| time.format(format_description!("[year][month][day]T[hour][minute][second]Z")).unwrap_or_default());
     let name = format!("{}-{from}-{to}.mp4", req.match_info().query("stream"));
     send_download(&req, recordings.range_download(range, request::client(&req, &services)?).await?, &name).await
+}
+
+/// `timeline/captions.json?from={time}&to={time}&language={tag}`.
+pub(crate) async fn captions(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let (language, from_ms) = (language(&req)?, unix_ms(time(&req, "from")?));
+    let (recordings, range) = open(&req, &services, (from_ms, end_at(from_ms, time(&req, "to")?)?)).await?;
+    respond_json(&req, &Box::pin(recordings.range_transcript(&range, language)).await?)
 }
 
 fn end_at(from_ms: u64, to: OffsetDateTime) -> Result<End, ApiError> {

@@ -1,4 +1,4 @@
-//! The `format`, `video` and `audio` parameters of recordings' playlists.
+//! The `format`, `video`, `audio` and `captions` parameters of recordings' playlists.
 
 use crate::{
     error::ApiError,
@@ -24,8 +24,9 @@ pub(super) fn track_request(req: &HttpRequest, services: &Services) -> Result<Tr
 
 /// The request's own URI, for the media playlist of a variant. A viewer `value` replaces the token, which may be single-use.
 pub(super) fn media_uri(req: &HttpRequest, value: Option<&str>, Variant { tracks, .. }: Variant) -> String {
-    let is_replaced =
-        |name: &str| matches!(name, "audio" | TRACKS) || (value.is_some() && matches!(name, "token" | viewer::PARAM));
+    let is_replaced = |name: &str| {
+        matches!(name, "audio" | "captions" | TRACKS) || (value.is_some() && matches!(name, "token" | viewer::PARAM))
+    };
     let mut query = Serializer::new(String::new());
     query.extend_pairs(parse(req.query_string().as_bytes()).filter(|(name, _)| !is_replaced(name)));
     query.extend_pairs(value.map(|value| (viewer::PARAM, value)));

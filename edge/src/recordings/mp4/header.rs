@@ -5,7 +5,7 @@ use super::{
     tracks::{SLOTS, Slot, Tracks, VIDEO, audio_slot},
 };
 use bytes::Bytes;
-use media::MediaTime;
+use media::{MediaTime, format::cmaf::extended_language};
 use mp4_atom::{Edts, Elst, ElstEntry, Encode, Ftyp, Mvhd, Trak};
 
 const MOVIE_TIMESCALE: u32 = 90_000;
@@ -48,7 +48,8 @@ pub(super) fn header(tracks: &Tracks, written: &TableWriter, blocks: &[TableLeng
         let Trak { tkhd, edts, mdia, .. } = &trak;
         let stbl = container(b"stbl", [atom(&mdia.minf.stbl.stsd)?, tables(slot, progress, blocks)?])?;
         let minf = container(b"minf", [atom(&mdia.minf.vmhd)?, atom(&mdia.minf.smhd)?, atom(&mdia.minf.dinf)?, stbl])?;
-        let mdia = container(b"mdia", [atom(&mdia.mdhd)?, atom(&mdia.hdlr)?, minf])?;
+        let elng = literal(extended_language(tracks.languages[slot]));
+        let mdia = container(b"mdia", [atom(&mdia.mdhd)?, atom(&mdia.hdlr)?, elng, minf])?;
         traks.extend(container(b"trak", [atom(tkhd)?, atom(edts)?, mdia])?);
     }
     let compatible_brands = vec![b"isom".into(), b"iso2".into(), b"mp41".into()];

@@ -1,8 +1,8 @@
 //! Merges the init sections of a recording into one video track and its audio tracks. No I/O.
 
 use crate::recordings::index::AUDIO_TRACKS_MAX;
-use media::{TrackKind, format::cmaf::Init};
-use mp4_atom::{Codec, Moov, ReadUntil as _, Trak};
+use media::{Language, TrackKind, format::cmaf::Init};
+use mp4_atom::{Codec, Trak};
 use std::mem::discriminant;
 
 /// A track's position in lists: the video, and then the audio by index.
@@ -32,6 +32,7 @@ pub(super) type SourceTracks = [Option<SourceTrack>; SLOTS];
 pub(super) struct Tracks {
     /// By [`Slot`]. Each has the sample entries of all init sections, and empty tables.
     pub(super) traks: Vec<Option<Trak>>,
+    pub(super) languages: [Option<Language>; SLOTS],
     changes_codec: bool,
     changes_audio: bool,
     /// MPEG-TS would lose a track.
@@ -51,8 +52,12 @@ impl Tracks {
     pub(super) fn add(&mut self, init: &Init) -> Option<SourceTracks> {
         let mut sources = SourceTracks::default();
         self.needs_mp4 |= !init.fits_mpegts() || !init.further_audio.is_empty();
+        for (index, format) in init.audio() {
+            let language = self.languages.get_mut(audio_slot(index))?;
+            *language = language.or(format.language);
+        }
         for (index, section) in [(&0, init)].into_iter().chain(&init.further_audio) {
-            for trak in Moov::read_until(&mut &*section.data).ok()?.trak {
+            for trak in section.moov().ok()?.trak {
                 let slot = if trak.mdia.minf.vmhd.is_some() { VIDEO } else { audio_slot(*index) };
                 *sources.get_mut(slot)? = Some(self.merge(slot, &trak)?);
             }

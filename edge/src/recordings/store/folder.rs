@@ -2,6 +2,7 @@
 
 use super::{BULK_TIMEOUT, INVENTORY_TIMEOUT, Part, REMOVED_AT_ONCE, Store, StoreError, StoreResult};
 use crate::recordings::{
+    cues::Cues,
     name::FileName,
     playlist::{
         Options, {self},
@@ -15,6 +16,7 @@ use object_store::{PutMode, path::Path};
 use std::{
     collections::{HashMap, HashSet},
     fmt,
+    sync::Arc,
     time::Duration,
 };
 
@@ -28,6 +30,7 @@ const PARTS: &str = "parts";
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Listing {
     pub(crate) segments: Segments,
+    pub(crate) cues: Arc<Cues>,
     /// The sizes of the playlists that were read, which show whether they have changed.
     index_len: Option<u64>,
     parts: HashMap<Path, u64>,
@@ -35,8 +38,8 @@ pub(crate) struct Listing {
 
 impl Listing {
     /// A selection from the listings of one or more recordings.
-    pub(crate) fn of(segments: Segments, is_complete: bool) -> Self {
-        Self { segments, index_len: is_complete.then_some(0), parts: HashMap::new() }
+    pub(crate) fn of(segments: Segments, cues: Arc<Cues>, is_complete: bool) -> Self {
+        Self { segments, cues, index_len: is_complete.then_some(0), parts: HashMap::new() }
     }
 
     pub(crate) const fn is_complete(&self) -> bool {
@@ -47,6 +50,9 @@ impl Listing {
         let text = String::from_utf8_lossy(playlist);
         version::check(&text).map_err(|newer| StoreError::Newer(folder.path.clone(), newer))?;
         self.segments.add(playlist::parse(&text));
+        if !Arc::make_mut(&mut self.cues).read(&text) {
+            tracing::warn!(%folder, "the recording has too many captions to list them all");
+        }
         Ok(())
     }
 }
@@ -115,6 +121,15 @@ impl Folder {
         self.store.get(self.child(&file.to_string())).await
     }
 
+    pub(crate) async fn size(&self, file: FileName) -> StoreResult<u64> {
+        Ok(self.store.head(self.child(&file.to_string())).await?.map_or(0, |object| object.size))
+    }
+
+    /// When its index was written.
+    pub(crate) async fn completed_ms(&self) -> StoreResult<Option<u64>> {
+        Ok(self.store.head(self.child(INDEX)).await?.map(|index| index.last_modified.timestamp_millis().unsigned_abs()))
+    }
+
     pub(crate) async fn save_part(&self, part: &Part) -> StoreResult<()> {
         self.store.put(self.part_path(part.id), part.render().into(), PutMode::Overwrite).await
     }
@@ -181,12 +196,13 @@ impl Folder {
         let mut listing = Listing::default();
         self.read_parts(&mut listing).await?;
         listing.add(self, &self.store.get(self.child(INDEX)).await?.unwrap_or_default())?;
-        let Listing { mut segments, parts, .. } = listing;
+        let Listing { mut segments, mut cues, parts, .. } = listing;
         let stored = self.inventory_within(INVENTORY_TIMEOUT).await?;
         let listed: HashSet<FileName> = segments.all().map(|entry| FileName::Segment(entry.name)).collect();
         let unlisted = stored.media.difference(&listed).filter_map(|file| file.segment()).collect();
         self.add_described(&mut segments, unlisted).await?;
-        self.list_unlisted(&mut segments).await?;
+        let lines = self.list_unlisted(&mut segments).await?;
+        Arc::make_mut(&mut cues).read(&lines);
         // An edge that learned of the rollover late has recorded beyond the cut. Only what the next recording lacks stays here.
         if let Some((cut_ms, next)) = rollover
             && segments.all().any(|entry| entry.date() >= Some(cut_ms))
@@ -197,7 +213,8 @@ impl Folder {
         let keeps_parts = segments.all().any(|entry| entry.part().is_some());
         let end_missing = segments.retain(|entry| stored.has_media(entry));
         if segments.duration_ms() > 0 {
-            let index = playlist::render(&segments, Options { complete: true, ..Options::default() });
+            let index = playlist::render(&segments, Options { complete: true, ..Options::default() })
+                + &cues.write(segments.all());
             self.store.put(self.child(INDEX), index.into(), PutMode::Overwrite).await?;
         }
         if !keeps_parts && let Err(error) = self.store.remove(parts.into_keys().collect()).await {

@@ -1,7 +1,7 @@
 //! A partial playlist: some of a recording's segments, with their sample index.
 
 use crate::recordings::{
-    index,
+    cues, index,
     name::SegmentName,
     playlist::{self, Options},
     segments::{Entry, Segments},
@@ -13,7 +13,7 @@ use media::format::cmaf::Init;
 pub(crate) struct Part {
     pub(super) id: u64,
     pub(super) segments: Segments,
-    index: String,
+    pub(super) index: String,
 }
 
 impl Part {
@@ -41,5 +41,5 @@ impl Part {
 
 /// `None` if the segment is damaged.
 pub(crate) fn index_line(name: SegmentName, init: Bytes, data: &Bytes) -> Option<String> {
-    index::lines(name, &Init::parse(init).ok()?, data).ok()
+    Some(index::lines(name, &Init::parse(init).ok()?, data).ok()? + &cues::index(name, data))
 }

@@ -77,8 +77,8 @@ impl Folder {
         Ok(init.zip(data).and_then(|(init, data)| index_line(name, init, &data)))
     }
 
-    /// Writes a partial playlist for those of the segments that are known only by their metadata.
-    pub(crate) async fn list_unlisted(&self, segments: &mut Segments) -> StoreResult<()> {
+    /// Writes a partial playlist for those of the segments that are known only by their metadata, and returns their index.
+    pub(crate) async fn list_unlisted(&self, segments: &mut Segments) -> StoreResult<String> {
         let unlisted = Vec::from_iter(segments.all().filter(|entry| entry.is_unlisted()).copied());
         let mut part = Part::new();
         for entry in unlisted {
@@ -90,6 +90,6 @@ impl Folder {
             self.save_part(&part).await?;
             segments.add(part.segments.all().copied());
         }
-        Ok(())
+        Ok(part.index)
     }
 }

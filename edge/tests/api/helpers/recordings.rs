@@ -4,9 +4,9 @@ use super::wire::{Reply, Request};
 use proto::{
     EdgeId, RecordingId, SessionId,
     internal::{
-        BatchReport, FinishedRecording, InventoryEntry, InventoryRequest, PublisherCheck, RecorderStatus,
-        RecordingAccess, RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse,
-        TimelineEntry, WorkDetails,
+        BatchReport, CaptionUploads, FinishedRecording, InventoryEntry, InventoryRequest, PublisherCheck,
+        RecorderStatus, RecordingAccess, RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest,
+        RecordingsResponse, TimelineEntry, WorkDetails,
     },
 };
 use serde_json::json;
@@ -26,6 +26,7 @@ pub(crate) struct Recorded {
     /// The newest report about each publisher.
     pub(crate) checks: BTreeMap<SessionId, PublisherCheck>,
     pub(crate) timeline: Vec<TimelineEntry>,
+    pub(crate) captions: CaptionUploads,
 }
 
 impl Recorded {
@@ -36,6 +37,7 @@ impl Recorded {
     pub(super) fn respond(&mut self, request: &Request) -> Reply {
         let body = match request.path.split_once(':') {
             None => json!(self.assign(serde_json::from_slice(&request.body).unwrap())),
+            Some((_, "captions")) => json!(self.captions),
             Some((_, "timeline")) => json!(self.timeline),
             Some((_, "access")) => {
                 let RecordingAccessRequest { stream, recording, token } =

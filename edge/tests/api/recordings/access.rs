@@ -86,12 +86,14 @@ async fn expect(
     queries: &[String],
     (change, live, recorded): (Change, [u16; COLUMNS], [u16; COLUMNS]),
 ) {
-    let live = ["cam.m3u8", live_segment, "cam.jpg", "cam.flv"].map(|file| (format!("/live/{file}"), live));
-    let recorded = [".m3u8", SEGMENT, ".jpg", ".mp4"].map(|file| (format!("/live/cam/{id}{file}"), recorded));
+    let subtitles = live_segment.replacen('.', ".t-en.", 1) + ".vtt";
+    let live = ["cam.m3u8", live_segment, &subtitles, "cam.jpg", "cam.flv"].map(|file| (format!("/live/{file}"), live));
+    let recorded = [".m3u8", SEGMENT, ".jpg", ".mp4", "/captions.json", "/captions.vtt"]
+        .map(|file| (format!("/live/cam/{id}{file}"), recorded));
     for (path, statuses) in live.into_iter().chain(recorded) {
         for (column, query) in queries.iter().enumerate() {
             // A live segment takes only viewer values.
-            let ignored = path.ends_with(live_segment) && query.starts_with("token");
+            let ignored = (path.ends_with(live_segment) || path.ends_with(&subtitles)) && query.starts_with("token");
             let expected = statuses[if ignored { 0 } else { column }];
             // FLV is endless, and each MP4 runs ffmpeg.
             let head = path.ends_with(".flv") || (path.ends_with(".mp4") && expected == 200);

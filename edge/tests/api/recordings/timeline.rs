@@ -22,7 +22,13 @@ const START_MS: u64 = 1_761_440_394_000;
 const WHOLE: &str = "from=2025-10-26T00:00+02:00&to=2025-10-27T00:00+01:00";
 
 /// Adds a copy of a recording's folder to the timeline.
-fn add(world: &World, folder: &Folder, source: &Path, times: (u64, u64), access: RecordingAccess) -> RecordingId {
+pub(super) fn add(
+    world: &World,
+    folder: &Folder,
+    source: &Path,
+    times: (u64, u64),
+    access: RecordingAccess,
+) -> RecordingId {
     let id = RecordingId::from_bytes(kit::random::bytes());
     fs::create_dir_all(folder.0.join("cam")).unwrap();
     let copied =
@@ -68,7 +74,7 @@ impl World {
         Decoded::from_url(self.url(&format!("/live/cam/{file}")), &[]).await.video()
     }
 
-    async fn list_of(&self, file: &str) -> List {
+    pub(super) async fn list_of(&self, file: &str) -> List {
         List::of(self.get(0, &format!("/live/cam/{file}")).await).await
     }
 }

@@ -74,7 +74,7 @@ async fn original_world(folder: &Folder, cores: &str) -> (World, Vec<FakeRtmp>) 
 
 /// Records a publish, whose publisher stays connected.
 async fn record(world: &World, tags: &[Tag]) -> Caller {
-    let name = format!("cam?token={}&languages=en,de", world.token("cam", Role::Publish));
+    let name = format!("cam?token={}&languages=en,de-CH", world.token("cam", Role::Publish));
     let mut publisher = Caller::connect(world.rtmp(), Role::Publish, "rtmp://edge/live", &name).await.accepted();
     world.truth.record(ID, "cam", RecordingTask::Record);
     publisher.send_tags(tags).await;
@@ -247,9 +247,11 @@ async fn languages_and_the_encoders_ladder_play_and_every_language_is_recorded()
     }
     finish(&world, publisher).await;
 
+    let download = world.fetch(&format!("/live/cam/{ID}.mp4")).await;
+    assert!(download.array_windows().any(|bytes| bytes == b"elng\0\0\0\0de-CH\0"));
     let german = play(&world, "audio=de&format=fmp4").await;
     assert_eq!((german.video(), german.audio()), (main.video(), second.audio()));
-    for (file, language, expected) in [("m3u8", "de", &second), ("mp4", "deu", &second), ("mp4", "eng", &main)] {
+    for (file, language, expected) in [("m3u8", "de-CH", &second), ("mp4", "deu", &second), ("mp4", "eng", &main)] {
         let (url, map) = (world.url(&format!("/live/cam/{ID}.{file}")), format!("a:m:language:{language}"));
         let decode = move || Decoded::from_input(&["-i", &url, "-map", "0:v", "-map", &format!("0:{map}")]);
         let decoded = tokio::task::spawn_blocking(decode).await.unwrap();
@@ -267,4 +269,31 @@ async fn a_download_has_all_of_an_audio_track_that_starts_within_a_gop() {
     let late = [&[Tag { timestamp: 2_900, ..audio[0].clone() }], split(&audio, 2_900).1].concat();
     let saved = World::recorded(&folder, &[], &[&merge(&[&video, &late])]).await.download(ID, "").await;
     assert_eq!((saved.video(), saved.audio()), (Decoded::from_tags(&video).video(), Decoded::from_tags(&late).audio()));
+}
+
+#[actix_web::test]
+async fn ffmpeg_gets_a_track_that_starts_late_from_the_playlist() {
+    let delayed =
+        |tags: &[Tag]| Vec::from_iter(tags.iter().map(|tag| Tag { timestamp: tag.timestamp + 8_000, ..tag.clone() }));
+    let (hevc, images) = enhanced(4, HEVC);
+    for (tags, images) in [
+        (merge(&[&delayed(&hevc), &clip(12, "-vn")]), images),
+        (merge(&[&clip(12, "-an"), &delayed(&clip(4, "-vn"))]), Decoded::from_tags(&clip(12, "-an")).video()),
+    ] {
+        let folder = Folder::new();
+        let (world, _nodes) = original_world(&folder, "1").await;
+        finish(&world, record(&world, &tags).await).await;
+        for query in ["", "format=fmp4", "video=h264"] {
+            let played = play(&world, query).await;
+            assert!(played.audio().len().abs_diff(563) < 15, "{query}: {}", played.audio().len());
+            assert!(played.video().len() >= images.len(), "{query}: {}", played.video().len());
+            assert!(query == "video=h264" || played.video().ends_with(&images), "{query}");
+        }
+        let list = async |query| List::of(world.get(0, &format!("/live/cam/{ID}.m3u8?{query}")).await).await.parsed;
+        let bandwidth: i64 = list("audio=all").await.variants[0].0["BANDWIDTH"].parse().unwrap();
+        for segment in list("").await.segments.values().filter(|segment| segment.duration >= 1_000) {
+            let bytes = world.fetch(&format!("/live/cam/{}", segment.uri.as_ref().unwrap())).await.len();
+            assert!(i64::try_from(bytes).unwrap() * 8_000 / segment.duration <= bandwidth);
+        }
+    }
 }

@@ -1,5 +1,7 @@
 //! `keystone-trials players`: third-party HLS players, with their default settings, play a stream live and recorded.
 
+mod captions;
+
 use super::{
     browser::Samples,
     clip::Clip,
@@ -56,12 +58,19 @@ async fn broadcast(place: &Place, cluster: &Cluster, input: HlsInput, players: &
     let body = CreateStream { title, record: true, visibility: Visibility::Public, ..CreateStream::default() };
     let created = owner.create_stream(&body).await?;
     let (id, ingest) = (&created.stream.id, edge_address(cluster, 0).rtmp);
-    let _encoder =
-        Programme::start(&place.root, video).await?.publish(&format!("rtmp://{ingest}/live/{}", created.stream_key))?;
+    let programme = Programme::start(&place.root, video).await?;
+    let _encoder = programme.publish(&format!("rtmp://{ingest}/live/{}", created.stream_key))?;
     poll(STATE_TIMEOUT, async || owner.stream(id).await.ok()?.live).await.context("the stream does not go live")?;
-    tokio::time::sleep(HEAD_START).await;
-    let url = format!("{}/live/{id}.m3u8", cluster.origin());
-    let failures = play_all(place, players, &url, &format!("{}-live", body.title)).await;
+    let (url, cues) =
+        (format!("{}/live/{id}.m3u8", cluster.origin()), format!("{}/rtc/v1/cues/{id}", cluster.origin()));
+    let live = async {
+        tokio::time::sleep(HEAD_START).await;
+        play_all(place, players, &url, &format!("{}-live", body.title)).await
+    };
+    let failures = tokio::select! {
+        failures = live => failures,
+        Err(error) = captions::post(&cues, &created.stream_key, &programme) => return Err(error.context("posting a caption")),
+    };
 
     owner.value(Method::POST, &format!("/v1/streams/{id}:end"), None).await?;
     let recorded = poll(STATE_TIMEOUT, async || {
@@ -69,6 +78,9 @@ async fn broadcast(place: &Place, cluster: &Cluster, input: HlsInput, players: &
         list["items"][0]["hls"].as_str().filter(|_| list["items"][0]["state"] == "ready").map(str::to_owned)
     });
     let url = recorded.await.context("the recording does not become ready")?;
+    let http = reqwest::Client::builder().no_proxy().build()?;
+    let listed = async || http.get(&url).send().await.ok()?.text().await.ok().filter(|text| text.contains("SUBTITLES"));
+    poll(STATE_TIMEOUT, listed).await.context("the recording lists no captions")?;
     Ok(failures + play_all(place, players, &url, &format!("{}-recorded", body.title)).await)
 }
 
@@ -80,6 +92,9 @@ async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str)
         let verdict = verdict.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
         let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
         say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
+            Some(percent) if shows_captions(*player) => {
+                format!("{label}: {percent}% of the frames, and the right audio and captions")
+            }
             Some(percent) => format!("{label}: {percent}% of the frames, and the right audio"),
             None => format!("{label}: FAILED {}", faults.join(", ")),
         });
@@ -117,6 +132,12 @@ async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyho
     std::fs::write(path.with_extension("trace"), trace(&playback, layout))?;
     let start =
         playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + SETTLE_SECONDS;
+    if shows_captions(player) {
+        let shown: captions::Shown = serde_json::from_slice(&std::fs::read(path.with_extension("json"))?)?;
+        let settled =
+            playback.frames.iter().find(|frame| frame.number >= Some(start * frame_rate)).ok_or(Fault::NoVideo)?;
+        shown.check(&playback.frames, settled.at_ms, JUDGED_SECONDS as usize - 1)?;
+    }
     let expected = Expected {
         window: start..start + JUDGED_SECONDS,
         frame_rate: Some(frame_rate),
@@ -124,6 +145,10 @@ async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyho
         synchronized: player == HlsPlayer::Ffmpeg,
     };
     Ok(judge::judge(&playback, &expected))
+}
+
+const fn shows_captions(player: HlsPlayer) -> bool {
+    matches!(player, HlsPlayer::HlsJs | HlsPlayer::Shaka)
 }
 
 /// Firefox calls back 25 times a second, and counts a frame as presented before it draws it. This moves each count to its gap.

@@ -1,6 +1,6 @@
 //! The initialization section.
 
-use super::{Error, Format, Track, embedded, take_box};
+use super::{Error, Format, Track, elng, embedded, take_box};
 use crate::{Language, PerTrack, TrackKind, codec::Codec};
 use bytes::Bytes;
 use mp4_atom::{Atom as _, Encode as _, Ftyp, Hdlr, Mdhd, Mdia, Minf, Moov, Mvex, Mvhd, Tkhd, Trak, Trex, Url};
@@ -34,7 +34,8 @@ impl Init {
         let compatible_brands = vec![b"iso6".into(), b"mp41".into()];
         let mut data = Vec::new();
         Ftyp { major_brand: b"iso6".into(), minor_version: 0, compatible_brands }.encode(&mut data)?;
-        Moov { mvhd, mvex, trak, ..Moov::default() }.encode(&mut data)?;
+        let languages = formats.video.iter().chain(&formats.audio).map(|format| format.language);
+        data.extend(elng::encode(&Moov { mvhd, mvex, trak, ..Moov::default() }, languages)?);
         for (index, format) in further_audio {
             embedded::write_box(&mut data, index, &Self::new(PerTrack { audio: Some(format), video: None }, [])?.data)?;
         }
@@ -56,21 +57,13 @@ impl Init {
     }
 
     fn parse_tracks(data: Bytes) -> Result<Self, Error> {
-        if data.len() > SIZE_MAX {
-            return Err(Error::Invalid("initialization section too large"));
-        }
-        let mut rest = &*data;
-        let moov = loop {
-            let (kind, mut body) = take_box(&mut rest)?;
-            if kind == Moov::KIND {
-                break Moov::decode_body(&mut body)?;
-            }
-        };
+        let (moov, language) = read_moov(&data)?;
         let (mut tracks, trex) = (PerTrack::<Option<Track>>::default(), moov.mvex.unwrap_or_default().trex);
         for Trak { tkhd, mdia, .. } in moov.trak {
             let entry = mdia.minf.stbl.stsd.codecs.into_iter().next();
             let format = entry.and_then(Format::from_entry).ok_or(Error::Invalid("unsupported codec"))?;
-            let format = Format { language: Language::parse(&mdia.mdhd.language), ..format };
+            let extended = language.filter(|_| format.kind() == TrackKind::Audio);
+            let format = Format { language: extended.or_else(|| Language::parse(&mdia.mdhd.language)), ..format };
             let (id, timescale, kind) = (tkhd.track_id, mdia.mdhd.timescale, format.kind());
             let defaults = trex.iter().find(|trex| trex.track_id == id).cloned().unwrap_or_default();
             if timescale == 0 {
@@ -84,6 +77,10 @@ impl Init {
             return Err(Error::Invalid("no tracks"));
         }
         Ok(Self { data, tracks, further_audio: BTreeMap::new() })
+    }
+
+    pub fn moov(&self) -> Result<Moov, Error> {
+        Ok(read_moov(&self.data)?.0)
     }
 
     /// The tracks that are present, video first.
@@ -109,6 +106,18 @@ impl Init {
     /// The value of the `CODECS` attribute.
     pub fn codecs(&self) -> String {
         self.iter().map(|track| track.format.codec_string.as_str()).collect::<Vec<_>>().join(",")
+    }
+}
+
+fn read_moov(mut data: &[u8]) -> Result<(Moov, Option<Language>), Error> {
+    if data.len() > SIZE_MAX {
+        return Err(Error::Invalid("initialization section too large"));
+    }
+    loop {
+        let (kind, body) = take_box(&mut data)?;
+        if kind == Moov::KIND {
+            return elng::decode(body);
+        }
     }
 }
 

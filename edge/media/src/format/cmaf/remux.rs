@@ -1,10 +1,12 @@
 //! Converts a segment to MPEG-TS or to frames.
 
-use super::{Error, Format, Init, Sample, Selection};
+use super::{Error, Format, Init, Sample, Selection, TimedCue, cues};
 use crate::{
     Frame, MediaTime, PerTrack, Track, TrackId,
     codec::{Codec, nal::Syntax},
+    cue::sei,
     format::mpegts::{self, AccessUnit, Framing},
+    time::ms,
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -43,7 +45,7 @@ pub fn with_video(init: &Init, data: &Bytes, tracks: Selection, video: &[Frame])
     let sample = |frame: &Frame| Some(Sample::video(format.clone()?, frame, frame.shared_data()));
     let video = video.iter().map(sample).collect::<Option<_>>().ok_or(UNFIT)?;
     let codecs = PerTrack { audio: tracks.formats(init).audio.map(|format| format.codec), video: Some(Codec::H264) };
-    mux(codecs, &PerTrack { video, ..tracks.declared(init, data)? })
+    mux(codecs, PerTrack { video, ..tracks.declared(init, data)? }, cues(data))
 }
 
 impl Format {
@@ -67,7 +69,18 @@ const fn stream_codec(codec: Codec) -> Option<mpegts::Codec> {
     }
 }
 
-pub(super) fn mux(codecs: PerTrack<Option<Codec>>, samples: &PerTrack<Vec<Sample>>) -> Result<Bytes, Error> {
+/// Cues become SEI of H.264. An ID3 stream that comes and goes would make players rebuild their pipelines.
+pub(super) fn mux(
+    codecs: PerTrack<Option<Codec>>,
+    mut samples: PerTrack<Vec<Sample>>,
+    cues: Vec<TimedCue>,
+) -> Result<Bytes, Error> {
+    for TimedCue { pts_ms, cue } in cues.into_iter().filter(|_| codecs.video == Some(Codec::H264)) {
+        if let Some(sample) = samples.video.iter_mut().min_by_key(|it| (it.pts() - ms(pts_ms.cast_signed())).abs()) {
+            sample.data = sei::insert(&sample.data, &sei::write([(MediaTime::ZERO, &cue)])).into();
+        }
+    }
+
     let codecs: Option<Vec<_>> = codecs.video.into_iter().chain(codecs.audio).map(stream_codec).collect();
     let (tracks, mut units) = ([&samples.video, &samples.audio].into_iter(), Vec::new());
     for run in tracks.flat_map(|track| track.chunk_by(|a, b| Arc::ptr_eq(&a.format, &b.format))) {

@@ -1,8 +1,9 @@
 //! Extracts tracks from a segment that has several audio tracks.
 
-use super::{Error, Format, Init, Sample, embedded_audio, fragment, read, remux};
+use super::{Error, Format, Init, Sample, cues, embedded_audio, fragment, read, remux, with_cues};
 use crate::{MediaTime, PerTrack};
 use bytes::Bytes;
+use proto::CaptionLanguage;
 use std::ops::Range;
 
 /// The tracks of a file that is served. Audio is named by its index, and the main track takes the place of one that a segment lacks.
@@ -14,13 +15,14 @@ pub enum Selection {
     Video,
     Audio(u8),
     Muxed(u8),
+    Captions(CaptionLanguage),
 }
 
 impl Selection {
     const fn audio(self) -> Option<u8> {
         match self {
             Self::Stored => Some(0),
-            Self::Video => None,
+            Self::Video | Self::Captions(_) => None,
             Self::Audio(index) | Self::Muxed(index) => Some(index),
         }
     }
@@ -30,8 +32,12 @@ impl Selection {
         matches!(self, Self::Video | Self::Audio(_))
     }
 
-    const fn has_video(self) -> bool {
-        !matches!(self, Self::Audio(_))
+    pub const fn is_captions(self) -> bool {
+        matches!(self, Self::Captions(_))
+    }
+
+    pub const fn has_video(self) -> bool {
+        !matches!(self, Self::Audio(_) | Self::Captions(_))
     }
 
     pub fn formats(self, init: &Init) -> PerTrack<Option<&Format>> {
@@ -61,7 +67,9 @@ impl Selection {
         let samples = self.declared(init, data)?;
         // Sequence numbers only have to increase.
         let number = samples.video.first().or(samples.audio.first()).map_or(0, |sample| sample.dts.millis());
-        fragment(&self.init(init)?, number.cast_unsigned(), &samples, &[])
+        // A player that loads video and audio separately must get each cue once.
+        let cues = if self.has_video() || init.tracks.video.is_none() { cues(data) } else { Vec::new() };
+        with_cues(&cues, fragment(&self.init(init)?, number.cast_unsigned(), &samples, &[])?)
     }
 
     /// MPEG-TS declares formats in-band, so it has deferred audio too, unless that is of another codec.
@@ -69,7 +77,7 @@ impl Selection {
         let (formats, mut samples) = (self.formats(init), self.received(init, data)?);
         let audio = formats.audio.or(samples.audio.first().map(|sample| &*sample.format)).map(|format| format.codec);
         samples.audio.retain(|sample| Some(sample.format.codec) == audio);
-        remux::mux(PerTrack { audio, video: formats.video.map(|format| format.codec) }, &samples)
+        remux::mux(PerTrack { audio, video: formats.video.map(|format| format.codec) }, samples, cues(data))
     }
 
     /// The samples that have the [`Self::formats`].

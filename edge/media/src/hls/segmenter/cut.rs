@@ -124,9 +124,10 @@ impl Draft {
         let starts_next = |sample: &&Sample| match (self.leading_track(), sample.dts - self.start) {
             (TrackKind::Audio, elapsed) => elapsed >= TARGET_DURATION,
             (TrackKind::Video, elapsed) if sample.keyframe && !self.independent => elapsed > MediaTime::ZERO,
-            (TrackKind::Video, elapsed) => {
+            (TrackKind::Video | TrackKind::Data, elapsed) => {
+                let is_splice = sample.keyframe && tracks.cues.has_splice(self.start, sample.dts);
                 (sample.keyframe && elapsed >= SEGMENT_DURATION_MIN)
-                    || (sample.end() > limit && elapsed >= CHANGE_SKEW_MAX)
+                    || ((is_splice || sample.end() > limit) && elapsed >= CHANGE_SKEW_MAX)
             }
         };
         let [audio, video] = TrackKind::ALL.map(|kind| tracks.queues[kind].iter().find(|sample| !self.accepts(sample)));

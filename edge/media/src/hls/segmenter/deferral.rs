@@ -67,7 +67,7 @@ impl Deferral {
 }
 
 /// Silence at whole frames from `template`, wherever the middle of a frame lies in `span`. Adjacent spans thus join without a gap.
-fn silent_frames(template: Option<&Sample>, span: Range<MediaTime>) -> Vec<Sample> {
+pub(crate) fn silent_frames(template: Option<&Sample>, span: Range<MediaTime>) -> Vec<Sample> {
     let first = template.and_then(|template| {
         let dts = template.dts.unwrap_near(span.start, template.duration) - template.duration;
         Some(Sample { dts, data: silence(template)?, ..template.clone() })

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     MediaTime, PerTrack,
     buffer::cached_gop_ms,
-    format::cmaf::{self, Init},
+    format::cmaf::{self, Init, TimedCue},
     hls::{
         Event, PART_DURATION_MIN, TARGET_DURATION, Window,
         event::{Header, Part},
@@ -125,8 +125,8 @@ impl Output {
             } else {
                 let timestamp = self.position - tracks.offset;
                 let header = self.open.is_none().then(|| self.next_header(&draft, timestamp, clock)).transpose();
-                let samples = draft.take(cut, tracks);
-                let part = header.and_then(|header| self.part(&draft, header, cut, samples));
+                let (samples, cues) = (draft.take(cut, tracks), tracks.cues.take(self.position..cut.end));
+                let part = header.and_then(|header| self.part(&draft, header, cut, samples, &cues));
                 // The limits on samples keep them within what MP4 can express.
                 debug_assert!(part.is_ok(), "{part:?}");
                 self.position = cut.end;
@@ -202,6 +202,7 @@ impl Output {
         header: Option<Header>,
         cut: Cut,
         mut samples: Samples,
+        cues: &[TimedCue],
     ) -> Result<Event, cmaf::Error> {
         self.segment_has_video &= header.is_none();
         // FFmpeg reads only the first initialization section, and needs parameter sets in whichever segment it starts with.
@@ -212,11 +213,13 @@ impl Output {
         }
         let init = &header.as_ref().or(self.header.as_ref()).ok_or(cmaf::Error::Invalid("no tracks"))?.init;
         let (audio, embedded) = self.deferral.arrange(init, self.position..cut.end, samples.audio)?;
+        let independent = samples.video.first().map_or(init.tracks.video.is_none(), |sample| sample.keyframe);
+        let fragment = cmaf::fragment(init, self.next_part, &PerTrack { audio, video: samples.video }, &embedded)?;
         let part = Part {
             number: self.next_part,
             duration: cut.end - self.position,
-            independent: samples.video.first().map_or(init.tracks.video.is_none(), |sample| sample.keyframe),
-            data: cmaf::fragment(init, self.next_part, &PerTrack { audio, video: samples.video }, &embedded)?,
+            independent,
+            data: cmaf::with_cues(cues, fragment)?,
         };
         if let Some(header) = &header {
             (self.first_epoch, self.end_unix_ms) = (Some(header.first_epoch), Some(header.unix_ms));

@@ -164,6 +164,7 @@ impl RenditionSegmenter {
         let independent = video.first().is_some_and(|sample| sample.keyframe);
         let embedded = cmaf::copy_embedded(&original.data)?;
         let data = cmaf::fragment(init, original.number, &PerTrack { audio: of_parent.audio, video }, &embedded)?;
+        let data = cmaf::with_cues(&cmaf::cues(&original.data), data)?;
         let is_open = window.open.as_ref().is_some_and(|open| open.header.sequence == entry.header.sequence);
         let last = !is_open && index + 1 == entry.parts.len();
         Ok(Some(Event::Part { header, part: Part { independent, data, ..original.clone() }, last }))

@@ -3,7 +3,7 @@
 //! A video frame lasts until the next one. Audio is timed by its sample count: if that falls behind the timestamps, silence is inserted, and if it
 //! runs ahead, video is delayed to match. No frame is dropped for either. Further audio tracks follow that timeline, and lose a frame if they run ahead of it.
 
-use super::{audio::silence, whole_ms};
+use super::{audio::silence, cues::Cues, whole_ms};
 use crate::{
     MediaTime, PerTrack, TrackId, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN,
 };
@@ -38,6 +38,7 @@ pub(super) struct Tracks {
     pub(super) audio_start: Option<MediaTime>,
     /// The audio tracks after the main one, by index.
     pub(super) further: BTreeMap<u8, Further>,
+    pub(super) cues: Cues,
     newest: MediaTime,
     audio: Option<Audio>,
     video: Option<Video>,
@@ -75,6 +76,10 @@ struct Video {
 }
 
 impl Tracks {
+    pub(super) fn new(cues: Cues) -> Self {
+        Self { cues, ..Self::default() }
+    }
+
     /// Starts both tracks at `position`. If one begins later, silence or its first frame covers the difference.
     ///
     /// With B-frames, video is presented later than it is decoded. Audio that begins with that presentation needs silence only if it
@@ -122,6 +127,7 @@ impl Tracks {
         if std::mem::take(&mut self.finished) && sample.dts + self.offset - position >= GAP_MIN {
             self.rebase(sample.dts, position);
         }
+        self.cues.place(self.offset);
         let dts = (sample.dts + self.offset).max(MediaTime::ZERO);
         if sample.format.kind() == TrackKind::Audio {
             self.push_audio(Sample { dts, ..sample });

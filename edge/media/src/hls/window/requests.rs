@@ -8,6 +8,7 @@ use crate::{
         event::Part,
         layout::Unit,
         name::{GAP, Kind},
+        webvtt,
     },
 };
 use bytes::Bytes;
@@ -72,23 +73,14 @@ impl Window {
         let Name { kind, run, number } = *name;
         let units = |whole_gops| self.units(whole_gops).into_iter().filter(move |unit| unit.first.header.run == run);
         let container = if matches!(kind, Kind::TsSegment | Kind::TsGop) { Container::Ts } else { Container::Fmp4 };
-        let assemble = |entry: &Entry, parts: &mut dyn Iterator<Item = &Part>| {
-            let init = entry.header.init.clone();
-            if tracks.is_empty(&init) || (container == Container::Ts && !tracks.fits_mpegts(&init)) {
-                return Found::Absent;
-            }
-            Found::Assemble(Assembly {
-                fragments: parts.map(|part| part.data.clone()).collect(),
-                init,
-                container,
-                tracks,
-            })
-        };
+        let assemble =
+            |entry: &Entry, parts: &mut dyn Iterator<Item = &Part>| self.assemble(entry, parts, container, tracks);
         let stored = |entry: &Entry, data: &Bytes, parts: &[Part]| {
             if tracks == Selection::Stored { Found::Ready(data.clone()) } else { assemble(entry, &mut parts.iter()) }
         };
         let mut of_run = self.entries().rev().filter(|entry| entry.header.run == run);
         let found = match kind {
+            _ if (run, number) == GAP && tracks.is_captions() => Some(Found::Ready(webvtt::file([]).into())),
             // Chromium and FFmpeg load gaps, and Chromium fails on an error. These are padding, which parsers skip.
             Kind::Segment | Kind::Gop if (run, number) == GAP => Some(Found::Ready(Bytes::from_static(FREE_BOX))),
             Kind::TsSegment | Kind::TsGop if (run, number) == GAP => {
@@ -126,6 +118,23 @@ impl Window {
             }
         };
         found.unwrap_or_else(|| if self.expects(name) { Found::Pending } else { Found::Absent })
+    }
+
+    fn assemble(
+        &self,
+        entry: &Entry,
+        parts: &mut dyn Iterator<Item = &Part>,
+        container: Container,
+        tracks: Selection,
+    ) -> Found {
+        if let Selection::Captions(language) = tracks {
+            return self.subtitles(language, container, &Vec::from_iter(parts.map(|part| part.number)));
+        }
+        let init = entry.header.init.clone();
+        if tracks.is_empty(&init) || (container == Container::Ts && !tracks.fits_mpegts(&init)) {
+            return Found::Absent;
+        }
+        Found::Assemble(Assembly { fragments: parts.map(|part| part.data.clone()).collect(), init, container, tracks })
     }
 
     /// A successor does not take over the hinted name: a cache may hold a part that its predecessor served under it.

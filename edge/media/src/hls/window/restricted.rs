@@ -8,6 +8,7 @@ impl Window {
     pub fn has_media_before(&self, from_ms: u64) -> bool {
         self.entries().any(|entry| entry.header.received_ms < from_ms)
             || (!self.expired_keyframe.is_empty() && self.expired_keyframe_ms < from_ms)
+            || self.index.cues.iter().any(|cue| cue.received_ms < from_ms)
             || self.renditions.values().any(|window| window.has_media_before(from_ms))
     }
 
@@ -28,6 +29,7 @@ impl Window {
         let is_kept = |entry: &Entry| entry.header.sequence >= first_sequence && entry.header.received_ms >= from_ms;
         self.first_permitted = Some(first_sequence).filter(|first| *first > 0);
         self.complete.retain(is_kept);
+        self.index.cues.retain(|cue| cue.received_ms >= from_ms);
         self.open.take_if(|entry| !is_kept(entry));
         self.ended &= !self.complete.is_empty();
         if self.expired_keyframe_ms < from_ms {

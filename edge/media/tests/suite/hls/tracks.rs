@@ -49,7 +49,7 @@ fn each_language_plays_alone_and_with_every_rendition() {
     let presentation = Presentation::new(packager.window.init());
     let selected = ["de-CH", "2", "fr", "9"].map(|text| presentation.select(AudioRequest::parse(text)));
     assert_eq!(selected, [1, 2, 0, 0].map(Selection::Muxed));
-    let list = packager.multivariant(OPTIONS.layout, Choice { video: None, tracks: presentation.select(None) });
+    let list = packager.multivariant(OPTIONS.layout, Choice { tracks: presentation.select(None), ..Choice::default() });
     assert!(list.variants.iter().map(|(_, uri)| uri).eq(["v.m3u8", "144p.v.m3u8"]));
     let expected =
         r#"TYPE=AUDIO,GROUP-ID="audio",NAME="de",LANGUAGE="de",DEFAULT=NO,AUTOSELECT=YES,CHANNELS="2",URI="a1.m3u8""#;
@@ -126,4 +126,21 @@ fn video_that_pauses_while_audio_is_awaited_is_written() {
     packager.push(video(0..2_000, &[40], 50));
     packager.idle();
     assert_eq!(packager.durations(), [2_000]);
+}
+
+#[test]
+fn a_language_keeps_its_region() {
+    let [portugal, brazil] = [(0, "pt-PT"), (1, "pt-BR")].map(|(index, tag)| {
+        let all = frames(audio(0..3_000, 48_000), TrackId::audio(index)).into_iter();
+        Vec::from_iter(all.map(|frame| frame.with_format(|track| track.language = Language::parse(tag))))
+    });
+    let packager = Packager::record_tracks(&[
+        (&frames(video(0..3_000, &[40], 50), TrackId::VIDEO), 0),
+        (&portugal, 0),
+        (&brazil, 0),
+    ]);
+    let stored = cmaf::Init::parse(packager.recording[0].init.data.clone()).unwrap();
+    assert!(stored.audio().map(|(_, format)| format.language).eq(["pt-PT", "pt-BR"].map(Language::parse)));
+    let selected = ["pt-BR", "pt-PT", "pt"].map(|tag| Presentation::new([&stored]).select(AudioRequest::parse(tag)));
+    assert_eq!(selected, [1, 0, 0].map(Selection::Muxed));
 }
