@@ -79,6 +79,7 @@ nav:
       - RTMP: rtmp.md
       - SRT: srt.md
       - HLS and HTTP-FLV: hls.md
+      - Captions and metadata: captions.md
       - What encoders may send: encoders.md
   - Test results:
       - What was tested: tested.md

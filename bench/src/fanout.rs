@@ -1,5 +1,6 @@
 //! What WHEP viewers cost an edge and get from it. `bench/README.md` describes each method.
 
+mod cues;
 mod latency;
 mod limit;
 mod peers;
@@ -30,6 +31,8 @@ pub enum Part {
     Limit,
     /// Encoder to screen in Chromium, beside MediaMTX.
     Latency,
+    /// CPU per viewer with five cues a second, and without.
+    Cues,
 }
 
 /// `baseline` is another edge-gateway for [`Part::Peers`] and [`Part::Slices`].
@@ -39,6 +42,7 @@ pub async fn run(part: Part, baseline: Option<&Path>) -> anyhow::Result<Report> 
         Part::Slices => Box::pin(peers::run(&peers::EIGHT_SLICES, baseline)).await,
         Part::Scale => Box::pin(scale::run()).await,
         Part::Limit => Box::pin(limit::run()).await,
+        Part::Cues => Box::pin(cues::run()).await,
         Part::Latency => Box::pin(latency::run()).await,
     }
 }

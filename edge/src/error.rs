@@ -11,6 +11,7 @@ use kit::problem::Problem;
 /// Seconds after which to try again when a stream was not live, or a node, Redis or control-api unavailable; and when an edge was about to end.
 const RETRY_SECONDS: u64 = 2;
 const LEAVING_RETRY_SECONDS: u64 = 1;
+const CUE_RETRY_SECONDS: u64 = 1;
 /// Seconds after which to try again when a publisher holds the stream and control-api did not say.
 pub const BUSY_RETRY_SECONDS: u64 = 3;
 
@@ -92,6 +93,14 @@ kit::problems! {
         StreamBusy { retry_after: u64 } = CONFLICT "stream-busy" "Stream is being published",
         #[error("too many requests from this address")]
         RateLimited { retry_after: u64 } = TOO_MANY_REQUESTS "rate-limited" "Too many requests",
+        #[error("a cue's `data` may have at most {limit} bytes of UTF-8")]
+        CueTooLarge { limit: usize } = PAYLOAD_TOO_LARGE "cue-too-large" "Cue too large",
+        #[error("a stream takes at most {limit} cues a second")]
+        CueRateLimited { limit: u64 } = TOO_MANY_REQUESTS "cue-rate-limited" "Too many cues",
+        #[error("the stream cannot carry cues: {reason}")]
+        CuesUnsupported { reason: &'static str } = CONFLICT "cues-unsupported" "Cues not supported",
+        #[error("the stream's video has paused, so the cue was not sent")]
+        CueTimeout = CONFLICT "cue-timeout" "No frame for the cue",
         #[error("the session does not exist or has ended")]
         SessionNotFound = NOT_FOUND "session-not-found" "No such session",
         #[error("no playlist names this segment, or it is gone")]
@@ -137,6 +146,7 @@ impl ApiError {
     pub const fn retry_after(&self) -> Option<u64> {
         match self {
             Self::StreamBusy { retry_after } | Self::RateLimited { retry_after } => Some(*retry_after),
+            Self::CueRateLimited { .. } | Self::CueTimeout => Some(CUE_RETRY_SECONDS),
             Self::Leaving => Some(LEAVING_RETRY_SECONDS),
             Self::StreamNotLive | Self::NodeUnavailable | Self::UpstreamRefused | Self::Unavailable { .. } => {
                 Some(RETRY_SECONDS)
@@ -216,6 +226,10 @@ mod tests {
                 Self::StreamNotLive,
                 Self::StreamBusy { retry_after: 1 },
                 Self::RateLimited { retry_after: 1 },
+                Self::CueTooLarge { limit: 1 },
+                Self::CueRateLimited { limit: 1 },
+                Self::CuesUnsupported { reason: "it has no video" },
+                Self::CueTimeout,
                 Self::SessionNotFound,
                 Self::SegmentNotFound,
                 Self::ThumbnailAbsent,

@@ -3,6 +3,7 @@
 //! Handlers read a request, make one call to [`Services`], and answer. Signalling paths stand twice, with and without `/rtc`, for proxies that strip it.
 
 mod control;
+mod cues;
 mod file;
 mod files;
 mod health;
@@ -81,7 +82,7 @@ pub(crate) const MONITORED_ROUTES: [(&str, &str); 4] = [
     ("DELETE", "session"),
     (
         "GET",
-        "hls-playlist hls-segment http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4",
+        "hls-playlist hls-segment http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4 recording-captions",
     ),
 ];
 
@@ -120,6 +121,7 @@ fn table(config: &mut ServiceConfig) {
     config
         .service(resource(format!("{}/{{session}}", proto::internal::MOVE_PATH)).name("move").to(control::move_stream));
     config.service(resource(crate::upstream::STAND_IN_PATH).name("stand-in").to(peers::stand_in));
+    config.service(resource(format!("{}/{{session}}", cues::PEER_PATH)).name("cues-peer").to(cues::forwarded));
     config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
@@ -135,6 +137,9 @@ fn signalling_routes(config: &mut ServiceConfig) {
     );
     config.service(
         read(endpoint("/whep/{stream}", "whep"), signalling::is_whep).route(post(Role::Play, signalling::post)),
+    );
+    config.service(
+        takes(resource("/cues/{stream}").name("cues"), "POST, OPTIONS", &[]).route(web::post().to(cues::post)),
     );
     let session = takes(resource("/sessions/{handle}").name("session"), "GET, HEAD, PATCH, DELETE, OPTIONS", &[PATCH]);
     let session = session.route(web::patch().to(signalling::patch)).route(web::delete().to(signalling::delete));
@@ -160,6 +165,10 @@ fn recording_routes(config: &mut ServiceConfig) {
     config.service(read(fetched("/{stream}/timeline.jpg", "recording-picture"), recordings::timeline::picture));
     config.service(read(fetched("/{stream}/timeline.mp4", "recording-mp4"), recordings::timeline::mp4));
     config.service(read(fetched("/{stream}/{recording}.m3u8", "recording-playlist"), recordings::playlist));
+    let captions = |path| fetched(path, "recording-captions");
+    config.service(read(captions("/{stream}/timeline/captions.json"), recordings::timeline::captions));
+    config.service(read(captions("/{stream}/{recording}/captions.json"), recordings::captions::json));
+    config.service(read(captions("/{stream}/{recording}/captions.vtt"), recordings::captions::download));
     config.service(read(fetched("/{stream}/{recording}/{segment}", "recording-segment"), recordings::segment));
     config.service(read(fetched("/{stream}/{recording}.jpg", "recording-picture"), recordings::picture));
     config.service(read(fetched("/{stream}/{recording}.mp4", "recording-mp4"), recordings::mp4));

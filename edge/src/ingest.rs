@@ -3,6 +3,7 @@
 
 mod audio;
 mod conversion;
+mod cues;
 mod flv;
 mod paced;
 mod publishing;
@@ -21,6 +22,7 @@ use crate::{
 };
 use audio::AudioTrack;
 use conversion::Conversion;
+use cues::Cues;
 use media::{
     Cataloger, Demuxed, EncoderLadder, Fault, Frame, MediaTime, Pacer, PerTrack, SkewDetector, StillFiller, Throttle,
     Timeline, Track, TrackId, TrackKind, Transport, codec::Codec, format::normalize::Normalizer,
@@ -48,6 +50,7 @@ pub(crate) struct Ingest {
     stills: Box<StillFiller>,
     audio: BTreeMap<TrackId, AudioTrack>,
     cataloger: Cataloger,
+    cues: Box<Cues>,
     ladder: EncoderLadder,
     timeline: Timeline,
     throttle: Throttle,
@@ -88,6 +91,7 @@ impl Ingest {
             stills: Box::default(),
             audio: BTreeMap::new(),
             cataloger: Cataloger::default(),
+            cues: Box::default(),
             ladder: EncoderLadder::default(),
             timeline: Timeline::new(Transport::Rtmp),
             throttle: Throttle::default(),
@@ -134,7 +138,7 @@ impl Ingest {
         let (now, is_delayed) = (self.started.elapsed(), self.conversion.lag() > CONVERSION_LAG_MAX);
         let (paced, mut due) = (std::iter::from_fn(|| self.pacer.as_mut()?.pop(now)), Vec::new());
         self.ready.drain(..).chain(paced).for_each(|frame| self.stills.push(now, frame, is_delayed, &mut due));
-        frames.extend(due.into_iter().map(|frame| self.cataloger.attach(frame)));
+        due.into_iter().for_each(|frame| self.cues.interleave(self.cataloger.attach(frame), &self.session, frames));
         if now >= self.reported_at + REPORT_INTERVAL && !frames.is_empty() {
             self.reported_at = now;
             self.report_tracks();
@@ -162,7 +166,8 @@ impl Ingest {
                 Demuxed::Frame(frame) => {
                     self.session.activity.media_received();
                     self.session.probe.with(|inspector, now| inspector.push(now, &frame));
-                    let frame = self.timeline.place(self.started.elapsed(), frame);
+                    let (sent_pts, frame) = (frame.pts, self.timeline.place(self.started.elapsed(), frame));
+                    self.cues.scheduler.place(&frame, sent_pts);
                     if !self.undecided.0.is_empty() || (is_optional(&frame) && self.awaits_policy()) {
                         self.undecided.1 += size_of::<Frame>() + frame.data().len();
                         self.undecided.0.push(frame);
@@ -170,6 +175,7 @@ impl Ingest {
                         self.route(frame);
                     }
                 }
+                Demuxed::Cue(cue, pts) => self.metrics.cue(cue.kind, self.cues.push(self.started.elapsed(), cue, pts)),
                 Demuxed::Metadata(_) => drop(self.cataloger.push(item)),
                 Demuxed::Unusable(frame) => {
                     self.session.activity.media_received();
@@ -221,6 +227,7 @@ impl Ingest {
     fn is_carried(&mut self, track: &Track) -> bool {
         match track.id.kind {
             TrackKind::Audio => self.audio.entry(track.id).or_default().is_carried(track),
+            TrackKind::Data => true,
             TrackKind::Video => {
                 track.codec.is_universal() || (track.codec.is_carried() && self.conversion.keeps_original)
             }

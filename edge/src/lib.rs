@@ -12,6 +12,7 @@ mod buffer;
 mod chunk_stream;
 pub mod cluster;
 pub mod config;
+mod cues;
 pub mod error;
 mod ffmpeg;
 mod hls;

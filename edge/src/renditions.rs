@@ -148,7 +148,7 @@ impl Renditions {
     pub(crate) fn serve(stream: &Stream, track: Track) -> Option<Feed> {
         let renditions = stream.find::<Self>()?;
         let derived = renditions.derived.lock().upgrade()?;
-        let feed = if track == Track::H264 { derived.h264_feed() } else { derived.renditions_feed() };
+        let feed = if track == Track::H264 { derived.h264_feed() } else { derived.renditions_feed(stream.id()) };
         renditions.demand_changed.notify_one();
         Some(feed)
     }

@@ -4,6 +4,7 @@
 //! ([`hls`]). Each stream's actor has the stream's sessions, and decides when they end. This table is the index for packets and cluster
 //! events, which name only a session id.
 
+pub(crate) mod cues;
 mod hls;
 mod outbox;
 mod probe;

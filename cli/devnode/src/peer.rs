@@ -86,7 +86,7 @@ impl Peer {
     pub(crate) fn write(&mut self, frame: &Frame) -> Result<(), RtcError> {
         let (mid, codec, frequency) = match frame.kind() {
             TrackKind::Audio => (self.audio, Codec::Opus, Frequency::FORTY_EIGHT_KHZ),
-            TrackKind::Video => (self.video, Codec::H264, Frequency::NINETY_KHZ),
+            TrackKind::Video | TrackKind::Data => (self.video, Codec::H264, Frequency::NINETY_KHZ),
         };
         let Some(mid) = mid else { return Ok(()) };
         let Some(writer) = self.rtc.writer(mid) else { return Ok(()) };
@@ -119,7 +119,7 @@ pub(crate) fn frame_of(peer: &Peer, data: &MediaData) -> Option<Frame> {
         return None;
     };
     let keyframe = match track {
-        TrackKind::Audio => false,
+        TrackKind::Audio | TrackKind::Data => false,
         TrackKind::Video => is_idr(annex_b_units(&data.data))?,
     };
     Some(frame::from_rtp(track, data.time.numer(), keyframe, Arc::clone(&data.data)))

@@ -138,6 +138,12 @@ impl Supervisor {
         Ok(end(child, Order::Stop).await)
     }
 
+    /// Sets an environment variable for a child's next start.
+    pub fn set_env(&mut self, name: &str, variable: &str, value: &str) -> Result<(), ChildError> {
+        self.find(name)?.spec.env.push((variable.into(), value.into()));
+        Ok(())
+    }
+
     /// Restarts a child that has exited, and waits until it is ready.
     pub async fn start_again(&mut self, name: &str) -> Result<(), ChildError> {
         let report = self.report.clone();

@@ -78,6 +78,11 @@ impl Cursor {
         self.next > Some(position)
     }
 
+    /// The position of the frame that it took last.
+    pub fn position(&self) -> Option<u64> {
+        self.next?.checked_sub(1)
+    }
+
     /// Continues at `position`, which need not be an entry point.
     pub const fn seek(&mut self, position: u64) {
         self.next = Some(position);
@@ -154,6 +159,7 @@ impl<P: Payload> Buffer<P> {
             // A keyframe can arrive in several parts.
             TrackKind::Video => frame.keyframe && keyframe.is_none_or(|keyframe| keyframe.dts != frame.dts),
             TrackKind::Audio => keyframe.is_none() || !self.has_video(),
+            TrackKind::Data => false,
         };
         if is_entry_point {
             let received_ms = self.date_entry_point();

@@ -39,7 +39,7 @@ impl Cataloger {
                 self.update(&track);
             }
             Demuxed::Metadata(metadata) => self.edit().metadata = Some(metadata),
-            Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => {}
+            Demuxed::Cue(..) | Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => {}
         }
         None
     }

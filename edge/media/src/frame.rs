@@ -9,6 +9,7 @@ use crate::{
         nal::Syntax,
         vp9,
     },
+    cue::Cue,
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -152,6 +153,8 @@ pub enum Demuxed {
     /// A track, before its next frame.
     Track(Track),
     Frame(Frame),
+    /// A publisher's cue, and when it is due on the clock of the frames. `None` means at once.
+    Cue(Cue, Option<MediaTime>),
     /// See [`Catalog::metadata`].
     Metadata(Bytes),
     /// A frame that cannot be decoded, because it is damaged or its configuration is missing.

@@ -131,7 +131,7 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
     warnings.extend(inspector.stopped_track().map(|track| {
         let message = match track {
             TrackKind::Audio => "The encoder has stopped sending audio, while its video continues.",
-            TrackKind::Video => "The encoder has stopped sending video, while its audio continues.",
+            TrackKind::Video | TrackKind::Data => "The encoder has stopped sending video, while its audio continues.",
         };
         Code::TrackStopped.warning(Severity::Warning, message)
     }));

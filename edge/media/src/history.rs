@@ -10,15 +10,21 @@ const CATCH_UP_SPEED: i64 = 16;
 #[derive(Debug)]
 pub struct History {
     buffer: Buffer,
+    cues_after: Option<MediaTime>,
 }
 
 impl History {
     pub fn new(share: Share) -> Self {
-        Self { buffer: Buffer::new(share) }
+        Self { buffer: Buffer::new(share), cues_after: None }
     }
 
     pub fn push(&mut self, frame: Frame) {
         self.buffer.push(frame);
+    }
+
+    /// Leaves the cues up to `time` out of replays, because viewers got them from another encoder.
+    pub const fn skip_cues(&mut self, time: Option<MediaTime>) {
+        self.cues_after = time;
     }
 
     /// The newest timestamp.
@@ -48,12 +54,17 @@ impl History {
         };
         let retime = |frame: &Frame| match frame.kind() {
             TrackKind::Audio => (frame.dts >= start).then(|| frame.clone()),
+            TrackKind::Data => None,
             TrackKind::Video => Some(Frame { dts: hurry(frame.dts), pts: hurry(frame.pts), ..frame.clone() }),
         };
         self.frames_from(keyframe).filter_map(retime).collect()
     }
 
     fn frames_from(&self, entry_point: Option<(u64, &Frame)>) -> impl Iterator<Item = &Frame> {
-        entry_point.map(|(position, _)| position).into_iter().flat_map(|position| self.buffer.frames_from(position))
+        let frames = entry_point
+            .map(|(position, _)| position)
+            .into_iter()
+            .flat_map(|position| self.buffer.frames_from(position));
+        frames.filter(|frame| frame.kind() != TrackKind::Data || Some(frame.dts) > self.cues_after)
     }
 }

@@ -213,7 +213,7 @@ impl Inspector {
                 self.frame(now, track, Codec::Opus, timestamp / 48, payload.len(), payload);
                 self.audio_config = AudioConfig::from_opus(payload);
             }
-            TrackKind::Video => {
+            TrackKind::Video | TrackKind::Data => {
                 self.frame(now, track, Codec::H264, timestamp / 90, payload.len(), payload);
                 rtp::h264_units(payload).for_each(|nal| self.nal(nal));
             }
@@ -261,7 +261,7 @@ impl Inspector {
         self.stalls.frame(now, Duration::from_millis(expected));
         let track = match kind {
             TrackKind::Audio => &mut self.audio,
-            TrackKind::Video => {
+            TrackKind::Video | TrackKind::Data => {
                 self.gop.frame(timestamp);
                 &mut self.video
             }

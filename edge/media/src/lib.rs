@@ -14,6 +14,7 @@
 mod buffer;
 mod cataloger;
 pub mod codec;
+pub mod cue;
 mod encoder_ladder;
 pub mod format;
 mod frame;

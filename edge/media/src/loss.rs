@@ -79,7 +79,7 @@ impl Packaged {
             fingerprint: fingerprint(&data),
             is_filler: match format.kind() {
                 TrackKind::Audio => hls::silent_frame(&format, &data).is_some_and(|silent| silent == data),
-                TrackKind::Video => {
+                TrackKind::Video | TrackKind::Data => {
                     duration < REPLAYED_DURATION_MAX || (format.codec == Codec::H264 && h264::is_repeat(&data))
                 }
             },

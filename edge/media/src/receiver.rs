@@ -2,6 +2,7 @@
 
 use crate::{
     Buffer, Cataloger, Demuxed, Frame, MediaTime, Sample, Timeline, TrackId, Transport,
+    cue::Arrivals,
     splice::{Mapping, Playout, ROUNDING, Splicer},
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -24,6 +25,7 @@ pub struct Receiver {
     /// Removes discontinuities within one connection, which outlives a reconnect of the encoder.
     timeline: Timeline,
     cataloger: Cataloger,
+    cues: Arrivals,
     splicer: Option<Splicer<Sample>>,
     mapping: Mapping,
     /// Up to these timestamps, the connection repeats the previous one.
@@ -55,6 +57,7 @@ impl Receiver {
     pub fn switch_source(&mut self) {
         self.timeline = Timeline::new(Transport::Rtmp);
         self.cataloger.switch_source();
+        self.cues.switch_source();
         self.splicer = self.written_at.map(|_| Splicer::new(Playout::Buffered, true));
         (self.replay_until, self.first_frame_at) = (None, None);
     }
@@ -77,12 +80,16 @@ impl Receiver {
         if std::mem::take(&mut self.is_interrupted) {
             self.append_source();
         }
-        let timestamp = frame.dts.wrapping_ticks(1_000);
+        if frame.track == TrackId::CUES {
+            return self.cues.push(&frame);
+        }
+        let (sent_pts, timestamp) = (frame.pts, frame.dts.wrapping_ticks(1_000));
         if self.splicer.is_none() && self.received > Some(timestamp) && repeats_keyframe(&frame, buffer) {
             (self.timeline, self.splicer) =
                 (Timeline::new(Transport::Rtmp), Some(Splicer::new(Playout::Buffered, true)));
         }
         let frame = self.cataloger.attach(self.timeline.place(now, frame));
+        self.cues.place(&frame, frame.pts - sent_pts);
         self.first_frame_at.get_or_insert(now);
         if frame.track == TrackId::VIDEO {
             self.received = Some(timestamp);
@@ -137,6 +144,7 @@ impl Receiver {
             self.dropped.duplicate += 1;
         } else {
             self.written_at = Some(now);
+            self.cues.write(&frame, dts, self.repeated.get(&frame.track).copied(), buffer);
             buffer.append(frame.at(dts));
         }
     }

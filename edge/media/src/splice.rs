@@ -158,7 +158,9 @@ impl<P: Payload + Clone> Splicer<P> {
             _ if !settled => return None,
             (Playout::Buffered, _) => Mapping::shift(self.append(buffer, track)?),
             (Playout::RealTime, TrackKind::Audio) => self.skip_late_audio(buffer.newest(track)?, live, estimate)?,
-            (Playout::RealTime, TrackKind::Video) => self.fast_forward(buffer.newest(track)?, arrivals, estimate)?,
+            (Playout::RealTime, TrackKind::Video | TrackKind::Data) => {
+                self.fast_forward(buffer.newest(track)?, arrivals, estimate)?
+            }
         };
         Some(self.finish(mapping, None))
     }

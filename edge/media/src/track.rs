@@ -1,8 +1,6 @@
 //! The tracks of a stream.
 
-mod language;
-
-pub use language::Language;
+pub use proto::Language;
 
 use crate::codec::Codec;
 use bytes::Bytes;
@@ -17,15 +15,18 @@ const FIRST_LAYER: u8 = 32;
 pub enum TrackKind {
     Audio,
     Video,
+    /// [Cues](crate::cue). They are sparse, and have the clock of the video.
+    Data,
 }
 
 impl TrackKind {
+    /// The continuous kinds.
     pub const ALL: [Self; 2] = [Self::Audio, Self::Video];
 
     pub const fn other(self) -> Self {
         match self {
             Self::Audio => Self::Video,
-            Self::Video => Self::Audio,
+            Self::Video | Self::Data => Self::Audio,
         }
     }
 
@@ -33,12 +34,12 @@ impl TrackKind {
     pub const fn clock_rate(self) -> u32 {
         match self {
             Self::Audio => 48_000,
-            Self::Video => 90_000,
+            Self::Video | Self::Data => 90_000,
         }
     }
 }
 
-/// One value per kind of track, indexed by [`TrackKind`].
+/// One value per continuous kind of track, indexed by [`TrackKind`]. Data shares that of the video.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PerTrack<T> {
     pub audio: T,
@@ -62,7 +63,7 @@ impl<T> Index<TrackKind> for PerTrack<T> {
     fn index(&self, track: TrackKind) -> &T {
         match track {
             TrackKind::Audio => &self.audio,
-            TrackKind::Video => &self.video,
+            TrackKind::Video | TrackKind::Data => &self.video,
         }
     }
 }
@@ -71,7 +72,7 @@ impl<T> IndexMut<TrackKind> for PerTrack<T> {
     fn index_mut(&mut self, track: TrackKind) -> &mut T {
         match track {
             TrackKind::Audio => &mut self.audio,
-            TrackKind::Video => &mut self.video,
+            TrackKind::Video | TrackKind::Data => &mut self.video,
         }
     }
 }
@@ -87,6 +88,7 @@ pub struct TrackId {
 impl TrackId {
     pub const AUDIO: Self = Self::audio(0);
     pub const VIDEO: Self = Self::video(0);
+    pub const CUES: Self = Self { kind: TrackKind::Data, index: 0 };
     /// How many tracks of a publisher are carried.
     pub const PUBLISHED_MAX: PerTrack<u8> = PerTrack { audio: 8, video: 6 };
 
@@ -117,12 +119,12 @@ impl TrackId {
     }
 
     pub const fn is_main(self) -> bool {
-        self.index == 0
+        self.index == 0 && !matches!(self.kind, TrackKind::Data)
     }
 
-    /// Whether it is one of the tracks that ingest takes from a publisher.
+    /// Whether it is one of the audio and video tracks that ingest takes from a publisher.
     pub fn is_published(self) -> bool {
-        self.index < Self::PUBLISHED_MAX[self.kind]
+        self.kind != TrackKind::Data && self.index < Self::PUBLISHED_MAX[self.kind]
     }
 }
 

@@ -155,6 +155,26 @@ impl Admission {
         Ok(Admitted { credential, taken, placement: None, bounds })
     }
 
+    /// Decides whether a client may post a cue. A single-use token is not taken. If a session has taken it, that is returned.
+    pub(crate) async fn cue(&self, ask: Ask<'_>) -> Result<Option<SessionId>, ApiError> {
+        let claimed = if self.is_open() { Ok(None) } else { self.claimed(Role::Publish, ask).await.map(Some) };
+        let lookup = claimed.iter().flatten().map(|claimed| match claimed {
+            Claimed::Key { hash } => Cmd::get(&keys::stream_key(hash)),
+            Claimed::Token(claims) => Cmd::get(&keys::token(&claims.jti)),
+        });
+        // One address may caption many streams, each of which has its own limit.
+        let replies = self.ask_for_viewer("cue", ask.client, claimed.is_ok(), lookup.collect()).await?;
+        let reply = replies.as_ref().and_then(|replies| replies.first());
+        match claimed? {
+            None => Ok(None),
+            Some(Claimed::Key { hash }) => self.check_key(&hash, ask.stream, reply).await.map(|()| None),
+            Some(Claimed::Token(claims)) => {
+                self.check_token(&claims, reply).await?;
+                Ok(reply.and_then(Reply::text).and_then(|holder| holder.parse().ok()))
+            }
+        }
+    }
+
     /// What the credential says by itself.
     async fn claimed(&self, role: Role, ask: Ask<'_>) -> Result<Claimed, ApiError> {
         let text = ask.credential.ok_or(ApiError::TokenMissing)?;

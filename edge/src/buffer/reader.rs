@@ -3,7 +3,7 @@
 use super::SharedBuffer;
 use crate::metrics::{DropReason, MediaMetrics, Metrics};
 use kit::metrics::IntCounter;
-use media::{Buffer, Catalog, Cursor, Frame, MediaTime, Selection, Selector, TrackKind};
+use media::{Buffer, Catalog, Cursor, Frame, MediaTime, Selection, Selector, TrackId, TrackKind};
 use proto::SessionId;
 use std::{sync::Arc, time::Duration};
 
@@ -21,6 +21,8 @@ pub(crate) struct Reader {
     buffer: Arc<SharedBuffer>,
     cursor: Cursor,
     selector: Selector,
+    /// If it reads cues: the position from which it has not had them.
+    cues_from: Option<u64>,
     metrics: MediaMetrics,
     skips: IntCounter,
 }
@@ -28,7 +30,12 @@ pub(crate) struct Reader {
 impl Reader {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, selection: Selection, metrics: &Metrics) -> Self {
         let (cursor, skips, metrics) = (buffer.read(Buffer::cursor), metrics.rtmp.skips.clone(), metrics.media.clone());
-        Self { buffer, cursor, selector: Selector::new(selection), metrics, skips }
+        Self { buffer, cursor, selector: Selector::new(selection), cues_from: None, metrics, skips }
+    }
+
+    /// Adds cues to the selection. Where the reader starts or skips, it first gets the earlier ones that are still buffered.
+    pub(crate) fn with_cues(self) -> Self {
+        Self { cues_from: Some(0), ..self }
     }
 
     /// See [`Cursor::set_not_before`].
@@ -83,7 +90,14 @@ impl Reader {
             while len < len_max
                 && let Some(frame) = buffer.read(&mut self.cursor)
             {
-                if let Some(frame) = self.selector.select(frame) {
+                if let Some((from, position)) = self.cues_from.as_mut().zip(self.cursor.position()) {
+                    let unread = std::mem::replace(from, position + 1).max(buffer.positions().start)..=position;
+                    let cues = unread.filter_map(|at| buffer.get(at)).filter(|frame| frame.track == TrackId::CUES);
+                    cues.for_each(|cue| take(cue, buffer, &self.cursor));
+                }
+                if frame.track != TrackId::CUES
+                    && let Some(frame) = self.selector.select(frame)
+                {
                     len += size_of::<Frame>() + frame.data().len();
                     take(&frame, buffer, &self.cursor);
                 }

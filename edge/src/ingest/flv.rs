@@ -1,8 +1,11 @@
 //! The messages of an RTMP publisher, or of an RTMP or HTTP-FLV source.
 
-use super::Ingest;
+use super::{Ingest, cues};
 use crate::metrics::DropReason;
-use media::format::flv::{Parser, Tag};
+use media::{
+    Demuxed, MediaTime,
+    format::flv::{Parser, Tag},
+};
 use proto::wire::rtmp::{
     chunk::ChunkError,
     message::{self, DATA_LEN_MAX, kind},
@@ -43,6 +46,10 @@ impl FlvInput {
                 return Err(ChunkError::MessageLen { got, limit: DATA_LEN_MAX });
             }
             kind::DATA | kind::DATA_AMF3 => {
+                if let Some(cue) = cues::from_script(&tag.body) {
+                    ingest.push(Demuxed::Cue(cue, Some(MediaTime::from_millis(tag.timestamp.into()))));
+                    return Ok(());
+                }
                 message::metadata(tag.tag_type, &tag.body).map(|body| Tag::new(kind::DATA, 0, body))
             }
             _ => None,

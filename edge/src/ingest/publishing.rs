@@ -288,6 +288,7 @@ impl Publishing {
     fn stand_in(&mut self, upstream: &Upstream, stand_in: &StandIn, common: Option<MediaTime>) {
         let publish = Publish::from(&stand_in.placement);
         self.stands_in_from = common.or(Some(self.buffer.end()));
+        self.buffer.skip_cues(self.stands_in_from);
         if let Some(common) = common {
             *self.lease.session.redundancy.overlaps.lock() = Some(stand_in.replaces);
             // All of it, because the copy of the HLS window may be behind.

@@ -6,7 +6,7 @@ proto::labels! {
     pub enum DropReason {
         /// The media node cannot carry its codec.
         UnsupportedCodec = "unsupported_codec",
-        /// It is neither media nor metadata, such as a cue point.
+        /// It is not media, metadata or a cue.
         UnsupportedMessage = "unsupported_message",
         /// It is empty, or would crash the media node.
         Malformed = "malformed",
@@ -37,10 +37,16 @@ kit::metrics! {
             "The memory budget of the media buffers. When it is reached, the largest buffers lose their oldest frames."),
         frames_dropped: IntCounterVec("keystone_edge_frames_dropped_total", ["reason"],
             "Frames dropped on the RTMP, HTTP-FLV and restream paths and in the conversion to Opus, by reason."),
+        cues: IntCounterVec("keystone_edge_cues_total", ["kind", "result"],
+            "Cues of this edge's publishers, by kind and by whether they were accepted or refused."),
     }
 }
 
 impl MediaMetrics {
+    pub fn cue(&self, kind: media::cue::CueKind, is_accepted: bool) {
+        self.cues.with_label_values(&[kind.as_str(), if is_accepted { "accepted" } else { "refused" }]).inc();
+    }
+
     pub fn dropped(&self, reason: DropReason, frames: u64) {
         self.frames_dropped.with_label_values(&[reason.as_str()]).inc_by(frames);
     }

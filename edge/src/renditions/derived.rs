@@ -3,11 +3,13 @@
 use crate::{
     buffer::{Reader, SharedBuffer},
     cluster::Cluster,
+    cues::Horizon,
     metrics::DropReason,
     subscription::Feed,
 };
 use futures_util::stream;
-use media::{Frame, H264View, Selection, TrackId, format::wire::Message, rtp::Clock};
+use media::{Frame, H264View, Selection, TrackId, cue::Embedder, format::wire::Message, rtp::Clock};
+use proto::StreamId;
 use std::{
     collections::BTreeMap,
     sync::Arc,
@@ -42,12 +44,21 @@ impl Derived {
         }
     }
 
-    /// [`Track::Renditions`](crate::subscription::Track::Renditions), starting with a status. It ends when this is dropped.
-    pub(super) fn renditions_feed(&self) -> Feed {
-        let mut reader = TimedReader::new(self.reader(Selection::All));
-        reader.frames();
-        let state = (reader, self.webrtc.subscribe(), interval(STATUS_INTERVAL));
-        Feed::of_messages(stream::unfold(state, async |(mut reader, mut offered, mut ticks)| {
+    /// [`Track::Renditions`](crate::subscription::Track::Renditions), starting with a status. Its frames carry the cues. It ends when this is dropped.
+    pub(super) fn renditions_feed(&self, id: &StreamId) -> Feed {
+        let mut reader = TimedReader::new(self.reader(Selection::All).with_cues());
+        let (mut cues, horizon) = (Embedder::default(), Horizon::new(&self.cluster, id));
+        reader.frames().iter().for_each(|frame| cues.push(frame));
+        let select = move |frame: Frame| {
+            cues.push(&frame);
+            if frame.format()?.derived_from.is_some() {
+                return Some(cues.embed(frame, || horizon.not_before_ms()));
+            }
+            // A layer has its own clock, and got its cues as it arrived.
+            frame.track.is_layer().then_some(frame)
+        };
+        let state = (reader, select, self.webrtc.subscribe(), interval(STATUS_INTERVAL));
+        Feed::of_messages(stream::unfold(state, async |(mut reader, mut select, mut offered, mut ticks)| {
             let is_status_due = tokio::select! {
                 biased;
                 changed = offered.changed() => changed.ok().map(|()| true)?,
@@ -55,10 +66,10 @@ impl Derived {
                 () = reader.inner.ready() => false,
             };
             let status = is_status_due.then(|| Message::Status { converting: *offered.borrow() });
-            let frames = reader.frames().into_iter().filter(|frame| !frame.track.is_published());
+            let frames = reader.frames().into_iter().filter_map(&mut select);
             Some((
                 status.into_iter().chain(frames.map(|frame| reader.message(frame))).collect(),
-                (reader, offered, ticks),
+                (reader, select, offered, ticks),
             ))
         }))
     }

@@ -2,6 +2,7 @@
 
 use super::{
     Sessions,
+    cues::Inbox,
     hls::Polling,
     outbox::Reporting,
     probe::Probe,
@@ -50,6 +51,7 @@ pub struct Session {
     pub(crate) disconnected: OnceLock<EndReason>,
     pub(crate) traffic: Traffic,
     pub(crate) probe: Probe,
+    pub(crate) cues: OnceLock<Box<Inbox>>,
     pub(crate) activity: Activity,
     /// A publisher that is held ready and not pushed to a node.
     pub(crate) standby: AtomicBool,
@@ -78,6 +80,7 @@ impl Session {
             disconnected: OnceLock::new(),
             traffic: Traffic::default(),
             probe: Probe::default(),
+            cues: OnceLock::new(),
             activity: Activity::default(),
             standby: AtomicBool::new(false),
             redundancy: Redundancy::default(),

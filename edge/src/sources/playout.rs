@@ -21,6 +21,8 @@ struct Queue {
     segments: mpsc::Receiver<Vec<Item>>,
     items: VecDeque<Item>,
     is_late: bool,
+    /// How far the timeline has moved its latest frame.
+    shift: MediaTime,
 }
 
 fn timestamp(item: &Item) -> Option<MediaTime> {
@@ -43,8 +45,10 @@ impl Queue {
 pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut Sink) -> Result<(), Error> {
     // With one playlist, discontinuities are left to ingest.
     let mut timeline = (playlists.len() > 1).then(Timeline::default);
-    let mut queues: Vec<_> =
-        playlists.into_iter().map(|segments| Queue { segments, items: VecDeque::new(), is_late: false }).collect();
+    let mut queues: Vec<_> = playlists
+        .into_iter()
+        .map(|segments| Queue { segments, items: VecDeque::new(), is_late: false, shift: MediaTime::ZERO })
+        .collect();
     let (mut playout, started, mut position, mut audio_timeout) =
         (Playout::default(), Instant::now(), None, AUDIO_TIMEOUT.0);
     loop {
@@ -56,7 +60,11 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
                 let map = |item| match (item, &mut timeline) {
                     (Item::Demuxed(Demuxed::Frame(frame)), Some(timeline)) => {
                         let dts = timeline.map(frame.track, frame.dts, position);
+                        queue.shift = dts - frame.dts;
                         Item::Demuxed(Demuxed::Frame(frame.at(dts)))
+                    }
+                    (Item::Demuxed(Demuxed::Cue(cue, pts)), _) => {
+                        Item::Demuxed(Demuxed::Cue(cue, pts.map(|pts| pts + queue.shift)))
                     }
                     (item, _) => item,
                 };

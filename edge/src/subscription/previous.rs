@@ -58,6 +58,7 @@ pub(crate) fn downgrade(feed: Feed) -> Feed {
         match messages.next().await? {
             Message::Status { converting } => Tag::new(STATUS, 0, vec![u8::from(converting)]).write(&mut out),
             Message::Frame { frame, .. } if frame.track.is_published() => _ = muxer.push(&frame, &mut tags),
+            Message::Frame { frame, .. } if frame.track == TrackId::CUES => {}
             Message::Frame { frame, delay } => {
                 let numbers = [frame.format()?.rendition?.short_side().unwrap_or(0).into(), delay.as_millis()];
                 let [side, delay] = numbers.map(|number| u16::try_from(number).unwrap_or(u16::MAX).to_be_bytes());

@@ -94,12 +94,12 @@ impl Opened {
         tags.iter().for_each(|tag| self.peer.send_tag(tag));
     }
 
-    /// The next frame of a pull; `None` when the connection has ended. Cancel safe.
+    /// The next frame of a pull, with its cues still in it; `None` when the connection has ended. Cancel safe.
     pub(crate) async fn next_frame(&mut self) -> Option<Frame> {
         let mut items = Vec::new();
         loop {
-            self.receive(&mut items).await?;
-            if let Some(Demuxed::Frame(frame)) = items.pop() {
+            self.parse_next(&mut items).await?;
+            if let Some(Demuxed::Frame(frame)) = items.pop().and_then(|item| self.unwrapper.unwrap(item)) {
                 return Some(frame);
             }
         }
@@ -107,6 +107,14 @@ impl Opened {
 
     /// Appends the next media or metadata of a pull, and returns whether it was well-formed. Cancel safe.
     async fn receive(&mut self, items: &mut Vec<Demuxed>) -> Option<bool> {
+        let mut parsed = Vec::new();
+        let is_valid = self.parse_next(&mut parsed).await?;
+        parsed.into_iter().for_each(|item| self.unwrapper.push(item, items));
+        Some(is_valid)
+    }
+
+    /// The same as the node has it.
+    async fn parse_next(&mut self, items: &mut Vec<Demuxed>) -> Option<bool> {
         loop {
             let Message { header, payload } = self.next_message().await?;
             let body = match header.kind {
@@ -115,10 +123,7 @@ impl Opened {
                 _ => None,
             };
             if let Some(body) = body {
-                let mut parsed = Vec::new();
-                let is_valid = self.parser.push(Tag::new(header.kind, header.timestamp, body), &mut parsed);
-                items.extend(parsed.into_iter().filter_map(|item| self.unwrapper.unwrap(item)));
-                return Some(is_valid);
+                return Some(self.parser.push(Tag::new(header.kind, header.timestamp, body), items));
             }
         }
     }

@@ -9,7 +9,8 @@ use crate::{
     webrtc::gateway::{Gateway, PublisherUpdate, SidePacket},
 };
 use media::{
-    Frame, TrackId, TrackKind,
+    Frame, MediaTime, TrackId, TrackKind,
+    cue::Embedder,
     rtp::{Depacketizer, VideoCodec},
 };
 use proto::api::RenditionInfo;
@@ -29,6 +30,21 @@ struct Source {
     keyframe_at: Duration,
     /// Known from its first keyframe on, if it is a simulcast layer.
     info: Option<RenditionInfo>,
+    cues: Embedder,
+    last_cue_id: u64,
+}
+
+impl Source {
+    /// Adds the cues that the top layer has taken.
+    fn embed_cues(&mut self, frame: Frame, session: &Session) -> Frame {
+        let Some(inbox) = session.cues.get() else { return frame };
+        for cue in inbox.taken_after(self.last_cue_id) {
+            let age = MediaTime::from_millis(kit::clock::unix_ms().saturating_sub(cue.unix_ms()).cast_signed());
+            self.last_cue_id = cue.id;
+            self.cues.add(cue, frame.pts - age);
+        }
+        self.cues.embed(frame, &inbox.not_before_ms)
+    }
 }
 
 struct Video {
@@ -98,7 +114,14 @@ async fn receive_video(
 impl Video {
     fn receive(&mut self, codec: VideoCodec, packet: &SidePacket) {
         let now = self.gateway.now();
-        let new = || Source { depacketizer: Depacketizer::new(codec), received_at: now, keyframe_at: now, info: None };
+        let new = || Source {
+            depacketizer: Depacketizer::new(codec),
+            received_at: now,
+            keyframe_at: now,
+            info: None,
+            cues: Embedder::default(),
+            last_cue_id: 0,
+        };
         let source = self.sources.entry(packet.ssrc).or_insert_with(new);
         source.received_at = now;
         source.depacketizer.push(now, &packet.packet());
@@ -126,6 +149,7 @@ impl Video {
         }
         let add = Renditions::for_layers(&self.stream).filter(|_| self.session.is_on_air());
         if let Some((add, RenditionInfo { name, .. })) = add.zip(source.info) {
+            let frame = source.embed_cues(frame, &self.session);
             add(frame.with_format(|track| (track.id, track.rendition) = (TrackId::layer(name), Some(name))));
         }
     }

@@ -83,7 +83,7 @@ impl WhepFeed {
                 }
                 let (buffer, _demand) = source(&webrtc.upstream, stream, Origin::Node);
                 let selection = Selection::Program { audio: AudioChoice::Index(audio), renditions: true };
-                let mut reader = Reader::new(buffer, selection, &webrtc.upstream.cluster.metrics);
+                let mut reader = Reader::new(buffer, selection, &webrtc.upstream.cluster.metrics).with_cues();
                 if is_successor {
                     // Viewers have had the buffered frames of the earlier publisher. The placement's time comes from another host's clock.
                     let latest_ms = kit::clock::unix_ms().saturating_sub(PLACEMENT_DELAY_MAX_MS);

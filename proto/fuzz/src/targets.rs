@@ -4,6 +4,8 @@
 //! A new target is a file in `targets/`, a line here, and seeds in `corpus/NAME/`. libFuzzer (`main.rs`) and the
 //! ordinary test `proto/tests/suite/fuzz_corpus.rs` call the same functions.
 
+#[path = "targets/cues.rs"]
+mod cues;
 #[path = "targets/gossip.rs"]
 mod gossip;
 #[path = "targets/handle.rs"]
@@ -37,6 +39,9 @@ pub(crate) const ALL: &[Target] = &[
     ("aac", media::aac),
     ("bridge", media::bridge),
     ("cmaf", hls::fragments),
+    ("cue_emsg", cues::emsg),
+    ("cue_scte35", cues::scte35),
+    ("cue_sei", cues::sei),
     ("gossip", gossip::run),
     ("h264", media::h264),
     ("handle", handle::run),
@@ -65,6 +70,7 @@ pub(crate) const ALL: &[Target] = &[
     ("srt_streamid", srt::stream_id),
     ("stream_key", stream_key::run),
     ("stun", stun::run),
+    ("subtitles", cues::subtitles),
     ("ticket", ticket::run),
     ("transcode", media::transcode),
     ("viewer", hls::viewer),

@@ -14,7 +14,7 @@ use std::io::Read as _;
 
 const NON_IDR_SLICE: u8 = 1;
 pub(super) const IDR_SLICE: u8 = 5;
-pub(super) const SEI: u8 = 6;
+pub(crate) const SEI: u8 = 6;
 pub(super) const SPS: u8 = 7;
 pub(super) const PPS: u8 = 8;
 const RECOVERY_POINT: u8 = 6;

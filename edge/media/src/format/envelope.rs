@@ -2,9 +2,16 @@
 //!
 //! Every other frame becomes [`wire`](super::wire) records in NAL units of the unspecified type 31, which the node forwards as H.264. Only the
 //! push and the pull know this format, and ingest removes that type from encoders' video.
+//!
+//! Cues go as [`sei`] in the main video or its envelope, as those of a WHIP publisher must. The node's cache then has them with their frame.
 
 use super::wire::{Message, Reader, Writer};
-use crate::{Catalog, Demuxed, Frame, MediaTime, Track, TrackId, codec::Codec, time::ms};
+use crate::{
+    Catalog, Demuxed, Frame, MediaTime, Track, TrackId,
+    codec::Codec,
+    cue::{Embedder, sei},
+    time::ms,
+};
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -29,12 +36,17 @@ pub struct Wrapper {
     catalogs: [Arc<Catalog>; 2],
     is_enabled: bool,
     writer: Writer,
+    cues: Embedder,
     repeated_at: MediaTime,
 }
 
 impl Wrapper {
     /// The frame as the node gets it. Unless `is_enabled`, those that need an envelope are left out.
     pub fn wrap(&mut self, frame: &Frame, is_enabled: bool) -> Option<Frame> {
+        if frame.track == TrackId::CUES {
+            self.cues.push(frame);
+            return None;
+        }
         let [source, own] = &mut self.catalogs;
         if std::mem::replace(&mut self.is_enabled, is_enabled) != is_enabled
             || !Arc::ptr_eq(source, &frame.payload.catalog)
@@ -60,6 +72,12 @@ impl Wrapper {
             *data.get_mut(PREFIX.len()..)?.first_chunk_mut()? = len.to_be_bytes();
             Frame { track: TrackId::VIDEO, pts: frame.dts, keyframe, ..frame.with_data(data) }
         };
+        // An edge of the previous release would pass the repeated cues of a rehearsal on to its viewers.
+        if frame.track == TrackId::VIDEO
+            && let Some(unit) = self.cues.unit(frame, || if is_enabled { 0 } else { u64::MAX })
+        {
+            wrapped.payload.data = sei::insert(wrapped.data(), &unit).into();
+        }
         wrapped.payload.catalog = own.clone();
         Some(wrapped)
     }
@@ -71,12 +89,27 @@ pub struct Unwrapper {
 }
 
 impl Unwrapper {
+    /// Appends the cues in this item of a node, and then the result of [`Self::unwrap`].
+    pub fn push(&mut self, mut item: Demuxed, out: &mut Vec<Demuxed>) {
+        let cues = if let Demuxed::Frame(frame) = &mut item { sei::extract(frame) } else { None };
+        let Some(item) = self.unwrap(item) else { return };
+        if let Some((cues, frame)) = cues.zip(item.frame()) {
+            out.extend(cues.iter().map(|(age, cue)| Demuxed::Frame(cue.to_frame(frame.pts - *age))));
+        }
+        out.push(item);
+    }
+
     /// What the publisher has sent in place of this item of a node.
     pub fn unwrap(&mut self, item: Demuxed) -> Option<Demuxed> {
         let frame = match item {
             Demuxed::Track(track) if track.config == PLACEHOLDER => return None,
             Demuxed::Frame(frame) => frame,
-            Demuxed::Track(_) | Demuxed::Metadata(_) | Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => {
+            Demuxed::Cue(..)
+            | Demuxed::Track(_)
+            | Demuxed::Metadata(_)
+            | Demuxed::Unusable(_)
+            | Demuxed::Loss
+            | Demuxed::OtherTrack => {
                 return Some(item);
             }
         };

@@ -50,6 +50,7 @@ impl<'a> Packet<'a> {
             TrackKind::Video if frame_type == COMMAND_FRAME => return None,
             TrackKind::Video if first & ENHANCED_VIDEO != 0 => enhanced(first & 0x0F, rest)?,
             TrackKind::Video => legacy_video(first & 0x0F, rest)?,
+            TrackKind::Data => return None,
         };
         let content = match packet_type {
             0 => Content::SequenceHeader,

@@ -31,7 +31,7 @@ pub(crate) fn header(track: TrackKind, codec_id: &str, private: &[u8], frame_rat
         entry.extend(element(CODEC_PRIVATE, &[private]));
     }
     entry.extend(match track {
-        TrackKind::Video => {
+        TrackKind::Video | TrackKind::Data => {
             [number(TRACK_TYPE, 1), number(DEFAULT_DURATION, 1_000_000_000 / u64::from(frame_rate.max(1)))].concat()
         }
         TrackKind::Audio => {

@@ -5,6 +5,7 @@
 
 mod aligner;
 mod audio;
+mod cues;
 mod demuxer;
 mod framing;
 mod live;

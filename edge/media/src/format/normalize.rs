@@ -53,7 +53,9 @@ impl Normalizer {
             }
             Demuxed::Track(track) => self.configure(track, out),
             Demuxed::Frame(frame) => self.frame(frame, out),
-            Demuxed::Metadata(_) | Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => out.push(item),
+            Demuxed::Cue(..) | Demuxed::Metadata(_) | Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => {
+                out.push(item)
+            }
         }
     }
 

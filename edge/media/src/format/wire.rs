@@ -3,7 +3,7 @@
 //! A record is its type and its body. Numbers are in network order, and a field of variable length follows that length as 4 bytes. A frame has
 //! the catalog that was sent last. Readers skip records of unknown types.
 
-use crate::{Catalog, Frame, Language, MediaTime, Sample, Track, TrackId, TrackKind, codec::Codec};
+use crate::{Catalog, Frame, Language, MediaTime, Sample, Track, TrackId, TrackKind, codec::Codec, cue::Cue};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use proto::api::Rendition;
 use std::{sync::Arc, time::Duration};
@@ -11,6 +11,7 @@ use std::{sync::Arc, time::Duration};
 const CATALOG: u8 = 1;
 const FRAME: u8 = 2;
 const STATUS: u8 = 3;
+const CUE: u8 = 4;
 const RECORD_LEN_MAX: usize = 32 * 1024 * 1024;
 const TIMESCALE: u32 = 705_600_000;
 /// The codecs that ingest passes on. Their positions are their numbers, so new ones go at the end.
@@ -39,6 +40,9 @@ impl Writer {
     pub fn write(&mut self, message: &Message, out: &mut Vec<u8>) {
         let (frame, delay) = match message {
             Message::Status { converting } => return put_record(out, STATUS, &[&[u8::from(*converting)]]),
+            Message::Frame { frame, .. } if frame.track == TrackId::CUES => {
+                return put_record(out, CUE, &[&frame.pts.ticks(TIMESCALE).to_be_bytes(), frame.data()]);
+            }
             Message::Frame { frame, delay } => (frame, delay),
         };
         if self.catalog != frame.payload.catalog {
@@ -116,6 +120,10 @@ impl Reader {
                     self.catalog_size = self.catalog.size();
                 }
                 FRAME => return self.read_frame(body),
+                CUE => {
+                    let pts = MediaTime::from_ticks(body.try_get_i64().ok()?, TIMESCALE);
+                    return Some(Cue::read(&mut body)?.to_frame(pts).into());
+                }
                 STATUS => return Some(Message::Status { converting: body.try_get_u8().ok()? != 0 }),
                 _ => {}
             }

@@ -171,7 +171,7 @@ impl Receiver {
 
     fn ends_frame(&self, packet: &Packet<'_>) -> bool {
         match self.track {
-            TrackKind::Audio => !packet.payload.is_empty(),
+            TrackKind::Audio | TrackKind::Data => !packet.payload.is_empty(),
             // Some packetizers set the marker on parameter sets too.
             TrackKind::Video => packet.marker && h264_slice_data(packet.payload).next().is_some(),
         }

@@ -138,7 +138,7 @@ fn play_by_rtmp(sent: &[Sent], period: i64) -> Vec<(Sent, i64)> {
         let dts = ms(frame.timestamp.rem_euclid(period));
         let tag = match frame.track {
             Audio => Tag::aac_frame(dts, &frame.data()),
-            Video => Tag::avc_frame(dts, dts, frame.is_keyframe(), &frame.data()),
+            Video | crate::TrackKind::Data => Tag::avc_frame(dts, dts, frame.is_keyframe(), &frame.data()),
         };
         parser.push(tag, &mut items);
         items.drain(..).for_each(|item| receiver.push(frame.now(), item, &mut buffer));

@@ -34,7 +34,7 @@ impl Job {
             .or(matches!(codec, Codec::Flash(_)).then_some(Container::Flv))?;
         Some(match frame.kind() {
             TrackKind::Audio => Self::Audio { container, surround: None },
-            TrackKind::Video => Self::Video {
+            TrackKind::Video | TrackKind::Data => Self::Video {
                 container,
                 deinterlace: codec == Codec::Mpeg2,
                 size: Frame { keyframe: true, ..frame.clone() }.dimensions(),
@@ -96,7 +96,7 @@ impl Input {
         };
         let (tag_type, header) = match frame.kind() {
             TrackKind::Audio => (kind::AUDIO, format),
-            TrackKind::Video => (kind::VIDEO, format | if frame.keyframe { 0x10 } else { 0x20 }),
+            TrackKind::Video | TrackKind::Data => (kind::VIDEO, format | if frame.keyframe { 0x10 } else { 0x20 }),
         };
         let mut out = Vec::new();
         Tag::new(tag_type, self.newest.wrapping_ticks(1_000), [&[header], frame.data()].concat()).write(&mut out);

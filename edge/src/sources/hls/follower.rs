@@ -40,7 +40,7 @@ impl Role {
             Self::Audio(id, language) => (false, Some((id, language))),
         };
         let rename = |track: &Track| match track.id.kind {
-            TrackKind::Video => has_video.then(|| track.clone()),
+            TrackKind::Video | TrackKind::Data => has_video.then(|| track.clone()),
             TrackKind::Audio => audio.filter(|_| track.id.is_main()).map(|(id, language)| Track {
                 id,
                 language: language.or(track.language),
@@ -53,6 +53,7 @@ impl Role {
                 Some(Item::Demuxed(Demuxed::Frame(frame.with_format(|track| *track = renamed))))
             }
             Item::Demuxed(Demuxed::Track(track)) => rename(&track).map(Demuxed::Track).map(Item::Demuxed),
+            Item::Demuxed(Demuxed::Cue(..)) => has_video.then_some(item),
             Item::Expect(tracks) => has_video.then_some(Item::Expect(PerTrack { audio: true, ..tracks })),
             Item::Raw(_) | Item::Demuxed(_) => Some(item),
         }

@@ -59,7 +59,7 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         let pull = relay.then(|| stream.child::<RtmpPull>(upstream)).filter(|pull| !*pull.is_cut_off.borrow())?;
         (pull.buffer.clone(), async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed())
     };
-    let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
+    let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics).with_cues();
     if ingest == Some(Origin::Local)
         && let Some(local) = stream.find::<LocalSource>()
     {

@@ -4,11 +4,12 @@ use super::{
     core::{DropCounts, Mono},
     ids::FeedId,
 };
+use crate::sessions::Session;
 use media::{
     Frame, Share, TrackKind,
-    rtp::{Packets, Pushed, Renditions, Stream, Video, ViewerAudio},
+    rtp::{CuePackets, Packets, Pushed, Renditions, Stream, Video, ViewerAudio},
 };
-use std::{ops::Range, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 /// The minimum interval between keyframe requests to the source.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,6 +28,9 @@ pub(super) struct Feed {
     pub(super) stream: Stream,
     pub(super) audio: ViewerAudio,
     pub(super) renditions: Renditions,
+    /// In a publisher's feed: its session, and the cues that were posted to that.
+    pub(super) publisher: Option<Arc<Session>>,
+    pub(super) cues: CuePackets,
     /// This thread's connections that receive the stream.
     pub(super) members: Vec<u64>,
     /// Other threads that have members.
@@ -68,6 +72,8 @@ impl Feed {
             stream: Stream::new(share),
             audio: ViewerAudio::default(),
             renditions: Renditions::default(),
+            publisher: None,
+            cues: CuePackets::default(),
             members: Vec::new(),
             others: Vec::new(),
             sources: Vec::new(),
@@ -111,6 +117,8 @@ impl Feed {
         }
         if pushed == Pushed::Late {
             self.late.push((frame.kind(), frame.payload.sequences()));
+        } else if let Some(inbox) = self.publisher.as_ref().and_then(|session| session.cues.get()) {
+            self.cues.push(&self.stream, frame, std::iter::from_fn(|| inbox.take()), &inbox.not_before_ms);
         }
         if frame.kind() == TrackKind::Audio && pushed != Pushed::Late && self.members.len() >= CROWD_MIN {
             self.again_at.get_or_insert(now + AUDIO_HOLD);

@@ -272,6 +272,7 @@ impl<'p> Content<'p> {
         match track {
             _ if payload.is_empty() => Some(Self::default()),
             TrackKind::Audio => rtp::is_opus(payload).then(|| Self { bytes: payload.into(), keyframe: false }),
+            TrackKind::Data => None,
             TrackKind::Video if is_vp8 => {
                 vp8_payload(payload).map(|parsed| Self { bytes: payload.into(), keyframe: parsed.starts_keyframe })
             }

@@ -1,8 +1,8 @@
 //! Feeds WHEP viewers from a stream's RTMP pull: H.264 is packetized, and audio is converted to Opus.
 
 use super::{opus::Opus, renditions::RenditionFeed};
-use crate::{buffer::Reader, stream::Stream, webrtc::Webrtc};
-use media::{Frame, MediaTime, TrackId, TrackKind, codec::Codec, rtp::Bridge};
+use crate::{buffer::Reader, cues::Horizon, stream::Stream, webrtc::Webrtc};
+use media::{Frame, MediaTime, TrackId, TrackKind, codec::Codec, cue::Embedder, rtp::Bridge};
 use proto::api::Rendition;
 use std::{
     collections::{HashMap, HashSet},
@@ -41,6 +41,7 @@ pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut 
     let Webrtc { upstream, gateway } = feed.webrtc;
     let (mut bridge, mut ladder, started_ms) = (Bridge::default(), None::<Ladder>, kit::clock::unix_ms());
     let (mut opus, mut packets) = (Opus::new(upstream, stream.clone()), Vec::new());
+    let (mut cues, horizon) = (Embedder::default(), Horizon::new(&upstream.cluster, stream.id()));
     loop {
         tokio::select! {
             () = reader.ready() => {}
@@ -54,16 +55,21 @@ pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut 
         let (mut frames, mut input) = (Vec::new(), reader.dated_frames().into_iter());
         loop {
             frames.extend(packets.drain(..).filter_map(|packet| bridge.audio(now, packet.time, &packet.data)));
-            let Some((frame, received_ms)) = input.next() else { break };
+            let Some((mut frame, received_ms)) = input.next() else { break };
             // Renditions are dated by their arrival, so they start after the cached GOP.
             if received_ms > Some(started_ms) {
                 ladder.get_or_insert_default();
+            }
+            // B-frames are left out, so the next frame takes their cues.
+            if !cues.is_empty() && frame.codec() == Codec::H264 && !Bridge::is_b_frame(&frame) {
+                frame = cues.embed(frame, || horizon.not_before_ms());
             }
             match frame.kind() {
                 TrackKind::Video if !frame.track.is_main() => {
                     ladder.iter_mut().for_each(|ladder| ladder.push(feed, &frame))
                 }
                 TrackKind::Video => frames.extend(bridge.video(now, &frame, received_ms.map(on_gateway_clock))),
+                TrackKind::Data => cues.push(&frame),
                 TrackKind::Audio if is_stale(&frame) => {}
                 TrackKind::Audio => opus.push(&frame, &mut packets),
             }

@@ -13,6 +13,7 @@ mod chaos;
 mod clients;
 mod command;
 mod compat;
+mod cues;
 mod demo;
 mod doctor;
 mod drill;

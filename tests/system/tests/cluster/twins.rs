@@ -90,7 +90,7 @@ async fn health(up: &Up, id: &StreamId) -> Option<StreamHealth> {
 }
 
 /// Waits for a twin, and returns the edge of the feed on air.
-async fn active_edge(up: &Up, id: &StreamId) -> u16 {
+pub(crate) async fn active_edge(up: &Up, id: &StreamId) -> u16 {
     let active =
         async || health(up, id).await.filter(|it| it.standby.is_some_and(|standby| standby.twin))?.active_encoder;
     u16::from(eventually("the standby is a twin", active).await == EncoderRole::Backup)

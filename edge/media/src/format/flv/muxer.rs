@@ -166,5 +166,6 @@ const fn tag_type(track: TrackKind) -> u8 {
     match track {
         TrackKind::Audio => kind::AUDIO,
         TrackKind::Video => kind::VIDEO,
+        TrackKind::Data => kind::DATA,
     }
 }

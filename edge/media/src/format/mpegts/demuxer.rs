@@ -3,6 +3,7 @@
 use super::{
     PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
     audio::{AudioFramer, split_opus, unpack_302m},
+    cues::CueReader,
     payload, pid, read_timestamp,
     tables::{Entry, Tables},
 };
@@ -21,9 +22,9 @@ const REORDERING_MAX: MediaTime = ms(60_000);
 const FRAME_END_TIMEOUT: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Timestamps {
+pub(super) struct Timestamps {
     dts: MediaTime,
-    pts: MediaTime,
+    pub(super) pts: MediaTime,
 }
 
 /// The payload of a PES packet. For video, it includes later packets of the same frame.
@@ -55,13 +56,14 @@ struct Track {
 pub struct Demuxer {
     tables: Tables,
     tracks: BTreeMap<TrackId, Track>,
+    cues: BTreeMap<u16, CueReader>,
     /// The latest decode timestamp, without wraps.
     clock: Option<MediaTime>,
 }
 
 impl Demuxer {
     pub fn new(selection: TrackSelection) -> Self {
-        Self { tables: Tables::new(selection), tracks: BTreeMap::new(), clock: None }
+        Self { tables: Tables::new(selection), tracks: BTreeMap::new(), cues: BTreeMap::new(), clock: None }
     }
 
     /// Whether the stream lacks the program or audio track that was asked for.
@@ -98,6 +100,9 @@ impl Demuxer {
                 Some(_) | None => {
                     self.tables.push(packet_pid, packet[1] & 0x40 != 0, payload(packet));
                     self.follow_tables(out);
+                    if let Some((_, kind)) = self.tables.cues.iter().find(|(pid, _)| *pid == packet_pid) {
+                        self.cues.entry(packet_pid).or_default().push(*kind, packet, self.clock, out);
+                    }
                 }
             }
         }
@@ -122,6 +127,7 @@ impl Demuxer {
     }
 
     fn follow_tables(&mut self, out: &mut Vec<Demuxed>) {
+        self.cues.retain(|known, _| self.tables.cues.iter().any(|(pid, _)| pid == known));
         let listed = &self.tables.tracks;
         self.tracks
             .extract_if(.., |id, track| listed.get(id) != Some(&track.entry))
@@ -264,7 +270,7 @@ const fn is_stuffed(packet: &Packet) -> bool {
 }
 
 /// The timestamps, the length of the payload if it is given, and its start.
-fn read_pes_header<'a>(
+pub(super) fn read_pes_header<'a>(
     data: &'a [u8],
     clock: &mut Option<MediaTime>,
 ) -> Option<(Option<Timestamps>, Option<usize>, &'a [u8])> {

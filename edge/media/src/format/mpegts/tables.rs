@@ -1,13 +1,14 @@
 //! Follows the program tables, and selects a program's video and its audio tracks (ISO/IEC 13818-1, 2.4.4).
 
 use super::{length, pid, writer::crc32};
-use crate::{Language, PerTrack, TrackId, TrackKind, codec::Codec};
+use crate::{Language, PerTrack, TrackId, TrackKind, codec::Codec, cue::CueKind};
 use proto::wire::srt::TrackSelection;
 use std::collections::BTreeMap;
 
 const PAT: u8 = 0;
 pub(super) const PMT: u8 = 2;
 const STUFFING: u8 = 0xff;
+const CUE_PIDS_MAX: usize = 8;
 const PROGRAMS_MAX: usize = 256;
 /// A listed track is not carried if it has had no PES packet when another has had this many.
 const CARRIED_PACKETS_MIN: u8 = 10;
@@ -22,11 +23,11 @@ pub(super) struct Entry {
 
 /// Reassembles the sections of one PID.
 #[derive(Debug, Default)]
-struct Sections(Vec<u8>);
+pub(super) struct Sections(Vec<u8>);
 
 impl Sections {
     /// The sections that this payload completes. A lost packet shows as a wrong CRC.
-    fn push(&mut self, unit_start: bool, payload: &[u8]) -> Vec<Vec<u8>> {
+    pub(super) fn push(&mut self, unit_start: bool, payload: &[u8]) -> Vec<Vec<u8>> {
         let mut complete = Vec::new();
         let (continued, started) = match payload.split_first().filter(|_| unit_start) {
             Some((pointer, rest)) => rest.split_at_checked(usize::from(*pointer)).unwrap_or_default(),
@@ -65,6 +66,7 @@ struct Program {
     /// The tracks in its PMT, and how often that has arrived with any.
     tracks: PerTrack<Vec<Entry>>,
     arrivals: u8,
+    cues: Vec<(u16, CueKind)>,
 }
 
 #[derive(Debug, Default)]
@@ -77,6 +79,8 @@ pub(super) struct Tables {
     /// How many PES packets each PID has had.
     packets: BTreeMap<u16, u8>,
     pub(super) tracks: BTreeMap<TrackId, Entry>,
+    /// The PIDs with cues.
+    pub(super) cues: Vec<(u16, CueKind)>,
     /// The tables lack the program or audio track that was asked for.
     pub(super) selection_missing: bool,
     pub(super) has_other_tracks: bool,
@@ -152,7 +156,7 @@ impl Tables {
     }
 
     fn select(&mut self) {
-        let Some(Program { number, tracks: found, .. }) = self.choose() else { return };
+        let Some(Program { number, tracks: found, cues, .. }) = self.choose() else { return };
         let packets = |entry: &Entry| self.packets.get(&entry.pid).copied().unwrap_or(0);
         let is_settled = found.audio.iter().any(|entry| packets(entry) >= CARRIED_PACKETS_MIN);
         let mut carried = found.audio.iter().filter(|entry| !is_settled || packets(entry) > 0);
@@ -166,7 +170,8 @@ impl Tables {
         let audio_tracks =
             (0..TrackId::PUBLISHED_MAX.audio).map(TrackId::audio).zip(audio.into_iter().chain(further).copied());
         let has_other_programs = self.programs.iter().filter(|program| program.arrivals > 0).count() > 1;
-        (self.current, self.tracks, self.selection_missing, self.has_other_tracks) = (
+        (self.cues, self.current, self.tracks, self.selection_missing, self.has_other_tracks) = (
+            cues.clone(),
             Some(*number),
             audio_tracks.chain(found.video.first().map(|video| (TrackId::VIDEO, *video))).collect(),
             self.selection.audio.is_some() && audio.is_none(),
@@ -182,11 +187,14 @@ impl Program {
         let [_, _, high, low, rest @ ..] = body else { return };
         let (mut entries, mut found) =
             (rest.get(length(*high, *low)..).unwrap_or_default(), PerTrack::<Vec<_>>::default());
+        self.cues.clear();
         while let [stream_type, pid_high, pid_low, high, low, rest @ ..] = entries
             && let Some((descriptors, rest)) = rest.split_at_checked(length(*high, *low))
         {
             if let Some((kind, codec)) = identify(*stream_type, descriptors) {
                 found[kind].push(Entry { pid: pid(*pid_high, *pid_low), codec, language: language(descriptors) });
+            } else if self.cues.len() < CUE_PIDS_MAX {
+                self.cues.extend(identify_cues(*stream_type, descriptors).map(|kind| (pid(*pid_high, *pid_low), kind)));
             }
             entries = rest;
         }
@@ -216,6 +224,15 @@ fn identify(stream_type: u8, descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
         _ => return None,
     };
     Some((kind, codec))
+}
+
+fn identify_cues(stream_type: u8, descriptors: &[u8]) -> Option<CueKind> {
+    match stream_type {
+        0x86 => Some(CueKind::Scte35),
+        0x15 => Some(CueKind::Id3),
+        0x06 => descriptors.windows(4).any(|format| format == b"ID3 ").then_some(CueKind::Id3),
+        _ => None,
+    }
 }
 
 /// The tag and body of each descriptor.

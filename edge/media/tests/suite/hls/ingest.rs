@@ -192,7 +192,7 @@ impl Framing {
             Some(TrackKind::Video) if self.is_multitrack => {
                 self.video(tag, record).into_iter().flat_map(|tag| [wrap(tag.clone(), 0), wrap(tag, 1)]).collect()
             }
-            Some(TrackKind::Video) => self.video(tag, record),
+            Some(TrackKind::Video | TrackKind::Data) => self.video(tag, record),
             Some(TrackKind::Audio) => self.audio(tag).into_iter().collect(),
             None => vec![tag.clone()],
         };

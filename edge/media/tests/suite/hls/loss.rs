@@ -47,7 +47,7 @@ fn holes(tags: &Tags, content: [Content; 2], is_lost: impl Fn(TrackKind, i64) ->
         let tag = match track {
             _ if tag.is_header() || content[track] != Repeated => tag.clone(),
             Audio => Tag::aac_frame(ms(at), b"repeated"),
-            Video => Tag { timestamp: tag.timestamp, ..frame(0, tag.is_keyframe(), &[]) },
+            Video | media::TrackKind::Data => Tag { timestamp: tag.timestamp, ..frame(0, tag.is_keyframe(), &[]) },
         };
         match (demuxer.push(tag.clone()), content[track]) {
             (None, _) => {}

@@ -1,11 +1,11 @@
-//! Sends a WHIP publisher's stream to a media node: each track in order, without padding, and renumbered.
+//! Sends a WHIP publisher's stream to a media node: each track in order, without padding, with its cues, and renumbered.
 
 use super::{Link, ReportTimer, first_sequence, rtp::RtpSender};
 use crate::webrtc::gateway::{
     core::{Drop, Mono, Pace, SequenceMap, Ssrc, awaits_retransmission},
     feed::Feed,
 };
-use media::{PerTrack, TrackKind};
+use media::{PerTrack, TrackKind, rtp::Packet};
 use proto::wire::{rtcp::Nack, sdp::Format};
 use std::time::Duration;
 
@@ -13,6 +13,18 @@ const NTP_SECOND: u64 = 1 << 32;
 /// How late audio is after SRS has converted Opus to AAC, in NTP units: it stamps each AAC frame with the time of the packet that completed it,
 /// ignoring its FIFO and the codecs' delay. SRS takes those times from sender reports, and uses them for RTMP and HLS only.
 const AUDIO_DELAY: u64 = NTP_SECOND * 60 / 1_000;
+
+/// Each packet of the stream has this many slots in a [`SequenceMap`]. It takes the last, and the cue packets before it take the first ones.
+const SLOTS: u64 = 1_024;
+
+const fn slot(number: u64) -> u64 {
+    number * SLOTS + SLOTS - 1
+}
+
+/// The slots and payloads of the cue packets before a packet of the stream.
+fn cue_packets(feed: &Feed, kind: TrackKind, number: u64) -> impl Iterator<Item = (u64, &[u8])> {
+    (number * SLOTS..slot(number)).zip(feed.cues.before(number)).filter(move |_| kind == TrackKind::Video)
+}
 
 #[derive(Debug)]
 struct Track {
@@ -26,10 +38,14 @@ struct Track {
 }
 
 impl Track {
-    /// Sends the packet with this number in the stream, if it has a sequence number and a payload. Returns its size.
-    fn send(&mut self, now: Mono, feed: &Feed, (kind, number): (TrackKind, u64), link: &mut Link<'_>) -> Option<usize> {
-        let packet = feed.stream.packet(kind, number)?;
-        if let Some(sequence) = self.sequences.sequence(number).filter(|_| !packet.payload.is_empty()) {
+    /// Sends the packet in this slot, if it has a sequence number and a payload. Returns its size.
+    fn send(&mut self, now: Mono, feed: &Feed, (kind, at): (TrackKind, u64), link: &mut Link<'_>) -> Option<usize> {
+        let mut packet = feed.stream.packet(kind, at / SLOTS)?;
+        if at != slot(packet.sequence) {
+            let (_, payload) = cue_packets(feed, kind, packet.sequence).find(|(slot, _)| *slot == at)?;
+            packet = Packet { payload, marker: false, keyframe: false, ..packet };
+        }
+        if let Some(sequence) = self.sequences.sequence(at).filter(|_| !packet.payload.is_empty()) {
             self.rtp.send_as(now, link, sequence, packet);
         }
         Some(packet.payload.len())
@@ -80,17 +96,22 @@ impl NodeSender {
         if next < buffered.start {
             let resumed = stream.node_start(kind).unwrap_or(buffered.end);
             link.batch.dropped.add(Drop::SlowReceiver, resumed - next);
-            track.sequences.push(next);
+            track.sequences.push(slot(next));
             next = resumed;
         }
         while next < buffered.end && self.pace.is_open() {
+            for (at, payload) in cue_packets(feed, kind, next) {
+                track.sequences.push(at);
+                track.send(now, feed, (kind, at), link);
+                self.pace.spend(payload.len());
+            }
             let packet = stream.packet(kind, next);
             match packet {
                 None if kind == TrackKind::Video && awaits_retransmission(stream, next) => break,
                 Some(packet) if packet.payload.is_empty() => {}
-                Some(_) | None => track.sequences.push(next),
+                Some(_) | None => track.sequences.push(slot(next)),
             }
-            if let Some(len) = track.send(now, feed, (kind, next), link) {
+            if let Some(len) = track.send(now, feed, (kind, slot(next)), link) {
                 self.reports.sent_at = now;
                 self.pace.spend(len);
             }
@@ -103,10 +124,10 @@ impl NodeSender {
 
     pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, (kind, number): (TrackKind, u64), link: &mut Link<'_>) {
         let Some(track) = self.tracks[kind].as_mut().filter(|track| Some(number) < track.next) else { return };
-        if track.sequences.is_too_late(number) {
+        if track.sequences.is_too_late(slot(number)) {
             link.batch.dropped.add(Drop::Late, feed.stream.packet(kind, number).is_some().into());
         } else {
-            track.send(now, feed, (kind, number), link);
+            track.send(now, feed, (kind, slot(number)), link);
         }
     }
 

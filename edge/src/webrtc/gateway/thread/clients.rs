@@ -123,7 +123,7 @@ impl Thread {
             Media::Publish { formats, upload, side } => {
                 // A publisher's feed is not shared with other threads.
                 let feed = FeedId { thread: self.number, number: owner.number };
-                self.feed(now, feed);
+                self.feed(now, feed).publisher = Some(lease.session.clone());
                 (Flow::In(Box::new(Intake::new(formats, true).with_side(side))), feed, upload)
             }
         };

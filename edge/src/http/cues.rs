@@ -1,0 +1,164 @@
+//! `POST /rtc/v1/cues/{stream}`, and its way from any edge to the publisher's (docs/captions.md).
+
+use super::{HttpResult, Services, request};
+use crate::{
+    admit::Ask,
+    cluster::{Cluster, peers::Peer},
+    cues::{FRAME_TIMEOUT, submit},
+    error::{ApiError, Fault},
+    sessions::Session,
+};
+use actix_web::{
+    HttpRequest, HttpResponse,
+    http::{Method, StatusCode},
+    web,
+};
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use media::{
+    Language,
+    cue::{CAPTION_DURATION_MAX_MS, Cue, CueKind},
+};
+use proto::{SessionId, fleet::Placement, secret::Purpose, session::Protocol};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::{sync::Arc, time::Duration};
+
+/// The publisher's session follows. The body is the cue, sealed because it may cross regions.
+pub(super) const PEER_PATH: &str = "/internal/v1/cues";
+const DATA_LEN_MAX: usize = 1_024;
+/// JSON's escapes take up to six bytes for one.
+const BODY_LEN_MAX: usize = 8 * DATA_LEN_MAX;
+const FORWARD_TIMEOUT: Duration = FRAME_TIMEOUT.saturating_add(Duration::from_secs(2));
+const TOO_LARGE: ApiError = ApiError::CueTooLarge { limit: DATA_LEN_MAX };
+const UNREACHABLE: ApiError = ApiError::Unavailable { dependency: "the publisher's edge" };
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `kind` and `data`")]
+struct Body {
+    kind: String,
+    data: Value,
+    language: Option<String>,
+    duration_ms: Option<Value>,
+}
+
+fn parse(body: &[u8]) -> Result<Cue, ApiError> {
+    let invalid = |detail: &str| ApiError::BadRequest(detail.to_owned());
+    let body: Body =
+        serde_json::from_slice(body).map_err(|error| invalid(&format!("the body is not a cue in JSON: {error}")))?;
+    let mut cue = match (body.kind.as_str(), body.data) {
+        ("caption", Value::String(text)) => Cue::new(CueKind::Caption, text),
+        ("caption", _) => return Err(invalid("a caption's `data` must be a string")),
+        ("metadata", Value::String(text)) => Cue::new(CueKind::Metadata, text),
+        ("metadata", value) => Cue::new(CueKind::Metadata, value.to_string()),
+        _ => return Err(invalid("`kind` must be `caption` or `metadata`")),
+    };
+    if let Some(tag) = body.language.filter(|tag| tag != "und") {
+        cue.language =
+            Some(Language::parse(&tag).ok_or_else(|| invalid("`language` must be a tag like `en` or `pt-BR`"))?);
+    }
+    if let Some(value) = body.duration_ms {
+        let (min, max) = if cue.kind == CueKind::Caption { (1, CAPTION_DURATION_MAX_MS) } else { (0, u32::MAX) };
+        let millis = u32::deserialize(value).ok().filter(|millis| (min..=max).contains(millis));
+        cue.duration_ms =
+            millis.ok_or_else(|| invalid(&format!("`duration_ms` must be an integer from {min} to {max}")))?;
+    }
+    if cue.data.len() > DATA_LEN_MAX { Err(TOO_LARGE) } else { Ok(cue) }
+}
+
+pub(super) async fn post(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
+    let (id, credential, client) =
+        (request::stream(&req)?, request::credential(&req)?, request::client(&req, &services)?);
+    let body = request::body(&req, body, BODY_LEN_MAX).await;
+    // No session is opened.
+    let ask = Ask { stream: &id, credential: credential.as_deref(), client, session: SessionId::from_bytes([0; 16]) };
+    let token_holder = services.broker.admission.cue(ask).await?;
+    let cue =
+        parse(&body.map_err(|error| if matches!(error, ApiError::BodyTooLarge { .. }) { TOO_LARGE } else { error })?)?;
+
+    let stream = services.broker.streams.get(&id)?;
+    let state = stream.state().borrow().clone();
+    let at = match state.live().filter(|_| state.stand_in.is_some()) {
+        Some(at) => at.clone(),
+        None => stream.locate(None).await?.ok_or(ApiError::Unavailable { dependency: "control-api" })?,
+    };
+    if token_holder.is_some_and(|session| session != at.session) {
+        return Err(ApiError::TokenInvalid(Fault::Used));
+    }
+    match publisher(&services.cluster, at.session) {
+        Some(publisher) => accept(&services.cluster, &publisher, cue).await,
+        None => Box::pin(forward(&services.cluster, &at, &cue)).await,
+    }
+}
+
+pub(super) async fn forwarded(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
+    let cluster = &services.cluster;
+    let session =
+        request::last(&req).parse().ok().filter(|_| request::is_from_peer_by(&Method::POST, &req, &cluster.peers));
+    let session = session.ok_or(ApiError::RouteNotFound)?;
+    let sealed = request::body(&req, body, BODY_LEN_MAX).await?;
+    let cue = cluster.secrets()?.keyring.open(Purpose::Peer, &sealed).and_then(|record| Cue::read(&mut record.into()));
+    let publisher = publisher(cluster, session).ok_or(ApiError::SessionNotFound)?;
+    accept(cluster, &publisher, cue.ok_or(UNREACHABLE)?).await
+}
+
+/// The session, if its media arrives at this edge.
+fn publisher(cluster: &Cluster, id: SessionId) -> Option<Arc<Session>> {
+    cluster.replica.sessions.get(&id).filter(|session| session.is_publisher() && session.is_connected())
+}
+
+async fn accept(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> HttpResult {
+    let (kind, result) = (cue.kind, submit(cluster, publisher, cue).await);
+    cluster.metrics.media.cue(kind, result.is_ok());
+    Ok(HttpResponse::Ok().json(json!({ "id": result?.to_string() })))
+}
+
+/// A WHIP publisher may have connected to another edge than the one in its placement.
+async fn forward(cluster: &Cluster, at: &Placement, cue: &Cue) -> HttpResult {
+    let is_named = |peer: &Peer| Some(&peer.id) == at.edge.as_ref();
+    let is_other = |peer: &Peer| !is_named(peer) && !peer.is_unreachable() && at.protocol == Protocol::Webrtc;
+    let mut refusal = ApiError::StreamNotLive;
+    for peers in [cluster.peers.filter(is_named), cluster.peers.filter(is_other)] {
+        let mut requests: FuturesUnordered<_> = peers.iter().map(|peer| send(cluster, peer, at.session, cue)).collect();
+        while let Some(result) = requests.next().await {
+            match result {
+                Ok(Some(response)) => return Ok(response),
+                // An edge that has not responded may have sent the cue, which a 4xx would deny.
+                Err(error) if refusal != UNREACHABLE => refusal = error,
+                Ok(None) | Err(_) => {}
+            }
+        }
+    }
+    Err(refusal)
+}
+
+/// The peer's response, or `None` if it does not have the publisher.
+async fn send(
+    cluster: &Cluster,
+    peer: &Peer,
+    publisher: SessionId,
+    cue: &Cue,
+) -> Result<Option<HttpResponse>, ApiError> {
+    if peer.is_previous_release() {
+        return Err(ApiError::CuesUnsupported { reason: "its publisher's edge has not been upgraded" });
+    }
+    let mut record = Vec::new();
+    cue.write(&mut record);
+    let sealed = cluster.secrets()?.keyring.current.seal(Purpose::Peer, kit::random::bytes(), record);
+    let request = cluster.peers.post(peer, &format!("{PEER_PATH}/{publisher}")).body(sealed.ok_or(ApiError::Internal)?);
+    let failed = |error: reqwest::Error| {
+        tracing::warn!(peer = %peer.id, %error, "cannot forward a cue");
+        UNREACHABLE
+    };
+    let response = request.timeout(FORWARD_TIMEOUT).send().await.map_err(failed)?;
+    let status = StatusCode::from_u16(response.status().as_u16()).map_err(|_| ApiError::Internal)?;
+    if status == StatusCode::NOT_FOUND {
+        return Ok(None);
+    }
+    let mut copy = HttpResponse::build(status);
+    for name in ["content-type", "retry-after"] {
+        if let Some(value) = response.headers().get(name) {
+            copy.insert_header((name, value.as_bytes()));
+        }
+    }
+    Ok(Some(copy.body(response.bytes().await.map_err(failed)?)))
+}
