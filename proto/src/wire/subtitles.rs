@@ -122,7 +122,8 @@ fn millis(time: &str) -> Option<u64> {
     let mut fields = clock.rsplitn(3, ':').map(number);
     let (seconds, minutes, hours) = (fields.next()??, fields.next()??, fields.next().unwrap_or(Some(0))?);
     let ms = number(&format!("{fraction:0<3.3}")).filter(|_| is_number(fraction))?;
-    (seconds < 60 && minutes < 60).then_some(((hours * 60 + minutes) * 60 + seconds) * 1_000 + ms)
+    let terms = [(hours, 3_600_000), (minutes, 60_000), (seconds, 1_000), (ms, 1)];
+    (seconds < 60 && minutes < 60).then(|| terms.into_iter().map(|(count, unit)| count.saturating_mul(unit)).sum())
 }
 
 fn plain(mut text: &str) -> String {
@@ -145,7 +146,7 @@ fn markup(text: &str) -> Option<(String, usize)> {
         b';' => character(content)?.into(),
         _ => String::new(),
     };
-    Some((replacement, end + 1))
+    Some((replacement, end.saturating_add(1)))
 }
 
 fn tag(content: &str) -> Option<String> {
