@@ -3,7 +3,7 @@ import { type Cue, parseSei } from "../rtc/src/cue";
 import { cueTap } from "../rtc/src/cues";
 import { search } from "../src/pages/transcript/search";
 import { preferredLanguage } from "../src/play/caption-menu";
-import { CueSchedule } from "../src/play/hls-cues";
+import { CueSchedule, frameClock } from "../src/play/hls-cues";
 
 const utf8 = (text: string) => [...new TextEncoder().encode(text)];
 const integer = (value: number, length: number) =>
@@ -138,6 +138,16 @@ test.each([
     return schedule.advance(time + 0.9).due.map(({ cue }) => cue.id);
   });
   expect(reported.map(String)).toEqual(expected);
+});
+
+test("HLS cues wait for a frozen video, but not for one that is no longer rendered", () => {
+  const video = Object.assign(document.createElement("video"), { currentTime: 6, requestVideoFrameCallback: vi.fn() });
+  const clock = frameClock(video, vi.fn(), new AbortController().signal);
+  video.requestVideoFrameCallback.mock.lastCall?.[0](0, { mediaTime: 5 });
+  vi.advanceTimersByTime(1_000);
+  expect(clock()).toBeCloseTo(5);
+  vi.advanceTimersByTime(2_000);
+  expect(clock()).toBe(6);
 });
 
 test("captions start in the chosen language, or else in the browser's", () => {

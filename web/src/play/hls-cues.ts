@@ -17,6 +17,8 @@ const TIMESTAMP_PRECISION_S = 0.001;
 /** Later cues wait for the next `timeupdate`. */
 const TIMER_MAX_S = 0.5;
 const TIMER_MIN_S = 0.01;
+/** Frame callbacks also stop for a video that is not rendered, so cues wait for a frame only this long. */
+const FRAME_TIMEOUT_MS = 2_500;
 
 /** A live stream reports every cue behind the playhead. A recording reports those that playback crosses, each time it does. */
 export class CueSchedule {
@@ -47,6 +49,24 @@ export class CueSchedule {
   }
 }
 
+/** Returns a clock that stops with the video. `currentTime` follows the audio, and runs on while the video waits for a keyframe. */
+export function frameClock(video: HTMLVideoElement, onFrame: () => void, signal: AbortSignal): () => number {
+  let frame = { time: 0, expiresAt: 0 };
+  const request = (): unknown =>
+    video.requestVideoFrameCallback?.((_, { mediaTime }) => {
+      if (signal.aborted) return;
+      frame = { time: mediaTime + TIMESTAMP_PRECISION_S, expiresAt: performance.now() + FRAME_TIMEOUT_MS };
+      request();
+      onFrame();
+    });
+  request();
+  const forget = (): void => {
+    frame.expiresAt = 0;
+  };
+  for (const type of ["seeking", "seeked"]) video.addEventListener(type, forget, { signal });
+  return () => (performance.now() < frame.expiresAt && !document.hidden ? frame.time : video.currentTime);
+}
+
 type Add = (cue: Cue | undefined, time: number) => void;
 
 /** Follows one session, which is native without `hls`. Returns a function that stops. */
@@ -57,10 +77,12 @@ export function followCues(video: HTMLVideoElement, hls: Hls | undefined, source
   const deliverLive = source === "live" && startLiveCues(video);
   let timer: ReturnType<typeof setTimeout> | undefined;
   let isCatchingUp = false;
+  /** Started by the first cue. */
+  let clock: (() => number) | undefined;
   const update = (): void => {
     clearTimeout(timer);
     if (signal.aborted || isCatchingUp || video.seeking || video.readyState < video.HAVE_CURRENT_DATA) return;
-    const { due, next } = schedule.advance(video.currentTime);
+    const { due, next } = schedule.advance(clock?.() ?? video.currentTime);
     const delay = (next - video.currentTime) / video.playbackRate;
     if (delay < TIMER_MAX_S && !video.paused) timer = setTimeout(update, 1000 * Math.max(delay, TIMER_MIN_S));
     if (deliverLive) deliverLive(due);
@@ -69,6 +91,7 @@ export function followCues(video: HTMLVideoElement, hls: Hls | undefined, source
   const add: Add = (cue, time) => {
     if (!cue) return;
     schedule.add(cue, time);
+    clock ??= frameClock(video, update, signal);
     queueMicrotask(update);
   };
   if (hls) readSegments(hls, video, add, signal);
