@@ -93,7 +93,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
   const playFrom = (at: number): void => {
     play(at);
     if (video.current) setPaused(video.current, false);
-    video.current?.scrollIntoView({ block: "nearest" });
+    video.current?.closest(".stage")?.scrollIntoView({ block: "nearest" });
   };
   const playhead = () => Math.max(0, replay?.position ?? between(recording.started_at, undefined));
   return (

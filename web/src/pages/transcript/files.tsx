@@ -3,7 +3,7 @@ import type { JSX, RefObject } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { client, save } from "../../api/keystone";
 import { queries } from "../../api/queries";
-import type { Recording } from "../../api/schema";
+import type { Recording, UploadedCaptions } from "../../api/schema";
 import { API_BASE } from "../../config";
 import { languageName } from "../../play/language-name";
 import { CAPTIONS_CHANGE } from "../../play/recorded-captions";
@@ -80,7 +80,7 @@ export function CaptionFiles({ recording, video }: Props): JSX.Element {
 
 interface UploadProps {
   suggested: string;
-  send: (language: string, file: File) => Promise<{ captions: number }>;
+  send: (language: string, file: File) => Promise<UploadedCaptions>;
 }
 
 function Upload({ suggested, send }: UploadProps): JSX.Element {
