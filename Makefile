@@ -33,7 +33,7 @@ TEST_ARGS ?=
 # The stages of `make test`, those that `make test-ci` adds, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
 QUICK_STAGES := runner unit deploy smoke ui
 CI_STAGES := cluster long
-SLOW_STAGES := check soak clients builtin browser install manual openapi stores sim kubernetes docs audit matrix chaos hosts scenarios upgrade
+SLOW_STAGES := check soak clients builtin browser speech install manual openapi stores sim kubernetes docs audit matrix chaos hosts scenarios upgrade
 STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(CI_STAGES) $(SLOW_STAGES))
 # These need no debug build.
 LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim kubernetes docs audit matrix chaos hosts scenarios upgrade)

@@ -15,7 +15,7 @@ updates:
     schedule: { interval: monthly }
     cooldown: { default-days: 7 }
   - package-ecosystem: uv
-    directory: /deploy
+    directories: [/deploy, /examples/captions]
     schedule: { interval: monthly }
     cooldown: { default-days: 7 }
   - package-ecosystem: docker

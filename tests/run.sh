@@ -59,6 +59,7 @@ stage_builtin() {
     nextest builtin "$system & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)" "$@"
 }
 stage_browser() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
+stage_speech() { python3 -B tests/test_captions.py && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs speech; }
 stage_install() { tests/install.sh; }
 stage_manual() {
     command -v "${SRS_BIN:-srs}" >/dev/null || { echo "skipped the hosting pages: there is no SRS" && return; }

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [runner, unit, deploy, smoke, ui, cluster, long, check, soak, clients, builtin, browser, install, manual, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts, scenarios, upgrade]
+        stage: [runner, unit, deploy, smoke, ui, cluster, long, check, soak, clients, builtin, browser, speech, install, manual, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts, scenarios, upgrade]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:

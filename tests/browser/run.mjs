@@ -15,9 +15,11 @@ import { fileURLToPath } from "node:url";
 import { accounts } from "./accounts.mjs";
 import { launch } from "./browser.mjs";
 import { cameras } from "./cameras.mjs";
+import { captions } from "./captions.mjs";
 import { startCluster } from "./cluster.mjs";
 import { codecs } from "./codecs.mjs";
 import { crash } from "./crash.mjs";
+import { cues } from "./cues.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
 import { element } from "./element.mjs";
 import { embed } from "./embed.mjs";
@@ -33,6 +35,7 @@ import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
 import { sites } from "./sites.mjs";
 import { source } from "./source.mjs";
+import { speech } from "./speech.mjs";
 import { states } from "./states.mjs";
 import { takeover } from "./takeover.mjs";
 import { timeline } from "./timeline.mjs";
@@ -53,6 +56,9 @@ const SCENARIOS = new Map(
     recording,
     player,
     tracks,
+    captions,
+    cues,
+    speech,
     timeline,
     codecs,
     takeover,
@@ -77,9 +83,10 @@ const SCENARIOS = new Map(
   }),
 );
 const SHORT = ["live", "share", "takeover"];
-const ALL = [...SCENARIOS.keys()];
+/** `speech` downloads a model, and has a stage of its own. */
+const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "crash", "source", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "crash", "cues", "source", "looks"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
 const NO_UDP = [
   "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",

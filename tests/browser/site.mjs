@@ -17,7 +17,7 @@ export async function account(base) {
   const login = { email: `${randomUUID()}@example.com`, password: PASSWORD };
   await api("POST", "auth/register", login);
   headers.Authorization = `Bearer ${(await api("POST", "auth/login", login)).access_token}`;
-  return api;
+  return Object.assign(api, { email: login.email });
 }
 
 /** Serves one page until the browser closes, and returns its URL. Playwright's routes would bypass CORS preflights. */
