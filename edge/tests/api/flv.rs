@@ -11,7 +11,7 @@ use media::format::flv::Tag;
 use proto::{
     StreamId,
     event::Event,
-    session::{EndReason, Role},
+    session::{EndReason, Protocol, Role},
     stream::Visibility,
     wire::rtmp::message::kind,
 };
@@ -87,6 +87,7 @@ async fn a_viewer_whose_edge_cannot_pull_from_the_node_gets_every_frame_from_the
 #[actix_web::test]
 async fn frames_before_the_next_nodes_cached_gop_come_from_the_publishers_edge() {
     let (mut world, nodes) = World::with_media(2, &[]).await;
+    world.truth.announce_protocol(Protocol::Rtmp);
     let (other, tags) = (super::hls_cluster::add_peer(&mut world).await, clip(8, "-bf 0"));
     let ((first, rest), mut publisher) = (split(&tags, 1_500), world.publish_rtmp().await);
     let ((rest, _), home) = (split(rest, 2_990), usize::from(nodes[0].names().is_empty()));

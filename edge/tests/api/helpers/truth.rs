@@ -59,6 +59,7 @@ struct Known {
     recording: Recorded,
     publishers: Publishers,
     publish_age_ms: u64,
+    publish_protocol: Option<Protocol>,
 }
 
 /// What a node's hook says of a client that asks.
@@ -283,6 +284,11 @@ impl Truth {
         with(&mut self.known.lock().unwrap().recording)
     }
 
+    /// From now on, placements name this protocol instead of WebRTC.
+    pub(crate) fn announce_protocol(&self, protocol: Protocol) {
+        self.known.lock().unwrap().publish_protocol = Some(protocol);
+    }
+
     /// From now on, a stream that goes live has been live for so long.
     pub(crate) fn backdate_publishes(&self, age_ms: u64) {
         self.known.lock().unwrap().publish_age_ms = age_ms;
@@ -444,13 +450,14 @@ impl Truth {
         session: SessionId,
         edge: Option<proto::EdgeId>,
     ) {
+        let protocol = self.known.lock().unwrap().publish_protocol.unwrap_or(Protocol::Webrtc);
         let placement = Placement {
             stream: stream.clone(),
             node: node.clone(),
             service: service.clone(),
             epoch,
             session,
-            protocol: Protocol::Webrtc,
+            protocol,
             since_ms: kit::clock::unix_ms() - self.known.lock().unwrap().publish_age_ms,
             edge,
         };
