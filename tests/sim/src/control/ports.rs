@@ -3,6 +3,7 @@
 mod encoders;
 mod hooks;
 mod monitor;
+mod node_api;
 mod reconcile;
 
 use super::table;
@@ -11,15 +12,14 @@ use crate::{
     exec::{Sim, millis},
     net::{Fail, Proc},
     redis::Redis,
-    srs,
 };
 use cluster::{
     claims::{
         Claims,
         placement::{Nodes, Room},
         ports::{
-            Announcer, ClaimStore, DueKick, KickQueue, Leases, NodeApi, NodeError, NodeView, Process, RedisUnavailable,
-            Sessions, StoreError, StoreResult, WatchStore,
+            Announcer, ClaimStore, DueKick, KickQueue, Leases, NodeView, Process, RedisUnavailable, Sessions,
+            StoreError, StoreResult, WatchStore,
         },
         records::{Asked, Confirmed, Ended, Fence, Held, Present, Publish, Publisher, Which},
         rules::Watch,
@@ -34,13 +34,9 @@ use proto::{
     event::Event,
     node::{Membership, NodeState},
     session::{EndReason, Known, Role},
-    srs::api::Client,
     stream::Visibility,
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
-
-/// How long an answer of a node's API may take.
-const API_MS: u64 = 2_000;
 
 /// The outside of one control-api.
 #[derive(Clone)]
@@ -271,69 +267,6 @@ impl WatchStore for Ports {
     /// Simulated edges do not register in Redis, and simulated nodes never stop counting bytes.
     async fn reports_silence(&self, _: &EdgeId) -> bool {
         false
-    }
-}
-
-impl Ports {
-    /// Asks one run of a node.
-    async fn ask<T: Send + 'static>(
-        &self,
-        node: &NodeId,
-        service: &ServiceId,
-        work: impl FnOnce(&Sim, usize) -> T + Send + 'static,
-    ) -> Result<T, NodeError> {
-        let n = self.sim.w().node_index(node).ok_or(NodeError::Gone)?;
-        let (sim, run) = (self.sim.clone(), service.clone());
-        let answer = self.sim.call(Proc::C(self.c), Proc::N(n), API_MS, async move {
-            let same = sim.w().nodes[n].service == run;
-            same.then(|| work(&sim, n))
-        });
-        match answer.await {
-            Ok(answer) => answer.ok_or(NodeError::Restarted),
-            Err(Fail::Refused) => Err(NodeError::Gone),
-            Err(Fail::Silent) => Err(NodeError::Unavailable("it is cut off".into())),
-        }
-    }
-}
-
-fn listed(id: u32, client: &srs::Client, now: u64) -> Client {
-    Client {
-        id: format!("c{id}"),
-        ip: String::new(),
-        url: format!("/live/{}", client.stream),
-        page_url: String::new(),
-        kind: if client.role == Role::Publish { "srt-publish" } else { "srt-play" }.to_owned(),
-        publish: client.role == Role::Publish,
-        alive: Duration::from_millis(now.saturating_sub(client.since)).as_secs_f64(),
-        recv_bytes: srs::bytes(client, now),
-    }
-}
-
-impl NodeApi for Ports {
-    async fn clients(&self, node: &NodeId, service: &ServiceId) -> Result<Vec<Client>, NodeError> {
-        let list = |sim: &Sim, n: usize| {
-            let w = sim.w();
-            w.nodes[n].clients.iter().map(|(id, client)| listed(*id, client, w.now)).collect()
-        };
-        self.ask(node, service, list).await
-    }
-
-    async fn client(&self, client: &ConnectionId) -> Result<Option<Client>, NodeError> {
-        let id = srs::client_number(&client.client).ok_or(NodeError::Gone)?;
-        let find = move |sim: &Sim, n: usize| {
-            let w = sim.w();
-            w.nodes[n].clients.get(&id).map(|client| listed(id, client, w.now))
-        };
-        self.ask(&client.node, &client.service, find).await
-    }
-
-    async fn kick(&self, client: &ConnectionId) -> Result<(), NodeError> {
-        let (c, id, node) = (self.c, client.client.clone(), client.node.clone());
-        let number = srs::client_number(&id).ok_or(NodeError::Gone)?;
-        let end = move |sim: &Sim, n: usize| srs::close(sim, n, number, srs::Closer::Arbitrated);
-        let kicked = self.ask(&node, &client.service, end).await;
-        self.sim.w().note(|| format!("control {c}: kick of {id} at {node}: {kicked:?}"));
-        kicked
     }
 }
 
