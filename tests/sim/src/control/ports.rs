@@ -10,7 +10,7 @@ use super::table;
 use crate::{
     Broken,
     exec::{Sim, millis},
-    net::{Fail, Proc},
+    net::Proc,
     redis::Redis,
 };
 use cluster::{
@@ -33,7 +33,7 @@ use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
     event::Event,
     node::{Membership, NodeState},
-    session::{EndReason, Known, Role},
+    session::{EndReason, Known},
     stream::Visibility,
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
