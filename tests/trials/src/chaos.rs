@@ -95,6 +95,8 @@ pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
     let began = Instant::now();
     let shape = Shape { controls: args.control, edges: args.edge, nodes: args.nodes };
     let mut place = place.clone();
+    // As in every shipped deployment, unless the environment sets it.
+    place.config.passed_on.insert(0, ("SRS_LOG_LEVEL".into(), "error".into()));
     let mut programs = None;
     if let Some(old) = &args.upgrade_from {
         let current = tools::ours(&place.config, "control-api")?.parent().unwrap_or(Path::new(".")).to_owned();

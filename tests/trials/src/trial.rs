@@ -27,7 +27,11 @@ use std::{
     time::Duration,
 };
 use steal::Steal;
-use tokio::{task::JoinHandle, time::Instant};
+use tokio::{
+    runtime::{Builder, Runtime},
+    task::JoinHandle,
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 
 /// How long a sleep is whose lateness is measured.
@@ -236,6 +240,17 @@ impl<T: Default + Send + 'static> Notes<T> {
 
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Threads for clients, which in reality have computers of their own. A negative `niceness` needs root.
+pub(crate) fn client_runtime(threads: usize, niceness: i32) -> Runtime {
+    let set_priority = move || {
+        if let Err(error) = rustix::process::nice(niceness) {
+            say::note(&format!("clients share the server's CPU priority: {error}"));
+        }
+    };
+    let mut builder = Builder::new_multi_thread();
+    builder.worker_threads(threads).on_thread_start(set_priority).enable_all().build().expect("a thread can be started")
 }
 
 /// How late this process itself was at worst: on a machine with too much to do, clients lose media that was there.

@@ -4,14 +4,14 @@ use super::{
     client::{Client, Scene},
     tally::{At, ClientId, Event, Try, What},
 };
-use crate::trial::{Notes, locked};
+use crate::trial::{self, Notes, locked};
 use proto::ids::StreamId;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex},
+    sync::{Arc, LazyLock, Mutex},
     time::Duration,
 };
-use tokio::{task::JoinSet, time::Instant};
+use tokio::{runtime::Runtime, task::JoinSet, time::Instant};
 
 /// Between two starts of clients: 40 a second, as the handshakes of more would take both CPUs.
 const START_EVERY: Duration = Duration::from_millis(25);
@@ -19,6 +19,15 @@ const START_EVERY: Duration = Duration::from_millis(25);
 const PROBE_EVERY: Duration = Duration::from_millis(250);
 /// Longest wait of a probe for one answer.
 const PROBE_WITHIN: Duration = Duration::from_secs(8);
+
+/// At the cluster's priority, hundreds of clients that reconnect at once would wait for each other, and count that as the cluster's delay.
+static CLIENTS: LazyLock<Runtime> = LazyLock::new(|| trial::client_runtime(2, -10));
+
+/// The longest delay of the clients' own threads.
+pub(crate) fn stall() -> Notes<Duration> {
+    let _runtime = CLIENTS.enter();
+    trial::stall()
+}
 
 /// A stream to publish.
 #[derive(Clone)]
@@ -45,7 +54,7 @@ impl Audience {
         let mut all = Vec::new();
         for (id, (stream, key)) in publishers.chain(watched).enumerate() {
             all.push(stream.clone());
-            tasks.spawn(Client { id, stream, key, scene: scene.clone() }.run());
+            tasks.spawn_on(Client { id, stream, key, scene: scene.clone() }.run(), CLIENTS.handle());
             tokio::time::sleep(START_EVERY).await;
         }
         Self { scene, streams: all, publishers: streams.len(), _tasks: tasks }
@@ -111,6 +120,7 @@ impl Audience {
 /// their keys are published, those without are watched.
 pub(crate) fn probe(scene: &Scene, streams: Vec<(StreamId, Option<String>)>) -> Notes<Vec<(Try, u16)>> {
     let scene = scene.clone();
+    let _runtime = CLIENTS.enter();
     Notes::start(async move |tries: Arc<Mutex<Vec<_>>>| {
         for (stream, key) in streams.into_iter().cycle() {
             let one = Client { id: ClientId::MAX, stream, key, scene: scene.clone() };

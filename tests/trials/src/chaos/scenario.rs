@@ -1,14 +1,13 @@
 //! One scenario: settle, break something, look, mend it, look again.
 
 use super::{
-    audience::{Audience, Keyed, probe},
+    audience::{Audience, Keyed, probe, stall},
     eyes::{Control, Eyes, watch},
     feeds::Feeds,
     programs::Programs,
     row::{CUT, DRAIN, Kind, Row},
     tally::{At, Try, longest_without, losses},
 };
-use crate::trial;
 use anyhow::Context as _;
 use local::{cluster::Cluster, say};
 use rustix::process::Signal;
@@ -178,7 +177,7 @@ impl Stage<'_> {
             had_to = (0..self.audience.size()).collect();
         }
         let began = self.audience.scene.began;
-        let (doubles, stall) = (watch(&self.eyes), trial::stall());
+        let (doubles, stall) = (watch(&self.eyes), stall());
         let publish = probe(&self.audience.scene, self.spare_streams());
         let view = probe(&self.audience.scene, self.untouched(&touched));
         // The probes' first tries are over before the fault.

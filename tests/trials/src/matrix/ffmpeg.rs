@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 /// Enough to encode the longest clip.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 const MESSAGE_CHARS_MAX: usize = 160;
-const QUIET: &str = "-hide_banner -loglevel error -nostdin -y";
+pub(crate) const QUIET: &str = "-hide_banner -loglevel error -nostdin -y";
 /// The tracks that a player picks. Like `ffplay`, this skips an empty track.
 pub(crate) const TRACKS: &str = "-map 0:v:u? -map 0:a:u? -map -0:a:1?";
 /// With these options FFmpeg speaks the protocol but leaves the bytes alone, so it cannot repair timestamps or headers.

@@ -8,6 +8,7 @@ use super::{
     installation::{CLIENTS, Invitation},
     playout::{Count, RtpFrames},
 };
+use crate::trial::client_runtime;
 use anyhow::{Context as _, bail, ensure};
 use reqwest::Method;
 use std::{
@@ -25,7 +26,7 @@ use str0m::{
     media::{Direction, MediaKind},
     net::{Protocol, Receive},
 };
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Runtime;
 use tokio_util::task::AbortOnDropHandle;
 
 const HANDSHAKE_READ_INTERVAL: Duration = Duration::from_millis(25);
@@ -43,21 +44,11 @@ const DATAGRAM_BYTES_MAX: usize = 1_500;
 const RECEIVER_NICENESS: i32 = -10;
 
 /// Real viewers have their own computers, so one client's handshake must not delay another's requests, or the reads that time its packets.
-static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(|| own_thread(0));
-static RECEIVERS: LazyLock<Runtime> = LazyLock::new(|| own_thread(RECEIVER_NICENESS));
+static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(|| client_runtime(1, 0));
+static RECEIVERS: LazyLock<Runtime> = LazyLock::new(|| client_runtime(1, RECEIVER_NICENESS));
 /// Shared, which saves the server no work.
 static CERTIFICATE: LazyLock<Option<DtlsCert>> =
     LazyLock::new(|| str0m::crypto::from_feature_flags().dtls_provider.generate_certificate());
-
-fn own_thread(niceness: i32) -> Runtime {
-    let set_priority = move || {
-        if let Err(error) = rustix::process::nice(niceness) {
-            local::say::note(&format!("light clients share the server's CPU priority: {error}"));
-        }
-    };
-    let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(1).on_thread_start(set_priority).enable_time().build().expect("a thread can be started")
-}
 
 pub(super) struct Peer {
     rtc: Box<Rtc>,
