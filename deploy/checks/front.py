@@ -30,6 +30,8 @@ def stand_in(name):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             REQUESTS.append(self.path)
+            if "/unanswered/" in self.path:
+                return
             time.sleep(DELAYS.get(name, 0) + (3 if "_HLS_msn" in self.path else 0))
             body = f"{name} {self.path} {self.headers.get('X-Forwarded-For')}".encode()
             body += self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -87,10 +89,20 @@ def main(second_edge: int, check: Callable[[int, int, int], int]) -> int:
             caddy = subprocess.Popen(["caddy", "run", "--config", file, "--adapter", "caddyfile"], env=env, stdout=log, stderr=log)
             try:
                 wait(inner, caddy)
-                return check(front, inner, hooks)
+                return check(front, inner, hooks) + check_error_log(front, pathlib.Path(log.name))
             finally:
                 caddy.terminate()
                 caddy.wait(15)
+
+
+def check_error_log(front: int, log: pathlib.Path) -> int:
+    """A failed request is logged without its credentials."""
+    ask(front, "POST", "/api/v1/unanswered/hunter2?token=hunter2", {"Referer": "/watch/a?k=hunter2"})
+    text = log.read_text()
+    if '"uri":"/api/v1/unanswered"' in text and "hunter2" not in text:
+        return 0
+    print("unexpected error log:", *(line for line in text.splitlines() if "unanswered" in line))
+    return 1
 
 
 def proxies(node: object) -> Iterator[dict[str, Any]]:
