@@ -1,5 +1,6 @@
 //! A node to connect to, with the ticket that stands in for the client's credential there.
 
+use super::pull_queue::Permit;
 use crate::{
     cluster::{Cluster, nodes::NodeAddress, srs::SrsError},
     sessions::new_session_id,
@@ -31,6 +32,7 @@ pub(crate) struct Target {
     pub(crate) primer: Option<String>,
     /// When the node must have accepted.
     pub(crate) deadline: Instant,
+    pub(crate) permit: Permit,
 }
 
 impl Target {
@@ -81,7 +83,18 @@ impl Target {
         let Ticket { session, epoch, client, .. } = *ticket;
         let scope = Scope { node: &instance.node, service: &instance.service, stream };
         let ticket = ticket.seal(&secrets.keyring.current, scope);
-        Ok(Self { instance, address, stream: stream.clone(), session, epoch, client, ticket, primer: None, deadline })
+        Ok(Self {
+            instance,
+            address,
+            stream: stream.clone(),
+            session,
+            epoch,
+            client,
+            ticket,
+            primer: None,
+            deadline,
+            permit: Permit::default(),
+        })
     }
 }
 
