@@ -259,7 +259,9 @@ impl Deployment {
     /// Restarts the host's services with a wall clock that is off by `seconds`.
     pub(super) async fn shift_clock(&mut self, host: Host, seconds: i32) -> anyhow::Result<()> {
         let library = self.programs.libfaketime.display();
-        self.restart(host, &format!("LD_PRELOAD={library}\nFAKETIME={seconds:+}\nFAKETIME_DONT_FAKE_MONOTONIC=1")).await
+        // With its "monotonic fix", libfaketime ends timed waits at once, and libsrt's threads spin.
+        let monotonic = "FAKETIME_DONT_FAKE_MONOTONIC=1\nFAKETIME_FORCE_MONOTONIC_FIX=0";
+        self.restart(host, &format!("LD_PRELOAD={library}\nFAKETIME={seconds:+}\n{monotonic}")).await
     }
 
     /// Restarts the host's services with more settings. It does not wait for them, as they may never be ready.
