@@ -15,10 +15,9 @@ use tokio::{
     time::timeout,
 };
 
-const CONCURRENT_OPENS_MAX: usize = 2;
+const CONCURRENT_OPENS_MAX: usize = 3;
 /// After this wait, a pull tries its next candidate.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(2);
-const OPTIONAL_TIMEOUT: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Default)]
 pub(crate) struct PullQueue(Mutex<HashMap<NodeId, Weak<Semaphore>>>);
@@ -38,11 +37,6 @@ impl PullQueue {
     pub(crate) async fn acquire(&self, node: &NodeId) -> Option<Permit> {
         let permit = timeout(QUEUE_TIMEOUT, self.semaphore(node).acquire_owned()).await.ok()?.ok();
         Some(Permit(Arc::new(Mutex::new(permit))))
-    }
-
-    /// For a connection that viewers can do without. `None` if the node has a backlog.
-    pub(crate) async fn acquire_optional(&self, node: &NodeId) -> Option<Permit> {
-        timeout(OPTIONAL_TIMEOUT, self.acquire(node)).await.ok()?
     }
 
     fn semaphore(&self, node: &NodeId) -> Arc<Semaphore> {
@@ -67,13 +61,9 @@ mod tests {
         let permits: Vec<_> = join_all((0..10).map(|_| queue.acquire(&busy))).await.into_iter().flatten().collect();
         assert_eq!(permits.len(), CONCURRENT_OPENS_MAX);
         assert!(queue.acquire(&other).await.is_some());
-        let release = async {
-            tokio::time::sleep(QUEUE_TIMEOUT / 2).await;
-            permits[0].release();
-        };
-        let (optional, needed, ()) = tokio::join!(queue.acquire_optional(&busy), queue.acquire(&busy), release);
-        assert!(optional.is_none() && needed.is_some());
-        drop(needed);
-        assert!(queue.acquire_optional(&busy).await.is_some());
+        permits[0].release();
+        for _ in 0..2 {
+            assert!(queue.acquire(&busy).await.is_some());
+        }
     }
 }

@@ -193,7 +193,7 @@ impl WebrtcPull {
         }
         Self::release(&self.webrtc, self.spare.take_if(|_| !has_spare));
         if let Some(next) = successor.filter(|_| gateway.pulls() <= SPARES_MAX) {
-            let _permit = pull_queue.acquire_optional(&next.node).await.ok_or(SrsError::TimedOut)?;
+            let _permit = pull_queue.acquire(&next.node).await.ok_or(SrsError::TimedOut)?;
             let target = Target::for_pull(cluster, stream, &next, Self::PROTOCOL)?;
             let opened =
                 self.open(&target).await.inspect_err(|error| keeper.erred(&next.node, &next.service, *error))?;
