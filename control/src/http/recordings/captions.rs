@@ -20,7 +20,10 @@ use actix_web::{
     web::{self, Data},
 };
 use cluster::Invalid;
-use proto::{CaptionLanguage, api::UploadedCaptions};
+use proto::{
+    CaptionLanguage,
+    api::{RecordingState, UploadedCaptions},
+};
 use serde_json::{Value, json};
 
 /// Edges read no response of over 4 MiB.
@@ -69,8 +72,17 @@ pub async fn upload_captions(
     cache: Data<Cache>,
 ) -> Result<web::Json<UploadedCaptions>, ApiError> {
     let (language, bytes) = (language_in_path(&req)?, body::read(payload, captions::BYTES_MAX).await?);
+    let recording = recordings::get(&**pg, &owner.stream.0.id, Audience::Owner, recording_in_path(&req)?).await?;
+    let end_ms = recording.filter(|it| it.state == RecordingState::Ready).map(|it| it.duration_ms);
     let read = move || {
         let parsed = captions::parse(&bytes, language).map_err(|error| error.to_string())?;
+        // Video editors often start their timecode at one hour.
+        if let Some((first, end_ms)) = parsed.first().zip(end_ms)
+            && first.start_ms >= end_ms
+        {
+            let (start, end) = (first.start_ms / 1_000, end_ms / 1_000);
+            return Err(format!("the first caption starts at {start} s, but the recording ends at {end} s"));
+        }
         let value = Some(json!(parsed)).filter(|value| value.to_string().len() <= JSON_BYTES_MAX);
         Ok((parsed.len() as u64, value.ok_or("the file has too much text")?))
     };

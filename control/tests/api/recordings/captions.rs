@@ -40,6 +40,10 @@ async fn a_file_in_any_usual_encoding_replaces_the_captions_and_a_bad_one_nothin
         let detail = response.is_problem(400, "bad-request").body["detail"].as_str().unwrap();
         assert!(detail.contains(&format!("line {line}: ")), "{detail}");
     }
+    scene.test.database.run("UPDATE recordings SET stopped_at = now(), finished_at = now(), duration_ms = 36000").await;
+    let late = upload("de", FILE.replace("00:00:", "01:00:").into()).await;
+    let detail = late.is_problem(400, "bad-request").body["detail"].as_str().unwrap();
+    assert!(detail.contains("starts at 3601 s, but the recording ends at 36 s"), "{detail}");
     upload("German", FILE.into()).await.is_problem(422, "invalid-value");
     assert_eq!(stored().await, expected);
     let request = signed(control.request(Method::GET, &path("de")), owner).build().unwrap();
