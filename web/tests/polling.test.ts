@@ -6,7 +6,7 @@ afterEach(() => vi.useRealTimers());
 
 test.each([
   [1, "stalled", 1],
-  [1_000, "stalled", 340],
+  [1_000, "stalled", 400],
   [1, "disconnected", 4],
   [1_000, "disconnected", 400],
 ])("in 4 s, %i %s viewers poll %i times", (viewers, state, polls) => {

@@ -10,8 +10,8 @@ const LIVE_INTERVAL_MS = 15_000;
 const POLL_STEP_MS = 400;
 const POLL_INTERVAL_MAX_MS = 2_000;
 const POLLS_MAX = 20;
-/** A stalled session resumes by itself, so the status only explains the stall. By this time, control-api has learned of a silent encoder. */
-const STALL_DELAY_MS = 600;
+/** A stalled session resumes by itself, so the status only explains the stall. */
+const STALLED_INTERVAL_MS = 6_000;
 /** All viewers stall together, so each one lengthens those intervals. The audience then polls at most 100 times a second. */
 const SPREAD_PER_VIEWER_MS = 10;
 
@@ -37,13 +37,13 @@ export function usePolling(unsettled: boolean, stalled: boolean, refresh: () => 
     const spread = audience.current * SPREAD_PER_VIEWER_MS;
     const poll = (count: number): void => {
       refresh();
-      const mean = stalled ? WAITING_INTERVAL_MS : Math.min(count * POLL_STEP_MS, POLL_INTERVAL_MAX_MS);
+      const mean = stalled ? STALLED_INTERVAL_MS : Math.min(count * POLL_STEP_MS, POLL_INTERVAL_MAX_MS);
       const interval = mean * (0.75 + Math.random() / 2);
       if (unsettled && count < POLLS_MAX) timer = setTimeout(poll, interval + spread, count + 1);
     };
     if (unsettled || stalled !== wasStalled.current) {
-      if (!stalled && spread < POLL_STEP_MS) poll(1);
-      else timer = setTimeout(poll, (stalled ? STALL_DELAY_MS : 0) + Math.random() * spread, 1);
+      if (spread < POLL_STEP_MS) poll(1);
+      else timer = setTimeout(poll, Math.random() * spread, 1);
     }
     wasStalled.current = stalled;
     return () => clearTimeout(timer);
