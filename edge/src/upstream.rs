@@ -4,7 +4,6 @@
 //! |---|---|
 //! | [`failover`] | drives [`media::source::Source`] for every push and pull |
 //! | [`push`], [`pull`] | choose the node, and make the ticket for it |
-//! | [`pull_queue`] | limits the pulls that are being opened at a node |
 //! | [`node`] | carries frames to and from a node, by RTMP |
 //! | [`publisher`] | a publisher from standby to its end |
 //! | [`standby`], [`heartbeat`] | a second encoder, and how it learns that the first has failed |
@@ -22,7 +21,6 @@ pub(crate) mod node;
 mod priming;
 mod publisher;
 mod pull;
-mod pull_queue;
 mod push;
 mod standby;
 mod target;
@@ -120,7 +118,6 @@ pub(crate) struct Upstream {
     pub(crate) budget: Budget,
     pub(crate) slates: Arc<Slates>,
     pub(crate) demands: demand::Demands,
-    pub(crate) pull_queue: pull_queue::PullQueue,
     failovers: Semaphore,
 }
 
@@ -143,7 +140,6 @@ impl Upstream {
             transcoder,
             budget,
             demands: demand::Demands::default(),
-            pull_queue: pull_queue::PullQueue::default(),
             failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),
         }
     }

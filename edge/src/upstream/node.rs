@@ -6,7 +6,6 @@ mod push;
 pub(crate) use pull::{inspect, serve_frames, source};
 pub(crate) use push::{Command as PushCommand, Reconnect, RtmpPush};
 
-use super::pull_queue::Permit;
 use crate::{
     chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer},
     cluster::{Cluster, nodes::NodeAddress, srs::SrsError},
@@ -71,8 +70,6 @@ pub(crate) struct Request<'a> {
     pub(crate) client: Connect,
     /// By when it must have answered.
     pub(crate) deadline: Instant,
-    /// Released before a player waits for media.
-    pub(crate) permit: &'a Permit,
 }
 
 /// A stream that a node has accepted, and what it said of it already.
@@ -186,7 +183,7 @@ pub(crate) async fn visit(request: Request<'_>) -> Result<(), SrsError> {
 
 /// `silence_max` is how long a player waits for its first media.
 async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Opened, SrsError> {
-    let Request { node, role, stream, ticket, client, deadline, permit } = request;
+    let Request { node, role, stream, ticket, client, deadline } = request;
     let at = node.at.rtmp.as_deref().ok_or(SrsError::BadAnswer("the node has no RTMP port"))?;
     let connecting = timeout_at(deadline.min(Instant::now() + CONNECT_MAX), connect(at)).await;
     let socket = match connecting {
@@ -201,7 +198,7 @@ async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Open
     let client = Connect { app: APP.to_owned(), tc_url: TC_URL.to_owned(), ..client };
     let plan = Plan { role, name: name.clone(), connect: client };
     let (peer, first) =
-        timeout_at(deadline, ask(socket, plan, silence_max, permit)).await.unwrap_or(Err(SrsError::TimedOut))?;
+        timeout_at(deadline, ask(socket, plan, silence_max)).await.unwrap_or(Err(SrsError::TimedOut))?;
     Ok(Opened {
         peer,
         first,
@@ -239,7 +236,6 @@ async fn ask(
     mut socket: TcpStream,
     plan: Plan,
     silence_max: Duration,
-    permit: &Permit,
 ) -> Result<(Peer<TcpStream>, Option<Message>), SrsError> {
     let role = plan.role;
     let (mut out, mut read) = (Vec::new(), Vec::new());
@@ -252,9 +248,6 @@ async fn ask(
         socket.write_all(&out).await.map_err(|_| SrsError::HungUp)?;
         out.clear();
         let waiting = role == Role::Play && client.started();
-        if waiting {
-            permit.release();
-        }
         let silence = if waiting { silence_max } else { Duration::MAX };
         let progress = match timeout(silence, socket.read_buf(&mut read)).await {
             // It was let in, and the stream has nothing to show yet.
@@ -336,14 +329,6 @@ impl Target {
     }
 
     fn request<'a>(&'a self, role: Role, ticket: &'a str, client: Connect) -> Request<'a> {
-        Request {
-            node: &self.address,
-            role,
-            stream: &self.stream,
-            ticket,
-            client,
-            deadline: self.deadline,
-            permit: &self.permit,
-        }
+        Request { node: &self.address, role, stream: &self.stream, ticket, client, deadline: self.deadline }
     }
 }

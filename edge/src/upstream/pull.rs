@@ -73,13 +73,8 @@ impl<'a, T: PullTransport> Pull<'a, T> {
 
     async fn pull_from_node(&mut self, at: &Placement, instance: &Instance) -> bool {
         let (Instance { node, service }, stream, protocol) = (instance, &at.stream, T::PROTOCOL.as_str());
-        let Some(permit) = self.upstream.pull_queue.acquire(node).await else {
-            tracing::warn!(stream.id = %stream, %node, protocol, "a media node is still opening other pulls");
-            self.refused_by = Some(instance.clone());
-            return false;
-        };
         let target = Target::for_pull(&self.upstream.cluster, stream, instance, T::PROTOCOL);
-        let result = async { self.transport.connect(Target { permit, ..target? }).await }.await;
+        let result = async { self.transport.connect(target?).await }.await;
         match result {
             Ok(()) => tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node"),
             Err(error) => {

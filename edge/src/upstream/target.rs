@@ -1,6 +1,5 @@
 //! A node to connect to, with the ticket that stands in for the client's credential there.
 
-use super::pull_queue::Permit;
 use crate::{
     cluster::{Cluster, nodes::NodeAddress, srs::SrsError},
     sessions::new_session_id,
@@ -32,7 +31,6 @@ pub(crate) struct Target {
     pub(crate) primer: Option<String>,
     /// When the node must have accepted.
     pub(crate) deadline: Instant,
-    pub(crate) permit: Permit,
 }
 
 impl Target {
@@ -83,18 +81,7 @@ impl Target {
         let Ticket { session, epoch, client, .. } = *ticket;
         let scope = Scope { node: &instance.node, service: &instance.service, stream };
         let ticket = ticket.seal(&secrets.keyring.current, scope);
-        Ok(Self {
-            instance,
-            address,
-            stream: stream.clone(),
-            session,
-            epoch,
-            client,
-            ticket,
-            primer: None,
-            deadline,
-            permit: Permit::default(),
-        })
+        Ok(Self { instance, address, stream: stream.clone(), session, epoch, client, ticket, primer: None, deadline })
     }
 }
 

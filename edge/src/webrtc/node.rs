@@ -185,7 +185,7 @@ impl WebrtcPull {
 
     async fn check_spare(&mut self) -> Result<(), SrsError> {
         let Some(Connection { stream, instance, .. }) = &self.connection else { return Ok(()) };
-        let (Upstream { cluster, keeper, pull_queue, .. }, gateway) = (&*self.webrtc.upstream, &self.webrtc.gateway);
+        let (Upstream { cluster, keeper, .. }, gateway) = (&*self.webrtc.upstream, &self.webrtc.gateway);
         let successor = cluster.nodes.look(|table| table.successor(stream, &instance.node));
         let has_spare = successor.as_ref().is_some_and(|successor| self.has_spare_at(successor));
         if has_spare && !self.spare_is_primer {
@@ -193,7 +193,6 @@ impl WebrtcPull {
         }
         Self::release(&self.webrtc, self.spare.take_if(|_| !has_spare));
         if let Some(next) = successor.filter(|_| gateway.pulls() <= SPARES_MAX) {
-            let _permit = pull_queue.acquire(&next.node).await.ok_or(SrsError::TimedOut)?;
             let target = Target::for_pull(cluster, stream, &next, Self::PROTOCOL)?;
             let opened =
                 self.open(&target).await.inspect_err(|error| keeper.erred(&next.node, &next.service, *error))?;

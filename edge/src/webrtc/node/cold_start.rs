@@ -51,9 +51,7 @@ async fn offer(
     feed: FeedId,
     started: &CancellationToken,
 ) -> Result<(), Error> {
-    let permit = webrtc.upstream.pull_queue.acquire(&node.node).await.ok_or(SrsError::TimedOut)?;
-    let target = Target::for_pull(&webrtc.upstream.cluster, stream, node, Protocol::Rtmp)?;
-    let mut connection = Target { permit, ..target }.play_rtmp().await?;
+    let mut connection = Target::for_pull(&webrtc.upstream.cluster, stream, node, Protocol::Rtmp)?.play_rtmp().await?;
     let (mut gop, mut changed) = (CachedGop::default(), false);
     loop {
         if let Ok(frame) = timeout(DRAINED_TIMEOUT, connection.next_frame()).await {
