@@ -249,11 +249,12 @@ impl Background {
         let (hooks, journal_sender) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
         let (budget, load) = (Budget::new(config.buffer_memory_bytes), Load::new(config.limits)?);
         let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
-        let (gateway, inboxes) = Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link)
-            .with_context(|| {
-                let at = config.media.webrtc;
-                format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
-            })?;
+        let (gateway, inboxes) =
+            Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link, &nodes.activity)
+                .with_context(|| {
+                    let at = config.media.webrtc;
+                    format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
+                })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
         let (drain, tasks) = Default::default();
@@ -263,14 +264,7 @@ impl Background {
             Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, lossy, tasks });
         let transcoder =
             Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
-        let upstream = Arc::new(Upstream::new(
-            cluster.clone(),
-            keeper,
-            srs,
-            inboxes.activity.clone(),
-            budget,
-            Arc::new(transcoder),
-        ));
+        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));
         let channels = Arc::new(Channels::new(streams.clone(), upstream.clone(), &config));
         let on_air = broadcast::Sender::new(ON_AIR_QUEUE_MAX);
         let start = start_on_air(upstream.clone(), channels.clone(), on_air.clone());
@@ -291,7 +285,7 @@ impl Background {
         let Services { config, cluster, broker, signaling, gateway, .. } = &***services;
         let Cluster { kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, prober, transcoder, .. } = &*broker.upstream;
-        let Inboxes { unknown, progress, silent, .. } = self.inboxes;
+        let Inboxes { unknown, progress, silent } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
         let mut feed = Feed::new(&cluster.edge, kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());

@@ -36,7 +36,7 @@ use crate::{
     buffer::{LocalSource, Slates},
     cluster::{
         Cluster,
-        nodes::{Keeper, NodeActivity},
+        nodes::Keeper,
         srs::{SrsClient, SrsError},
     },
     stream::{Held, StandIn, Stream},
@@ -126,11 +126,10 @@ impl Upstream {
         cluster: Arc<Cluster>,
         keeper: Keeper,
         srs: SrsClient,
-        activity: NodeActivity,
         budget: Budget,
         transcoder: Arc<Transcoder>,
     ) -> Self {
-        let prober = Arc::new(Prober::new(keeper.clone(), srs.clone(), activity));
+        let prober = Arc::new(Prober::new(keeper.clone(), srs.clone()));
         Self {
             slates: Arc::new(Slates::new(cluster.clone(), transcoder.ffmpeg.clone(), transcoder.encoder.clone())),
             cluster,

@@ -43,6 +43,9 @@ use watch::Input;
 /// Maximum number of observations queued for the watch. Further ones are dropped: a lasting failure is observed again.
 const OBSERVATIONS_MAX: usize = 1_024;
 
+/// A node whose request has timed out is only busy if it has sent a packet this recently.
+const BUSY_SILENCE_MAX: Duration = Duration::from_millis(500);
+
 /// A shared handle to the node table.
 #[derive(Debug, Clone)]
 pub struct Nodes {
@@ -52,6 +55,7 @@ pub struct Nodes {
     pub(crate) region: Option<String>,
     /// Signals a new membership, and a node that has failed or recovered.
     pub(crate) changed: Sender<()>,
+    pub(crate) activity: NodeActivity,
 }
 
 impl Nodes {
@@ -59,7 +63,8 @@ impl Nodes {
     pub fn new(upstreams: &[Upstream], zone: Option<&str>, region: Option<String>) -> (Self, mpsc::Receiver<Input>) {
         let (watch_inbox, inbox) = mpsc::channel(OBSERVATIONS_MAX);
         let table = Arc::new(RwLock::new(NodeTable::new(upstreams)));
-        (Self { table, watch_inbox, zone: zone.map(|name| Zone(name.into())), region, changed: Sender::new(()) }, inbox)
+        let (zone, activity) = (zone.map(|name| Zone(name.into())), NodeActivity::default());
+        (Self { table, watch_inbox, zone, region, changed: Sender::new(()), activity }, inbox)
     }
 
     /// Reads the table.
@@ -157,6 +162,11 @@ impl Nodes {
             let (node, service) = home.ok_or(ApiError::Unavailable { dependency: "control-api" })?;
             Ok(Reservation { node, service, epoch: known.saturating_add(1) })
         })
+    }
+
+    /// Whether a request failed only because the node is busy. Moving its streams would then spread the overload.
+    fn is_busy(&self, node: &NodeId, error: SrsError) -> bool {
+        error == SrsError::TimedOut && self.activity.silence(node) < BUSY_SILENCE_MAX
     }
 
     fn sign(&self, sign: Input) {

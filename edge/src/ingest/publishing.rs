@@ -205,7 +205,7 @@ impl Publishing {
                 }
                 () = Push::exchange(self.push.as_mut()) => {
                     if let Some(Push { instance, opened, .. }) = &self.push {
-                        upstream.prober.activity.record(&instance.node, opened.peer.received_at);
+                        upstream.cluster.nodes.activity.record(&instance.node, opened.peer.received_at);
                     }
                     None
                 }

@@ -1,7 +1,7 @@
 //! Probes a node whose connections have fallen silent, and marks it as failed if [`Liveness`] says so. Its streams then fail over.
 
 use crate::cluster::{
-    nodes::{Keeper, NodeActivity, NodeAddress, NodeTable},
+    nodes::{Keeper, NodeAddress, NodeTable},
     srs::{SrsClient, SrsError},
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
@@ -27,7 +27,6 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) struct Prober {
     keeper: Keeper,
     srs: SrsClient,
-    pub(crate) activity: NodeActivity,
     started: Instant,
     liveness: Mutex<Liveness>,
     recent: Cache<Run, ()>,
@@ -40,9 +39,9 @@ fn sample_ticks() -> Interval {
 }
 
 impl Prober {
-    pub(super) fn new(keeper: Keeper, srs: SrsClient, activity: NodeActivity) -> Self {
+    pub(super) fn new(keeper: Keeper, srs: SrsClient) -> Self {
         let recent = Cache::builder().time_to_live(PROBE_INTERVAL).build();
-        Self { keeper, srs, activity, started: Instant::now(), liveness: Mutex::default(), recent }
+        Self { keeper, srs, started: Instant::now(), liveness: Mutex::default(), recent }
     }
 
     /// Measures the edge's own delays, and probes the nodes that WebRTC threads find `silent`.
@@ -99,7 +98,7 @@ impl Prober {
         for witness in nodes.iter().filter(|node| node.id != address.id).take(WITNESSES_MAX) {
             witnesses.push(self.srs.versions(&witness.api, Liveness::PROBE_TIMEOUT));
         }
-        let (mut ticks, mut witnessed, silence) = (sample_ticks(), false, self.activity.start_timer(&address.id));
+        let (mut ticks, mut witnessed) = (sample_ticks(), false);
         loop {
             tokio::select! {
                 biased;
@@ -125,7 +124,7 @@ impl Prober {
                     if sent.elapsed() >= Liveness::PROBE_TIMEOUT {
                         return None;
                     }
-                    let waited = silence.elapsed();
+                    let waited = self.keeper.nodes.activity.silence(&address.id).min(sent.elapsed());
                     match self.liveness.lock().verdict(waited, witnessed) {
                         Verdict::Pending => {}
                         Verdict::Failed => return Some(SrsError::Unreachable),

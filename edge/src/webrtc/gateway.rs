@@ -96,8 +96,6 @@ pub(crate) struct Inboxes {
     pub(crate) progress: mpsc::Receiver<(SessionId, Milestone)>,
     /// Media nodes that do not respond to ICE checks.
     pub(crate) silent: mpsc::Receiver<Run>,
-    /// Gets the arrival times of nodes' packets.
-    pub(crate) activity: NodeActivity,
 }
 
 /// What an expected client will do.
@@ -132,6 +130,7 @@ impl Gateway {
         metrics: WebrtcMetrics,
         budget: &Budget,
         link: &LinkMeter,
+        activity: &NodeActivity,
     ) -> io::Result<(Arc<Self>, Inboxes)> {
         kit::process::raise_file_limit();
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
@@ -143,7 +142,6 @@ impl Gateway {
         let (adopt, unknown) = mpsc::channel(WAITING_MAX);
         let (milestones, progress) = mpsc::channel(2 * WAITING_MAX);
         let (silent, silent_nodes) = mpsc::channel(WAITING_MAX);
-        let activity = NodeActivity::default();
         let registry = Arc::new(Registry::new(replica, metrics, adopt, milestones));
         let (polls, wakers): (Vec<_>, Vec<_>) =
             (0..count).map(|_| Thread::poll()).collect::<io::Result<Vec<_>>>()?.into_iter().unzip();
@@ -173,7 +171,7 @@ impl Gateway {
             threads: Mutex::new(threads),
             hasher: RandomState::new(),
         };
-        Ok((Arc::new(gateway), Inboxes { unknown, progress, silent: silent_nodes, activity }))
+        Ok((Arc::new(gateway), Inboxes { unknown, progress, silent: silent_nodes }))
     }
 
     pub(crate) fn metrics(&self) -> &WebrtcMetrics {

@@ -1,48 +1,34 @@
-//! When a node that is being probed last sent anything to this edge.
+//! When each node last sent anything to this edge.
 //!
-//! A busy SRS serves its open connections but accepts no new one for some hundred milliseconds, so its API alone makes it look frozen.
+//! SRS polls its TCP sockets only when its UDP queue is empty. So a busy node forwards media while its API looks frozen.
 
 use parking_lot::Mutex;
 use proto::NodeId;
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
-/// Shared by the prober and all connections to nodes.
+/// Longer than any probe.
+const RETENTION: Duration = Duration::from_secs(60);
+
+/// Shared by the probes and all connections to nodes.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct NodeActivity(Arc<Mutex<HashMap<NodeId, Instant>>>);
-
-/// Measures one node's silence until it is dropped.
-#[derive(Debug)]
-pub(crate) struct SilenceTimer<'a> {
-    activity: &'a NodeActivity,
-    node: &'a NodeId,
-    started: Instant,
-}
 
 impl NodeActivity {
     /// Records that something arrived from a node at `at`.
     pub(crate) fn record(&self, node: &NodeId, at: Instant) {
-        if let Some(latest) = self.0.lock().get_mut(node) {
+        let mut nodes = self.0.lock();
+        if let Some(latest) = nodes.get_mut(node) {
             *latest = at.max(*latest);
+        } else {
+            nodes.retain(|_, latest| latest.elapsed() < RETENTION);
+            nodes.insert(node.clone(), at);
         }
     }
 
-    pub(crate) fn start_timer<'a>(&'a self, node: &'a NodeId) -> SilenceTimer<'a> {
-        let started = Instant::now();
-        self.0.lock().insert(node.clone(), started);
-        SilenceTimer { activity: self, node, started }
-    }
-}
-
-impl SilenceTimer<'_> {
-    pub(crate) fn elapsed(&self) -> Duration {
-        self.activity.0.lock().get(self.node).unwrap_or(&self.started).elapsed()
-    }
-}
-
-impl Drop for SilenceTimer<'_> {
-    fn drop(&mut self) {
-        self.activity.0.lock().remove(self.node);
+    /// How long the node has sent nothing.
+    pub(crate) fn silence(&self, node: &NodeId) -> Duration {
+        self.0.lock().get(node).map_or(Duration::MAX, Instant::elapsed)
     }
 }
 
@@ -52,19 +38,18 @@ mod tests {
     use tokio::time::advance;
 
     #[tokio::test(start_paused = true)]
-    async fn only_new_packets_of_the_probed_node_end_its_silence() {
+    async fn only_new_packets_of_a_node_end_its_silence() {
         let (activity, step) = (NodeActivity::default(), Duration::from_millis(100));
-        let [node, other] = ["a", "b"].map(|id| NodeId::parse(id).unwrap());
+        let [node, other, third] = ["a", "b", "c"].map(|id| NodeId::parse(id).unwrap());
         let before = Instant::now();
         advance(step).await;
-        let silence = activity.start_timer(&node);
+        activity.record(&node, Instant::now());
         advance(step).await;
         activity.record(&node, before);
         activity.record(&other, Instant::now());
-        assert_eq!(silence.elapsed(), step);
-        activity.record(&node, Instant::now());
-        assert_eq!(silence.elapsed(), Duration::ZERO);
-        drop(silence);
-        assert!(activity.0.lock().is_empty());
+        assert_eq!([&node, &other, &third].map(|id| activity.silence(id)), [step, Duration::ZERO, Duration::MAX]);
+        advance(RETENTION).await;
+        activity.record(&third, Instant::now());
+        assert_eq!(activity.0.lock().len(), 1);
     }
 }

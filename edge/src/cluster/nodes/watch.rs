@@ -28,7 +28,7 @@ const IDLE: Duration = Duration::from_secs(3600);
 
 /// A completed call.
 enum Done {
-    Probed(NodeId, ProbeOutcome),
+    Probed(Input),
     Reported(NodeId),
 }
 
@@ -78,7 +78,7 @@ impl Watch {
                     None => return,
                 },
                 Some(done) = self.calls.next(), if !self.calls.is_empty() => match done {
-                    Done::Probed(node, outcome) => Input::Probed { node, outcome },
+                    Done::Probed(result) => result,
                     Done::Reported(node) => {
                         self.reported(node);
                         continue;
@@ -97,7 +97,7 @@ impl Watch {
 
     fn probe(&self, node: NodeId) {
         let (keeper, srs) = (self.keeper.clone(), self.srs.clone());
-        self.calls.push(async move { Done::Probed(node.clone(), look(&keeper, &srs, &node).await) }.boxed());
+        self.calls.push(async move { Done::Probed(look(&keeper, &srs, &node).await) }.boxed());
     }
 
     fn report(&mut self, node: NodeId, report: NodeReport) {
@@ -129,9 +129,10 @@ impl Watch {
 }
 
 /// Requests a node's identity, and updates the table and the streams.
-async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> ProbeOutcome {
+async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> Input {
+    let probed = |outcome| Input::Probed { node: node.clone(), outcome };
     // The node has left the table, so the result does not matter.
-    let Some(at) = keeper.nodes.get(node) else { return ProbeOutcome::Answered };
+    let Some(at) = keeper.nodes.get(node) else { return probed(ProbeOutcome::Answered) };
     let outcome = match srs.versions(&at.api, PROBE_TIMEOUT).await {
         Ok(versions) => match names(&versions).filter(|(id, _)| id == node) {
             Some((_, service)) => {
@@ -139,13 +140,17 @@ async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> ProbeOutcome {
                     keeper.record_answer(&answer);
                 }
                 let same = at.service.is_none_or(|expected| expected == service);
-                return if same { ProbeOutcome::Answered } else { ProbeOutcome::OtherRun };
+                return probed(if same { ProbeOutcome::Answered } else { ProbeOutcome::OtherRun });
             }
             None => {
                 tracing::error!(node = %node, "another server answers at a media node's address");
                 ProbeOutcome::Silent
             }
         },
+        Err(error) if keeper.nodes.is_busy(node, error) => {
+            tracing::warn!(node = %node, "media node is overloaded: it sends media, but its API does not respond");
+            return Input::Busy(node.clone());
+        }
         Err(error) => outcome(error),
     };
     if keeper.nodes.change(|table| table.fails(node, outcome)) {
@@ -153,7 +158,7 @@ async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> ProbeOutcome {
         keeper.count();
         tracing::warn!(node = %node, ?outcome, "media node does not answer; it is not used until it does");
     }
-    outcome
+    probed(outcome)
 }
 
 /// The probe outcome for a failed call.
@@ -181,6 +186,7 @@ pub async fn round(keeper: &Keeper, srs: &SrsClient) {
                 let id = nodes.look(|table| table.fixed_id(*index));
                 let service = id.as_ref().and_then(|id| nodes.service(id));
                 if let (Some(id), Some(service)) = (id, service)
+                    && !nodes.is_busy(&id, error)
                     && keeper.failed(&id, &service, outcome(error))
                 {
                     tracing::warn!(api = %api, %error, "media node does not answer: {error}");
@@ -221,6 +227,8 @@ pub enum Input {
     Look { node: NodeId, service: ServiceId, tell: bool },
     /// The answer to [`Output::Probe`].
     Probed { node: NodeId, outcome: ProbeOutcome },
+    /// The probe has timed out, but the node still sends media.
+    Busy(NodeId),
     /// The cluster has declared the node down or restarted, so probing can stop.
     Over(NodeId),
     /// The deadline of [`Witness::next_at`] passed.
@@ -230,7 +238,7 @@ pub enum Input {
 /// The I/O that the caller must perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// Request the node's identity. The result must always be passed back as [`Input::Probed`].
+    /// Request the node's identity. The result must always be passed back as [`Input::Probed`] or [`Input::Busy`].
     Probe(NodeId),
     Report(NodeId, NodeReport),
 }
@@ -284,6 +292,13 @@ impl Witness {
                 if let Some(watched) = self.watched.get_mut(&node) {
                     watched.probe_at = Some(now + PROBE_INTERVAL);
                     bad(now, &node, watched, outcome, &mut out);
+                }
+            }
+            // Each report keeps control-api from declaring the node down for a few seconds.
+            Input::Busy(node) => {
+                if let Some(watched) = self.watched.get(&node) {
+                    let report = NodeReport { service: watched.service.clone(), met: ProbeOutcome::Answered };
+                    out.extend([Output::Report(node.clone(), report), Output::Probe(node)]);
                 }
             }
             Input::Over(node) => drop(self.watched.remove(&node)),
@@ -393,6 +408,21 @@ mod tests {
             [],
             "a doubt of our own that came to nothing"
         );
+    }
+
+    #[test]
+    fn a_busy_node_is_reported_as_alive_until_it_falls_silent() {
+        let mut witness = Witness::default();
+        witness.handle(at(0), Input::Look { node: node(), service: run(), tell: false });
+        for ms in [1_000, 2_000] {
+            assert_eq!(
+                witness.handle(at(ms), Input::Busy(node())),
+                [report(ProbeOutcome::Answered), Output::Probe(node())]
+            );
+        }
+        assert_eq!(witness.handle(at(3_000), probed(ProbeOutcome::Silent)), [report(ProbeOutcome::Silent)]);
+        witness.handle(at(3_001), Input::Over(node()));
+        assert_eq!(witness.handle(at(4_000), Input::Busy(node())), []);
     }
 
     #[test]
