@@ -16,8 +16,10 @@ use serde::{Deserialize, Serialize};
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// The intervals of ICE checks before and after the node's first response. SRS times a session out after 30 s.
-const CONNECT_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Until the node's first response, the interval of ICE checks doubles from this (RFC 8489, section 6.2.1). A slow node responds to every
+/// check, and SRS can crash if a session is deleted while its DTLS handshake follows 20 such responses.
+const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
+/// SRS times a session out after 30 s.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CONSENT_TIMEOUT: Duration = Duration::from_secs(4);
 /// RFC 8445's priority of a host's only candidate.
@@ -87,7 +89,8 @@ impl Node {
             return false;
         }
         if now >= self.check_at {
-            self.check_at = now + if self.terms.is_some() { CONNECT_CHECK_INTERVAL } else { CHECK_INTERVAL };
+            let backoff = now.saturating_sub(self.received_at).clamp(CHECK_INTERVAL_MIN, CHECK_INTERVAL);
+            self.check_at = now + if self.terms.is_some() { backoff } else { CHECK_INTERVAL };
             let transaction = kit::random::bytes();
             Writer::binding(Class::Request, &transaction, room)
                 .attribute(kind::USERNAME, self.username.as_bytes())
