@@ -28,6 +28,9 @@ const TICKS_PER_MS: i32 = 90;
 /// A viewer that lost packets asks for a keyframe at most this often.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_millis(500);
 
+/// A viewer's timers also run with every packet. On their own they would wake it 30 times a second, which adds up in load tests.
+const VIEWER_TIMER_INTERVAL: Duration = Duration::from_millis(250);
+
 /// Gets each video frame, in Annex B.
 pub(crate) type OnVideo = Box<dyn FnMut(&[u8]) + Send>;
 
@@ -137,7 +140,7 @@ impl Session {
             if let Err(why) = self.start_source().await {
                 return why;
             }
-            let woken = self.wait(deadline, &mut buffer, cancel).await;
+            let woken = self.wait(self.coalesced(deadline), &mut buffer, cancel).await;
             let done = match woken {
                 Wake::Stop => {
                     self.close();
@@ -155,6 +158,11 @@ impl Session {
                 return why;
             }
         }
+    }
+
+    fn coalesced(&self, deadline: Instant) -> Instant {
+        let (now, is_playing) = (Instant::now(), self.first_video.get().is_some());
+        if is_playing && deadline > now { deadline.max(now + VIEWER_TIMER_INTERVAL) } else { deadline }
     }
 
     /// Waits for something to do; counting is done here.
