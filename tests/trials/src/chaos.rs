@@ -1,8 +1,7 @@
-//! `keystone-trials chaos`: a whole cluster with an audience, broken in every way that it promises to survive; the table says what each cost, and a
-//! broken promise fails the run.
+//! `keystone-trials chaos`: injects faults into a cluster under load, and reports their impact. A failed check fails the run.
 //!
-//! Clients are real WebRTC sessions over Caddy and the edges, with five small keyframes a second; whoever loses media POSTs again, as a player
-//! or an encoder would. Probes come anew all the time, so that the longest time without a good answer is known for each fault.
+//! Clients are real WebRTC sessions through Caddy and the edges, with five small keyframes a second. One that loses media reconnects, as a player
+//! or an encoder would. Probes open new sessions continuously, to measure how long each fault blocks admission.
 //! A few FFmpeg processes also publish and play by RTMP and SRT.
 
 mod audience;
@@ -36,15 +35,15 @@ use tokio::time::Instant;
 
 /// Streams that probes publish, one after the other.
 const SPARE: u16 = 8;
-/// Streams of one account: creating more at once meets the limit on changing requests (60, then 5 a second).
+/// Creating more at once would hit the rate limit on writes (60, then 5 a second).
 const STREAMS_PER_USER: usize = 40;
 const FRAME_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest wait until the whole audience has media for the first time.
+/// Timeout for all clients to receive their first media.
 const SEATED_WITHIN: Duration = Duration::from_secs(60);
-/// Promises that are known to break. A check is named by the title of its fault.
+/// Checks that are known to fail, named by the title of their fault.
 const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
-/// What came of a run.
+/// The results of a run.
 #[derive(Debug)]
 pub struct Outcome {
     pub rows: Vec<Row>,
@@ -52,7 +51,7 @@ pub struct Outcome {
     pub media: String,
     /// Clients that had media before the first fault.
     pub seated: usize,
-    /// The whole run, from the first child.
+    /// The duration of the run, including the cluster's startup.
     pub took: Duration,
 }
 
@@ -64,7 +63,7 @@ impl Outcome {
     }
 }
 
-/// Runs the command. The exit code is 1 if a promise broke unexpectedly, or an expected failure passed.
+/// Runs the command. The exit code is 1 if a check failed unexpectedly, or an expected failure passed.
 pub async fn command(args: cli::Chaos, config: Config) -> anyhow::Result<ExitCode> {
     trial::command("chaos", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
@@ -90,7 +89,7 @@ fn hardware() -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
-/// Starts the cluster and the audience, plays every fault, ends all of it.
+/// Starts the cluster and the clients, injects every fault, and stops them.
 pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
     let began = Instant::now();
     let shape = Shape { controls: args.control, edges: args.edge, nodes: args.nodes };

@@ -5,7 +5,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use local::{args::seconds, config::Media};
 use std::{path::PathBuf, time::Duration};
 
-/// Whole clusters, tried out.
+/// End-to-end tests of whole clusters.
 #[derive(Debug, Parser)]
 #[command(name = "keystone-trials", version, arg_required_else_help = true)]
 pub struct Cli {
@@ -17,7 +17,7 @@ pub struct Cli {
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Break a whole cluster in every way that is promised to be survived, and print what it cost (`make chaos`).
+    /// Inject faults into a cluster under load, and report their impact (`make chaos`).
     Chaos(Chaos),
     /// Publish what encoders send to a cluster of real SRS nodes, and judge every output as a viewer would (`make matrix`).
     Matrix(Matrix),
@@ -27,7 +27,7 @@ pub enum Command {
     Scenarios(Scenarios),
     /// Play a stream live and recorded in third-party HLS players (tests/clients/README.md).
     Players(Players),
-    /// Attack an edge beside live streams and measure what their viewers notice (`make hostile`).
+    /// Send floods and malformed input to a local edge, and measure the impact on its viewers (`make hostile`).
     Hostile(Hostile),
     /// Run an RTSP camera on loopback, and print its address. It serves every path.
     Camera {
@@ -49,25 +49,25 @@ pub struct Chaos {
     /// Media nodes.
     #[arg(long, value_name = "K", default_value_t = 4)]
     pub nodes: u16,
-    /// Publishers, each of a stream of its own.
+    /// Publishers, each with its own stream.
     #[arg(long, value_name = "N", default_value_t = 60)]
     pub publishers: u16,
-    /// Viewers, shared out among the streams.
+    /// Viewers, distributed among the streams.
     #[arg(long, value_name = "N", default_value_t = 200)]
     pub viewers: u16,
-    /// Which media nodes; `KEYSTONE_MEDIA` when absent.
+    /// The kind of media node. Default: `KEYSTONE_MEDIA`.
     #[arg(long, value_name = "KIND")]
     pub media: Option<Media>,
     /// Only these faults, in this order.
     #[arg(long, value_name = "FAULT", value_delimiter = ',')]
     pub only: Vec<Kind>,
-    /// How often each is done.
+    /// How many times to inject each fault.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub runs: u16,
     /// How long Redis is stopped.
     #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "60s")]
     pub redis_outage: Duration,
-    /// Begin with control-api and edge-gateway of this folder; the fault `upgrade` runs first and replaces them.
+    /// Start with the control-api and edge-gateway in this folder; the fault `upgrade` runs first and replaces them.
     #[arg(long, value_name = "DIR")]
     pub upgrade_from: Option<PathBuf>,
     /// Write the table as Markdown here.
@@ -273,10 +273,10 @@ pub struct Hostile {
     /// Only these attacks.
     #[arg(long, value_name = "ATTACK", value_delimiter = ',')]
     pub only: Vec<Attack>,
-    /// How long each lasts.
+    /// The duration of each attack.
     #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "10s")]
     pub lasts: Duration,
-    /// Which media nodes; `KEYSTONE_MEDIA` when absent.
+    /// The kind of media node. Default: `KEYSTONE_MEDIA`.
     #[arg(long, value_name = "KIND")]
     pub media: Option<Media>,
     /// Write the table as Markdown here.

@@ -1,7 +1,7 @@
-//! `keystone-trials hostile`: live streams through an edge that is being attacked, and what their viewers notice of it.
+//! `keystone-trials hostile`: measures how floods and malformed input at an edge affect its viewers.
 //!
-//! One stream comes by WHIP and goes out by WHEP, one comes by RTMP and goes out by HTTP-FLV, both through the edge under attack. First a
-//! look without an attack, then each attack in turn. A stutter, loss, or an edge that grows fails the run. Everything stays on loopback.
+//! Two streams pass through the edge: WHIP to WHEP, and RTMP to HTTP-FLV. A baseline is measured first, and then each attack.
+//! A freeze, packet loss or memory growth fails the run. All traffic stays on loopback.
 
 mod attack;
 mod bytes;
@@ -32,29 +32,29 @@ use tokio::{process::Child, time::Instant};
 use tokio_util::sync::CancellationToken;
 use watch::Watch;
 
-/// From the publishers' start to pictures at both viewers.
+/// The timeout for a viewer to connect after the publishers start.
 const SEATED_WITHIN: Duration = Duration::from_secs(25);
-/// Between two tries to watch.
+/// The interval between a viewer's attempts.
 const TRY_EVERY: Duration = Duration::from_millis(300);
-/// Between two looks at the edge's memory.
+/// The interval between samples of the edge's memory.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// After each attack, so that its end does not fall into the next.
+/// A pause after each attack, so that it does not affect the next measurement.
 const REST: Duration = Duration::from_secs(2);
-/// Files that 5,000 connections need here and in the edge, which inherits the limit.
+/// File descriptors for 5,000 connections, here and in the edge, which inherits the limit.
 const FILES: u64 = 16_384;
 
-/// What came of a run.
+/// The results of a run.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The quiet look first, then one for each attack.
+    /// The baseline, and then a row per attack.
     pub rows: Vec<Row>,
     /// `SRS 5.0.216` or `the built-in node`.
     pub media: String,
-    /// How long each was looked at.
+    /// The duration of each measurement.
     pub lasts: Duration,
 }
 
-/// Runs the command. Exit code 1 when a viewer would have noticed.
+/// Runs the command. The exit code is 1 if a check failed.
 pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitCode> {
     raise_files()?;
     trial::command("hostile", (args.data.clone(), args.write.as_deref()), config, async |place| {
@@ -63,7 +63,7 @@ pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitC
         let played = Box::pin(place.with_cluster(options, async |cluster| Box::pin(play(&args, cluster)).await));
         let (rows, media) = played.await?;
         let broken: usize = rows.iter().map(|row| row.broken().len()).sum();
-        say::out(&format!("{} attacks: {broken} things that a viewer or an operator would notice", rows.len() - 1));
+        say::out(&format!("{} attacks: {broken} checks failed", rows.len() - 1));
         Ok((page::markdown(&Outcome { rows, media, lasts: args.lasts }), broken))
     })
     .await
@@ -75,7 +75,7 @@ pub fn raise_files() -> anyhow::Result<()> {
     let limit = getrlimit(Resource::Nofile);
     let most = limit.maximum.unwrap_or(u64::MAX);
     let wanted = Rlimit { current: Some(limit.current.unwrap_or(0).max(FILES.min(most))), maximum: limit.maximum };
-    ensure!(most >= FILES, "this process may open {most} files, 5,000 connections need {FILES}: raise `ulimit -n`");
+    ensure!(most >= FILES, "this process may open {most} files, but 5,000 connections need {FILES}: raise `ulimit -n`");
     Ok(setrlimit(Resource::Nofile, wanted)?)
 }
 
@@ -93,7 +93,7 @@ async fn play(args: &cli::Hostile, cluster: &mut Cluster) -> anyhow::Result<Vec<
     Ok(rows)
 }
 
-/// The streams beside the attacks.
+/// The streams that are measured during the attacks.
 struct Stage {
     target: Target,
     edge: u32,
@@ -106,7 +106,7 @@ struct Stage {
 impl Stage {
     async fn open(cluster: &mut Cluster) -> anyhow::Result<Self> {
         let edge = cluster.children().running().into_iter().find(|(name, _)| *name == "edge-0").map(|(_, pid)| pid);
-        let edge = edge.context("edge-0 does not run")?;
+        let edge = edge.context("edge-0 is not running")?;
         let ports = cluster.plan().ports;
         let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let owner = trial::account(cluster).await?;
@@ -148,7 +148,7 @@ impl Stage {
         Ok(Self { target, edge, publisher, _encoder: encoder, webrtc, flv })
     }
 
-    /// Looks on while `attack` is under way, or without any.
+    /// Measures the streams during `attack`, or the baseline for `None`.
     async fn look(&self, attack: Option<Attack>, lasts: Duration) -> Row {
         let (stop, done) = (CancellationToken::new(), Arc::new(Done::default()));
         drop((self.webrtc.take(), self.flv.take()));
@@ -163,7 +163,7 @@ impl Stage {
         let (webrtc, flv, stall) = (self.webrtc.take(), self.flv.take(), *stall.read());
         stop.cancel();
         if let Some(task) = task {
-            // An attack that failed is told of by itself; nothing is lost with its task.
+            // An attack reports its own errors, so the task's result is not needed.
             drop(task.await);
         }
         tokio::time::sleep(REST).await;
@@ -182,11 +182,11 @@ impl Stage {
     }
 }
 
-/// Tries until it works; between a publisher's first packets and a stream to watch lies a moment.
+/// Retries, because a stream becomes playable only shortly after its first packets.
 async fn until<T>(mut attempt: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let end = Instant::now() + SEATED_WITHIN;
     loop {
-        match tokio::time::timeout_at(end, attempt()).await.context("no answer")? {
+        match tokio::time::timeout_at(end, attempt()).await.context("no response")? {
             Err(_) if Instant::now() < end => tokio::time::sleep(TRY_EVERY).await,
             done => return done,
         }

@@ -1,4 +1,4 @@
-//! The clients of a run, and the probes that come anew all the time.
+//! The long-lived clients of a run, and the probes that keep opening new sessions.
 
 use super::{
     client::{Client, Scene},
@@ -13,11 +13,11 @@ use std::{
 };
 use tokio::{runtime::Runtime, task::JoinSet, time::Instant};
 
-/// Between two starts of clients: 40 a second, as the handshakes of more would take both CPUs.
+/// Clients start at 40 a second, because more handshakes would saturate two cores.
 const START_EVERY: Duration = Duration::from_millis(25);
-/// Between two POSTs of a probe.
+/// The interval between a probe's requests.
 const PROBE_EVERY: Duration = Duration::from_millis(250);
-/// Longest wait of a probe for one answer.
+/// The timeout of a probe's request.
 const PROBE_WITHIN: Duration = Duration::from_secs(8);
 
 /// At the cluster's priority, hundreds of clients that reconnect at once would wait for each other, and count that as the cluster's delay.
@@ -36,7 +36,7 @@ pub(crate) struct Keyed {
     pub(crate) key: String,
 }
 
-/// All clients. Dropping it ends them without a word.
+/// All clients. Dropping it aborts them without closing their sessions.
 pub(crate) struct Audience {
     pub(crate) scene: Scene,
     streams: Vec<StreamId>,
@@ -45,7 +45,7 @@ pub(crate) struct Audience {
 }
 
 impl Audience {
-    /// Starts a publisher for each of `streams` and `viewers` viewers, shared out among them.
+    /// Starts a publisher for each of `streams`, and distributes `viewers` viewers among them.
     pub(crate) async fn start(scene: Scene, streams: &[Keyed], viewers: usize) -> Self {
         let mut tasks = JoinSet::new();
         let publishers = streams.iter().map(|keyed| (keyed.stream.clone(), Some(keyed.key.clone())));
@@ -65,7 +65,7 @@ impl Audience {
         locked(&self.scene.events).clone()
     }
 
-    /// Clients, publishers first.
+    /// The number of clients. Publishers have the lowest ids.
     pub(crate) fn size(&self) -> usize {
         self.streams.len()
     }
@@ -84,7 +84,7 @@ impl Audience {
         theirs.map(|(id, _)| id).collect()
     }
 
-    /// The streams that an edge carries from their publishers.
+    /// The streams whose publishers are connected to an edge.
     pub(crate) fn streams_through(&self, edge: &str) -> BTreeSet<String> {
         let publishers = self.scene.edges.on(edge).into_iter().filter(|client| self.is_publisher(*client));
         publishers.filter_map(|client| Some(self.stream_of(client)?.to_string())).collect()
@@ -103,7 +103,7 @@ impl Audience {
         flows.values().filter(|flows| **flows).count()
     }
 
-    /// Waits until all have media; gives how many had at the end.
+    /// Waits until all clients have media, and returns how many do.
     pub(crate) async fn settled(&self, within: Duration) -> usize {
         let deadline = Instant::now() + within;
         loop {
@@ -116,8 +116,8 @@ impl Audience {
     }
 }
 
-/// Tries of a client that POSTs, is answered, DELETEs, and comes again, on one stream after the other; with the status of each answer. `streams` with
-/// their keys are published, those without are watched.
+/// Opens and closes a session on each stream in turn, and records every attempt with its status. Streams with a key are
+/// published, and the others are played.
 pub(crate) fn probe(scene: &Scene, streams: Vec<(StreamId, Option<String>)>) -> Notes<Vec<(Try, u16)>> {
     let scene = scene.clone();
     let _runtime = CLIENTS.enter();

@@ -1,4 +1,4 @@
-//! One client as the outside world has them: it publishes or watches, notices when media stops, and POSTs again.
+//! A client that publishes or plays, and reconnects when media stops.
 
 use super::tally::{At, ClientId, Event, What};
 use crate::{
@@ -14,16 +14,16 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// From a 201 to media; a viewer's first keyframe comes within a frame's time.
+/// The timeout from a 201 to media. A viewer's first keyframe normally arrives within one frame interval.
 const MEDIA_WITHIN: Duration = Duration::from_secs(6);
-/// First wait before another POST, and the last, which doubling ends at; each is drawn between a half and the whole.
+/// The initial and maximum delay of the exponential backoff, before jitter.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(400), Duration::from_secs(2));
 /// A client abandons its session after this long without a frame, or for a publisher, without a datagram.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// How often a client looks whether media still comes.
+/// How often a client checks that media still arrives.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Which edge carries whom, by the id it answers with.
+/// The id of each client's edge.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Edges(Arc<Mutex<BTreeMap<ClientId, String>>>);
 
@@ -36,7 +36,7 @@ impl Edges {
         }
     }
 
-    /// Everybody on an edge.
+    /// The clients of an edge.
     pub(crate) fn on(&self, edge: &str) -> BTreeSet<ClientId> {
         let edges = locked(&self.0);
         edges.iter().filter(|(_, on)| *on == edge).map(|(client, _)| *client).collect()
@@ -51,7 +51,7 @@ pub(crate) struct Scene {
     pub(crate) local_ip: IpAddr,
     pub(crate) still: Clip,
     pub(crate) began: Instant,
-    /// Where clients say which edge they are on.
+    /// Clients record their edge here.
     pub(crate) edges: Edges,
     /// Everything that happened so far.
     pub(crate) events: Arc<Mutex<Vec<Event>>>,
@@ -66,7 +66,7 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Comes again and again.
+    /// Reconnects until it is aborted.
     pub(crate) async fn run(self) {
         let mut wait = BACKOFF.0;
         loop {
@@ -77,7 +77,7 @@ impl Client {
                     if self.hold(&session).await {
                         wait = BACKOFF.0;
                     }
-                    // As a page that closes: it says so, and does not wait for the answer.
+                    // Like a closing page, it sends the DELETE without waiting for the response.
                     tokio::spawn(async move { drop(session.stop().await) });
                 }
                 Err(error) => self.tell(What::Refused { status: status(&error) }),
@@ -103,7 +103,7 @@ impl Client {
         }
     }
 
-    /// Holds a session until media stops; says whether there ever was any.
+    /// Holds a session until media stops. Returns whether any arrived.
     async fn hold(&self, session: &SessionHandle) -> bool {
         if session.until(MEDIA_WITHIN, |stats| stats.frames_video > 0).await.is_err() {
             self.tell(What::Empty);
@@ -131,12 +131,12 @@ impl Client {
     }
 }
 
-/// The status of a refusal; 0 when there was no answer.
+/// The HTTP status of a rejection; 0 without a response.
 pub(crate) fn status(error: &MediaError) -> u16 {
     if let MediaError::Refused { status, .. } = error { *status } else { 0 }
 }
 
-/// Between a half and the whole of `wait`.
+/// A random duration from 50% to 100% of `wait`.
 fn jittered(wait: Duration) -> Duration {
     let random = u32::from_le_bytes(uuid::Uuid::new_v4().into_bytes()[..4].try_into().unwrap_or_default());
     wait / 2 + (wait / 2).mul_f64(f64::from(random) / f64::from(u32::MAX))

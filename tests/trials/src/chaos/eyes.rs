@@ -1,4 +1,4 @@
-//! What the cluster says of itself, asked of each control-api alone, and what each media node says.
+//! Queries each control-api and media node directly for its view of the cluster.
 
 use super::tally::Doubles;
 use crate::trial::{Notes, locked};
@@ -16,17 +16,17 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// Longest wait for one answer: a frozen process must not freeze the looking.
+/// The request timeout, so that a frozen process cannot block the checks.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-/// Between two looks for two publishers of a stream.
+/// The interval between polls for duplicate publishers.
 const DOUBLES_EVERY: Duration = Duration::from_secs(1);
-/// Clients of a media node that are asked for.
+/// The maximum number of clients requested from a media node.
 const CLIENTS_MAX: u32 = 100_000;
 
-/// A node, and a session's id or the node's own of its client.
+/// A node's id, and either a session id or the node's client id.
 type Pair = (String, String);
 
-/// What one control-api knows of sessions.
+/// The session table of one control-api.
 #[derive(PartialEq, Eq)]
 struct Table {
     all: BTreeSet<Pair>,
@@ -46,7 +46,7 @@ pub(crate) struct Srs {
     base: String,
 }
 
-/// Everybody that can be asked.
+/// The processes that can be queried.
 #[derive(Clone)]
 pub(crate) struct Eyes {
     pub(crate) controls: Vec<Control>,
@@ -69,32 +69,32 @@ impl Eyes {
         Ok(Self { controls, nodes, http: http.unwrap_or_default() })
     }
 
-    /// All of them but some.
+    /// A copy without the named processes.
     pub(crate) fn without(&self, gone: &BTreeSet<String>) -> Self {
         let controls = self.controls.iter().filter(|control| !gone.contains(&control.name)).cloned().collect();
         let nodes = self.nodes.iter().filter(|node| !gone.contains(&node.id)).cloned().collect();
         Self { controls, nodes, http: self.http.clone() }
     }
 
-    /// Each control's answer to a GET; `None` where there is none.
+    /// Each control-api's response to a GET; `None` if it failed.
     pub(crate) async fn each(&self, path: &str) -> Vec<Option<Value>> {
         let asks = self.controls.iter().map(async |control| control.get(path).await);
         futures_util::future::join_all(asks).await
     }
 
-    /// Whether every control says of `node` what `holds` wants to hear; a control that does not answer does not.
+    /// Whether every control-api responds, and its view of `node` satisfies `holds`.
     pub(crate) async fn all_say(&self, node: &str, holds: impl Fn(&Value) -> bool) -> bool {
         let answers = self.each(&format!("/v1/nodes/{node}")).await;
         !answers.is_empty() && answers.iter().all(|answer| answer.as_ref().is_some_and(&holds))
     }
 
-    /// Processes that a list such as `/v1/edges` has on every control.
+    /// The length of a list such as `/v1/edges` at each control-api.
     pub(crate) async fn counted(&self, list: &str) -> Vec<Option<usize>> {
         let count = |answer: Option<Value>| Some(answer?["items"].as_array()?.len());
         self.each(list).await.into_iter().map(count).collect()
     }
 
-    /// Live streams and the node each is on, from the first control that answers.
+    /// The node of each live stream, from the first control-api that responds.
     pub(crate) async fn placements(&self) -> BTreeMap<String, String> {
         for control in &self.controls {
             if let Some(sessions) = control.sessions().await {
@@ -106,13 +106,13 @@ impl Eyes {
         BTreeMap::new()
     }
 
-    /// What keeps the tables from being equal: the controls' among each other, and with the nodes'; `None` when they are equal.
+    /// Describes how the control-apis' session tables differ from each other or from the nodes'; `None` if they agree.
     pub(crate) async fn unequal(&self) -> Option<String> {
         let tables =
             futures_util::future::join_all(self.controls.iter().map(async |control| control.table().await)).await;
         let mut first: Option<(&str, Table)> = None;
         for (control, table) in self.controls.iter().zip(tables) {
-            let Some(table) = table else { return Some(format!("{} gives no sessions", control.name)) };
+            let Some(table) = table else { return Some(format!("{} did not list its sessions", control.name)) };
             match &first {
                 None => first = Some((&control.name, table)),
                 Some((_, other)) if *other == table => {}
@@ -124,8 +124,8 @@ impl Eyes {
         let (_, table) = first?;
         let mut truth = BTreeSet::new();
         for node in &self.nodes {
-            let Some(clients) = self.clients(node).await else { return Some(format!("{} does not answer", node.id)) };
-            // Viewers are at the edges, which a node knows as one client a stream.
+            let Some(clients) = self.clients(node).await else { return Some(format!("{} does not respond", node.id)) };
+            // Viewers connect to edges, and a node sees each edge as one client per stream.
             let publishers = clients.clients.into_iter().filter(|client| client.publish);
             truth.extend(publishers.map(|client| (node.id.clone(), client.id)));
         }
@@ -138,9 +138,9 @@ impl Eyes {
         self.http.get(url).send().await.ok()?.json().await.ok()
     }
 
-    /// Streams that more than one client publishes, over all nodes that answer.
+    /// Streams with more than one publisher, across all nodes that respond.
     ///
-    /// Nodes answer one after the other, so a publisher that moves meanwhile is at both: two are those that a look right behind shows again.
+    /// Nodes respond at different times, so a moving publisher can appear at two. A duplicate counts only if a second poll confirms it.
     async fn doubles(&self) -> BTreeSet<String> {
         let seen = self.published_twice().await;
         if seen.is_empty() { seen } else { &seen & &self.published_twice().await }
@@ -157,7 +157,7 @@ impl Eyes {
         publishers.into_iter().filter(|(_, count)| *count > 1).map(|(stream, _)| stream).collect()
     }
 
-    /// Waits until `holds`, at most `within`; gives the time it took.
+    /// Waits up to `within` for `holds`, and returns the elapsed time.
     pub(crate) async fn until(&self, within: Duration, holds: impl AsyncFn(&Self) -> bool) -> Option<Duration> {
         let began = Instant::now();
         loop {
@@ -216,10 +216,10 @@ fn differ(a: &BTreeSet<Pair>, b: &BTreeSet<Pair>) -> String {
         let shown = left.iter().take(3).cloned().collect::<Vec<_>>().join(" ");
         format!("{} ({shown})", left.len())
     };
-    format!("{} and {} sessions, only here {}, only there {}", a.len(), b.len(), only(a, b), only(b, a))
+    format!("{} and {} sessions, {} only in the first, {} only in the second", a.len(), b.len(), only(a, b), only(b, a))
 }
 
-/// Looks all the time for streams with two publishers.
+/// Polls continuously for duplicate publishers.
 pub(crate) fn watch(eyes: &Eyes) -> Notes<Doubles> {
     let (eyes, began) = (eyes.clone(), Instant::now());
     Notes::start(async move |doubles: Arc<Mutex<Doubles>>| {

@@ -49,7 +49,7 @@ impl Programs {
             };
             ensure!(
                 eyes.until(LISTING_TIMEOUT, is_replaced).await.is_some(),
-                "{path} lists another version than {version}"
+                "{path} lists a version other than {version}"
             );
         }
         Ok(())

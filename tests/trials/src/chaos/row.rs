@@ -1,19 +1,19 @@
-//! One row of the table: what was done, what it cost, and which promises that broke. Pure.
+//! One row of the report: a fault, its impact, and the checks that failed. Pure.
 
 use super::tally::{Doubles, FeedLosses, Losses, percentile};
 use std::{collections::BTreeMap, time::Duration};
 
-/// How long a process stays frozen, which is longer than the others wait for it.
+/// How long a process stays frozen. It exceeds the timeouts of its peers.
 pub(super) const CUT: Duration = Duration::from_secs(15);
 /// The deadline of a node's drain.
 pub(super) const DRAIN: Duration = Duration::from_secs(10);
 
-/// What is done to the cluster.
+/// A fault to inject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Kind {
     /// `kill -9` of a media node.
     Node,
-    /// A media node is frozen for a while: its connections stay open, and nothing answers.
+    /// A media node is frozen for a while: its connections stay open, but it does not respond.
     Freeze,
     /// A media node is restarted.
     Restart,
@@ -25,13 +25,13 @@ pub enum Kind {
     Postgres,
     /// `kill -9` of an edge.
     Edge,
-    /// A control-api is frozen for a while: it hears and says nothing and its connections stay open, as behind a cut.
+    /// A control-api is frozen for a while, with its connections open, as in a network partition.
     Partition,
     /// A media node is drained with a deadline.
     Drain,
     /// Every control-api and then every edge is replaced, one after the other, by another version if `--upgrade-from` names one.
     Upgrade,
-    /// They are replaced by those of `--upgrade-from` again, on the migrated database.
+    /// The services return to the version of `--upgrade-from`, on the migrated database.
     Rollback,
 }
 
@@ -56,7 +56,7 @@ impl Kind {
         matches!(self, Self::Node | Self::Freeze | Self::Restart | Self::Drain)
     }
 
-    /// How long the fault is kept up.
+    /// How long the fault lasts.
     pub(super) const fn duration(self, redis_outage: Duration) -> Duration {
         match self {
             Self::Redis => redis_outage,
@@ -74,79 +74,79 @@ impl Kind {
 
     pub fn limits(self) -> Limits {
         let s = Duration::from_secs;
-        // Caddy tries another process for 3 s, a client's own POST is answered by a node in well under 1 s.
+        // Caddy retries other processes for 3 s, and the POST itself takes well under 1 s.
         let usual =
             Limits { publish: s(3), watch: s(3), reopened: s(10), equal: s(15), detect: None, video_gap: Some(s(5)) };
         match self {
-            // Down within 3 s (docs/cluster.md); until then a new stream may be sent to the dead node, whose refusal moves it on.
+            // Marked down within 3 s (docs/cluster.md). Until then a new stream may try the dead node first.
             Self::Node => Limits { publish: s(5), detect: Some(s(3)), ..usual },
-            // Nobody is refused there: what answers nothing is given up after a while only.
+            // A frozen node refuses no connection, so only a timeout detects it.
             Self::Freeze => Limits { publish: s(8), watch: s(5), detect: Some(s(8)), video_gap: Some(s(10)), ..usual },
             Self::Redis | Self::Partition => Limits { publish: s(5), watch: s(5), ..usual },
-            // Its own restart takes 1 to 3 s, and a stream that was never live has no last home.
+            // The restart takes 1 to 3 s, and a stream that was never live has no previous placement.
             Self::Postgres => Limits { publish: s(8), ..usual },
             Self::Restart | Self::Prober => usual,
             Self::Edge => Limits { video_gap: None, ..usual },
             Self::Drain => Limits { detect: Some(s(2)), ..usual },
-            // Publishers of an edge that ends find another within their own patience; who watches them waits for that.
+            // Publishers of a stopping edge reconnect within their media timeout, and their viewers wait for that.
             Self::Upgrade | Self::Rollback => Limits { watch: s(8), video_gap: None, ..usual },
         }
     }
 }
 
-/// Promises in time. All from the moment of the fault, but what is said otherwise.
+/// Time limits, measured from the start of the fault unless noted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Longest time without a good POST of a new publisher.
+    /// The longest time in which no new publisher is admitted.
     pub publish: Duration,
-    /// Longest time without a good POST of a new viewer of a stream that is not touched.
+    /// The same for new viewers of unaffected streams.
     pub watch: Duration,
-    /// Until everybody who lost a session had the next 201; of a drain, from its deadline; of an upgrade, from its end.
+    /// Until every disconnected client has a new session. Measured from a drain's deadline, or an upgrade's end.
     pub reopened: Duration,
-    /// Until all tables are equal again; after an outage, from its end.
+    /// Until the session tables converge. Measured from an outage's end.
     pub equal: Duration,
-    /// Until every control-api that lives says so.
+    /// Until every running control-api reports the fault.
     pub detect: Option<Duration>,
     /// Longest time without video for an RTMP or SRT viewer. `None` if RTMP and SRT clients may have to reconnect.
     pub video_gap: Option<Duration>,
 }
 
-/// Longest time for which two publishers of a stream are borne (docs/cluster.md).
+/// How long duplicate publishers are tolerated (docs/cluster.md).
 const DOUBLE_MAX: Duration = Duration::from_secs(5);
 
-/// Clients that stand still for longer lose media that was there; nothing is promised to them.
+/// Clients that stall for longer miss media that was delivered, which invalidates the measurement.
 const STALL_MAX: Duration = Duration::from_secs(1);
 
-/// What came of one scenario.
+/// The result of one scenario.
 #[derive(Debug, Clone)]
 pub struct Row {
     pub kind: Kind,
-    /// To whom, and for how long.
+    /// The affected process, and the duration.
     pub target: String,
-    /// Why it could not be done, if so; the rest is then empty.
+    /// Why the scenario could not run. The measurements are then empty.
     pub failed: Option<String>,
     pub losses: Losses,
     pub feeds: FeedLosses,
-    /// Until it was known; `None` when it was not known in time.
+    /// The time to detect the fault; `None` if it was not detected in time.
     pub detect: Option<Duration>,
-    /// Longest time without a good POST of new publishers.
+    /// The longest time in which no new publisher was admitted.
     pub publish: Option<Duration>,
-    /// The same of new viewers.
+    /// The same for new viewers.
     pub watch: Option<Duration>,
-    /// How long the fault lasted, where it ended by itself.
+    /// The duration of a temporary fault.
     pub lasted: Duration,
-    /// Until all tables were equal, from the end of the fault; or what was unequal when the waiting ended.
+    /// The time from the end of the fault until the session tables converged, or their difference at the timeout.
     pub equal: Result<Duration, String>,
     /// Streams that had two publishers.
     pub doubles: Doubles,
-    /// Answers that probes got, by status; 0 is none.
+    /// The probes' responses by status; 0 means no response.
     pub answers: BTreeMap<u16, usize>,
-    /// How late the clients' own process was at worst.
+    /// The longest scheduling delay of the clients.
     pub stall: Duration,
 }
 
 impl Row {
-    /// One that could not be done.
+    /// The row of a scenario that could not run.
     pub fn failed(kind: Kind, target: String, why: String) -> Self {
         Self {
             kind,
@@ -165,50 +165,43 @@ impl Row {
         }
     }
 
-    /// Promises that were broken, in words.
+    /// A message for each failed check.
     pub fn broken(&self) -> Vec<String> {
         if let Some(why) = &self.failed {
-            return vec![format!("could not be done: {why}")];
+            return vec![format!("could not run: {why}")];
         }
         let limits = self.kind.limits();
         let mut broken = Vec::new();
         if self.stall > STALL_MAX {
-            broken.push(format!(
-                "the clients themselves stood still for {}: this machine has too much to do",
-                seconds(self.stall)
-            ));
+            broken.push(format!("the test clients stalled for {}: this machine is overloaded", seconds(self.stall)));
         }
         if !self.losses.needless.is_empty() {
             let who = &self.losses.needless;
             let shown: Vec<_> = who.iter().take(8).map(ToString::to_string).collect();
-            broken.push(format!(
-                "{} sessions were lost that could have lived (clients {})",
-                who.len(),
-                shown.join(", ")
-            ));
+            broken.push(format!("{} sessions were lost unexpectedly (clients {})", who.len(), shown.join(", ")));
         }
         let late = |what: &str, took: Option<Duration>, limit: Duration| match took {
             Some(took) if took <= limit => None,
-            Some(took) => Some(format!("{what}: {} and not {}", seconds(took), seconds(limit))),
-            None => Some(format!("{what}: not seen, and promised within {}", seconds(limit))),
+            Some(took) => Some(format!("{what}: {} exceeds {}", seconds(took), seconds(limit))),
+            None => Some(format!("{what}: not observed, expected within {}", seconds(limit))),
         };
-        broken.extend(limits.detect.and_then(|limit| late("known everywhere", self.detect, limit)));
-        broken.extend(late("longest time without a good POST of a new publisher", self.publish, limits.publish));
-        broken.extend(late("longest time without a good POST of a new viewer", self.watch, limits.watch));
+        broken.extend(limits.detect.and_then(|limit| late("fault detection", self.detect, limit)));
+        broken.extend(late("admission gap for a new publisher", self.publish, limits.publish));
+        broken.extend(late("admission gap for a new viewer", self.watch, limits.watch));
         let deadline = if matches!(self.kind, Kind::Drain | Kind::Upgrade | Kind::Rollback) {
             self.lasted
         } else {
             Duration::ZERO
         };
         if let Some(last) = self.losses.reopened.last() {
-            broken.extend(late("the last lost client's next good POST", Some(*last), limits.reopened + deadline));
+            broken.extend(late("last reconnect", Some(*last), limits.reopened + deadline));
         }
         if !self.losses.out.is_empty() {
-            broken.push(format!("{} clients had no media again at the end", self.losses.out.len()));
+            broken.push(format!("{} clients had no media at the end", self.losses.out.len()));
         }
         match &self.equal {
-            Ok(took) => broken.extend(late("tables equal again", Some(*took), limits.equal)),
-            Err(why) => broken.push(format!("tables not equal within {}: {why}", seconds(limits.equal))),
+            Ok(took) => broken.extend(late("session table convergence", Some(*took), limits.equal)),
+            Err(why) => broken.push(format!("session tables did not converge within {}: {why}", seconds(limits.equal))),
         }
         let long = self.doubles.seen().iter().filter(|(_, time)| **time > DOUBLE_MAX);
         broken.extend(long.map(|(stream, time)| format!("{stream} had two publishers for {}", seconds(*time))));
@@ -267,26 +260,26 @@ impl Row {
     }
 }
 
-/// The head of the table.
+/// The column headings.
 pub const HEAD: [&str; 12] = [
     "fault",
-    "of",
+    "target",
     "sessions",
     "lost",
-    "had to be",
+    "expected losses",
     "detected",
     "publisher gap",
     "viewer gap",
-    "lost: next POST (median / last)",
-    "tables equal",
-    "two publishers",
+    "reconnect (median / last)",
+    "converged",
+    "duplicate publishers",
     "stall",
 ];
 
 pub(crate) const FEEDS_HEAD: [&str; 5] =
     ["fault", "RTMP and SRT clients", "on the node", "disconnected", "longest video gap"];
 
-/// Seconds with two digits.
+/// Seconds with two decimals.
 pub fn seconds(time: Duration) -> String {
     format!("{:.2} s", time.as_secs_f64())
 }
@@ -325,15 +318,15 @@ mod tests {
             assert_eq!(broken.len(), 1, "{broken:?}");
             broken[0].clone()
         };
-        assert!(broken(Row { failed: Some("no".into()), ..row.clone() }).contains("could not be done"));
+        assert!(broken(Row { failed: Some("no".into()), ..row.clone() }).contains("could not run"));
         let needless = Losses { needless: vec![7], ..Losses::default() };
         assert!(broken(Row { losses: needless, ..row.clone() }).contains("1 sessions were lost"));
-        assert!(broken(Row { detect: None, ..row.clone() }).contains("known everywhere: not seen"));
-        assert!(broken(Row { publish: Some(Duration::from_secs(6)), ..row.clone() }).contains("6.00 s and not 5.00 s"));
-        assert!(broken(Row { watch: None, ..row.clone() }).contains("new viewer: not seen"));
+        assert!(broken(Row { detect: None, ..row.clone() }).contains("fault detection: not observed"));
+        assert!(broken(Row { publish: Some(Duration::from_secs(6)), ..row.clone() }).contains("6.00 s exceeds 5.00 s"));
+        assert!(broken(Row { watch: None, ..row.clone() }).contains("new viewer: not observed"));
         let late = Losses { reopened: vec![Duration::from_secs(11)], ..Losses::default() };
-        assert!(broken(Row { losses: late, ..row.clone() }).contains("last lost client"));
-        assert!(broken(Row { stall: Duration::from_secs(2), ..row.clone() }).contains("stood still for 2.00 s"));
+        assert!(broken(Row { losses: late, ..row.clone() }).contains("last reconnect"));
+        assert!(broken(Row { stall: Duration::from_secs(2), ..row.clone() }).contains("stalled for 2.00 s"));
         let out = Losses { out: vec![1], ..Losses::default() };
         assert!(broken(Row { losses: out, ..row.clone() }).contains("1 clients had no media"));
         assert!(broken(Row { equal: Err("a and b".into()), ..row.clone() }).contains("a and b"));

@@ -1,4 +1,4 @@
-//! One scenario: settle, break something, look, mend it, look again.
+//! One scenario: waits for a steady state, injects a fault, measures the recovery, and restores the cluster.
 
 use super::{
     audience::{Audience, Keyed, probe, stall},
@@ -17,20 +17,20 @@ use std::{
     time::Duration,
 };
 
-/// Longest wait for quiet before a fault.
+/// The timeout for a steady state before a fault.
 const QUIET_WITHIN: Duration = Duration::from_secs(25);
-/// Longest wait for something to be known.
+/// The timeout for detecting a fault.
 const KNOWN_WITHIN: Duration = Duration::from_secs(20);
-/// Longest wait for media and tables after a fault; more than every promise, to tell late from never.
+/// The timeout for recovery. It exceeds every limit, to distinguish a late recovery from none.
 const MENDED_WITHIN: Duration = Duration::from_secs(40);
-/// Clients notice that media stopped within their patience and one look; tables are compared only then.
+/// The clients' media timeout plus one poll. Session tables are compared only after it.
 const NOTICED_WITHIN: Duration = Duration::from_millis(3_500);
-/// What a fault without an end of its own is looked at for at least.
+/// The minimum time for which a fault is observed.
 const LOOK_AT_LEAST: Duration = Duration::from_secs(6);
-/// Longest wait for a media node that was started again.
+/// The timeout for a restarted media node to be up.
 const BACK_WITHIN: Duration = Duration::from_secs(40);
 
-/// Where scenarios are played.
+/// The cluster and clients that all scenarios share.
 pub(crate) struct Stage<'a> {
     pub(crate) cluster: &'a mut Cluster,
     pub(crate) eyes: Eyes,
@@ -42,17 +42,17 @@ pub(crate) struct Stage<'a> {
     pub(crate) programs: Option<Programs>,
 }
 
-/// What a fault needs to be undone, and what it touches.
+/// A fault and the processes that it affects.
 struct Fault {
     kind: Kind,
     name: String,
-    /// The media node whose sessions cannot live.
+    /// The affected media node.
     node: Option<String>,
-    /// Who does not answer while it lasts.
+    /// The processes that do not respond during the fault.
     silent: BTreeSet<String>,
 }
 
-/// What was seen while it lasted.
+/// Measurements taken during the fault.
 #[derive(Default)]
 struct During {
     detect: Option<Duration>,
@@ -60,7 +60,7 @@ struct During {
 }
 
 impl Stage<'_> {
-    /// Plays one; what cannot be done is a row that says so.
+    /// Runs one scenario. An error becomes a failed row.
     pub(crate) async fn play(&mut self, kind: Kind) -> Row {
         let flowing = self.audience.settled(QUIET_WITHIN).await;
         if flowing < self.audience.size() {
@@ -79,7 +79,7 @@ impl Stage<'_> {
         }
         if self.eyes.until(QUIET_WITHIN, async |eyes| eyes.unequal().await.is_none()).await.is_none() {
             let why = self.eyes.unequal().await.unwrap_or_default();
-            say::note(&format!("chaos: tables are not equal before {}: {why}", kind.title()));
+            say::note(&format!("chaos: session tables differ before {}: {why}", kind.title()));
         }
         let placements = self.eyes.placements().await;
         let fault = self.fault(kind, &placements).await;
@@ -133,7 +133,7 @@ impl Stage<'_> {
         }
     }
 
-    /// The child that probes `node`: control-api names it by its own id, its address tells which child that is.
+    /// The child process that probes `node`. control-api reports the prober's id, and its port identifies the child.
     async fn prober(&self, node: &str) -> String {
         let first = "control-0".to_owned();
         let Some(control) = self.eyes.controls.first() else { return first };
@@ -147,13 +147,12 @@ impl Stage<'_> {
         found.map_or(first, |control| control.name.clone())
     }
 
-    /// What an edge calls itself, found by its port.
+    /// An edge's id, found by its port.
     async fn edge_id(&self, name: &str) -> anyhow::Result<String> {
         let plan = self.cluster.plan();
         let index = (0..plan.options.shape.edges).find(|index| format!("edge-{index}") == name);
         let port = plan.ports.edge_http(index.context("no such edge")?);
-        let listed =
-            self.control()?.get("/v1/edges").await.context("control-api does not say which edges there are")?;
+        let listed = self.control()?.get("/v1/edges").await.context("control-api did not list the edges")?;
         let mut all = listed["items"].as_array().into_iter().flatten();
         let here = all.find(|edge| edge["listen"].as_str().is_some_and(|at| at.ends_with(&format!(":{port}"))));
         here.and_then(|edge| edge["id"].as_str())
@@ -161,13 +160,13 @@ impl Stage<'_> {
             .with_context(|| format!("{name} is not registered"))
     }
 
-    /// Breaks it and looks on until all is well again or the waiting ends.
+    /// Injects the fault, and measures until the cluster recovers or the timeout expires.
     async fn broken(&mut self, fault: &Fault, placements: &BTreeMap<String, String>) -> anyhow::Result<Row> {
         let on_it = placements.iter().filter(|(_, node)| Some(*node) == fault.node.as_ref());
         let mut touched: BTreeSet<String> = on_it.map(|(stream, _)| stream.clone()).collect();
         let mut had_to = BTreeSet::new();
         if fault.kind == Kind::Edge {
-            // It has its clients' media: who is on it loses a session, and who watches somebody on it.
+            // Media passes through the edge, so its clients lose their sessions, as do the viewers of its publishers.
             let edge = self.edge_id(&fault.name).await?;
             touched.extend(self.audience.streams_through(&edge));
             had_to = self.audience.scene.edges.on(&edge);
@@ -180,7 +179,7 @@ impl Stage<'_> {
         let (doubles, stall) = (watch(&self.eyes), stall());
         let publish = probe(&self.audience.scene, self.spare_streams());
         let view = probe(&self.audience.scene, self.untouched(&touched));
-        // The probes' first tries are over before the fault.
+        // Let the probes' first attempts finish before the fault.
         tokio::time::sleep(Duration::from_secs(1)).await;
         let from: At = began.elapsed();
         self.feeds.reset();
@@ -216,7 +215,7 @@ impl Stage<'_> {
         })
     }
 
-    /// When media flows to everybody and all tables are equal; or what is missing.
+    /// Waits for media at all clients and for the session tables to converge. Returns that time, or the remaining difference.
     async fn wait_mended(&self, living: &Eyes) -> Result<At, String> {
         let began = self.audience.scene.began;
         let all = self.audience.size();
@@ -242,7 +241,7 @@ impl Stage<'_> {
         streams.filter(|stream| !touched.contains(stream.as_str())).map(|stream| (stream.clone(), None)).collect()
     }
 
-    /// Does it, and waits until it is known and, if it ends by itself, over. Then waits until all is well again; gives when that was.
+    /// Injects the fault, and waits for detection and recovery. Also returns when the fault ended and when the cluster recovered.
     async fn act(&mut self, fault: &Fault) -> anyhow::Result<(During, At, Result<At, String>)> {
         let living = self.eyes.without(&fault.silent);
         let name = fault.name.as_str();
@@ -253,7 +252,7 @@ impl Stage<'_> {
                 self.cluster.children().kill(name).await?;
                 let died: At = began.elapsed();
                 let (detect, equal) = tokio::join!(self.known(fault, &living), async {
-                    // Before clients noticed anything, everything looks well.
+                    // Everything appears healthy until the clients time out.
                     tokio::time::sleep(NOTICED_WITHIN).await;
                     self.wait_mended(&living).await
                 });
@@ -290,7 +289,7 @@ impl Stage<'_> {
         Ok((During { detect, lasted: lasts }, over, equal))
     }
 
-    /// Until the cluster knows; `None` when it never says so, or when there is nothing to know.
+    /// The time to detect the fault; `None` on timeout, or if there is nothing to detect.
     async fn known(&self, fault: &Fault, living: &Eyes) -> Option<Duration> {
         let name = fault.name.as_str();
         let shape = self.cluster.plan().options.shape;
@@ -322,7 +321,7 @@ impl Stage<'_> {
             let edge = if name.starts_with("edge") { Some(self.edge_id(&name).await?) } else { None };
             self.cluster.children().stop_one(&name).await?;
             self.cluster.children().start_again(&name).await?;
-            // As an operator waits before the next one, until the clients of this one are back elsewhere.
+            // Like an operator, wait for this edge's clients to reconnect before restarting the next.
             if let Some(edge) = edge {
                 self.eyes.until(QUIET_WITHIN, async |_| self.audience.scene.edges.on(&edge).is_empty()).await;
                 self.audience.settled(QUIET_WITHIN).await;
@@ -336,7 +335,7 @@ impl Stage<'_> {
         self.eyes.controls.first().context("there is no control-api")
     }
 
-    /// Puts things back for the next scenario.
+    /// Restores the cluster for the next scenario.
     async fn mend(&mut self, fault: &Fault) -> anyhow::Result<()> {
         let name = fault.name.as_str();
         match fault.kind {
@@ -357,19 +356,19 @@ impl Stage<'_> {
     async fn until_up(&self, node: &str) -> anyhow::Result<()> {
         let up = async |eyes: &Eyes| eyes.all_say(node, |node| node["state"] == "up").await;
         let took = self.eyes.until(BACK_WITHIN, up).await;
-        let took = took.with_context(|| format!("{node} was started again and is not up within {BACK_WITHIN:?}"))?;
+        let took = took.with_context(|| format!("{node} is not up {BACK_WITHIN:?} after its restart"))?;
         say::note(&format!("chaos: {node} is up again {} after its start", super::row::seconds(took)));
         Ok(())
     }
 }
 
-/// Until all that live list one process less than `all`.
+/// The time until every running control-api lists fewer than `all` processes.
 async fn fewer(living: &Eyes, list: &str, all: usize) -> Option<Duration> {
     let less = async |eyes: &Eyes| eyes.counted(list).await.iter().all(|count| count.is_some_and(|count| count < all));
     living.until(KNOWN_WITHIN, less).await
 }
 
-/// Until all say that Redis is unavailable.
+/// The time until every control-api reports Redis as unavailable.
 async fn without_redis(living: &Eyes) -> Option<Duration> {
     let unavailable = async |eyes: &Eyes| {
         let asks = eyes.controls.iter().map(async |control| control.misses_redis().await);

@@ -1,11 +1,11 @@
-//! From what clients went through to the numbers of a row. Pure: times are given, nothing is asked.
+//! Computes a row's figures from the clients' events. Pure.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-/// Time since the begin of the run.
+/// Time since the start of the run.
 pub type At = Duration;
 pub type ClientId = usize;
 
@@ -23,13 +23,13 @@ pub enum What {
     /// A POST was answered with 201.
     Opened,
     Flowing,
-    /// The session it had is over without its doing.
+    /// Its session ended unexpectedly.
     Lost,
     /// A session that was opened never carried media.
     Empty,
     /// A POST was refused or not answered.
     Refused {
-        /// The HTTP status; 0 without an answer.
+        /// The HTTP status; 0 without a response.
         status: u16,
     },
 }
@@ -37,15 +37,15 @@ pub enum What {
 /// What happened to the audience in one window.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Losses {
-    /// Clients that had media at the begin.
+    /// Clients that had media at the start.
     pub watched: usize,
     /// Those of them whose session was lost.
     pub lost: usize,
-    /// Those of them whose session could not live.
+    /// Those of them that were expected to lose their session.
     pub had_to: usize,
-    /// Lost, and could have lived.
+    /// Clients that lost their session unexpectedly.
     pub needless: Vec<ClientId>,
-    /// From the begin to each lost client's next 201, in rising order.
+    /// The time from the start to each disconnected client's next 201, in ascending order.
     pub reopened: Vec<Duration>,
     /// Lost and without media at the end of the window.
     pub out: Vec<ClientId>,
@@ -71,7 +71,7 @@ pub struct FeedLosses {
     pub out: Vec<String>,
 }
 
-/// Counts what happened from `from` to the last event. `had_to` are the clients whose sessions could not live.
+/// Counts the events since `from`. `had_to` are the clients that are expected to lose their sessions.
 pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses {
     let mut clients: BTreeMap<ClientId, One> = BTreeMap::new();
     let mut losses = Losses::default();
@@ -122,7 +122,7 @@ pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses
 
 #[derive(Debug, Default)]
 struct One {
-    /// Media flowed at the begin of the window.
+    /// Media flowed at the start of the window.
     before: bool,
     flowing: bool,
     lost: bool,
@@ -137,22 +137,21 @@ impl One {
     }
 }
 
-/// One POST of a probe: a client that comes anew all the time.
+/// One POST of a probe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Try {
     pub sent: At,
     /// When it was answered.
     pub done: At,
-    /// Whether with 201.
+    /// Whether the status was 201.
     pub good: bool,
 }
 
-/// The longest time in the window in which no POST came out well, from the begin or the last good answer to the next one, and whether it
-/// ended. `None` without a try.
+/// The longest time without a successful POST, including the gaps at both ends of the window. `None` without an attempt.
 pub fn longest_without(tries: &[Try], from: At, until: At) -> Option<Duration> {
     let inside = || tries.iter().filter(|one| one.done >= from && one.sent <= until);
     inside().next()?;
-    // What was sent before the begin may have been decided before it.
+    // A request sent before the fault may also have been handled before it.
     let good = inside().filter(|one| one.good && one.sent >= from).map(|one| one.done.min(until));
     let mut last = from;
     let mut longest = Duration::ZERO;
@@ -163,13 +162,13 @@ pub fn longest_without(tries: &[Try], from: At, until: At) -> Option<Duration> {
     Some(longest)
 }
 
-/// The `percent`-th of sorted values, the nearest rank; `None` of none.
+/// The nearest-rank percentile of sorted values; `None` if there are none.
 pub fn percentile(sorted: &[Duration], percent: usize) -> Option<Duration> {
     let rank = (sorted.len() * percent).div_ceil(100).max(1);
     sorted.get(rank - 1).copied()
 }
 
-/// How long a stream had two publishers, at the looks of the watcher: `seen` are the streams with two at each look, in order.
+/// Tracks for how long streams had duplicate publishers, from successive polls.
 #[derive(Debug, Clone, Default)]
 pub struct Doubles {
     since: BTreeMap<String, At>,
@@ -186,7 +185,7 @@ impl Doubles {
         }
     }
 
-    /// Streams that ever had two, each with the longest time from its first to its last look in a row.
+    /// Streams that had duplicate publishers, each with its longest span of consecutive polls.
     pub fn seen(&self) -> &BTreeMap<String, Duration> {
         &self.longest
     }

@@ -26,20 +26,20 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Datagrams a second of a flood.
+/// The rate of a flood, in datagrams per second.
 const FLOOD_PER_SECOND: u32 = 50_000;
-/// Datagrams of a flood that are made beforehand and sent over and over.
+/// The number of pregenerated datagrams that a flood repeats.
 const MADE: usize = 4_096;
-/// Addresses that floods and connections come from: 127.0.1.1 and on. All of 127/8 is this machine.
+/// The number of source addresses, from 127.0.1.1 up. All of 127/8 is loopback.
 const SOURCES: u8 = 64;
 const HALF_OPEN: usize = 5_000;
 /// Connections that send a byte a second.
 const DRIPPING: usize = 200;
-/// Connections that do something forbidden, a second.
+/// New connections per second that violate the protocol.
 const FORBIDDEN_PER_SECOND: u32 = 50;
 /// Connections that announce more than they send, and what each announces: 256 messages of 16 MiB.
 const ANNOUNCING: usize = 20;
-/// Players that send a command with two meanings.
+/// Players that send an ambiguous command.
 const PLAYERS: usize = 10;
 /// How deep `connect` is nested.
 const DEPTH: usize = 10_000;
@@ -48,32 +48,32 @@ const BODY_BYTES: u64 = 4 << 30;
 /// Connections are opened in steps of this many at once.
 const STEP: usize = 100;
 
-/// What is done to the edge.
+/// An attack on the edge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Attack {
     /// STUN requests for sessions that do not exist.
     Stun,
-    /// SRT inductions, and conclusions with a cookie that was never given.
+    /// SRT inductions, and conclusions with an invalid cookie.
     Srt,
-    /// RTMP connections that say nothing after their first byte.
+    /// RTMP connections that send only one byte.
     HalfOpen,
     /// RTMP handshakes and HTTP requests at one byte a second.
     Drip,
     /// RTMP chunk sizes of 2^31 and 2^31 - 1.
     ChunkSize,
-    /// An RTMP `connect` of 10,000 objects in each other.
+    /// An RTMP `connect` with 10,000 nested objects.
     Nested,
-    /// Messages and a body of 4 GiB announced, of which little comes.
+    /// RTMP messages and HTTP bodies that declare 4 GiB and send little of it.
     Announce,
-    /// STUN without a cookie and cut short, from a viewer's address.
+    /// Truncated STUN without a magic cookie, from a viewer's address.
     ShortStun,
     /// The same by ICE-TCP.
     ShortStunTcp,
-    /// The same as the second datagram of a joined batch.
+    /// The same, as the second datagram of a coalesced batch.
     Joined,
     /// ICE checks that name two sessions, the second one another viewer's.
     TwoNames,
-    /// Players of a live stream whose command SRS would read as objects nested without end.
+    /// Players that send a command which SRS would parse as deeply nested objects.
     TwoFaced,
     /// A publisher whose metadata is nested 20,000 deep.
     Metadata,
@@ -88,22 +88,22 @@ pub struct Target {
     pub srt: SocketAddr,
     pub rtmp: SocketAddr,
     pub http: SocketAddr,
-    /// The stream that goes out by WHEP; anybody may watch it.
+    /// The public stream that is played by WHEP.
     pub stream: String,
-    /// What its viewer's ICE checks have as USERNAME.
+    /// The USERNAME of its viewer's ICE checks.
     pub viewer: String,
-    /// A live stream of RTMP that anybody may watch.
+    /// A public live stream that is published by RTMP.
     pub live: String,
     /// A stream of the attacker's, with its key.
     pub own: String,
 }
 
-/// What was done so far.
+/// Counters of an attack's traffic.
 #[derive(Debug, Default)]
 pub struct Done {
     datagrams: AtomicU64,
     opened: AtomicU64,
-    /// Connections that the edge closed or did not take.
+    /// Connections that the edge closed or refused.
     ended: AtomicU64,
     /// HTTP responses by status.
     pub(super) responses: Mutex<BTreeMap<u16, u64>>,
@@ -122,7 +122,7 @@ impl Done {
         self.datagrams.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Whether anything was done at all.
+    /// Whether the attack sent anything.
     pub fn any(&self) -> bool {
         self.datagrams.load(Ordering::Relaxed) + self.opened.load(Ordering::Relaxed) > 0
     }
@@ -132,7 +132,7 @@ impl Done {
         let responses: Vec<_> = locked(&self.responses).iter().map(|(status, n)| format!("{n} × {status}")).collect();
         match of(&self.datagrams) {
             0 if !responses.is_empty() => format!("responses: {}", responses.join(", ")),
-            0 => format!("{} connections, {} ended by the edge", of(&self.opened), of(&self.ended)),
+            0 => format!("{} connections, {} closed by the edge", of(&self.opened), of(&self.ended)),
             sent => format!("{} datagrams a second", (u128::from(sent) * 1_000) / during.as_millis().max(1)),
         }
     }
@@ -148,17 +148,17 @@ impl Attack {
             Self::ChunkSize => "RTMP chunk size 2^31",
             Self::Nested => "AMF nested 10,000 deep",
             Self::Announce => "4 GiB announced",
-            Self::ShortStun => "short STUN from a viewer",
-            Self::ShortStunTcp => "short STUN from a viewer, ICE-TCP",
-            Self::Joined => "short STUN joined to media",
+            Self::ShortStun => "truncated STUN from a viewer",
+            Self::ShortStunTcp => "truncated STUN from a viewer, ICE-TCP",
+            Self::Joined => "truncated STUN coalesced with media",
             Self::TwoNames => "ICE checks with two USERNAMEs",
-            Self::TwoFaced => "RTMP command with two meanings",
+            Self::TwoFaced => "ambiguous RTMP command",
             Self::Metadata => "RTMP metadata nested 20,000 deep",
             Self::Playlists => "2,000 blocked playlist requests",
         }
     }
 
-    /// Does it until `stop`.
+    /// Runs the attack until `stop`.
     pub(crate) async fn run(self, target: Target, done: Arc<Done>, stop: CancellationToken) {
         match self {
             Self::Stun => flood(target.rtc, stun, done, stop).await,
@@ -193,7 +193,7 @@ impl Attack {
     }
 }
 
-/// Says why an attack ended by itself.
+/// Prints the error that ended an attack early.
 fn report(ended: io::Result<()>) {
     if let Err(error) = ended {
         local::say::note(&format!("hostile: {error}"));
@@ -223,7 +223,7 @@ async fn flood(target: SocketAddr, make: fn(&mut Dice) -> Vec<u8>, done: Arc<Don
             let due = began.elapsed().as_secs_f64() * f64::from(FLOOD_PER_SECOND);
             while u32::try_from(sent).map_or(f64::MAX, f64::from) < due && !stop.is_cancelled() {
                 let at = usize::try_from(sent).unwrap_or(0);
-                // Refused (the edge does not listen) and full are no reason to stop an attack.
+                // A closed port or a full socket buffer does not stop the flood.
                 if sockets[at % sockets.len()].send(&made[at % made.len()]).is_ok() {
                     done.sent();
                 }
@@ -274,7 +274,7 @@ fn spawn(all: &mut JoinSet<()>, done: &Arc<Done>, one: impl Future<Output = io::
     let done = Arc::clone(done);
     done.opened.fetch_add(1, Ordering::Relaxed);
     all.spawn(async move {
-        // However the edge ends it; ending the attack ends the task instead.
+        // Any result means that the edge closed it. Stopping the attack aborts the task instead.
         drop(one.await);
         done.ended.fetch_add(1, Ordering::Relaxed);
     });
@@ -339,7 +339,7 @@ async fn nested(target: SocketAddr, n: usize) -> io::Result<()> {
     until_closed(stream).await
 }
 
-/// Plays or publishes, and says something when the media node has begun.
+/// Plays or publishes, and sends `what` once the stream has started.
 async fn send_after_start(target: SocketAddr, n: usize, request: Vec<u8>, what: Vec<u8>) -> io::Result<()> {
     let mut stream = shaken(target, n).await?;
     stream.write_all(&request).await?;

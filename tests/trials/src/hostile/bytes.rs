@@ -1,4 +1,4 @@
-//! What an attacker sends, byte by byte. Pure.
+//! The payloads of the attacks. Pure.
 
 use proto::wire::{
     rtmp::{
@@ -8,7 +8,7 @@ use proto::wire::{
     stun::{Class, IntegrityKey, Writer, kind},
 };
 
-/// Numbers that look random and are the same in each run (`SplitMix64`).
+/// A deterministic pseudorandom generator (`SplitMix64`).
 #[derive(Debug)]
 pub(crate) struct Dice(pub(crate) u64);
 
@@ -21,7 +21,7 @@ impl Dice {
     }
 }
 
-/// A STUN binding request as a browser sends it, with a username and an integrity that nobody gave it.
+/// A browser's STUN binding request, with random credentials.
 pub(crate) fn stun(dice: &mut Dice) -> Vec<u8> {
     let (name, key) = (format!("{:016x}:{:08x}", dice.roll(), dice.roll() >> 32), format!("{:032x}", dice.roll()));
     let (mut out, mut transaction) = (Vec::new(), [0; 12]);
@@ -35,7 +35,7 @@ pub(crate) fn stun(dice: &mut Dice) -> Vec<u8> {
     out
 }
 
-/// The first packet of an SRT caller; or, every other time, its second with a cookie that nobody gave it.
+/// An SRT induction or, half of the time, a conclusion with a random cookie.
 pub(crate) fn srt(dice: &mut Dice) -> Vec<u8> {
     let random = dice.roll();
     let low_bits = |value: u64| u32::try_from(value & 0xffff_ffff).unwrap_or(0);
@@ -68,7 +68,7 @@ pub(crate) fn rtmp_hello() -> Vec<u8> {
     out
 }
 
-/// Where a message's payload is cut before anybody has set another chunk size.
+/// RTMP's default chunk size.
 const CHUNK_BYTES: u32 = 128;
 
 /// A chunk of type 0 that announces `length` bytes, with the first of them.
@@ -91,7 +91,7 @@ pub(crate) fn chunk_size(size: u32) -> Vec<u8> {
     announce(2, 1, 4, &size.to_be_bytes())
 }
 
-/// `connect` whose argument is an object in an object in an object, `depth` times.
+/// A `connect` whose argument has `depth` nested objects.
 pub(crate) fn nested_connect(depth: usize) -> Vec<u8> {
     let mut body = b"\x02\0\x07connect\0".to_vec();
     body.extend_from_slice(&1_f64.to_be_bytes());
@@ -112,23 +112,23 @@ pub(crate) fn stream_request(name: &str, stream: &str) -> Vec<u8> {
     [connect, message(20, &body)].concat()
 }
 
-/// An object in an object, as often as it stands there.
+/// Each repetition adds a level of nesting.
 const DEEPER: &[u8] = b"\0\0\x03";
 
-/// A command of type 17 that is two texts to whoever reads it from the first byte, and objects in each other to whoever begins at the second.
+/// A command of type 17 that parses as two strings from its first byte, and as nested objects from its second.
 pub(crate) fn two_faced() -> Vec<u8> {
-    // From the second byte on: the text `x`, the number 0, an object; a name of three bytes steps over the head of the second text.
+    // From the second byte: the string `x`, the number 0, an object. A three-byte key skips the second string's header.
     let first = [b"\x01x\0\0\0\0\0\0\0\0\0\x03".as_slice(), &DEEPER.repeat(166), b"\0\x03"].concat();
     let second = [&[3], DEEPER.repeat(5_200).as_slice()].concat();
     message(17, &[text(&first), text(&second)].concat())
 }
 
-/// `onMetaData` of objects in each other.
+/// `onMetaData` with nested objects.
 pub(crate) fn nested_metadata() -> Vec<u8> {
     message(18, &[text(b"onMetaData"), vec![3], DEEPER.repeat(20_000)].concat())
 }
 
-/// Counts the pictures in an FLV stream that comes in pieces.
+/// Counts the video frames of an FLV stream that arrives in chunks.
 #[derive(Debug, Default)]
 pub(crate) struct FlvReader {
     begun: bool,
@@ -136,7 +136,7 @@ pub(crate) struct FlvReader {
 }
 
 impl FlvReader {
-    /// Video tags that ended in this piece.
+    /// Returns the number of video tags that this chunk completes.
     pub(crate) fn push(&mut self, piece: &[u8]) -> u64 {
         const FILE_HEADER: usize = 13;
         const AROUND: usize = 15;
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(message(20, &[7; 200]).len(), 12 + 128 + 1 + 72);
         assert_eq!(chunk_size(1 << 31), [2, 0, 0, 0, 0, 0, 4, 1, 0, 0, 0, 0, 0x80, 0, 0, 0]);
         let two = two_faced();
-        assert_eq!(two[12..16], [2, 2, 0, 1], "a text of 512 bytes at the first byte, of one at the second");
+        assert_eq!(two[12..16], [2, 2, 0, 1], "a string of 512 bytes at the first byte, of one at the second");
         assert_eq!(nested_connect(10_000).iter().filter(|byte| **byte == b'a').count(), 10_000);
     }
 

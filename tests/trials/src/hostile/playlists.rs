@@ -42,7 +42,7 @@ pub(super) async fn block(target: Target, done: Arc<Done>, stop: CancellationTok
 
 async fn follow(viewer: &mut Follower, open_segment: &watch::Sender<u64>) -> anyhow::Result<()> {
     loop {
-        ensure!(!viewer.reload().await?.is_empty(), "a blocking reload brought no new part");
+        ensure!(!viewer.reload().await?.is_empty(), "a blocking reload returned no new part");
         let sequence = viewer.playlist().end().sequence;
         open_segment.send_if_modified(|current| std::mem::replace(current, sequence) != sequence);
     }

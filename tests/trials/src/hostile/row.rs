@@ -1,45 +1,45 @@
-//! What an attack cost the streams beside it. Pure.
+//! The impact of an attack on live streams. Pure.
 
 use std::time::Duration;
 
-/// Longest time between two pictures that no viewer notices: what players keep in hand.
+/// The longest gap between frames that a player's buffer hides.
 pub const LONGEST_MAX: Duration = Duration::from_millis(400);
-/// Pictures of which at most this share may be lost, in per mille.
+/// The maximum number of losses per 1,000 frames.
 pub const LOST_MAX_PER_MILLE: u64 = 5;
-/// What an edge may take more than before, bytes.
+/// The maximum growth of the edge's memory, in bytes.
 pub const GROWTH_MAX: u64 = 192 * 1024 * 1024;
-/// Our own process was late by more than this: the machine had too much to do, and the row says little.
+/// A longer stall of this process means that the machine is overloaded, which invalidates the measurement.
 pub const STALL_MAX: Duration = Duration::from_millis(200);
 
 /// How a stream arrived at its viewer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Flow {
-    /// Times between two pictures, sorted.
+    /// The gaps between frames, sorted.
     pub gaps: Vec<Duration>,
-    /// Breaks in the numbering of packets that were not repaired; 0 for TCP.
+    /// Sequence gaps that were not repaired; 0 for TCP.
     pub lost: u64,
     pub ended: bool,
 }
 
 impl Flow {
-    /// From times of arrival.
+    /// Takes the frames' arrival times.
     pub fn of(arrivals: &[Duration], lost: u64, ended: bool) -> Self {
         let mut gaps: Vec<_> = arrivals.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect();
         gaps.sort_unstable();
         Self { gaps, lost, ended }
     }
 
-    /// The longest time between two pictures.
+    /// The longest gap between frames.
     pub fn longest(&self) -> Duration {
         self.gaps.last().copied().unwrap_or_default()
     }
 
-    /// The time that 99 of 100 gaps stay below.
+    /// The 99th percentile of the gaps.
     pub fn p99(&self) -> Duration {
         crate::chaos::percentile(&self.gaps, 99).unwrap_or_default()
     }
 
-    /// Mean difference of a gap from the middle one: jitter.
+    /// The mean deviation of the gaps from their median.
     pub fn jitter(&self) -> Duration {
         let middle = crate::chaos::percentile(&self.gaps, 50).unwrap_or_default();
         let sum: Duration = self.gaps.iter().map(|gap| gap.abs_diff(middle)).sum();
@@ -47,29 +47,29 @@ impl Flow {
     }
 }
 
-/// One attack, or the quiet before.
+/// One attack, or the baseline.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Row {
     pub title: String,
     pub done: String,
-    /// It was to be an attack, and nothing came of it.
+    /// The attack sent nothing.
     pub idle: bool,
     /// A wrong response of the edge.
     pub fault: Option<String>,
     pub webrtc: Flow,
     pub flv: Flow,
-    /// Resident memory of the edge, bytes: before, most, after.
+    /// The edge's resident memory in bytes: before, peak and after.
     pub memory: (u64, u64, u64),
-    /// How late our own process was at worst.
+    /// The longest scheduling delay of this process.
     pub stall: Duration,
 }
 
 impl Row {
-    /// What a viewer would notice.
+    /// A message for each failed check.
     pub fn broken(&self) -> Vec<String> {
         let mut broken = Vec::from_iter(self.fault.clone());
         if self.idle {
-            broken.push("the attack itself did not begin".to_owned());
+            broken.push("the attack did not start".to_owned());
         }
         for (name, flow) in [("WebRTC", &self.webrtc), ("HTTP-FLV", &self.flv)] {
             if flow.ended || flow.gaps.is_empty() {
@@ -77,19 +77,19 @@ impl Row {
                 continue;
             }
             if flow.longest() > LONGEST_MAX {
-                broken.push(format!("{name} stood still for {} ms", flow.longest().as_millis()));
+                broken.push(format!("{name} froze for {} ms", flow.longest().as_millis()));
             }
             let pictures = u64::try_from(flow.gaps.len()).unwrap_or(u64::MAX);
             if flow.lost * 1_000 > pictures * LOST_MAX_PER_MILLE {
-                broken.push(format!("{name} lost {} of {pictures} pictures", flow.lost));
+                broken.push(format!("{name} lost {} of {pictures} frames", flow.lost));
             }
         }
         let grown = self.memory.1.saturating_sub(self.memory.0);
         if grown > GROWTH_MAX {
-            broken.push(format!("the edge grew by {} MiB", grown >> 20));
+            broken.push(format!("the edge's memory grew by {} MiB", grown >> 20));
         }
         if self.stall > STALL_MAX {
-            broken.push(format!("the measuring process itself stood still for {} ms", self.stall.as_millis()));
+            broken.push(format!("the measuring process stalled for {} ms", self.stall.as_millis()));
         }
         broken
     }
@@ -110,10 +110,10 @@ impl Row {
     }
 }
 
-/// Names of [`Row::cells`].
+/// The headings of [`Row::cells`].
 pub const HEAD: [&str; 10] = [
     "Attack",
-    "done",
+    "traffic",
     "WebRTC jitter, ms",
     "p99 gap",
     "longest",
@@ -121,7 +121,7 @@ pub const HEAD: [&str; 10] = [
     "FLV jitter, ms",
     "p99 gap",
     "longest",
-    "edge MiB before / most / after",
+    "edge MiB before / peak / after",
 ];
 
 #[cfg(test)]
@@ -153,11 +153,11 @@ mod tests {
     #[test]
     fn a_stutter_loss_an_end_and_growth_are_noticed() {
         assert!(row(33, 0).broken().is_empty(), "{:?}", row(33, 0).broken());
-        assert_eq!(row(900, 0).broken().len(), 2, "both stood still");
-        assert_eq!(row(33, 2).broken(), ["WebRTC lost 2 of 100 pictures"]);
+        assert_eq!(row(900, 0).broken().len(), 2, "both froze");
+        assert_eq!(row(33, 2).broken(), ["WebRTC lost 2 of 100 frames"]);
         assert_eq!(Row { flv: Flow::default(), ..row(33, 0) }.broken(), ["HTTP-FLV ended"]);
         let grown = Row { memory: (50 << 20, 500 << 20, 60 << 20), ..row(33, 0) };
-        assert_eq!(grown.broken(), ["the edge grew by 450 MiB"]);
+        assert_eq!(grown.broken(), ["the edge's memory grew by 450 MiB"]);
         assert_eq!(row(33, 0).cells().len(), HEAD.len());
         assert_eq!(Row { fault: Some("500".into()), ..row(33, 0) }.broken(), ["500"]);
         assert_eq!(Row { idle: true, ..row(33, 0) }.broken().len(), 1);

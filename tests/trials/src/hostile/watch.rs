@@ -1,4 +1,4 @@
-//! The streams beside the attacks: when each picture arrives.
+//! Records when each frame of the measured streams arrives.
 
 use super::{bytes::FlvReader, row::Flow};
 use crate::{
@@ -10,20 +10,20 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Pictures of one look that are remembered; an hour of 30 a second.
+/// The maximum number of frames per measurement: an hour at 30 fps.
 const ARRIVALS_MAX: usize = 108_000;
-/// Without a picture for so long the stream has ended.
+/// A stream has ended after this long without a frame.
 const SILENT_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 struct Seen {
     arrivals: Vec<Duration>,
-    /// Of the whole session, where the numbering of packets tells, and what of it was told already.
+    /// The session's total losses by sequence number, and how many of them were already reported.
     lost: (u64, u64),
     ended: bool,
 }
 
-/// When pictures arrive.
+/// The arrival times of a stream's frames.
 pub(crate) struct Watch(Notes<Seen>);
 
 impl Watch {
@@ -39,7 +39,7 @@ impl Watch {
         }))
     }
 
-    /// Of an endless HTTP answer.
+    /// Reads a streaming HTTP response.
     pub(crate) fn flv(mut response: reqwest::Response) -> Self {
         let began = Instant::now();
         Self(Notes::start(async move |seen| {
@@ -55,7 +55,7 @@ impl Watch {
     pub(crate) fn take(&self) -> Flow {
         let mut seen = self.0.read();
         let arrivals = std::mem::take(&mut seen.arrivals);
-        // The next look begins where this one ended, so that no gap falls between two.
+        // The next measurement starts where this one ended, so that no gap is missed.
         seen.arrivals.extend(arrivals.last());
         let (in_all, reported) = seen.lost;
         seen.lost = (in_all, in_all);
@@ -63,7 +63,7 @@ impl Watch {
     }
 }
 
-/// Pictures that came together are one arrival each, at the same time.
+/// Frames that arrive together are each recorded with the same time.
 fn note(seen: &Mutex<Seen>, at: Duration, pictures: u64, lost_in_all: u64) {
     let mut seen = locked(seen);
     for _ in 0..pictures {
