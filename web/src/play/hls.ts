@@ -178,7 +178,7 @@ export function meter(video: HTMLVideoElement, feed: Feed): () => HlsRates {
   };
 }
 
-/** Reports statistics once a second, and calls `lost` when playback has stopped for good. */
+/** Reports statistics once a second, and calls `lost` when playback has stopped permanently. */
 function followVideo(
   video: HTMLVideoElement,
   feed: Feed,

@@ -21,7 +21,7 @@ import { renewalDelay } from "./remote";
 import { canDecode } from "./status";
 import { captionsAt, recordingAt, timelineAt, timestamp, withToken } from "./urls";
 
-/** Consecutive failures without progress before playback is given up. An unreachable server is retried without limit. */
+/** Consecutive failures without progress before playback fails. An unreachable server is retried without limit. */
 const ATTEMPTS_MAX = 8;
 const RETRY_INTERVAL_S = 2;
 /** A growing MPEG-TS recording of this length without a keyframe is played anyway, for its audio. */

@@ -69,7 +69,7 @@ pub const DELETIONS: Kind = Kind {
 };
 
 impl Kind {
-    /// Whether there is any such job. PostgreSQL plans every statement anew, and this one takes far less time to plan than the others.
+    /// Whether there is any such job. PostgreSQL replans every statement, and this one takes far less time to plan than the others.
     pub async fn exists(&self, db: &impl Db) -> StoreResult<bool> {
         let Self { table, scope, .. } = self;
         db.run(&format!("SELECT EXISTS (SELECT FROM {table} s WHERE {scope})"), &[])

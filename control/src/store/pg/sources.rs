@@ -13,10 +13,10 @@ use uuid::Uuid;
 /// How long an on-demand source outlasts its last viewer.
 const DEMAND_SECONDS: i64 = 30;
 
-/// Whether the edge `$1` has given up the source `s`, which is still on air there.
+/// Whether the edge `$1` has released the source `s`, which is still on air there.
 const IS_ON_AIR: &str = "previous_edge = $1
     AND EXISTS (SELECT 1 FROM claims WHERE stream_id = s.stream_id AND state = 'live' AND credential = s.credential AND edge = $1)";
-/// An edge continues to pull a source that it has given up for at least this long.
+/// An edge continues to pull a source that it has released for at least this long.
 const HANDOVER_SECONDS_MIN: u64 = 6;
 /// After a failed handover, a source stays where it is for this long.
 const PINNED_SECONDS: u64 = 3_600;

@@ -1,4 +1,4 @@
-/** Whether viewers get the stream's cover while its encoder is away. */
+/** Whether viewers get the stream's cover while its encoder is disconnected. */
 import type { JSX } from "preact";
 import type { Stream, UpdateStream } from "../../api/schema";
 import { sourceTexts } from "../../text/source";
