@@ -259,9 +259,7 @@ impl Background {
         watch::round(&keeper, &srs).await;
         let (drain, tasks) = Default::default();
         let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);
-        let lossy = Default::default();
-        let cluster =
-            Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, lossy, tasks });
+        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks });
         let transcoder =
             Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));

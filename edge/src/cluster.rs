@@ -11,10 +11,7 @@ pub mod srs;
 
 use crate::{error::ApiError, metrics::Metrics};
 use control::{Control, ControlError};
-use kit::{
-    kv::Kv,
-    loss::{LossyLinks, Target},
-};
+use kit::{kv::Kv, loss::Target};
 use load::Load;
 use nodes::Nodes;
 use parking_lot::Mutex;
@@ -42,7 +39,6 @@ pub struct Cluster {
     pub(crate) metrics: Metrics,
     pub(crate) drain: Drain,
     pub(crate) load: Load,
-    pub(crate) lossy: LossyLinks,
     /// Tasks that hold or release something in the cluster. Shutdown waits for them.
     pub(crate) tasks: TaskTracker,
 }
@@ -63,7 +59,7 @@ impl Cluster {
     /// Watches the links to the other edges, the nodes, the control-apis and `redis` for packet loss.
     pub(crate) async fn monitor_loss(self: Arc<Self>, redis: Vec<Target>, stop: CancellationToken) {
         let targets = || {
-            let edges = self.peers.probed().into_iter().map(|peer| (format!("the edge at {}", peer.url), peer.url));
+            let edges = self.peers.probed().into_iter().map(|peer| (peer.link_name(), peer.url));
             let nodes = self.nodes.look(nodes::NodeTable::in_use).into_iter();
             let nodes = nodes.map(|node| (format!("node {}", node.id), node.api.into()));
             let controls = self.control.origins().into_iter().map(|url| url.origin().ascii_serialization());
@@ -71,7 +67,7 @@ impl Cluster {
             let servers = edges.chain(nodes).chain(controls).filter_map(|(name, url)| Target::at_url(name, &url));
             servers.chain(redis.iter().cloned()).collect()
         };
-        stop.run_until_cancelled(self.lossy.monitor(targets)).await;
+        stop.run_until_cancelled(self.peers.lossy.monitor(targets)).await;
     }
 
     /// Releases something in the background. Without a runtime the process is exiting, and it expires instead.

@@ -99,7 +99,7 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         unreachable_nodes: cluster.nodes.look(crate::cluster::nodes::NodeTable::unreachable),
         control_unreachable: cluster.peers.is_control_lost(),
-        lossy_links: cluster.lossy.names(),
+        lossy_links: cluster.peers.lossy.names(),
         clock_correction_ms: Some(kit::clock::correction_ms()).filter(|ms| *ms != 0),
         seen_at_ms: kit::clock::unix_ms(),
     };

@@ -192,7 +192,11 @@ impl Subscription {
         } else {
             let path = format!("{PATH}/{stream}/{}", asked.name());
             let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
-            Self::request(cluster, peer, (&path, query), fetching + READ_TIMEOUT).await.map(Self::unframed)
+            // The end of heartbeats would tell a standby that the publisher has failed.
+            let avoids_loss = !peers.is_lossy(peer) && !matches!(track, Track::Heartbeat(_));
+            let body = Self::request(cluster, peer, (&path, query), fetching + READ_TIMEOUT).await;
+            body.map(|body| if avoids_loss { body.until(peers.clone().until_lossy(peer.clone())) } else { body })
+                .map(Self::unframed)
         };
         if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
             peers.suspect(&peer.id);
@@ -222,12 +226,16 @@ impl Subscription {
         let chunks = match route {
             Route::Direct => chunks.inspect_err(move |_| peers.suspect(&edge)).boxed(),
             Route::Detour => {
-                tracing::warn!(peer = %edge, path, "subscribed through control-api, because the other edge does not respond");
+                tracing::warn!(peer = %edge, path, "subscribed through control-api, because the other edge does not respond reliably");
                 peers.suspect(&edge);
                 chunks.take_until(peers.until_direct(edge)).boxed()
             }
         };
         Ok(Self { backlog_len, chunks })
+    }
+
+    fn until(self, end: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self { chunks: self.chunks.take_until(end).boxed(), ..self }
     }
 
     fn unframed(self) -> Self {

@@ -10,7 +10,10 @@ use crate::{
 };
 use data_encoding::BASE64URL_NOPAD;
 use futures_util::future::join_all;
-use kit::kv::{Cmd, Kv, KvError};
+use kit::{
+    kv::{Cmd, Kv, KvError},
+    loss::LossyLinks,
+};
 use parking_lot::RwLock;
 use proto::{
     EdgeId, StreamId,
@@ -71,6 +74,11 @@ impl Peer {
         self.version.starts_with("0.3.")
     }
 
+    /// Its name in [`LossyLinks`].
+    pub(crate) fn link_name(&self) -> String {
+        format!("the edge at {}", self.url)
+    }
+
     pub(crate) const fn is_unreachable(&self) -> bool {
         self.failed_probes >= UNREACHABLE_PROBES
     }
@@ -95,6 +103,8 @@ pub(crate) struct Peers {
     control: Control,
     /// As of the latest round of probes.
     is_control_lost: AtomicBool,
+    /// Also has the links to nodes, control-apis and Redis.
+    pub(crate) lossy: LossyLinks,
     http: reqwest::Client,
     known: RwLock<BTreeMap<EdgeId, Peer>>,
 }
@@ -107,8 +117,8 @@ impl Peers {
         replica: Replica,
         control: Control,
     ) -> reqwest::Result<Self> {
-        let (is_control_lost, known) = Default::default();
-        Ok(Self { edge, region, kv, replica, control, is_control_lost, http: srs::http_client()?, known })
+        let (is_control_lost, lossy, known) = Default::default();
+        Ok(Self { edge, region, kv, replica, control, is_control_lost, lossy, http: srs::http_client()?, known })
     }
 
     pub(crate) fn filter(&self, wanted: impl Fn(&Peer) -> bool) -> Vec<Peer> {

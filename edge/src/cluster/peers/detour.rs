@@ -15,6 +15,7 @@ const SUSPECT_HEDGE_DELAY: Duration = Duration::from_millis(50);
 const FALLBACK_TIMEOUT: Duration = Duration::from_millis(250);
 /// How often a subscription may leave its detour. On a lossy link, each attempt can stall it.
 const RETURN_INTERVAL: Duration = Duration::from_secs(60);
+const LOSS_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Route {
@@ -31,9 +32,16 @@ impl Peers {
         query: impl Serialize,
     ) -> reqwest::Result<(Response, Route)> {
         let request = self.get(peer, path).query(&query).build()?;
-        let detour = Box::pin(self.detour(peer, path, request.url().query().map(str::to_owned)));
+        let query = request.url().query().map(str::to_owned);
+        let detour = || Box::pin(self.detour(peer, path, query.clone()));
+        // A lossy link often wins the race, and then stalls.
+        if self.is_lossy(peer)
+            && let Ok(Some(response)) = timeout(HEDGE_DELAY, detour()).await
+        {
+            return Ok((response, Route::Detour));
+        }
         let delay = if peer.failed_probes > 0 { SUSPECT_HEDGE_DELAY } else { HEDGE_DELAY };
-        race(self.http.execute(request), delay, detour).await
+        race(self.http.execute(request), delay, detour()).await
     }
 
     /// `None` unless the peer itself responds. Another region has its own [`crate::subscription::link`].
@@ -49,11 +57,22 @@ impl Peers {
         None
     }
 
+    pub(crate) fn is_lossy(&self, peer: &Peer) -> bool {
+        self.lossy.names().iter().any(|name| *name == peer.link_name())
+    }
+
+    /// Returns when a subscription should change to the detour. TCP would keep it open, but fall behind.
+    pub(crate) async fn until_lossy(self: Arc<Self>, peer: Peer) {
+        while !self.is_lossy(&peer) {
+            sleep(LOSS_CHECK_INTERVAL).await;
+        }
+    }
+
     /// Returns when a subscription should leave its detour.
     pub(crate) async fn until_direct(self: Arc<Self>, edge: EdgeId) {
         loop {
             sleep(RETURN_INTERVAL).await;
-            if self.by_id(&edge).is_none_or(|peer| peer.failed_probes == 0) {
+            if self.by_id(&edge).is_none_or(|peer| peer.failed_probes == 0 && !self.is_lossy(&peer)) {
                 return;
             }
         }
