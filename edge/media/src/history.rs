@@ -1,6 +1,6 @@
 //! A publisher's recent media, from which a push to a media node can start.
 
-use crate::{Buffer, Frame, MediaTime, Share, TrackKind, time::ms};
+use crate::{Buffer, Frame, MediaTime, Share, TrackId, TrackKind, source::Mark, time::ms};
 
 /// A node has forwarded a keyframe that was this old when the node was last alive.
 const FORWARDING_DELAY_MAX: MediaTime = ms(1_000);
@@ -11,15 +11,22 @@ const CATCH_UP_SPEED: i64 = 16;
 pub struct History {
     buffer: Buffer,
     cues_after: Option<MediaTime>,
+    has_keyframe: bool,
 }
 
 impl History {
     pub fn new(share: Share) -> Self {
-        Self { buffer: Buffer::new(share), cues_after: None }
+        Self { buffer: Buffer::new(share), cues_after: None, has_keyframe: false }
     }
 
     pub fn push(&mut self, frame: Frame) {
+        self.has_keyframe |= frame.keyframe && frame.track == TrackId::VIDEO;
         self.buffer.push(frame);
+    }
+
+    /// What a standby compares with the publisher on air. A feed that has connected within a GOP cannot replay that GOP, so it is no twin yet.
+    pub fn mark(&self, frame: &Frame) -> Option<Mark> {
+        Mark::of(frame).filter(|_| self.has_keyframe || frame.kind() == TrackKind::Audio)
     }
 
     /// Leaves the cues up to `time` out of replays, because viewers got them from another encoder.
@@ -66,5 +73,23 @@ impl History {
             .into_iter()
             .flat_map(|position| self.buffer.frames_from(position));
         frames.filter(|frame| frame.kind() != TrackKind::Data || Some(frame.dts) > self.cues_after)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Budget, Track, codec::Codec};
+
+    #[test]
+    fn a_feed_is_compared_only_after_its_first_keyframe() {
+        let (mut history, track) =
+            (History::new(Budget::new(1 << 20).share(1 << 20)), Track::new(TrackId::VIDEO, Codec::H264, ""));
+        let marked = [(0, 0x41), (40, 0x41), (80, 0x65), (120, 0x41)].map(|(at, header)| {
+            let frame = Frame::new(&track, (ms(at), ms(at)), header == 0x65, vec![0, 0, 0, 2, header, 0x80]);
+            history.push(frame.clone());
+            history.mark(&frame).is_some()
+        });
+        assert_eq!(marked, [false, false, true, true]);
     }
 }

@@ -20,7 +20,7 @@ use crate::{
     },
 };
 use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
-use media::{Frame, History, MediaTime, source::Mark};
+use media::{Frame, History, MediaTime};
 use proto::{
     SessionId,
     session::{EndReason, Role},
@@ -231,7 +231,7 @@ impl Publishing {
     fn send(&mut self, frame: Frame) {
         if let Some(push) = &mut self.push {
             push.opened.send(&frame, self.may_wrap);
-        } else if let Some(mark) = Mark::of(&frame) {
+        } else if let Some(mark) = self.buffer.mark(&frame) {
             self.lease.session.redundancy.with_monitor(|monitor| monitor.push(mark));
         }
         if self.push.is_some() || self.stands_in_from.is_some() {
