@@ -1,7 +1,10 @@
 //! A child process: its specification, its start, and the task that owns it until it is reaped.
 
 use crate::{ready::Ready, redact, users::RunAs};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::{
+    io::Errno,
+    process::{Pid, Signal, getpriority_process, kill_process, setpriority_pgrp},
+};
 use std::{
     ffi::OsString,
     fmt,
@@ -39,6 +42,8 @@ pub struct Spec {
     pub env: Env,
     pub dir: PathBuf,
     pub user: RunAs,
+    /// Added to this process's nice value. A negative one applies only with `CAP_SYS_NICE` or within `RLIMIT_NICE`.
+    pub niceness: i32,
     /// Standard output and error, rotated to `.old` at each start and by size.
     pub log: PathBuf,
     /// Removed from its output if that goes to [`STDOUT`]. Log files are as private as the secrets beside them.
@@ -65,6 +70,7 @@ impl Default for Spec {
             env: Vec::new(),
             dir: PathBuf::new(),
             user: RunAs::Us,
+            niceness: 0,
             log: PathBuf::new(),
             secret: None,
             ready: Ready::Running,
@@ -164,7 +170,17 @@ impl Spec {
             command.args(["--reuid", &uid.to_string(), "--regid", &gid.to_string(), "--init-groups"]);
         }
         command.arg("--").arg(&self.program).args(&self.args).envs(self.env.iter().cloned()).current_dir(&self.dir);
-        command.process_group(0).stdin(stdin).stderr(log.try_clone()?).stdout(log).kill_on_drop(true).spawn()
+        let child =
+            command.process_group(0).stdin(stdin).stderr(log.try_clone()?).stdout(log).kill_on_drop(true).spawn()?;
+        if self.niceness != 0
+            && let Some(group) = child.id().and_then(|id| Pid::from_raw(id.cast_signed()))
+        {
+            match setpriority_pgrp(Some(group), getpriority_process(None)? + self.niceness) {
+                Ok(()) | Err(Errno::ACCESS | Errno::PERM | Errno::SRCH) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(child)
     }
 }
 

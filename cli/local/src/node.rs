@@ -11,6 +11,9 @@ use crate::{
 };
 use std::{net::Ipv4Addr, time::Duration};
 
+/// A node's one thread competes with every thread of the other services. When it is kept waiting, its API stops responding, and SRS can crash
+/// because a session's timer and its deletion fall into the same turn.
+const NICENESS: i32 = -10;
 const TEMPLATE: &str = include_str!("../../../deploy/srs.conf.local");
 /// The template's settings that differed in 0.2.
 const SETTINGS_OF_0_2: [(&str, &str); 3] = [
@@ -150,6 +153,7 @@ impl Node {
             args: args.split(' ').map(Into::into).collect(),
             ready: Ready::Srs { url: format!("{}/api/v1/versions", self.api_url()) },
             secret: Some(self.secret.clone()),
+            niceness: NICENESS,
             // SRS has nothing to save when it stops.
             stop_within: Duration::from_secs(5),
             ..base

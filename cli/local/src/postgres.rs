@@ -262,6 +262,7 @@ impl Postgres {
             env: self.env.clone(),
             dir: self.stores.clone(),
             user: self.user.clone(),
+            niceness: 0,
             log: self.log.clone(),
             secret: None,
             ready: Ready::Postgres { url: self.url("postgres") },

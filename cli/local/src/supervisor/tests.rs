@@ -24,6 +24,7 @@ impl Dir {
             env: vec![("PATH".into(), "/usr/bin:/bin".into())],
             dir: self.0.clone(),
             user: RunAs::Us,
+            niceness: 0,
             log: self.0.join(format!("{name}.log")),
             secret: None,
             ready: Ready::Redis { address, password: String::new() },
@@ -159,4 +160,16 @@ async fn a_one_off_gets_its_input_and_its_failure_is_reported() {
     let within = Duration::from_millis(100);
     let late = run_once(&Spec { ready_within: within, ..dir.child("late", "exec sleep 100", here) }, "").await;
     assert!(matches!(late, Err(ChildError::NotReady { .. })));
+}
+
+#[tokio::test]
+async fn a_child_gets_the_priority_that_nice_would_give_it() {
+    let dir = Dir::new("nice");
+    for niceness in [-10, 3] {
+        let spec = Spec { niceness, ..dir.child("nice", "read -r line; nice", nobody().await) };
+        run_once(&spec, "go\n").await.unwrap();
+        let expected =
+            tokio::process::Command::new("nice").args(["-n", &niceness.to_string(), "nice"]).output().await.unwrap();
+        assert_eq!(std::fs::read(&spec.log).unwrap(), expected.stdout);
+    }
 }
