@@ -2,7 +2,7 @@
 
 use super::{SAMPLE_DURATION, clip_720p};
 use crate::{
-    cluster::{first_edge, pid, public_stream, until_live, with_cluster},
+    cluster::{first_edge, pid, public_stream, until_live, with_settings},
     ffmpeg::KEYFRAME_INTERVAL,
     process::thread_times,
     report::{Report, median},
@@ -21,7 +21,8 @@ const CAPTION: &str = "A caption of the usual length has two lines,\nwith about 
 const RATIO_MAX: f64 = 1.05;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    with_cluster(Shape { controls: 1, edges: 1, nodes: 1 }, measure).await
+    // As in the other parts that measure cost: at 200 handshakes a second, the edge would ask some viewers to retry.
+    with_settings(Shape { controls: 1, edges: 1, nodes: 1 }, &[("EDGE_CPU_LIMIT", "off")], measure).await
 }
 
 async fn measure(cluster: &mut Cluster, api: &Api) -> anyhow::Result<Report> {
@@ -61,9 +62,10 @@ async fn compare(edge: u32, urls: &[String; 2]) -> anyhow::Result<Report> {
         sleep(SAMPLE_DURATION).await;
         anyhow::Ok(thread_times(edge)?.since(&before).div_duration_f64(SAMPLE_DURATION))
     };
-    let (_first_viewers, base, mut costs) = (crowd(urls, urls.len()).await?, cores().await?, [Vec::new(), Vec::new()]);
+    let (_first_viewers, mut costs) = (crowd(urls, urls.len()).await?, [Vec::new(), Vec::new()]);
     for _ in 0..TURNS {
         for (url, costs) in urls.chunks(1).zip(&mut costs) {
+            let base = cores().await?;
             let viewers = crowd(url, VIEWERS).await?;
             costs.push((cores().await? - base) * 1e6 / VIEWERS as f64);
             leave(viewers).await?;
