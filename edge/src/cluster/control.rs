@@ -74,7 +74,7 @@ pub enum ControlError {
     },
     #[error("the account has reached its limit of {limit}")]
     QuotaExceeded { limit: &'static str },
-    /// Our request or bearer was refused: a bug, or secrets that differ.
+    /// The request or its bearer token was rejected, because of a bug or mismatched secrets.
     #[error("control-api refuses the edge: {0}")]
     Refused(StatusCode),
 }
@@ -119,7 +119,7 @@ impl Control {
         Ok(Self { http: http_client(margin)?, margin, ..self })
     }
 
-    /// `fixed` is `CONTROL_API_URL`; when empty the control-apis alive in Redis are asked.
+    /// `fixed` is `CONTROL_API_URL`; if it is empty, the control-apis registered in Redis are used.
     pub fn new(fixed: &[Url], replica: Replica, edge: EdgeId, metrics: Metrics) -> reqwest::Result<Self> {
         Ok(Self {
             http: http_client(Duration::ZERO)?,
@@ -172,7 +172,7 @@ impl Control {
         Ok(answer.and_then(|route| route.placement))
     }
 
-    /// Asks for a session; `None` when there never was one or it is forgotten.
+    /// Looks up a session; `None` if it is unknown or has expired.
     pub async fn session(&self, session: &SessionId) -> Result<Option<SessionAnswer>, ControlError> {
         found(self.get(&format!("/internal/v1/sessions/{session}")).await)
     }

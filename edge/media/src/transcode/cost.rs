@@ -16,7 +16,7 @@ const DECODE_COST: u64 = 160;
 const PIXEL_RATE_720P30: u64 = 1_280 * 720 * 30;
 /// The frame rate is measured over this much video.
 const RATE_INTERVAL_MS: u32 = 2_000;
-/// What a Low-Latency HLS viewer costs more than a WHEP viewer, with the proxy (docs/performance.md).
+/// What a Low-Latency HLS viewer costs more than a WHEP viewer, with the proxy (`bench/run.sh hls --only front`).
 const HLS_EXTRA_MICROCORES: u32 = 5_400;
 /// A copy also takes a process, its memory, and a part of the owner's quota.
 const BREAK_EVEN_VIEWERS_MIN: u32 = 10;
