@@ -176,6 +176,15 @@ class Chart(unittest.TestCase):
         run("helm", "-n", self.namespace, "rollback", "keystone", "1")
         self.assertEqual(self.get("configmap", "keystone")["data"], settings)
 
+    def test_pods_outlast_slow_probes_and_the_removal_of_their_endpoints(self):
+        self.install(REQUIRED)
+        for workload in self.get("deployments,statefulsets")["items"]:
+            [container] = workload["spec"]["template"]["spec"]["containers"]
+            with self.subTest(container["name"]):
+                self.assertGreaterEqual(container["livenessProbe"]["timeoutSeconds"], 5)
+                self.assertIn("preStop", container["lifecycle"])
+        self.assertEqual(self.pod("deployment/caddy")["containers"][0]["readinessProbe"]["httpGet"]["port"], "health")
+
     def test_every_option_can_be_added_by_an_upgrade(self):
         self.install(REQUIRED)
         self.install(EVERYTHING)

@@ -52,9 +52,14 @@ spec:
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: { path: /, port: http }
             periodSeconds: 5
+            timeoutSeconds: 3
+          lifecycle:
+            # Keeps serving until every node has removed the endpoint.
+            preStop: { exec: { command: ["sleep", "5"] } }
           resources:
             requests: { cpu: 10m, memory: 32Mi }
             limits: { memory: 64Mi }
@@ -99,9 +104,12 @@ spec:
           livenessProbe:
             httpGet: { path: /healthz, port: health }
             periodSeconds: 10
+            timeoutSeconds: 5
           readinessProbe:
-            httpGet: { path: /, port: http }
+            # Not a proxied path: the API and playback work without the web UI's pods.
+            httpGet: { path: /healthz, port: health }
             periodSeconds: 5
+            timeoutSeconds: 3
           lifecycle:
             preStop: { exec: { command: ["sleep", "5"] } }
           volumeMounts:

@@ -34,6 +34,12 @@ spec:
             - { name: PGDATA, value: /var/lib/postgresql/data/pgdata }
             - name: POSTGRES_PASSWORD
               valueFrom: { secretKeyRef: { name: keystone-stores, key: POSTGRES_PASSWORD } }
+          # pg_isready also fails during crash recovery, which a restart would begin again.
+          startupProbe:
+            exec: { command: ["pg_isready", "-h", "127.0.0.1", "-U", "keystone"] }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 360
           livenessProbe:
             exec: { command: ["pg_isready", "-h", "127.0.0.1", "-U", "keystone"] }
             periodSeconds: 10
@@ -107,6 +113,7 @@ spec:
           livenessProbe:
             tcpSocket: { port: redis }
             periodSeconds: 10
+            timeoutSeconds: 5
           readinessProbe:
             exec: { command: ["sh", "-c", "redis-cli ping | grep -q PONG"] }
             periodSeconds: 5
