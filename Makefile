@@ -146,8 +146,12 @@ test-deploy: test-kubernetes
 $(STAGE_TARGETS):
 	@tests/run.sh $(@:test-%=%) $(TEST_ARGS)
 
-test-containers: setup ## Test the Compose deployment and the all-in-one image (needs Docker)
-	@tests/containers.sh
+# PROGRAMS names a folder of optimised programs for the guest, in place of a build.
+CONTAINERS_ARGS ?=
+test-containers: web ## Run the container deployments, in Docker or else in an emulated guest (CONTAINERS_ARGS="-k compose")
+	@if [ -z "$$PROGRAMS" ] && ! docker info >/dev/null 2>&1; then \
+		$(MAKE) --no-print-directory build-optimised && export PROGRAMS=$(BUILT)/release; \
+	fi && exec tests/containers.sh $(CONTAINERS_ARGS)
 
 docs: ## Build the documentation site into .keystone/docs
 	@deploy/docs.sh

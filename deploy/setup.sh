@@ -13,6 +13,7 @@
 #   deploy/setup.sh valkey               Valkey from conda-forge, if micromamba or conda is installed (`make test-stores`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh manual               what `make test-manual` builds its servers with
+#   deploy/setup.sh guest                what `make test-containers` builds its guest with, where there is no Docker engine
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
 set -eu
 cd "$(dirname "$0")/.."
@@ -26,6 +27,7 @@ MEDIAMTX_VERSION=1.17.1
 RCLONE_VERSION=1.73.3
 VALKEY_VERSION=9.1.0
 KUBERNETES_PACKAGES="kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16"
+GUEST_PACKAGES="caddy=2.11.2 coredns=1.8.4 traefik=3.7.1"
 KS=.keystone
 POLICY=/usr/sbin/policy-rc.d
 
@@ -93,6 +95,15 @@ missing_manual() {
     have debootstrap || echo debootstrap debian-archive-keyring
     have systemd-nspawn || echo systemd-container
     have curl || echo curl
+}
+missing_guest() {
+    have debootstrap || echo debootstrap debian-archive-keyring
+    have mke2fs || echo e2fsprogs
+    have ssh || echo openssh-client
+    have ip || echo iproute2
+    have nft || echo nftables
+    have curl || echo curl
+    ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || echo libfaketime
 }
 
 as_root() {
@@ -266,6 +277,11 @@ mediamtx) conda_install "mediamtx-$MEDIAMTX_VERSION" "mediamtx=$MEDIAMTX_VERSION
 valkey) if have micromamba || have conda; then conda_install valkey "valkey-server=$VALKEY_VERSION"; fi ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
 manual) install_packages "$(list missing_manual)" "" ;;
+guest)
+    install_packages "$(list missing_guest)" ""
+    conda_install kubernetes "$KUBERNETES_PACKAGES"
+    conda_install guest-tools "$GUEST_PACKAGES"
+    ;;
 --check) check ;;
 *) die "there is no part $1: see the head of deploy/setup.sh" ;;
 esac

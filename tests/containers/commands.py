@@ -1,0 +1,63 @@
+"""Runs commands with timeouts that suit an emulated machine."""
+
+import contextlib
+import os
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TypeVar
+
+from manual.pages import REPOSITORY
+
+T = TypeVar("T")
+
+# Set inside the guest's namespaces, to the run's temporary folder.
+WORK_VARIABLE = "KEYSTONE_GUEST"
+IS_GUEST = WORK_VARIABLE in os.environ
+# In real time, health checks and timers alone saturate an emulated CPU. So the clocks of the guest and of the media clients run slower.
+SLOWDOWN = 4
+FAKETIME = "env LD_PRELOAD=/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1 FAKETIME"
+SLOWED = f"{FAKETIME}='+0 x{1 / SLOWDOWN}'" if IS_GUEST else ""
+# A command may compile the services.
+COMMAND_TIMEOUT_SECONDS = 3600
+READY_TIMEOUT_SECONDS = 600
+POLL_INTERVAL_SECONDS = 2
+
+
+def shell(script: str, input: str = "") -> str:
+    result = subprocess.run(["bash", "-euo", "pipefail", "-c", script], input=input, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_SECONDS)
+    assert result.returncode == 0, f"{script}\n{result.stdout[-6000:]}{result.stderr[-6000:]}"
+    return result.stdout
+
+
+def eventually(attempt: Callable[[], T]) -> T:
+    """Repeats a check until it raises no AssertionError."""
+    deadline = time.monotonic() + READY_TIMEOUT_SECONDS
+    while True:
+        try:
+            return attempt()
+        except AssertionError:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(POLL_INTERVAL_SECONDS)
+
+
+def log_file(name: str) -> Path:
+    folder = REPOSITORY / ".keystone/container-logs"
+    folder.mkdir(exist_ok=True)
+    return folder / f"{name}.log"
+
+
+@contextlib.contextmanager
+def background(name: str, command: str) -> Iterator[subprocess.Popen[bytes]]:
+    with log_file(name).open("w") as log, subprocess.Popen(["bash", "-c", f"exec {command}"], stdin=subprocess.DEVNULL, stdout=log, stderr=log) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def copy_checkout(target: Path) -> None:
+    """Leaves out ignored files, such as the developer's own deploy/.env."""
+    shell(f"mkdir -p '{target}' && cd '{REPOSITORY}' && git ls-files -zco --exclude-standard | tar --null -T - --ignore-failed-read -c | tar -C '{target}' -x")
