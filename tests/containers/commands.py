@@ -21,7 +21,7 @@ FAKETIME = "env LD_PRELOAD=/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1
 SLOWED = f"{FAKETIME}='+0 x{1 / SLOWDOWN}'" if IS_GUEST else ""
 # A command may compile the services.
 COMMAND_TIMEOUT_SECONDS = 3600
-READY_TIMEOUT_SECONDS = 600
+READY_TIMEOUT_SECONDS = 600 if IS_GUEST else 60
 POLL_INTERVAL_SECONDS = 2
 
 
