@@ -5,7 +5,7 @@ use cluster::{
     hooks::{HookOutcome, Refusal},
     nodes::{health::Cause, heartbeat::VersionVerdict},
 };
-use kit::metrics::Book;
+use kit::metrics::MetricRegistry;
 use proto::{
     node::NodeState,
     session::{Protocol, Role},
@@ -43,7 +43,7 @@ kit::metrics! {
 /// All counters; clones share them.
 #[derive(Debug, Clone)]
 pub struct Metrics {
-    pub book: Book,
+    pub registry: MetricRegistry,
     pub api: ApiMetrics,
     /// Hooks, claims, kicks, events and jobs.
     pub media: MediaMetrics,
@@ -54,15 +54,15 @@ pub struct Metrics {
 
 impl Default for Metrics {
     fn default() -> Self {
-        let book = Book::new();
-        book.add_process("keystone_control", kit::VERSION);
+        let registry = MetricRegistry::new();
+        registry.add_process("keystone_control", kit::VERSION);
         let all = Self {
-            api: ApiMetrics::new(&book),
-            media: MediaMetrics::new(&book),
-            nodes: NodeMetrics::new(&book),
-            gossip: GossipMetrics::new(&book),
-            cluster: ClusterMetrics::new(&book),
-            book,
+            api: ApiMetrics::new(&registry),
+            media: MediaMetrics::new(&registry),
+            nodes: NodeMetrics::new(&registry),
+            gossip: GossipMetrics::new(&registry),
+            cluster: ClusterMetrics::new(&registry),
+            registry,
         };
         // Series that alerts use start at 0, because `rate` and `increase` leave out the first sample.
         let always: [(_, &[_]); 7] = [
@@ -333,6 +333,9 @@ mod tests {
     #[test]
     fn the_page_of_metrics_lists_all_of_them() {
         let page = include_str!("../../docs/metrics.md");
-        Metrics::default().book.compare(page, "keystone_control_").unwrap_or_else(|difference| panic!("{difference}"));
+        Metrics::default()
+            .registry
+            .compare(page, "keystone_control_")
+            .unwrap_or_else(|difference| panic!("{difference}"));
     }
 }

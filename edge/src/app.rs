@@ -248,7 +248,7 @@ impl Background {
         };
         let (hooks, journal_sender) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
         let (budget, load) = (Budget::new(config.buffer_memory_bytes), Load::new(config.limits)?);
-        let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
+        let webrtc_metrics = WebrtcMetrics::start(&metrics.registry);
         let (gateway, inboxes) =
             Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link, &nodes.activity)
                 .with_context(|| {

@@ -8,7 +8,7 @@ pub use self::media::{DropReason, MediaMetrics};
 pub use srt::{SrtMetrics, Way};
 pub use transcode::TranscodeMetrics;
 
-use kit::metrics::{Book, IntGauge};
+use kit::metrics::{IntGauge, MetricRegistry};
 use proto::{api::TranscodingProblem, node::ProbeOutcome, session::Role};
 use std::{
     sync::{
@@ -80,7 +80,7 @@ kit::metrics! {
 #[derive(Debug, Clone)]
 pub struct Metrics {
     /// Where parts of the edge register more.
-    pub book: Book,
+    pub registry: MetricRegistry,
     /// Requests, admission, and what the edge depends on.
     pub edge: EdgeMetrics,
     /// Media nodes and what ends with them.
@@ -98,21 +98,21 @@ pub struct Metrics {
 
 impl Default for Metrics {
     fn default() -> Self {
-        let book = Book::new();
-        book.add_process("keystone_edge", kit::VERSION);
+        let registry = MetricRegistry::new();
+        registry.add_process("keystone_edge", kit::VERSION);
         let made = Self {
-            edge: EdgeMetrics::new(&book),
-            nodes: NodeMetrics::new(&book),
-            hooks: HookMetrics::new(&book),
-            rtmp: RtmpMetrics::new(&book),
-            media: MediaMetrics::new(&book),
-            transcode: TranscodeMetrics::new(&book),
-            hls: HlsMetrics::new(&book),
-            recordings: RecordingMetrics::new(&book),
-            outputs: OutputMetrics::new(&book),
-            srt: SrtMetrics::new(&book),
+            edge: EdgeMetrics::new(&registry),
+            nodes: NodeMetrics::new(&registry),
+            hooks: HookMetrics::new(&registry),
+            rtmp: RtmpMetrics::new(&registry),
+            media: MediaMetrics::new(&registry),
+            transcode: TranscodeMetrics::new(&registry),
+            hls: HlsMetrics::new(&registry),
+            recordings: RecordingMetrics::new(&registry),
+            outputs: OutputMetrics::new(&registry),
+            srt: SrtMetrics::new(&registry),
             answered: Arc::default(),
-            book,
+            registry,
         };
         // Series that alerts use start at 0, because `rate` and `increase` leave out the first sample.
         Degraded::ALL.iter().for_each(|what| made.edge.degraded.with_label_values(&[what.as_str()]).reset());
@@ -369,9 +369,9 @@ mod tests {
     fn the_page_of_metrics_lists_all_of_them() {
         let metrics = Metrics::default();
         let page = include_str!("../../docs/metrics.md");
-        drop(crate::srt::DropMetrics::new(&metrics.book));
-        drop(crate::webrtc::gateway::WebrtcMetrics::new(&metrics.book));
-        drop(crate::recordings::StorageMetrics::new(&metrics.book));
-        metrics.book.compare(page, "keystone_edge_").unwrap_or_else(|difference| panic!("{difference}"));
+        drop(crate::srt::DropMetrics::new(&metrics.registry));
+        drop(crate::webrtc::gateway::WebrtcMetrics::new(&metrics.registry));
+        drop(crate::recordings::StorageMetrics::new(&metrics.registry));
+        metrics.registry.compare(page, "keystone_edge_").unwrap_or_else(|difference| panic!("{difference}"));
     }
 }

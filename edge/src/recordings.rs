@@ -117,7 +117,7 @@ impl Recordings {
     ) -> anyhow::Result<Self> {
         let store = Store::open(config).context("RECORDINGS_URL cannot be used")?;
         let weigh = |_: &_, jpeg: &Arc<Jpeg>| u32::try_from(jpeg.body.len()).unwrap_or(u32::MAX);
-        let storage_metrics = StorageMetrics::new(&metrics.book);
+        let storage_metrics = StorageMetrics::new(&metrics.registry);
         Ok(Self {
             store,
             hls,

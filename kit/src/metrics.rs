@@ -12,7 +12,7 @@ use prometheus::{
 };
 use std::{fmt::Write as _, sync::Arc};
 
-/// Declares a struct of metrics and its `new`, which registers them in a [`Book`].
+/// Declares a struct of metrics and its `new`, which registers them in a [`MetricRegistry`].
 ///
 /// Each has its kind, name, labels if any, and help; histograms have their upper bounds after a semicolon.
 ///
@@ -37,9 +37,9 @@ macro_rules! metrics {
         $vis struct $group { $(#[doc = $help] $vis $field: $crate::metrics::$kind,)+ }
 
         impl $group {
-            $vis fn new(book: &$crate::metrics::Book) -> Self {
+            $vis fn new(registry: &$crate::metrics::MetricRegistry) -> Self {
                 Self {
-                    $($field: book.add($name, &[$($($label),+)?], $help, &<[&[f64]]>::concat(&[$(&$bounds)?])),)+
+                    $($field: registry.add($name, &[$($($label),+)?], $help, &<[&[f64]]>::concat(&[$(&$bounds)?])),)+
                 }
             }
         }
@@ -93,12 +93,12 @@ impl Row {
 
 /// A registry that can list its metrics. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub struct Book {
+pub struct MetricRegistry {
     registry: Registry,
     rows: Arc<Mutex<Vec<Row>>>,
 }
 
-impl Book {
+impl MetricRegistry {
     pub fn new() -> Self {
         Self::default()
     }
@@ -130,7 +130,7 @@ impl Book {
     /// Registers what every process has: CPU, memory, descriptors, start (`process_*`), and its version as `{prefix}_build_info`.
     ///
     /// # Panics
-    /// As [`Book::add`].
+    /// As [`MetricRegistry::add`].
     pub fn add_process(&self, prefix: &str, version: &str) {
         let process = Box::new(prometheus::process_collector::ProcessCollector::for_self());
         self.registry.register(process).expect("a service has one process");
@@ -197,25 +197,28 @@ mod tests {
 
     #[test]
     fn metrics_are_listed_before_their_first_sample() {
-        let book = Book::new();
-        let two = Two::new(&book);
-        book.add_process("x", "1.2.3");
-        let lines: Vec<String> = book.rows().iter().map(Row::line).collect();
+        let registry = MetricRegistry::new();
+        let two = Two::new(&registry);
+        registry.add_process("x", "1.2.3");
+        let lines: Vec<String> = registry.rows().iter().map(Row::line).collect();
         let truncations = "| `keystone_truncations_total` | counter | `limit` | Times that a limit made the process leave entries out. |";
         let info = "| `x_build_info` | gauge | `version` | Always 1, labelled with the running version. |";
         assert_eq!(
             lines,
             ["| `a_seconds` | histogram | – | As. |", "| `b_total` | counter | `kind` | Bs. |", truncations, info]
         );
-        let text = book.text();
+        let text = registry.text();
         assert!(text.contains("x_build_info{version=\"1.2.3\"} 1") && text.contains("process_open_fds"), "{text}");
         let page = format!("words\n{}\n| `a_old` | gauge | – | Gone. |\n", lines[0]);
-        assert_eq!(book.compare(&page, "a_").unwrap_err().lines().nth(1), Some("- | `a_old` | gauge | – | Gone. |"));
-        assert_eq!(book.compare(&lines.join("\n"), ""), Ok(()));
+        assert_eq!(
+            registry.compare(&page, "a_").unwrap_err().lines().nth(1),
+            Some("- | `a_old` | gauge | – | Gone. |")
+        );
+        assert_eq!(registry.compare(&lines.join("\n"), ""), Ok(()));
         two.bs.with_label_values(&["round"]).inc();
         two.times.observe(0.5);
-        let text = book.text();
+        let text = registry.text();
         assert!(text.contains("b_total{kind=\"round\"} 1") && text.contains("a_seconds_bucket{le=\"1\"} 1"), "{text}");
-        assert!(book.try_add(IntCounter::new("a_seconds", "As.")).is_err(), "a name is taken");
+        assert!(registry.try_add(IntCounter::new("a_seconds", "As.")).is_err(), "a name is taken");
     }
 }

@@ -81,7 +81,7 @@ pub async fn metrics(_: Probe, ports: Data<Ports>, config: Data<Config>) -> Resu
     let up = matches!(asked, Ok(Ok(()) | Err(StoreError::Busy(_))));
     ports.metrics.api.postgres_up.set(i64::from(up));
     read_gauges(&ports, config.allow_unknown_srs);
-    let text = ports.metrics.book.text();
+    let text = ports.metrics.registry.text();
     Ok(HttpResponse::Ok().content_type("text/plain; version=0.0.4").body(text))
 }
 

@@ -159,7 +159,7 @@ async fn tokens_pass_on_signature_unless_revoked_and_single_use_ones_wait() {
     let (once, many) = (world.token(Role::Publish, true), world.token(Role::Publish, false));
     assert_eq!(world.publish(&once).await.unwrap_err(), ApiError::Unavailable { dependency: "Redis" });
     assert!(world.publish(&many).await.unwrap().taken.is_none());
-    assert!(world.metrics.book.text().contains("keystone_edge_degraded_total{decision=\"token\"} 1"));
+    assert!(world.metrics.registry.text().contains("keystone_edge_degraded_total{decision=\"token\"} 1"));
     world.replica.learn_revoked(TokenId::from_bytes([1; 16]), u64::MAX);
     for token in [&once, &many] {
         assert_eq!(world.publish(token).await.unwrap_err(), ApiError::TokenInvalid(Fault::Revoked));

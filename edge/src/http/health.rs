@@ -60,7 +60,7 @@ pub(super) async fn metrics(req: HttpRequest, services: web::Data<Services>) -> 
     services.cluster.metrics.edge.publishers.set(gauge(publishers));
     Ok(HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")
-        .body(services.cluster.metrics.book.text()))
+        .body(services.cluster.metrics.registry.text()))
 }
 
 /// `GET /api/v1/versions`, SRS's own, for clients and test suites that ask an SRS what it is before they begin: the version of a node that answers, under

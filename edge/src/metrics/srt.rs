@@ -1,6 +1,6 @@
 //! SRT handshakes, callers and datagrams.
 
-use kit::metrics::{Book, IntCounter, IntCounterVec, IntGauge};
+use kit::metrics::{IntCounter, IntCounterVec, IntGauge, MetricRegistry};
 
 kit::metrics! {
     struct Counters {
@@ -46,8 +46,8 @@ impl Way {
 }
 
 impl SrtMetrics {
-    pub(super) fn new(book: &Book) -> Self {
-        let Counters { handshakes, callers, ended, datagrams, lost } = Counters::new(book);
+    pub(super) fn new(registry: &MetricRegistry) -> Self {
+        let Counters { handshakes, callers, ended, datagrams, lost } = Counters::new(registry);
         let way = |to: &str| Way { datagrams: datagrams.with_label_values(&[to]), lost: lost.with_label_values(&[to]) };
         Self { to_node: way("node"), to_caller: way("caller"), handshakes, callers, ended }
     }

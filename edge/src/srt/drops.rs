@@ -25,8 +25,8 @@ kit::metrics! {
 
 impl DropMetrics {
     /// Registers the counter with a series for each reason.
-    pub(super) fn start(book: &kit::metrics::Book) -> Self {
-        let metrics = Self::new(book);
+    pub(super) fn start(registry: &kit::metrics::MetricRegistry) -> Self {
+        let metrics = Self::new(registry);
         DropReason::ALL.iter().for_each(|reason| metrics.dropped.with_label_values(&[reason.as_str()]).reset());
         metrics
     }

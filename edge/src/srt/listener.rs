@@ -60,7 +60,7 @@ impl Listener {
         let loopback = Loopback::get(threads).map_err(io::Error::other)?;
         let admission = Admission::new(broker.clone(), settings.clone());
         let shared = Arc::new(Shared { broker: broker.clone(), admission, loopback, main, stop });
-        let drops = DropMetrics::start(&broker.cluster.metrics.book);
+        let drops = DropMetrics::start(&broker.cluster.metrics.registry);
         for socket in sockets {
             let (shared, drops, permits) = (shared.clone(), drops.clone(), permits.clone());
             let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;

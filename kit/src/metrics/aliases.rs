@@ -52,18 +52,19 @@ pub(super) fn with_aliases(mut families: Vec<MetricFamily>) -> Vec<MetricFamily>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::{Book, IntCounter, IntCounterVec, IntGaugeVec};
+    use crate::metrics::{IntCounter, IntCounterVec, IntGaugeVec, MetricRegistry};
 
     #[test]
     fn aliases_have_the_values_of_their_successors_and_their_old_labels() {
-        let book = Book::new();
-        book.add::<IntCounter>("keystone_edge_events_missed_total", &[], "Help.", &[]).inc_by(7);
-        let hooks: IntCounterVec = book.add("keystone_control_unauthenticated_hooks_total", &["reason"], "Help.", &[]);
+        let registry = MetricRegistry::new();
+        registry.add::<IntCounter>("keystone_edge_events_missed_total", &[], "Help.", &[]).inc_by(7);
+        let hooks: IntCounterVec =
+            registry.add("keystone_control_unauthenticated_hooks_total", &["reason"], "Help.", &[]);
         hooks.with_label_values(&["secret"]).inc();
-        let connections: IntGaugeVec = book.add("keystone_edge_webrtc_connections", &["role"], "Help.", &[]);
+        let connections: IntGaugeVec = registry.add("keystone_edge_webrtc_connections", &["role"], "Help.", &[]);
         connections.with_label_values(&["publish"]).set(2);
         connections.with_label_values(&["play"]).set(3);
-        let text = book.text();
+        let text = registry.text();
         for expected in [
             "keystone_edge_events_missed_total 7",
             "keystone_edge_news_lost_total 7",

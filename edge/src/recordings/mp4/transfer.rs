@@ -83,7 +83,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_stalled_download_frees_its_slot_while_the_client_stays_connected() {
-        let outcomes = StorageMetrics::new(&kit::metrics::Book::new()).downloads;
+        let outcomes = StorageMetrics::new(&kit::metrics::MetricRegistry::new()).downloads;
         let slot = Slot::new([192, 0, 2, 1].into());
         let held = Arc::downgrade(&slot);
         let (sender, receiver) = mpsc::channel(QUEUED_CHUNKS_MAX);

@@ -1,7 +1,7 @@
 //! WebRTC metrics. Each thread counts locally and flushes once per event loop turn, so that packets do not contend for shared counters.
 
 use super::{Drop, Sent, core::DropCounts};
-use kit::metrics::{Book, IntCounter};
+use kit::metrics::{IntCounter, MetricRegistry};
 use proto::{session::Role, traffic::Quality};
 
 /// The histograms' upper bounds: the fraction of packets lost, and a viewer's delays in seconds.
@@ -96,8 +96,8 @@ kit::metrics! {
 
 impl WebrtcMetrics {
     /// Registers the metrics, and initializes each labelled series to zero.
-    pub(crate) fn start(book: &Book) -> Self {
-        let metrics = Self::new(book);
+    pub(crate) fn start(registry: &MetricRegistry) -> Self {
+        let metrics = Self::new(registry);
         for direction in DIRECTIONS {
             metrics.packets.with_label_values(&[direction]).reset();
             metrics.bytes.with_label_values(&[direction]).reset();

@@ -3,7 +3,7 @@
 use super::report::Report;
 use actix_web::{App, HttpServer, web};
 use anyhow::Context as _;
-use kit::metrics::Book;
+use kit::metrics::MetricRegistry;
 use local::say;
 use std::{
     net::{SocketAddr, TcpListener},
@@ -26,10 +26,11 @@ impl Metrics {
         let listener = TcpListener::bind(address)
             .with_context(|| format!("cannot listen on {address}; choose another --listen"))?;
         say::note(&format!("Metrics are at http://{}/metrics", listener.local_addr()?));
-        let book = web::Data::new(Book::new());
-        let metrics = Self::new(&book);
-        let text = async |book: web::Data<Book>| book.text();
-        let server = HttpServer::new(move || App::new().app_data(book.clone()).route("/metrics", web::get().to(text)));
+        let registry = web::Data::new(MetricRegistry::new());
+        let metrics = Self::new(&registry);
+        let text = async |registry: web::Data<MetricRegistry>| registry.text();
+        let server =
+            HttpServer::new(move || App::new().app_data(registry.clone()).route("/metrics", web::get().to(text)));
         tokio::spawn(server.workers(1).disable_signals().listen(listener)?.run());
         Ok(metrics)
     }
@@ -58,8 +59,8 @@ mod tests {
 
     #[test]
     fn every_metric_is_documented() {
-        let book = Book::new();
-        Metrics::new(&book);
-        book.compare(include_str!("../../../../../docs/metrics.md"), "keystone_drill_").unwrap();
+        let registry = MetricRegistry::new();
+        Metrics::new(&registry);
+        registry.compare(include_str!("../../../../../docs/metrics.md"), "keystone_drill_").unwrap();
     }
 }
