@@ -20,7 +20,7 @@ use cluster::{
     claims::{
         placement,
         ports::{Announcer, Leases, NodeApi, NodeError, NodeView, Process, RedisUnavailable, Sessions, WatchStore},
-        records::Held,
+        records::LiveClaim,
         rules::Watch,
     },
     connection::ConnectionId,
@@ -77,7 +77,7 @@ impl cluster::claims::ports::Ports for Ports {
 }
 
 impl Announcer for Ports {
-    async fn stream_live(&self, claim: &Held, moved: bool) {
+    async fn stream_live(&self, claim: &LiveClaim, moved: bool) {
         let placement = claim.placement();
         let [write, list] = cache::place(&placement);
         let live = Event::StreamLive { placement, owner: claim.owner, moved };
@@ -115,11 +115,11 @@ impl Sessions for Ports {
         self.sessions.close_client(client, reason).await
     }
 
-    fn close_run(&self, node: &NodeId, service: &ServiceId) {
-        self.sessions.close_run(node, service);
+    fn close_instance(&self, node: &NodeId, service: &ServiceId) {
+        self.sessions.close_instance(node, service);
     }
 
-    fn close_other_runs(&self, node: &NodeId, service: Option<&ServiceId>) {
+    fn close_other_instances(&self, node: &NodeId, service: Option<&ServiceId>) {
         self.sessions.close_node(node, service);
     }
 

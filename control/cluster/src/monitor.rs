@@ -10,7 +10,7 @@ pub mod ports;
 pub use fleet::LastSeen;
 
 use crate::{
-    claims::{Claims, ports::ClaimStore as _, records::Held},
+    claims::{Claims, ports::ClaimStore as _, records::LiveClaim},
     connection::ConnectionId,
     hooks::journal::Journal,
     nodes::{
@@ -310,7 +310,7 @@ impl<P: MonitorPorts> Monitor<P> {
 }
 
 /// Publishers that own no claim, and players of streams whose publisher is not here.
-fn orphaned(clients: &[Client], held: &[Held], service: &ServiceId) -> Vec<ClientId> {
+fn orphaned(clients: &[Client], held: &[LiveClaim], service: &ServiceId) -> Vec<ClientId> {
     let here = || held.iter().filter(|held| held.from.service == *service);
     let owners: HashSet<&str> = here().map(|held| held.from.client.as_str()).collect();
     let streams: HashSet<&str> = here().map(|held| held.stream.as_str()).collect();

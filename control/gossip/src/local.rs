@@ -140,7 +140,7 @@ impl Core {
     }
 
     /// Closes the sessions of all of a node's instances but `service`. Returns how many were known here.
-    pub fn lost_other_runs(&mut self, now: Now, node: &NodeId, service: Option<&ServiceId>) -> usize {
+    pub fn lost_other_instances(&mut self, now: Now, node: &NodeId, service: Option<&ServiceId>) -> usize {
         let over: Vec<Run> = self
             .table
             .shared

@@ -1,7 +1,7 @@
 //! Validation of titles, key names, handles and schedules, and access rules for streams and their sessions.
 
 use super::text::name;
-use cluster::{Invalid, claims::records::Present};
+use cluster::{Invalid, claims::records::StreamWithClaim};
 use proto::{
     StreamId, UserId,
     access::{Rehearsal, StreamAccess},
@@ -81,7 +81,7 @@ pub struct Facts {
 }
 
 impl Facts {
-    pub fn present(id: StreamId, present: &Present) -> Self {
+    pub fn present(id: StreamId, present: &StreamWithClaim) -> Self {
         Self {
             id,
             owner: present.owner,

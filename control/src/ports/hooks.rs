@@ -12,7 +12,7 @@ use crate::{
 use cluster::{
     claims::{
         ports::{RedisUnavailable, StoreResult},
-        records::Present,
+        records::StreamWithClaim,
     },
     hooks::{
         Refusal,
@@ -159,7 +159,7 @@ impl HookPorts for Ports {
         }
     }
 
-    async fn cache_stream(&self, stream: &StreamId, present: &Present) {
+    async fn cache_stream(&self, stream: &StreamId, present: &StreamWithClaim) {
         let facts = Facts::present(stream.clone(), present);
         self.cache.write("stream", vec![cache::stream_read(&facts)]).await;
     }

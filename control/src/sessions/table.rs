@@ -225,11 +225,11 @@ impl SessionTable {
 
     /// Ends the sessions of all of a node's instances but `except`, with one gossip change per instance.
     pub fn close_node(&self, node: &NodeId, except: Option<&ServiceId>) {
-        log_end(node, self.change(|core, now| core.lost_other_runs(now, node, except)));
+        log_end(node, self.change(|core, now| core.lost_other_instances(now, node, except)));
     }
 
     /// Ends the sessions of a node's instance with one gossip change. Sessions that start later are unaffected.
-    pub fn close_run(&self, node: &NodeId, service: &ServiceId) {
+    pub fn close_instance(&self, node: &NodeId, service: &ServiceId) {
         let run = Run::Node { node: node.clone(), service: service.clone() };
         log_end(node, self.change(|core, now| core.lost(now, &run)));
     }

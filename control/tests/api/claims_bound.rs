@@ -5,7 +5,7 @@ use super::{
     helpers::{Database, Test},
 };
 use cluster::claims::{
-    placement::Room,
+    placement::LoadBound,
     ports::ClaimStore as _,
     records::{Publisher, Which},
 };
@@ -28,9 +28,9 @@ fn node(number: usize) -> NodeId {
     NodeId::parse(&format!("n{number}")).unwrap()
 }
 
-fn room(number: usize, limit: Option<u32>) -> Room {
+fn room(number: usize, limit: Option<u32>) -> LoadBound {
     let among = (0..WEIGHTS.len()).map(node).collect();
-    Room { among, weight: WEIGHTS[number], weights: WEIGHTS.iter().sum(), limit }
+    LoadBound { among, weight: WEIGHTS[number], weights: WEIGHTS.iter().sum(), limit }
 }
 
 /// Reserves on the first node with capacity, starting at `first` and wrapping around. Returns that node.

@@ -8,7 +8,7 @@ use cluster::{
     claims::{
         ports::ClaimStore as _,
         records::{Fence, Publisher, Which},
-        rules::{self, Ask, Claim, Confirm, Holder, State, Verdict},
+        rules::{self, Claim, ClaimAttempt, Confirm, Holder, State, Verdict},
     },
     connection::ConnectionId,
 };
@@ -71,7 +71,7 @@ impl Run<'_> {
             backup: false,
         };
         let replaces = self.sessions.get(usize::try_from(self.rng.roll(4)).unwrap()).copied();
-        let ask = Ask { session, credential: credential.clone(), takeover: self.rng.roll(2) == 0, replaces };
+        let ask = ClaimAttempt { session, credential: credential.clone(), takeover: self.rng.roll(2) == 0, replaces };
         let verdict = rules::ask(before.as_ref(), now_ms, &ask, Holder::Silent);
         let fence = match verdict {
             Verdict::TakeOver { from } => {

@@ -6,9 +6,11 @@ mod kicks;
 
 use cluster::{
     claims::{
-        placement::Room,
-        records::{Asked, Confirmed, Ended, Evicted, Fence, Held, Left, Publish, Publisher, Taken, Which},
-        rules::{self, Ask, Claim, Confirm, Holder, State, Verdict},
+        placement::LoadBound,
+        records::{
+            ClaimResult, Confirmed, Ended, Evicted, Fence, GrantedClaim, Left, LiveClaim, Publish, Publisher, Which,
+        },
+        rules::{self, Claim, ClaimAttempt, Confirm, Holder, State, Verdict},
     },
     connection::ConnectionId,
 };
@@ -107,10 +109,10 @@ impl Pg {
         self.claims.values().filter(|claim| node_of(claim) == Some(node)).map(|_| 1).sum()
     }
 
-    pub(crate) fn held(&self, stream: &StreamId) -> Option<Held> {
+    pub(crate) fn held(&self, stream: &StreamId) -> Option<LiveClaim> {
         let (claim, row) = (self.claims.get(stream)?, self.rows.get(stream)?);
         let State::Live { session, owner } = &claim.state else { return None };
-        Some(Held {
+        Some(LiveClaim {
             stream: stream.clone(),
             epoch: claim.epoch,
             session: *session,
@@ -125,7 +127,7 @@ impl Pg {
         })
     }
 
-    fn asked(&self, stream: &StreamId, now_ms: u64) -> Asked {
+    fn asked(&self, stream: &StreamId, now_ms: u64) -> ClaimResult {
         let (before, claim) = (self.held(stream), self.claims.get(stream).cloned());
         let last = claim.as_ref().and_then(|claim| match &claim.state {
             State::Free { last: Some((_, from)) } => Some(from.clone()),
@@ -133,7 +135,7 @@ impl Pg {
         });
         let left = last.zip(self.rows.get(stream)).map(|(from, row)| Left { from, at_ms: row.since_ms });
         let status = self.status(stream, now_ms).unwrap_or_default();
-        Asked {
+        ClaimResult {
             owner: Some(OWNER),
             taken: None,
             before,
@@ -153,12 +155,13 @@ impl Pg {
         by: &Publisher<'_>,
         live: Option<(&ClientId, BroadcastId)>,
         fence: Option<Fence>,
-        room: Option<&Room>,
+        room: Option<&LoadBound>,
         now: u64,
-    ) -> Option<Asked> {
+    ) -> Option<ClaimResult> {
         let mut asked = self.asked(by.stream, now);
         let before = asked.claim.clone();
-        let ask = Ask { session: by.session, credential: by.credential.clone(), takeover: false, replaces: None };
+        let ask =
+            ClaimAttempt { session: by.session, credential: by.credential.clone(), takeover: false, replaces: None };
         let fenced = before.as_ref().zip(fence).is_some_and(|(claim, fence)| {
             claim.epoch == fence.epoch && matches!(claim.state, State::Live { .. }) == fence.live
         });
@@ -192,7 +195,7 @@ impl Pg {
         self.grants.push(Grant { stream: by.stream.clone(), node: by.node.clone(), from, takeover, counts });
         asked.evicted = asked.before.as_ref().zip(fence).map(|(old, fence)| self.evict(old, fence, now));
         self.reports.entry(by.session).or_default().backup = by.backup;
-        asked.taken = Some(Taken { epoch, node: by.node.clone(), service: by.service.clone() });
+        asked.taken = Some(GrantedClaim { epoch, node: by.node.clone(), service: by.service.clone() });
         self.claims.insert(by.stream.clone(), Claim { epoch, state, credential: by.credential.clone() });
         let broadcast = live.map(|(_, broadcast)| broadcast);
         self.rows.insert(by.stream.clone(), Row { edge: by.edge.cloned(), broadcast, since_ms: now });
@@ -200,7 +203,7 @@ impl Pg {
         Some(asked)
     }
 
-    fn evict(&mut self, old: &Held, fence: Fence, now: u64) -> Evicted {
+    fn evict(&mut self, old: &LiveClaim, fence: Fence, now: u64) -> Evicted {
         let reason = if fence.reason == EndReason::ClientLeft { EndReason::ConnectionLost } else { fence.reason };
         let owns_kick = self.owe(&old.from, now + EVICTED_DUE_MS);
         Evicted { owns_kick, reconnect_ms: self.finish(&old.stream, old.epoch, reason, now) }
@@ -242,7 +245,7 @@ impl Pg {
     }
 
     /// Writes down a publisher that was accepted in degraded mode, as the statement `REPLAY` does.
-    pub(crate) fn replay(&mut self, it: &Publish<'_>, fence: Option<Fence>, now: u64) -> Asked {
+    pub(crate) fn replay(&mut self, it: &Publish<'_>, fence: Option<Fence>, now: u64) -> ClaimResult {
         let mut asked = self.asked(it.stream, now);
         let moves = asked.before.as_ref().is_some_and(|old| old.session == it.session && old.epoch < it.epoch);
         let ran = |one: &Part| {
@@ -268,7 +271,7 @@ impl Pg {
             self.owe(&old.from, now);
         }
         asked.broadcast = broadcast;
-        asked.taken = Some(Taken { epoch, node: it.from.node.clone(), service: it.from.service.clone() });
+        asked.taken = Some(GrantedClaim { epoch, node: it.from.node.clone(), service: it.from.service.clone() });
         let state = State::Live { session: it.session, owner: it.from.clone() };
         self.claims.insert(it.stream.clone(), Claim { epoch, state, credential: it.credential.clone() });
         self.rows.insert(it.stream.clone(), Row { edge: it.edge.cloned(), broadcast, since_ms: it.at_ms });
@@ -360,7 +363,7 @@ impl Pg {
         counts
     }
 
-    pub(crate) fn live(&self) -> Vec<Held> {
+    pub(crate) fn live(&self) -> Vec<LiveClaim> {
         self.claims.keys().filter_map(|stream| self.held(stream)).collect()
     }
 }

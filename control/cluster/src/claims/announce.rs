@@ -87,7 +87,7 @@ impl<P: Ports> Claims<P> {
         let clients: Vec<ConnectionId> = ended.iter().filter_map(Ended::connection).collect();
         self.kicks.enqueue(&clients, reason.as_str()).await?;
         self.announce_ends(&ended, reason).await;
-        self.ports.close_run(node, service);
+        self.ports.close_instance(node, service);
         Ok(())
     }
 
@@ -95,8 +95,8 @@ impl<P: Ports> Claims<P> {
     pub async fn end_other_instances(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         let ended = self.end_all(Which::Node(node, Some(service)), EndReason::NodeLost).await?;
         self.ports.count_claims("lost", ended);
-        self.ports.store().remove_kicks_of_other_runs(node, service).await?;
-        self.ports.close_other_runs(node, Some(service));
+        self.ports.store().remove_kicks_of_other_instances(node, service).await?;
+        self.ports.close_other_instances(node, Some(service));
         Ok(())
     }
 

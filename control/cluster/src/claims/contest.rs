@@ -2,10 +2,10 @@
 
 use super::{
     homes::stays,
-    placement::Room,
+    placement::LoadBound,
     ports::{NodeError, Ports, StoreError, StoreResult},
-    records::{Asked, Ended, Evicted, Fence, Held, Left, Publish, Publisher, Taken, Which},
-    rules::{Ask, Holder, RETRY_AFTER_SECONDS, State, Verdict, ask, judge},
+    records::{ClaimResult, Ended, Evicted, Fence, GrantedClaim, Left, LiveClaim, Publish, Publisher, Which},
+    rules::{ClaimAttempt, Holder, RETRY_AFTER_SECONDS, State, Verdict, ask, classify_holder},
     service::{Accepted, Claims, Eviction},
 };
 use crate::claims::ports::ClaimStore as _;
@@ -20,16 +20,16 @@ use tokio::time::timeout;
 /// Maximum statements per publisher. Each retry uses the result of the previous one.
 const ATTEMPTS_MAX: usize = 5;
 /// After this long, a publisher that left is assumed to be gone from its node.
-const LEAVING_MS: u64 = 5_000;
+const RECENTLY_LEFT_MS: u64 = 5_000;
 /// How long the next publisher waits for that.
-const FORMER_MAX: Duration = Duration::from_secs(1);
+const PREDECESSOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The outcome of a claim request.
 #[derive(Debug)]
 pub(super) enum Claimed {
     Granted {
         /// The node and epoch.
-        taken: Taken,
+        taken: GrantedClaim,
         owner: UserId,
         /// The store's clock, unix milliseconds.
         now_ms: u64,
@@ -48,7 +48,7 @@ pub(super) enum Claimed {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum ClaimRequest<'a> {
     /// Reserve the stream if the node has capacity, replacing this session if it is the holder.
-    Reserve(Option<&'a Room>, Option<SessionId>),
+    Reserve(Option<&'a LoadBound>, Option<SessionId>),
     /// Go live at once on this connection. SRS already has the publisher, so the load bound does not apply.
     Live(&'a ClientId, BroadcastId),
 }
@@ -61,7 +61,8 @@ impl<P: Ports> Claims<P> {
         takeover: bool,
     ) -> Result<Claimed, StoreError> {
         let replaces = if let ClaimRequest::Reserve(_, replaces) = request { replaces } else { None };
-        let wanted = Ask { session: publisher.session, credential: publisher.credential.clone(), takeover, replaces };
+        let wanted =
+            ClaimAttempt { session: publisher.session, credential: publisher.credential.clone(), takeover, replaces };
         let (mut fence, mut seen): (Option<Fence>, Option<(u64, Holder)>) = (None, None);
         for _ in 0..ATTEMPTS_MAX {
             let asked = match request {
@@ -79,7 +80,7 @@ impl<P: Ports> Claims<P> {
             let (Some(owner), now_ms) = (asked.owner, asked.now_ms) else { return Ok(Claimed::NoStream) };
             if let Some(taken) = asked.taken.clone() {
                 if let ClaimRequest::Reserve(..) = request {
-                    self.wait_for_former(&asked, &taken).await;
+                    self.wait_for_predecessor(&asked, &taken).await;
                 }
                 let evicted = match (asked.evicted, &asked.before, fence) {
                     (Some(evicted), Some(old), Some(fence)) => {
@@ -106,7 +107,7 @@ impl<P: Ports> Claims<P> {
                 }
                 Verdict::Look => {
                     let holder = match &asked.before {
-                        Some(held) => self.look(held).await,
+                        Some(held) => self.probe_holder(held).await,
                         None => Holder::Active,
                     };
                     seen = Some((epoch, holder));
@@ -119,11 +120,11 @@ impl<P: Ports> Claims<P> {
 
     /// Waits until the node has released a publisher that just left. SRS crashes if a WHIP request arrives while it is
     /// still closing the previous one.
-    async fn wait_for_former(&self, asked: &Asked, taken: &Taken) {
+    async fn wait_for_predecessor(&self, asked: &ClaimResult, taken: &GrantedClaim) {
         let Some(Left { from, at_ms }) = &asked.left else { return };
         let is_there = from.node == taken.node && from.service == taken.service;
-        if is_there && asked.now_ms.saturating_sub(*at_ms) < LEAVING_MS {
-            drop(timeout(FORMER_MAX, self.kicks.wait_gone(from)).await);
+        if is_there && asked.now_ms.saturating_sub(*at_ms) < RECENTLY_LEFT_MS {
+            drop(timeout(PREDECESSOR_TIMEOUT, self.kicks.wait_gone(from)).await);
         }
     }
 
@@ -132,7 +133,7 @@ impl<P: Ports> Claims<P> {
         Claimed::Busy { retry_after }
     }
 
-    pub(super) async fn evict(&self, old: &Held, evicted: Evicted, owner: UserId, reason: EndReason) -> Eviction {
+    pub(super) async fn evict(&self, old: &LiveClaim, evicted: Evicted, owner: UserId, reason: EndReason) -> Eviction {
         // SRS gives the name to the next publisher only when the old one is gone.
         if evicted.owns_kick {
             self.kicks.kick_now(&old.from).await;
@@ -154,7 +155,7 @@ impl<P: Ports> Claims<P> {
         Eviction { claim, reason }
     }
 
-    pub(super) async fn look(&self, held: &Held) -> Holder {
+    pub(super) async fn probe_holder(&self, held: &LiveClaim) -> Holder {
         let down = matches!(self.ports.state(&held.from.node), None | Some(NodeState::Down));
         match self.ports.client(&held.from).await {
             Ok(None) | Err(NodeError::Gone | NodeError::Restarted) => Holder::Gone,
@@ -166,9 +167,9 @@ impl<P: Ports> Claims<P> {
 
     /// Compares a holder's byte count with the previous sample, which any control-api may have taken. Without that
     /// sample, the holder counts as active.
-    async fn watch(&self, held: &Held, bytes: u64) -> Holder {
+    async fn watch(&self, held: &LiveClaim, bytes: u64) -> Holder {
         let before = self.ports.watch(&held.from).await;
-        let (holder, watch) = judge(before, bytes, self.ports.unix_ms());
+        let (holder, watch) = classify_holder(before, bytes, self.ports.unix_ms());
         if before != Some(watch) {
             self.ports.write_watch(&held.from, watch).await;
         }
@@ -181,7 +182,7 @@ impl<P: Ports> Claims<P> {
 }
 
 /// Detects a duplicate request: an edge lost our response, or SRS repeated a hook.
-fn held_already(asked: &Asked, publisher: &Publisher<'_>, request: ClaimRequest<'_>) -> Option<Taken> {
+fn held_already(asked: &ClaimResult, publisher: &Publisher<'_>, request: ClaimRequest<'_>) -> Option<GrantedClaim> {
     let held = asked.before.as_ref()?;
     let same_client = match request {
         ClaimRequest::Reserve(..) => false,
@@ -189,7 +190,7 @@ fn held_already(asked: &Asked, publisher: &Publisher<'_>, request: ClaimRequest<
             held.from.client == *client && held.from.node == *publisher.node && held.from.service == *publisher.service
         }
     };
-    (held.session == publisher.session || same_client).then(|| Taken {
+    (held.session == publisher.session || same_client).then(|| GrantedClaim {
         epoch: held.epoch,
         node: held.from.node.clone(),
         service: held.from.service.clone(),
@@ -197,7 +198,7 @@ fn held_already(asked: &Asked, publisher: &Publisher<'_>, request: ClaimRequest<
 }
 
 /// Whether the claim names this publisher as its holder, or as its last one.
-fn is_known(asked: &Asked, it: &Publish<'_>) -> bool {
+fn is_known(asked: &ClaimResult, it: &Publish<'_>) -> bool {
     asked.claim.as_ref().is_some_and(|claim| match &claim.state {
         State::Live { session, .. } | State::Reserved { session, .. } => *session == it.session,
         State::Free { last } => last.as_ref().is_some_and(|(_, from)| from == it.from),
@@ -206,14 +207,14 @@ fn is_known(asked: &Asked, it: &Publish<'_>) -> bool {
 
 /// Maximum attempts before a publisher is left to reconciliation. After an outage, several departed publishers may have
 /// been replayed before it.
-const LOOKS_MAX: usize = 8;
+const REPLAY_ATTEMPTS_MAX: usize = 8;
 
 impl<P: Ports> Claims<P> {
     /// Persists and announces a journaled publisher. Returns false if it was already persisted, has ended, or is
     /// rejected and kicked.
     pub async fn replay(&self, it: &Publish<'_>) -> StoreResult<bool> {
         let mut fence = None;
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..REPLAY_ATTEMPTS_MAX {
             let asked = self.ports.store().replay(it, fence).await?;
             if asked.owner.is_none() {
                 self.refuse(it, EndReason::Revoked).await?;
@@ -234,7 +235,7 @@ impl<P: Ports> Claims<P> {
             if holder.session == it.session {
                 break;
             }
-            if self.look(&holder).await == Holder::Gone {
+            if self.probe_holder(&holder).await == Holder::Gone {
                 self.end_all(Which::Client(&holder.from), EndReason::Reconciled).await?;
             } else if stays(holder.since_ms, it.at_ms) {
                 self.ports.count_claims("conflict", 1);
@@ -253,7 +254,7 @@ impl<P: Ports> Claims<P> {
     }
 
     /// Announces a publisher that won the claim, and kicks any newer one.
-    async fn replayed(&self, it: &Publish<'_>, asked: Asked) -> bool {
+    async fn replayed(&self, it: &Publish<'_>, asked: ClaimResult) -> bool {
         let (Some(owner), Some(taken)) = (asked.owner, asked.taken) else { return false };
         let mut evicted: Option<Eviction> = None;
         if let Some((old, result)) = asked.before.as_ref().zip(asked.evicted) {
@@ -261,7 +262,7 @@ impl<P: Ports> Claims<P> {
             evicted = Some(self.evict(old, result, owner, EndReason::TakenOver).await);
         }
         let moved = asked.before.is_some_and(|old| asked.evicted.is_none() && old.session == it.session);
-        let claim = Held {
+        let claim = LiveClaim {
             stream: it.stream.clone(),
             epoch: taken.epoch,
             session: it.session,

@@ -5,8 +5,8 @@ use super::{
     homes::{Hold, Home, Homes, Provisional, broadcast_of, session_of},
     placement::Nodes,
     ports::{Ports, StoreError},
-    records::{Held, Taken},
-    rules::{Ask, Refusal},
+    records::{GrantedClaim, LiveClaim},
+    rules::{ClaimAttempt, Refusal},
     service::{Accepted, Arrival, Claims, PublishError, ReserveError, StreamEnd},
 };
 use crate::connection::ConnectionId;
@@ -69,7 +69,7 @@ impl DegradedMode {
         self.revoked.lock().contains_key(jti)
     }
 
-    pub fn live(&self, held: &Held) {
+    pub fn live(&self, held: &LiveClaim) {
         self.homes().learn(&held.stream, home(held));
     }
 
@@ -79,7 +79,7 @@ impl DegradedMode {
     }
 }
 
-pub fn home(held: &Held) -> Home {
+pub fn home(held: &LiveClaim) -> Home {
     Home {
         node: held.from.node.clone(),
         service: held.from.service.clone(),
@@ -110,15 +110,16 @@ fn ring_home(nodes: &Nodes, stream: &StreamId) -> Option<ProposedNode> {
 }
 
 impl<P: Ports> Claims<P> {
-    pub(super) fn reserve_provisionally(&self, request: &ReserveRequest) -> Result<Taken, ReserveError> {
+    pub(super) fn reserve_provisionally(&self, request: &ReserveRequest) -> Result<GrantedClaim, ReserveError> {
         let ReserveRequest { stream, session, credential, takeover, .. } = request;
         let nodes = self.ports.ring()?;
-        let ask = Ask { session: *session, credential: credential.clone(), takeover: *takeover, replaces: None };
+        let ask =
+            ClaimAttempt { session: *session, credential: credential.clone(), takeover: *takeover, replaces: None };
         let ring = ring_home(&nodes, stream);
         match self.degraded.homes().reserve(stream, &ask, ring.as_ref(), fit(&nodes), self.ports.unix_ms()) {
             Provisional::Granted { at, epoch } => {
                 self.ports.count_claims("provisional", 1);
-                Ok(Taken { epoch, node: at.node, service: at.service })
+                Ok(GrantedClaim { epoch, node: at.node, service: at.service })
             }
             Provisional::Busy { retry_after } => Err(ReserveError::Busy { retry_after }),
             Provisional::Nowhere => Err(ReserveError::NoNode { why: "none is up".to_owned() }),
@@ -153,7 +154,7 @@ impl<P: Ports> Claims<P> {
         let at_ms = self.ports.unix_ms();
         let nodes = self.ports.ring()?;
         let session = session_of(arrival.from, at_ms);
-        let ask = Ask { session, credential: credential.clone(), takeover: false, replaces: None };
+        let ask = ClaimAttempt { session, credential: credential.clone(), takeover: false, replaces: None };
         let ring = ring_home(&nodes, arrival.stream);
         let taken = self.degraded.homes().direct(arrival.stream, &ask, arrival.from, ring.as_ref(), fit(&nodes), at_ms);
         let (session, epoch) = taken.map_err(|refusal| match refusal {
@@ -167,7 +168,7 @@ impl<P: Ports> Claims<P> {
         self.ports.count_claims("provisional_live", 1);
         let known = self.degraded.homes().get(arrival.stream).map(|home| (home.credential.clone(), home.owner));
         let (credential, owner) = known.unwrap_or_default();
-        let claim = Held {
+        let claim = LiveClaim {
             stream: arrival.stream.clone(),
             epoch,
             session,

@@ -5,7 +5,7 @@
 //! home, or else to the first eligible node of the ring. All control-apis follow this rule, so they agree if they have
 //! the same information. Otherwise [`stays`] resolves the conflict afterwards.
 
-use super::rules::{Ask, RETRY_AFTER_SECONDS, Refusal};
+use super::rules::{ClaimAttempt, RETRY_AFTER_SECONDS, Refusal};
 use crate::{connection::ConnectionId, sessions::session_id};
 use proto::{
     BroadcastId, NodeId, ServiceId, SessionId, StreamId, UserId,
@@ -169,7 +169,7 @@ impl Homes {
     pub fn reserve(
         &mut self,
         stream: &StreamId,
-        ask: &Ask,
+        ask: &ClaimAttempt,
         ring: Option<&ProposedNode>,
         fit: impl Fn(&ProposedNode) -> bool,
         now_ms: u64,
@@ -248,7 +248,7 @@ impl Homes {
     pub fn direct(
         &mut self,
         stream: &StreamId,
-        ask: &Ask,
+        ask: &ClaimAttempt,
         from: &ConnectionId,
         ring: Option<&ProposedNode>,
         fit: impl Fn(&ProposedNode) -> bool,

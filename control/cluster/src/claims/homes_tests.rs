@@ -14,8 +14,8 @@ fn session(number: u8) -> SessionId {
     SessionId::from_bytes([number; 16])
 }
 
-fn ask(number: u8) -> Ask {
-    Ask { session: session(number), credential: Credential::Open, takeover: false, replaces: None }
+fn ask(number: u8) -> ClaimAttempt {
+    ClaimAttempt { session: session(number), credential: Credential::Open, takeover: false, replaces: None }
 }
 
 fn cam() -> StreamId {

@@ -106,7 +106,7 @@ pub fn decided(
 /// The bound that a claim checks atomically against a node's stream count: ⌈[`placement::BOUND_PERCENT`] % of its
 /// weighted mean⌉ over `among`, and its own limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Room {
+pub struct LoadBound {
     pub among: Vec<NodeId>,
     pub weight: u32,
     /// The total weight of `among`.
@@ -131,7 +131,7 @@ impl PlacementDecision {
     }
 
     /// [`Self::order`], preceded by the edge's first choice even if that node is at its bound. A publisher that replaces another there adds no
-    /// load, and the claim's [`Room`] rejects any other.
+    /// load, and the claim's [`LoadBound`] rejects any other.
     pub fn order_for_claim(&self, proposed: &[ProposedNode]) -> Vec<ProposedNode> {
         let order = self.order(proposed);
         let is_at_bound = |first: &&ProposedNode| {
@@ -143,10 +143,10 @@ impl PlacementDecision {
     }
 
     /// The bound for a claim on `node`; `None` if that node cannot take a stream.
-    pub fn room(&self, node: &NodeId) -> Option<Room> {
+    pub fn room(&self, node: &NodeId) -> Option<LoadBound> {
         let among = &self.decision.among;
         let weight = |node: &NodeId| self.nodes.ring.member(node).map_or(0, |member| u32::from(member.weight.get()));
-        among.contains(node).then(|| Room {
+        among.contains(node).then(|| LoadBound {
             weight: weight(node),
             weights: among.iter().map(weight).fold(0, u32::saturating_add).max(1),
             limit: self.nodes.ring.member(node).and_then(|member| member.limits.streams),

@@ -2,8 +2,11 @@
 //! Redis and SRS, and the simulation with models.
 
 use super::{
-    placement::{Nodes, Room},
-    records::{Asked, ClosedWindow, Confirmed, Ended, Fence, Held, Present, Publish, Publisher, Target, Which},
+    placement::{LoadBound, Nodes},
+    records::{
+        ClaimResult, ClosedWindow, Confirmed, Ended, Fence, LiveClaim, Publish, Publisher, StreamWithClaim, Target,
+        Which,
+    },
     rules::Watch,
     standby::Encoders,
 };
@@ -47,8 +50,8 @@ pub trait ClaimStore {
         &self,
         by: &Publisher<'_>,
         fence: Option<Fence>,
-        room: Option<&Room>,
-    ) -> impl Future<Output = StoreResult<Option<Asked>>> + Send;
+        room: Option<&LoadBound>,
+    ) -> impl Future<Output = StoreResult<Option<ClaimResult>>> + Send;
     /// Grants a live claim to a publisher that is already connected to its node.
     fn take_live(
         &self,
@@ -56,7 +59,7 @@ pub trait ClaimStore {
         client: &ClientId,
         broadcast: BroadcastId,
         fence: Option<Fence>,
-    ) -> impl Future<Output = StoreResult<Asked>> + Send;
+    ) -> impl Future<Output = StoreResult<ClaimResult>> + Send;
     /// Makes a reservation live, or moves a live publisher. An expired (`late`) ticket cannot confirm a reservation.
     fn confirm(
         &self,
@@ -68,7 +71,7 @@ pub trait ClaimStore {
         late: bool,
     ) -> impl Future<Output = StoreResult<Confirmed>> + Send;
     /// Makes a publisher live that was accepted in degraded mode.
-    fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> impl Future<Output = StoreResult<Asked>> + Send;
+    fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> impl Future<Output = StoreResult<ClaimResult>> + Send;
     fn end(&self, which: Which<'_>, reason: EndReason) -> impl Future<Output = StoreResult<Vec<Ended>>> + Send;
     /// Replays an end: releases the claims that a connection held at `at_ms` (Unix milliseconds), on one stream or all.
     fn end_late(
@@ -77,9 +80,9 @@ pub trait ClaimStore {
         stream: Option<&StreamId>,
         at_ms: u64,
     ) -> impl Future<Output = StoreResult<Vec<Ended>>> + Send;
-    fn live(&self, node: Option<&NodeId>) -> impl Future<Output = StoreResult<Vec<Held>>> + Send;
+    fn live(&self, node: Option<&NodeId>) -> impl Future<Output = StoreResult<Vec<LiveClaim>>> + Send;
     /// A stream with its claim; `None` when there is no such stream.
-    fn of_stream(&self, stream: &StreamId) -> impl Future<Output = StoreResult<Option<Present>>> + Send;
+    fn of_stream(&self, stream: &StreamId) -> impl Future<Output = StoreResult<Option<StreamWithClaim>>> + Send;
     /// How many streams each node has, reserved and live.
     fn streams_by_node(&self) -> impl Future<Output = StoreResult<BTreeMap<NodeId, u32>>> + Send;
 }
@@ -144,7 +147,7 @@ pub trait KickQueue {
     fn remove_kicks(&self, ids: &[i64]) -> impl Future<Output = StoreResult<()>> + Send;
     fn remove_kick(&self, client: &ConnectionId) -> impl Future<Output = StoreResult<()>> + Send;
     /// Removes the kicks for all other instances of a node.
-    fn remove_kicks_of_other_runs(
+    fn remove_kicks_of_other_instances(
         &self,
         node: &NodeId,
         service: &ServiceId,
@@ -154,7 +157,7 @@ pub trait KickQueue {
 /// Publishes stream state to readers and edges. Failed writes are counted, and repaired by reconciliation.
 pub trait Announcer {
     /// A publisher is live, or has `moved` to another node.
-    fn stream_live(&self, claim: &Held, moved: bool) -> impl Future<Output = ()> + Send;
+    fn stream_live(&self, claim: &LiveClaim, moved: bool) -> impl Future<Output = ()> + Send;
     /// A publisher has ended. One with a later epoch is unaffected.
     fn stream_ended(
         &self,
@@ -175,9 +178,9 @@ pub trait Sessions {
     fn close_session(&self, id: SessionId, reason: EndReason) -> impl Future<Output = ()> + Send;
     /// Closes a connection's session. Returns false if none was open.
     fn close_client(&self, client: &ConnectionId, reason: EndReason) -> impl Future<Output = bool> + Send;
-    fn close_run(&self, node: &NodeId, service: &ServiceId);
+    fn close_instance(&self, node: &NodeId, service: &ServiceId);
     /// Closes all sessions on a node, except those of this instance.
-    fn close_other_runs(&self, node: &NodeId, service: Option<&ServiceId>);
+    fn close_other_instances(&self, node: &NodeId, service: Option<&ServiceId>);
     /// A session that is open or has ended recently.
     fn session(&self, id: SessionId) -> impl Future<Output = Option<Known>> + Send;
     fn viewers(&self, stream: &StreamId) -> Vec<Known>;

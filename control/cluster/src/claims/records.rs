@@ -113,12 +113,12 @@ pub struct Publish<'a> {
 
 /// The result of a statement that requests a claim.
 #[derive(Debug)]
-pub struct Asked {
+pub struct ClaimResult {
     /// The stream's owner; `None` when there is no such stream.
     pub owner: Option<UserId>,
-    pub taken: Option<Taken>,
+    pub taken: Option<GrantedClaim>,
     /// The live holder before the statement.
-    pub before: Option<Held>,
+    pub before: Option<LiveClaim>,
     /// The claim before the statement, as input for the rules.
     pub claim: Option<Claim>,
     /// The last publisher of a stream that was free.
@@ -144,7 +144,7 @@ pub struct Left {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Taken {
+pub struct GrantedClaim {
     pub epoch: u64,
     pub node: NodeId,
     pub service: ServiceId,
@@ -190,7 +190,7 @@ impl Ended {
 
 /// A live claim with its publisher's details.
 #[derive(Debug, Clone)]
-pub struct Held {
+pub struct LiveClaim {
     pub stream: StreamId,
     pub epoch: u64,
     pub session: SessionId,
@@ -205,7 +205,7 @@ pub struct Held {
     pub owner: Option<UserId>,
 }
 
-impl Held {
+impl LiveClaim {
     /// The claim as readers of Redis see it.
     pub fn placement(&self) -> Placement {
         Placement {
@@ -241,12 +241,12 @@ impl Held {
 }
 
 #[derive(Debug)]
-pub struct Present {
+pub struct StreamWithClaim {
     pub owner: UserId,
     pub visibility: Visibility,
     /// See [`proto::access::StreamAccess::private_media_ms`].
     pub private_media_ms: Option<u64>,
     pub allowed_sites: Option<Vec<String>>,
     pub rehearsal: proto::access::Rehearsal,
-    pub live: Option<Held>,
+    pub live: Option<LiveClaim>,
 }

@@ -53,7 +53,7 @@ pub enum Holder {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ask {
+pub struct ClaimAttempt {
     pub session: SessionId,
     /// Its credential, which the caller has verified.
     pub credential: Credential,
@@ -63,14 +63,14 @@ pub struct Ask {
     pub replaces: Option<SessionId>,
 }
 
-impl Ask {
+impl ClaimAttempt {
     /// Whether `session` is the publisher's own previous one.
     pub fn replaces(&self, session: &SessionId) -> bool {
         self.replaces.as_ref() == Some(session)
     }
 }
 
-/// The decision on an [`Ask`].
+/// The decision on an [`ClaimAttempt`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     /// The claim is granted under this epoch.
@@ -92,7 +92,7 @@ pub enum Verdict {
 }
 
 /// Decides a request to reserve a stream or, for a client connected directly to SRS, to go live at once.
-pub fn ask(present: Option<&Claim>, now_ms: u64, ask: &Ask, holder: Holder) -> Verdict {
+pub fn ask(present: Option<&Claim>, now_ms: u64, ask: &ClaimAttempt, holder: Holder) -> Verdict {
     let Some(claim) = present else { return Verdict::Granted { epoch: 1 } };
     let next = Verdict::Granted { epoch: claim.epoch.saturating_add(1) };
     let on_request = ask.takeover && ask.credential != Credential::Open;
@@ -223,7 +223,7 @@ pub struct Watch {
 }
 
 /// Classifies a holder by comparing its byte count with the previous sample. Also returns the sample to keep.
-pub fn judge(before: Option<Watch>, bytes: u64, now_ms: u64) -> (Holder, Watch) {
+pub fn classify_holder(before: Option<Watch>, bytes: u64, now_ms: u64) -> (Holder, Watch) {
     match before {
         Some(watch) if watch.bytes == bytes => {
             let silent = now_ms.saturating_sub(watch.since_ms) >= SILENT_MS;

@@ -35,8 +35,8 @@ fn live() -> Claim {
     claim(State::Live { session: session(1), owner: owner(1, 1, 1) })
 }
 
-fn asking(credential: Credential, takeover: bool) -> Ask {
-    Ask { session: session(2), credential, takeover, replaces: None }
+fn asking(credential: Credential, takeover: bool) -> ClaimAttempt {
+    ClaimAttempt { session: session(2), credential, takeover, replaces: None }
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_reservation_blocks_others_until_it_expires() {
 
 #[test]
 fn the_same_session_asking_twice_keeps_its_epoch() {
-    let again = Ask { session: session(1), ..asking(key(1), false) };
+    let again = ClaimAttempt { session: session(1), ..asking(key(1), false) };
     assert_eq!(ask(Some(&reserved(3000)), 1000, &again, Holder::Unseen), Verdict::Granted { epoch: 7 });
     assert_eq!(ask(Some(&live()), 1000, &again, Holder::Unseen), Verdict::Granted { epoch: 7 });
 }
@@ -98,7 +98,7 @@ fn replacing_requires_the_holders_session_id() {
     let open = Claim { credential: Credential::Open, ..live() };
     for claim in [live(), reserved(3_000), open] {
         for credential in [key(1), key(2), Credential::Open] {
-            let naming = |n| Ask { replaces: Some(session(n)), ..asking(credential.clone(), false) };
+            let naming = |n| ClaimAttempt { replaces: Some(session(n)), ..asking(credential.clone(), false) };
             assert_eq!(ask(Some(&claim), 0, &naming(1), Holder::Active), Verdict::TakeOver { from: 7 });
             let other = ask(Some(&claim), 0, &naming(3), Holder::Active);
             assert!(matches!(other, Verdict::Busy { .. }), "{claim:?} {credential:?} {other:?}");
@@ -169,17 +169,17 @@ fn a_restart_invalidates_the_claims_of_the_old_instance() {
 
 #[test]
 fn silence_shows_only_after_a_whole_sampling_period() {
-    let (holder, watch) = judge(None, 10, 1_000);
+    let (holder, watch) = classify_holder(None, 10, 1_000);
     assert_eq!(holder, Holder::Active);
-    assert_eq!(judge(Some(watch), 10, 3_000).0, Holder::Active);
-    assert_eq!(judge(Some(watch), 10, 1_000 + SILENT_MS), (Holder::Silent, watch));
-    assert_eq!(judge(Some(watch), 11, 9_000), (Holder::Active, Watch { bytes: 11, since_ms: 9_000 }));
+    assert_eq!(classify_holder(Some(watch), 10, 3_000).0, Holder::Active);
+    assert_eq!(classify_holder(Some(watch), 10, 1_000 + SILENT_MS), (Holder::Silent, watch));
+    assert_eq!(classify_holder(Some(watch), 11, 9_000), (Holder::Active, Watch { bytes: 11, since_ms: 9_000 }));
 }
 
 /// One operation of the property test.
 #[derive(Debug, Clone)]
 enum Step {
-    Ask { session: u8, credential: u8, takeover: bool, replaces: Option<u8>, holder: Holder },
+    ClaimAttempt { session: u8, credential: u8, takeover: bool, replaces: Option<u8>, holder: Holder },
     Confirm { session: u8, epoch_back: u64, client: u8 },
     End { client: u8 },
     GiveUp { session: u8 },
@@ -192,7 +192,7 @@ fn step() -> impl Strategy<Value = Step> {
     let holder = prop::sample::select(vec![Holder::Unseen, Holder::Active, Holder::Silent, Holder::Gone]);
     prop_oneof![
         (0..4_u8, 0..3_u8, any::<bool>(), prop::option::of(0..4_u8), holder).prop_map(
-            |(session, credential, takeover, replaces, holder)| Step::Ask {
+            |(session, credential, takeover, replaces, holder)| Step::ClaimAttempt {
                 session,
                 credential,
                 takeover,
@@ -221,7 +221,7 @@ struct Stream {
 }
 
 impl Stream {
-    fn take(&mut self, by: &Ask, epoch: u64) {
+    fn take(&mut self, by: &ClaimAttempt, epoch: u64) {
         let (node, service) = (node(1), service(self.run));
         let until_ms = self.now_ms + 10_000;
         let state = State::Reserved { session: by.session, node, service, until_ms };
@@ -230,9 +230,9 @@ impl Stream {
 
     fn step(&mut self, step: &Step) {
         match *step {
-            Step::Ask { session: s, credential, takeover, replaces, holder } => {
+            Step::ClaimAttempt { session: s, credential, takeover, replaces, holder } => {
                 let replaces = replaces.map(session);
-                let by = Ask { session: session(s), credential: key(credential), takeover, replaces };
+                let by = ClaimAttempt { session: session(s), credential: key(credential), takeover, replaces };
                 let already = matches!(&self.claim, Some(Claim { state: State::Live { session, .. }, .. }) if *session == by.session);
                 match ask(self.claim.as_ref(), self.now_ms, &by, holder) {
                     Verdict::Granted { epoch } if !already => self.take(&by, epoch),

@@ -6,7 +6,7 @@ use super::{
     kicks::Kicks,
     placement::{Nodes, PlacementDecision, decided},
     ports::{Ports, StoreError, StoreResult},
-    records::{Ended, Held, Present, Publisher, Taken, Which},
+    records::{Ended, GrantedClaim, LiveClaim, Publisher, StreamWithClaim, Which},
     rules::{self, Claim, Confirm},
 };
 use crate::{claims::ports::ClaimStore as _, connection::ConnectionId, sessions::session_id};
@@ -52,7 +52,7 @@ pub struct Arrival<'a> {
 /// An accepted publisher that is not announced yet.
 #[derive(Debug)]
 pub struct Accepted {
-    pub claim: Held,
+    pub claim: LiveClaim,
     pub moved: bool,
     pub evicted: Option<Eviction>,
     /// It is not in the claim store, so its hook must be journaled for [`Claims::replay`].
@@ -128,7 +128,7 @@ impl<P: Ports> Claims<P> {
     }
 
     /// A stream with its claim, `Some(None)` when there is no such stream; `None` in degraded mode.
-    pub async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<Option<Present>>> {
+    pub async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<Option<StreamWithClaim>>> {
         self.unless_degraded(self.ports.store().of_stream(stream)).await
     }
 
@@ -157,7 +157,7 @@ impl<P: Ports> Claims<P> {
     }
 
     /// Reserves a stream on the first eligible node with capacity, from the edge's proposal or else our own candidates.
-    pub async fn reserve(&self, request: &ReserveRequest) -> Result<Taken, ReserveError> {
+    pub async fn reserve(&self, request: &ReserveRequest) -> Result<GrantedClaim, ReserveError> {
         if !self.degraded.is_active(self.ports.unix_ms()) {
             match self.reserve_in_store(request).await {
                 Err(ReserveError::Store(error)) if self.degraded.observe_error(&error, self.ports.unix_ms()) => {
@@ -169,7 +169,7 @@ impl<P: Ports> Claims<P> {
         self.reserve_provisionally(request)
     }
 
-    async fn reserve_in_store(&self, request: &ReserveRequest) -> Result<Taken, ReserveError> {
+    async fn reserve_in_store(&self, request: &ReserveRequest) -> Result<GrantedClaim, ReserveError> {
         for _ in 0..DECISIONS_MAX {
             let decided = self.decide(&request.stream, request.srt, request.region.as_deref()).await?;
             let order = decided.order_for_claim(&request.nodes);
@@ -243,7 +243,7 @@ impl<P: Ports> Claims<P> {
         if moved {
             self.kicks.pending(1);
         }
-        let claim = Held {
+        let claim = LiveClaim {
             stream: stream.clone(),
             epoch,
             session: ticket.session,
@@ -290,7 +290,7 @@ impl<P: Ports> Claims<P> {
             Claimed::Busy { .. } | Claimed::NoRoom => return Err(PublishError::Busy),
         };
         self.ports.count_claims("direct", 1);
-        let claim = Held {
+        let claim = LiveClaim {
             stream: stream.clone(),
             epoch: taken.epoch,
             session,

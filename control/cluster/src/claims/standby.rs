@@ -3,7 +3,7 @@
 use super::{
     ports::{EncoderStore as _, Ports, StoreResult},
     reconnect::{PublisherStatus, REPLACE_AFTER_SILENCE_MS},
-    records::{Held, Target},
+    records::{LiveClaim, Target},
     rules::{Holder, SILENT_MS, State},
     service::Claims,
 };
@@ -22,7 +22,7 @@ const NODE_TIMEOUT: Duration = Duration::from_millis(500);
 pub struct Encoders {
     pub owner: UserId,
     pub claim: State,
-    pub live: Option<Held>,
+    pub live: Option<LiveClaim>,
     pub status: PublisherStatus,
     pub standby: Option<StandbyLease>,
 }
@@ -105,10 +105,10 @@ impl<P: Ports> Claims<P> {
     }
 
     /// Detects the silence that a failed edge cannot report. A failed node does not count, because the publisher's edge fails over by itself.
-    async fn is_silent_at_node(&self, held: &Held) -> bool {
+    async fn is_silent_at_node(&self, held: &LiveClaim) -> bool {
         let watch = self.ports.watch(&held.from).await;
         let suspect = watch.is_some_and(|watch| self.ports.unix_ms().saturating_sub(watch.since_ms) >= SILENT_MS);
-        suspect && self.look(held).await == Holder::Silent
+        suspect && self.probe_holder(held).await == Holder::Silent
     }
 
     /// Removes a standby's lease. The event makes its edge ask again, and disconnect it.

@@ -3,7 +3,7 @@
 use super::Refusal;
 use crate::claims::{
     ports::{Ports, RedisUnavailable, StoreResult},
-    records::Present,
+    records::StreamWithClaim,
 };
 use proto::{
     SessionId, StreamId, TokenId,
@@ -56,7 +56,7 @@ pub trait HookPorts: Ports {
     fn playing(&self, stream: &StreamId, session: Option<SessionId>) -> impl Future<Output = Playing> + Send;
     /// Caches a stream's owner and access rules in Redis. Its placement is left to reconciliation, which also announces
     /// the stream.
-    fn cache_stream(&self, stream: &StreamId, present: &Present) -> impl Future<Output = ()> + Send;
+    fn cache_stream(&self, stream: &StreamId, present: &StreamWithClaim) -> impl Future<Output = ()> + Send;
     /// Appends a hook to the journal in Redis, and returns how many old ones were dropped.
     fn append_hook(&self, entry: &[u8]) -> impl Future<Output = Result<usize, RedisUnavailable>> + Send;
     /// The oldest hooks in Redis, at most a batch.

@@ -10,8 +10,8 @@ use crate::{
     claims::{
         Claims,
         ports::{ClaimStore as _, EncoderStore as _, NodeError, StoreResult},
-        records::{Held, Which},
-        rules::judge,
+        records::{LiveClaim, Which},
+        rules::classify_holder,
         service::StreamEnd,
     },
     connection::ConnectionId,
@@ -153,7 +153,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     async fn end_lost_publishers(
         &self,
         instance: Instance<'_>,
-        live: &[Held],
+        live: &[LiveClaim],
         present: &HashSet<&str>,
     ) -> StoreResult<()> {
         let now_ms = self.ports.unix_ms();
@@ -180,7 +180,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     ) {
         let now_ms = self.ports.unix_ms();
         if settled && sessions.iter().any(|entry| entry.service != *instance.service) {
-            self.ports.close_other_runs(instance.node, Some(instance.service));
+            self.ports.close_other_instances(instance.node, Some(instance.service));
         }
         for entry in sessions.iter().filter(|entry| entry.service == *instance.service) {
             let old = now_ms.saturating_sub(entry.opened_ms) >= GRACE_MS;
@@ -194,7 +194,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     }
 
     /// Renews placements, and restores live publishers' data that Redis has lost.
-    async fn renew(&self, live: &[Held], known: &HashSet<SessionId>) -> Result<(), Failure> {
+    async fn renew(&self, live: &[LiveClaim], known: &HashSet<SessionId>) -> Result<(), Failure> {
         let streams: Vec<&StreamId> = live.iter().map(|held| &held.stream).collect();
         if streams.is_empty() {
             return Ok(());
@@ -219,7 +219,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     ///
     /// The publisher may end concurrently, and that must not be undone. So the claim store is checked both before and
     /// after. Any later end makes its own announcement.
-    pub(super) async fn restore(&self, held: &Held, found: Option<Placement>) -> StoreResult<()> {
+    pub(super) async fn restore(&self, held: &LiveClaim, found: Option<Placement>) -> StoreResult<()> {
         if !self.is_live(held).await? {
             return Ok(());
         }
@@ -235,20 +235,20 @@ impl<P: ReconcilePorts> Reconciler<P> {
         // A publisher that failed over meanwhile keeps its session under a higher epoch.
         let current = self.ports.store().of_stream(&held.stream).await?.and_then(|present| present.live);
         if current.is_none_or(|current| current.session != held.session) {
-            let Held { stream, session, epoch, owner, .. } = held.clone();
+            let LiveClaim { stream, session, epoch, owner, .. } = held.clone();
             let end = StreamEnd { stream, session, epoch, owner };
             self.claims.announce_stream_end(&end, EndReason::Reconciled).await;
         }
         Ok(())
     }
 
-    async fn is_live(&self, held: &Held) -> StoreResult<bool> {
+    async fn is_live(&self, held: &LiveClaim) -> StoreResult<bool> {
         let present = self.ports.store().of_stream(&held.stream).await?;
         Ok(present.and_then(|present| present.live).is_some_and(|now| now.epoch == held.epoch))
     }
 
     /// Samples publishers' byte counts, so that a takeover can detect a silent one at once.
-    async fn watch(&self, instance: Instance<'_>, live: &[Held], clients: &[Client]) -> Result<(), Failure> {
+    async fn watch(&self, instance: Instance<'_>, live: &[LiveClaim], clients: &[Client]) -> Result<(), Failure> {
         let publishing: HashSet<&str> = live.iter().map(|held| held.from.client.as_str()).collect();
         let publishers: Vec<&Client> =
             clients.iter().filter(|client| publishing.contains(client.id.as_str())).collect();
@@ -259,7 +259,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         let now_ms = self.ports.unix_ms();
         let watch = |client: &&Client| {
             let id = ClientId::parse(&client.id).ok()?;
-            let (_, watch) = judge(before.get(&id).copied(), client.recv_bytes, now_ms);
+            let (_, watch) = classify_holder(before.get(&id).copied(), client.recv_bytes, now_ms);
             Some((id, watch))
         };
         let watches: HashMap<ClientId, _> = publishers.iter().filter_map(watch).collect();

@@ -64,9 +64,9 @@ pub use encoders::standby_stream;
 use super::{Db as _, Param, Pg, StoreResult, column, refusal};
 use cluster::{
     claims::{
-        placement::Room,
+        placement::LoadBound,
         ports::ClaimStore,
-        records::{Asked, Confirmed, Ended, Fence, Held, Present, Publish, Publisher, Which},
+        records::{ClaimResult, Confirmed, Ended, Fence, LiveClaim, Publish, Publisher, StreamWithClaim, Which},
     },
     connection::ConnectionId,
 };
@@ -173,8 +173,8 @@ impl ClaimStore for Pg {
         &self,
         by: &Publisher<'_>,
         fence: Option<Fence>,
-        room: Option<&Room>,
-    ) -> StoreResult<Option<Asked>> {
+        room: Option<&LoadBound>,
+    ) -> StoreResult<Option<ClaimResult>> {
         let asked = take(self, by, None, fence, room).await;
         if asked.as_ref().err().and_then(refusal).is_some_and(|refusal| refusal.code().code() == OVER_BOUND) {
             return Ok(None);
@@ -188,7 +188,7 @@ impl ClaimStore for Pg {
         client: &ClientId,
         broadcast: BroadcastId,
         fence: Option<Fence>,
-    ) -> StoreResult<Asked> {
+    ) -> StoreResult<ClaimResult> {
         take(self, by, Some((client, broadcast)), fence, None).await
     }
 
@@ -209,7 +209,7 @@ impl ClaimStore for Pg {
         })
     }
 
-    async fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> StoreResult<Asked> {
+    async fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> StoreResult<ClaimResult> {
         let (kind, credential) = credential_columns(it.credential);
         let ConnectionId { node, service, client } = it.from;
         let fenced = fence.map(|fence| fence.epoch);
@@ -277,7 +277,7 @@ impl ClaimStore for Pg {
         self.urgent(sql::REPLAY_END, &params).await?.all(ended)
     }
 
-    async fn live(&self, node: Option<&NodeId>) -> StoreResult<Vec<Held>> {
+    async fn live(&self, node: Option<&NodeId>) -> StoreResult<Vec<LiveClaim>> {
         let sql = concat!(
             "SELECT s.owner_id AS owner, b.stream_id AS stream,",
             columns!(),
@@ -286,7 +286,7 @@ impl ClaimStore for Pg {
         Ok(self.urgent(sql, &[&node]).await?.all(held)?.into_iter().flatten().collect())
     }
 
-    async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<Present>> {
+    async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<StreamWithClaim>> {
         let sql = concat!(
             "SELECT s.owner_id AS owner, s.id AS stream, s.visibility, s.allowed_sites, rehearsal_of(s),
                 (extract(epoch FROM s.private_media_at) * 1000)::int8 AS private_media_ms,",
@@ -297,7 +297,7 @@ impl ClaimStore for Pg {
         self.urgent(sql, &[stream]).await?.first(|row| {
             read!(
                 row,
-                Present {
+                StreamWithClaim {
                     owner,
                     visibility,
                     private_media_ms,
@@ -322,8 +322,8 @@ async fn take(
     by: &Publisher<'_>,
     live: Option<(&ClientId, BroadcastId)>,
     fence: Option<Fence>,
-    room: Option<&Room>,
-) -> StoreResult<Asked> {
+    room: Option<&LoadBound>,
+) -> StoreResult<ClaimResult> {
     let (kind, credential) = credential_columns(by.credential);
     let (client, broadcast) = live.unzip();
     let epoch = fence.map(|fence| fence.epoch);

@@ -42,7 +42,7 @@ impl KickQueue for Pg {
         self.urgent(sql, &[&client.node, &client.service, &client.client]).await.map(drop)
     }
 
-    async fn remove_kicks_of_other_runs(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
+    async fn remove_kicks_of_other_instances(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         self.urgent("DELETE FROM owed_kicks WHERE node = $1 AND service <> $2", &[node, service]).await.map(drop)
     }
 }

@@ -16,12 +16,12 @@ use crate::{
 use cluster::{
     claims::{
         Claims,
-        placement::{Nodes, Room},
+        placement::{LoadBound, Nodes},
         ports::{
             Announcer, ClaimStore, DueKick, KickQueue, Leases, NodeView, Process, RedisUnavailable, Sessions,
             StoreError, StoreResult, WatchStore,
         },
-        records::{Asked, Confirmed, Ended, Fence, Held, Present, Publish, Publisher, Which},
+        records::{ClaimResult, Confirmed, Ended, Fence, LiveClaim, Publish, Publisher, StreamWithClaim, Which},
         rules::Watch,
     },
     connection::ConnectionId,
@@ -88,8 +88,8 @@ impl ClaimStore for Ports {
         &self,
         by: &Publisher<'_>,
         fence: Option<Fence>,
-        room: Option<&Room>,
-    ) -> StoreResult<Option<Asked>> {
+        room: Option<&LoadBound>,
+    ) -> StoreResult<Option<ClaimResult>> {
         self.pg(|pg, now| pg.take(by, None, fence, room, now)).await
     }
 
@@ -99,7 +99,7 @@ impl ClaimStore for Ports {
         client: &ClientId,
         broadcast: BroadcastId,
         fence: Option<Fence>,
-    ) -> StoreResult<Asked> {
+    ) -> StoreResult<ClaimResult> {
         let taken = self.pg(|pg, now| pg.take(by, Some((client, broadcast)), fence, None, now)).await?;
         taken.ok_or_else(|| StoreError::Refused("a bound was looked at where none was asked for".into()))
     }
@@ -116,7 +116,7 @@ impl ClaimStore for Ports {
         self.pg(|pg, now| pg.confirm(stream, session, epoch, from, broadcast, late, now)).await
     }
 
-    async fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> StoreResult<Asked> {
+    async fn replay(&self, it: &Publish<'_>, fence: Option<Fence>) -> StoreResult<ClaimResult> {
         self.pg(|pg, now| pg.replay(it, fence, now)).await
     }
 
@@ -132,17 +132,17 @@ impl ClaimStore for Ports {
         .await
     }
 
-    async fn live(&self, node: Option<&NodeId>) -> StoreResult<Vec<Held>> {
+    async fn live(&self, node: Option<&NodeId>) -> StoreResult<Vec<LiveClaim>> {
         let mut live = self.pg(|pg, _| pg.live()).await?;
         live.retain(|held| node.is_none_or(|node| held.from.node == *node));
         Ok(live)
     }
 
-    async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<Present>> {
+    async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<StreamWithClaim>> {
         let live = self.pg(|pg, _| pg.live().into_iter().find(|held| held.stream == *stream)).await?;
         let (owner, visibility, rehearsal) =
             (crate::pg::OWNER, Visibility::Public, proto::access::Rehearsal::default());
-        Ok(Some(Present { owner, visibility, private_media_ms: None, allowed_sites: None, rehearsal, live }))
+        Ok(Some(StreamWithClaim { owner, visibility, private_media_ms: None, allowed_sites: None, rehearsal, live }))
     }
 
     async fn streams_by_node(&self) -> StoreResult<BTreeMap<NodeId, u32>> {
@@ -172,14 +172,14 @@ impl KickQueue for Ports {
         self.pg(|pg, _| pg.kicks.retain(|kick| kick.client != *client)).await
     }
 
-    async fn remove_kicks_of_other_runs(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
+    async fn remove_kicks_of_other_instances(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
         let stays = |client: &ConnectionId| client.node != *node || client.service == *service;
         self.pg(|pg, _| pg.kicks.retain(|kick| stays(&kick.client))).await
     }
 }
 
 impl Announcer for Ports {
-    async fn stream_live(&self, claim: &Held, moved: bool) {
+    async fn stream_live(&self, claim: &LiveClaim, moved: bool) {
         let (me, placement) = (Proc::C(self.c), claim.placement());
         self.sim.w().note(|| format!("control {}: {} is live on {}", self.c, claim.stream, claim.from.node));
         if self.redis(|redis, _| redis.place(&placement)).await.is_ok() {
@@ -235,13 +235,13 @@ impl Sessions for Ports {
         true
     }
 
-    fn close_run(&self, node: &NodeId, service: &ServiceId) {
+    fn close_instance(&self, node: &NodeId, service: &ServiceId) {
         let run = Run::Node { node: node.clone(), service: service.clone() };
         self.table(|table, now| table.lost(now, &run));
     }
 
-    fn close_other_runs(&self, node: &NodeId, service: Option<&ServiceId>) {
-        self.table(|table, now| table.lost_other_runs(now, node, service));
+    fn close_other_instances(&self, node: &NodeId, service: Option<&ServiceId>) {
+        self.table(|table, now| table.lost_other_instances(now, node, service));
     }
 
     async fn session(&self, id: SessionId) -> Option<Known> {

@@ -5,10 +5,10 @@ use crate::{
     exec::Sim,
     net::{Fail, Proc},
 };
-use cluster::claims::{records::Taken, service::ReserveError};
+use cluster::claims::{records::GrantedClaim, service::ReserveError};
 use proto::{EdgeId, NodeId, ServiceId, SessionId, StreamId, internal::ReserveRequest, node::NodeReport};
 
-pub(crate) async fn reserve(sim: Sim, c: usize, request: ReserveRequest) -> Result<Taken, ReserveError> {
+pub(crate) async fn reserve(sim: Sim, c: usize, request: ReserveRequest) -> Result<GrantedClaim, ReserveError> {
     if request.takeover {
         sim.w().pg.takeovers.insert(request.session);
     }

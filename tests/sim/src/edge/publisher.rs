@@ -8,7 +8,7 @@ use crate::{
     net::Proc,
     srs::{self, Closer},
 };
-use cluster::claims::{records::Taken, service::ReserveError};
+use cluster::claims::{records::GrantedClaim, service::ReserveError};
 use media::source::{Action, Instance, Monitor, Route, Silence, SilenceChange, Source};
 use proto::{
     SessionId, StreamId,
@@ -139,7 +139,7 @@ impl Publisher {
                     Err(_) => Some(Err(Rejected::Failed)),
                 }
             });
-        let Taken { node, service, epoch } = reserved.await.ok_or(Rejected::Failed)??;
+        let GrantedClaim { node, service, epoch } = reserved.await.ok_or(Rejected::Failed)??;
         let instance = Instance { node, service };
         if self.connect(&instance, epoch).await {
             return Ok((instance, epoch));

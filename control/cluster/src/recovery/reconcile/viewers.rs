@@ -7,7 +7,7 @@ use super::{Instance, ReconcilePorts, Reconciler};
 use crate::{
     claims::{
         ports::{ClaimStore as _, StoreResult},
-        records::Held,
+        records::LiveClaim,
     },
     sessions::{session_id, viewer},
 };
@@ -35,13 +35,13 @@ impl<P: ReconcilePorts> Reconciler<P> {
     pub(super) async fn adopt_viewers(
         &self,
         instance: Instance<'_>,
-        live: &[Held],
+        live: &[LiveClaim],
         sessions: &[OnNode],
         clients: &[Client],
     ) -> StoreResult<()> {
         let known: HashSet<&str> = sessions.iter().map(|entry| entry.client.as_str()).collect();
         let here = live.iter().filter(|held| held.from.service == *instance.service);
-        let streams: HashMap<&str, &Held> = here.map(|held| (held.stream.as_str(), held)).collect();
+        let streams: HashMap<&str, &LiveClaim> = here.map(|held| (held.stream.as_str(), held)).collect();
         let mut adopted = 0_usize;
         let settled = |client: &&Client| !client.publish && client.alive >= SETTLED_SECONDS;
         for client in clients.iter().filter(settled).filter(|client| !known.contains(client.id.as_str())) {

@@ -4,7 +4,7 @@ use super::super::{Row, StoreError, StoreResult, column};
 use cluster::{
     claims::{
         reconnect::PublisherStatus,
-        records::{Asked, Ended, Evicted, Held, Left, Taken},
+        records::{ClaimResult, Ended, Evicted, GrantedClaim, Left, LiveClaim},
         rules::{Claim, State},
     },
     connection::ConnectionId,
@@ -54,7 +54,7 @@ pub(super) fn claim(row: &Row) -> StoreResult<Option<Claim>> {
 }
 
 /// The row as a live claim; `None` when it is not live.
-pub(super) fn held(row: &Row) -> StoreResult<Option<Held>> {
+pub(super) fn held(row: &Row) -> StoreResult<Option<LiveClaim>> {
     let Some(Claim { epoch, state: State::Live { session, owner: from }, credential }) = claim(row)? else {
         return Ok(None);
     };
@@ -63,7 +63,7 @@ pub(super) fn held(row: &Row) -> StoreResult<Option<Held>> {
     let (stream, ip, edge, owner) =
         (column(row, "stream")?, column(row, "ip")?, column(row, "edge")?, column(row, "owner")?);
     let (broadcast, since_ms) = (column(row, "broadcast")?, column(row, "since_ms")?);
-    Ok(Some(Held { stream, epoch, session, from, protocol, ip, edge, credential, broadcast, since_ms, owner }))
+    Ok(Some(LiveClaim { stream, epoch, session, from, protocol, ip, edge, credential, broadcast, since_ms, owner }))
 }
 
 /// The last publisher of a free claim, even if it may not publish again.
@@ -80,16 +80,18 @@ fn left(row: &Row) -> StoreResult<Option<Left>> {
     Ok(Some(Left { from: ConnectionId { node, service, client }, at_ms: column(row, "since_ms")? }))
 }
 
-pub(super) fn asked(row: &Row) -> StoreResult<Asked> {
+pub(super) fn asked(row: &Row) -> StoreResult<ClaimResult> {
     let taken = match column(row, "taken_epoch")? {
-        Some(epoch) => Some(Taken { epoch, node: column(row, "taken_node")?, service: column(row, "taken_service")? }),
+        Some(epoch) => {
+            Some(GrantedClaim { epoch, node: column(row, "taken_node")?, service: column(row, "taken_service")? })
+        }
         None => None,
     };
     let (before, claim, left) = (held(row)?, claim(row)?, left(row)?);
     let evicted = if column(row, "evicted")? { Some(read!(row, Evicted { owns_kick, reconnect_ms })?) } else { None };
     let (status, broadcast) = (status(row)?, column(row, "taken_broadcast")?);
     let (owner, seen, now_ms) = (column(row, "owner")?, column(row, "seen")?, column(row, "now_ms")?);
-    Ok(Asked { owner, taken, before, claim, left, evicted, status, broadcast, seen, now_ms })
+    Ok(ClaimResult { owner, taken, before, claim, left, evicted, status, broadcast, seen, now_ms })
 }
 
 pub(super) fn status(row: &Row) -> StoreResult<PublisherStatus> {

@@ -5,7 +5,7 @@ use crate::world::KEYRING;
 use cluster::{
     claims::{
         ports::{RedisUnavailable, StoreResult},
-        records::Present,
+        records::StreamWithClaim,
     },
     hooks::{
         Refusal,
@@ -91,7 +91,7 @@ impl HookPorts for Ports {
     }
 
     /// Redis knows them all.
-    async fn cache_stream(&self, _: &StreamId, _: &Present) {}
+    async fn cache_stream(&self, _: &StreamId, _: &StreamWithClaim) {}
 
     async fn append_hook(&self, entry: &[u8]) -> Result<usize, RedisUnavailable> {
         self.redis(|redis, _| redis.journal.push(entry.to_vec())).await.map(|()| 0)
