@@ -4,10 +4,10 @@
 //! server process is, so a handshake that takes that long has lost a packet.
 
 use futures_util::future::join_all;
-use parking_lot::Mutex;
-use std::{collections::BTreeSet, net::SocketAddr, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 use tokio::{
     net::{TcpStream, lookup_host},
+    sync::watch,
     time::{sleep, timeout},
 };
 use url::Url;
@@ -60,17 +60,27 @@ const fn is_lossy(late: usize) -> bool {
 
 /// The names of the targets behind lossy links. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct LossyLinks(Arc<Mutex<BTreeSet<String>>>);
+pub struct LossyLinks(watch::Sender<BTreeSet<String>>);
 
 impl LossyLinks {
     pub fn names(&self) -> Vec<String> {
-        self.0.lock().iter().cloned().collect()
+        self.0.borrow().iter().cloned().collect()
+    }
+
+    pub fn contains(&self, name: &str) -> bool {
+        self.0.borrow().contains(name)
+    }
+
+    /// Returns when the link to `name` is lossy.
+    pub async fn wait_for(&self, name: &str) {
+        // `self` keeps the channel open.
+        drop(self.0.subscribe().wait_for(|names| names.contains(name)).await);
     }
 
     /// Never returns.
     pub async fn monitor(&self, targets: impl Fn() -> Vec<Target>) {
         for round in 0.. {
-            let before = self.0.lock().clone();
+            let before = self.0.borrow().clone();
             let due = due(targets(), &before, round);
             let probes = join_all(due.iter().map(|target| target.is_lossy(before.contains(&target.name))));
             let ((), verdicts) = tokio::join!(sleep(PROBE_INTERVAL), probes);
@@ -81,7 +91,9 @@ impl LossyLinks {
                 .map(|(target, _)| target.name)
                 .collect();
             lossy.difference(&before).for_each(|to| tracing::warn!(%to, "the network loses many packets"));
-            *self.0.lock() = lossy;
+            if lossy != before {
+                self.0.send_replace(lossy);
+            }
         }
     }
 }
@@ -96,10 +108,21 @@ fn due(targets: Vec<Target>, lossy: &BTreeSet<String>, round: usize) -> Vec<Targ
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures_util::FutureExt as _;
 
     #[test]
     fn a_few_late_handshakes_and_a_cut_are_not_heavy_loss() {
         assert_eq!([0, 3, 4, 23, 24].map(is_lossy), [false, false, true, true, false]);
+    }
+
+    #[test]
+    fn a_waiter_returns_only_for_its_own_link() {
+        let links = LossyLinks::default();
+        let mut waiter = std::pin::pin!(links.wait_for("b"));
+        for (name, expected) in [("a", None), ("b", Some(()))] {
+            links.0.send_replace([name.to_owned()].into());
+            assert_eq!(waiter.as_mut().now_or_never(), expected);
+        }
     }
 
     #[test]

@@ -15,7 +15,6 @@ const SUSPECT_HEDGE_DELAY: Duration = Duration::from_millis(50);
 const FALLBACK_TIMEOUT: Duration = Duration::from_millis(250);
 /// How often a subscription may leave its detour. On a lossy link, each attempt can stall it.
 const RETURN_INTERVAL: Duration = Duration::from_secs(60);
-const LOSS_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Route {
@@ -58,14 +57,12 @@ impl Peers {
     }
 
     pub(crate) fn is_lossy(&self, peer: &Peer) -> bool {
-        self.lossy.names().iter().any(|name| *name == peer.link_name())
+        self.lossy.contains(&peer.link_name())
     }
 
     /// Returns when a subscription should change to the detour. TCP would keep it open, but fall behind.
     pub(crate) async fn until_lossy(self: Arc<Self>, peer: Peer) {
-        while !self.is_lossy(&peer) {
-            sleep(LOSS_CHECK_INTERVAL).await;
-        }
+        self.lossy.wait_for(&peer.link_name()).await;
     }
 
     /// Returns when a subscription should leave its detour.
