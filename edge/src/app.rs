@@ -10,9 +10,8 @@ use crate::{
         load::Load,
         nodes::{
             Keeper, Nodes,
-            watch::{
-                Watch, {self},
-            },
+            watch::{self, Watch},
+            witness,
         },
         peers::Peers,
         replica::{Replica, feed::Feed},
@@ -208,7 +207,7 @@ fn bind_region(region: Option<&Region>) -> anyhow::Result<Option<(link::Listener
 /// What the background tasks need besides the parts they share with requests.
 struct Background {
     journal_sender: JournalSender,
-    signs: mpsc::Receiver<watch::Input>,
+    signs: mpsc::Receiver<witness::Input>,
     inboxes: Inboxes,
     link: Option<link::Listener>,
     /// Names each stream whose publisher goes on air at this edge.

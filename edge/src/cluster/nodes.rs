@@ -1,11 +1,12 @@
 //! The media nodes: their ids, instances and health, and their order of preference for a stream.
 //!
 //! They come from the membership that control-api publishes, and from `SRS_UPSTREAM`. [`NodeTable`] holds their state,
-//! and [`watch::Witness`] decides when to probe and report a failing node; both are pure. [`watch`] does the I/O.
+//! and [`witness::Witness`] decides when to probe and report a failing node; both are pure. [`watch`] does the I/O.
 
 mod activity;
 mod table;
 pub mod watch;
+pub mod witness;
 
 pub(crate) use activity::NodeActivity;
 pub use table::{NodeAddress, NodeTable};
@@ -38,7 +39,7 @@ use std::{
 };
 use table::{Change, NodeAnswer};
 use tokio::sync::{mpsc, watch::Sender};
-use watch::Input;
+use witness::Input;
 
 /// Maximum number of observations queued for the watch. Further ones are dropped: a lasting failure is observed again.
 const OBSERVATIONS_MAX: usize = 1_024;
