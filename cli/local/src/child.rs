@@ -9,6 +9,7 @@ use std::{
     ffi::OsString,
     fmt,
     fs::File,
+    io::Write as _,
     os::fd::{AsFd, OwnedFd},
     path::{Path, PathBuf},
     process::{ExitStatus, Stdio},
@@ -21,6 +22,7 @@ use tokio::{
 
 /// The log of a child that writes to our own standard output.
 pub(crate) const STDOUT: &str = "/dev/stdout";
+pub(crate) const PRIORITY_REFUSED: &str = "runs at normal CPU priority: a higher one needs CAP_SYS_NICE or RLIMIT_NICE";
 /// A larger log is rotated.
 const LOG_BYTES_MAX: u64 = 32 * 1024 * 1024;
 const ROTATE_INTERVAL: Duration = Duration::from_secs(10);
@@ -170,13 +172,18 @@ impl Spec {
             command.args(["--reuid", &uid.to_string(), "--regid", &gid.to_string(), "--init-groups"]);
         }
         command.arg("--").arg(&self.program).args(&self.args).envs(self.env.iter().cloned()).current_dir(&self.dir);
+        let mut notes = File::from(log.try_clone()?);
         let child =
             command.process_group(0).stdin(stdin).stderr(log.try_clone()?).stdout(log).kill_on_drop(true).spawn()?;
         if self.niceness != 0
             && let Some(group) = child.id().and_then(|id| Pid::from_raw(id.cast_signed()))
         {
             match setpriority_pgrp(Some(group), getpriority_process(None)? + self.niceness) {
-                Ok(()) | Err(Errno::ACCESS | Errno::PERM | Errno::SRCH) => {}
+                Ok(()) | Err(Errno::SRCH) => {}
+                Err(Errno::ACCESS | Errno::PERM) => {
+                    // A full disk must not prevent the start.
+                    drop(writeln!(notes, "{} {PRIORITY_REFUSED}", self.name));
+                }
                 Err(error) => return Err(error.into()),
             }
         }
@@ -313,7 +320,6 @@ pub fn without_colour(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::Write as _;
 
     #[test]
     fn an_open_log_is_rotated_by_size() {

@@ -170,6 +170,11 @@ async fn a_child_gets_the_priority_that_nice_would_give_it() {
         run_once(&spec, "go\n").await.unwrap();
         let expected =
             tokio::process::Command::new("nice").args(["-n", &niceness.to_string(), "nice"]).output().await.unwrap();
-        assert_eq!(std::fs::read(&spec.log).unwrap(), expected.stdout);
+        let note = if expected.stderr.is_empty() {
+            String::new()
+        } else {
+            format!("nice {}\n", crate::child::PRIORITY_REFUSED)
+        };
+        assert_eq!(std::fs::read(&spec.log).unwrap(), [note.into_bytes(), expected.stdout].concat());
     }
 }
