@@ -89,8 +89,7 @@ impl Node {
             return false;
         }
         if now >= self.check_at {
-            let backoff = now.saturating_sub(self.received_at).clamp(CHECK_INTERVAL_MIN, CHECK_INTERVAL);
-            self.check_at = now + if self.terms.is_some() { backoff } else { CHECK_INTERVAL };
+            self.check_at = now + check_interval(self.terms.is_some().then(|| now.saturating_sub(self.received_at)));
             let transaction = kit::random::bytes();
             Writer::binding(Class::Request, &transaction, room)
                 .attribute(kind::USERNAME, self.username.as_bytes())
@@ -111,5 +110,22 @@ impl Node {
         message.verify(&self.key).ok()?;
         self.received_at = now;
         self.terms.take()
+    }
+}
+
+/// `connecting` is how long the node's first response has been awaited.
+fn check_interval(connecting: Option<Duration>) -> Duration {
+    connecting.map_or(CHECK_INTERVAL, |elapsed| elapsed.clamp(CHECK_INTERVAL_MIN, CHECK_INTERVAL))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_to_a_silent_node_back_off() {
+        let checks = std::iter::successors(Some(Duration::ZERO), |at| Some(*at + check_interval(Some(*at))));
+        let sent: Vec<_> = checks.take_while(|at| *at < CONSENT_TIMEOUT).map(|at| at.as_millis()).collect();
+        assert_eq!(sent, [0, 100, 200, 400, 800, 1_600, 2_600, 3_600]);
     }
 }
