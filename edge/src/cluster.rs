@@ -97,6 +97,8 @@ impl Cluster {
 pub(crate) struct Drain {
     /// Cancelled when the edge stops accepting sessions.
     pub(crate) started: CancellationToken,
+    /// Cancelled when load balancers have had time to notice the drain.
+    pub(crate) noticed: CancellationToken,
     /// Cancelled when other edges should take over recordings and restreams.
     pub(crate) handover: CancellationToken,
     /// Cancelled when the remaining sessions are about to be cut.

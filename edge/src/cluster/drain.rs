@@ -42,6 +42,7 @@ async fn wait_until_drained(cluster: &Cluster, notice: Duration) {
     let deadline_seconds = cluster.drain.deadline_ms().map(|at| at.saturating_sub(unix_ms()).div_ceil(1_000));
     tracing::info!(seconds = notice.as_secs(), deadline_seconds, "draining: this edge takes no new sessions");
     sleep(notice).await;
+    cluster.drain.noticed.cancel();
     let reason = loop {
         let is_uploaded = cluster.drain.segments_waiting.load(Relaxed) == 0;
         if is_uploaded && cluster.replica.sessions.counts().0 == 0 {

@@ -145,7 +145,8 @@ fn count_sent(services: &Services, viewer: Option<Arc<Session>>, (stream, ask): 
 }
 
 async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId) -> HttpResult {
-    if services.cluster.drain.started.is_cancelled() {
+    // Many players do not retry this request, and any edge can serve their next one.
+    if services.cluster.drain.noticed.is_cancelled() {
         return Err(ApiError::Leaving);
     }
     let (ask, head) = (ask(req, services)?, req.method() == Method::HEAD);

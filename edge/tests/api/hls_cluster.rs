@@ -161,3 +161,16 @@ async fn replication_needs_a_ticket() {
         }
     }
 }
+
+#[actix_web::test]
+async fn a_viewer_joins_at_a_draining_edge_until_load_balancers_have_noticed() {
+    let (mut world, _nodes) = World::with_media(1, &[("EDGE_DRAIN_SECONDS", "600")]).await;
+    let other = add_peer(&mut world).await;
+    let mut publisher = world.publish_rtmp_at(other).await;
+    publisher.send_tags(&clip(8, "")).await;
+    world.stop(0);
+    until("it is not ready", || async { world.get(0, "/readyz").await.status() == 503 }).await;
+    let playlist = world.viewer(0, "").await;
+    let list = world.reload_until(other, &playlist, |list| list.seconds() > 7.5).await;
+    assert_eq!(decode(world.concatenate(other, &list).await).0, 80);
+}
