@@ -156,9 +156,9 @@ test-containers: web ## Run the container deployments, in Docker or else in an e
 docs: ## Build the documentation site into .keystone/docs
 	@deploy/docs.sh
 
-# Debug builds overload two cores in real-time trials. Link-time optimisation takes three times as long to build and changes little.
+# Debug builds overload two cores in real-time trials.
 build-optimised: setup
-	@CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 $(CARGO) build --locked --release --workspace --bins --exclude sim
+	@$(CARGO) build --locked --release --workspace --bins
 
 chaos: build-optimised ## Inject failures into a loaded cluster and write docs/chaos.md (CHAOS_ARGS="--only node")
 	@exec $(BUILT)/release/keystone-trials chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
@@ -189,7 +189,7 @@ bench: web ## Run the benchmarks (BENCH_ARGS=startup; see bench/README.md)
 SEEDS ?= 1000
 FROM ?= 0
 sim: ## Run the cluster simulation (SEEDS=10000; replay one seed with FROM=17 SEEDS=1)
-	@$(CARGO) build --locked --quiet --release -p sim
+	@$(CARGO) build --locked --quiet --release --workspace --bin sim
 	@exec $(BUILT)/release/sim --from $(FROM) --seeds $(SEEDS)
 
 SECONDS ?= 60

@@ -6,7 +6,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 bin=${KEYSTONE_BIN_DIR:-${CARGO_TARGET_DIR:-target}/release}
-[ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release -p control -p edge -p keystone -p bench --bins
+[ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release --workspace --bins
 case ${1:-all} in hls* | transcode | fanout | cameras | installed | all | -*) tests/clients/setup node ;; esac
 mkdir -p .keystone
 exec "$bin/bench" "$@" >.keystone/bench.jsonl
