@@ -24,7 +24,7 @@ use std::{fmt::Write as _, sync::Arc};
 ///         seconds: Histogram("app_http_request_seconds", "Time to answer a request."; [0.1, 1.0]),
 ///     }
 /// }
-/// let metrics = HttpMetrics::new(&kit::metrics::Book::new());
+/// let metrics = HttpMetrics::new(&kit::metrics::MetricRegistry::new());
 /// metrics.requests.with_label_values(&["200"]).inc();
 /// ```
 #[macro_export]
@@ -127,7 +127,7 @@ impl MetricRegistry {
         Ok(made)
     }
 
-    /// Registers what every process has: CPU, memory, descriptors, start (`process_*`), and its version as `{prefix}_build_info`.
+    /// Registers the standard `process_*` metrics, and the version as `{prefix}_build_info`.
     ///
     /// # Panics
     /// As [`MetricRegistry::add`].

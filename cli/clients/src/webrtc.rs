@@ -6,7 +6,7 @@
 //! unit. One UDP socket and one task each; nothing here is shared between clients.
 //!
 //! Limits: UDP host candidates only (no TURN, no ICE-TCP), one audio and one video track, H.264 and Opus, no trickle
-//! ICE, no reconnect: a session that ended stays ended and says so in [`Stats::state`].
+//! ICE, and no reconnect. [`Stats::state`] reports the end of a session.
 
 mod client;
 mod clip;

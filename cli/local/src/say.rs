@@ -24,10 +24,10 @@ pub fn status(line: &str) -> bool {
 
 /// Prints progress or an error to standard error.
 pub fn note(line: &str) {
-    let anew = if std::io::stderr().is_terminal() { CLEAR_LINE } else { "" };
+    let clear = if std::io::stderr().is_terminal() { CLEAR_LINE } else { "" };
     #[expect(clippy::print_stderr, reason = "progress does not belong into a pipe")]
     {
-        eprintln!("{anew}{line}");
+        eprintln!("{clear}{line}");
     }
 }
 

@@ -101,7 +101,7 @@ mod tests {
         assert!(leases.lost_edges(&[], &BTreeMap::new(), 17_000).is_empty());
         assert!(
             leases.lost_edges(&[edge("b")], &BTreeMap::new(), 18_000).is_empty(),
-            "it holds some again: its time begins anew"
+            "new sessions restart its timeout"
         );
     }
 

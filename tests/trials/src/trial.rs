@@ -34,7 +34,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long a sleep is whose lateness is measured.
+/// The interval at which scheduling delay is sampled.
 const STALL_LOOK: Duration = Duration::from_millis(50);
 
 /// A temporary folder, removed when dropped.
@@ -128,7 +128,7 @@ impl Place {
     }
 }
 
-/// Makes a trial that gives its page and how much was not as promised. Exit code 1 when anything was.
+/// Runs a trial, which returns its report and its number of failures. Any failure gives exit code 1.
 pub(crate) async fn command(
     name: &str,
     (data, write): (Option<PathBuf>, Option<&Path>),
@@ -142,7 +142,7 @@ pub(crate) async fn command(
     let steal = Steal::watch();
     let (page, broken) = match run(&place).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Cancelled)) => {
-            say::note(&format!("{name}: interrupted; all of it was ended"));
+            say::note(&format!("{name}: interrupted; all processes were stopped"));
             if !keep && place.data.exists() {
                 std::fs::remove_dir_all(&place.data)?;
             }
@@ -166,7 +166,7 @@ pub(crate) async fn command(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Those that were asked for, else all.
+/// The selected cases, or all if none is selected.
 pub(crate) fn chosen<T: clap::ValueEnum>(only: &[T]) -> &[T] {
     if only.is_empty() { T::value_variants() } else { only }
 }
@@ -214,7 +214,7 @@ pub(crate) fn upright(head: &[&str], cells: Vec<String>) -> Vec<String> {
     head.iter().zip(cells).map(|(head, cell)| format!("{head:width$}  {cell}")).collect()
 }
 
-/// What a task writes down until this is dropped.
+/// The samples that a task collects until this is dropped.
 pub(crate) struct Notes<T> {
     notes: Arc<Mutex<T>>,
     task: JoinHandle<()>,
@@ -253,7 +253,7 @@ pub(crate) fn client_runtime(threads: usize, niceness: i32) -> Runtime {
     builder.worker_threads(threads).on_thread_start(set_priority).enable_all().build().expect("a thread can be started")
 }
 
-/// How late this process itself was at worst: on a machine with too much to do, clients lose media that was there.
+/// This process's longest scheduling delay. On an overloaded machine, the clients themselves drop media.
 pub(crate) fn stall() -> Notes<Duration> {
     Notes::start(async |longest| {
         loop {

@@ -115,9 +115,9 @@ impl AccessUnits {
     /// The next whole picture, delimiter included.
     ///
     /// # Errors
-    /// No delimiter within [`ACCESS_UNIT_BYTES_MAX`]: the stream has none, give it up.
+    /// If there is no delimiter within [`ACCESS_UNIT_BYTES_MAX`].
     pub(crate) fn next_unit(&mut self) -> Result<Option<Bytes>, &'static str> {
-        // The delimiter that opens this picture is not the one looked for.
+        // Skip the delimiter at the start of this access unit.
         let from = self.scanned.max(4);
         let tail = self.buffer.get(from..).unwrap_or_default();
         match tail.windows(4).position(|four| matches!(four, [0, 0, 1, kind] if kind & 0x1f == NAL_AUD)) {

@@ -199,19 +199,19 @@ impl ApiClient {
         }
     }
 
-    /// `anew`: the access token was refused.
-    async fn sign_in(&mut self, anew: bool) -> Result<(), ClientError> {
+    /// `force`: the access token was refused.
+    async fn sign_in(&mut self, force: bool) -> Result<(), ClientError> {
         let base = Some(self.base.clone());
         match &mut self.again {
             Renewal::Never => {}
             Renewal::Admin(admin) => {
                 // A restarted cluster has a new token.
-                if anew && let Some(current) = read_admin(&self.folder)? {
+                if force && let Some(current) = read_admin(&self.folder)? {
                     admin.token = current.token;
                 }
                 self.api = admin.connect().await.map_err(|error| explain(&self.base, error))?;
             }
-            Renewal::Profile(profile) => match profile.client(anew).await {
+            Renewal::Profile(profile) => match profile.client(force).await {
                 Ok(api) => self.api = api,
                 Err(ApiOrClient::Api(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. })) => {
                     return Err(ClientError::SignedOut { base });

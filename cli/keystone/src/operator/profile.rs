@@ -82,9 +82,9 @@ impl Profile {
     }
 
     /// A client with a valid access token.
-    pub(crate) async fn client(&mut self, anew: bool) -> Result<Api, ApiOrClient> {
+    pub(crate) async fn client(&mut self, force: bool) -> Result<Api, ApiOrClient> {
         let api = Api::new(&self.api);
-        if anew || self.expires_at < kit::clock::unix().saturating_add(RENEW_MARGIN_SECONDS) {
+        if force || self.expires_at < kit::clock::unix().saturating_add(RENEW_MARGIN_SECONDS) {
             self.keep(api.refresh(&self.refresh_token).await?)?;
         }
         Ok(api.with_bearer(&self.access_token))

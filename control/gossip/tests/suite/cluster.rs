@@ -381,7 +381,7 @@ fn a_close_that_arrives_before_its_open_wins() {
     let now = world.now();
     let mut again = known.clone();
     again.session.id = SessionId::from_bytes([9; 16]);
-    assert_eq!(world.nodes[0].as_mut().unwrap().open(now, &again), Opened::Open, "the connection begins anew");
+    assert_eq!(world.nodes[0].as_mut().unwrap().open(now, &again), Opened::Open, "this is a new connection");
     world.run(100, 10);
     assert_eq!(world.nodes[1].as_ref().unwrap().of_client(&key), Some(again.session.id));
 }

@@ -1,5 +1,6 @@
-//! The short form of `make chaos`: a media node is killed and an edge, with a small audience on the built-in node. What it costs in time is promised for a
-//! machine that has nothing else to do, so only `make chaos` judges that.
+//! A short `make chaos`: kills a built-in media node and an edge under a small audience. Only `make chaos` checks recovery times, which
+//! need an idle machine.
+
 use crate::support::Scratch;
 use local::config::Media;
 use std::time::Duration;
