@@ -1,4 +1,4 @@
-//! The wall clock, in the units the rest of Keystone uses. Cores take these numbers as inputs.
+//! The wall clock, in the units Keystone uses. Sans-I/O code takes these values as inputs.
 
 mod correction;
 

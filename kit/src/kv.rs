@@ -49,7 +49,7 @@ pub enum PubSubMessage {
 pub trait KvStore: Send + Sync + fmt::Debug {
     /// Runs the commands in order in one round trip. Returns the first error, if any.
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>>;
-    /// Adds channels to what [`KvStore::messages`] receives; kept over reconnects.
+    /// Subscribes [`KvStore::messages`] to more channels. Subscriptions survive reconnects.
     fn subscribe(&self, channels: Vec<String>) -> BoxFuture<'_, Result<(), KvError>>;
     /// A receiver of all messages from now on. A `Lagged` receiver has lost some, as if by [`PubSubMessage::Reconnected`].
     fn messages(&self) -> broadcast::Receiver<PubSubMessage>;

@@ -142,7 +142,7 @@ struct Normalised {
 
 /// Managed services hand out URLs that tokio-postgres rejects: `sslmode=verify-full`, `sslrootcert=`, `pgbouncer=true`.
 ///
-/// We verify whenever we encrypt, so `verify-*` becomes `require`; the certificate file is read by ourselves.
+/// TLS always verifies the server here, so `verify-*` becomes `require`. The certificate file is loaded separately.
 fn normalise(url: &str) -> Result<Normalised, String> {
     let Some((base, query)) = split_query(url) else {
         // `host=... user=...` is fine for tokio-postgres as it is.

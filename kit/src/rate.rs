@@ -14,7 +14,7 @@ const MICROSECONDS: u64 = 1_000_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
     pub every: u64,
-    /// Requests that may come at once, at least one.
+    /// The burst size, at least one.
     pub burst: u64,
 }
 

@@ -140,7 +140,7 @@ impl Reply {
         Ok(self.list()?.iter().filter_map(|item| item.text().map(str::to_owned)).collect())
     }
 
-    /// A map of texts to bytes (`HGETALL`).
+    /// A map of strings to bytes (`HGETALL`).
     pub fn map(self) -> Result<BTreeMap<String, Bytes>, KvError> {
         let items = self.list()?;
         let pairs = items.chunks_exact(2).filter_map(|pair| match pair {

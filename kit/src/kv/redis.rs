@@ -23,7 +23,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// Connections for commands; each carries many round trips at once.
+/// The number of command connections. Each multiplexes concurrent requests.
 const POOL_SIZE: usize = 4;
 /// Between attempts to connect. It doubles with each failure.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
