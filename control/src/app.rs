@@ -51,7 +51,7 @@ use secrecy::ExposeSecret as _;
 use std::{future::Future, net::SocketAddr, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// How long requests and background tasks may take to end after the stop signal.
+/// The shutdown timeout for requests and background tasks.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for receiving a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! Rules about accounts, streams and tokens: values in, decisions out. No SQL, no HTTP, no clock.
+//! Pure business rules for accounts, streams and tokens, without SQL, HTTP or a clock.
 
 pub mod account;
 pub mod api_key;

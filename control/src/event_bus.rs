@@ -29,7 +29,7 @@ pub enum Item {
     Event(Arc<BusEvent>),
     /// Events were lost between Redis and here.
     Gap,
-    /// The rights or sign-ins of an account changed: its event streams end.
+    /// An account's permissions or sign-ins changed, so its event streams must close.
     AccountChanged(UserId),
 }
 
@@ -56,7 +56,7 @@ impl Drop for Permit {
     }
 }
 
-/// Hands events to the event streams that are open here.
+/// Dispatches events to this process's open event streams.
 #[derive(Debug, Clone)]
 pub struct EventBus {
     to: broadcast::Sender<Item>,

@@ -102,7 +102,7 @@ impl Hasher {
     }
 }
 
-/// One place in the queue, given back when dropped.
+/// A queue slot, released on drop.
 struct Waiting<'a>(&'a AtomicUsize);
 
 impl<'a> Waiting<'a> {

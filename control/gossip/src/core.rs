@@ -236,7 +236,7 @@ impl Core {
         self.join(now);
     }
 
-    /// When [`Core::tick`] has something to do again, in [`Now::mono_ms`].
+    /// The next deadline for [`Core::tick`], in [`Now::mono_ms`].
     pub fn due(&self, now: Now) -> u64 {
         let flush = self.pending_ms.map(|since| since.saturating_add(FLUSH_MS));
         let asked = self.beacon_asked.then(|| now.mono_ms.saturating_add(BEACON_ASKED_MS / 2));

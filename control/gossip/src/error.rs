@@ -8,7 +8,7 @@ pub enum Error {
     /// It is truncated or inconsistent.
     #[error("the message is damaged")]
     Damaged,
-    /// Its seal was not made with the cluster's secret. Check that all control nodes read the same Postgres, or have the same `EDGE_SECRET`.
+    /// Its MAC does not match the cluster secret. Check that all control nodes use the same PostgreSQL, or the same `EDGE_SECRET`.
     #[error("the message was not sealed by this cluster")]
     Stranger,
     /// Its format is too old. Upgrade the sender.

@@ -29,7 +29,7 @@ impl Stamp {
 /// An entry's generation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Age {
-    /// How often its run was lost before.
+    /// How many times its instance was lost before.
     pub(crate) era: u16,
     /// How often the same connection was reopened.
     pub(crate) turn: u16,
@@ -141,7 +141,7 @@ impl Default for Heads {
     }
 }
 
-/// A run, its open sessions, and how often it was lost.
+/// An instance, its open sessions, and how many times it was lost.
 #[derive(Debug)]
 pub(crate) struct RunState {
     pub(crate) heads: Heads,

@@ -144,7 +144,7 @@ random_token! {
 }
 
 impl RefreshToken {
-    /// The token that replaces this one. The same salt gives the same successor, so it can be given twice without being stored.
+    /// Derives the replacement token. It is deterministic for a salt, so it can be returned twice without being stored.
     pub fn successor(&self, salt: &[u8]) -> Self {
         Self(mac(&self.0, &[b"keystone refresh successor v1", salt]))
     }

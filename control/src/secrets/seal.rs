@@ -25,7 +25,7 @@ proto::debug_fields!(Sealer {});
 #[derive(Debug, PartialEq, Eq)]
 pub struct Opened {
     pub plain: Vec<u8>,
-    /// It was sealed under the previous secret: seal it again.
+    /// It was encrypted with the previous secret, and must be re-encrypted.
     pub stale: bool,
 }
 

@@ -66,7 +66,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.
 const LOCK: i64 = 0x6b73_6d69;
 
-/// Brings the database up to date. Safe when several processes start at once: they take turns.
+/// Applies pending migrations. Concurrent runs are serialised, so several processes may start at once.
 pub async fn migrate(direct_url: &SecretString) -> anyhow::Result<usize> {
     let mut client = pg::direct(direct_url).await.map_err(anyhow::Error::msg)?;
     // A session lock, which is released however the session ends. A direct connection has exactly one session.

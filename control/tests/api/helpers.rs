@@ -11,7 +11,7 @@ use reqwest::{Method, RequestBuilder, StatusCode, header::HeaderMap};
 use serde_json::{Value, json};
 use tokio::{sync::oneshot, task::JoinHandle};
 
-/// The one `JWT_SECRET` of all tests: the template's secrets are sealed under it.
+/// All tests share this `JWT_SECRET`, because it encrypts the template database's secrets.
 pub(crate) const JWT_SECRET: &str = "a test's own secret, 32 bytes or more";
 /// A password that is long enough.
 pub(crate) const PASSWORD: &str = "correct horse battery";
@@ -131,7 +131,7 @@ pub(crate) fn settings(database: &str, redis: &str, more: &[(&str, &str)]) -> Co
 }
 
 impl Control {
-    /// Starts one.
+    /// Starts a control-api.
     pub(crate) async fn start(database: &str, redis: &str, more: &[(&str, &str)]) -> Self {
         let app = App::build(settings(database, redis, more)).await.unwrap();
         let url = format!("http://127.0.0.1:{}", app.port());
@@ -143,7 +143,7 @@ impl Control {
         Self { url, parts, http: client().build().unwrap(), stop: Some(stop), task }
     }
 
-    /// Asks it to stop and waits for that.
+    /// Requests shutdown and waits for it.
     pub(crate) async fn stop(mut self) {
         self.stop.take().map(|stop| stop.send(()));
         (&mut self.task).await.unwrap().unwrap();
@@ -238,7 +238,7 @@ pub(crate) fn signed(request: RequestBuilder, who: Option<&Session>) -> RequestB
     }
 }
 
-/// Sends and reads.
+/// Sends a request and reads the response.
 pub(crate) async fn send(request: RequestBuilder) -> TestResponse {
     let response = request.send().await.unwrap();
     let (status, headers) = (response.status(), response.headers().clone());

@@ -1,4 +1,4 @@
-//! Share links of a private stream: a short code that opens a play token.
+//! Share links of a private stream: a short code that is exchanged for a play token.
 use crate::helpers::{Control, Test, TestResponse, until};
 use kit::token::MediaKeys;
 use proto::{StreamId, api::IssuedToken, keys, secret::PublishedSecrets};

@@ -1,4 +1,4 @@
-//! Recordings: which edge works on them and for how long, and what their owner does with them.
+//! Recordings: edge leases and owner operations.
 
 mod access;
 mod captions;

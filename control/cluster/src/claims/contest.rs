@@ -134,7 +134,7 @@ impl<P: Ports> Claims<P> {
     }
 
     pub(super) async fn evict(&self, old: &LiveClaim, evicted: Evicted, owner: UserId, reason: EndReason) -> Eviction {
-        // SRS gives the name to the next publisher only when the old one is gone.
+        // SRS accepts a new publisher for a stream only after the old one has disconnected.
         if evicted.owns_kick {
             self.kicks.kick_now(&old.from).await;
         } else if self.ports.state(&old.from.node) != Some(NodeState::Down) {

@@ -51,7 +51,7 @@ pub struct Home {
 /// The outcome of a reservation while PostgreSQL is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Provisional {
-    /// It may publish there, under this epoch.
+    /// The publisher is accepted on that node, with this epoch.
     Granted {
         at: ProposedNode,
         /// The last known epoch plus one.

@@ -23,7 +23,7 @@ const DISCONNECT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const LEFTOVER_SECONDS_MAX: f64 = 5.0;
 const UNQUEUED_MAX: usize = 1024;
 
-/// Ends connections at media nodes, and remembers those that could not be queued.
+/// Disconnects clients from media nodes, and retains kicks that could not be queued.
 #[derive(Debug)]
 pub struct Kicks<P> {
     ports: P,

@@ -27,7 +27,7 @@ pub enum TokenState {
     Unknown,
 }
 
-/// What Redis knows of a stream and of a session that a ticket names.
+/// The state in Redis of a ticket's stream and session.
 #[derive(Debug, Default)]
 pub struct Playing {
     pub placement: Option<Placement>,
@@ -36,7 +36,7 @@ pub struct Playing {
     pub session: Option<Known>,
 }
 
-/// Credentials, streams as Redis has them, and the journal.
+/// Access to credentials, cached streams and the journal.
 pub trait HookPorts: Ports {
     /// Opens an edge's ticket. Here and below: [`Refusal::Unavailable`] until the cluster's secrets are known.
     fn open_ticket(&self, text: &str, scope: Scope<'_>) -> Result<Ticket, Refusal>;

@@ -7,7 +7,7 @@ proto::labels! {
     /// Why a hook is rejected. The name appears in logs and metrics.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
     pub enum Refusal {
-        /// The body is not a hook, or lacks what its action must have.
+        /// The body is not a hook, or lacks a field that its action requires.
         Malformed = "malformed",
         /// The stream name is invalid.
         Name = "name",

@@ -17,7 +17,7 @@ use proto::{
 };
 use std::sync::Arc;
 
-/// The last membership, empty until one was read or made, and its ring, so that it is not built for each decision.
+/// The latest membership (initially empty) and its ring, cached to avoid a rebuild for each decision.
 #[derive(Debug, Default)]
 pub struct Fleet {
     last: RwLock<Arc<Membership>>,

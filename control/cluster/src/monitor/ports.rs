@@ -17,7 +17,7 @@ pub enum Observation {
     Reported(&'static str, ProbeOutcome),
 }
 
-/// The media nodes as they are enrolled and reached.
+/// Access to the enrolled media nodes.
 pub trait MonitorPorts: HookPorts {
     fn enrolled(&self) -> Vec<NodeId>;
     /// An enrolled node as the membership describes it, with this state and instance.

@@ -40,7 +40,7 @@ proto::labels! {
     pub enum VersionVerdict {
         /// No known issues.
         Fine = "fine",
-        /// It works, with known faults.
+        /// The version works, but has known issues.
         Warn = "warn",
         /// Unsupported: too old, or an untested major version.
         Refuse = "refuse",

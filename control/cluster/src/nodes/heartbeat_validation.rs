@@ -72,7 +72,7 @@ fn endpoint(text: &str) -> Option<(Option<IpAddr>, u16)> {
     (port != 0).then_some((bound, port))
 }
 
-/// The addresses that follow from a heartbeat; `None` when it names no API that can be reached.
+/// Derives a node's addresses from its heartbeat; `None` without a reachable API address.
 ///
 /// SRS reports what each port is bound to. A port bound to all addresses is reached where the API is bound; if that is bound to all as well, at
 /// the address the node reports for itself.

@@ -1,4 +1,4 @@
-//! The cluster's secrets, sealed.
+//! The cluster's encrypted secrets.
 
 use super::{Db, StoreResult};
 use time::OffsetDateTime;
@@ -73,7 +73,7 @@ pub async fn drop_retired(db: &impl Db, kind: Kind) -> StoreResult<()> {
     db.run(sql, &[&kind.as_str()]).await.map(drop)
 }
 
-/// Replaces a secret's seal, unless another process did so first.
+/// Replaces a secret's ciphertext, unless another process did so first.
 pub async fn reseal(db: &impl Db, id: Uuid, from: &[u8], to: &[u8]) -> StoreResult<()> {
     db.run("UPDATE secrets SET sealed = $3 WHERE id = $1 AND sealed = $2", &[&id, &from, &to]).await.map(drop)
 }

@@ -100,7 +100,7 @@ pub async fn delete_all(db: &impl Db, owner: UserId) -> StoreResult<()> {
     db.run("DELETE FROM webhooks WHERE owner_id = $1", &[&owner]).await.map(drop)
 }
 
-/// The sealed secrets of a webhook.
+/// A webhook's encrypted secrets.
 #[derive(Debug)]
 pub struct Sealed {
     pub current: Vec<u8>,
