@@ -213,7 +213,7 @@ impl Hooks {
         let secrets = self.keeper.replica.secrets();
         let known =
             hook.stream().ok().and_then(|stream| self.keeper.replica.placements(|all| all.get(&stream).cloned()));
-        // `on_close` names no stream: it ends what its client held.
+        // `on_close` has no stream field, so it ends the client's current session.
         let from = core::client(hook);
         let held = from.as_ref().and_then(|from| state.bound.of(from).map(|held| held.stream.clone()));
         let placement = known.or_else(|| self.keeper.replica.placements(|all| all.get(&held?).cloned()));

@@ -37,7 +37,7 @@ use std::{
 };
 use url::Url;
 
-/// How long a control-api may take to accept a connection.
+/// The connect timeout for control-api.
 const CONNECT_MAX: Duration = Duration::from_millis(300);
 /// control-api closes idle connections after 5 s, and a request that is sent at that moment would fail.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -45,7 +45,7 @@ const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 const LOOKUP_MAX: Duration = Duration::from_secs(1);
 /// Timeout of a lookup at one control-api, before the next is tried.
 const LOOKUP_TRY_MAX: Duration = Duration::from_millis(500);
-/// How long a reservation may take: control-api may watch a silent publisher for 2 s before it decides about a takeover.
+/// The reservation timeout. control-api may observe an idle publisher for 2 s before it allows a takeover.
 const RESERVE_MAX: Duration = Duration::from_millis(2_800);
 /// Timeout for storing a batch of journal entries.
 const JOURNAL_MAX: Duration = Duration::from_secs(5);
@@ -145,13 +145,13 @@ impl Control {
         self.tell("/internal/v1/claims:release", request, LOOKUP_MAX).await
     }
 
-    /// Asks for a stream key by its hash; `None` for one that is not valid.
+    /// Looks up a stream key by its hash; `None` if it is invalid.
     pub async fn key(&self, hash: &str) -> Result<Option<KeyCache>, ControlError> {
         let request = VerifyKeyRequest { hash: hash.to_owned() };
         found(self.post("/internal/v1/keys:verify", &request, LOOKUP_MAX).await)
     }
 
-    /// Asks for a stream's visibility and owner.
+    /// Fetches a stream's visibility and owner.
     pub async fn stream(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ControlError> {
         found(self.get(&format!("/internal/v1/streams/{stream}")).await)
     }

@@ -41,7 +41,7 @@ const CLOSED_MAX: u64 = 100_000;
 /// The key material for tickets, handles, stream keys and tokens.
 #[derive(Clone)]
 pub struct Secrets {
-    /// The cluster secret and the one before.
+    /// The current and previous cluster secrets.
     pub keyring: Keyring,
     /// Checks stream keys; `None` while only `EDGE_SECRET` is known.
     pub stream_key: Option<Arc<[u8]>>,

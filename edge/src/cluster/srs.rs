@@ -14,7 +14,7 @@ use reqwest::{StatusCode, header};
 use std::time::Duration;
 use url::Url;
 
-/// How long a node may take to accept the connection.
+/// The connect timeout for media nodes.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of a DELETE. Other requests use the caller's deadline.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -72,7 +72,7 @@ pub enum Own {
 /// The state on which a decision is based.
 #[derive(Debug)]
 pub struct Facts<'a> {
-    /// Opens tickets; `None` while no secret is known.
+    /// Verifies tickets; `None` until a secret is known.
     pub keyring: Option<&'a Keyring>,
     /// The last known placement of the hook's stream.
     pub placement: Option<&'a Placement>,
@@ -88,7 +88,7 @@ pub fn client(hook: &Hook) -> Option<Client> {
     hook.origin().ok().map(|(node, service, id)| Client { node, service, id })
 }
 
-/// The role that a hook asks for; `None` when it asks for none.
+/// The role that a hook requests, if any.
 pub const fn asks(action: Action) -> Option<Role> {
     match action {
         Action::OnPublish => Some(Role::Publish),
@@ -117,7 +117,7 @@ pub fn ticket(hook: &Hook, from: &Client, keyring: Option<&Keyring>) -> Result<(
     Ok((stream, ticket))
 }
 
-/// Decides. `session_closed` says whether a session is known to have ended.
+/// Decides a hook. `session_closed` returns whether a session is known to have ended.
 pub fn decide(hook: &Hook, facts: &Facts<'_>, session_closed: impl Fn(&SessionId) -> bool) -> Own {
     let Some(from) = client(hook) else {
         return if asks(hook.action).is_some() { Own::No(No::Malformed) } else { Own::Yes };
@@ -247,7 +247,7 @@ impl Bound {
         self.by_session.get(session)
     }
 
-    /// Binds a session to its client. A client that opens another session leaves the one before.
+    /// Binds a session to its client, replacing the client's previous session.
     pub fn bind(&mut self, client: Client, held: Held) {
         if self.by_client.get(&client).is_some_and(|known| known.session == held.session) {
             return;

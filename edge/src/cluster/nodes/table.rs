@@ -25,7 +25,7 @@ const NAMELESS: &str = "reports no valid identity";
 pub struct NodeAddress {
     pub id: NodeId,
     pub api: Url,
-    /// Where its media ports are; `None` for one it does not have.
+    /// The node's media addresses; `None` for an absent port.
     pub at: NodeAddresses,
     /// Its instance, once known.
     pub service: Option<ServiceId>,
@@ -67,7 +67,7 @@ struct Fixed {
     id: Option<NodeId>,
 }
 
-/// All nodes by id, and their ring. One that is down stays on the ring, so that no other node's streams change their order because of it.
+/// All nodes by id, and their ring. Down nodes stay on the ring, so that other streams keep their candidate order.
 #[derive(Debug, Clone)]
 pub struct NodeTable {
     fixed: Vec<Fixed>,

@@ -201,7 +201,7 @@ impl Feed {
             Event::SecretsChanged | Event::MembersChanged { .. } | Event::NodeUp { .. } | Event::NodeDown { .. } => {
                 self.is_stale = true;
             }
-            // An HLS session may be taken up again by another edge, under its own id.
+            // Another edge may resume an HLS session with the same session id.
             Event::SessionOpened { session, .. } if session.protocol == Protocol::Hls => {
                 self.replica.learn_opened(&session.id);
             }

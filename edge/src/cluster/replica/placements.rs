@@ -145,7 +145,7 @@ struct Home {
     noted: u64,
 }
 
-/// Last homes of ended streams.
+/// The last node of each ended stream.
 #[derive(Debug, Default)]
 struct Homes {
     by_stream: HashMap<StreamId, Home>,
