@@ -10,7 +10,7 @@ export const sessionsOn = (node: string) =>
     refetchInterval: LATER_MS,
   });
 
-/** Of every stream, the latest first. */
+/** Broadcasts of all streams, newest first. */
 export const allBroadcasts = paged(["broadcasts"], (cursor, signal) =>
   call("GET /v1/broadcasts", { query: { limit: 20, cursor }, signal }),
 );

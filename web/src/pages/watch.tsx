@@ -195,5 +195,5 @@ function About({ stream, live }: { stream: Stream | undefined; live: boolean }):
 
 const watchLink = (id: string): string => `${location.origin}/watch/${id}${behind()}`;
 
-/** A private stream's own address is of no use to others. */
+/** Others cannot open a private stream by its plain URL. */
 const needsLink = (stream: Stream | undefined): stream is Stream => stream?.visibility === "private" && behind() === "";

@@ -1,4 +1,4 @@
-/** The smaller build of hls.js has the types of the whole one. */
+/** The light build of hls.js has the same types as the full build. */
 declare module "hls.js/light" {
   import Hls from "hls.js";
 

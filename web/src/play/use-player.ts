@@ -35,7 +35,7 @@ export type Source = Way | "recording";
 export interface Playing {
   state: PlayerState;
   rates: Rates | undefined;
-  /** How it is played, or tried, now. */
+  /** The protocol that is playing or being tried. */
   way: Source;
   /** The element has media to show. */
   flowing: boolean;
@@ -78,7 +78,7 @@ export interface Seeking {
 
 const CAPTIONS_KEY = "keystone.captions";
 
-/** A stream that was live may be on its way to another media node, or its streamer to another network, for this long, ms. */
+/** Grace period in ms for a live stream to fail over to another media node, or for its publisher to change networks. */
 const COMES_BACK_MS = 8_000;
 /** Playback starts without the stream's status after this time: it must not depend on control-api. */
 const STATUS_TIMEOUT_MS = 1_000;
@@ -95,9 +95,9 @@ export interface Wanted {
   /** The installation's origin, if it is not the page's. */
   server?: string | undefined;
   choice: Choice;
-  /** Not before it is known who asks. */
+  /** Playback waits until the viewer's identity is known. */
   ready: boolean;
-  /** Changes when the viewer asks again. */
+  /** Changes when the viewer retries. */
   turn: unknown;
   token: (way: Way) => Promise<string | undefined>;
   /** `undefined` while it loads, and if it cannot be read. */

@@ -14,7 +14,7 @@ export function Dialog({
 }: {
   title: string;
   onClose: () => void;
-  /** Asked when Escape is pressed. */
+  /** Returns whether Escape may close the dialog. */
   mayClose?: () => boolean;
   children: ComponentChildren;
 }): JSX.Element {

@@ -55,7 +55,7 @@ export function Note({
  */
 export function words(problem: unknown): string {
   if (problem instanceof Problem) {
-    // A proxy's own error page has no code of ours.
+    // A proxy's error page has no Keystone error code.
     const translated = problem.code.startsWith("http-") ? common.unavailable : knownProblems()[problem.code];
     if (translated) return translated;
   }

@@ -10,7 +10,7 @@ const TONES = { offline: "info", pending: "info", good: "good", warning: "warn",
 
 interface Props {
   stream: Stream;
-  /** The streamer wants to go live from this window all the same. */
+  /** The streamer chose to go live from this window anyway. */
   onHere: () => void;
 }
 

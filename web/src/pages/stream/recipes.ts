@@ -2,7 +2,7 @@
 import type { Ingest } from "../../api/schema";
 import { studio } from "../../text/studio";
 
-/** One field of a program, or a whole command. */
+/** An encoder setting, or a complete command. */
 export interface Field {
   label: string;
   value: string;
