@@ -22,7 +22,7 @@ use tokio::{
 const BODY_BYTES_MAX: usize = 128 * 1024;
 /// Maximum number of concurrent connections per listener.
 const CONNECTIONS_MAX: usize = 512;
-/// A client that does not finish its header within this is cut off.
+/// The timeout for reading a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Closes the connection without a response.

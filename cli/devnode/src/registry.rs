@@ -95,7 +95,7 @@ pub(crate) struct Client {
     /// Tells the task that holds the connection to end it.
     pub(crate) cancel: CancellationToken,
     pub(crate) since: Duration,
-    /// Refused by the hook: holds its name without ever carrying media, until this time.
+    /// A publisher that the hook rejected reserves its stream name until this time, without sending media.
     pub(crate) zombie_until: Option<Duration>,
     samples: VecDeque<(u64, u64)>,
 }

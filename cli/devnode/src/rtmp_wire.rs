@@ -17,9 +17,9 @@ use tokio::{
     time::timeout,
 };
 
-/// The whole handshake must be over within this.
+/// The timeout for the whole handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A client that does not read is cut off after this.
+/// The write timeout, which disconnects a client that stops reading.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes read at once.
 const READ_BYTES: usize = 16 * 1024;

@@ -1,7 +1,7 @@
 //! The commands that manage a running cluster.
 //!
-//! They speak to control-api as any administrator may, through [`client::ApiClient`]. Answers are read by name and what is absent shows as `-`: the
-//! tool is also used against a cluster that is older or newer than itself.
+//! They call control-api as an administrator, through [`client::ApiClient`]. Response fields are read by name, and missing ones show as `-`,
+//! because the cluster may be older or newer than this tool.
 
 mod access;
 mod address;

@@ -87,10 +87,10 @@ impl Default for Spec {
 /// Why a child failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ChildError {
-    /// It could not be run at all.
+    /// The process could not be spawned.
     #[error("{name}: cannot run {}: {source}", program.display())]
     Spawn { name: String, program: PathBuf, source: std::io::Error },
-    /// It ended before it was ready, or a one-off command failed.
+    /// The process exited before it was ready, or a one-off command failed.
     #[error("{name} ended with {status}; {log}")]
     Ended {
         name: String,

@@ -86,7 +86,7 @@ impl Cluster {
         admin_of(&self.plan)
     }
 
-    /// The children: to kill one, start it again, or list them.
+    /// The supervisor, which kills, restarts and lists child processes.
     pub fn children(&mut self) -> &mut Supervisor {
         &mut self.supervisor
     }

@@ -1,4 +1,4 @@
-//! What our command line programs take from the environment. The only reader of it in this crate.
+//! Environment settings of the command-line programs. Nothing else in this crate reads the environment.
 
 use crate::child::Env;
 use clap::ValueEnum;

@@ -36,9 +36,9 @@ pub enum Scope {
 /// Where the ports begin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PortBase {
-    /// The defaults plus this much.
+    /// The default ports plus this offset.
     Shift(u16),
-    /// The first shift whose ports are all free.
+    /// The first offset whose ports are all free.
     Free,
     /// The defaults, even if they are in use: the plan describes a cluster that something else has started.
     AsIs,
@@ -93,7 +93,7 @@ impl Options {
         }
     }
 
-    /// Where browsers and tools reach everything, and what URLs of media begin with however the page was opened.
+    /// The origin for browsers and tools. Media URLs use it regardless of how the page was opened.
     pub fn origin(&self, ports: Ports) -> String {
         match &self.public {
             Some(public) => public.origin(),
@@ -107,7 +107,7 @@ impl Options {
     }
 }
 
-/// Why a cluster cannot be started or did not come up. Each text says what to do.
+/// A cluster startup error. Each message suggests a fix.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
     #[error(transparent)]
@@ -126,7 +126,7 @@ pub enum ClusterError {
     /// `--host` is an address that cannot be a base of URLs.
     #[error("--host {0} is not usable: specify an address of this machine, not 0.0.0.0")]
     Host(IpAddr),
-    /// Media nodes run and control-api does not count them as up.
+    /// Media nodes are running, but control-api does not report them as up.
     #[error("media nodes did not report to control-api within {within:?} ({states}); see {}", logs.display())]
     NodesSilent {
         within: std::time::Duration,
@@ -150,7 +150,7 @@ impl ClusterError {
 pub struct Plan {
     pub options: Options,
     pub ports: Ports,
-    /// Keeps other clusters off them; `None` with [`PortBase::AsIs`].
+    /// Reserves the ports against other clusters; `None` with [`PortBase::AsIs`].
     pub reservation: Option<Reservation>,
     /// Locked for the lifetime of the plan.
     pub data: DataDir,

@@ -1,6 +1,6 @@
 //! Every port of a cluster on one machine, and the arithmetic behind them.
 //!
-//! A cluster's ports are the defaults below plus one shift (`--port-base`), so several clusters can run side by side.
+//! A cluster's ports are the defaults below plus an offset (`--port-base`), so several clusters can run side by side.
 
 use std::{
     io::ErrorKind,
@@ -18,7 +18,7 @@ pub const CONTROLS_MAX: u16 = 8;
 pub const EDGES_MAX: u16 = 8;
 /// Maximum number of media nodes, so that WebRTC ports do not collide with HTTP ports (18000 + 80 = 18080).
 pub const NODES_MAX: u16 = 64;
-/// Largest shift: Redis, the highest default, still fits below 65,536.
+/// The largest offset that keeps Redis, the highest default port, below 65,536.
 pub const SHIFT_MAX: u16 = u16::MAX - REDIS;
 
 const POSTGRES: u16 = 54320;
@@ -26,7 +26,7 @@ const POSTGRES: u16 = 54320;
 const POSTGRES_SPARE: u16 = 61320;
 const REDIS: u16 = 63790;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Between the HTTP ports of two controls, and of two edges.
+/// The spacing between the HTTP ports of control-apis, and of edges.
 const SERVICE_STEP: u16 = 100;
 
 /// The number of processes of each kind.
@@ -46,13 +46,13 @@ impl Default for Shape {
     }
 }
 
-/// What is wrong with the ports asked for.
+/// A port allocation error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PortError {
     /// A count is outside its range.
     #[error("--{flag} {got} is out of range: expected 1 to {limit}")]
     Count { flag: &'static str, got: u16, limit: u16 },
-    /// The shift is too large.
+    /// The offset is too large.
     #[error("--port-base {0} is out of range: expected 0 to {SHIFT_MAX}")]
     Shift(u16),
     #[error(
@@ -62,16 +62,16 @@ pub enum PortError {
         /// The port and its transport.
         port: u16,
         what: String,
-        /// A shift that is free right now.
+        /// An offset that is currently free.
         other: u16,
     },
-    /// Another cluster has the shift and may not have bound all of its ports yet.
+    /// Another cluster has reserved the offset, and may not have bound all of its ports yet.
     #[error(
         "another cluster uses ports of --port-base {shift}: stop it, or choose another offset, for example --port-base {other}"
     )]
     Reserved {
         shift: u16,
-        /// A shift that is free right now.
+        /// An offset that is currently free.
         other: u16,
     },
     /// Every shift that was tried has a port in use.
@@ -291,7 +291,7 @@ pub fn first_taken(ports: &[Port]) -> Option<&Port> {
     ports.iter().find(|port| !port.is_free())
 }
 
-/// The lowest shift, in steps of `step`, that no other cluster has and whose ports are all free now.
+/// The lowest unreserved offset, in steps of `step`, whose ports are all free.
 pub fn free_shift(step: u16, ports_of: impl Fn(Ports) -> Vec<Port>) -> Result<(Ports, Reservation), PortError> {
     (1..=SHIFT_MAX / step.max(1))
         .map(|n| Ports { shift: n * step, postgres: POSTGRES })

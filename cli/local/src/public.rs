@@ -1,4 +1,4 @@
-//! What `keystone up --public` takes from its environment: how other machines reach the cluster, and which stores are elsewhere.
+//! Environment settings of `keystone up --public`: public addresses and external stores.
 
 use crate::config::Config;
 use std::{collections::BTreeMap, path::PathBuf};

@@ -18,7 +18,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 /// A readiness condition.
 #[derive(Clone)]
 pub enum Ready {
-    /// It runs: enough for a command that ends by itself.
+    /// The process has started, which is enough for a one-off command.
     Running,
     /// A session can be opened.
     Postgres { url: String },

@@ -47,10 +47,10 @@ impl Supervisor {
 
     /// Starts one group of children together and returns when all are ready.
     ///
-    /// Call it from a task or thread that lives as long as the children: the kernel ends a child with the thread that started it.
+    /// Call it from a task or thread that outlives the children: the kernel terminates a child when the thread that spawned it exits.
     ///
     /// # Errors
-    /// The first child that could not be run, ended, or was not ready in its time. The others of the group are running and are ended by
+    /// The first child that failed to spawn, exited, or timed out. The rest of the group keeps running until
     /// [`Supervisor::stop`].
     pub async fn start(&mut self, specs: Vec<Spec>) -> Result<(), ChildError> {
         let mut group = Vec::with_capacity(specs.len());
@@ -190,7 +190,7 @@ fn was_killed(status: ExitStatus) -> bool {
 }
 
 async fn end(child: &mut Running, order: Order) -> ExitStatus {
-    // A full queue holds an order already; a closed one means the child is gone.
+    // A full queue already has a command; a closed one means that the child has exited.
     child.orders.try_send(order).ok();
     ended(&mut child.gone).await
 }
@@ -239,7 +239,7 @@ async fn look_until(ready: &Ready, within: Duration) -> Result<(), String> {
     }
 }
 
-/// Runs a command that ends by itself, such as `initdb`, giving it `input`; its output goes to the spec's log.
+/// Runs a one-off command, such as `initdb`, with `input` on stdin. Its output goes to the spec's log.
 ///
 /// # Errors
 /// [`ChildError::Ended`] when it fails, [`ChildError::NotReady`] when it takes longer than `ready_within` (it is then killed).

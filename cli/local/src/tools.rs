@@ -1,4 +1,4 @@
-//! Finds the programs that a cluster is made of, and says which package is missing.
+//! Locates the cluster's executables, and reports missing packages.
 
 use crate::config::{Config, Media, is_executable};
 use std::path::{Path, PathBuf};

@@ -149,7 +149,7 @@ pub fn cancel_on_signal() -> std::io::Result<CancellationToken> {
             _ = hangup.recv() => {}
         }
         fire.cancel();
-        // The handlers stay, so that a second Ctrl-C does not end us before the children.
+        // The handlers stay installed, so that a second Ctrl-C cannot terminate this process before its children.
         std::future::pending::<()>().await;
     });
     Ok(cancel)

@@ -71,7 +71,7 @@ pub struct SessionHandle {
     task: tokio::task::JoinHandle<Option<String>>,
 }
 
-// Without the session URL, which is the right to end the session.
+// Omits the session URL, which authorises ending the session.
 proto::debug_fields!(SessionHandle { stats });
 
 /// Publishes: POSTs the offer and sends as soon as ICE and DTLS are up.
@@ -259,7 +259,7 @@ impl SessionHandle {
         udp_candidates(&self.answer.sdp)
     }
 
-    /// What this client's ICE checks have as USERNAME.
+    /// The USERNAME of this client's ICE checks.
     pub fn ice_username(&self) -> &str {
         &self.ice_username
     }
@@ -284,7 +284,7 @@ impl SessionHandle {
         self.until(limit, |stats| stats.state == State::Connected).await
     }
 
-    /// Waits until the session ended by itself and says why, where that is known.
+    /// Waits for the session to end, and returns the reason if known.
     pub async fn ended(&mut self) -> Option<String> {
         (&mut self.task).await.ok().flatten()
     }

@@ -66,7 +66,7 @@ fn slice_fits(payload: &[u8], first: bool) -> bool {
 }
 
 /// Bits of the first bytes of a slice header; emulation prevention cannot occur in the two fields read here
-/// unless `first_mb` has 22 bits or more, which no picture of ours has.
+/// unless `first_mb` has 22 bits or more, which our frames never do.
 struct Bits<'a> {
     data: &'a [u8],
     at: usize,
@@ -97,9 +97,9 @@ impl Bits<'_> {
     }
 }
 
-/// Cuts a byte stream in which every picture begins with an access unit delimiter.
+/// Splits a byte stream into access units. Each must begin with an access unit delimiter.
 ///
-/// A picture is complete when the next delimiter is seen, so the output is one frame late.
+/// An access unit is complete at the next delimiter, which adds one frame of latency.
 #[derive(Debug, Default)]
 pub(crate) struct AccessUnits {
     buffer: BytesMut,
@@ -112,7 +112,7 @@ impl AccessUnits {
         self.buffer.extend_from_slice(data);
     }
 
-    /// The next whole picture, delimiter included.
+    /// The next complete access unit, including its delimiter.
     ///
     /// # Errors
     /// If there is no delimiter within [`ACCESS_UNIT_BYTES_MAX`].

@@ -13,7 +13,7 @@ const PAGE_HEADER_BYTES: usize = 27;
 const PACKET_BYTES_MAX: usize = 64 * 1024;
 const NOT_A_PAGE: &str = "not an Ogg page";
 
-/// Takes bytes as they come, gives packets: header packets (`OpusHead`, `OpusTags`) are left to the caller.
+/// An incremental Ogg demuxer. The caller handles header packets (`OpusHead`, `OpusTags`).
 #[derive(Debug, Default)]
 pub(crate) struct OggPackets {
     buffer: BytesMut,
@@ -37,7 +37,7 @@ impl OggPackets {
         Ok(self.ready.pop_front())
     }
 
-    /// Takes one page from the buffer; false when it is not whole yet.
+    /// Consumes one page from the buffer; false if it is incomplete.
     fn page(&mut self) -> Result<bool, &'static str> {
         let Some(header) = self.buffer.get(..PAGE_HEADER_BYTES) else { return Ok(false) };
         if !header.starts_with(b"OggS\0") {
@@ -57,7 +57,7 @@ impl OggPackets {
             if self.partial.len() > PACKET_BYTES_MAX {
                 return Err("an endless Ogg packet");
             }
-            // A segment of 255 bytes says that the packet goes on.
+            // A 255-byte segment means that the packet continues.
             if length < u8::MAX {
                 self.ready.push_back(self.partial.split().freeze());
             }

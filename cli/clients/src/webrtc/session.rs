@@ -1,4 +1,4 @@
-//! One str0m session around one UDP socket: the loop of a client.
+//! A client's event loop: one str0m session on one UDP socket.
 //!
 //! str0m wants each mutation followed by a full drain, so the loop is: drain, wait for one thing, do it.
 
@@ -48,7 +48,7 @@ pub(crate) struct Session {
     started: Instant,
 }
 
-/// The two tracks of the offer, and what is remembered about them.
+/// The state of the offer's two tracks.
 #[derive(Debug)]
 pub(crate) struct Media {
     pub(crate) audio: Mid,
@@ -165,7 +165,7 @@ impl Session {
         if is_playing && deadline > now { deadline.max(now + VIEWER_TIMER_INTERVAL) } else { deadline }
     }
 
-    /// Waits for something to do; counting is done here.
+    /// Waits for the next event, and updates the counters.
     async fn wait(&mut self, deadline: Instant, buffer: &mut [u8], cancel: &CancellationToken) -> Wake {
         let (mut stopped, mut timer) = (pin!(cancel.cancelled()), pin!(tokio::time::sleep_until(deadline.into())));
         loop {

@@ -40,11 +40,11 @@ pub enum MediaError {
     /// `ffmpeg` is missing or failed.
     #[error("{0}")]
     Source(String),
-    /// A condition did not come true in time.
+    /// Timed out waiting for a condition.
     #[error("not within {limit:?}: {stats:?}")]
     Timeout {
         limit: Duration,
-        /// The counters at the end of it.
+        /// The counters at the timeout.
         stats: super::Stats,
     },
     /// The session ended before a condition came true.
@@ -132,7 +132,7 @@ impl Endpoint {
     }
 }
 
-/// Reads a refusal: problem+json where there is one.
+/// Parses an error response, as problem+json if possible.
 async fn refusal(response: reqwest::Response) -> MediaError {
     let status = response.status().as_u16();
     let retry_after = response.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());

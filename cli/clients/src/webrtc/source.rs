@@ -14,7 +14,7 @@ use tokio::{
     time::Instant,
 };
 
-/// Frames in flight between the pipes and the session: 1 s of video and audio. A slow session holds the pipes up.
+/// Frames queued between the pipes and the session: 1 s of video and audio. A slow session applies backpressure.
 const QUEUE_FRAMES: usize = 80;
 /// Bytes read from a pipe at once.
 const READ_BYTES: usize = 16 * 1024;
@@ -42,7 +42,7 @@ impl Default for Source {
     }
 }
 
-/// The test picture: colour bars that move, with the time and a label burnt in where the machine has fonts.
+/// The test pattern: moving colour bars, with the time and a label burnt in if fonts are installed.
 #[derive(Debug, Clone)]
 pub struct TestPicture {
     pub width: u32,
@@ -53,7 +53,7 @@ pub struct TestPicture {
     pub video_kbps: u32,
     /// The frequency of the audio tone.
     pub tone_hz: u32,
-    /// Shown in the picture; other than letters, digits, space, `-` and `_` is left out.
+    /// Overlaid on the video. Only letters, digits, space, `-` and `_` are kept.
     pub label: String,
 }
 

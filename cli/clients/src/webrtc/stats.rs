@@ -1,4 +1,4 @@
-//! What a running client has seen so far.
+//! Statistics of a running client.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ pub enum State {
     Connected,
     /// `stop` was called and the session is deleted.
     Stopped,
-    /// The other side closed, ICE consent ran out, or the source ended.
+    /// The peer closed, ICE consent expired, or the source ended.
     Lost,
 }
 
@@ -25,7 +25,7 @@ impl State {
         }
     }
 
-    /// Lower-case word for logs and JSON.
+    /// The lowercase name for logs and JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Connecting => "connecting",

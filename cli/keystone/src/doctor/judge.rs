@@ -1,4 +1,4 @@
-//! The checklist. Pure: facts in, findings out.
+//! The checks, as pure functions from facts to findings.
 
 mod addresses;
 mod edges;
@@ -54,7 +54,7 @@ pub struct Finding {
     pub check: &'static str,
     pub verdict: Verdict,
     pub reason: String,
-    /// What to do; empty when there is nothing.
+    /// The suggested fix, or empty.
     pub remedy: String,
 }
 

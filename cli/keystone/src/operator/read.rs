@@ -19,7 +19,7 @@ fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// The whole number at the first of `pointers` that holds one.
+/// The first integer found at any of `pointers`.
 pub(crate) fn number(value: &Value, pointers: &[&str]) -> Option<u64> {
     pointers.iter().find_map(|pointer| value.pointer(pointer)?.as_u64())
 }

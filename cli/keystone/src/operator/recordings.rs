@@ -23,7 +23,7 @@ use tokio::time::Instant;
 
 /// The maximum number of recordings listed.
 const RECORDINGS_MAX: usize = 10_000;
-/// How long the token of a download can be used to begin it.
+/// The lifetime of a download token. It only has to be valid when the download starts.
 const TOKEN_SECONDS: u64 = 60;
 /// How long a download waits for the last segments of a stopped recording.
 const SAVING_TIMEOUT: Duration = Duration::from_secs(60);

@@ -38,7 +38,7 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// Asks for all parts, one after the other.
+    /// Fetches all sections sequentially.
     pub(crate) async fn fetch(client: &mut ApiClient) -> Self {
         let list = |result: Result<(Vec<Value>, bool), ClientError>| result.map(|(items, _)| items);
         let nodes = list(client.all("/v1/nodes", SESSIONS_MAX).await);
