@@ -34,7 +34,7 @@ use std::io::{Read as _, Write as _};
 /// The maximum length of a password on standard input, in bytes.
 const PASSWORD_BYTES_MAX: u64 = 4096;
 
-/// Keystone's control plane: REST API, hooks of media nodes.
+/// Keystone's control plane: the REST API and the media nodes' hooks.
 #[derive(Debug, Parser)]
 #[command(name = "control-api", version = kit::VERSION)]
 pub struct Args {
@@ -49,19 +49,19 @@ impl Args {
     }
 }
 
-/// What to do. Settings come from the environment (docs/config.md).
+/// Settings come from the environment (docs/config.md).
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Serve (the default).
     Serve,
-    /// Print the description of the API, as `/openapi.json` serves it under `/api`. Needs no settings.
+    /// Print the OpenAPI document of `/api/openapi.json`. Needs no settings.
     Openapi,
-    /// Bring the database up to date and make the cluster's secrets. Safe to run again, and by several at once.
+    /// Migrate the database and generate missing secrets. Safe to repeat, and to run concurrently.
     Migrate,
-    /// Accounts that registering cannot make.
+    /// Manage administrators.
     #[command(subcommand)]
     Admin(AdminCommand),
-    /// The cluster's secrets.
+    /// Manage the cluster's secrets.
     #[command(subcommand)]
     Secrets(SecretsCommand),
 }
@@ -69,13 +69,13 @@ pub enum Command {
 /// `control-api admin ..`
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
-    /// Make an admin. An account that is there becomes one: with the new password, enabled, and signed out everywhere. The password is read
+    /// Create an administrator. An existing account is promoted, enabled, given the new password and signed out. The password is read
     /// from standard input.
     Create {
         /// Login name.
         #[arg(long)]
         email: String,
-        /// Said for clarity: the password is always read from standard input, so that no process list shows it.
+        /// The password is always read from standard input, which keeps it out of process lists.
         #[arg(long)]
         password_stdin: bool,
     },
@@ -84,7 +84,7 @@ pub enum AdminCommand {
 /// `control-api secrets ..`
 #[derive(Debug, Subcommand)]
 pub enum SecretsCommand {
-    /// Replace secrets, with overlap: nobody is signed out and no session ends. Both when neither is named.
+    /// Rotate secrets with an overlap, so that logins and sessions continue. Rotates both by default.
     Rotate {
         /// The cluster secret: tickets, session URLs, edge bearers.
         #[arg(long)]
@@ -92,7 +92,7 @@ pub enum SecretsCommand {
         /// The key that signs publish and play tokens.
         #[arg(long)]
         token_keys: bool,
-        /// Also while an earlier rotation is in its overlap; what was made before that one stops working.
+        /// Rotate during the overlap of an earlier rotation. Credentials from before that rotation stop working.
         #[arg(long)]
         force: bool,
     },
@@ -177,7 +177,7 @@ async fn create_admin(config: &Config, email: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes an existing account an admin's. Also returns the tokens that this revoked.
+/// Promotes an existing account to administrator. Also returns the tokens that this revoked.
 async fn take_over(db: &impl Db, email: &Email, password_hash: &str) -> anyhow::Result<(User, Vec<Token>)> {
     let was_admin = users::by_email(db, email).await?.is_some_and(|(user, _)| user.role == UserRole::Admin);
     let admin = users::promote(db, email, password_hash).await?.context("the account was deleted meanwhile")?;
