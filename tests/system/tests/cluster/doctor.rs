@@ -69,7 +69,14 @@ pub(crate) async fn finds_ten_planted_faults() {
     .await;
     let unsound: Vec<_> = findings.iter().filter(|f| f["verdict"] == "FAIL" || f["verdict"] == "warn").collect();
     // This cluster has built-in nodes, open registration and no quotas.
-    assert!(healthy && unsound.iter().map(|f| &f["check"]).eq(["srs-version", "quotas"]), "{unsound:#?}");
+    let mut expected = vec!["quotas", "srs-version"];
+    let rmem_max: u64 = std::fs::read_to_string("/proc/sys/net/core/rmem_max").unwrap().trim().parse().unwrap();
+    if rmem_max < 4 << 20 {
+        expected.insert(0, "buffers");
+    }
+    let mut warned: Vec<_> = unsound.iter().map(|f| f["check"].as_str().unwrap()).collect();
+    warned.sort_unstable();
+    assert!(healthy && warned == expected, "{unsound:#?}");
     for check in ["hls", "ffmpeg", "encoder", "transcoding"] {
         assert!(findings.iter().any(|f| f["check"] == check && f["verdict"] == "ok"), "{check}: {findings:#?}");
     }
