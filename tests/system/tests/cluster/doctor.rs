@@ -56,7 +56,7 @@ pub(crate) async fn finds_ten_planted_faults() {
     let web = dir.path().join("web");
     std::fs::create_dir_all(&web).unwrap();
     std::fs::write(web.join("index.html"), "page").unwrap();
-    let place = Place::new(&dir, &[]).unwrap();
+    let place = Place::new(&dir, &[("EDGE_SOCKET_BUFFER", "212992")]).unwrap();
     let options = Options { media: Some(Media::Builtin), web_root: web, rate_limits: true, ..place.options() };
     let (mut cluster, data) = (place.start(options).await.unwrap(), place.data);
     let rtmp = format!("rtmp://127.0.0.1:{}", cluster.plan().ports.node_rtmp(0));
@@ -68,15 +68,10 @@ pub(crate) async fn finds_ten_planted_faults() {
     })
     .await;
     let unsound: Vec<_> = findings.iter().filter(|f| f["verdict"] == "FAIL" || f["verdict"] == "warn").collect();
-    // This cluster has built-in nodes, open registration and no quotas.
-    let mut expected = vec!["quotas", "srs-version"];
-    let rmem_max: u64 = std::fs::read_to_string("/proc/sys/net/core/rmem_max").unwrap().trim().parse().unwrap();
-    if rmem_max < 4 << 20 {
-        expected.insert(0, "buffers");
-    }
+    // This cluster has a stock kernel's socket buffers, built-in nodes, open registration and no quotas.
     let mut warned: Vec<_> = unsound.iter().map(|f| f["check"].as_str().unwrap()).collect();
     warned.sort_unstable();
-    assert!(healthy && warned == expected, "{unsound:#?}");
+    assert!(healthy && warned == ["buffers", "quotas", "srs-version"], "{unsound:#?}");
     for check in ["hls", "ffmpeg", "encoder", "transcoding"] {
         assert!(findings.iter().any(|f| f["check"] == check && f["verdict"] == "ok"), "{check}: {findings:#?}");
     }
