@@ -6,7 +6,11 @@ use crate::{
     child::{ChildError, Order, Running, STDOUT, Spec, UnexpectedExit, start, tail},
     ready::Ready,
 };
-use futures_util::future::{join_all, try_join_all};
+use futures_util::{
+    StreamExt as _,
+    future::{join_all, try_join_all},
+    stream::FuturesUnordered,
+};
 use std::{
     process::{ExitStatus, Stdio},
     time::Duration,
@@ -68,9 +72,16 @@ impl Supervisor {
             }
         }
         self.groups.push(group);
-        match (failed, self.groups.last()) {
-            (Some(error), _) => Err(error),
-            (None, group) => try_join_all(group.into_iter().flatten().map(until_ready)).await.map(|_| ()),
+        if let Some(error) = failed {
+            return Err(error);
+        }
+        let group = self.groups.last().into_iter().flatten();
+        // A child can exit after it was ready, while the others wait for it.
+        let mut exits: FuturesUnordered<_> = group.clone().map(exit_error).collect();
+        tokio::select! {
+            biased;
+            ready = try_join_all(group.map(until_ready)) => ready.map(drop),
+            Some(error) = exits.next() => Err(error),
         }
     }
 
@@ -209,15 +220,17 @@ async fn restart(child: &mut Running, report: mpsc::Sender<UnexpectedExit>) -> R
     until_ready(child).await
 }
 
+async fn exit_error(child: &Running) -> ChildError {
+    let status = ended(&mut child.gone.clone()).await;
+    ChildError::Ended { name: child.spec.name.clone(), status, log: tail(&child.spec.log) }
+}
+
 async fn until_ready(child: &Running) -> Result<(), ChildError> {
-    let mut gone = child.gone.clone();
     let spec = &child.spec;
     let looks = look_until(&spec.ready, spec.ready_within);
     tokio::select! {
         biased;
-        status = ended(&mut gone) => {
-            Err(ChildError::Ended { name: spec.name.clone(), status, log: tail(&spec.log) })
-        }
+        error = exit_error(child) => Err(error),
         seen = looks => seen.map_err(|last| ChildError::NotReady {
             name: spec.name.clone(),
             within: spec.ready_within,

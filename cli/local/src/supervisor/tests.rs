@@ -79,6 +79,19 @@ async fn an_early_exit_is_reported_with_its_code_and_log() {
 }
 
 #[tokio::test]
+async fn an_exit_after_readiness_is_reported_while_another_child_starts() {
+    let dir = Dir::new("late-exit");
+    let mut supervisor = Supervisor::default();
+    let specs = vec![
+        dir.child("edge", "exec sleep 100", nobody().await),
+        dir.child("proxy", "sleep 0.5; exit 3", pong().await),
+    ];
+    let error = supervisor.start(specs).await.unwrap_err().to_string();
+    assert!(error.starts_with("proxy ended with exit status: 3"), "{error}");
+    supervisor.stop().await;
+}
+
+#[tokio::test]
 async fn a_child_that_is_never_ready_is_reported_at_its_deadline() {
     let dir = Dir::new("never");
     let mut supervisor = Supervisor::default();
