@@ -314,6 +314,8 @@ class Operations(unittest.TestCase):
         issue(server.home, "root")
         issue(server.home, "intermediate", "root")
         issue(server.home, "server", "intermediate", "subjectAltName=DNS:localhost")
+        leaf = (server.home / "server.pem").read_text().strip()
+        (server.home / "server.pem").write_text(leaf)
         server.shell(*blocks(section("server.md", "Your own certificate")))
         with server.up():
             company = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -324,13 +326,20 @@ class Operations(unittest.TestCase):
                     client.request("GET", "/api/healthz")
                     self.assertEqual(client.getresponse().status, status)
 
+        (server.home / "bom.pem").write_text(leaf, encoding="utf-8-sig")
+        server.shell("cat server.pem intermediate.pem >joined.pem; openssl x509 -in server.pem -outform der >server.der")
+        server.shell("openssl pkey -in server.key -aes128 -passout pass:secret >encrypted.key")
         for change, message in [
             ({"KEYSTONE_DOMAIN": "other.localhost"}, "subject alternative names"),
             ({"KEYSTONE_DOMAIN": ""}, "needs a host name"),
             ({"KEYSTONE_TLS_KEY": ""}, "set both"),
             ({"KEYSTONE_TLS_KEY": "server.key"}, "server.key: .*Permission denied"),
             ({"KEYSTONE_TLS_KEY": "tls.crt"}, "unencrypted key"),
-            ({"KEYSTONE_TLS_CERT": "root.pem"}, "KeyMismatch"),
+            ({"KEYSTONE_TLS_CERT": "root.pem"}, "does not match the first certificate"),
+            ({"KEYSTONE_TLS_CERT": "bom.pem"}, "byte order mark"),
+            ({"KEYSTONE_TLS_CERT": "joined.pem"}, "needs a line break"),
+            ({"KEYSTONE_TLS_CERT": "server.der"}, "convert DER"),
+            ({"KEYSTONE_TLS_KEY": "encrypted.key"}, "is encrypted"),
         ]:
             server.configure(**{"KEYSTONE_DOMAIN": "localhost", "KEYSTONE_TLS_CERT": "tls.crt", "KEYSTONE_TLS_KEY": "tls.key"} | change)
             self.assertRegex(server.as_service("up --public --env-file keystone.env", succeeds=False), message)

@@ -6,6 +6,7 @@ pub mod admin;
 pub mod api;
 pub mod args;
 pub mod caddy;
+pub mod certificate;
 pub mod child;
 pub mod cluster;
 pub mod config;

@@ -1,7 +1,7 @@
 //! Environment settings of `keystone up --public`: public addresses and external stores.
 
-use crate::config::Config;
-use std::{collections::BTreeMap, path::PathBuf};
+use crate::{certificate::Certificate, config::Config};
+use std::collections::BTreeMap;
 
 /// A cluster that serves other machines.
 #[derive(Clone, Default)]
@@ -51,40 +51,5 @@ impl Public {
     /// `scheme://domain:port`, or empty.
     pub fn base(&self, scheme: &str, port: u16) -> String {
         self.domain.as_ref().map(|domain| format!("{scheme}://{domain}:{port}")).unwrap_or_default()
-    }
-}
-
-/// The operator's own PEM files. The paths are absolute, because Caddy runs in another directory.
-#[derive(Debug, Clone)]
-pub struct Certificate {
-    pub chain: PathBuf,
-    pub key: PathBuf,
-}
-
-impl Certificate {
-    /// Expiry is left to `keystone doctor`: it must not keep a server from recording after a reboot.
-    fn of(config: &Config) -> Result<Option<Self>, String> {
-        let (chain, key) = match (&config.tls_cert, &config.tls_key) {
-            (None, None) => return Ok(None),
-            (Some(chain), Some(key)) => (chain, key),
-            (Some(_), None) | (None, Some(_)) => {
-                return Err("set both KEYSTONE_TLS_CERT and KEYSTONE_TLS_KEY".to_owned());
-            }
-        };
-        let url = config.domain.as_ref().and_then(|domain| reqwest::Url::parse(&format!("https://{domain}")).ok());
-        let host = url.as_ref().and_then(reqwest::Url::host_str);
-        let host = host.ok_or("KEYSTONE_TLS_CERT needs a host name in KEYSTONE_DOMAIN")?;
-        kit::tls::server_config(chain, key).map_err(|cause| {
-            format!(
-                "{cause}. KEYSTONE_TLS_CERT and KEYSTONE_TLS_KEY must be readable PEM files: the server's certificate \
-                 followed by its intermediates, and its unencrypted key"
-            )
-        })?;
-        // Caddy would request a public certificate for a name that this one lacks.
-        kit::tls::check_name(chain, host.trim_matches(['[', ']']))
-            .map_err(|cause| format!("{cause}. KEYSTONE_DOMAIN must be among its subject alternative names"))?;
-        let absolute =
-            |path: &PathBuf| std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()));
-        Ok(Some(Self { chain: absolute(chain)?, key: absolute(key)? }))
     }
 }

@@ -97,6 +97,11 @@ fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>),
         settings::configure(config, (&origin, vars), target).map_err(|error| vec![format!("{origin}: {error}")])?;
     unknown.iter().chain(&notices).for_each(|notice| say::note(notice));
     let public = args.public.then(|| Public::of(&config)).transpose().map_err(|mistake| vec![mistake])?;
+    if let Some(warning) =
+        public.as_ref().and_then(|public| public.certificate.as_ref()?.warning(std::time::SystemTime::now()))
+    {
+        say::note(&warning);
+    }
     Ok((config, public))
 }
 
