@@ -15,6 +15,7 @@ pub const MIGRATION: i32 = 62;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Warn this many days before a certificate expires.
 const CERTIFICATE_DAYS: i64 = 14;
+const RENEW: &str = "renew your own certificate and restart, or check why automatic renewal fails";
 /// A larger clock offset breaks token expiry and the measurement of gossip lag.
 const CLOCK_FAIL_MS: i64 = 10_000;
 const CLOCK_WARN_MS: i64 = 1_000;
@@ -199,23 +200,28 @@ fn tls(facts: &Facts) -> Vec<Finding> {
         return vec![skipped("tls", "no HTTPS address to check")];
     }
     let judge = |(url, answer): &(String, ProbeResult<super::facts::Certificate>)| match answer {
-        Err(why) => {
-            fail("tls", format!("{url}: {why}"), "set KEYSTONE_DOMAIN, or install a trusted certificate on the Ingress")
-        }
+        Err(why) => fail("tls", format!("{url}: {why}"), tls_remedy(why)),
         Ok(certificate) => {
             let days = certificate.not_after.saturating_sub(facts.now) / 86_400;
             if days < CERTIFICATE_DAYS {
-                warn(
-                    "tls",
-                    format!("{url}: the certificate expires in {days} days"),
-                    "check why automatic renewal fails",
-                )
+                warn("tls", format!("{url}: the certificate expires in {days} days"), RENEW)
             } else {
                 ok("tls", format!("{url}: certificate is valid for {days} more days"))
             }
         }
     };
     facts.tls.iter().map(judge).collect()
+}
+
+/// `error` is the text of the probe's root cause.
+fn tls_remedy(error: &str) -> &'static str {
+    if error.to_lowercase().contains("expired") {
+        RENEW
+    } else if error.contains("UnknownIssuer") {
+        "append the intermediate certificates to the server's, and add a private CA to this machine's trust store"
+    } else {
+        "serve HTTPS with a certificate for this name: set KEYSTONE_DOMAIN, or on Kubernetes, configure the Ingress"
+    }
 }
 
 fn clocks(facts: &Facts) -> Vec<Finding> {

@@ -122,6 +122,11 @@ fn paths(facts: &Facts) -> Vec<Finding> {
     if facts.paths.is_empty() {
         return vec![skipped("paths", "public URL unknown: set EDGE_BASE_URL, or run `keystone login URL`")];
     }
+    let is_tls_error =
+        |error: &String| error.contains("certificate") && facts.tls.iter().any(|(_, result)| result.is_err());
+    if facts.paths.iter().all(|path| path.got.as_ref().is_err_and(is_tls_error)) {
+        return vec![skipped("paths", "needs a valid certificate")];
+    }
     let wrong: Vec<Finding> = facts
         .paths
         .iter()

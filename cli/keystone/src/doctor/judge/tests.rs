@@ -171,6 +171,24 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
 }
 
 #[test]
+fn a_bad_certificate_is_one_failure_with_its_own_remedy() {
+    use tokio_rustls::rustls::{CertificateError, Error};
+    for (error, remedy) in [
+        (CertificateError::Expired, "renew"),
+        (CertificateError::UnknownIssuer, "intermediate"),
+        (CertificateError::NotValidForName, "for this name"),
+    ] {
+        let (mut facts, error) = (well(), Error::from(error).to_string());
+        for path in &mut facts.paths {
+            path.got = Err(error.clone());
+        }
+        facts.tls[0].1 = Err(error);
+        let failures: Vec<_> = judge(&facts).into_iter().filter(|finding| finding.verdict == Verdict::Fail).collect();
+        assert!(matches!(&failures[..], [only] if only.remedy.contains(remedy)), "{failures:?}");
+    }
+}
+
+#[test]
 fn edge_and_node_findings_name_their_cause() {
     let cases: [(&str, Verdict, &str, Damage); 20] = [
         ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
