@@ -110,6 +110,9 @@ pub struct StreamSettings {
     /// Its planned length.
     #[arg(long, value_name = "MINUTES")]
     pub duration_minutes: Option<u32>,
+    /// Record its broadcasts.
+    #[arg(long, value_name = "BOOL")]
+    pub record: Option<bool>,
     /// Keep new recordings as drafts until they are published.
     #[arg(long, value_name = "BOOL")]
     pub review_recordings: Option<bool>,

@@ -61,6 +61,7 @@ fn changes(settings: StreamSettings) -> Value {
         ("summary", settings.summary.map(Value::from)),
         ("starts_at", settings.starts_at.map(Value::from)),
         ("duration_minutes", settings.duration_minutes.map(Value::from)),
+        ("record", settings.record.map(Value::from)),
         ("review_recordings", settings.review_recordings.map(Value::from)),
     ];
     fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
