@@ -38,6 +38,7 @@ install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd
     deploy/systemd/haproxy.cfg deploy/turnserver.conf deploy/systemd/keystone.service
 install -D -m 644 -t "$doc/examples/prometheus" deploy/prometheus/rules.yml deploy/prometheus/prometheus.yml
 install -D -m 644 -t "$doc/examples/grafana" deploy/grafana/*.json
+install -D -m 644 -t "$doc/examples/private-stream" examples/private-stream/*
 deploy/systemd/caddyfile.sh >"$doc/examples/Caddyfile"
 deploy/systemd/caddyfile.sh hooks >"$doc/examples/Caddyfile.hooks"
 chmod 644 "$doc"/examples/Caddyfile*
