@@ -45,9 +45,10 @@ use crate::{
 };
 use liveness::Prober;
 use media::{Budget, MediaTime};
+use parking_lot::Mutex;
 use proto::session::Protocol;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::Instant};
 
 /// Limits the load on the remaining nodes and on control-api when a node with many streams fails.
 const CONCURRENT_FAILOVERS_MAX: usize = 32;
@@ -118,6 +119,8 @@ pub(crate) struct Upstream {
     pub(crate) budget: Budget,
     pub(crate) slates: Arc<Slates>,
     pub(crate) demands: demand::Demands,
+    /// When a viewer last came here from an edge that had fallen silent.
+    pub(crate) last_rescue: Mutex<Option<Instant>>,
     failovers: Semaphore,
 }
 
@@ -139,6 +142,7 @@ impl Upstream {
             transcoder,
             budget,
             demands: demand::Demands::default(),
+            last_rescue: Mutex::default(),
             failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),
         }
     }

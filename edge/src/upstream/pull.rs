@@ -5,6 +5,7 @@ use super::{
     failover::{self, Event, Link},
 };
 use crate::{
+    cluster::srs::SrsError,
     stream::{State, Stream},
     subscription::Subscription,
 };
@@ -16,6 +17,11 @@ use tokio_util::sync::CancellationToken;
 
 /// A stream whose node has failed for all edges has moved by then, which spares its viewers a second splice.
 const FALLBACK_DELAY: Duration = Duration::from_millis(500);
+/// A node's proxy sends hooks to a frozen edge for up to this long, and the node then waits 6 s for each.
+const HOOK_EJECTION_TIME: Duration = Duration::from_secs(1);
+/// A first pull that starts in that time is repeated after this timeout.
+const RESCUE_TIMEOUT: Duration = Duration::from_millis(600);
+const RESCUE_RETRIES_MAX: usize = 2;
 
 pub(crate) struct Pull<'a, T> {
     upstream: &'a Upstream,
@@ -26,6 +32,7 @@ pub(crate) struct Pull<'a, T> {
     refused_by: Option<Instance>,
     /// The connection has closed while another was being made.
     is_lost: bool,
+    has_connected: bool,
     /// The publisher when the connection was made, if that is to another edge.
     subscribed_for: Option<SessionId>,
     stop: CancellationToken,
@@ -50,6 +57,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
             transport,
             refused_by: None,
             is_lost: false,
+            has_connected: false,
             subscribed_for: None,
             stop,
         };
@@ -71,10 +79,23 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         }
     }
 
+    async fn connect_to_node(&mut self, at: &Placement, instance: &Instance) -> Result<(), SrsError> {
+        let mut retries = if self.has_connected { 0 } else { RESCUE_RETRIES_MAX };
+        loop {
+            let may_hang = self.upstream.last_rescue.lock().is_some_and(|at| at.elapsed() < HOOK_EJECTION_TIME);
+            let limit = if may_hang && retries > 0 { RESCUE_TIMEOUT } else { Duration::MAX };
+            let target = Target::for_pull(&self.upstream.cluster, &at.stream, instance, T::PROTOCOL)?;
+            if let Ok(result) = timeout(limit, self.transport.connect(target)).await {
+                return result;
+            }
+            retries = retries.saturating_sub(1);
+            tracing::info!(stream.id = %at.stream, "repeating a pull whose hook may have reached a frozen edge");
+        }
+    }
+
     async fn pull_from_node(&mut self, at: &Placement, instance: &Instance) -> bool {
         let (Instance { node, service }, stream, protocol) = (instance, &at.stream, T::PROTOCOL.as_str());
-        let target = Target::for_pull(&self.upstream.cluster, stream, instance, T::PROTOCOL);
-        let result = async { self.transport.connect(target?).await }.await;
+        let result = self.connect_to_node(at, instance).await;
         match result {
             Ok(()) => tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node"),
             Err(error) => {
@@ -174,6 +195,7 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
             _ = state.wait_for(|state| is_replaced(state, at.session) || state.live().is_some_and(|at| instance(at) != *node)) => false,
         };
         self.is_lost &= !connected;
+        self.has_connected |= connected;
         if connected {
             self.subscribed_for = (!matches!(candidate, Candidate::Node(_))).then_some(at.session);
         }

@@ -133,6 +133,9 @@ impl Signaling {
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes()).map_err(unanswerable)?;
         let mut description = gateway.describe(sealed.clone(), &grant.record, offer, (&answer, sources), link);
         (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
+        if grant.request.role == Role::Play && grant.request.replaces.is_some() {
+            *self.webrtc.upstream.last_rescue.lock() = Some(tokio::time::Instant::now());
+        }
         description.audio_track = WhepFeed::resolve(&self.webrtc, &grant.stream, grant.request.audio).await;
         (description.bounds, description.resumes) = (grant.bounds, grant.request.replaces.is_some());
         self.share(handle.session, &description, &secrets).await;

@@ -2,6 +2,7 @@
 
 use super::helpers::{
     Opened, SDP, World, header, refused,
+    rtmp::Manner,
     sdp::{fixture, sections, values},
     until,
 };
@@ -166,4 +167,19 @@ async fn the_drain_poll_checks_the_seal_and_does_not_look_the_session_up() {
     assert_eq!(status(Method::GET, &url).await, 404);
     assert_eq!(status(Method::GET, &format!("{url}?check=drain")).await, 204);
     assert_eq!(status(Method::GET, &world.url("/rtc/v1/sessions/forged?check=drain")).await, 404);
+}
+
+#[actix_web::test]
+async fn a_pull_that_hangs_is_repeated_for_a_viewer_from_a_failed_edge() {
+    let (mut world, nodes) = World::with_rtmp(1, &[]).await;
+    let other = world.add_edge().await;
+    let _publisher = world.publish_rtmp_at(other).await;
+    // SRS confirms a player before it calls the hook, and sends nothing until the hook has responded.
+    nodes[0].manner(Manner::Silent);
+    let previous = world.play().await;
+    until("the first edge pulls", || async { nodes[0].players() == 1 }).await;
+    let request = world.request(Method::POST, &world.at(other, "/rtc/v1/whep/cam")).header("Content-Type", SDP);
+    Opened::of(request.header("X-Keystone-Replaces", &previous.url).body(fixture("play.sdp")).send().await.unwrap())
+        .await;
+    until("the other edge has pulled twice", || async { nodes[0].players() >= 3 }).await;
 }
