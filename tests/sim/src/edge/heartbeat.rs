@@ -28,6 +28,12 @@ fn tick(w: &mut World, e: usize, standby: SessionId) -> Option<()> {
     let is_cut_off = active.is_some_and(|(at, _)| !w.linked(Proc::E(e), Proc::E(at)));
     let active = active.filter(|(at, _)| !is_cut_off && w.life(Proc::E(*at)).is_some());
     let heartbeat = active.map(|(_, it)| if it.is_sending() { Heartbeat::Frame(mark) } else { Heartbeat::Reading });
+    // For the checks: a twin can notice a stall before an overloaded edge's model has passed it on to the node.
+    if let Some((node, _, client)) = active.filter(|(_, it)| !it.is_sending()).and_then(|(_, it)| it.push.clone())
+        && let Some(client) = w.nodes[node].clients.get_mut(&client)
+    {
+        client.stalled_at = Some(now);
+    }
 
     let own = w.edges[e].ingests.get_mut(&standby)?;
     own.monitor.take_if(|(watched, _)| *watched != publisher);
