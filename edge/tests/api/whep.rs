@@ -6,7 +6,10 @@ use super::helpers::{
     sdp::{fixture, sections, values},
     until,
 };
-use proto::{session::Role, stream::Visibility};
+use proto::{
+    session::{Protocol, Role},
+    stream::Visibility,
+};
 use reqwest::Method;
 
 #[actix_web::test]
@@ -172,6 +175,7 @@ async fn the_drain_poll_checks_the_seal_and_does_not_look_the_session_up() {
 #[actix_web::test]
 async fn a_pull_that_hangs_is_repeated_for_a_viewer_from_a_failed_edge() {
     let (mut world, nodes) = World::with_rtmp(1, &[]).await;
+    world.truth.announce_protocol(Protocol::Rtmp);
     let other = world.add_edge().await;
     let _publisher = world.publish_rtmp_at(other).await;
     // SRS confirms a player before it calls the hook, and sends nothing until the hook has responded.
