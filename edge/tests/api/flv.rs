@@ -33,10 +33,17 @@ async fn read(response: &mut Response, at_least: usize) -> Vec<u8> {
     got
 }
 
-/// Reads into `file` until that has the last video frame of `sent`.
+/// An HTTP chunk can end inside a tag, which a decoder would report as damage.
+fn ends_with_a_whole_tag(file: &[u8]) -> bool {
+    let mut rest = &file[13..];
+    while Tag::take(&mut rest).is_some() {}
+    rest.is_empty()
+}
+
+/// Reads whole tags into `file` until that has the last video frame of `sent`.
 async fn read_through(response: &mut Response, sent: &[Tag], file: &mut Vec<u8>) {
     let last = &sent.iter().rfind(|tag| tag.tag_type == kind::VIDEO).unwrap().body;
-    while !file.windows(last.len()).any(|bytes| bytes == *last) {
+    while !file.windows(last.len()).any(|bytes| bytes == *last) || !ends_with_a_whole_tag(file) {
         let chunk = tokio::time::timeout(Duration::from_secs(20), response.chunk()).await;
         file.extend_from_slice(&chunk.unwrap().unwrap().unwrap());
     }
