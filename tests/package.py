@@ -53,7 +53,7 @@ def write(file: Path, text: str, mode: int = 0o644) -> None:
 
 def build_current(work: Path) -> Path:
     """Runs deploy/package.sh in a checkout whose programs and web UI are stand-ins."""
-    for name in ("CHANGELOG.md", "LICENSE", "docs"):
+    for name in ("CHANGELOG.md", "LICENSE", "docs", "examples"):
         (work / name).symlink_to(REPOSITORY / name)
     shutil.copytree(REPOSITORY / "deploy", work / "deploy")
     for name in ("web/openapi.json", "web/dist/index.html", "web/dist/assets/current.js"):
