@@ -61,7 +61,12 @@ struct Refresh;
 
 impl Expiry<String, Arc<Listing>> for Refresh {
     fn expire_after_create(&self, _: &String, listing: &Arc<Listing>, _: Instant) -> Option<Duration> {
-        Some(if listing.is_complete() { COMPLETE_INTERVAL } else { GROWING_INTERVAL })
+        Some(match (listing.is_complete(), listing.segments.all().len()) {
+            (true, _) => COMPLETE_INTERVAL,
+            // Another edge may serve the first segment at any moment, and clients do not retry a 404.
+            (false, 0) => Duration::ZERO,
+            (false, _) => GROWING_INTERVAL,
+        })
     }
 }
 

@@ -62,6 +62,20 @@ async fn clips_and_thumbnails_start_at_the_preceding_keyframe() {
 }
 
 #[actix_web::test]
+async fn an_edge_that_just_found_no_segment_serves_the_first_ones() {
+    let (folder, tags) = (Folder::new(), clip(4, ""));
+    let (mut world, nodes) = World::with_store(&folder, &[]).await;
+    world.record_from(&nodes[0], &tags).await;
+    for extension in ["mp4", "m3u8"] {
+        let (other, hidden) = (world.add_edge().await, folder.0.join("hidden"));
+        fs::rename(folder.recording(), &hidden).unwrap();
+        refused(world.get(other, &format!("/live/cam/{ID}.m3u8")).await, 404, "recording-not-found").await;
+        fs::rename(&hidden, folder.recording()).unwrap();
+        assert_eq!(world.get(other, &format!("/live/cam/{ID}.{extension}")).await.status(), 200, "{extension}");
+    }
+}
+
+#[actix_web::test]
 async fn a_growing_recording_has_ranges_only_for_a_fixed_clip() {
     let (folder, tags) = (Folder::new(), clip(8, ""));
     let (world, nodes) = World::with_store(&folder, &[]).await;
