@@ -287,7 +287,9 @@ class Chart(unittest.TestCase):
             ({"media": REQUIRED["media"] | {"nodeAddress": "ExternalIP"}}, "needs edge.serviceAccount"),
             ({"edge": {"serviceAccount": {"annotations": {"a": "b"}}}}, "needs serviceAccount.create"),
             ({"ingres": {}}, "ingres"),
-            ({"settings": {"JWT_SECRET": "x"}}, "JWT_SECRET"),
+            ({"settings": {"JWT_SECRET": "x"}}, "JWT_SECRET would be stored in a ConfigMap"),
+            ({"settings": {"SMTP_URL": "smtp://user:password@mail"}}, "SMTP_URL would be stored in a ConfigMap"),
+            ({"edge": {"maxReplicas": 1}}, "edge.minReplicas is greater"),
             ({"settings": {"EDGE_DRAIN_DEADLINE_SECONDS": "1h"}}, "EDGE_DRAIN_DEADLINE_SECONDS"),
         ]:
             with self.subTest(values):
@@ -295,6 +297,11 @@ class Chart(unittest.TestCase):
                 self.assertNotEqual(result.returncode, 0)
                 self.assertIn(named, result.stderr)
         self.assertEqual(self.generations(), {})
+
+    def test_a_cloud_key_under_settings_gives_a_warning(self):
+        result = self.deploy(REQUIRED | {"settings": {"AZURE_STORAGE_ACCOUNT_KEY": "x", "TOKEN_DAYS": 7}})
+        warned = [line.split()[1] for line in result.stdout.splitlines() if line.startswith("WARNING")]
+        self.assertEqual(warned, ["settings.AZURE_STORAGE_ACCOUNT_KEY"])
 
 
 class Hosting(unittest.TestCase):

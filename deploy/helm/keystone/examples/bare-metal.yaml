@@ -24,5 +24,7 @@ settings:
   AWS_ENDPOINT_URL: https://s3.example.com
 
 edge:
+  # Without this, segments that await upload are lost with their pod. It needs a ReadWriteMany storage class.
+  # spool: { enabled: true, storageClassName: NAME }
   # For four nodes: an upgrade needs one without an edge.
   maxReplicas: 3

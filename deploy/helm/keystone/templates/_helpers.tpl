@@ -9,6 +9,17 @@
 {{/* The entries of the ConfigMap keystone. */}}
 {{- define "keystone.settings" -}}
 {{- $settings := deepCopy .Values.settings }}
+{{- range $name, $value := $settings }}
+{{- $isSecret := regexMatch "(SECRET|SECRET_PREVIOUS|PASSWORD|PASSPHRASE|ACCESS_KEY|^DATABASE_URL.*|^REDIS_URL|^NODES_BOOTSTRAP)$" $name }}
+{{- if or $isSecret (and (eq $name "SMTP_URL") (contains "@" (toString $value))) }}
+{{- fail (printf "settings.%s would be stored in a ConfigMap. Put it into a Secret, and name that under secrets or secretSettings" $name) }}
+{{- end }}
+{{- end }}
+{{- range $name, $workload := pick .Values "control" "edge" }}
+{{- if gt (int $workload.minReplicas) (int $workload.maxReplicas) }}
+{{- fail (printf "%s.minReplicas is greater than %s.maxReplicas" $name $name) }}
+{{- end }}
+{{- end }}
 {{- if not .Values.kustomize }}
 {{- $url := printf "https://%s" (required "set host to the public host name" .Values.host) }}
 {{- $address := required "set media.address to the public IP address of the media load balancers" .Values.media.address }}
