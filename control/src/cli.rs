@@ -126,7 +126,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     let app = App::build(config).await?;
     let shutdown = async {
         if let Err(error) = kit::shutdown::signalled().await {
-            tracing::error!(%error, "signals cannot be received; stopping");
+            tracing::error!(%error, "cannot install signal handlers; stopping");
         }
     };
     Ok(app.run(shutdown).await?)

@@ -166,7 +166,7 @@ impl Admission {
 
     fn limit_locally(&self, name: &'static str, client: IpAddr, error: &KvError) -> Result<(), ApiError> {
         if *error != KvError::Unavailable {
-            tracing::error!(%error, "a rate limit could not be asked of Redis");
+            tracing::error!(%error, "cannot check a rate limit in Redis");
         }
         self.metrics.degraded(Degraded::Limit);
         self.limiter.locally(name, client, kit::clock::since_epoch())
@@ -238,7 +238,7 @@ impl Admission {
         let given = self.kv.one(give_back(&jti, &session)).await;
         if let Err(error) = given {
             self.metrics.degraded(Degraded::GiveBack);
-            tracing::warn!(%error, "a single-use token could not be given back");
+            tracing::warn!(%error, "cannot release a single-use token");
         }
     }
 
@@ -255,7 +255,7 @@ impl Admission {
             }
             Err(error) => {
                 self.metrics.degraded(Degraded::Visibility);
-                tracing::debug!(%error, "visibility is as it was when last asked");
+                tracing::debug!(%error, "using a stream's cached visibility");
                 Ok(None)
             }
         }

@@ -89,7 +89,7 @@ impl App {
     /// Runs inside an actix system; the stream actors' threads belong to it.
     pub async fn build(config: Config) -> anyhow::Result<Self> {
         if config.auth == AuthMode::Open {
-            tracing::warn!("EDGE_AUTH=open: anybody publishes and plays any stream here");
+            tracing::warn!("EDGE_AUTH=open: anyone can publish and play any stream at this edge");
         }
         let (services, background) = Background::wire(Arc::new(config)).await?;
         let Services { config, broker, gateway, .. } = &**services;
@@ -254,7 +254,7 @@ impl Background {
                     let at = config.media.webrtc;
                     format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
                 })?;
-        tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
+        tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "listening for WebRTC");
         watch::round(&keeper, &srs).await;
         let (drain, tasks) = Default::default();
         let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);

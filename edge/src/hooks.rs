@@ -193,7 +193,7 @@ impl Hooks {
         if self.unanswered.swap(unanswered, Ordering::Relaxed) != unanswered {
             if unanswered {
                 let asked: Vec<String> = self.control.origins().iter().map(ToString::to_string).collect();
-                tracing::warn!(?asked, "no control-api answers this edge: heartbeats of media nodes are lost");
+                tracing::warn!(?asked, "no control-api is reachable; dropping the heartbeats of media nodes");
             } else {
                 tracing::info!("heartbeats of media nodes reach control-api again");
             }

@@ -75,7 +75,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     let signalled = shutdown.clone();
     actix_web::rt::spawn(async move {
         if let Err(error) = kit::shutdown::signalled().await {
-            tracing::error!(%error, "signals cannot be received; stopping");
+            tracing::error!(%error, "cannot install signal handlers; stopping");
         }
         signalled.cancel();
     });

@@ -122,7 +122,7 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, broker: Arc<
     let tls = match kit::tls::client_config(None) {
         Ok(tls) => Arc::new(tls),
         Err(error) => {
-            tracing::error!(error, "this edge sends no streams to other platforms");
+            tracing::error!(error, "restreaming is unavailable at this edge");
             return;
         }
     };
@@ -184,7 +184,7 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>,
             let start = |_: &_, work| send_on(shared.clone(), work);
             workers.adopt(work.into_iter().map(|item| (item.id, item)), start);
         }
-        Err(error) => tracing::debug!(%error, "no control-api says where streams are to be sent; going on"),
+        Err(error) => tracing::debug!(%error, "cannot get restream assignments from control-api; continuing"),
     }
     cluster.metrics.outputs.running.set(gauge(workers.len()));
     renewed
@@ -204,7 +204,7 @@ async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
             Err(error) => error,
         };
         shared.cluster.metrics.outputs.failures.inc();
-        tracing::info!(stream.id = %item.stream, output = %item.id, %error, "a stream cannot be sent to another platform: {error}");
+        tracing::info!(stream.id = %item.stream, output = %item.id, %error, "restream failed: {error}");
         shared.report(item.id, OutputState::Failed, 0, Some(error.to_string()));
         // Platforms close idle connections, which must not delay the output when the encoder returns.
         let factor = if shared.awaits_publisher(&item) { 1 } else { 2 };

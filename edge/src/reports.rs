@@ -37,7 +37,7 @@ pub(crate) async fn registration(
 ) {
     let cluster = &transcoder.cluster;
     if let Err(error) = forget_the_dead(&cluster.kv).await {
-        tracing::debug!(%error, "entries of edges that are long gone stay in Redis");
+        tracing::debug!(%error, "cannot remove stale edges from Redis");
     }
     let (mut ticks, mut leaving_reported) = (ticks(SIGN_EVERY), false);
     let mut counted = (Instant::now(), cluster.metrics.answered());
@@ -58,7 +58,7 @@ pub(crate) async fn registration(
         .await;
     }
     if let Err(error) = cluster.kv.one(Cmd::hdel(keys::EDGES, cluster.edge.as_str())).await {
-        tracing::debug!(%error, "this edge's entry stays in Redis until it is stale");
+        tracing::debug!(%error, "cannot deregister this edge from Redis; its entry will expire");
     }
 }
 

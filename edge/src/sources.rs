@@ -106,7 +106,7 @@ impl Sources {
             Ok(work) => workers.adopt(work.into_iter().map(|item| (item.stream.clone(), item)), |_, work| {
                 worker::run(self.clone(), work)
             }),
-            Err(error) => tracing::debug!(%error, "no control-api says which sources to pull; continuing"),
+            Err(error) => tracing::debug!(%error, "cannot get source assignments from control-api; continuing"),
         }
         cluster.metrics.outputs.sources.set(gauge(workers.len()));
     }

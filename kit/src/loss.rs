@@ -90,7 +90,7 @@ impl LossyLinks {
                 .filter(|(_, is_lossy)| *is_lossy)
                 .map(|(target, _)| target.name)
                 .collect();
-            lossy.difference(&before).for_each(|to| tracing::warn!(%to, "the network loses many packets"));
+            lossy.difference(&before).for_each(|to| tracing::warn!(%to, "high packet loss"));
             if lossy != before {
                 self.0.send_replace(lossy);
             }

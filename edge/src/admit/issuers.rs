@@ -177,7 +177,7 @@ impl Issuer {
                     if kv.one(Cmd::set(&kept, &text, Some(KEPT_FOR))).await.is_err() {
                         tracing::debug!(
                             issuer = name,
-                            "Redis is unavailable: the issuer's keys are in this edge alone"
+                            "Redis is unavailable; caching the issuer's keys only in this edge"
                         );
                     }
                     EVERY

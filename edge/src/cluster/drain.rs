@@ -59,7 +59,7 @@ async fn wait_until_drained(cluster: &Cluster, notice: Duration) {
         }
         sleep(EMPTY_POLL_INTERVAL).await;
     };
-    tracing::info!(sessions = cluster.replica.sessions.counts().0, "this edge stops: {reason}");
+    tracing::info!(sessions = cluster.replica.sessions.counts().0, "shutting down: {reason}");
 }
 
 fn has_successor(cluster: &Cluster) -> bool {

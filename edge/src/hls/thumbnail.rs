@@ -88,7 +88,7 @@ impl Hls {
             if error.kind() == io::ErrorKind::NotFound {
                 return ApiError::ThumbnailsOff;
             }
-            tracing::info!(%error, "no picture of a recording: {error}");
+            tracing::info!(%error, "cannot make a recording's thumbnail: {error}");
             ApiError::ThumbnailAbsent
         })
     }

@@ -112,7 +112,7 @@ async fn pump(lease: Lease, mut watched: FlvPlayback, give: mpsc::Sender<Bytes>)
             Ok(Ok(())) => lease.session.traffic.sent(size),
             Ok(Err(_)) => return,
             Err(_) => {
-                tracing::info!(session.id = %lease.session.id(), stream.id = %lease.session.record.stream, "a viewer that reads too slowly is cut");
+                tracing::info!(session.id = %lease.session.id(), stream.id = %lease.session.record.stream, "disconnecting a slow viewer");
                 return;
             }
         }

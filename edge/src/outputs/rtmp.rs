@@ -80,7 +80,7 @@ pub(super) async fn send(
         opened = open(&item.url, &item.stream_key, &shared.outbound) => opened?,
         changed = work.changed() => return Ok(changed.is_ok()),
     };
-    tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
+    tracing::info!(stream.id = %item.stream, output = %item.id, "restream started");
     let mut watched = FlvPlayback::from(shared.watch(item)?);
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));

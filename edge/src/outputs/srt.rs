@@ -32,7 +32,7 @@ pub(super) async fn send(
         error = &mut stalled => return Err(error),
         changed = work.changed() => return Ok(changed.is_ok()),
     };
-    tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
+    tracing::info!(stream.id = %item.stream, output = %item.id, "restream started");
     let mut sender = Sender::new(socket, |len| _ = sent.fetch_add(len, Ordering::Relaxed));
     let changed = tokio::select! {
         Err(_) = sender.remux(&mut watched) => return Err(OutputError::Closed),

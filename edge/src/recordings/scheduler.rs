@@ -118,7 +118,7 @@ impl Scheduler {
     /// Returns whether control-api saved checks.
     async fn sync_briefly(&mut self, intent: Intent) -> bool {
         timeout(SHUTDOWN_TIMEOUT, self.sync(intent)).await.unwrap_or_else(|_| {
-            tracing::debug!("control-api did not take a last report; the leases will expire");
+            tracing::debug!("cannot send the final report to control-api; the leases will expire");
             false
         })
     }
@@ -218,7 +218,7 @@ impl Scheduler {
             Ok(response) => response,
             Err(error) => {
                 // If another edge has taken over meanwhile, both save the same segments.
-                tracing::debug!(%error, "no control-api assigns recordings; continuing");
+                tracing::debug!(%error, "cannot get recording assignments from control-api; continuing");
                 return false;
             }
         };

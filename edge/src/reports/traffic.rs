@@ -52,7 +52,7 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop:
     };
     stop.run_until_cancelled(forever).await;
     if let Err(error) = cluster.kv.one(Cmd::del(&keys::traffic(&cluster.edge))).await {
-        tracing::debug!(%error, "this edge's samples stay in Redis until they expire");
+        tracing::debug!(%error, "cannot delete this edge's samples from Redis; they will expire");
     }
 }
 

@@ -49,7 +49,7 @@ pub(crate) async fn open(mut socket: Box<dyn Socket>, plan: Plan) -> Result<Open
             return Err(Refusal::Closed);
         }
         let (used, progress) = client.receive(&read, &mut out).map_err(|error| {
-            tracing::info!(%error, "another server's RTMP cannot be followed: {error}");
+            tracing::info!(%error, "invalid RTMP from another server: {error}");
             Refusal::Protocol
         })?;
         read.drain(..used);

@@ -90,7 +90,7 @@ async fn run_inner(accepted: Accepted, stop: &CancellationToken) -> Ended {
 }
 
 pub(super) fn broken(session: &Session, error: &ChunkError) -> Ended {
-    tracing::info!(session.id = %session.id(), %error, "an RTMP stream cannot be followed: {error}");
+    tracing::info!(session.id = %session.id(), %error, "invalid RTMP stream: {error}");
     Ended::Protocol
 }
 

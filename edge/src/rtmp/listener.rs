@@ -89,7 +89,7 @@ impl Rtmp {
             let (stream, peer) = match accepted {
                 Ok((stream, peer)) => (stream, peer.ip().to_canonical()),
                 Err(error) => {
-                    tracing::warn!(%error, "an RTMP connection could not be accepted; trying again soon");
+                    tracing::warn!(%error, "cannot accept an RTMP connection; retrying");
                     tokio::time::sleep(REST).await;
                     continue;
                 }
@@ -170,14 +170,14 @@ impl Threads {
                 Err(mpsc::error::TrySendError::Full(back) | mpsc::error::TrySendError::Closed(back)) => given = back,
             }
         }
-        tracing::warn!("an RTMP connection was closed: every thread has too many waiting");
+        tracing::warn!("dropped an RTMP connection: the queues of all threads are full");
     }
 
     /// Waits until the threads have ended.
     async fn ended(self) {
         for end in self.ends {
             if let Err(error) = end.await {
-                tracing::error!(%error, "a thread of RTMP connections failed");
+                tracing::error!(%error, "an RTMP thread failed");
             }
         }
     }
@@ -187,7 +187,7 @@ fn run(mut given: mpsc::Receiver<Accepted>, stop: &CancellationToken) {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            tracing::error!(%error, "a thread for RTMP connections has no runtime");
+            tracing::error!(%error, "cannot create the runtime of an RTMP thread");
             return;
         }
     };

@@ -243,7 +243,7 @@ impl Conn<'_> {
                 self.step(Input::Dial(&stream_id));
             }
             Err(error) => {
-                tracing::error!(%error, "cannot open a socket towards libsrt");
+                tracing::error!(%error, "cannot open a socket to libsrt");
                 self.give_back();
                 self.refuse(reject::INTERNAL);
             }
@@ -285,7 +285,7 @@ impl Conn<'_> {
             Err(error) => Err(error),
         };
         made.map_err(|error| {
-            tracing::error!(node = %node.id, %error, "no SRT socket towards a media node: {error}");
+            tracing::error!(node = %node.id, %error, "cannot open an SRT socket to a media node: {error}");
             reject::INTERNAL
         })
     }

@@ -163,7 +163,7 @@ impl Dispatcher {
                 () = self.shard.shared.stop.cancelled() => return,
                 ready = self.shard.socket.readable() => {
                     if let Err(error) = ready {
-                        tracing::error!(%error, "the SRT socket failed: this thread takes no more callers");
+                        tracing::error!(%error, "the SRT socket failed; this thread accepts no more callers");
                         return;
                     }
                 }

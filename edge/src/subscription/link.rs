@@ -209,7 +209,7 @@ impl Listener {
             let sent = cluster.metrics.nodes.region_bytes.with_label_values(&["sent"]);
             subscribers.spawn(async move {
                 if let Err(error) = respond(&socket, &key, feed.await.flatten(), &sent).await {
-                    tracing::debug!(stream.id = %stream, %error, "a subscriber in another region has gone");
+                    tracing::debug!(stream.id = %stream, %error, "a subscriber in another region has disconnected");
                 }
             });
         }

@@ -58,7 +58,7 @@ pub(super) async fn run(
                 start.send(input).map_err(|_| Problem::Failed)?;
                 return receive(response, &output).await;
             }
-            _ => tracing::debug!(peer = %peer.id, "another edge did not take a transcoding job"),
+            _ => tracing::debug!(peer = %peer.id, "another edge did not accept a transcoding job"),
         }
     }
     Err(Problem::NoCapacity)

@@ -192,7 +192,7 @@ async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Open
         Ok(Err(_)) | Err(_) => return Err(SrsError::Unreachable),
     };
     if let Err(error) = prepare(&socket) {
-        tracing::warn!(%error, "a socket towards a node has not all its options");
+        tracing::warn!(%error, "cannot set the options of a socket to a media node");
     }
     let name = format!("{stream}?{}={ticket}", ticket::PARAM);
     let client = Connect { app: APP.to_owned(), tc_url: TC_URL.to_owned(), ..client };
@@ -243,7 +243,7 @@ async fn ask(
     loop {
         // SRS sends its answers one by one, each when the one before is acknowledged. The kernel forgets this with every packet.
         if let Err(error) = SockRef::from(&socket).set_tcp_quickack(true) {
-            tracing::debug!(%error, "a node's answers are acknowledged late");
+            tracing::debug!(%error, "cannot set TCP_QUICKACK on a socket to a media node");
         }
         socket.write_all(&out).await.map_err(|_| SrsError::HungUp)?;
         out.clear();
@@ -254,7 +254,7 @@ async fn ask(
             Err(_) => ClientProgress::Accepted(None),
             Ok(Ok(count)) if count > 0 => {
                 let (used, progress) = client.receive(&read, &mut out).map_err(|error| {
-                    tracing::warn!(%error, "a media node does not speak RTMP as SRS does");
+                    tracing::warn!(%error, "invalid RTMP response from a media node");
                     SrsError::BadAnswer("not RTMP as SRS speaks it")
                 })?;
                 read.drain(..used);

@@ -359,7 +359,7 @@ impl Gateway {
         let joined =
             tokio::task::spawn_blocking(move || threads.into_iter().map(JoinHandle::join).all(|end| end.is_ok()));
         if !matches!(joined.await, Ok(true)) {
-            tracing::error!("a thread that carried WebRTC media panicked");
+            tracing::error!("a WebRTC data thread panicked");
         }
     }
 }

@@ -176,7 +176,7 @@ impl Feed {
         if self.replica.events_healthy() != healthy {
             self.replica.set_events_healthy(healthy);
             self.listener.healthy(healthy);
-            tracing::info!(healthy, "subscription to Redis");
+            tracing::info!(healthy, "Redis subscription changed");
         }
     }
 

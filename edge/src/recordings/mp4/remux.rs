@@ -40,7 +40,7 @@ impl Remux {
         }
         let tracks = inspect(&reader, &entries).await?;
         let child = spawn(ffmpeg, &tracks).map_err(|error| {
-            tracing::warn!(%error, "ffmpeg does not start: {error}");
+            tracing::warn!(%error, "cannot start ffmpeg: {error}");
             ApiError::DownloadsOff
         })?;
         Ok(Self { child, reader, entries, joiner: Joiner::new(tracks) })

@@ -60,7 +60,7 @@ impl Handshakes {
         let at = usize::try_from(owner.number).unwrap_or_default().checked_rem(self.inboxes.len()).unwrap_or_default();
         if self.inboxes.get(at).is_some_and(|inbox| !inbox.send((owner, task))) {
             self.overloads.inc();
-            tracing::debug!("too many handshakes at once: a datagram is dropped and comes again");
+            tracing::debug!("too many concurrent handshakes; dropping a datagram, which the peer retransmits");
         }
     }
 }
@@ -85,7 +85,7 @@ fn run(registry: &Registry, tasks: &Receiver<(Owner, Task)>) {
                     advance(registry, &mut all, owner, None);
                 }
                 Err(error) => {
-                    tracing::error!(%error, "a handshake cannot begin: {error}");
+                    tracing::error!(%error, "cannot start a DTLS handshake: {error}");
                     registry.tell(owner.thread, Command::Closed(owner.number));
                 }
             },
@@ -117,7 +117,7 @@ fn look(registry: &Registry, all: &mut HashMap<Owner, Pending>) {
     let now = Instant::now();
     for (owner, Pending { connection, .. }) in all.extract_if(|_, pending| now >= pending.until) {
         let Some(alert) = connection.close() else {
-            tracing::debug!("a handshake took too long");
+            tracing::debug!("DTLS handshake timed out");
             registry.tell(owner.thread, Command::Abandon(owner.number));
             continue;
         };
@@ -141,7 +141,7 @@ fn advance(registry: &Registry, all: &mut HashMap<Owner, Pending>, owner: Owner,
             registry.tell(owner.thread, Command::Secured(owner.number, keys));
         }
         Progress::Over(why) => {
-            tracing::debug!(why, "a DTLS connection is over: {why}");
+            tracing::debug!(why, "DTLS connection closed: {why}");
             all.remove(&owner);
             registry.tell(owner.thread, Command::Closed(owner.number));
         }

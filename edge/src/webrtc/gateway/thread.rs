@@ -210,7 +210,7 @@ impl Thread {
             if let Err(error) = self.poll.poll(&mut events, Some(self.wait()))
                 && error.kind() != io::ErrorKind::Interrupted
             {
-                tracing::error!(%error, "a thread cannot wait for WebRTC packets, and ends");
+                tracing::error!(%error, "cannot poll WebRTC sockets; stopping the data thread");
                 break;
             }
             events.iter().map(|event| Socket::of(event.token())).for_each(|source| self.ready.push(source));
@@ -360,7 +360,7 @@ impl Thread {
                 }
                 let session = client.lease.session.id();
                 self.registry.metrics.of(client.lease.session.role).dec();
-                tracing::debug!(session.id = %session, "a WebRTC connection is over");
+                tracing::debug!(session.id = %session, "WebRTC connection closed");
                 if client.lease.session.is_publisher() {
                     self.feeds.remove(&peer.feed);
                 }
@@ -372,7 +372,7 @@ impl Thread {
             End::Node(node) => {
                 let fd = node.socket.socket.as_raw_fd();
                 if let Err(error) = self.poll.registry().deregister(&mut SourceFd(&fd)) {
-                    tracing::debug!(%error, "a socket was not watched");
+                    tracing::debug!(%error, "cannot deregister a socket");
                 }
                 self.nodes.leave(node.run);
                 if let Some(feed) = self.feeds.get_mut(&peer.feed) {

@@ -64,7 +64,7 @@ impl Thread {
         let mut node = match opened {
             Ok(node) => node,
             Err(error) => {
-                tracing::error!(%error, node = %link.to.at, "no socket towards a media node: {error}");
+                tracing::error!(%error, node = %link.to.at, "cannot open a socket to a media node: {error}");
                 self.nodes.leave(run);
                 link.lost.cancel();
                 return None;

@@ -42,7 +42,7 @@ impl Thread {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return false,
                 Err(error) => {
                     // The client has left, or the process is out of files until the next sweep.
-                    tracing::debug!(%error, "a connection could not be accepted");
+                    tracing::debug!(%error, "cannot accept a TCP connection");
                     return false;
                 }
             };
@@ -54,7 +54,7 @@ impl Thread {
             // A real client sends its check at once, so the oldest connection without one is closed.
             while self.tcp.unverified_count >= UNVERIFIED_MAX && self.close_oldest_unverified() {}
             if let Err(error) = stream.set_nodelay(true) {
-                tracing::debug!(%error, "a connection was gone again");
+                tracing::debug!(%error, "a TCP connection closed before it was set up");
                 continue;
             }
             let connection = Connection {
@@ -79,7 +79,7 @@ impl Thread {
         self.tcp.unverified_count += 1;
         self.registry.metrics.tcp.inc();
         if let Err(error) = outbox.with(|out| self.poll.registry().register(&mut out.stream, token, interest)) {
-            tracing::warn!(%error, "a connection cannot be watched; it is closed");
+            tracing::warn!(%error, "cannot register a TCP connection for polling; closing it");
             self.close_connection(number);
         }
     }
@@ -165,7 +165,7 @@ impl Thread {
             self.poll.registry().deregister(&mut out.stream)
         });
         if let Err(error) = deregistered {
-            tracing::debug!(%error, "a connection was not watched");
+            tracing::debug!(%error, "cannot deregister a TCP connection");
         }
         match connection.owner {
             // Another thread's client changes its path when this one falls silent.
