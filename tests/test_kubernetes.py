@@ -298,6 +298,14 @@ class Chart(unittest.TestCase):
                 self.assertIn(named, result.stderr)
         self.assertEqual(self.generations(), {})
 
+    def test_an_unquoted_off_reaches_the_services_as_off(self):
+        documented = re.findall(r"^\| `(\w+)` \|.*`off`", (REPOSITORY / "docs/config.md").read_text(), re.MULTILINE)
+        self.assertIn("EDGE_SRT_LISTEN", documented)
+        self.install(REQUIRED | {"settings": dict.fromkeys([*documented, "EDGE_HLS_CDN"], False)})
+        settings = self.get("configmap", "keystone")["data"]
+        self.assertEqual({name: settings[name] for name in documented}, dict.fromkeys(documented, "off"))
+        self.assertEqual(settings["EDGE_HLS_CDN"], "false")
+
     def test_a_cloud_key_under_settings_gives_a_warning(self):
         result = self.deploy(REQUIRED | {"settings": {"AZURE_STORAGE_ACCOUNT_KEY": "x", "TOKEN_DAYS": 7}})
         warned = [line.split()[1] for line in result.stdout.splitlines() if line.startswith("WARNING")]

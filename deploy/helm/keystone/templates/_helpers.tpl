@@ -44,6 +44,11 @@
 {{- $_ := set $settings "CADDY_TRUSTED_PROXIES" (printf "%s %s" $settings.CADDY_TRUSTED_PROXIES $network) }}
 {{- end }}
 {{- range $name, $value := $settings }}
+{{- /* YAML reads an unquoted on or off as a boolean. */}}
+{{- $takesOff := regexMatch "(_LISTEN|_LIMIT|^WEBRTC_TCP|^RECORDINGS_URL|^EDGE_(FFMPEG|TRANSCODE_CORES|SOCKET_BUFFER))$" $name }}
+{{- if and $takesOff (kindIs "bool" $value) }}
+{{- $value = ternary "on" "off" $value }}
+{{- end }}
 {{- /* Helm reads numbers as floats, and would print large ones with an exponent. */}}
 {{ $name }}: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
 {{- end }}
