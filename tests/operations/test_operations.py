@@ -329,8 +329,13 @@ class Operations(unittest.TestCase):
         (server.home / "bom.pem").write_text(leaf, encoding="utf-8-sig")
         server.shell("cat server.pem intermediate.pem >joined.pem; openssl x509 -in server.pem -outform der >server.der")
         server.shell("openssl pkey -in server.key -aes128 -passout pass:secret >encrypted.key")
+        server.shell("openssl req -new -key server.key -subj /CN=localhost -out request.pem")
+        server.shell("openssl x509 -req -in request.pem -CA intermediate.pem -CAkey intermediate.key -out version-1.pem")
         for change, message in [
             ({"KEYSTONE_DOMAIN": "other.localhost"}, "subject alternative names"),
+            ({"KEYSTONE_DOMAIN": "https://localhost"}, "without https://"),
+            ({"KEYSTONE_TLS_CERT": "request.pem"}, "only a signing request"),
+            ({"KEYSTONE_TLS_CERT": "version-1.pem"}, "subject alternative name"),
             ({"KEYSTONE_DOMAIN": ""}, "needs a host name"),
             ({"KEYSTONE_TLS_KEY": ""}, "set both"),
             ({"KEYSTONE_TLS_KEY": "server.key"}, "server.key: .*Permission denied"),

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
     time::SystemTime,
 };
-use x509_cert::{der::Decode as _, time::Validity};
+use x509_cert::{TbsCertificate, Version, der::Decode as _, time::Validity};
 
 const BEGIN_CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----";
 
@@ -29,7 +29,7 @@ impl Certificate {
         let url = config.domain.as_ref().and_then(|domain| reqwest::Url::parse(&format!("https://{domain}")).ok());
         let host = url.as_ref().and_then(reqwest::Url::host_str);
         let host = host.ok_or("KEYSTONE_TLS_CERT needs a host name in KEYSTONE_DOMAIN")?;
-        let validity = validity(&read(chain, chain_problem)?);
+        let validity = first_certificate(&read(chain, chain_problem)?).map(|first| first.validity);
         read(key, key_problem)?;
         kit::tls::server_config(chain, key).map_err(|cause| {
             format!(
@@ -82,8 +82,15 @@ fn layout_problem(text: &str) -> Option<&'static str> {
 }
 
 fn chain_problem(text: &str) -> Option<&'static str> {
-    (!text.contains(BEGIN_CERTIFICATE))
-        .then_some("has no PEM certificate: convert DER with `openssl x509`, or PFX with `openssl pkcs12`")
+    if text.contains(BEGIN_CERTIFICATE) {
+        first_certificate(text)
+            .is_some_and(|first| first.version != Version::V3)
+            .then_some("starts with a certificate older than X.509 v3: reissue it with a subject alternative name")
+    } else if text.contains("-----BEGIN") {
+        Some("has no certificate, only a signing request, a key or another PEM block")
+    } else {
+        Some("has no PEM certificate: convert DER with `openssl x509`, or PFX with `openssl pkcs12`")
+    }
 }
 
 fn key_problem(text: &str) -> Option<&'static str> {
@@ -94,11 +101,10 @@ fn key_problem(text: &str) -> Option<&'static str> {
     }
 }
 
-/// The validity period of the first certificate.
-fn validity(chain: &str) -> Option<Validity> {
+fn first_certificate(chain: &str) -> Option<TbsCertificate> {
     let base64: String = chain.split_once(BEGIN_CERTIFICATE)?.1.split_once('-')?.0.split_whitespace().collect();
     let der = data_encoding::BASE64.decode(base64.as_bytes()).ok()?;
-    Some(x509_cert::Certificate::from_der(&der).ok()?.tbs_certificate.validity)
+    Some(x509_cert::Certificate::from_der(&der).ok()?.tbs_certificate)
 }
 
 #[cfg(test)]
@@ -109,7 +115,7 @@ mod tests {
     #[test]
     fn a_warning_is_given_only_outside_the_validity_period() {
         let pem = include_str!("../../../tests/fixtures/unused-root.pem").replace('\n', "\r\n");
-        let period = validity(&pem).unwrap();
+        let period = first_certificate(&pem).unwrap().validity;
         let certificate = Certificate { chain: "tls.crt".into(), key: "tls.key".into(), validity: Some(period) };
         let (first, last) = (period.not_before.to_system_time(), period.not_after.to_system_time());
         assert_eq!([first, last].map(|now| certificate.warning(now)), [None, None]);

@@ -23,8 +23,11 @@ impl Public {
     /// From the environment.
     ///
     /// # Errors
-    /// A message for the operator if their certificate is unusable.
+    /// A message for the operator if their domain or certificate is unusable.
     pub fn of(config: &Config) -> Result<Self, String> {
+        if config.domain.as_ref().is_some_and(|domain| domain.contains("://")) {
+            return Err("KEYSTONE_DOMAIN must be a host name such as live.example.com, without https://".to_owned());
+        }
         Ok(Self {
             domain: config.domain.clone(),
             certificate: Certificate::of(config)?,
