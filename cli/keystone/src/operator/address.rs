@@ -14,10 +14,14 @@ pub(crate) async fn find_api(address: &str) -> Result<String, ClientError> {
     for base in candidates(address)? {
         match Api::new(&base).value(Method::GET, "/v1/site", None).await {
             Ok(site) if site["name"].is_string() => return Ok(base),
-            Err(ApiError::Transport { why, .. }) if base.starts_with("https") && !address.contains("://") => {
-                return Err(ClientError::HttpsAssumed { base, why });
+            Err(error @ ApiError::Transport { .. }) => {
+                let explained = explain(&base, error);
+                let is_assumed = base.starts_with("https") && !address.contains("://");
+                if is_assumed && let ClientError::Unreachable { base, why } = explained {
+                    return Err(ClientError::HttpsAssumed { base, why });
+                }
+                return Err(explained);
             }
-            Err(error @ ApiError::Transport { .. }) => return Err(explain(&base, error)),
             Err(error @ ApiError::Status { status, .. }) if status.is_server_error() || status == 429 => {
                 server_error.get_or_insert(explain(&base, error));
             }

@@ -61,6 +61,11 @@ pub enum ClientError {
     File { file: PathBuf, why: String },
     #[error("cannot connect to {base} ({why}): check the address, and that the cluster is running")]
     Unreachable { base: String, why: String },
+    #[error(
+        "the certificate of {base} has an unknown issuer: add a private CA to this machine's trust store, \
+         or append the intermediate certificates to the server's"
+    )]
+    UnknownIssuer { base: String },
     /// The token or password is no longer valid.
     #[error("{base} rejected the credentials: sign in with `keystone login`, or renew KEYSTONE_TOKEN")]
     Unknown { base: String },
@@ -231,6 +236,9 @@ impl ApiClient {
 /// Converts a failed call into an error with a remedy.
 pub(crate) fn explain(base: &str, error: ApiError) -> ClientError {
     match error {
+        ApiError::Transport { why, .. } if why.contains("UnknownIssuer") => {
+            ClientError::UnknownIssuer { base: base.to_owned() }
+        }
         ApiError::Transport { why, .. } => ClientError::Unreachable { base: base.to_owned(), why },
         ApiError::Status { status: StatusCode::UNAUTHORIZED, body, .. }
             if !["bad-login", "wrong-code"].iter().any(|code| body.contains(code)) =>
@@ -321,6 +329,13 @@ mod tests {
         let body = r#"{"code":"node-not-found","title":"No such node","detail":"there is no node x"}"#;
         assert_eq!(refused(StatusCode::NOT_FOUND, body).to_string(), "node-not-found: there is no node x");
         assert_eq!(refused(StatusCode::BAD_GATEWAY, "oops").to_string(), "502 Bad Gateway: oops");
+    }
+
+    #[test]
+    fn a_private_ca_is_not_reported_as_a_stopped_cluster() {
+        let why = "invalid peer certificate: UnknownIssuer".to_owned();
+        let error = explain("https://a", ApiError::Transport { method: Method::GET, url: String::new(), why });
+        assert!(error.to_string().contains("trust store"), "{error}");
     }
 
     #[test]
