@@ -165,7 +165,7 @@ impl App {
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> std::io::Result<()> {
         let mut tasks = Tasks::default();
         let Ports { id, sessions, secrets, .. } = self.parts.ports.as_ref().clone();
-        tracing::info!(address = %self.address, control = %id, "control-api listens");
+        tracing::info!(address = %self.address, control = %id, "control-api is listening");
         jobs::start(&mut tasks, &self.parts.jobs);
         tasks.spawn("gossip", sync::run(sessions, secrets, id, tasks.token()));
         let handle = self.server.handle();
@@ -173,7 +173,7 @@ impl App {
         let ended = tokio::select! {
             ended = &mut server => ended,
             () = shutdown => {
-                tracing::info!("control-api stops");
+                tracing::info!("control-api is stopping");
                 self.parts.stopping.cancel();
                 let stopped = async { tokio::join!(handle.stop(true), &mut server).1 };
                 tokio::time::timeout(SHUTDOWN_TIMEOUT, stopped).await.unwrap_or(Ok(()))

@@ -87,7 +87,7 @@ kit::problems! {
         QuotaExceeded { limit: &'static str } = FORBIDDEN "quota-exceeded" "Quota exceeded",
         #[error("no stream has this id")]
         StreamNotFound = NOT_FOUND "stream-not-found" "No such stream",
-        #[error("nobody publishes this stream now")]
+        #[error("this stream is not live")]
         StreamNotLive = CONFLICT "stream-not-live" "Stream is not live",
         #[error("another publisher holds this stream")]
         StreamBusy { retry_after: u64 } = CONFLICT "stream-busy" "Stream is being published",

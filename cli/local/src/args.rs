@@ -28,7 +28,7 @@ pub struct Up {
     /// File with settings (docs/config.md), one `NAME=value` per line; overrides the environment.
     #[arg(long, value_name = "FILE")]
     pub env_file: Option<PathBuf>,
-    /// Serve on ports 80 and 443, and use the stores and addresses in the settings (docs/hosting.md). Requires SRS.
+    /// Serve on ports 80 and 443, and use the stores and addresses in the settings (docs/server.md). Requires SRS.
     #[arg(long, conflicts_with_all = ["deps_only", "observe", "host", "port_base"])]
     pub public: bool,
     /// Also serve HTTPS with a certificate from a local CA, so that a phone on the network of `--host` can use its camera (docs/phone.md).

@@ -213,7 +213,7 @@ impl Keeper {
     pub fn record_answer(&self, answer: &NodeAnswer) {
         if answer.came_up || answer.before.is_some() {
             let restarted = answer.before.is_some();
-            tracing::info!(node = %answer.id, service = %answer.service, restarted, "media node answers");
+            tracing::info!(node = %answer.id, service = %answer.service, restarted, "media node is responding");
             self.nodes.changed.send_replace(());
         }
         if answer.before.is_some() {

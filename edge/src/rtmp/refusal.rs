@@ -51,7 +51,7 @@ mod tests {
         assert_eq!(code(Role::Play, &ApiError::StreamNotLive), "NetStream.Play.StreamNotFound");
         assert_eq!(
             description(&ApiError::StreamNotLive),
-            "nobody publishes this stream now; try again in 2 s (stream-not-live)"
+            "this stream is not live; try again in 2 s (stream-not-live)"
         );
     }
 }

@@ -8,7 +8,7 @@ use pull::auth::Denied;
 pub(super) enum Error {
     #[error("The address is not valid.")]
     Address,
-    #[error("Cannot pull it: {0}.")]
+    #[error("Cannot pull the source: {0}.")]
     Outbound(#[from] outbound::Error),
     #[error(
         "The certificate is not trusted, which is usual for a camera. To trust it, set the source's fingerprint to {0}."

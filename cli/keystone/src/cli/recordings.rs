@@ -102,7 +102,7 @@ pub enum RecordingsCommand {
         #[command(flatten)]
         recording: RecordingArgs,
     },
-    /// Make the store that an edge sees the cluster's store (administrators). Recordings that are not in it cannot be played.
+    /// Adopt an edge's recording store for the whole cluster (administrators). Recordings that are not in it cannot be played.
     AdoptStore {
         /// The edge's id, as shown by `keystone doctor`.
         #[arg(value_parser = ids::id)]

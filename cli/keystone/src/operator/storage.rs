@@ -13,7 +13,7 @@ pub(crate) fn forecast(DiskForecast { days_held, days_until_full }: DiskForecast
     };
     let outlook = days_until_full
         .map_or_else(|| "retention keeps it from filling".to_owned(), |left| format!("will be full in {}", days(left)));
-    format!("holds {} of recordings, and {outlook}", days(days_held))
+    format!("has room for {} of recordings, and {outlook}", days(days_held))
 }
 
 pub(crate) struct Problem {

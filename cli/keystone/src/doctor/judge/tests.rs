@@ -317,6 +317,6 @@ fn a_disk_that_fills_within_a_week_is_a_warning() {
     for (days_until_full, verdict) in [(Some(6), Verdict::Warn), (Some(7), Verdict::Ok), (None, Verdict::Ok)] {
         let disk = Some(proto::api::DiskForecast { days_held: 20, days_until_full });
         let found = finding_of(&Facts { storage: Some(Ok(Storage { edges: vec![], disk })), ..well() }, "retention");
-        assert!(found.verdict == verdict && found.reason.contains("holds 20 days"), "{found:?}");
+        assert!(found.verdict == verdict && found.reason.contains("has room for 20 days"), "{found:?}");
     }
 }
