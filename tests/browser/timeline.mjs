@@ -123,6 +123,7 @@ async function byClock({ browser, said, step }, page, start, stop) {
   step("a clip spans recordings");
   await page.getByRole("button", { name: "Clip" }).click();
   await page.getByRole("button", { name: "Start here" }).click();
+  assert.equal(await page.getByLabel("Start", { exact: true }).inputValue(), inZone(start + 15_000));
   await page.getByLabel("End", { exact: true }).fill(inZone(start + 30_000));
   const url = await page.getByRole("link", { name: "Download clip" }).evaluate(({ href }) => href);
   const seconds = Number(

@@ -111,7 +111,8 @@ export class RecordingPlayer implements Player {
 
   #setTime(time: number): void {
     const position = this.#cursor ? this.#cursor.dateAt(time, this.#hls) - (this.replay.origin ?? 0) : time;
-    if (!Number.isNaN(position)) this.replay.position = position;
+    // Browsers round `currentTime` down, which would turn a seek to a whole second into the second before.
+    if (!Number.isNaN(position)) this.replay.position = Math.round(position * 1000) / 1000;
   }
 
   /** Playlists need a current token. The URLs of their segments outlast it. */
