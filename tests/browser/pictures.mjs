@@ -196,7 +196,7 @@ export const own_pages = (live, quiet) => [
     act: async (page) => {
       await page.getByRole("button", { name: "Add platform" }).click();
       await page.getByRole("combobox").filter({ hasText: "Other…" }).selectOption({ label: "Other…" });
-      await page.getByLabel("Server").fill("srt://live.example.com:9000");
+      await page.getByRole("textbox", { name: "Server" }).fill("srt://live.example.com:9000");
       await page.getByLabel("Passphrase").waitFor();
     },
   },
