@@ -21,6 +21,10 @@ const RECORDING_BUFFER: Duration = Duration::from_secs(30);
 const PIECE_SECONDS: u32 = 60;
 const LISTED_AHEAD_MIN: Duration = Duration::from_secs(30);
 const PIECE_INTERVAL: Duration = Duration::from_secs(2);
+/// As in `web/src/play/recorded-captions.ts` and `recording.ts`, with captions off.
+const CAPTION_INTERVAL: Duration = Duration::from_secs(30);
+const CAPTION_PREFETCH: Duration = Duration::from_secs(2);
+const CAPTION_LOOKBACK: Duration = Duration::from_secs(30);
 const VIDEO_FRAME: Duration = Duration::from_nanos(1_000_000_000 / 30);
 const AAC_FRAME: Duration = Duration::from_nanos(1_024_000_000_000 / 48_000);
 
@@ -41,13 +45,19 @@ pub(super) async fn play_live(client: &Client, url: &str) -> anyhow::Result<Infa
     }
 }
 
-/// Plays a timeline from a date on, in overlapping pieces.
-pub(super) async fn play_timeline(client: &Client, url: &str, from: &str) -> anyhow::Result<Infallible> {
+/// Plays a timeline from a date on, in overlapping pieces, and requests its captions.
+pub(super) async fn play_timeline(
+    client: &Client,
+    url: &str,
+    captions_url: &str,
+    from: &str,
+) -> anyhow::Result<Infallible> {
     let piece = |from: &str, audio: &str| format!("{url}&from={from}&limit={PIECE_SECONDS}&audio={audio}");
     client.get(&piece(from, "all")).await?;
     let mut loader =
         Loader { client, playlist: url, playout: |record| &mut record.rewound, init: None, video_track: 0 };
     let (mut cursor, mut queue) = (OffsetDateTime::parse(from, &Rfc3339)?, VecDeque::<Listed>::new());
+    let (mut loaded_until, mut captions) = (cursor, Captions { client, url: captions_url, last: None });
     let buffered =
         || client.record().rewound.video.buffered_until.map_or(Duration::ZERO, |until| until - Instant::now());
     loop {
@@ -62,9 +72,31 @@ pub(super) async fn play_timeline(client: &Client, url: &str, from: &str) -> any
         while buffered() < RECORDING_BUFFER
             && let Some(segment) = queue.pop_front()
         {
+            loaded_until = segment.date + segment.duration;
             loader.load(segment.media).await?;
         }
+        let listed_until = queue.back().map_or(loaded_until, |last| last.date + last.duration);
+        captions.update(loaded_until - buffered(), listed_until).await?;
         pause.await;
+    }
+}
+
+struct Captions<'a> {
+    client: &'a Client,
+    url: &'a str,
+    /// The time of the last request, and the end of its range.
+    last: Option<(Instant, OffsetDateTime)>,
+}
+
+impl Captions<'_> {
+    async fn update(&mut self, playhead: OffsetDateTime, listed_until: OffsetDateTime) -> anyhow::Result<()> {
+        let needed = listed_until.min(playhead + CAPTION_PREFETCH);
+        if self.last.is_none_or(|(at, until)| needed > until && at.elapsed() >= CAPTION_INTERVAL) {
+            self.last = Some((Instant::now(), listed_until));
+            let (from, to) = ((playhead - CAPTION_LOOKBACK).format(&Rfc3339)?, listed_until.format(&Rfc3339)?);
+            self.client.get(&format!("{}&from={from}&to={to}", self.url)).await?;
+        }
+        Ok(())
     }
 }
 

@@ -288,9 +288,8 @@ impl Page {
         self.load_files().await;
         // The seek bar reads the timeline again when it appears.
         let from = self.read_timeline(token).await;
-        let Err(error) =
-            hls::play_timeline(&self.client, &format!("/live/{}/timeline.m3u8?token={token}", self.stream), &from)
-                .await;
+        let url = |suffix: &str| format!("/live/{}/timeline{suffix}?token={token}", self.stream);
+        let Err(error) = hls::play_timeline(&self.client, &url(".m3u8"), &url("/captions.json"), &from).await;
         self.client.fail(&error);
     }
 
