@@ -9,6 +9,7 @@ mod storage;
 mod turn;
 
 use super::facts::{Facts, ProbeResult};
+use crate::operator::client::{UNKNOWN_ISSUER_REMEDY, is_unknown_issuer};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
 pub const MIGRATION: i32 = 62;
@@ -217,8 +218,8 @@ fn tls(facts: &Facts) -> Vec<Finding> {
 fn tls_remedy(error: &str) -> &'static str {
     if error.to_lowercase().contains("expired") {
         RENEW
-    } else if error.contains("UnknownIssuer") {
-        "append the intermediate certificates to the server's, and add a private CA to this machine's trust store"
+    } else if is_unknown_issuer(error) {
+        UNKNOWN_ISSUER_REMEDY
     } else {
         "serve HTTPS with a certificate for this name: set KEYSTONE_DOMAIN, or on Kubernetes, configure the Ingress"
     }

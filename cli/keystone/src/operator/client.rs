@@ -61,10 +61,7 @@ pub enum ClientError {
     File { file: PathBuf, why: String },
     #[error("cannot connect to {base} ({why}): check the address, and that the cluster is running")]
     Unreachable { base: String, why: String },
-    #[error(
-        "the certificate of {base} has an unknown issuer: add a private CA to this machine's trust store, \
-         or append the intermediate certificates to the server's"
-    )]
+    #[error("the certificate of {base} has an unknown issuer: {UNKNOWN_ISSUER_REMEDY}")]
     UnknownIssuer { base: String },
     /// The token or password is no longer valid.
     #[error("{base} rejected the credentials: sign in with `keystone login`, or renew KEYSTONE_TOKEN")]
@@ -233,10 +230,18 @@ impl ApiClient {
     }
 }
 
+pub(crate) const UNKNOWN_ISSUER_REMEDY: &str =
+    "add a private CA to this machine's trust store, or append the intermediate certificates to the server's";
+
+/// `error` is the text of a connection error's root cause.
+pub(crate) fn is_unknown_issuer(error: &str) -> bool {
+    error.contains("UnknownIssuer")
+}
+
 /// Converts a failed call into an error with a remedy.
 pub(crate) fn explain(base: &str, error: ApiError) -> ClientError {
     match error {
-        ApiError::Transport { why, .. } if why.contains("UnknownIssuer") => {
+        ApiError::Transport { why, .. } if is_unknown_issuer(&why) => {
             ClientError::UnknownIssuer { base: base.to_owned() }
         }
         ApiError::Transport { why, .. } => ClientError::Unreachable { base: base.to_owned(), why },
