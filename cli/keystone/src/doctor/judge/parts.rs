@@ -52,6 +52,11 @@ fn nodes_of(nodes: &[Node]) -> Vec<Finding> {
                 format!("{id} is down"),
                 format!("start it and check that its hooks arrive, or remove it with `keystone nodes remove {id}`"),
             )),
+            ("joining", _) if node.failed.is_empty() => found.push(warn(
+                "nodes",
+                format!("{id} is joining"),
+                format!("wait for its first heartbeat and checks; `keystone nodes show {id}` lists their results"),
+            )),
             (state, _) => {
                 let failed: Vec<String> =
                     node.failed.iter().map(|(name, detail)| format!("{name}: {detail}")).collect();

@@ -272,6 +272,17 @@ fn rejected_heartbeat_fails_with_its_reason() {
 }
 
 #[test]
+fn a_joining_node_is_asked_for_its_ports_only_after_a_failed_check() {
+    let mut facts = well();
+    node(&mut facts).state = "joining".to_owned();
+    let names_ports =
+        |facts: &Facts| judge(facts).iter().any(|found| format!("{found:?}").contains("non-default ports"));
+    assert!(!names_ports(&facts));
+    node(&mut facts).failed = vec![("api".to_owned(), "connection refused".to_owned())];
+    assert!(names_ports(&facts));
+}
+
+#[test]
 fn open_registration_names_the_missing_quotas() {
     let mut facts = well();
     report(&mut facts).registration_open = true;
