@@ -1,6 +1,12 @@
 //! The commands for managers, audiences, rehearsals and replays.
 
-use super::{client::ApiClient, read::text, shown::CommandOutput, table::Table, users};
+use super::{
+    client::{ApiClient, ClientError},
+    read::text,
+    shown::CommandOutput,
+    table::Table,
+    users,
+};
 use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
 use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
@@ -49,10 +55,19 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         AccessCommand::Replay { stream, recording: Some(recording), from, to, .. } => {
             let [from_ms, to_ms] = [from, to].map(|at| at.map(|at| u64::try_from(at.as_millis()).unwrap_or(u64::MAX)));
             let body = json!({ "recording": recording, "from_ms": from_ms.unwrap_or(0), "to_ms": to_ms });
-            (format!("The replay of {stream} is published."), client.put(&path(&stream, "/replay"), &body).await?)
+            let published = client.put(&path(&stream, "/replay"), &body).await.map_err(with_trim_flags)?;
+            (format!("The replay of {stream} is published."), published)
         }
     };
     Ok(CommandOutput::line(line, response))
+}
+
+/// Names the command's flags in place of the request's fields.
+fn with_trim_flags(mut error: ClientError) -> ClientError {
+    if let ClientError::Refused { detail, .. } = &mut error {
+        *detail = detail.replace("from_ms", "--from").replace("to_ms", "--to");
+    }
+    error
 }
 
 fn changes(settings: StreamSettings) -> Value {

@@ -229,6 +229,9 @@ async fn each_person_sees_only_their_part_of_an_event() {
     assert_eq!(recording.gaps, 0);
     let recorded = event.recorded(recording.id);
     event.table("draft", (&recorded, 1), "", &["green"]).await;
+    let too_late = ["streams", "replay", event.stream.id.as_str(), &recording.id.to_string(), "--from", "1h"];
+    let (_, _, error) = keystone(event.up, &too_late).await;
+    assert!(error.contains("--from: must be before the end of the recording"), "{error}");
     event.command("replay", &[&recording.id.to_string(), "--from", &talk_starts]).await;
     event.table("replay", (&recorded, 1), "blue", &["green"]).await;
     event.table("replay", (&live_outputs(), 1), "", &[""]).await;
