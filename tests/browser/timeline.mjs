@@ -190,6 +190,14 @@ async function history(run, id, spans) {
   assert.ok(heap <= HEAP_RATIO_MAX * young.heap, `${heap} bytes instead of ${young.heap}`);
   await page.screenshot({ path: `${folder}/timeline.png` });
 
+  step("a recording's thumbnail loads only when it is scrolled into view");
+  const isThumbnail = (/** @type {string} */ url) => /\/\d{32}\.jpg/.test(url);
+  const loaded = await page.evaluate(() => performance.getEntriesByType("resource").map(({ name }) => name));
+  assert.deepEqual(loaded.filter(isThumbnail), []);
+  const thumbnail = page.waitForRequest((request) => isThumbnail(request.url()));
+  await page.locator(".card").last().scrollIntoViewIfNeeded();
+  await thumbnail;
+
   step("both 02:00 of the night in which clocks go back can be played");
   await page.getByLabel("Zoom").selectOption("6 hours");
   for (const [index, zone] of [

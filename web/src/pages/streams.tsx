@@ -12,10 +12,11 @@ import { Dialog, FormEnd } from "../ui/dialog";
 import { Icon } from "../ui/icons";
 import { Refusal, words } from "../ui/notice";
 import { Head, VisibilityTag, Waiting } from "../ui/parts";
+import { useVisible } from "../ui/visible";
 import { useWork } from "../ui/work";
 import { AddCamera } from "./cameras/add";
 import { ImportCameras } from "./cameras/import";
-import { type Entry, EntryState, Filter, Thumbnail, useOverview, useVisible } from "./cameras/overview";
+import { type Entry, EntryState, Filter, Thumbnail, useOverview } from "./cameras/overview";
 import { fieldsOf, StreamFields } from "./stream/fields";
 import { keepKey } from "./stream/keys";
 

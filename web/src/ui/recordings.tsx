@@ -1,7 +1,7 @@
 /** The list of a stream's recordings, for viewers. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { call, tokenFor, useWho } from "../api/keystone";
 import { recordings as recordingsQuery } from "../api/queries";
 import type { Recording } from "../api/schema";
@@ -10,11 +10,13 @@ import { behind } from "../play/given";
 import { recordingAt } from "../play/urls";
 import type { Seeking } from "../play/use-player";
 import { common } from "../text/common";
+import { useLanguage } from "../text/language";
 import { timeline } from "../text/timeline";
 import { lazy } from "./lazy";
 import { Lamp, More, Ticking, VisibilityTag } from "./parts";
 import { Cover, Picture } from "./picture";
 import { between, day, span } from "./time";
+import { useVisible } from "./visible";
 
 const TimelinePanel = lazy(() => import("../pages/timeline/panel").then((module) => module.TimelinePanel));
 
@@ -64,8 +66,38 @@ export function RecordingPicture({
   const { id, stream, title, state } = of;
   if (state === "recording") return <Picture id={stream} title={title} token={token} once={once} />;
   if (missing) return <Cover id={stream} title={title} />;
-  const src = recordingAt({ stream, id }, "jpg", token);
-  return <img class="picture" src={src} alt="" loading="lazy" onError={() => setMissing(true)} />;
+  return <Thumbnail src={recordingAt({ stream, id }, "jpg", token)} onError={() => setMissing(true)} />;
+}
+
+/**
+ * Loads once it is in the viewport. `loading="lazy"` would load several screens ahead, and the edge decodes video for
+ * each thumbnail, which delays the player's start.
+ */
+function Thumbnail({ src, onError }: { src: string; onError: () => void }): JSX.Element {
+  const image = useRef<HTMLImageElement>(null);
+  const wasVisible = useRef(false);
+  wasVisible.current = useVisible(image) || wasVisible.current;
+  return <img ref={image} class="picture" src={wasVisible.current ? src : undefined} alt="" onError={onError} />;
+}
+
+function RecordingCard({ of, token }: { of: Recording; token: string | undefined }): JSX.Element {
+  return (
+    <li class="card">
+      <a href={`/watch/${of.stream}/${of.id}${behind()}`}>
+        <div class="card-picture">
+          <RecordingPicture of={of} token={token} once />
+          {of.state === "recording" && <Lamp on label={common.recordings.fromStart} />}
+          <span class="card-note">
+            <Length of={of} />
+          </span>
+        </div>
+        <span class="title">{of.title}</span>
+      </a>
+      <span class="soft">
+        {day(of.started_at)} {of.private && <VisibilityTag of="private" />}
+      </span>
+    </li>
+  );
 }
 
 /** The stream's recordings, if any, below the player. `onRunning` receives the one in progress. */
@@ -101,6 +133,12 @@ export function PastRecordings({
   const [chosen, setChosen] = useState<boolean>();
   // A stream whose recordings roll over is searched by time, not by title.
   const hasTimeline = chosen ?? (new URLSearchParams(location.search).has("t") || all.some(({ next }) => next));
+  const language = useLanguage();
+  // The player renders this component again whenever its position changes.
+  const cards = useMemo(
+    () => all.map((one) => <RecordingCard key={one.id} of={one} token={token.value} />),
+    [query.data, token.value, language],
+  );
   if (all.length === 0 || !token.ready) return null;
   return (
     <section class="stack">
@@ -113,25 +151,7 @@ export function PastRecordings({
           {timeline.title}
         </button>
       </div>
-      <ul class="cards">
-        {all.map((one) => (
-          <li key={one.id} class="card">
-            <a href={`/watch/${stream}/${one.id}${behind()}`}>
-              <div class="card-picture">
-                <RecordingPicture of={one} token={token.value} once />
-                {one.state === "recording" && <Lamp on label={common.recordings.fromStart} />}
-                <span class="card-note">
-                  <Length of={one} />
-                </span>
-              </div>
-              <span class="title">{one.title}</span>
-            </a>
-            <span class="soft">
-              {day(one.started_at)} {one.private && <VisibilityTag of="private" />}
-            </span>
-          </li>
-        ))}
-      </ul>
+      <ul class="cards">{cards}</ul>
       <More query={query} />
     </section>
   );

@@ -1,8 +1,8 @@
 /** What the list of streams and the wall share: search, state and thumbnails. */
 
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
-import type { JSX, RefObject } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
 import { ownStreams } from "../../api/queries";
 import type { SourceSummary, Stream } from "../../api/schema";
 import { ownSources, previewToken } from "../../api/sources";
@@ -87,32 +87,6 @@ export function EntryState({ stream, source }: Entry): JSX.Element {
   if (source.error) return <State is={sourceTexts.states.failed} tone="bad" />;
   if (source.state !== "idle") return <State is={sourceTexts.states.connecting} tone="warn" />;
   return stream.on_demand ? <State is={sourceTexts.modes.on_demand} tone="plain" /> : <StreamLamp of={stream} />;
-}
-
-/** What scrolls past faster than this loads nothing. */
-const SETTLE_MS = 200;
-
-/** Whether the element is in the viewport of a visible tab. */
-export function useVisible(element: RefObject<Element | null>): boolean {
-  const [isVisible, setVisible] = useState(false);
-  useEffect(() => {
-    let intersects = false;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const update = (): void => setVisible(intersects && !document.hidden);
-    const observer = new IntersectionObserver((entries) => {
-      intersects = entries.at(-1)?.isIntersecting ?? false;
-      clearTimeout(timer);
-      timer = setTimeout(update, SETTLE_MS);
-    });
-    if (element.current) observer.observe(element.current);
-    document.addEventListener("visibilitychange", update);
-    return () => {
-      observer.disconnect();
-      clearTimeout(timer);
-      document.removeEventListener("visibilitychange", update);
-    };
-  }, []);
-  return isVisible;
 }
 
 /** A placeholder unless the stream is live and the thumbnail is `wanted`. */

@@ -13,7 +13,8 @@ import { Icon } from "../../ui/icons";
 import { Refusal, words } from "../../ui/notice";
 import { Empty, Head, Waiting, watchPath } from "../../ui/parts";
 import { recall, remember } from "../../ui/storage";
-import { type Entry, EntryState, Filter, Thumbnail, useOverview, useVisible } from "./overview";
+import { useVisible } from "../../ui/visible";
+import { type Entry, EntryState, Filter, Thumbnail, useOverview } from "./overview";
 import { tileMode } from "./tile-mode";
 
 const SIZES = ["small", "medium", "large"] as const;
