@@ -20,6 +20,8 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 const CACHE_BYTES: u64 = 64 * 1024 * 1024;
 const CACHED_SIZES_MAX: u64 = 4_096;
 const CACHE_LIFETIME: Duration = Duration::from_secs(60);
+/// A file that is requested less often costs the store little, and one viewer's segments should not fill the cache.
+const CACHE_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How far back a clip or thumbnail looks for a keyframe.
 const KEYFRAME_DISTANCE_MAX_MS: u64 = 300_000;
 /// Segments without a known keyframe position that are read to find one.
@@ -36,8 +38,9 @@ pub(super) struct FileCache {
 impl Default for FileCache {
     fn default() -> Self {
         let weigh = |key: &String, body: &Bytes| u32::try_from(key.len() + body.len()).unwrap_or(u32::MAX);
+        let files = Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh);
         Self {
-            files: Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_live(CACHE_LIFETIME).build(),
+            files: files.time_to_live(CACHE_LIFETIME).time_to_idle(CACHE_IDLE_TIMEOUT).build(),
             sizes: Cache::builder().max_capacity(CACHED_SIZES_MAX).time_to_live(CACHE_LIFETIME).build(),
         }
     }
