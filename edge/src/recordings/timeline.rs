@@ -128,7 +128,9 @@ impl Recordings {
     async fn listing_of(&self, entry: &TimelineEntry, playable: &Playable) -> Result<Option<Arc<Listing>>, ApiError> {
         let folder = self.store.recording(&playable.stream, playable.id);
         let mut listing = self.lists.get(&folder, playable.trim).await;
-        if entry.until_ms.is_some() && !listing.as_ref().is_ok_and(|listing| listing.is_complete()) {
+        // An empty folder is not cached, so only a trim can have emptied an outdated listing.
+        let may_be_outdated = listing.as_ref().map_or(playable.trim.is_some(), |listing| !listing.is_complete());
+        if entry.until_ms.is_some() && may_be_outdated {
             listing = self.lists.latest(&folder, playable.trim).await;
         }
         match listing {
