@@ -70,7 +70,9 @@ impl Check {
             closed,
             continues: None,
         };
-        let (window, was_standby, compared, ended_at, saved, reported_at) = Default::default();
+        let (window, compared, ended_at, saved, reported_at) = Default::default();
+        // A report can be due before the first poll. That of a standby would never be closed, and count as a gap.
+        let was_standby = !session.is_on_air();
         let age = session.probe.with(|_, now| now);
         let opened_ms = checked_ms.saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX));
         Self {

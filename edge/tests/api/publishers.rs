@@ -12,13 +12,13 @@ use std::time::Duration;
 
 const GOP_FRAMES: u32 = 10;
 
-async fn backup(world: &World) -> Caller {
+pub(crate) async fn backup(world: &World) -> Caller {
     let name = format!("cam?token={}&backup=1", world.token("cam", Role::Publish));
     Caller::connect(world.rtmp(), Role::Publish, "rtmp://edge.example/live", &name).await.accepted()
 }
 
 /// Sends numbered frames at 25 fps while `scenario` runs.
-async fn while_sending(caller: &mut Caller, scenario: impl Future<Output = ()>) {
+pub(crate) async fn while_sending(caller: &mut Caller, scenario: impl Future<Output = ()>) {
     let send = async {
         let mut pace = tokio::time::interval(Duration::from_millis(40));
         for number in 0_u32.. {
@@ -34,7 +34,7 @@ async fn while_sending(caller: &mut Caller, scenario: impl Future<Output = ()>) 
     }
 }
 
-async fn standby_is(world: &World, state: StandbyState) {
+pub(crate) async fn standby_is(world: &World, state: StandbyState) {
     until("the standby's state is reported", || async {
         world.truth.publishers(|all| all.standby_states.last() == Some(&state))
     })

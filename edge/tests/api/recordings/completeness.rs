@@ -1,15 +1,18 @@
 //! What an edge reports about lost media, and that it loses none when it stops.
 
 use super::{Folder, ID, decoded::Decoded};
-use crate::helpers::{
-    World,
-    live::{clip, split},
-    refused, until,
+use crate::{
+    helpers::{
+        World,
+        live::{clip, split},
+        refused, until,
+    },
+    publishers::{backup, standby_is, while_sending},
 };
 use media::format::flv::{Content, Tag};
 use proto::{
     fleet::EdgeInfo,
-    internal::{PublisherCheck, RecordingTask},
+    internal::{PublisherCheck, RecordingTask, StandbyState},
     keys,
 };
 use std::fs;
@@ -40,6 +43,23 @@ fn registered(world: &World) -> Option<EdgeInfo> {
 async fn a_whole_broadcast_has_no_holes() {
     let check = check(&clip(6, "")).await;
     assert!(check.holes.is_empty() && check.audio_ms.and(check.video_ms).and(check.segment_ms).is_some(), "{check:?}");
+}
+
+/// control-api would count its check, which is never closed, as a gap.
+#[actix_web::test]
+async fn a_standby_is_not_reported() {
+    let folder = Folder::new();
+    let (world, _nodes) = World::with_store(&folder, &[]).await;
+    let _primary = world.publish_rtmp().await;
+    let (primary, checked) =
+        (world.lease_ids(0), || world.truth.recordings(|all| Vec::from_iter(all.checks.keys().copied())));
+    // Reports and polls are periodic, so each standby meets another phase of them.
+    for _ in 0..10 {
+        while_sending(&mut backup(&world).await, standby_is(&world, StandbyState::Ready)).await;
+        standby_is(&world, StandbyState::Closed).await;
+    }
+    until("the primary is reported", || async { !checked().is_empty() }).await;
+    assert_eq!(checked(), primary);
 }
 
 #[actix_web::test]
