@@ -1,10 +1,10 @@
 //! How the edge starts ffmpeg, and the test of its encoder.
 
-use super::helpers::{World, until};
+use super::helpers::{World, script::FfmpegScript, until};
 use proto::fleet::EdgeInfo;
 use std::{
     fs,
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
+    os::unix::fs::MetadataExt as _,
     process::{Command, Stdio},
 };
 
@@ -26,26 +26,17 @@ async fn edge_offers_its_budget_only_if_the_encoder_works() {
 
 #[actix_web::test]
 async fn thumbnail_has_the_limits_of_a_transcoding_job() {
-    let dir = std::env::temp_dir().join(format!("keystone-ffmpeg-{}", kit::random::letters(12)));
-    let (program, report) = (dir.join("ffmpeg"), dir.join("report"));
-    fs::create_dir(&dir).unwrap();
     // The limits are set before the first input.
-    let script = format!(
-        "#!/bin/sh\nffmpeg \"$@\" && {{ echo \"$@\"; env; cat /proc/$$/status /proc/$$/limits; }} >{}\n",
-        report.display()
-    );
-    fs::write(&program, script).unwrap();
-    fs::set_permissions(&program, fs::Permissions::from_mode(0o700)).unwrap();
-    let settings =
-        [("EDGE_FFMPEG", program.to_str().unwrap()), ("EDGE_TRANSCODE_CORES", "off"), ("CUDA_VISIBLE_DEVICES", "1")];
+    let script =
+        FfmpegScript::new(r#"ffmpeg "$@" && { echo "$@"; env; cat /proc/$$/status /proc/$$/limits; } >report"#);
+    let settings = [script.setting(), ("EDGE_TRANSCODE_CORES", "off"), ("CUDA_VISIBLE_DEVICES", "1")];
     let world = World::with_segments(1, &settings).await;
     until("there is a thumbnail", || async { world.get(0, "/live/cam.jpg").await.status() == 200 }).await;
-    let report = fs::read_to_string(report).unwrap().split_whitespace().collect::<Vec<_>>().join(" ");
+    let report = script.read("report").split_whitespace().collect::<Vec<_>>().join(" ");
     for expected in ["-max_pixels", "Seccomp: 2", "Max data size 2147483648 2147483648", "CUDA_VISIBLE_DEVICES=1"] {
         assert!(report.contains(expected), "{expected} is not in {report}");
     }
     assert!(!report.contains("REDIS"), "{report}");
-    fs::remove_dir_all(dir).unwrap();
 }
 
 #[actix_web::test]

@@ -1,8 +1,8 @@
 //! Pictures of live streams.
 
-use super::helpers::{World, header, refused, until};
+use super::helpers::{World, header, refused, script::FfmpegScript, until};
 use proto::{session::Role, stream::Visibility};
-use std::{os::unix::fs::PermissionsExt as _, time::Duration};
+use std::time::Duration;
 
 async fn live(settings: &[(&str, &str)]) -> World {
     let world = World::with_segments(1, settings).await;
@@ -43,17 +43,12 @@ async fn without_ffmpeg_or_a_picture_there_is_none_and_the_edge_is_ready() {
 
 #[actix_web::test]
 async fn a_child_that_does_not_end_is_killed() {
-    let dir = std::env::temp_dir().join(format!("edge-thumbnail-{}", std::process::id()));
-    std::fs::create_dir_all(&dir).unwrap();
-    let (program, pid) = (dir.join("ffmpeg"), dir.join("pid"));
-    std::fs::write(&program, format!("#!/bin/sh\necho $$ > {}\nexec sleep 600\n", pid.display())).unwrap();
-    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let world = live(&[("EDGE_FFMPEG", program.to_str().unwrap()), ("EDGE_TRANSCODE_CORES", "off")]).await;
+    let script = FfmpegScript::new("echo $$ >pid; exec sleep 600");
+    let world = live(&[script.setting(), ("EDGE_TRANSCODE_CORES", "off")]).await;
     let begun = std::time::Instant::now();
     refused(world.get(0, "/live/cam.jpg").await, 404, "thumbnail-absent").await;
     assert!(begun.elapsed() < Duration::from_secs(16));
-    let child = std::fs::read_to_string(&pid).unwrap();
-    let alive = || std::path::Path::new("/proc").join(child.trim()).join("exe").read_link().is_ok();
+    let child = script.read("pid");
+    let alive = || std::path::Path::new("/proc").join(&child).join("exe").read_link().is_ok();
     until("the child is gone", || async { !alive() }).await;
-    std::fs::remove_dir_all(&dir).unwrap();
 }

@@ -5,6 +5,7 @@ use super::{
         World, header,
         live::{clip, decode, split},
         rtmp::Caller,
+        script::FfmpegScript,
         until,
     },
     hls::List,
@@ -16,7 +17,7 @@ use proto::{
     session::Role,
     stream::Visibility,
 };
-use std::{os::unix::fs::PermissionsExt as _, time::Duration};
+use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 const LEGACY_CODECS: &str = "-c:v flv1 -c:a pcm_alaw -ar 8000";
@@ -154,17 +155,13 @@ async fn ladder_runs_on_an_edge_with_room_and_matches_its_source() {
 
 #[actix_web::test]
 async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
-    let folder = std::env::temp_dir().join(format!("keystone-ffmpeg-{}", kit::random::letters(12)));
-    let (program, pid) = (folder.join("ffmpeg"), folder.join("pid"));
-    std::fs::create_dir(&folder).unwrap();
-    std::fs::write(&program, format!("#!/bin/sh\necho $$ >{}\nexec ffmpeg \"$@\"\n", pid.display())).unwrap();
-    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o700)).unwrap();
-    let (world, _nodes) = World::with_media(1, &[("EDGE_FFMPEG", program.to_str().unwrap())]).await;
+    let script = FfmpegScript::new(r#"echo $$ >pid; exec ffmpeg "$@""#);
+    let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
     world.truth.set_transcoding(&[Rendition::P144], true);
     let (mut publisher, tags) = (world.publish_rtmp().await, clip(29, LARGE));
     let (before, after) = split(&tags, 23_000);
     send(&mut publisher, before).await;
-    let pid = rustix::process::Pid::from_raw(std::fs::read_to_string(pid).unwrap().trim().parse().unwrap()).unwrap();
+    let pid = rustix::process::Pid::from_raw(script.read("pid").parse().unwrap()).unwrap();
     rustix::process::kill_process(pid, rustix::process::Signal::KILL).unwrap();
     send(&mut publisher, after).await;
     let multivariant = List::of(world.get(0, "/live/cam.m3u8").await).await;
@@ -180,7 +177,6 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     world.truth.set_transcoding(&[], true);
     until("the variant is gone", || async { world.get(0, &small).await.status() == 404 }).await;
     assert_eq!(world.get(0, &source).await.status(), 200);
-    std::fs::remove_dir_all(folder).unwrap();
 }
 
 /// Waits until the edges list the jobs of exactly these streams, oldest first.

@@ -6,6 +6,7 @@ pub(crate) mod live;
 mod publishers;
 pub(crate) mod recordings;
 pub(crate) mod rtmp;
+pub(crate) mod script;
 pub(crate) mod sdp;
 pub(crate) mod srs;
 pub(crate) mod truth;
