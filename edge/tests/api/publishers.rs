@@ -1,45 +1,20 @@
 //! Silent publishers, standby encoders, and who ends a publisher at its node.
 
-use super::helpers::{Opened, World, live::clip, rtmp::Caller, sdp::fixture, until};
+use super::helpers::{
+    Opened, World,
+    live::clip,
+    rtmp::Caller,
+    sdp::fixture,
+    standby::{GOP_FRAMES, backup, standby_is, while_sending},
+    until,
+};
 use proto::{
     internal::{StandbyAnswer, StandbyState},
     keys,
     session::Role,
-    wire::rtmp::message::kind,
 };
 use reqwest::Method;
 use std::time::Duration;
-
-const GOP_FRAMES: u32 = 10;
-
-pub(crate) async fn backup(world: &World) -> Caller {
-    let name = format!("cam?token={}&backup=1", world.token("cam", Role::Publish));
-    Caller::connect(world.rtmp(), Role::Publish, "rtmp://edge.example/live", &name).await.accepted()
-}
-
-/// Sends numbered frames at 25 fps while `scenario` runs.
-pub(crate) async fn while_sending(caller: &mut Caller, scenario: impl Future<Output = ()>) {
-    let send = async {
-        let mut pace = tokio::time::interval(Duration::from_millis(40));
-        for number in 0_u32.. {
-            pace.tick().await;
-            let head = if number % GOP_FRAMES == 0 { 0x17 } else { 0x27 };
-            let frame = [&[head, 1, 0, 0, 0], &number.to_be_bytes()[..]].concat();
-            caller.send(6, number * 40, kind::VIDEO, &frame).await.ok();
-        }
-    };
-    tokio::select! {
-        () = send => unreachable!(),
-        () = scenario => {}
-    }
-}
-
-pub(crate) async fn standby_is(world: &World, state: StandbyState) {
-    until("the standby's state is reported", || async {
-        world.truth.publishers(|all| all.standby_states.last() == Some(&state))
-    })
-    .await;
-}
 
 #[actix_web::test]
 async fn silence_and_its_end_are_reported() {

@@ -9,6 +9,7 @@ pub(crate) mod rtmp;
 pub(crate) mod script;
 pub(crate) mod sdp;
 pub(crate) mod srs;
+pub(crate) mod standby;
 pub(crate) mod truth;
 pub(crate) mod wire;
 

@@ -1,13 +1,12 @@
 //! What an edge reports about lost media, and that it loses none when it stops.
 
 use super::{Folder, ID, decoded::Decoded};
-use crate::{
-    helpers::{
-        World,
-        live::{clip, split},
-        refused, until,
-    },
-    publishers::{backup, standby_is, while_sending},
+use crate::helpers::{
+    World,
+    live::{clip, split},
+    refused,
+    standby::{backup, standby_is, while_sending},
+    until,
 };
 use media::format::flv::{Content, Tag};
 use proto::{
