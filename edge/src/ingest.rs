@@ -135,6 +135,7 @@ impl Ingest {
         while let Some(frame) = self.conversion.try_next() {
             self.forward(frame);
         }
+        self.cataloger.set_converted(self.conversion.tracks());
         let (now, is_delayed) = (self.started.elapsed(), self.conversion.lag() > CONVERSION_LAG_MAX);
         let (paced, mut due) = (std::iter::from_fn(|| self.pacer.as_mut()?.pop(now)), Vec::new());
         self.ready.drain(..).chain(paced).for_each(|frame| self.stills.push(now, frame, is_delayed, &mut due));
@@ -199,6 +200,16 @@ impl Ingest {
         }
     }
 
+    /// Players ignore a track that the headers lacked when they joined, and ffmpeg can take seconds to start.
+    fn announce_converted_audio(&mut self, frame: &Frame) {
+        if self.cataloger.catalog().get(frame.track).is_none()
+            && let Some((audio, source)) = self.audio.get_mut(&frame.track).zip(frame.format())
+            && let Some(track) = audio.expect_converted(source)
+        {
+            self.cataloger.announce(&track);
+        }
+    }
+
     /// Tells the stream's health which tracks viewers can choose.
     fn report_tracks(&self) {
         let tracks = || self.cataloger.catalog().tracks();
@@ -255,6 +266,7 @@ impl Ingest {
         let channels = self.audio.get(&frame.track).map(AudioTrack::conversion_channels);
         if self.conversion.push(&frame, channels) {
             self.expect(self.announced);
+            self.announce_converted_audio(&frame);
         } else if is_optional(&frame) && self.conversion.is_unavailable(frame.track) {
             // HLS with the original is better than no video.
             self.forward(frame);

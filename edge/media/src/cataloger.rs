@@ -11,6 +11,8 @@ pub struct Cataloger {
     changed: bool,
     /// The newest timestamp of each track, including those that have timed out.
     active_at: BTreeMap<TrackId, MediaTime>,
+    /// Whether [`Catalog::converted`] is set here, instead of being taken from the frames.
+    is_converting: bool,
 }
 
 impl Cataloger {
@@ -28,6 +30,13 @@ impl Cataloger {
     pub fn announce(&mut self, track: &Track) {
         if self.catalog.get(track.id).is_none() {
             self.push(Demuxed::Track(track.clone()));
+        }
+    }
+
+    pub fn set_converted(&mut self, tracks: impl Iterator<Item = TrackId> + Clone) {
+        if !tracks.clone().eq(self.catalog.converted.iter().copied()) {
+            self.edit().converted = tracks.collect();
+            self.is_converting = true;
         }
     }
 
@@ -53,6 +62,9 @@ impl Cataloger {
         }
         if own.metadata.is_some() && own.metadata != self.catalog.metadata {
             self.edit().metadata.clone_from(&own.metadata);
+        }
+        if !self.is_converting && frame.track.is_main() && own.converted != self.catalog.converted {
+            self.edit().converted.clone_from(&own.converted);
         }
         self.active_at.insert(frame.track, frame.dts);
         let has_ended = |id: &TrackId| frame.dts - *self.active_at.entry(*id).or_insert(frame.dts) > TRACK_TIMEOUT;

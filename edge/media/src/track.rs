@@ -161,11 +161,13 @@ pub struct Catalog {
     tracks: Vec<Track>,
     /// The encoder's `onMetaData` message in AMF0.
     pub metadata: Option<Bytes>,
+    /// The tracks that ingest is converting. They start late, by as long as ffmpeg takes to start. Only the publisher's edge knows them.
+    pub converted: Vec<TrackId>,
 }
 
 impl From<Track> for Catalog {
     fn from(track: Track) -> Self {
-        Self { tracks: vec![track], metadata: None }
+        Self { tracks: vec![track], ..Self::default() }
     }
 }
 

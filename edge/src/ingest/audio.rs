@@ -7,6 +7,7 @@ use media::{
         Codec,
         aac::{ChannelGuard, Core, Verdict},
     },
+    transcode::Job,
 };
 
 #[derive(Debug, Default)]
@@ -37,14 +38,26 @@ impl AudioTrack {
         self.guard.conversion_channels()
     }
 
+    /// The track that the conversion of `source` will make, if its format is known in advance.
+    pub(super) fn expect_converted(&mut self, source: &Track) -> Option<Track> {
+        (self.conversion_channels() <= 2).then(|| {
+            self.configure(Codec::Aac, Job::STEREO_CONFIG);
+            Track { codec: Codec::Aac, ..source.with_config(Job::STEREO_CONFIG) }
+        })
+    }
+
+    fn configure(&mut self, codec: Codec, config: &[u8]) {
+        if self.forwarded != config {
+            self.forwarded = config.to_vec();
+            self.guard.configure(config);
+            self.is_unusual_aac = codec == Codec::Aac && !Core::is_expected(config);
+        }
+    }
+
     /// What to send for a frame of AAC or MP3. Gaps and damaged frames become silence, and what could crash a node is dropped.
     pub(super) fn repair(&mut self, frame: Frame) -> (Vec<Frame>, Option<Fault>) {
         let is_aac = frame.codec() == Codec::Aac;
-        if self.forwarded != frame.config() {
-            self.forwarded = frame.config().to_vec();
-            self.guard.configure(&self.forwarded);
-            self.is_unusual_aac = is_aac && !Core::is_expected(&self.forwarded);
-        }
+        self.configure(frame.codec(), frame.config());
         let (frame, fault) = match is_aac.then(|| self.guard.check(frame.data())) {
             None if self.guard.accepts_mp3(frame.data()) => (frame, None),
             Some(Verdict::Pass) => (frame, None),

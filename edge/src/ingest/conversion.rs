@@ -105,9 +105,12 @@ impl Conversion {
     }
 
     pub(super) fn running(&self) -> PerTrack<bool> {
-        PerTrack::from_fn(|kind| {
-            self.converters.iter().any(|(track, converter)| track.kind == kind && converter.is_running())
-        })
+        PerTrack::from_fn(|kind| self.tracks().any(|track| track.kind == kind))
+    }
+
+    /// The tracks whose ffmpeg is running.
+    pub(super) fn tracks(&self) -> impl Iterator<Item = TrackId> + Clone {
+        self.converters.iter().filter(|(_, converter)| converter.is_running()).map(|(track, _)| *track)
     }
 
     pub(super) fn try_next(&mut self) -> Option<Frame> {

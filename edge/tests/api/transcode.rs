@@ -11,13 +11,13 @@ use super::{
     hls::List,
     hls_cluster::add_peer,
 };
-use media::format::flv::Tag;
+use media::format::flv::{Tag, file_header};
 use proto::{
     api::{Rendition, Transcoding, TranscodingProblem},
     session::Role,
     stream::Visibility,
 };
-use std::time::Duration;
+use std::{fs::File, time::Duration};
 use tokio::time::{Instant, sleep_until};
 
 const LEGACY_CODECS: &str = "-c:v flv1 -c:a pcm_alaw -ar 8000";
@@ -60,6 +60,51 @@ async fn other_codecs_play_as_h264_and_aac() {
     assert!(video >= 60 && audio >= 275, "{video} video and {audio} audio frames in {}", list.text);
     drop(publisher);
     until("ffmpeg has exited", || async { metric(&world, 0, "keystone_edge_transcode_jobs").await == "0" }).await;
+}
+
+/// An ffmpeg that starts once the returned file is unlocked.
+fn late_ffmpeg() -> (FfmpegScript, File) {
+    let script = FfmpegScript::new(r#"flock --shared gate true; exec ffmpeg "$@""#);
+    let gate = File::create(script.file("gate")).unwrap();
+    gate.lock().unwrap();
+    (script, gate)
+}
+
+#[actix_web::test]
+async fn flv_lists_converted_audio_before_ffmpeg_has_started() {
+    let (script, _gate) = late_ffmpeg();
+    let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
+    let mut publisher = world.publish_rtmp().await;
+    send_at(1, &mut publisher, &clip(3, "-c:a pcm_alaw -ar 8000")).await;
+    let start = world.get(0, "/live/cam.flv").await.chunk().await.unwrap().unwrap();
+    assert_eq!(start[..13], file_header(true, true));
+}
+
+/// Players take their tracks from the first segment, so it must have the converted one however busy the machine is.
+async fn plays_from_the_start_although_ffmpeg_is_late(codecs: &str) {
+    let (script, gate) = late_ffmpeg();
+    let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
+    let (tags, mut publisher) = (clip(11, codecs), world.publish_rtmp().await);
+    let (before, after) = split(&tags, 4_000);
+    send_at(1, &mut publisher, before).await;
+    gate.unlock().unwrap();
+    send_at(1, &mut publisher, after).await;
+    let list = world.reload_until(0, &world.viewer(0, "").await, |list| list.seconds() > 7.9).await;
+    assert_eq!(list.tagged("#EXT-X-MAP:").len(), 1, "{}", list.text);
+    let (video, audio) = decode(world.concatenate(0, &list).await);
+    // The clip has 10 video frames a second, and AAC has 46.875.
+    let seconds = [video as f64 / 10.0, audio as f64 / 46.875];
+    assert!(seconds.iter().all(|own| (own - list.seconds()).abs() < 0.2), "{seconds:?} in {}", list.text);
+}
+
+#[actix_web::test]
+async fn hls_waits_for_converted_audio() {
+    plays_from_the_start_although_ffmpeg_is_late("-c:a pcm_alaw -ar 8000").await;
+}
+
+#[actix_web::test]
+async fn hls_waits_for_converted_video() {
+    plays_from_the_start_although_ffmpeg_is_late("-c:v flv1").await;
 }
 
 #[actix_web::test]

@@ -202,8 +202,11 @@ impl Segmenter {
         let Some(probe) = &self.probe else { return false };
         let Some((first, newest)) = probe.first().zip(self.newest()) else { return true };
         let (other, waited, catalog) = (first.format.kind().other(), newest - first.dts, &frame.payload.catalog);
-        let is_missing =
-            |track: &Track| matches!(track.codec, Codec::Aac | Codec::Mp3) && !self.audio.contains_key(&track.id.index);
+        let has_started = |track: &TrackId| match track.kind {
+            TrackKind::Audio => self.audio.contains_key(&track.index),
+            TrackKind::Video | TrackKind::Data => self.positions.video.is_some(),
+        };
+        let is_missing = |track: &Track| matches!(track.codec, Codec::Aac | Codec::Mp3) && !has_started(&track.id);
         // Nobody can play before the first segment is complete, so waiting until then delays nothing.
         let has_segment = || probe.iter().skip(1).any(|sample| sample.keyframe);
         let timeout = match catalog.main(other).map(|track| track.codec) {
@@ -215,6 +218,7 @@ impl Segmenter {
         };
         (self.positions[other].is_none() && waited < timeout)
             || (catalog.tracks().any(is_missing) && waited < PROBE_TIMEOUT.video)
+            || (!catalog.converted.iter().all(has_started) && waited < TRACK_TIMEOUT)
     }
 
     fn end_probe(&mut self) {

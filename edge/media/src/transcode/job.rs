@@ -115,6 +115,8 @@ pub enum Job {
 
 impl Job {
     pub const OUTPUTS_MAX: usize = Rendition::ALL.len();
+    /// The configuration that ffmpeg writes for [`Self::Audio`] without `surround`: AAC-LC, 48 kHz, stereo, no SBR.
+    pub const STEREO_CONFIG: &[u8] = &[0x11, 0x90, 0x56, 0xE5, 0];
 
     pub const fn container(&self) -> Container {
         match self {

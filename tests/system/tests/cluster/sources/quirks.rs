@@ -17,9 +17,11 @@ async fn fault(url: &str, name: &str) -> Option<String> {
     ];
     let [video, audio] = outputs.map(async |output| {
         let mut player = ffmpeg(&format!("-xerror -analyzeduration 1000000 -i {url} {output} -"));
-        tokio::time::timeout(PATIENCE, player.kill_on_drop(true).output()).await.expect(name).unwrap().stdout
+        tokio::time::timeout(PATIENCE, player.kill_on_drop(true).output()).await.expect(name).unwrap()
     });
     let (video, audio) = tokio::join!(video, audio);
+    let errors = String::from_utf8_lossy(&[video.stderr, audio.stderr].concat()).into_owned();
+    let (video, audio) = (video.stdout, audio.stdout);
     let frames: std::collections::HashSet<_> = video.chunks(160 * 96).collect();
     let periods = |samples: &[u8]| samples.windows(2).filter(|pair| pair[0] >= 0x80 && pair[1] < 0x80).count();
     let parts: Vec<_> = audio
@@ -27,7 +29,7 @@ async fn fault(url: &str, name: &str) -> Option<String> {
         .map(|part| (periods(part), part.iter().fold(0, |peak, it| it.cast_signed().max(peak))))
         .collect();
     let is_good = frames.len() == 20 && (430..=450).contains(&periods(&audio));
-    (!is_good).then(|| format!("{name} at {url}: {} frames; periods and peaks {parts:?}", frames.len()))
+    (!is_good).then(|| format!("{name} at {url}: {} frames; periods and peaks {parts:?}; {errors}", frames.len()))
 }
 
 async fn health(up: &Up, id: &StreamId) -> String {
