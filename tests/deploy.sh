@@ -3,6 +3,8 @@
 # Counts as `node --test` does, so that the closing line of `make test` has it. A check whose tool is missing is skipped, and says so.
 set -u
 cd "$(dirname "$0")/.." || exit 1
+# `keystone up` and VMs use the distribution's Caddy, which can be far older than that of the containers.
+system_caddy=$(command -v caddy || echo caddy)
 PATH="$PWD/.keystone/venv/bin:$PWD/.keystone/bin:/usr/sbin:$PATH"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -54,6 +56,8 @@ check "Caddyfile.option-a, a domain" caddy caddyfile keystone.example.com
 vm_caddyfile() { deploy/systemd/caddyfile.sh "$@" >"$work/Caddyfile" && caddy validate --adapter caddyfile --config "$work/Caddyfile"; }
 check "Caddyfile of a VM" caddy vm_caddyfile
 check "Caddyfile of a media node" caddy vm_caddyfile hooks
+check "hook failover, current Caddy" caddy python -B tests/test_hook_proxy.py
+check "hook failover, the system's Caddy" "$system_caddy" env CADDY="$system_caddy" python -B tests/test_hook_proxy.py
 check "Caddyfile.option-a is served as it says" caddy python deploy/checks/front.py
 nginx_conf() {
     mkdir -p "$work/nginx" && sed -e "s|/usr/share/nginx/html|$work/nginx|; s|listen 8080;|listen 127.0.0.1:65080;|; /listen \[::\]:8080;/d" \
