@@ -37,8 +37,9 @@ const WAITING_MAX: usize = 64;
 /// longer than clients wait. The `openssl` crate cannot change it.
 const RETRANSMIT_BACKOFF_MS: [u64; 7] = [100, 100, 150, 200, 300, 400, 800];
 const PROFILES: &str = "SRTP_AEAD_AES_128_GCM:SRTP_AEAD_AES_256_GCM:SRTP_AES128_CM_SHA1_80";
-const CIPHERS: &str = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES";
-/// Every WebRTC peer supports P-256 (RFC 8827, section 6.5). SRS follows the client's order, and some systems put the far slower P-384 first.
+/// The suite that every WebRTC peer supports comes first (RFC 8827, section 6.5).
+const CIPHERS: &str = "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES";
+/// So does its curve. Some peers list the far slower P-384 or P-521 first, so this order applies in both roles.
 const GROUPS: &str = "P-256:P-384:P-521";
 /// The certificate's validity period. Peers do not check it.
 const DAYS: u32 = 3_650;
@@ -90,6 +91,7 @@ impl Certificate {
         context.set_cipher_list(CIPHERS)?;
         context.set_groups_list(GROUPS)?;
         context.set_options(SslOptions::NO_QUERY_MTU | SslOptions::NO_RENEGOTIATION | SslOptions::NO_TICKET);
+        context.set_options(SslOptions::CIPHER_SERVER_PREFERENCE);
         context.set_mode(SslMode::RELEASE_BUFFERS);
         context.set_tlsext_use_srtp(PROFILES)?;
         // The peer is authenticated by its fingerprint alone, after the handshake.
@@ -449,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_agrees_on_its_fastest_curve() {
+    fn the_fastest_curve_is_used_in_both_roles() {
         let (edge, mut node) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
         let mut context = SslContext::builder(SslMethod::dtls()).unwrap();
         context.set_certificate(&node.x509).unwrap();
@@ -460,9 +462,12 @@ mod tests {
         // The groups that SRS configures.
         context.set_groups_list("P-521:P-384:P-256").unwrap();
         node.context = context.build();
-        let (mut client, mut server) = pair(&edge, &node, &edge.fingerprint);
-        meet(&mut client, &mut server).unwrap();
-        assert_eq!(client.stream.ssl().peer_tmp_key().unwrap().bits(), 256);
+        let bits = [(&edge, &node), (&node, &edge)].map(|(active, passive)| {
+            let (mut client, mut server) = pair(active, passive, &active.fingerprint);
+            meet(&mut client, &mut server).unwrap();
+            client.stream.ssl().peer_tmp_key().unwrap().bits()
+        });
+        assert_eq!(bits, [256, 256]);
     }
 
     #[test]
