@@ -138,4 +138,18 @@ async function wall(run, page, { base, admin }) {
   await inspect(run, page, "wall");
   await door.scrollIntoViewIfNeeded();
   await decodes(door);
+
+  run.step("a tile whose handshake timed out tries again while others play");
+  const id = (await door.locator("a").getAttribute("href")).split("/").pop();
+  await page.locator(".tile").first().scrollIntoViewIfNeeded();
+  await door.locator("video").waitFor({ state: "detached" });
+  const withoutCandidates = async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, body: (await response.text()).replace(/^a=candidate:.*\r\n/gm, "") });
+  };
+  await page.route(`**/whep/${id}`, withoutCandidates, { times: 1 });
+  await door.scrollIntoViewIfNeeded();
+  await door.and(page.locator('[data-mode="still"]')).waitFor();
+  await door.locator('video[data-flowing="true"]').waitFor();
+  await decodes(door);
 }

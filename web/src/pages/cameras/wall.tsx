@@ -1,6 +1,6 @@
 /** `/wall`: the user's sources and live streams side by side. Only visible tiles play. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useReducer, useRef, useState } from "preact/hooks";
 import { ownStreams, queries } from "../../api/queries";
 import type { Stream } from "../../api/schema";
 import { previewToken } from "../../api/sources";
@@ -23,7 +23,12 @@ const SIZE_KEY = "keystone.wall";
 const RENEW_INTERVAL_MS = 3 * 3_600_000;
 /** Nobody may be there to retry after a refusal or a network failure. */
 const RETRY_INTERVAL_MS = 30_000;
+/** How long a tile whose handshake timed out avoids WebRTC. While other tiles play by it, the cause was load and not a firewall. */
 const BLOCKED_INTERVAL_MS = 600_000;
+const BUSY_INTERVAL_MS = 1_000;
+
+/** Called with 1 when a tile starts to play by WebRTC, and with -1 when it stops. */
+type CountWebrtc = (change: number) => void;
 
 export function Wall(): JSX.Element {
   useTitle(text.wall);
@@ -31,6 +36,7 @@ export function Wall(): JSX.Element {
   const { query, all, found } = overview;
   const [size, setSize] = useState(() => SIZES.find((each) => each === recall(SIZE_KEY)) ?? "medium");
   const grid = useRef<HTMLUListElement>(null);
+  const [webrtcTiles, countWebrtc] = useReducer((count: number, change: number) => count + change, 0);
   const hasTile = ({ stream, source }: Entry): boolean => Boolean(source || stream.live || stream.reconnecting);
   return (
     <section class="wall-page">
@@ -64,7 +70,7 @@ export function Wall(): JSX.Element {
       {query.data && !all.some(hasTile) && <Empty icon="camera" title={text.emptyWall} />}
       <ul class="wall" data-size={size} ref={grid}>
         {found.filter(hasTile).map((entry) => (
-          <Tile key={entry.stream.id} {...entry} />
+          <Tile key={entry.stream.id} entry={entry} webrtcWorks={webrtcTiles > 0} countWebrtc={countWebrtc} />
         ))}
       </ul>
     </section>
@@ -81,16 +87,17 @@ function modeOf({ live }: Stream, isBlocked: boolean): Way | "still" | undefined
   });
 }
 
-function Tile(entry: Entry): JSX.Element {
+function Tile(props: { entry: Entry; webrtcWorks: boolean; countWebrtc: CountWebrtc }): JSX.Element {
+  const { entry, webrtcWorks, countWebrtc } = props;
   const { stream, source } = entry;
   const tile = useRef<HTMLLIElement>(null);
   const isVisible = useVisible(tile);
   const [isBlocked, setBlocked] = useState(false);
   useEffect(() => {
     if (!isBlocked) return;
-    const timer = setTimeout(() => setBlocked(false), BLOCKED_INTERVAL_MS);
+    const timer = setTimeout(() => setBlocked(false), webrtcWorks ? BUSY_INTERVAL_MS : BLOCKED_INTERVAL_MS);
     return () => clearTimeout(timer);
-  }, [isBlocked]);
+  }, [isBlocked, webrtcWorks]);
   const mode = isVisible ? modeOf(stream, isBlocked) : undefined;
   const error = stream.live ? undefined : source?.error;
   return (
@@ -104,7 +111,9 @@ function Tile(entry: Entry): JSX.Element {
           ) : (
             <Thumbnail {...entry} wanted={mode === "still"} />
           )}
-          {mode && mode !== "still" && <Video stream={stream} way={mode} onBlocked={() => setBlocked(true)} />}
+          {mode && mode !== "still" && (
+            <Video stream={stream} way={mode} onBlocked={() => setBlocked(true)} countWebrtc={countWebrtc} />
+          )}
           {mode === "still" && (
             <span class="card-note" title={text.stillMeans}>
               {text.still}
@@ -122,7 +131,8 @@ function Tile(entry: Entry): JSX.Element {
   );
 }
 
-function Video({ stream, way, onBlocked }: { stream: Stream; way: Way; onBlocked: () => void }): JSX.Element {
+function Video(props: { stream: Stream; way: Way; onBlocked: () => void; countWebrtc: CountWebrtc }): JSX.Element {
+  const { stream, way, onBlocked, countWebrtc } = props;
   const video = useRef<HTMLVideoElement>(null);
   const [turn, setTurn] = useState(0);
   const token = previewToken(stream.id);
@@ -146,6 +156,11 @@ function Video({ stream, way, onBlocked }: { stream: Stream; way: Way; onBlocked
     const timer = setTimeout(restart, state === "refused" ? RETRY_INTERVAL_MS : RENEW_INTERVAL_MS);
     return () => clearTimeout(timer);
   }, [state, turn]);
+  useEffect(() => {
+    if (way !== "webrtc" || !flowing) return;
+    countWebrtc(1);
+    return () => countWebrtc(-1);
+  }, [way, flowing]);
   return (
     <>
       <video ref={video} muted playsInline data-flowing={flowing && !frozen} />
