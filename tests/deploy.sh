@@ -56,8 +56,8 @@ check "Caddyfile.option-a, a domain" caddy caddyfile keystone.example.com
 vm_caddyfile() { deploy/systemd/caddyfile.sh "$@" >"$work/Caddyfile" && caddy validate --adapter caddyfile --config "$work/Caddyfile"; }
 check "Caddyfile of a VM" caddy vm_caddyfile
 check "Caddyfile of a media node" caddy vm_caddyfile hooks
-check "hook failover, current Caddy" caddy python -B tests/test_hook_proxy.py
-check "hook failover, the system's Caddy" "$system_caddy" env CADDY="$system_caddy" python -B tests/test_hook_proxy.py
+check "retries of POSTs, current Caddy" caddy python -B tests/test_proxy_retries.py
+check "retries of POSTs, the system's Caddy" "$system_caddy" env CADDY="$system_caddy" python -B tests/test_proxy_retries.py
 check "Caddyfile.option-a is served as it says" caddy python deploy/checks/front.py
 nginx_conf() {
     mkdir -p "$work/nginx" && sed -e "s|/usr/share/nginx/html|$work/nginx|; s|listen 8080;|listen 127.0.0.1:65080;|; /listen \[::\]:8080;/d" \
