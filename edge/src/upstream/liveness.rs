@@ -98,7 +98,8 @@ impl Prober {
         for witness in nodes.iter().filter(|node| node.id != address.id).take(WITNESSES_MAX) {
             witnesses.push(self.srs.versions(&witness.api, Liveness::PROBE_TIMEOUT));
         }
-        let (mut ticks, mut witnessed) = (sample_ticks(), false);
+        let is_kept = || self.keeper.nodes.look(|table| table.keeps(&instance.node, &instance.service));
+        let (mut ticks, mut witnessed, was_kept) = (sample_ticks(), false, is_kept());
         loop {
             tokio::select! {
                 biased;
@@ -121,7 +122,8 @@ impl Prober {
                 }
                 due = ticks.tick() => {
                     self.record_delay(due);
-                    if sent.elapsed() >= Liveness::PROBE_TIMEOUT {
+                    // Pushes wait for this probe, so it ends as soon as another observer has found the failure.
+                    if sent.elapsed() >= Liveness::PROBE_TIMEOUT || (was_kept && !is_kept()) {
                         return None;
                     }
                     let waited = self.keeper.nodes.activity.silence(&address.id).min(sent.elapsed());

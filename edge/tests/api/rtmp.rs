@@ -3,8 +3,10 @@
 use super::helpers::{
     World,
     rtmp::{Caller, KEY_FRAME},
+    srs::FakeSrs,
     until,
 };
+use media::source::Liveness;
 use proto::{
     StreamId,
     event::Event,
@@ -231,6 +233,23 @@ async fn stays_while_its_node_dies(slowly: bool) {
     let first = sent()[0] / 40;
     assert!(first % 10 == 0 && first <= 20, "from a keyframe on that the first had for a second: {first}");
     assert_eq!(sent(), (first..70).map(|frame| frame * 40).collect::<Vec<_>>());
+}
+
+#[actix_web::test]
+async fn failover_does_not_wait_for_a_probe_once_the_cluster_has_given_up_the_node() {
+    let (world, nodes) = World::with_rtmp_members(2).await;
+    let _publisher = world.publish_rtmp().await;
+    let home = usize::from(nodes[0].names().is_empty());
+    // Without a response from any node, a probe lasts until its timeout.
+    world.nodes.iter().for_each(FakeSrs::freeze_api);
+    let (probes, failed_at) = (world.nodes[home].asked(), Instant::now());
+    nodes[home].kill();
+    until("the node is probed", || async { world.nodes[home].asked() > probes }).await;
+    let mut members = world.rtmp_members(&nodes);
+    members.remove(home);
+    world.truth.members(&members);
+    until("the other node has the stream", || async { !nodes[1 - home].names().is_empty() }).await;
+    assert!(failed_at.elapsed() < Liveness::PROBE_TIMEOUT, "{:?}", failed_at.elapsed());
 }
 
 #[actix_web::test]

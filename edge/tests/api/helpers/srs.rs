@@ -50,6 +50,7 @@ struct State {
     held: BTreeMap<String, Held>,
     drawn: u32,
     major: Option<u32>,
+    is_api_frozen: bool,
 }
 
 /// One fake node.
@@ -111,6 +112,11 @@ impl FakeSrs {
         });
     }
 
+    /// Requests are accepted, and get no response.
+    pub(crate) fn freeze_api(&self) {
+        self.state.lock().unwrap().is_api_frozen = true;
+    }
+
     /// It is back at its address, in another run or, as after a cut, the same.
     pub(crate) async fn revive(&self, run: &str) {
         let service = ServiceId::parse(run).unwrap();
@@ -159,6 +165,7 @@ impl Node {
         self.state.lock().unwrap().seen.push(request.clone());
         let path = request.path.as_str();
         match (request.method.as_str(), path) {
+            _ if self.state.lock().unwrap().is_api_frozen => Reply::Hang,
             ("POST", "/rtc/v1/whip/") => self.open(&request, Role::Publish),
             ("POST", "/rtc/v1/whep/" | "/rtc/v1/whip-play/") => self.open(&request, Role::Play),
             ("DELETE", "/rtc/v1/whip/") => self.delete(&request),
