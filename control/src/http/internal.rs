@@ -90,6 +90,8 @@ pub async fn release(
         if let Some(client) = left {
             claims.kicks.kick_leftover(&client).await?;
         }
+    } else {
+        claims::mark_lost(&pg, &stream, session, epoch).await?;
     }
     Ok(HttpResponse::NoContent().finish())
 }

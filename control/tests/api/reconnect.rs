@@ -163,6 +163,29 @@ async fn an_expired_window_ends_the_broadcast_at_the_time_of_the_loss() {
 }
 
 #[actix_web::test]
+async fn an_encoder_that_is_lost_before_its_edge_has_opened_the_session_ends_as_lost() {
+    let scene = Scene::start("public").await;
+    // A standby keeps its session for its next attempt, which a late release must not affect.
+    for (client, hook_first, epochs_ago, reason) in
+        [("c1", false, 0, "connection_lost"), ("c2", true, 0, "connection_lost"), ("c3", false, 1, "reconciled")]
+    {
+        let Admitted { session, epoch, .. } = scene.live(client).await;
+        if hook_first {
+            scene.unpublish(client).await;
+        }
+        let release = json!({ "stream": scene.stream, "session": session, "epoch": epoch - epochs_ago });
+        scene.edge.post(scene.control(), "/internal/v1/claims:release", &release).await.is(204);
+        if !hook_first {
+            scene.unpublish(client).await;
+        }
+        scene.expire_window().await;
+        assert_eq!(scene.show("").await["ended"]["reason"], reason, "{client}");
+        assert_eq!(scene.webhook_events().await.pop(), Some(format!("ended {reason}")), "{client}");
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_clean_stop_ends_the_broadcast_and_only_whip_ends_the_outputs() {
     let scene = Scene::with_outputs().await;
     for (protocol, hook_first) in [("rtmp", false), ("webrtc", false), ("srt", true), ("webrtc", true)] {

@@ -370,6 +370,13 @@ pub async fn give_up(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64)
     Ok(pg.urgent(sql, &[stream, &session, &epoch]).await?.changed > 0)
 }
 
+/// Records why a broadcast ends whose node confirmed the reservation after its edge had given up. That edge has no session to report.
+pub async fn mark_lost(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64) -> StoreResult<()> {
+    let sql = "UPDATE broadcasts SET reason = 'connection_lost' WHERE session_id = $2 AND (reason IS NULL OR reason = 'reconciled')
+               AND EXISTS (SELECT 1 FROM claims WHERE stream_id = $1 AND epoch = $3)";
+    pg.urgent(sql, &[stream, &session, &epoch]).await.map(drop)
+}
+
 /// Frees expired reservations, and returns their number. Skips rows that another control-api has locked.
 pub async fn expire(pg: &Pg) -> StoreResult<u64> {
     let sql = "WITH old AS (SELECT stream_id FROM claims WHERE state = 'reserved' AND reserved_until <= now() FOR UPDATE SKIP LOCKED)
