@@ -287,6 +287,7 @@ impl Publishing {
     /// Starts to supply the packager and other edges. A twin continues after the frame at `common`.
     fn stand_in(&mut self, upstream: &Upstream, stand_in: &StandIn, common: Option<MediaTime>) {
         let publish = Publish::from(&stand_in.placement);
+        self.lease.session.redundancy.stand_in_epoch.get_or_init(|| publish.epoch);
         self.stands_in_from = common.or(Some(self.buffer.end()));
         self.buffer.skip_cues(self.stands_in_from);
         if let Some(common) = common {

@@ -99,7 +99,8 @@ impl Check {
             self.epochs.1 = self.epochs.1.max(epoch);
         }
         if std::mem::replace(&mut self.was_standby, is_standby) || is_standby {
-            let first = live.map_or(0, |(publisher, epoch)| epoch + u64::from(publisher != session.id()));
+            let next = live.map(|(publisher, epoch)| epoch + u64::from(publisher != session.id()));
+            let first = session.redundancy.stand_in_epoch.get().copied().or(next).unwrap_or(0);
             self.epochs = (self.epochs.0.max(first), self.epochs.1.max(first));
             session.probe.with(|inspector, _| inspector.loss.skip());
         }

@@ -17,6 +17,8 @@ pub(crate) struct Redundancy {
     pub(crate) overlaps: Mutex<Option<SessionId>>,
     /// The same if the packager has found them.
     pub(crate) continues: OnceLock<SessionId>,
+    /// The epoch in which it began to stand in. Its claim gets a later one if a node fails the first attempt.
+    pub(crate) stand_in_epoch: OnceLock<u64>,
 }
 
 impl Redundancy {

@@ -233,6 +233,11 @@ impl Truth {
         self.go_live(&stream, &node.node, &node.run(), epoch, SessionId::from_bytes([9; 16]));
     }
 
+    /// As after a reservation that no node confirmed.
+    pub(crate) fn skip_epoch(&self, stream: &str) {
+        *self.known.lock().unwrap().epochs.entry(StreamId::parse(stream).unwrap()).or_default() += 1;
+    }
+
     /// The publisher is gone.
     pub(crate) fn ended(&self, stream: &str, epoch: u64) {
         let stream = StreamId::parse(stream).unwrap();

@@ -11,10 +11,10 @@ use crate::helpers::{
 use media::format::flv::{Content, Tag};
 use proto::{
     fleet::EdgeInfo,
-    internal::{PublisherCheck, RecordingTask, StandbyState},
+    internal::{PublisherCheck, RecordingTask, StandbyAnswer, StandbyState},
     keys,
 };
-use std::fs;
+use std::{fs, time::Duration};
 
 async fn last_check(world: &World) -> PublisherCheck {
     let closed = || world.truth.recordings(|all| all.checks.values().find(|check| check.closed).cloned());
@@ -59,6 +59,35 @@ async fn a_standby_is_not_reported() {
     }
     until("the primary is reported", || async { !checked().is_empty() }).await;
     assert_eq!(checked(), primary);
+}
+
+#[actix_web::test]
+async fn a_twin_whose_claim_has_a_later_epoch_than_its_first_segment_has_no_holes() {
+    let (folder, tags) = (Folder::new(), clip(40, "-an -g 100"));
+    let (world, _nodes) = World::with_store(&folder, &[]).await;
+    let mut primary = world.publish_rtmp().await;
+    let (replaces, mut twin, mut tags) = (world.lease_ids(0).pop(), backup(&world).await, tags.iter());
+    world.truth.skip_epoch("cam");
+    let check = || world.truth.recordings(|all| all.checks.values().find(|it| Some(it.session) != replaces).cloned());
+    let mut pace = tokio::time::interval(Duration::from_millis(50));
+    while check().is_none() {
+        pace.tick().await;
+        let tag = std::slice::from_ref(tags.next().expect("the twin takes over"));
+        if world.truth.publishers(|all| all.is_twin || all.decision.is_some()) {
+            world.truth.publishers(|all| all.decision = Some(StandbyAnswer::TakeOver { replaces }));
+        } else {
+            primary.send_tags(tag).await;
+        }
+        twin.send_tags(tag).await;
+    }
+    for tag in tags.take(150) {
+        pace.tick().await;
+        twin.send_tags(std::slice::from_ref(tag)).await;
+    }
+    drop(twin);
+    until("the last check is reported", || async { check().unwrap().closed }).await;
+    let check = check().unwrap();
+    assert!(check.holes.is_empty() && check.video_ms.is_some(), "{check:?}");
 }
 
 #[actix_web::test]
