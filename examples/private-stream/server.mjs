@@ -100,6 +100,7 @@ server.on("request", async (request, response) => {
 });
 
 process.once("SIGINT", async () => {
+  server.close().closeAllConnections();
   await api("DELETE", `webhooks/${webhook.id}`);
   await api("DELETE", `streams/${stream.id}`);
   process.exit();

@@ -18,7 +18,11 @@ export async function example({ browser, base, said, step, shot }) {
   app.stdout.on("data", (bytes) => {
     output += bytes;
   });
-  app.stderr.on("data", (bytes) => said.push(String(bytes)));
+  let errors = "";
+  app.stderr.on("data", (bytes) => {
+    errors += bytes;
+    said.push(String(bytes));
+  });
   const printed = async (pattern) => {
     const signal = AbortSignal.timeout(PATIENCE);
     while (!pattern.test(output)) await once(app.stdout, "data", { signal });
@@ -56,9 +60,9 @@ export async function example({ browser, base, said, step, shot }) {
     assert.equal((await fetch(`${origin}/webhook`, { method: "POST", headers, body: "{}" })).status, 401);
 
     step("Ctrl-C cleans up");
-    await page.context().close();
     app.kill("SIGINT");
-    assert.deepEqual(await once(app, "exit"), [0, null]);
+    assert.deepEqual(await once(app, "close"), [0, null]);
+    assert.equal(errors, "");
     assert.deepEqual((await api("GET", "webhooks")).items, []);
   } finally {
     app.kill("SIGKILL");
