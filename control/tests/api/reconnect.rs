@@ -246,6 +246,37 @@ async fn the_same_credential_replaces_a_publisher_after_two_seconds_of_silence()
 }
 
 #[actix_web::test]
+async fn silence_reports_count_while_a_publisher_is_without_its_claim() {
+    let scene = Scene::start("public").await;
+    let (control, node) = (scene.control(), &scene.node);
+    let publisher = scene.live("c1").await;
+    let stalled = async || scene.show("").await["live"].as_object().unwrap().contains_key("stalled");
+    for silent_ms in [Some(2_000), None, Some(2_000)] {
+        scene.unpublish("c1").await;
+        scene.silence(publisher.session, silent_ms).await;
+        assert_eq!(node.hook(control, &node.publish(&publisher, "c1")).await, 0);
+        node.connect("c1", scene.stream.as_str(), true, 1);
+        assert_eq!(stalled().await, silent_ms.is_some());
+    }
+
+    // Its successor never connects. The publisher resumes, and fails over through a control-api that cannot reach PostgreSQL.
+    let successor = new_session();
+    let Reservation { epoch, .. } = scene.reserve_with(successor, json!({})).await.is(200).read();
+    scene.silence(publisher.session, None).await;
+    let release = json!({ "stream": scene.stream, "session": successor, "epoch": epoch });
+    scene.edge.post(control, "/internal/v1/claims:release", &release).await.is(204);
+    let moved = scene.edge.ticket(control, &scene.stream, publisher.session, node, epoch + 1, Role::Publish);
+    node.connect("c2", scene.stream.as_str(), true, 1);
+    let at_ms = kit::clock::unix_ms();
+    let entry = json!({ "node": node.name, "body": node.publish(&moved, "c2").to_string(), "at_ms": at_ms });
+    scene.edge.post(control, "/internal/v1/journal", &json!({ "entries": [entry] })).await.is(204);
+    assert_eq!(scene.show("").await["live"]["session"], json!(publisher.session));
+    assert!(!stalled().await);
+    scene.reserve_with(new_session(), json!({})).await.is_problem(409, "stream-busy");
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_window_of_zero_ends_a_lost_broadcast_at_once() {
     let scene = Scene::start("public").await;
     let other = scene.test.another(&[("RECONNECT_WINDOW_SECONDS", "0")]).await;

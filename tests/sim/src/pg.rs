@@ -64,6 +64,8 @@ pub(crate) struct Pg {
     /// Each stream's latest part.
     pub(crate) latest: BTreeMap<StreamId, BroadcastId>,
     pub(crate) reports: BTreeMap<SessionId, Report>,
+    /// Each stream's latest silence report: its session, and since when that is silent.
+    pub(crate) silences: BTreeMap<StreamId, (SessionId, Option<u64>)>,
     pub(crate) standbys: BTreeMap<StreamId, Standby>,
     /// Those that the checks have not seen yet.
     pub(crate) successions: Vec<Succession>,

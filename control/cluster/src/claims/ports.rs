@@ -100,7 +100,7 @@ pub trait EncoderStore {
         session: SessionId,
         delay: Duration,
     ) -> impl Future<Output = StoreResult<Option<bool>>> + Send;
-    /// Returns the stream's owner, or `None` if the session does not hold the claim.
+    /// Returns the stream's owner, or `None` if neither the claim nor its latest report names the session.
     fn set_silence(&self, report: &SilenceReport) -> impl Future<Output = StoreResult<Option<UserId>>> + Send;
     /// Ends interrupted broadcasts whose window is over, or which [`super::reconnect::waits`] would not keep now.
     fn expire_windows(&self) -> impl Future<Output = StoreResult<Vec<ClosedWindow>>> + Send;

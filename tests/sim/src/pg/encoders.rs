@@ -39,7 +39,6 @@ pub(crate) struct Succession {
 #[derive(Debug, Default)]
 pub(crate) struct Report {
     pub(super) backup: bool,
-    silent_since: Option<u64>,
     ending_epoch: Option<u64>,
 }
 
@@ -114,8 +113,10 @@ impl Pg {
 
     pub(super) fn status(&self, stream: &StreamId, now: u64) -> Option<PublisherStatus> {
         let claim = self.claims.get(stream)?;
-        let report = self.reports.get(&super::session_of(claim)?)?;
-        let silent_ms = report.silent_since.map(|since| now - since);
+        let session = super::session_of(claim)?;
+        let report = self.reports.get(&session)?;
+        let silence = self.silences.get(stream).filter(|(reported, _)| *reported == session);
+        let silent_ms = silence.and_then(|(_, since)| *since).map(|since| now - since);
         Some(PublisherStatus { backup: report.backup, silent_ms, ending: report.ending_epoch == Some(claim.epoch) })
     }
 
@@ -136,9 +137,17 @@ impl Pg {
     }
 
     pub(crate) fn set_silence(&mut self, report: &SilenceReport, now: u64) -> Option<UserId> {
-        let session = super::session_of(self.claims.get(&report.stream)?).filter(|holder| *holder == report.session)?;
-        self.reports.entry(session).or_default().silent_since = report.silent_ms.map(|ms| now - u64::from(ms));
-        Some(OWNER)
+        let claim = self.claims.get(&report.stream)?;
+        let holder = match claim.state {
+            State::Free { last: Some((session, _)) } => Some(session),
+            State::Free { last: None } | State::Reserved { .. } | State::Live { .. } => super::session_of(claim),
+        };
+        let reported = self.silences.get(&report.stream).map(|(session, _)| *session);
+        [holder, reported].contains(&Some(report.session)).then(|| {
+            let since = report.silent_ms.map(|ms| now - u64::from(ms));
+            self.silences.insert(report.stream.clone(), (report.session, since));
+            OWNER
+        })
     }
 
     pub(crate) fn expire_windows(&mut self, now: u64) -> Vec<ClosedWindow> {

@@ -96,8 +96,9 @@ impl EncoderStore for Pg {
     }
 
     async fn set_silence(&self, report: &SilenceReport) -> StoreResult<Option<UserId>> {
+        // An edge reports each change once, and a publisher that has lost its claim can get it back.
         let sql = "UPDATE claims c SET silent_session = $2, silent_since = now() - $3 * interval '1 millisecond' FROM streams s
-                   WHERE c.stream_id = $1 AND s.id = $1 AND c.session_id = $2 AND c.state <> 'free' RETURNING s.owner_id";
+                   WHERE c.stream_id = $1 AND s.id = $1 AND $2 IN (c.session_id, c.silent_session) RETURNING s.owner_id";
         let SilenceReport { stream, session, silent_ms } = report;
         self.urgent(sql, &[stream, session, silent_ms]).await?.first(|row| column(row, "owner_id"))
     }
