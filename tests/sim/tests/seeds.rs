@@ -56,6 +56,11 @@ fn a_late_event_does_not_revive_an_ended_stream() {
 }
 
 #[test]
+fn a_takeover_may_complete_after_the_stalled_publisher_has_failed_over() {
+    assert_eq!(run_many(8933, 1, Broken::Nothing, false).0, []);
+}
+
+#[test]
 fn the_same_seed_is_the_same_run() {
     for seed in [3, 8] {
         let (one, other) = (run(seed, Broken::Nothing, false), run(seed, Broken::Nothing, true));

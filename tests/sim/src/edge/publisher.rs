@@ -30,6 +30,8 @@ pub(crate) struct Ingest {
     pub(crate) stream: StreamId,
     /// The encoder has stopped sending, but is still connected.
     pub(crate) paused_since: Option<u64>,
+    /// For the checks: when the encoder last failed to send to a node.
+    stalled_at: Option<u64>,
     /// Why the encoder has disconnected.
     pub(crate) disconnected: Option<EndReason>,
     /// The cluster has ended the session.
@@ -62,8 +64,16 @@ enum Rejected {
 /// Accepts an encoder's connection. It stays in the edge's `ingests` until it is rejected or ends.
 pub(crate) fn accept(sim: &Sim, e: usize, request: ReserveRequest) {
     let (stream, silence) = (request.stream.clone(), Silence::default());
-    let ingest =
-        Ingest { stream, paused_since: None, disconnected: None, closed: false, push: None, silence, monitor: None };
+    let ingest = Ingest {
+        stream,
+        paused_since: None,
+        stalled_at: None,
+        disconnected: None,
+        closed: false,
+        push: None,
+        silence,
+        monitor: None,
+    };
     sim.w().edges[e].ingests.insert(request.session, ingest);
     let publisher = Publisher { sim: sim.clone(), e, request };
     sim.spawn(Proc::E(e), async move {
@@ -158,6 +168,11 @@ impl Publisher {
             return false;
         };
         let Some(at) = open(sim, self.e, node, service, stream, ticket).await else { return false };
+        // A takeover that began during a stall can complete after a failover.
+        let (stalled_at, (n, _, client)) = (self.ingest(|ingest| ingest.stalled_at), &at);
+        if let Some(client) = sim.w().nodes[*n].clients.get_mut(client) {
+            client.stalled_at = stalled_at;
+        }
         let previous = self.ingest(|ingest| ingest.push.replace(at));
         cut(sim, previous.as_slice());
         self.forward_media();
@@ -169,6 +184,10 @@ impl Publisher {
         let (sending, push) = self.ingest(|ingest| (ingest.is_sending(), ingest.push.clone()));
         if let Some(at) = push {
             srs::set_receiving(&mut self.sim.w(), &at, sending);
+            if !sending {
+                let now = self.sim.now();
+                self.ingest(|ingest| ingest.stalled_at = Some(now));
+            }
         }
         sending
     }
