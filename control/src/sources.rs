@@ -246,7 +246,12 @@ impl Sources {
             settings.recordings.iter().filter_map(|id| Some((own.get(id)?.stream.clone(), *id))).collect();
         let start_ms =
             settings.start_at.and_then(|at| (at.unix_timestamp_nanos() / 1_000_000).try_into().ok()).unwrap_or(0);
-        let schedule = (!recordings.is_empty()).then_some(Schedule { recordings, start_ms, repeats: settings.repeats });
+        let schedule = (!recordings.is_empty()).then_some(Schedule {
+            recordings,
+            trims: Vec::new(),
+            start_ms,
+            repeats: settings.repeats,
+        });
         Ok(schedule.map(SourceInput::Recordings).ok_or("All of its recordings have been deleted or made private."))
     }
 

@@ -30,6 +30,15 @@ impl StreamAccess {
     }
 }
 
+/// A part of a stream's media by clock time, in Unix milliseconds. The default is all of it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Interval {
+    pub from_ms: u64,
+    /// Exclusive. `None`: it has no end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to_ms: Option<u64>,
+}
+
 /// A stream's current or latest rehearsal.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rehearsal {

@@ -1,6 +1,7 @@
 //! What edges and control-api exchange about recordings. Fields with defaults are absent from older versions.
 
 use crate::{
+    access::Interval,
     api::{StorageProblem, Trim},
     fleet::Placement,
     ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
@@ -211,6 +212,9 @@ pub struct RecordingAccess {
     /// The only part that the caller may play.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trim: Option<Trim>,
+    /// The caller may play only the media with these dates, within `trim`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<Interval>,
     /// Changes with its uploaded captions. Zero if it never had any.
     #[serde(default)]
     pub captions_revision: u64,

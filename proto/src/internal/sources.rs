@@ -1,7 +1,7 @@
 //! How edges get the sources that they pull (docs/camera.md).
 
 use crate::{
-    api::SourceState,
+    api::{SourceState, Trim},
     ids::{RecordingId, SessionId, StreamId},
     secret::sha256_hex,
     session::Credential,
@@ -94,6 +94,9 @@ pub struct Cover {
 pub struct Schedule {
     /// Each with its stream.
     pub recordings: Vec<(StreamId, RecordingId)>,
+    /// The only part to play of those recordings that are trimmed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trims: Vec<(RecordingId, Trim)>,
     /// Unix milliseconds.
     pub start_ms: u64,
     pub repeats: bool,
@@ -119,13 +122,17 @@ mod tests {
     #[test]
     fn the_position_follows_the_clock() {
         let at = |repeats, now_ms| {
-            Schedule { recordings: Vec::new(), start_ms: 100, repeats }.position(&[10, 0, 20], now_ms)
+            Schedule { recordings: Vec::new(), trims: Vec::new(), start_ms: 100, repeats }
+                .position(&[10, 0, 20], now_ms)
         };
         assert_eq!(
             [99, 100, 109, 110, 129, 130].map(|now| at(false, now)),
             [None, Some((0, 0)), Some((0, 9)), Some((2, 0)), Some((2, 19)), None]
         );
         assert_eq!([130, 3_115].map(|now| at(true, now)), [Some((0, 0)), Some((2, 5))]);
-        assert_eq!(Schedule { recordings: Vec::new(), start_ms: 0, repeats: true }.position(&[], 5), None);
+        assert_eq!(
+            Schedule { recordings: Vec::new(), trims: Vec::new(), start_ms: 0, repeats: true }.position(&[], 5),
+            None
+        );
     }
 }

@@ -204,7 +204,18 @@ pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResu
                  AND (token_audience($3) = 'owner' OR NOT recording_is_withheld(r))";
     let rows = db.run(sql, &[&request.stream, &request.recording, &request.token]).await?;
     let found = rows.first(|row| {
-        read!(row, RecordingAccess { exists: true, private, token_revoked, duration_seconds, trim, captions_revision })
+        read!(
+            row,
+            RecordingAccess {
+                exists: true,
+                interval: None,
+                private,
+                token_revoked,
+                duration_seconds,
+                trim,
+                captions_revision
+            }
+        )
     })?;
     Ok(found.unwrap_or_default())
 }
