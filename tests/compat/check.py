@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks this version against the fixtures of releases (README.md).
 
-check.py surface|upgrade|restore|archive PROGRAMS
+check.py surface|upgrade|restore|archive|schema PROGRAMS
 check.py rollback PROGRAMS PREVIOUS_PROGRAMS
 """
 
@@ -31,7 +31,7 @@ from harness import (
     until,
     webhook_receiver,
 )
-from schema import Schema
+from schema import Schema, check_schema_file
 from surface import breaks, surface
 
 HERE = Path(__file__).resolve().parent
@@ -333,6 +333,8 @@ def main(what: str, programs: Path, *previous_programs: Path) -> None:
             # 0.1.0 and 0.2.0 had no backup command.
             for release in RELEASES[2:]:
                 check_archive(release, programs)
+        case "schema":
+            check_schema_file(programs)
         case "rollback":
             check_rollback(programs, *previous_programs)
         case _:

@@ -29,3 +29,8 @@ fn released_data_survives_backup_and_restore() {
 fn backups_of_releases_restore() {
     check("archive");
 }
+
+#[test]
+fn schema_file_matches_the_migrations() {
+    check("schema");
+}
