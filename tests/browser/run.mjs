@@ -30,6 +30,7 @@ import { https } from "./https.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
+import { presenter } from "./presenter.mjs";
 import { recording } from "./recording.mjs";
 import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
@@ -66,6 +67,7 @@ const SCENARIOS = new Map(
     event,
     mail,
     devices,
+    presenter,
     away,
     nodes,
     upgrade,

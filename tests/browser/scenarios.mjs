@@ -360,7 +360,7 @@ export async function devices({ browser, base, said, step, shot }) {
   await sends(publisher, "video", "fake_device_2");
   await shot(publisher, "screen-refused");
 
-  step("a screen, with the microphone that was chosen");
+  step("a screen without sound, with the microphone that was chosen");
   await publisher.getByRole("button", { name: "Share a screen instead" }).click();
   await sends(publisher, "video", "screen");
   await sends(publisher, "audio", "Fake Audio Input 2");
@@ -414,7 +414,7 @@ export async function devices({ browser, base, said, step, shot }) {
   await Promise.all([publisher, viewer].map((page) => page.context().close()));
 }
 
-/** Runs in the page: keeps its connections, and can refuse a screen once or take all sound away. */
+/** Runs in the page: keeps its connections, and can refuse a screen once or take the microphones away. Its screens have no sound. */
 function keepsDevices() {
   const keeps = { connections: [], asked: 0, refused: false, silent: false, screen: undefined };
   window.keeps = keeps;
@@ -432,7 +432,7 @@ function keepsDevices() {
     const { refused } = keeps;
     keeps.refused = false;
     if (refused) throw new DOMException("Permission denied", "NotAllowedError");
-    const media = await display.call(mediaDevices, keeps.silent ? { ...constraints, audio: false } : constraints);
+    const media = await display.call(mediaDevices, { ...constraints, audio: false });
     keeps.screen = media.getVideoTracks()[0];
     return media;
   };

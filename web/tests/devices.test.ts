@@ -17,6 +17,7 @@ class Media {
   constructor(readonly tracks: Track[]) {}
   getTracks = () => this.tracks;
   getAudioTracks = () => this.tracks.filter(({ kind }) => kind === "audio");
+  getVideoTracks = () => this.tracks.filter(({ kind }) => kind === "video");
   addTrack = (track: Track) => this.tracks.push(track);
 }
 
@@ -77,14 +78,29 @@ test("only what changes is asked for again", async () => {
   expect(asked).toEqual(["camera any, microphone any", "camera front", "microphone desk"]);
 });
 
-test("another microphone does not ask for the screen again, and going back to its own sound does", async () => {
+test("another microphone keeps the screen and its sound", async () => {
   screenSound = true;
   const shared = await turn(undefined, { source: "screen" });
-  expect(shared.is).toEqual(["screen", "screen's own"]);
+  expect(shared.is).toEqual(["screen", "screen's own", "microphone any"]);
   const spoken = await turn(shared, { microphone: "desk" });
-  expect(spoken.is).toEqual(["screen", "microphone desk"]);
-  expect(asked).toEqual(["screen", "microphone desk"]);
-  expect((await turn(spoken, { microphone: "" })).is).toEqual(["screen", "screen's own"]);
+  expect(spoken.is).toEqual(["screen", "microphone desk", "screen's own"]);
+  expect((await turn(spoken, { microphone: "" })).is).toEqual(["screen", "microphone any", "screen's own"]);
+  expect(asked).toEqual(["screen", "microphone any", "microphone desk", "microphone any"]);
+});
+
+test.each(["", "desk"])("the microphone %j stays on from the camera to a screen and back", async (microphone) => {
+  screenSound = true;
+  const label = `microphone ${microphone || "any"}`;
+  const shared = await turn(await turn(undefined, { microphone }), { source: "screen" });
+  expect(shared.is).toEqual(["screen", "screen's own", label]);
+  expect((await turn(shared, { source: "camera" })).is).toEqual(["camera any", label]);
+  expect(asked).toEqual([`camera any, ${label}`, "screen", "camera any"]);
+});
+
+test("a screen keeps its sound without a microphone", async () => {
+  screenSound = true;
+  microphones = false;
+  expect((await turn(undefined, { source: "screen" })).is).toEqual(["screen", "screen's own"]);
 });
 
 test("a screen without sound comes with a microphone, if there is one", async () => {

@@ -9,6 +9,7 @@ import { studio } from "../../text/studio";
 import { Dialog } from "../../ui/dialog";
 import { Icon, type IconName } from "../../ui/icons";
 import type { Publisher, Shown } from "./publisher";
+import { mainSoundOf } from "./sound";
 
 interface Props {
   publisher: Publisher;
@@ -111,22 +112,24 @@ function Flip({ publisher, shown }: Omit<Props, "canFlip">): JSX.Element {
 /** Turns audio and video off and on within the session. */
 function Toggles({ media }: { media: MediaStream }): JSX.Element {
   const [, turn] = useState(0);
-  const on = (kind: string): boolean => media.getTracks().some((track) => track.kind === kind && track.enabled);
-  const toggle = (kind: string) => {
-    const next = !on(kind);
-    for (const track of media.getTracks()) if (track.kind === kind) track.enabled = next;
+  const sound = mainSoundOf(media);
+  const [video] = media.getVideoTracks();
+  const toggle = (track: MediaStreamTrack) => {
+    track.enabled = !track.enabled;
     turn((n) => n + 1);
   };
   return (
     <>
-      {media.getAudioTracks().length > 0 && (
-        <button type="button" aria-pressed={!on("audio")} onClick={() => toggle("audio")}>
-          <Label icon="mic" text={on("audio") ? studio.live.mute : studio.live.unmute} />
+      {sound && (
+        <button type="button" aria-pressed={!sound.enabled} onClick={() => toggle(sound)}>
+          <Label icon="mic" text={sound.enabled ? studio.live.mute : studio.live.unmute} />
         </button>
       )}
-      <button type="button" aria-pressed={!on("video")} onClick={() => toggle("video")}>
-        <Label icon="camera" text={on("video") ? studio.live.hidePicture : studio.live.showPicture} />
-      </button>
+      {video && (
+        <button type="button" aria-pressed={!video.enabled} onClick={() => toggle(video)}>
+          <Label icon="camera" text={video.enabled ? studio.live.hidePicture : studio.live.showPicture} />
+        </button>
+      )}
     </>
   );
 }

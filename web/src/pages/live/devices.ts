@@ -1,6 +1,7 @@
 /** Cameras, microphones and screens of this machine. */
 import { Problem } from "../../../rtc/src/problem";
 import { studio } from "../../text/studio";
+import { markScreenSound, microphoneOf, screenSoundOf } from "./sound";
 
 export interface Quality {
   label: string;
@@ -66,10 +67,12 @@ export async function capture(settings: CaptureSettings, on?: On): Promise<Media
   if (!navigator.mediaDevices?.getUserMedia) {
     throw new Problem(0, "insecure", studio.problems.insecure);
   }
-  const video = on && sameVideo(settings, on.settings) ? track(on.media, "video") : undefined;
-  const audio = on && sameAudio(settings, on.settings) ? track(on.media, "audio") : undefined;
+  const video = on && sameVideo(settings, on.settings) ? ifLive(on.media.getVideoTracks()[0]) : undefined;
+  const audio = on && settings.microphone === on.settings.microphone ? ifLive(microphoneOf(on.media)) : undefined;
+  const screenSound = on && ifLive(screenSoundOf(on.media));
   const open = async (): Promise<MediaStream> => {
-    if (video) return new MediaStream([video, ...(await voice(settings, audio))]);
+    if (video)
+      return new MediaStream([video, ...(await voice(settings, audio)), ...(screenSound ? [screenSound] : [])]);
     return settings.source === "screen" ? screen(settings, audio) : camera(settings, audio);
   };
   try {
@@ -92,21 +95,14 @@ export async function flipped({ facingMode, deviceId }: MediaTrackSettings): Pro
   return { camera: cameras[(cameras.findIndex(({ id }) => id === deviceId) + 1) % cameras.length]?.id ?? "" };
 }
 
-/** A screen's audio can only be captured together with its video. */
 function sameVideo(settings: CaptureSettings, on: CaptureSettings): boolean {
   if (settings.source !== on.source) return false;
-  if (settings.source === "screen") return settings.microphone !== "";
+  if (settings.source === "screen") return true;
   return settings.camera === on.camera && settings.facing === on.facing;
 }
 
-/** With no microphone selected, the audio may come from the screen. */
-function sameAudio(settings: CaptureSettings, on: CaptureSettings): boolean {
-  const cameras = settings.source === "camera" && on.source === "camera";
-  return settings.microphone === on.microphone && (cameras || settings.microphone !== "");
-}
-
-function track(media: MediaStream, kind: "audio" | "video"): MediaStreamTrack | undefined {
-  return media.getTracks().find((each) => each.kind === kind && each.readyState === "live");
+function ifLive(track: MediaStreamTrack | undefined): MediaStreamTrack | undefined {
+  return track?.readyState === "live" ? track : undefined;
 }
 
 async function voice({ microphone }: CaptureSettings, on: MediaStreamTrack | undefined): Promise<MediaStreamTrack[]> {
@@ -133,16 +129,16 @@ async function camera(settings: CaptureSettings, sound: MediaStreamTrack | undef
   }
 }
 
-/** Captures a screen. Audio comes from the selected microphone, else from the screen, else from any microphone. */
+/** Captures a screen. It comes with its own audio, if it has any, and with the microphone. */
 async function screen(settings: CaptureSettings, sound: MediaStreamTrack | undefined): Promise<MediaStream> {
   if (!canShareScreen()) throw new Problem(0, "no-screen", studio.problems.cannotShare);
-  const chosen = settings.microphone !== "";
-  const media = await navigator.mediaDevices.getDisplayMedia({ video: size(settings), audio: !chosen });
-  if (media.getAudioTracks().length > 0) return media;
+  const media = await navigator.mediaDevices.getDisplayMedia({ video: size(settings), audio: true });
+  markScreenSound(media);
   try {
     for (const each of await voice(settings, sound)) media.addTrack(each);
   } catch (cause) {
-    if (chosen) {
+    // A screen can be shared without a microphone, unless one was selected.
+    if (settings.microphone !== "") {
       stopAll(media);
       throw cause;
     }

@@ -28,6 +28,7 @@ import {
 import { Elsewhere } from "./elsewhere";
 import { Meter } from "./meter";
 import { type Phase, type Publisher, type Shown, usePublisher } from "./publisher";
+import { microphoneOf, screenSoundOf } from "./sound";
 import "../../styles/studio.css";
 
 export function GoLive({ stream }: { stream: Stream }): JSX.Element {
@@ -240,7 +241,7 @@ function Sent({ rates, limitation, quality }: SentProps): JSX.Element {
 }
 
 function Choices({
-  shown: { phase, settings, simulcast },
+  shown: { phase, media, settings, simulcast },
   known,
   onChange,
   publisher,
@@ -275,12 +276,16 @@ function Choices({
       />
       <Choice
         label={studio.live.microphone}
-        none={settings.source === "screen" ? studio.live.screenSound : undefined}
         devices={known.microphones}
         value={settings.microphone}
         disabled={phase === "opening"}
         onChoose={(microphone) => onChange({ microphone })}
       />
+      {media && screenSoundOf(media) && (
+        <Note tone={microphoneOf(media) ? "info" : "warn"}>
+          {microphoneOf(media) ? studio.live.screenSoundMixed : studio.live.screenSoundOnly}
+        </Note>
+      )}
       <label>
         {studio.live.quality}
         <select
@@ -320,11 +325,9 @@ function Choice({
   devices: all,
   value,
   disabled,
-  none = studio.live.default,
   onChoose,
 }: {
   label: string;
-  none?: string | undefined;
   devices: Device[];
   value: string;
   disabled: boolean;
@@ -334,7 +337,7 @@ function Choice({
     <label>
       {label}
       <select value={value} disabled={disabled} onChange={({ currentTarget }) => onChoose(currentTarget.value)}>
-        <option value="">{none}</option>
+        <option value="">{studio.live.default}</option>
         {all.map((device) => (
           <option key={device.id} value={device.id}>
             {device.label}

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { studio } from "../../text/studio";
+import { mainSoundOf } from "./sound";
 
 /** Loudness of samples from -1 to 1, as 0 (silence, -60 dB or less) to 1 (full). */
 export function loudness(samples: Float32Array): number {
@@ -14,11 +15,12 @@ export function loudness(samples: Float32Array): number {
 export function Meter({ media }: { media: MediaStream }): JSX.Element {
   const meter = useRef<HTMLMeterElement>(null);
   useEffect(() => {
-    if (media.getAudioTracks().length === 0) return;
+    const sound = mainSoundOf(media);
+    if (!sound) return;
     const context = new AudioContext();
     const analyser = context.createAnalyser();
     analyser.fftSize = 1024;
-    context.createMediaStreamSource(media).connect(analyser);
+    context.createMediaStreamSource(new MediaStream([sound])).connect(analyser);
     const samples = new Float32Array(analyser.fftSize);
     let frame = 0;
     const look = () => {

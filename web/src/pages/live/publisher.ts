@@ -14,6 +14,7 @@ import { useStore } from "../../ui/store";
 import { BLOCKED, type CaptureSettings, capture, flipped, QUALITIES, type Quality, size, stopAll } from "./devices";
 import { Recovery } from "./recovery";
 import { assertMayResume } from "./resume";
+import { type Mix, mainSoundOf, mix } from "./sound";
 
 export type Phase = "off" | "opening" | "idle" | "starting" | "live" | "reconnecting";
 
@@ -53,6 +54,8 @@ export class Publisher {
   #wanted: CaptureSettings | undefined;
   #listeners = new Set<() => void>();
   #broadcast: Broadcast | undefined;
+  /** What is published of `shown.media`. */
+  #mix: Mix | undefined;
   /** Generation counters, so that a cancelled start or capture cannot go live later. */
   #turn = 0;
   #opening = 0;
@@ -118,7 +121,8 @@ export class Publisher {
   }
 
   start(takeover: boolean): void {
-    const { media, settings, simulcast } = this.shown;
+    const { settings, simulcast } = this.shown;
+    const media = this.#mix?.media;
     if (!media) {
       this.#show({ problem: new Problem(0, "no-source", studio.problems.noSource) });
       return;
@@ -180,6 +184,8 @@ export class Publisher {
     this.#wanted = undefined;
     this.#stopRecovery();
     stopAll(this.shown.media);
+    this.#mix?.close();
+    this.#mix = undefined;
     this.#show({ media: undefined, switching: false, interrupted: false });
     this.stop();
   }
@@ -194,8 +200,12 @@ export class Publisher {
       for (const event of ["mute", "unmute"]) track.addEventListener(event, () => this.#checkDevices());
     }
     this.#stopRecovery();
+    const mixBefore = this.#mix;
+    const mixed = mix(next);
+    this.#mix = mixed;
     this.#show({ ...change, media: next });
-    await this.#broadcast?.replace(next);
+    await this.#broadcast?.replace(mixed.media);
+    mixBefore?.close();
     stopAll(before, next);
   }
 
@@ -262,10 +272,11 @@ export class Publisher {
 
 /** Muted audio and hidden video stay that way when their device is replaced. */
 function keepMuted(before: MediaStream | undefined, next: MediaStream): void {
-  for (const track of next.getTracks()) {
-    const same = before?.getTracks().filter(({ kind }) => kind === track.kind) ?? [];
-    if (same.length > 0 && same.every(({ enabled }) => !enabled)) track.enabled = false;
-  }
+  if (!before) return;
+  const isHidden = before.getVideoTracks()[0]?.enabled === false;
+  for (const track of next.getVideoTracks()) track.enabled = !isHidden;
+  const isMuted = mainSoundOf(before)?.enabled === false;
+  for (const track of next.getAudioTracks()) track.enabled = !(isMuted && track === mainSoundOf(next));
 }
 
 let present: Publisher | undefined;

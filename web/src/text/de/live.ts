@@ -48,7 +48,8 @@ export const live: typeof english.live = {
   camera: "Kamera",
   microphone: "Mikrofon",
   default: "Standard",
-  screenSound: "Ton des geteilten Bildschirms",
+  screenSoundMixed: "Der Ton des Bildschirms wird mitgesendet. Stummschalten betrifft nur dein Mikrofon.",
+  screenSoundOnly: "Kein Mikrofon ist an. Die Zuschauer hören nur den Ton des Bildschirms.",
   quality: "Qualität",
   simulcast: "Simulcast",
   simulcastMeans:
