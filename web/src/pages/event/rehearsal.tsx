@@ -1,10 +1,11 @@
 /** Rehearsing, going live, and the link to the replay. */
-import { useInfiniteQuery } from "@tanstack/preact-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, useWho } from "../../api/keystone";
+import { call, manages, useWho } from "../../api/keystone";
 import { recordings } from "../../api/queries";
 import type { Stream } from "../../api/schema";
+import { source } from "../../api/sources";
 import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
 import { Confirm } from "../../ui/dialog";
@@ -34,9 +35,11 @@ export function StartRehearsal({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** On every tab, so that nobody presents to an audience that cannot see them. */
+/** On every tab, so that nobody presents to an audience that cannot see them, or relies on a camera that records nothing. */
 export function RehearsalBar({ stream }: { stream: Stream }): JSX.Element {
-  const text = eventTexts.rehearsal;
+  const hasSource = Boolean(useQuery({ ...source(stream.id), enabled: manages(stream) }).data);
+  const text = hasSource ? { ...eventTexts.rehearsal, ...eventTexts.sourceRehearsal } : eventTexts.rehearsal;
+  const verb = hasSource ? eventTexts.sourceRehearsal.end : common.goLive;
   const [asking, setAsking] = useState(false);
   return (
     <div class="notice warn rehearsal">
@@ -44,15 +47,10 @@ export function RehearsalBar({ stream }: { stream: Stream }): JSX.Element {
         <strong>{text.title}.</strong> {text.running}
       </p>
       <button type="button" class="primary" onClick={() => setAsking(true)}>
-        {common.goLive}
+        {verb}
       </button>
       {asking && (
-        <Confirm
-          title={text.ask}
-          verb={common.goLive}
-          act={() => setRehearsal(stream, false)}
-          onClose={() => setAsking(false)}
-        >
+        <Confirm title={text.ask} verb={verb} act={() => setRehearsal(stream, false)} onClose={() => setAsking(false)}>
           <p>{stream.live ? text.askMeans : text.askOffline}</p>
         </Confirm>
       )}

@@ -17,13 +17,16 @@ import { SourceCard } from "./source";
 
 export function Overview({ stream }: { stream: Stream }): JSX.Element {
   const broadcasting = stream.live || stream.reconnecting;
-  const hasSource = Boolean(useQuery(source(stream.id)).data);
+  const saved = useQuery(source(stream.id)).data;
+  const hasSource = Boolean(saved);
+  // A rehearsal would stop a camera's recording until somebody notices.
+  const canRehearse = saved === null;
   return (
     <div class="stack">
       {owns(stream) && <QuotaExceeded owner={stream.owner} />}
       {!broadcasting && (stream.review_recordings || stream.replay) && <ReplayCard stream={stream} />}
       {broadcasting ? <ControlRoom stream={stream} /> : !hasSource && <Start stream={stream} />}
-      {!broadcasting && !stream.rehearsal && <StartRehearsal stream={stream} />}
+      {!broadcasting && !stream.rehearsal && canRehearse && <StartRehearsal stream={stream} />}
       {hasSource && <SourceCard stream={stream} />}
       <div class="panel">
         <h2>{common.share}</h2>

@@ -34,6 +34,17 @@ export const event: typeof english = {
     askMeans: "Die Zuschauer sind in wenigen Sekunden dabei. Von der Probe sehen sie nichts.",
     askOffline: "Gerade wird nichts gesendet. Die Zuschauer sehen den Stream, sobald er beginnt.",
   },
+  sourceRehearsal: {
+    title: "Keine Aufzeichnung",
+    running:
+      "Für diesen Stream läuft eine Probe. Bis du sie beendest, wird nichts aufgezeichnet oder weitergeleitet, und nur Manager können zusehen.",
+    end: "Probe beenden",
+    ask: "Probe beenden?",
+    askMeans:
+      "Aufzeichnung und Weiterleitung laufen weiter, falls sie eingeschaltet sind. Alle mit Zugriff können wieder zusehen.",
+    askOffline:
+      "Sobald die Quelle verbunden ist, laufen Aufzeichnung und Weiterleitung weiter, falls sie eingeschaltet sind. Alle mit Zugriff können wieder zusehen.",
+  },
   replay: {
     title: "Wiederholung",
     draft: "Entwurf",

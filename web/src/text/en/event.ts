@@ -31,6 +31,17 @@ export const event = {
     askMeans: "Viewers join within a few seconds. They see nothing from the rehearsal.",
     askOffline: "Nothing is being sent now. Viewers will see the stream as soon as it starts.",
   },
+  /** Replaces texts of `rehearsal` for a stream with a source. */
+  sourceRehearsal: {
+    title: "Not being recorded",
+    running:
+      "This stream is in rehearsal. Until you end it, nothing is recorded or restreamed, and only managers can watch.",
+    end: "End rehearsal",
+    ask: "End the rehearsal?",
+    askMeans: "Recording and restreaming resume, if they are turned on. Everyone with access can watch again.",
+    askOffline:
+      "Once the source connects, recording and restreaming resume, if they are turned on. Everyone with access can watch again.",
+  },
   replay: {
     title: "Replay",
     draft: "Draft",
