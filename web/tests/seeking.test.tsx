@@ -3,7 +3,7 @@ import { useRef, useState } from "preact/hooks";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Clip } from "../src/pages/clip";
 import { clockTime } from "../src/play/clock";
-import { autoplay, isPaused } from "../src/play/pause";
+import { autoplay, isPaused, setPaused } from "../src/play/pause";
 import { Stage } from "../src/play/stage";
 import { thumbnailTime } from "../src/play/timeline";
 import { timestamp } from "../src/play/urls";
@@ -101,6 +101,86 @@ test.each([
   now += seconds * 1000;
   fireEvent.keyDown(bar, { key: "k" });
   expect(place()).toBe(expected);
+});
+
+/** A playing element in a page that can be hidden, and what WebKit does to it. */
+function interruptible() {
+  const video = document.querySelector("video") as HTMLVideoElement;
+  let paused = false;
+  let hidden = false;
+  const become = (next: boolean): void => {
+    paused = next;
+    video.dispatchEvent(new Event(next ? "pause" : "play"));
+  };
+  Object.defineProperties(video, { paused: { get: () => paused }, readyState: { value: 4 } });
+  vi.spyOn(document, "hidden", "get").mockImplementation(() => hidden);
+  vi.spyOn(video, "play").mockImplementation(async () => become(false));
+  const setHidden = (next: boolean) =>
+    act(() => {
+      hidden = next;
+      document.dispatchEvent(new Event("visibilitychange"));
+    });
+  return {
+    video,
+    pause: vi.spyOn(video, "pause").mockImplementation(() => become(true)),
+    hide: () => setHidden(true),
+    show: () => setHidden(false),
+    interrupt: () => act(() => become(true)),
+    resume: () => act(() => become(false)),
+  };
+}
+
+test.each([[["show"]], [["show", "resume"]], [["resume", "show"]]] as const)(
+  "a pause in a hidden page returns to live after %j",
+  async (steps) => {
+    await open();
+    const page = interruptible();
+    await page.hide();
+    await page.interrupt();
+    now += 20_000;
+    for (const step of steps) await page[step]();
+    expect(page.pause).not.toHaveBeenCalled();
+    expect(page.video.paused).toBe(false);
+    expect(isPaused(page.video)).toBe(false);
+    expect(place()).toBe("webrtc");
+  },
+);
+
+test("a rewound viewer continues from the same position after a pause in a hidden page", async () => {
+  fireEvent.keyDown(await open(), { key: "j" });
+  const page = interruptible();
+  await page.hide();
+  await page.interrupt();
+  now += 20_000;
+  await page.show();
+  expect(page.video.paused).toBe(false);
+  expect(place()).toBe(90);
+});
+
+test("a pause by the system in a visible page is the viewer's, and outlasts hiding", async () => {
+  const bar = await open();
+  const page = interruptible();
+  await page.interrupt();
+  await page.hide();
+  now += 20_000;
+  await page.show();
+  expect(page.pause).not.toHaveBeenCalled();
+  expect(page.video.paused).toBe(true);
+  fireEvent.keyDown(bar, { key: "k" });
+  expect(place()).toBe(100);
+});
+
+test("a pause that the embedding page requests during an interruption outlasts it", async () => {
+  await open();
+  const page = interruptible();
+  await page.hide();
+  await page.interrupt();
+  await act(() => setPaused(page.video, true));
+  expect(page.pause).not.toHaveBeenCalled();
+  await page.show();
+  await page.resume();
+  expect(page.video.paused).toBe(true);
+  expect(isPaused(page.video)).toBe(true);
 });
 
 test("a viewer who stays live makes one request, also across a rollover", async () => {

@@ -246,8 +246,8 @@ export class RecordingPlayer implements Player {
       this.#undecodable = true;
       this.#fail();
     });
-    // The end of the recording, media keys and picture-in-picture pause too.
-    for (const event of ["pause", "play"]) on(event, () => video.error || setPaused(video, video.paused));
+    // Unlike the end of a live source, that of a recording is a pause. `followSystemPauses` handles all others.
+    on("pause", () => video.ended && setPaused(video, true));
     await feed.ready;
     if (!signal.aborted) options.onState({ state: "playing" });
   }

@@ -2,7 +2,7 @@
 import { useEffect, useReducer, useRef } from "preact/hooks";
 import { useExtent } from "./extent";
 import { bufferedAhead } from "./hls-tuning";
-import { setPaused } from "./pause";
+import { isPausedByViewer, setPaused } from "./pause";
 import type { Range } from "./recorded";
 import type { Playing } from "./use-player";
 
@@ -75,10 +75,10 @@ export function useTimeline(
     const gap = gaps.find(({ from, to }) => seconds < 0 && from <= target && target < to);
     seek(gap ? gap.from + Math.max(seconds, -SKIP_S) : target);
   };
-  // A recorded stream resumes where it was paused.
+  // A recorded stream resumes where the viewer paused it, and live after an interruption.
   useEffect(() => {
     const from = pausedAt.current;
-    pausedAt.current = paused && growing && !replay ? end : undefined;
+    pausedAt.current = paused && video && isPausedByViewer(video) && growing && !replay ? end : undefined;
     if (!paused && growing && !replay && from !== undefined) seek(from);
   }, [paused, replay, growing]);
   const caughtUp = growing && (video?.playbackRate ?? 1) > 1 && end - position() < LIVE_ZONE_S;
