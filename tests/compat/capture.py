@@ -10,11 +10,16 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from harness import CAMERA_SOURCE, PASSWORD, Cluster, audio_frames, frames, run, totp, until, webhook_receiver
+from harness import CAMERA_SOURCE, HEVC, PASSWORD, Cluster, audio_frames, frames, request, run, totp, until, webhook_receiver
 from surface import surface
 
 EVENTS = ["stream.live", "stream.ended", "session.started", "session.ended", "recording.ready", "stream.encoder_changed"]
 CLIP = ["--from", "1.5", "--to", "3"]
+RETENTION = {"days": 30, "max_bytes": 1_000_000_000}
+TRIM = {"from_ms": 2000, "to_ms": 5000}
+UPLOADED_CAPTIONS = "WEBVTT\n\n00:00.200 --> 00:01.000\nVor dem Anfang\n\n00:03.000 --> 00:04.000\nGrüezi mitenand\n"
+# An opaque hash, and forecasts that depend on the machine and the time.
+UNSTABLE_FIELDS = ["recordings_version", "disk", "bytes_per_day"]
 # The only rows that the programs do not write. They are short-lived, or need a crash, lost media or a returning player.
 SHORT_LIVED_ROWS = """
 INSERT INTO owed_kicks (node, service, client_id, reason, next_at) VALUES ('gone', 'a1b2c3d4', 'e5f6g7h8', 'kicked', now() + interval '1 hour');
@@ -27,7 +32,7 @@ INSERT INTO recording_holes SELECT id, true, 1000, 2000 FROM recordings WHERE ti
 
 
 def create_accounts(cluster: Cluster) -> dict[str, Any]:
-    for name in ("owner", "careful"):
+    for name in ("owner", "careful", "host", "manager", "member", "blocked", "stranger"):
         cluster.api("POST", "/auth/register", body={"email": f"{name}@example.org", "password": PASSWORD, "display_name": f"Zoë {name}"})
     run(cluster.programs / "control-api", "admin", "create", "--email", "owner@example.org", stdin=PASSWORD, env=cluster.settings)
     owner, careful = cluster.login("owner"), cluster.login("careful")
@@ -112,8 +117,102 @@ def create_sources(cluster: Cluster, owner: str, recording: str) -> dict[str, An
     rerun = cluster.api("POST", "/streams", owner, {"title": "Rerun", "allowed_sites": ["https://example.org"], **settings})["stream"]["id"]
     cluster.api("PUT", f"/streams/{camera}/source", owner, CAMERA_SOURCE)
     start = (datetime.now(UTC) + timedelta(days=7)).isoformat()
-    cluster.api("PUT", f"/streams/{rerun}/source", owner, {"recordings": [recording], "start_at": start, "loop": True})
+    cluster.api("PUT", f"/streams/{rerun}/source", owner, {"recordings": [recording], "start_at": start, "loop": True, "allow_private": True})
     return {"camera": camera, "rerun": rerun}
+
+
+def record_programme(cluster: Cluster, owner: str, recording: str) -> None:
+    """Records a stream that plays a recording, which makes the new recording a copy of it."""
+    stream = cluster.api("POST", "/streams", owner, {"title": "Encore", "visibility": "private", "record": True})["stream"]["id"]
+    cluster.api("PUT", f"/streams/{stream}/source", owner, {"recordings": [recording], "loop": True})
+    copy = until("it is recorded", lambda: cluster.recording_ids(stream, owner))[0]
+    until("a segment is stored", lambda: cluster.stored_segments(stream, copy))
+    cluster.api("DELETE", f"/streams/{stream}/source", owner)
+    cluster.api("POST", f"/streams/{stream}/recordings/{copy}:stop", owner)
+    cluster.ready_recording(stream, copy, owner)
+
+
+def create_event(cluster: Cluster, owner: str, host: str) -> dict[str, Any]:
+    """An ordinary account's private stream in rehearsal, with a manager, a member who only watches, a blocked viewer and an invited guest."""
+    member = cluster.api("GET", "/auth/me", cluster.login("member"))["id"]
+    cluster.api("PATCH", f"/users/{member}", owner, {"watch_only": True})
+    settings = {
+        "title": "Town hall",
+        "summary": "Questions and answers",
+        "starts_at": (datetime.now(UTC) + timedelta(hours=1)).isoformat(),
+        "duration_minutes": 45,
+        "visibility": "private",
+        "audience": {"users": ["member@example.org", "blocked@example.org"], "groups": ["staff"]},
+        "rehearsal": True,
+        "record": True,
+        "real_time": True,
+    }
+    created = cluster.api("POST", "/streams", host, settings)
+    path = f"/streams/{created['stream']['id']}"
+    cluster.api("POST", f"{path}/managers", host, {"email": "manager@example.org"})
+    cluster.api("PUT", f"{path}/retention", host, RETENTION)
+    blocked = cluster.api("GET", "/auth/me", cluster.login("blocked"))["id"]
+    cluster.api("POST", f"{path}/tokens:revoke", host, {"viewer_id": f"user:{blocked}"})
+    manager = cluster.login("manager")
+    invitation = cluster.api("POST", f"{path}/tokens", manager, {"action": "play", "invitation": True, "name": "Guest", "viewer_id": "guest-1"})
+    return {"stream": created["stream"]["id"], "stream_key": created["stream_key"], "invitation_code": invitation["code"]}
+
+
+def post_caption(cluster: Cluster, stream: str, key: str, text: str) -> None:
+    cue = json.dumps({"kind": "caption", "data": text, "language": "en", "duration_ms": 500}).encode()
+    status, body = request("POST", f"{cluster.origin}/rtc/v1/cues/{stream}", cue, {"Authorization": f"Bearer {key}"})
+    assert status == 200, body
+
+
+def hold_event(cluster: Cluster, host: str, stream: str, key: str) -> dict[str, Any]:
+    """Goes live, and publishes a trimmed replay with live and uploaded captions. A second broadcast stays a draft."""
+    path = f"/streams/{stream}"
+    with cluster.publish(key):
+        until("it is rehearsed", lambda: cluster.api("GET", path, host).get("live"))
+        cluster.api("PATCH", path, host, {"rehearsal": False})
+        replay = until("it is recorded", lambda: cluster.recording_ids(stream, host))[0]
+
+        def wait_for_segments(count: int) -> None:
+            until(f"{count} segments are stored", lambda: len(cluster.stored_segments(stream, replay)) >= count)
+
+        wait_for_segments(2)
+        post_caption(cluster, stream, key, "Welcome, Zoë")
+        wait_for_segments(5)
+        post_caption(cluster, stream, key, "After the end")
+        wait_for_segments(6)
+    cluster.ready_recording(stream, replay, host)
+    draft = cluster.record_broadcast(stream, key, host)
+    cluster.api("PUT", f"{path}/recordings/{replay}/captions/de", host, UPLOADED_CAPTIONS)
+    cluster.api("PUT", f"{path}/replay", host, {"recording": replay, **TRIM})
+    member = cluster.join(stream, cluster.login("member"))
+    cluster.api("POST", f"{path}/attendance", body={"token": member, "spans": [{"age_ms": 3000, "duration_ms": 3000, "replay": True}]})
+    status, download = cluster.try_api("GET", f"{path}/recordings/{draft}/download", host)
+    assert status == 200, download
+    preview = cluster.preview_token(stream, host)
+    return {
+        "replay": replay,
+        "draft": draft,
+        "draft_frames": frames(cluster.media_url(f"{stream}/{draft}.m3u8", preview)),
+        "whole": cluster.watch(stream, replay, preview),
+        "trimmed": cluster.watch(stream, replay, member),
+    }
+
+
+def create_rehearsal(cluster: Cluster, host: str) -> dict[str, Any]:
+    """A public stream that has not gone live yet."""
+    created = cluster.api("POST", "/streams", host, {"title": "Dress rehearsal", "visibility": "public", "record": True, "rehearsal": True})
+    return {"stream": created["stream"]["id"], "stream_key": created["stream_key"]}
+
+
+def record_hevc(cluster: Cluster, host: str) -> dict[str, Any]:
+    """An unconverted HEVC recording, which is kept beyond its stream's retention."""
+    created = cluster.api("POST", "/streams", host, {"title": "HEVC", "visibility": "public", "record": True, "video": "original"})
+    stream = created["stream"]["id"]
+    passphrase = cluster.api("PUT", f"/streams/{stream}/srt-passphrase", host)["passphrase"]
+    recording = cluster.record_broadcast(stream, created["stream_key"], host, passphrase, HEVC)
+    cluster.api("PUT", f"/streams/{stream}/retention", host, RETENTION)
+    cluster.api("PATCH", f"/streams/{stream}/recordings/{recording}", host, {"keep": True})
+    return {"stream": stream, "recording": recording, "frames": frames(cluster.download(stream, recording))}
 
 
 def responses(cluster: Cluster, owner: str, expected: dict[str, Any]) -> dict[str, Any]:
@@ -121,9 +220,16 @@ def responses(cluster: Cluster, owner: str, expected: dict[str, Any]) -> dict[st
     parts = ("", "/keys", "/tokens", "/outputs", "/broadcasts", "/views", "/recordings")
     paths = ["/auth/me", "/auth/api-keys", "/auth/quota", "/users", "/audit", *(f"/streams/{stream}{part}" for part in parts)]
     paths += [f"/streams/{expected[name]}{part}" for name in ("camera", "rerun") for part in ("", "/source")]
-    found = {path: cluster.api("GET", path, owner) for path in paths}
+    event_parts = ("", "/managers", "/blocked", "/tokens", "/recordings", "/retention", "/attendance")
+    paths += [f"/streams/{expected['event']['stream']}{part}" for part in event_parts]
+    paths += [f"/streams/{expected['hevc']['stream']}{part}" for part in ("", "/recordings", "/retention")]
+    paths += [f"/streams/{expected['rehearsal']['stream']}"]
+    found = {path: cluster.get_all_pages(path, owner) for path in paths}
     # It grows when the spool is uploaded.
     del found["/auth/quota"]["usage"]
+    for response in found.values():
+        for name in UNSTABLE_FIELDS:
+            response.pop(name, None)
     return found
 
 
@@ -150,13 +256,26 @@ def copy_package(package: Path, target: Path) -> None:
     (target / "files.txt").write_text("".join(f"{line.split()[5][1:]}\n" for line in run("dpkg-deb", "--contents", package).splitlines()))
 
 
+def back_up_without_database(host: Cluster, folder: Path) -> None:
+    """Backs up a second data directory, for which the database of `host` is an external one."""
+    data = host.home / "external"
+    shutil.copytree(folder / "data", data)
+    # `keystone backup` recognizes a directory's own database by this password.
+    secrets = json.loads((data / "secrets.json").read_text())
+    (data / "secrets.json").write_text(json.dumps({**secrets, "postgres": "not the external database's"}))
+    # Only `keystone up --public` would write this, and it needs ports 80 and 443.
+    (data / "doctor.env").write_text(f"DATABASE_URL={host.settings['DATABASE_URL']}\n")
+    host.cli("backup", folder / "backup-no-database.zip", "--no-database", "--data", data)
+
+
 def back_up(programs: Path, folder: Path) -> None:
-    """The release's own backup of the captured database, recordings and spool."""
+    """The release's own backups: one of the captured database, recordings and spool, and one for a database at `DATABASE_URL`."""
     with tempfile.TemporaryDirectory() as home:
         cluster = Cluster(programs, Path(home))
         shutil.copytree(folder / "data", cluster.data)
         with cluster.up(stores_only=True):
             cluster.sql((folder / "database.sql").read_text())
+            back_up_without_database(cluster, folder)
         cluster.cli("backup", folder / "backup.zip", "--recordings", "--data", cluster.data)
 
 
@@ -173,6 +292,13 @@ def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
             expected |= create_streams(cluster, owner)
             expected |= broadcast(cluster, owner, expected["stream"], expected["stream_key"])
             expected |= create_sources(cluster, owner, expected["published_recording"])
+            record_programme(cluster, owner, expected["published_recording"])
+            host = cluster.login("host")
+            event = create_event(cluster, owner, host)
+            expected["event"] = event | hold_event(cluster, host, event["stream"], event["stream_key"])
+            expected["rehearsal"] = create_rehearsal(cluster, host)
+            expected["hevc"] = record_hevc(cluster, host)
+            cluster.api("POST", "/drills", owner)
             stream, recording = cluster.stall_recording(owner)
             expected["responses"] = responses(cluster, owner, expected)
             expected["captured_at"] = cluster.sql("SELECT now()")

@@ -11,11 +11,13 @@ import json
 import shutil
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from event import check_event, check_retention
 from harness import (
     CAMERA_LOGIN,
     CAMERA_PATH,
@@ -38,6 +40,8 @@ HERE = Path(__file__).resolve().parent
 RELEASES = sorted((HERE / "tests").iterdir(), key=lambda folder: [int(part) for part in folder.name.split(".")])
 # Only a rollback to this release keeps the database.
 PREVIOUS = RELEASES[-1]
+# A check mostly waits for its cluster.
+CLUSTERS_MAX = 2
 # The edge has no API description.
 SIGNALLING = ["whip/x", "whep/x", "sessions/x", "whip/", "whep/", "whip-play/", "publish/", "play/"]
 MEDIA = ["{stream}.m3u8", "{stream}.flv", "{stream}.jpg", "{stream}/{recording}.m3u8", "{stream}/{recording}.jpg", "{stream}/{recording}.mp4"]
@@ -72,7 +76,6 @@ def differences(old: object, new: object, at: str) -> Iterator[str]:
 
 def migrate(cluster: Cluster, release: Path) -> None:
     """Migrations keep every row and every column of the release, and leave the previous release's schema usable."""
-    cluster.sql((release / "database.sql").read_text())
     queries = cluster.sql("""SELECT format('SELECT %L, %s FROM %I;', table_name, string_agg(quote_ident(column_name), ', '), table_name)
                              FROM information_schema.columns WHERE table_schema = 'public' GROUP BY table_name""")
     before = set(cluster.sql(queries).splitlines())
@@ -85,18 +88,35 @@ def migrate(cluster: Cluster, release: Path) -> None:
 
 
 def move_to_present(cluster: Cluster, captured_at: str, webhook_url: str) -> None:
-    """Shifts all times so that nothing has expired, and points webhooks at this run's receiver."""
+    """Shifts all times so that nothing has expired, and points webhooks at this run's receiver.
+
+    Unix milliseconds stay as they are, because they refer to the dates in the stored media.
+    """
     age = cluster.sql(f"SELECT extract(epoch FROM now() - '{captured_at}')::bigint")
     cluster.sql(f"""SET session_replication_role = replica;
                     SELECT format('UPDATE %I SET %s', table_name, string_agg(format('%1$I = %1$I + %2$L', column_name, '{age} s'), ', '))
                     FROM information_schema.columns WHERE table_schema = 'public' AND udt_name = 'timestamptz' AND is_generated = 'NEVER'
                     GROUP BY table_name \\gexec
                     UPDATE webhooks SET url = '{webhook_url}';""")
+    # An audience admits only accounts that had their email before it was listed.
+    if cluster.sql("SELECT 1 FROM information_schema.columns WHERE table_name = 'streams' AND column_name = 'listed_since'"):
+        cluster.sql(f"""SET session_replication_role = replica;
+                        UPDATE streams SET listed_since = (
+                            SELECT jsonb_object_agg(key, value::timestamptz + '{age} s') FROM jsonb_each_text(listed_since))""")
+
+
+@contextmanager
+def empty_cluster(programs: Path) -> Iterator[Cluster]:
+    with tempfile.TemporaryDirectory() as home:
+        cluster = Cluster(programs, Path(home))
+        # Otherwise each broadcast's end takes 20 s.
+        cluster.overrides["RECONNECT_WINDOW_SECONDS"] = "2"
+        yield cluster
 
 
 def check_responses(cluster: Cluster, expected: Expected) -> None:
     owner = cluster.login("owner")
-    changed = [line for path, old in expected["responses"].items() for line in differences(old, cluster.api("GET", path, owner), path)]
+    changed = [line for path, old in expected["responses"].items() for line in differences(old, cluster.get_all_pages(path, owner), path)]
     assert set(changed) <= INTENDED_DIFFERENCES, "\n".join(changed)
 
 
@@ -194,22 +214,24 @@ def upgraded(release: Path, programs: Path) -> Iterator[tuple[Cluster, Expected,
     """A stopped cluster with the release's data, migrated by `programs`."""
     expected = json.loads((release / "expected.json").read_text())
     webhook_url, received = webhook_receiver()
-    with tempfile.TemporaryDirectory() as home:
-        cluster = Cluster(programs, Path(home))
+    with empty_cluster(programs) as cluster:
         shutil.copytree(release / "data", cluster.data)
         with cluster.up(stores_only=True):
-            migrate(cluster, release)
+            cluster.sql((release / "database.sql").read_text())
+            # First, so that the times that a migration writes do not end up in the future.
             move_to_present(cluster, expected["captured_at"], webhook_url)
+            migrate(cluster, release)
         yield cluster, expected, received
 
 
 def check_nothing_expires(cluster: Cluster, release: Path) -> None:
-    """Every segment of the release is unchanged, and a recording that it left running will be kept when it rolls over."""
+    """Every segment of the release is unchanged. If the release had no rollovers, a recording that it left running will be kept at its first."""
     segments = [file for file in (release / "data/recordings").rglob("*") if file.suffix in (".ts", ".m4s")]
     assert segments, "the fixture has no segments"
     for file in segments:
         assert (cluster.data / file.relative_to(release / "data")).read_bytes() == file.read_bytes(), f"{file.name} has changed"
-    cluster.sql("DO $$ BEGIN ASSERT (SELECT bool_and(predates_rollover AND deleted_at IS NULL) FROM recordings); END $$")
+    predates_rollover = release.name in ("0.1.0", "0.2.0", "0.3.0")
+    cluster.sql(f"DO $$ BEGIN ASSERT (SELECT bool_and(predates_rollover = {predates_rollover} AND deleted_at IS NULL) FROM recordings); END $$")
 
 
 def check_upgrade(release: Path, programs: Path) -> None:
@@ -228,6 +250,9 @@ def check_upgrade(release: Path, programs: Path) -> None:
             check_edge_routes(cluster, expected)
             check_broadcast(cluster, expected, received)
             check_privacy(cluster, expected)
+            if "event" in expected:
+                check_event(cluster, expected)
+                check_retention(cluster, expected)
         if release == PREVIOUS:
             assert (cluster.data / "version").read_text() == (release / "data/version").read_text(), "a rollback would refuse the data folder"
 
@@ -235,8 +260,8 @@ def check_upgrade(release: Path, programs: Path) -> None:
 def check_restore(release: Path, programs: Path) -> None:
     """A backup of the release's stopped data directory, not yet migrated, works in an empty one."""
     expected = json.loads((release / "expected.json").read_text())
-    with tempfile.TemporaryDirectory() as home:
-        cluster, backup = Cluster(programs, Path(home)), Path(home) / "backup.zip"
+    with empty_cluster(programs) as cluster:
+        backup = cluster.home / "backup.zip"
         shutil.copytree(release / "data", cluster.data)
         with cluster.up(stores_only=True):
             cluster.sql((release / "database.sql").read_text())
@@ -245,16 +270,17 @@ def check_restore(release: Path, programs: Path) -> None:
         shutil.rmtree(cluster.data)
         cluster.cli("restore", backup, "--data", cluster.data)
         with cluster.up():
+            check_responses(cluster, expected)
             check_accounts(cluster, expected)
             use_profile(cluster, json.loads((release / "profile.json").read_text()))
             check_recording(cluster, expected)
+            check_event(cluster, expected)
 
 
 def check_archive(release: Path, programs: Path) -> None:
     """A backup that the release wrote restores into an empty data directory, with its spool and sealed values."""
     expected = json.loads((release / "expected.json").read_text())
-    with tempfile.TemporaryDirectory() as home:
-        cluster = Cluster(programs, Path(home))
+    with empty_cluster(programs) as cluster:
         cluster.cli("restore", release / "backup.zip", "--data", cluster.data)
         with cluster.up(stores_only=True):
             move_to_present(cluster, expected["captured_at"], webhook_receiver()[0])
@@ -266,6 +292,20 @@ def check_archive(release: Path, programs: Path) -> None:
             spool = expected["spool"]
             assert complete_recording(cluster, spool["stream"], spool["recording"]) == spool["frames"], "the spool gave other frames"
             check_source(cluster, expected)
+            if "event" in expected:
+                check_event(cluster, expected)
+
+
+def check_archive_without_database(release: Path, programs: Path) -> None:
+    """The backup of a cluster with `DATABASE_URL` gives back the secrets and the store's marker, with which `check_upgrade` uses the database."""
+    with empty_cluster(programs) as cluster:
+        cluster.cli("restore", release / "backup-no-database.zip", "--data", cluster.data)
+        released = json.loads((release / "data/secrets.json").read_text())
+        restored = json.loads((cluster.data / "secrets.json").read_text())
+        for name in ("jwt", "nodes", "registration_closed"):
+            assert restored[name] == released[name], f"the restored secrets have another {name}"
+        marker = "recordings/.keystone/marker"
+        assert (cluster.data / marker).read_text() == (release / "data" / marker).read_text(), "the store has another marker"
 
 
 def record(cluster: Cluster) -> tuple[str, str, list[str]]:
@@ -318,6 +358,14 @@ def check_surface(release: Path, current: set[str]) -> None:
     assert not found, "\n".join([f"clients of {release.name} would break:", *found])
 
 
+def check_each(check: Callable[[Path, Path], None], releases: list[Path], programs: Path) -> None:
+    with ThreadPoolExecutor(CLUSTERS_MAX) as pool:
+        results = {release: pool.submit(check, release, programs) for release in reversed(releases)}
+    for release, result in results.items():
+        if error := result.exception():
+            raise AssertionError(f"the check failed with the fixtures of {release.name}") from error
+
+
 def main(what: str, programs: Path, *previous_programs: Path) -> None:
     match what:
         case "surface":
@@ -325,14 +373,14 @@ def main(what: str, programs: Path, *previous_programs: Path) -> None:
             for release in RELEASES:
                 check_surface(release, current)
         case "upgrade":
-            for release in RELEASES:
-                check_upgrade(release, programs)
+            check_each(check_upgrade, RELEASES, programs)
         case "restore":
             check_restore(PREVIOUS, programs)
         case "archive":
             # 0.1.0 and 0.2.0 had no backup command.
-            for release in RELEASES[2:]:
-                check_archive(release, programs)
+            check_each(check_archive, RELEASES[2:], programs)
+            # `--no-database` came with 0.4.0.
+            check_each(check_archive_without_database, RELEASES[3:], programs)
         case "schema":
             check_schema_file(programs)
         case "rollback":

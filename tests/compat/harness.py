@@ -16,6 +16,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from socketserver import TCPServer
 from typing import Any, TypeVar
+from urllib.parse import urlencode
 
 T = TypeVar("T")
 WAIT_TIMEOUT = 120
@@ -26,6 +27,9 @@ CAMERA_ADDRESS = ("127.83.0.1", 18554)
 CAMERA_PATH = "/live.m3u8?key=sealed"
 CAMERA_LOGIN = "camera:p@ss#word"
 CAMERA_SOURCE = {"url": f"http://{CAMERA_LOGIN}@{CAMERA_ADDRESS[0]}:{CAMERA_ADDRESS[1]}{CAMERA_PATH}", "mode": "on_demand"}
+H264 = ["-c:v", "libx264"]
+HEVC = ["-c:v", "libx265", "-x265-params", "log-level=error:info=0"]
+CONTENT_TYPES: dict[type, str] = {bytes: "image/png", str: "text/plain"}
 
 
 def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None, cwd: str | None = None) -> str:
@@ -63,6 +67,10 @@ def request(method: str, url: str, body: bytes | None = None, headers: dict[str,
             return response.status, response.read()
     except urllib.error.HTTPError as error:
         return error.code, error.read()
+
+
+def is_refused(response: tuple[int, bytes]) -> bool:
+    return response[0] in (401, 403, 404)
 
 
 def totp(secret: str) -> str:
@@ -144,6 +152,8 @@ class Cluster:
         self.spool = self.data / "recordings-waiting"
         self.profile = home / "keystone" / "default.json"
         self.settings: dict[str, str] = {}
+        # Settings for the next start.
+        self.overrides: dict[str, str] = {}
         # PostgreSQL runs as another user when this script runs as root.
         home.chmod(0o755)
 
@@ -153,6 +163,7 @@ class Cluster:
         # Settings in the caller's environment must not reach this cluster.
         inherited = [f"{name}={os.environ[name]}" for name in ("PATH", "HOME", "SRS_BIN", "KEYSTONE_MEDIA") if name in os.environ]
         settings = [*inherited, "WEBHOOK_NETWORKS_FOR_USERS=127.0.0.0/8", f"SOURCE_NETWORKS={CAMERA_ADDRESS[0]}/32"]
+        settings += [f"{name}={value}" for name, value in self.overrides.items()]
         with process(self.home, "env", "-i", *settings, self.programs / "keystone", "up", *flags, "--data", self.data) as output:
             assert any("Ctrl-C" in line for line in output), "the cluster did not start"
             lines = (self.home / ".env" if stores_only else self.data / "doctor.env").read_text().splitlines()
@@ -170,18 +181,61 @@ class Cluster:
     def sql(self, statements: str) -> str:
         return run("psql", "-qAtX", "-v", "ON_ERROR_STOP=1", self.settings["DATABASE_URL"], stdin=statements).strip()
 
-    def api(self, method: str, path: str, bearer: str = "", body: object = None) -> dict[str, Any]:
-        headers = {"Content-Type": "image/png" if isinstance(body, bytes) else "application/json"}
+    def try_api(self, method: str, path: str, bearer: str = "", body: object = None) -> tuple[int, bytes]:
+        headers = {"Content-Type": CONTENT_TYPES.get(type(body), "application/json")}
         if bearer:
             headers["Authorization"] = f"Bearer {bearer}"
-        data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
-        status, response = request(method, f"{self.origin}/api/v1{path}", data, headers)
+        if body is not None and not isinstance(body, bytes):
+            body = (body if isinstance(body, str) else json.dumps(body)).encode()
+        return request(method, f"{self.origin}/api/v1{path}", body, headers)
+
+    def api(self, method: str, path: str, bearer: str = "", body: object = None) -> dict[str, Any]:
+        status, response = self.try_api(method, path, bearer, body)
         assert status < 300, f"{method} {path}: {status} {response!r}"
         return dict(json.loads(response or "{}"))
+
+    def get_all_pages(self, path: str, bearer: str) -> dict[str, Any]:
+        response = self.api("GET", path, bearer)
+        while cursor := response.get("next_cursor"):
+            earlier = response["items"]
+            response = self.api("GET", f"{path}?{urlencode({'cursor': cursor})}", bearer)
+            response["items"] = earlier + response["items"]
+        return response
 
     def login(self, name: str, **extra: str) -> str:
         credentials = {"email": f"{name}@example.org", "password": PASSWORD, **extra}
         return str(self.api("POST", "/auth/login", body=credentials)["access_token"])
+
+    def preview_token(self, stream: str, manager: str) -> str:
+        return str(self.api("POST", f"/streams/{stream}/tokens", manager, {"action": "play", "preview": True})["token"])
+
+    def join(self, stream: str, member: str) -> str:
+        return str(self.api("POST", f"/streams/{stream}/tokens:join", member)["token"])
+
+    def media_url(self, path: str, token: str = "", **parameters: str) -> str:
+        query = urlencode({**parameters, "token": token} if token else parameters)
+        return f"{self.origin}/live/{path}?{query}"
+
+    def recording_ids(self, stream: str, bearer: str = "") -> list[str]:
+        return [recording["id"] for recording in self.api("GET", f"/streams/{stream}/recordings", bearer)["items"]]
+
+    def captions(self, stream: str, recording: str, token: str) -> dict[str, list[dict[str, Any]]]:
+        """The captions that a token gets, by language."""
+
+        def read(**parameters: str) -> dict[str, Any]:
+            status, body = request("GET", self.media_url(f"{stream}/{recording}/captions.json", token, **parameters))
+            assert status == 200, f"captions: {status} {body!r}"
+            return dict(json.loads(body))
+
+        languages = [available["language"] for available in read()["languages"]]
+        return {language: read(language=language)["captions"] for language in languages}
+
+    def watch(self, stream: str, recording: str, token: str) -> dict[str, Any]:
+        """The frames and captions that a token gets."""
+        return {"frames": frames(self.media_url(f"{stream}/{recording}.m3u8", token)), "captions": self.captions(stream, recording, token)}
+
+    def age_recordings(self, stream: str, days: int) -> None:
+        self.sql(f"UPDATE recordings SET finished_at = finished_at - interval '{days} days' WHERE stream_id = '{stream}'")
 
     def cli(self, *arguments: str | Path, stdin: str = "") -> str:
         """Runs `keystone` where it cannot find a developer's own local cluster."""
@@ -207,6 +261,15 @@ class Cluster:
 
     def spooled_segments(self) -> list[Path]:
         return sorted(self.spool.glob("*/*.m4s*"))
+
+    def record_broadcast(self, stream: str, key: str, manager: str, srt_passphrase: str = "", video: list[str] = H264) -> str:
+        """Publishes about three seconds to a stream that records. Returns the id of the complete recording."""
+        earlier = set(self.recording_ids(stream, manager))
+        with self.publish(key, srt_passphrase, video):
+            recording = until("it is recorded", lambda: set(self.recording_ids(stream, manager)) - earlier).pop()
+            until("segments are stored", lambda: len(self.stored_segments(stream, recording)) >= 2)
+        self.ready_recording(stream, recording, manager)
+        return recording
 
     @contextmanager
     def recorded_broadcast(self, owner: str, title: str) -> Iterator[tuple[str, str]]:
@@ -244,11 +307,11 @@ class Cluster:
         return found
 
     @contextmanager
-    def publish(self, key: str, srt_passphrase: str = "") -> Iterator[None]:
+    def publish(self, key: str, srt_passphrase: str = "", video: list[str] = H264) -> Iterator[None]:
         """Publishes by RTMP or, with a passphrase, by SRT."""
         srt = f"{self.settings['SRT_BASE_URL']}?streamid={key}&passphrase={srt_passphrase}"
         target = ["-f", "mpegts", srt] if srt_passphrase else ["-f", "flv", f"{self.rtmp}/{key}"]
         sources = ["-re", "-f", "lavfi", "-i", "testsrc=s=64x48:r=5", "-f", "lavfi", "-i", "sine=r=8000"]
-        codecs = ["-c:v", "libx264", "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-g", "5", "-c:a", "aac", "-b:a", "8k"]
+        codecs = [*video, "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-g", "5", "-c:a", "aac", "-b:a", "8k"]
         with process(self.home, "ffmpeg", "-v", "error", *sources, *codecs, *target):
             yield
