@@ -18,6 +18,8 @@ RELEASES = REPOSITORY / "tests/compat/tests"
 COMMANDS = ["control-api", "edge-gateway", "keystone", "keystone-devnode"]
 SERVICES = ["keystone-control", "keystone-edge"]
 OPERATOR_FILES = ["etc/keystone/control.env", "etc/keystone/edge.env", "var/lib/keystone/recordings/segment.m4s"]
+VERSION = "0.5.0"
+PREVIOUS_VERSION = "0.4.0"
 OPENSTACK_VERSION = "2:22.0.2-0+deb12u1"
 # The files that Debian 12's package has in directories named after it.
 OPENSTACK_FILES = ["/etc/keystone/logging.conf", "/usr/share/doc/keystone/copyright", "/usr/share/keystone/keystone.conf"]
@@ -58,7 +60,7 @@ def build_current(work: Path) -> Path:
     shutil.copytree(REPOSITORY / "deploy", work / "deploy")
     for name in ("web/openapi.json", "web/dist/index.html", "web/dist/assets/current.js"):
         write(work / name, "current")
-    write(work / "Cargo.toml", 'version = "0.4.0"\n')
+    write(work / "Cargo.toml", f'version = "{VERSION}"\n')
     write(work / "program.c", PROGRAM)
     programs = work / "target/debug"
     programs.mkdir(parents=True)
@@ -169,7 +171,7 @@ class PackageTest(unittest.TestCase):
         work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.current = build_current(work)
         cls.released = build_released(work / "released", "0.2.0")
-        cls.previous = build_released(work / "previous", "0.3.0")
+        cls.previous = build_released(work / "previous", PREVIOUS_VERSION)
         cls.openstack = build_stand_in(work / "openstack", control_file("keystone", OPENSTACK_VERSION), OPENSTACK_FILES)
 
     def setUp(self) -> None:
@@ -194,9 +196,9 @@ class PackageTest(unittest.TestCase):
 
     def assert_upgraded(self) -> None:
         self.machine.apt("full-upgrade")
-        self.assertEqual(self.machine.installed(), {"keystone": "0.2.0", "keystone-live": "0.4.0"})
+        self.assertEqual(self.machine.installed(), {"keystone": "0.2.0", "keystone-live": VERSION})
         self.machine.apt("purge", "keystone")
-        self.assertEqual(self.machine.installed(), {"keystone-live": "0.4.0"})
+        self.assertEqual(self.machine.installed(), {"keystone-live": VERSION})
         self.assert_current_files()
         self.assert_operator_files_are_kept()
         self.assertEqual(self.machine.read("run/systemctl.log").decode().splitlines(), [f"restart {service}" for service in SERVICES])
@@ -204,7 +206,7 @@ class PackageTest(unittest.TestCase):
     def test_system_upgrade_keeps_the_package(self) -> None:
         self.machine.apt("install", self.current)
         self.machine.apt("full-upgrade")
-        self.assertEqual(self.machine.installed(), {"keystone-live": "0.4.0"})
+        self.assertEqual(self.machine.installed(), {"keystone-live": VERSION})
         self.assert_current_files()
 
     def test_apt_upgrades_0_2_0(self) -> None:
@@ -227,11 +229,11 @@ class PackageTest(unittest.TestCase):
         self.assertEqual({self.machine.read(f"usr/bin/{command}") for command in COMMANDS}, {b"released"})
         self.assert_operator_files_are_kept()
 
-    def test_upgrade_from_0_3_0_and_rollback(self) -> None:
+    def test_upgrade_from_the_previous_release_and_rollback(self) -> None:
         self.machine.apt("install", self.previous)
         self.machine.configure_and_start()
         self.machine.apt("install", self.current)
-        self.assertEqual(self.machine.installed(), {"keystone-live": "0.4.0"})
+        self.assertEqual(self.machine.installed(), {"keystone-live": VERSION})
         self.assert_current_files()
         self.machine.apt("install", "--allow-downgrades", self.previous)
         self.assertEqual({self.machine.read(f"usr/bin/{command}") for command in COMMANDS}, {b"previous"})
@@ -241,13 +243,13 @@ class PackageTest(unittest.TestCase):
     def test_installed_openstack_is_kept(self) -> None:
         self.machine.apt("install", "keystone")
         self.assertIn("Purging it deletes", self.machine.apt("install", self.current))
-        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": "0.4.0"})
+        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": VERSION})
         self.assertEqual({self.machine.read(name) for name in OPENSTACK_FILES}, {b"openstack"})
 
     def test_installing_openstack_keeps_the_package(self) -> None:
         self.machine.apt("install", self.current)
         self.machine.apt("install", "keystone")
-        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": "0.4.0"})
+        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": VERSION})
         self.assert_current_files()
 
     def test_purge_stops_the_services_and_keeps_data(self) -> None:
