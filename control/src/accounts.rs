@@ -30,10 +30,7 @@ use crate::{
             streams, tokens, users,
         },
     },
-    streams::{
-        Streams,
-        managers::{Departure, Withdrawn, transfer_all},
-    },
+    streams::{Streams, managers::transfer_all, withdrawal::Withdrawn},
     tokens::announce_revoked,
 };
 use cluster::claims::{Claims, SessionSelector};
@@ -271,16 +268,14 @@ impl Accounts {
         if let Some(email) = &change.transfer_to {
             (transferred, user.streams) = (transfer_all(&transaction, &self.quotas, (id, email), by).await?, None);
         }
-        let withdrawn = if user.watch_only && change.watch_only.is_some() {
+        let mut withdrawn = Withdrawn::default();
+        if user.watch_only && change.watch_only.is_some() {
             if user.streams.is_some() {
                 return Err(ApiError::OwnsStreams);
             }
-            self.streams.withdraw_all(&transaction, id, Departure::Removed).await?
-        } else if user.disabled_at.is_some() {
-            self.streams.withdraw_all(&transaction, id, Departure::AccountClosed).await?
-        } else {
-            Withdrawn::default()
-        };
+            self.streams.remove_everywhere(&transaction, id, &mut withdrawn).await?;
+        }
+        self.streams.withdraw_all(&transaction, id, &mut withdrawn).await?;
         let disabled = change.disabled == Some(true);
         if disabled {
             store::end_all(&transaction, id, None, Ended::Disabled).await?;

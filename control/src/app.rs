@@ -27,7 +27,7 @@ use crate::{
     sources::Sources,
     srs::Srs,
     store::{cache::Cache, pg::Pg},
-    streams::{Directory, Streams},
+    streams::Streams,
     tokens::Tokens,
     webhooks::{self, Webhooks},
 };
@@ -244,6 +244,7 @@ fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest
     let outputs =
         Arc::new(Outputs { quotas: Arc::clone(&quotas), pg: ports.pg.clone(), secrets: Arc::clone(&ports.secrets) });
     Ok(Jobs {
+        streams: Arc::new(Streams::new(&ports, &claims, config)),
         quotas,
         webhooks,
         outputs,
@@ -274,17 +275,7 @@ fn parts(jobs: Jobs, company: Option<Oidc>, config: Arc<Config>) -> Parts {
     let previous = config.jwt.previous.as_ref().map(|secret| unquoted(secret.expose_secret()));
     let access = SharedKeys::new(unquoted(config.jwt.current.expose_secret()), previous);
     let limits = Limits::new(kv.clone(), metrics.clone());
-    let streams = Arc::new(Streams {
-        pg: pg.clone(),
-        cache: Arc::clone(cache),
-        claims: Arc::clone(claims),
-        secrets: Arc::clone(secrets),
-        sessions: Arc::clone(sessions),
-        directory: Directory::new(metrics.clone()),
-        open_owner: config.open_streams_owner.clone(),
-        recordings: config.site.site.recordings,
-        default_video: tokio::sync::OnceCell::new_with(config.site.site.default_video),
-    });
+    let streams = Arc::clone(&jobs.streams);
     Parts {
         accounts: Data::new(Accounts {
             pg: pg.clone(),

@@ -84,8 +84,10 @@ pub struct Config {
     pub webhook_networks_for_users: Networks,
     /// How long a broadcast waits for a lost encoder. `RECONNECT_WINDOW_SECONDS`, default 20.
     pub reconnect_window: Duration,
-    /// After how many days recordings are deleted. `RECORDING_DAYS`, default never.
+    /// After how many days recordings expire. `RECORDING_DAYS`, default never.
     pub recording_days: Option<NonZeroU32>,
+    /// How long an expired recording can be restored. `RECORDING_GRACE_HOURS`, default 72.
+    pub recording_grace_hours: u32,
     pub rollover: RolloverPeriods,
     /// Retention of views. `VIEW_DAYS`, default 30; `0` keeps nothing.
     pub view_days: u32,
@@ -138,6 +140,10 @@ pub struct Config {
 }
 
 impl Config {
+    pub fn recording_grace(&self) -> time::Duration {
+        time::Duration::hours(self.recording_grace_hours.into())
+    }
+
     /// Reads and checks all settings. Names every missing or malformed variable at once.
     pub fn from_env(mut env: Env) -> Result<Self, EnvError> {
         let database_url =
@@ -168,6 +174,7 @@ impl Config {
                 .read("RECONNECT_WINDOW_SECONDS", reconnect_window)
                 .unwrap_or(RECONNECT_WINDOW_DEFAULT),
             recording_days: env.read("RECORDING_DAYS", days),
+            recording_grace_hours: env.read("RECORDING_GRACE_HOURS", count).unwrap_or(72).min(24 * DAYS_MAX.get()),
             rollover: RolloverPeriods::read(&mut env),
             sources_for_users: env.or("SOURCES_FOR_USERS", false),
             view_days: env.read("VIEW_DAYS", count).unwrap_or(30).min(DAYS_MAX.get()),

@@ -4,6 +4,8 @@ pub mod account;
 pub mod api_key;
 pub mod calendar;
 pub mod captions;
+pub mod clip;
+pub mod expiry;
 pub mod listing;
 pub mod metadata;
 pub mod output;

@@ -16,6 +16,7 @@ use cluster::{
     claims::{ports::StoreError, service::ReserveError},
 };
 use kit::{kv::KvError, problem::Problem, token::TokenError};
+use proto::access::Deny;
 
 /// The `Retry-After` value while a store is unavailable, in seconds.
 pub const RETRY_UNAVAILABLE_SECONDS: u64 = 2;
@@ -100,6 +101,14 @@ kit::problems! {
         OwnsStreams = CONFLICT "owns-streams" "Account owns streams",
         #[error("a stream may have {limit} managers; remove some")]
         TooManyManagers { limit: i64 } = CONFLICT "too-many-managers" "Too many managers",
+        #[error("this manager has not accepted yet; ask them to accept under My streams, or with `keystone streams accept`")]
+        ManagerNotAccepted = CONFLICT "manager-not-accepted" "Manager has not accepted",
+        #[error("this stream has no such clip link")]
+        ClipNotFound = NOT_FOUND "clip-not-found" "Clip link not found",
+        #[error("a stream may have {limit} valid clip links; revoke some")]
+        TooManyClips { limit: i64 } = CONFLICT "too-many-clips" "Too many clip links",
+        #[error("PostgreSQL's clock disagrees with the cluster's; correct it first")]
+        ClocksDisagree = CONFLICT "clocks-disagree" "Clocks disagree",
         #[error("the stream has no start time")]
         NotScheduled = CONFLICT "not-scheduled" "Stream not scheduled",
         #[error("there is no such account")]
@@ -257,6 +266,16 @@ impl ApiError {
             Self::CommonPassword(_) => Some("password"),
             Self::QuotaExceeded(exceeded) => Some(exceeded.quota.as_str()),
             _ => None,
+        }
+    }
+}
+
+/// A refused change of a stream. A caller who may not see the stream does not learn that it exists.
+impl From<Deny> for ApiError {
+    fn from(deny: Deny) -> Self {
+        match deny {
+            Deny::Forbidden | Deny::NeedsConsent | Deny::NotLive => Self::Forbidden,
+            Deny::Hidden | Deny::Private | Deny::Withdrawn => Self::StreamNotFound,
         }
     }
 }

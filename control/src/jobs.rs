@@ -18,6 +18,7 @@ use crate::{
         pg::{claims, diagnostics, retention, streams, views, webhooks},
         queue,
     },
+    streams::Streams,
     webhooks::Webhooks,
 };
 use cluster::{
@@ -78,6 +79,7 @@ pub struct Jobs {
     pub events: EventBus,
     pub webhooks: Arc<Webhooks>,
     pub outputs: Arc<Outputs>,
+    pub streams: Arc<Streams>,
     pub quotas: Arc<AccountQuotas>,
     pub(crate) config: Arc<Config>,
     /// When each edge with sessions was last seen alive.
@@ -104,6 +106,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(5_000, "private", |jobs| Box::pin(end_private_viewers(&jobs.ports, &jobs.claims)));
     every(2_000, "rehearsals", |jobs| Box::pin(audience::clear_rehearsals(&jobs.ports, &jobs.claims)));
     every(60_000, "audience", |jobs| Box::pin(audience::revoke_lapsed(&jobs.ports, &jobs.claims)));
+    every(3_600_000, "issuers", |jobs| Box::pin(jobs.streams.withdraw_leftovers().err_into()));
     every(10_000, "samples", |jobs| Box::pin(samples::run_once(&jobs.ports)));
     every(5_000, "views", |jobs| Box::pin(store_views(jobs)));
     every(1_000, "recordings", |jobs| Box::pin(recordings::maintain(jobs).err_into()));

@@ -132,6 +132,7 @@ kit::metrics! {
         webhook_oldest: IntGauge("keystone_control_webhook_oldest_pending_seconds", "Age of the oldest event waiting for delivery."),
         disk_days_left: GaugeVec("keystone_control_recording_disk_days_left", ["store"],
             "Whole days until recordings fill a `folder` store. Absent if retention prevents that, and for a bucket."),
+        expiry_paused: IntGauge("keystone_control_recording_expiry_paused", "1 while no recording expires, after a restore or because of a clock."),
         restreams_failing: IntGauge("keystone_control_restreams_failing", "Restreams of live streams that are failing."),
         sources_failing: IntGauge("keystone_control_sources_failing", "Sources that have failed, or that no edge takes."),
         strangers: IntCounterVec("keystone_control_unauthenticated_hooks_total", ["reason"],

@@ -3,7 +3,7 @@
 use crate::{
     domain::{
         output::{Destination, host, latency_ms},
-        stream::{Facts, key_name},
+        stream::key_name,
     },
     error::ApiError,
     ports::Ports,
@@ -14,10 +14,12 @@ use crate::{
         audit::{self, Actor},
         leases, outputs as store, people, sealed,
     },
+    streams::authorize,
 };
 use cluster::scheduler::Offer;
 use proto::{
     EdgeId, StreamId,
+    access::Action,
     api::{CreateOutput, Output, OutputState, UpdateOutput},
     internal::{OutputReport, OutputWork, OutputsRequest, WORK_ENTRIES_MAX},
 };
@@ -36,28 +38,34 @@ pub struct Outputs {
 }
 
 impl Outputs {
-    pub async fn create(&self, of: &Facts, body: &CreateOutput, by: &Actor) -> Result<Output, ApiError> {
-        let stream = &of.id;
+    pub async fn create(&self, stream: &StreamId, body: &CreateOutput, by: &Actor) -> Result<Output, ApiError> {
         let name = key_name(&body.name)?;
         let destination = Destination::new(&body.url, &body.stream_key, body.passphrase.as_deref())?;
         let id = Uuid::new_v4();
         let sealed = self.seal(id, &destination)?;
         let transaction = self.pg.begin().await?;
+        let (locked, _) = authorize(&transaction, stream, by, Action::Manage).await?;
         let made = store::insert(&transaction, (id, stream), (&name, &destination.url), &sealed, OUTPUTS_MAX).await?;
         made.ok_or(ApiError::TooManyOutputs { limit: OUTPUTS_MAX })?;
         people::set_output_maker(&transaction, id, by.user).await?;
         let made = store::update(&transaction, id, None, None, body.latency_ms.map(latency_ms).transpose()?).await?;
-        self.quotas.check_restreams(&transaction, of.owner).await?;
+        self.quotas.check_restreams(&transaction, locked.0.owner).await?;
         let detail = json!({ "name": name, "host": host(&made.url) });
         audit::commit(transaction, by, "stream.create_output", ("stream", stream), detail).await?;
         Ok(made)
     }
 
     /// Changes an output. Its edge reconnects when it next renews the lease.
-    pub async fn update(&self, of: &Facts, id: Uuid, change: &UpdateOutput, by: &Actor) -> Result<Output, ApiError> {
-        let stream = &of.id;
+    pub async fn update(
+        &self,
+        stream: &StreamId,
+        id: Uuid,
+        change: &UpdateOutput,
+        by: &Actor,
+    ) -> Result<Output, ApiError> {
         let name = change.name.as_deref().map(key_name).transpose()?;
         let transaction = self.pg.begin().await?;
+        let (locked, _) = authorize(&transaction, stream, by, Action::Manage).await?;
         let stored = store::lock(&transaction, stream, id).await?.ok_or(ApiError::OutputNotFound)?;
         if change.url.is_some() || change.stream_key.is_some() || change.passphrase.is_some() {
             // An unreadable key can still be replaced.
@@ -68,6 +76,9 @@ impl Outputs {
                 people::set_output_maker(&transaction, id, by.user).await?;
             }
         }
+        if change.enabled == Some(true) {
+            people::adopt_disabled_output(&transaction, id, by.user).await?;
+        }
         let output = store::update(
             &transaction,
             id,
@@ -77,7 +88,7 @@ impl Outputs {
         )
         .await?;
         if change.enabled == Some(true) {
-            self.quotas.check_restreams(&transaction, of.owner).await?;
+            self.quotas.check_restreams(&transaction, locked.0.owner).await?;
         }
         let detail = json!({ "name": output.name, "host": host(&output.url), "enabled": output.enabled });
         audit::commit(transaction, by, "stream.update_output", ("stream", stream), detail).await?;
@@ -86,6 +97,7 @@ impl Outputs {
 
     pub async fn delete(&self, stream: &StreamId, id: Uuid, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
+        authorize(&transaction, stream, by, Action::Manage).await?;
         let name = store::delete(&transaction, stream, id).await?.ok_or(ApiError::OutputNotFound)?;
         let detail = json!({ "name": name });
         audit::commit(transaction, by, "stream.delete_output", ("stream", stream), detail).await?;

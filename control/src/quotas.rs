@@ -66,6 +66,19 @@ impl AccountQuotas {
         Ok(has_space(&limits, &usage).is_ok())
     }
 
+    /// The bytes that the account may still store. `None` if it has no limit.
+    pub async fn storage_room(&self, user: UserId) -> StoreResult<Option<u64>> {
+        let (limits, usage) = self.measure(&self.pg, user).await?;
+        Ok(limits.stored_bytes.map(|limit| limit.saturating_sub(usage.stored_bytes)))
+    }
+
+    /// Fails if the account's broadcasts exceed a limit, counting the uncommitted changes of `db`. [`Self::enforce`] would end one of them.
+    pub async fn check_broadcasts(&self, db: &impl Db, user: UserId) -> Result<(), ApiError> {
+        let (limits, usage) = self.measure(db, user).await?;
+        check(Quota::LiveStreams, limits.live_streams, usage.live_streams).map_err(ApiError::QuotaExceeded)?;
+        check(Quota::IngestKbps, limits.ingest_kbps, usage.ingest_kbps).map_err(ApiError::QuotaExceeded)
+    }
+
     /// Fails if the account has too many restreams, counting the uncommitted changes of `db`.
     pub async fn check_restreams(&self, db: &impl Db, user: UserId) -> Result<(), ApiError> {
         let (limits, usage) = self.measure(db, user).await?;

@@ -1,12 +1,10 @@
 //! Sources: their settings, whose addresses are sealed, and the edges' work.
 
 mod import;
+mod programme;
 
 use crate::{
-    domain::{
-        source::{self as rules, address},
-        stream::Facts,
-    },
+    domain::source::{self as rules, address},
     error::ApiError,
     ports::Ports,
     sessions::traffic,
@@ -15,6 +13,7 @@ use crate::{
         leases, pictures, sealed,
         sources::{self as store, Leased, Settings},
     },
+    streams::authorize,
 };
 use cluster::{
     Invalid,
@@ -23,11 +22,12 @@ use cluster::{
 };
 use proto::{
     EdgeId, StreamId,
+    access::Action,
     api::{EncoderRole, PutSource, Source, SourceFailure, SourceMode, SourceState, SourceStep, SourceTest, TestSource},
     fleet::{EdgeInfo, EdgeState, FLEET_ALIVE_MS},
     internal::{
-        Cover, SOURCE_TEST_PATH, SOURCES_MAX, Schedule, SourceAddress, SourceInput, SourceReport, SourceWork,
-        SourcesRequest, bearer, source_credential, source_hash,
+        Cover, SOURCE_TEST_PATH, SOURCES_MAX, SourceAddress, SourceInput, SourceReport, SourceWork, SourcesRequest,
+        bearer, source_credential, source_hash,
     },
     session::EndReason,
 };
@@ -35,7 +35,6 @@ use serde_json::json;
 use std::{sync::Arc, time::Duration};
 use uuid::Uuid;
 
-const RECORDINGS_MAX: usize = 100;
 /// An edge waits up to 30 s for a keyframe, and then decodes it.
 const TEST_TIMEOUT: Duration = Duration::from_secs(50);
 
@@ -47,21 +46,30 @@ pub struct Sources {
 
 impl Sources {
     pub async fn get(&self, stream: &StreamId) -> Result<Source, ApiError> {
-        let mut source = store::get(&self.ports.pg, stream).await?.ok_or(ApiError::SourceNotFound)?;
+        let pg = &self.ports.pg;
+        let settings = store::get_settings(pg, stream).await?.ok_or(ApiError::SourceNotFound)?;
+        let mut private_recordings = Vec::new();
+        if !settings.recordings.is_empty() {
+            // A programme that no edge plays would otherwise list what it may no longer play.
+            private_recordings = programme::review(pg, stream, &settings).await?.private_recordings;
+        }
+        let mut source = store::get(pg, stream).await?.ok_or(ApiError::SourceNotFound)?;
+        source.private_recordings = private_recordings;
         if source.state == SourceState::Waiting {
             source.error = self.edge_in(source.zone.as_deref()).await.err();
         }
         Ok(source)
     }
 
-    pub async fn put(&self, of: &Facts, body: &PutSource, by: &Actor) -> Result<Source, ApiError> {
+    pub async fn put(&self, stream: &StreamId, body: &PutSource, by: &Actor) -> Result<Source, ApiError> {
         let invalid = |field, rule| Err(Invalid { field, rule }.into());
         let zone = rules::zone(body.zone.as_deref())?;
-        let (stream, backup) = (&of.id, body.role == Some(EncoderRole::Backup));
+        let backup = body.role == Some(EncoderRole::Backup);
         if backup && body.mode == SourceMode::OnDemand {
             return invalid("mode", "must be `always` for a backup, which has to be ready");
         }
         let transaction = self.ports.pg.begin().await?;
+        authorize(&transaction, stream, by, Action::Manage).await?;
         let stored = store::lock(&transaction, stream).await?;
         let (id, mode) = (stored.as_ref().map_or_else(Uuid::new_v4, |stored| stored.id), body.mode);
         let empty = Settings { id, mode, backup, zone, ..Settings::default() };
@@ -74,25 +82,14 @@ impl Sources {
                 let (address, server) = address(url)?;
                 Settings { server: Some(server), address: Some(self.seal(id, &address)?), ..empty }
             }
-            (None, Some(ids), _) if !(1..=RECORDINGS_MAX).contains(&ids.len()) => {
-                return invalid("recordings", "must list 1 to 100 recordings");
-            }
-            (None, Some(ids), _) => {
-                let own = store::candidates(&transaction, stream, ids).await?;
-                if !ids.iter().all(|id| own.contains_key(id)) {
-                    return invalid("recordings", "must be finished recordings of the stream's owner");
-                }
-                if !body.allow_private && own.values().any(|it| it.needs_consent) {
-                    return invalid(
-                        "allow_private",
-                        "must be set to play private recordings on a stream that is not private",
-                    );
-                }
-                let consented =
-                    own.iter().filter(|(_, it)| body.allow_private && it.is_private).map(|(id, _)| *id).collect();
-                let start_at = Some(body.start_at.unwrap_or_else(crate::clock::now));
-                Settings { recordings: ids.clone(), consented, start_at, repeats: body.repeats, ..empty }
-            }
+            (None, Some(ids), _) => Settings {
+                recordings: ids.clone(),
+                consented: programme::check(&transaction, stream, ids, by.user, body.allow_private).await?,
+                start_at: Some(body.start_at.unwrap_or_else(crate::clock::now)),
+                repeats: body.repeats,
+                made_by: Some(by.user),
+                ..empty
+            },
             (None, None, Some(stored)) => Settings { mode, backup, zone: empty.zone, ..stored },
             (None, None, None) => return invalid("url", "or `recordings` is required"),
         };
@@ -157,6 +154,7 @@ impl Sources {
     /// Also ends its broadcast, even if its edge is unreachable.
     pub async fn delete(&self, stream: &StreamId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.ports.pg.begin().await?;
+        authorize(&transaction, stream, by, Action::Manage).await?;
         if !store::delete(&transaction, stream).await? {
             return Err(ApiError::SourceNotFound);
         }
@@ -234,25 +232,7 @@ impl Sources {
                 .map(SourceInput::Address)
                 .ok_or("The stored address cannot be decrypted. Enter it again."));
         }
-        let mut own = store::candidates(&self.ports.pg, stream, &settings.recordings).await?;
-        // The triggers miss a recording that becomes private while the source is being set, and version 0.3 asks for no consent.
-        for id in settings.recordings.iter().filter(|id| !settings.consented.contains(id)) {
-            if own.get(id).is_some_and(|it| it.needs_consent) {
-                own.remove(id);
-                store::withdraw(&self.ports.pg, settings.id, *id).await?;
-            }
-        }
-        let recordings: Vec<_> =
-            settings.recordings.iter().filter_map(|id| Some((own.get(id)?.stream.clone(), *id))).collect();
-        let start_ms =
-            settings.start_at.and_then(|at| (at.unix_timestamp_nanos() / 1_000_000).try_into().ok()).unwrap_or(0);
-        let schedule = (!recordings.is_empty()).then_some(Schedule {
-            recordings,
-            trims: Vec::new(),
-            start_ms,
-            repeats: settings.repeats,
-        });
-        Ok(schedule.map(SourceInput::Recordings).ok_or("All of its recordings have been deleted or made private."))
+        Ok(programme::review(&self.ports.pg, stream, settings).await?.schedule.map(SourceInput::Recordings))
     }
 
     /// Viewers behind a CDN have no sessions, but their edges' traffic shows them.

@@ -1,11 +1,14 @@
 //! Streams and their keys. Changes are stored in PostgreSQL, then applied to Redis and live sessions.
 
+mod directory;
 pub mod keys;
 pub mod managers;
 mod replay;
 mod srt;
+pub mod withdrawal;
 
 use crate::{
+    config::Config,
     domain::{
         account::Email,
         listing::Listing,
@@ -13,16 +16,15 @@ use crate::{
         stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, title},
     },
     error::ApiError,
-    metrics::Metrics,
     ports::Ports,
     secrets::SharedSecrets,
     sessions::SessionTable,
     store::{
         cache::{self, Cache},
         pg::{
-            Db, Pg, StoreError, StoreResult, Transaction,
+            Db, Pg, StoreResult, Transaction,
             audit::{self, Actor},
-            srt_passphrases,
+            clips, replays, srt_passphrases,
             stream_keys::{self, Which},
             streams::{self as store, StreamRow},
             tokens, transcoding, users,
@@ -31,21 +33,19 @@ use crate::{
     tokens::announce_revoked,
 };
 use cluster::claims::{Claims, SessionSelector};
+pub use directory::Directory;
 use kit::clock;
 use proto::{
     StreamId, UserId,
+    access::{Account, Action, Who},
     api::{CreateStream, Stream, Token, UpdateStream, VideoMode},
     session::EndReason,
     stream::Visibility,
     stream_key::StreamKey,
 };
 use serde_json::json;
-use std::{
-    future::Future,
-    sync::Arc,
-    time::{Duration, Instant},
-};
-use tokio::sync::{Mutex, OnceCell};
+use std::{sync::Arc, time::Duration};
+use tokio::sync::OnceCell;
 
 /// Attempts to generate a free id. A collision is less likely than a broken random source.
 const ID_ATTEMPTS_MAX: usize = 3;
@@ -71,6 +71,20 @@ pub struct Streams {
 }
 
 impl Streams {
+    pub fn new(ports: &Ports, claims: &Arc<Claims<Ports>>, config: &Config) -> Self {
+        Self {
+            pg: ports.pg.clone(),
+            cache: Arc::clone(&ports.cache),
+            claims: Arc::clone(claims),
+            secrets: Arc::clone(&ports.secrets),
+            sessions: Arc::clone(&ports.sessions),
+            directory: Directory::new(ports.metrics.clone()),
+            open_owner: config.open_streams_owner.clone(),
+            recordings: config.site.site.recordings,
+            default_video: OnceCell::new_with(config.site.site.default_video),
+        }
+    }
+
     /// Creates a stream and its first key.
     pub async fn create(&self, body: &CreateStream, by: &Actor) -> Result<(Stream, StreamKey), ApiError> {
         let transaction = self.pg.begin().await?;
@@ -141,8 +155,7 @@ impl Streams {
         let mut settings = self.check(body.clone())?;
         let (transaction, was) = self.lock(id, by).await?;
         settings.imply_review(was.0.rehearsal, was.has_audience());
-        store::update(&transaction, id, &settings).await?;
-        let changed = store::get(&transaction, id).await?.ok_or(ApiError::StreamNotFound)?;
+        let changed = apply(&transaction, &was, &settings).await?;
         let action = match (was.0.rehearsal, changed.0.rehearsal) {
             (false, true) => "stream.rehearse",
             (true, false) => "stream.go_live",
@@ -171,10 +184,10 @@ impl Streams {
         Ok(Settings::check(change, crate::clock::now())?)
     }
 
-    /// Begins a change. Changes of one stream take turns, so a manager who was just removed makes none.
+    /// Begins a manager's change. See [`authorize`].
     pub(crate) async fn lock(&self, id: &StreamId, by: &Actor) -> Result<(Transaction, StreamRow), ApiError> {
         let transaction = self.pg.begin().await?;
-        let stream = store::lock(&transaction, id, by.user).await?.ok_or(ApiError::StreamNotFound)?;
+        let (stream, _) = authorize(&transaction, id, by, Action::Manage).await?;
         Ok((transaction, stream))
     }
 
@@ -209,6 +222,7 @@ impl Streams {
     /// Deletes a stream with its keys and tokens, and ends its sessions.
     pub async fn delete(&self, facts: &Facts, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
+        authorize(&transaction, &facts.id, by, Action::Own).await?;
         let deleted = delete(&transaction, facts, by).await?.ok_or(ApiError::StreamNotFound)?;
         transaction.commit().await?;
         self.end_deleted(&deleted).await
@@ -246,6 +260,36 @@ impl Streams {
     }
 }
 
+/// Locks a stream until the transaction ends, and checks the actor's right then. Changes of one stream take turns, so a manager who was removed
+/// while their request was arriving makes none. Also returns the actor's facts.
+pub async fn authorize(
+    db: &impl Db,
+    id: &StreamId,
+    by: &Actor,
+    action: Action,
+) -> Result<(StreamRow, Account), ApiError> {
+    let (stream, account) = store::lock(db, id, by.user).await?.ok_or(ApiError::StreamNotFound)?;
+    stream.decide(Who::signed_in(&account), action)?;
+    Ok((stream, account))
+}
+
+/// Stores settings, with what they mean for the stream's recordings, and returns the changed stream.
+async fn apply(db: &impl Db, was: &StreamRow, settings: &Settings) -> Result<StreamRow, ApiError> {
+    let id = &was.0.id;
+    let affects_replays = settings.names().any(|name| ["visibility", "review_recordings"].contains(&name));
+    let for_audience = if affects_replays { replays::for_audience(db, id).await? } else { Vec::new() };
+    store::update(db, id, settings).await?;
+    replays::keep_for_audience(db, &for_audience).await?;
+    let changed = store::get(db, id).await?.ok_or(ApiError::StreamNotFound)?;
+    if changed.0.rehearsal && !was.0.rehearsal {
+        replays::mark_rehearsal_start(db, id).await?;
+    }
+    if was.0.review_recordings && !changed.0.review_recordings {
+        replays::open_drafts(db, id).await?;
+    }
+    Ok(changed)
+}
+
 /// A deleted stream and its revoked credentials.
 #[derive(Debug)]
 pub struct Deleted {
@@ -260,6 +304,7 @@ pub async fn delete(db: &impl Db, facts: &Facts, by: &Actor) -> Result<Option<De
         return Ok(None);
     }
     srt_passphrases::delete(db, &facts.id).await?;
+    clips::revoke_all(db, Some(&facts.id), None).await?;
     let keys = stream_keys::retire(db, &facts.id, Which::All, 0).await?;
     let tokens = tokens::revoke_all(db, &facts.id).await?;
     audit::log(db, by, "stream.delete", ("stream", &facts.id), json!({})).await?;
@@ -274,65 +319,4 @@ async fn insert(db: &impl Db, owner: UserId, title: &str, body: &CreateStream) -
         }
     }
     Err(ApiError::internal("every generated stream id was taken"))
-}
-
-/// The minimum time for which the directory is cached.
-const DIRECTORY_TTL: Duration = Duration::from_secs(1);
-/// It is also cached for this multiple of the query's duration, so that a large directory does not overload PostgreSQL.
-const DIRECTORY_TTL_FACTOR: u32 = 20;
-/// How long a stale directory is served while PostgreSQL is unavailable.
-const STALE_MAX: Duration = Duration::from_secs(300);
-
-#[derive(Debug, Default)]
-struct CachedDirectory {
-    listing: Option<(Instant, Arc<Listing>)>,
-    /// The earliest time of the next query.
-    next_read: Option<Instant>,
-    /// The last query failed.
-    stale: bool,
-}
-
-#[derive(Debug)]
-pub struct Directory {
-    kept: Mutex<CachedDirectory>,
-    metrics: Metrics,
-}
-
-impl Directory {
-    pub fn new(metrics: Metrics) -> Self {
-        Self { kept: Mutex::default(), metrics }
-    }
-
-    /// The cached directory, refreshed with `read` when due. Concurrent requests share one query.
-    pub async fn listing(
-        &self,
-        read: impl Future<Output = Result<Vec<Stream>, ApiError>>,
-    ) -> Result<Arc<Listing>, ApiError> {
-        let mut kept = self.kept.lock().await;
-        let started = Instant::now();
-        if kept.next_read.is_none_or(|next| next <= started) {
-            let read = read.await;
-            let now = Instant::now();
-            kept.next_read = Some(now + DIRECTORY_TTL);
-            match read {
-                Ok(streams) => {
-                    let listing = Arc::new(Listing::new(streams));
-                    kept.next_read = Some(now + DIRECTORY_TTL.max((now - started) * DIRECTORY_TTL_FACTOR));
-                    (kept.listing, kept.stale) = (Some((now, Arc::clone(&listing))), false);
-                    return Ok(listing);
-                }
-                Err(ApiError::PostgresUnavailable(_)) if kept.listing.is_some() => kept.stale = true,
-                Err(error) => return Err(error),
-            }
-        }
-        match &kept.listing {
-            Some((at, listing)) if at.elapsed() < STALE_MAX => {
-                if kept.stale {
-                    self.metrics.api.stale.inc();
-                }
-                Ok(Arc::clone(listing))
-            }
-            _ => Err(ApiError::PostgresUnavailable(StoreError::Unavailable("the last query failed".into()))),
-        }
-    }
 }

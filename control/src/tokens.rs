@@ -20,11 +20,13 @@ use crate::{
             tokens as store,
         },
     },
+    streams::authorize,
 };
 use cluster::claims::{Claims, SessionSelector};
 use kit::clock;
 use proto::{
     StreamId, TokenId,
+    access::Action,
     api::{CreateToken, IssuedToken, Stream, Token},
     internal::Credential,
     session::EndReason,
@@ -66,9 +68,8 @@ impl Tokens {
         let token =
             if body.invitation { self.for_viewer(stream, info.clone())?.token } else { self.sign(stream, &info)? };
         let transaction = self.pg.begin().await?;
-        if store::count_valid(&transaction, stream, by.user).await?.ok_or(ApiError::StreamNotFound)?
-            >= TOKENS_PER_STREAM_MAX
-        {
+        authorize(&transaction, stream, by, Action::Manage).await?;
+        if store::count_valid(&transaction, stream).await? >= TOKENS_PER_STREAM_MAX {
             return Err(ApiError::TooManyTokens { limit: TOKENS_PER_STREAM_MAX });
         }
         store::insert(&transaction, stream, by.user, &info, code.as_deref().map(code_hash).as_deref()).await?;
@@ -108,6 +109,7 @@ impl Tokens {
     /// Revokes a token, and ends its sessions. Idempotent.
     pub async fn revoke(&self, stream: &StreamId, id: TokenId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
+        authorize(&transaction, stream, by, Action::Manage).await?;
         let token = store::revoke(&transaction, stream, id).await?.ok_or(ApiError::TokenNotFound)?;
         audit::commit(transaction, by, "token.revoke", ("stream", stream), json!({ "token": id, "link": token.link }))
             .await?;

@@ -139,7 +139,7 @@ impl Admission {
 
     /// Whether the stream needed no token when it was last looked up. This selects a rate limit, and grants nothing.
     pub(crate) fn was_public(&self, stream: &StreamId) -> bool {
-        self.is_open() || self.replica.visibility(stream).is_some_and(|access| access.public_from_ms().is_some())
+        self.is_open() || self.replica.visibility(stream).is_some_and(|access| gate::is_public(&access))
     }
 
     /// Like [`Self::ask`], with the generous limit if the viewer `is_entitled`.

@@ -10,6 +10,7 @@ use crate::{
 };
 use media::cue::Cue;
 use proto::StreamId;
+use proto::access::{Deny, Relation, Who};
 use std::{
     sync::{Arc, OnceLock},
     time::Duration,
@@ -70,13 +71,17 @@ impl Horizon {
         let Some(access) = self.cluster.replica.visibility(&self.stream) else {
             return u64::MAX;
         };
-        let oldest_ms = kit::clock::unix_ms().saturating_sub(REPEAT_AGE_MAX_MS);
-        access
-            .rehearsal
-            .not_before_ms(None)
-            .unwrap_or(u64::MAX)
-            .max(access.public_from_ms().unwrap_or(0))
-            .max(oldest_ms)
+        // Every viewer gets the same frames, so the one who may see the least decides.
+        let now_ms = kit::clock::unix_ms();
+        let mut not_before_ms = now_ms.saturating_sub(REPEAT_AGE_MAX_MS);
+        for relation in [Relation::Public, Relation::Audience] {
+            match access.periods().live_from_ms(Who::with(relation), now_ms) {
+                Ok(from_ms) => not_before_ms = not_before_ms.max(from_ms),
+                Err(Deny::Private) => {}
+                Err(_) => return u64::MAX,
+            }
+        }
+        not_before_ms
     }
 }
 

@@ -15,6 +15,7 @@ mod access;
 mod account;
 mod api_keys;
 mod attendance;
+mod clips;
 mod cluster;
 mod diagnostics;
 mod encoders;
@@ -38,13 +39,14 @@ mod webhooks;
 
 pub use crate::fleet::{EncoderTest, TranscodingCapacity, TranscodingJob};
 pub use crate::stream::VideoMode;
-pub use access::{Audience, Colleague, Person, PublishReplay, RevokeViewer, RevokedTokens, Trim};
+pub use access::{Audience, Colleague, Person, PublishReplay, PublishedFor, RevokeViewer, RevokedTokens, Trim};
 pub use account::{
     AccessToken, ChangePassword, CreateUser, DeleteMe, EnableTotp, Login, NewTotp, NewUser, PasswordReset, Refresh,
     Register, Registration, ResetPassword, SignIn, UpdateMe, UpdateUser, User, UserRole,
 };
 pub use api_keys::{ApiKey, CreateApiKey, NewApiKey, Scope};
 pub use attendance::{Attendee, PlayedSpan, ReportAttendance};
+pub use clips::{Clip, CreateClip, NewClip, OpenedClip};
 pub use cluster::{
     AuditEntry, ClusterProblem, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining,
     RotateNodeSecret, RotatedNodeSecret, UpdateNode,

@@ -4,6 +4,7 @@
 //! escapes, splits or aliases: SRS cuts a stream name at its last dot and splits queries on `=`, `,`, `&` and `;`
 //! (docs/srs.md).
 
+use crate::access::Relation;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{fmt, str::FromStr};
 
@@ -183,6 +184,11 @@ const FOREIGN: [u8; 8] = [0; 8];
 const PREVIEW: [u8; 7] = *b"preview";
 /// The prefix of the ids of invitations and of an audience's tokens.
 const GUEST: [u8; 5] = *b"guest";
+/// The prefixes of the tokens that accounts take for themselves, by their relation at that time. Each begins with [`GUEST`].
+const OWN: [(Relation, [u8; 8]); 3] =
+    [(Relation::Public, *b"guestpub"), (Relation::Audience, *b"guestaud"), (Relation::Token, *b"guestman")];
+/// The prefix of the ids of clip links.
+const CLIP: [u8; 7] = *b"excerpt";
 
 impl TokenId {
     /// Derives a third-party token's id from its SHA-256. Such tokens are not listed and cannot be revoked.
@@ -195,16 +201,39 @@ impl TokenId {
         self.as_bytes().starts_with(&FOREIGN)
     }
 
-    /// The id of a token whose sessions do not count as viewers.
-    pub fn preview(mut random: [u8; RANDOM_ID_BYTES]) -> Self {
-        random.iter_mut().zip(PREVIEW).for_each(|(byte, prefix)| *byte = prefix);
+    fn prefixed(prefix: &[u8], mut random: [u8; RANDOM_ID_BYTES]) -> Self {
+        random.iter_mut().zip(prefix).for_each(|(byte, prefix)| *byte = *prefix);
         Self::from_bytes(random)
     }
 
+    /// The id of a token whose sessions do not count as viewers.
+    pub fn preview(random: [u8; RANDOM_ID_BYTES]) -> Self {
+        Self::prefixed(&PREVIEW, random)
+    }
+
     /// The id of a token that an edge refuses while it cannot find out whether the stream is in rehearsal.
-    pub fn guest(mut random: [u8; RANDOM_ID_BYTES]) -> Self {
-        random.iter_mut().zip(GUEST).for_each(|(byte, prefix)| *byte = prefix);
-        Self::from_bytes(random)
+    pub fn guest(random: [u8; RANDOM_ID_BYTES]) -> Self {
+        Self::prefixed(&GUEST, random)
+    }
+
+    /// The id of a token that an account with this relation takes for itself. A manager's gives what a play token gives.
+    pub fn own(relation: Relation, random: [u8; RANDOM_ID_BYTES]) -> Self {
+        let [lowest, ..] = OWN;
+        let (_, prefix) = OWN.into_iter().rfind(|(given, _)| *given <= relation).unwrap_or(lowest);
+        Self::prefixed(&prefix, random)
+    }
+
+    /// The most that an account's own token gives. `None` for other tokens, and for those of version 0.4.
+    pub fn own_relation(&self) -> Option<Relation> {
+        OWN.into_iter().find(|(_, prefix)| self.as_bytes().starts_with(prefix)).map(|(relation, _)| relation)
+    }
+
+    pub fn clip(random: [u8; RANDOM_ID_BYTES]) -> Self {
+        Self::prefixed(&CLIP, random)
+    }
+
+    pub fn is_clip(&self) -> bool {
+        self.as_bytes().starts_with(&CLIP)
     }
 
     pub fn is_guest(&self) -> bool {

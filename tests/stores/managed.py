@@ -265,7 +265,7 @@ def jit(folder, stores):
            select id, age, ended - interval '1 hour', ended, ended, 3600000, 100
            from streams, generate_series(0, 730) age, coalesce(now() - age * interval '1 hour') ended;
            analyze recordings""")
-    until("old recordings expire", lambda: sql("select count(*) from recordings where deleted_at is null") == str(30 * 720))
+    until("old recordings expire", lambda: sql("select count(*) from recordings where deleted_at is null and expired_at is null") == str(30 * 720))
     sql("insert into recording_edges (edge, segments_waiting, free_bytes, store_room_bytes) values ('disk', 0, 1000, 1000)")
     status, body = api(services.control[0], "GET", f"/v1/streams/{streams[0]}/retention", bearer=bearer)
     assert status == 200 and body["stored_bytes"] == 72000 and body["disk"], (status, body)

@@ -14,6 +14,7 @@ use crate::{
         refresh::{self, Ended},
         users,
     },
+    streams::withdrawal::Withdrawn,
     tokens::announce_revoked,
 };
 use proto::{
@@ -40,13 +41,19 @@ impl Accounts {
         }
         users::note_verification(&transaction, user.id, who.email_verified.then_some(&who.email)).await?;
         let regrouped = users::set_groups(&transaction, user.id, &who.groups).await?;
+        let was_admin = user.role == UserRole::Admin;
         let user = with_role(&transaction, User { sso: true, ..user }, who.admin).await?;
+        let mut withdrawn = Withdrawn::default();
+        if was_admin && user.role != UserRole::Admin {
+            self.streams.withdraw_all(&transaction, user.id, &mut withdrawn).await?;
+        }
         let hash = users::password_hash(&transaction, user.id).await?.ok_or(ApiError::Unauthenticated)?;
         let granted = self.grant(transaction, user, &hash, client).await?;
         if regrouped || before != Some(granted.user.role) {
             self.rights_changed(granted.user.id).await;
         }
         announce_revoked(&self.cache, &self.claims, revoked).await?;
+        self.streams.disconnect(withdrawn).await?;
         Ok(granted)
     }
 

@@ -12,7 +12,7 @@ use crate::{
         refusal, resets, streams,
         users::{self, OwnChange},
     },
-    streams::{delete, managers::Departure},
+    streams::{delete, withdrawal::Withdrawn},
 };
 use cluster::Invalid;
 use proto::{
@@ -72,10 +72,11 @@ impl Accounts {
         if role == UserRole::Admin && is_last_admin(by.user, &users::lock_admins(&transaction).await?) {
             return Err(ApiError::LastAdmin);
         }
-        let withdrawn = self.streams.withdraw_all(&transaction, by.user, Departure::AccountClosed).await?;
         if !users::delete(&transaction, by.user, &known).await? {
             return Err(ApiError::WrongPassword);
         }
+        let mut withdrawn = Withdrawn::default();
+        self.streams.withdraw_all(&transaction, by.user, &mut withdrawn).await?;
         let mut deleted = Vec::new();
         for stream in streams::of_owner(&transaction, by.user).await? {
             deleted.extend(delete(&transaction, &stream, by).await?);

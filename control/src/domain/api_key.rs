@@ -29,7 +29,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
     match (resource, part) {
         // A key must not give away more than its own scopes.
         ("streams", "managers" | "transfer") => None,
-        ("streams", "tokens" | "blocked") => Some((Scope::TokensRead, Scope::TokensWrite)),
+        ("streams", "tokens" | "blocked" | "clips") => Some((Scope::TokensRead, Scope::TokensWrite)),
         ("streams", "sessions" | "end" | "views" | "views.csv" | "attendance" | "attendance.csv") | ("sessions", _) => {
             Some((Scope::SessionsRead, Scope::SessionsWrite))
         }

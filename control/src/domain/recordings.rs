@@ -32,12 +32,14 @@ pub struct Recorded {
     /// 0 until it is complete.
     pub duration_ms: u64,
     pub trim: Option<Trim>,
+    /// The caller gets no earlier media.
+    pub from_ms: u64,
     /// What edges have reported, ordered by start.
     pub stored: Vec<Range<u64>>,
 }
 
 impl Recorded {
-    /// Its continuous media, within the trim.
+    /// Its continuous media, as far as the caller gets it.
     pub fn spans(&self) -> Vec<Range<u64>> {
         let mut spans: Vec<Range<u64>> = Vec::new();
         for span in &self.stored {
@@ -60,6 +62,7 @@ impl Recorded {
             let len = span.end.saturating_sub(span.start);
             *span = span.start + skipped.min(len)..span.start + left.min(len);
             (skipped, left) = (skipped.saturating_sub(len), left.saturating_sub(len));
+            span.start = span.start.max(self.from_ms);
             span.start < span.end
         });
         spans
@@ -142,11 +145,13 @@ mod tests {
             stopped_ms: 60_000,
             duration_ms: 40_000,
             trim: None,
+            from_ms: 0,
             stored: vec![0..15_000, 9_000..20_000, 40_000..60_000],
         };
         assert_eq!(whole.spans(), [0..20_000, 40_000..60_000]);
         assert_eq!(gaps(whole.spans(), 0..99_000, 80_000), [20_000..40_000, 60_000..80_000]);
         assert_eq!(gaps(whole.spans(), 0..99_000, 64_000).len(), 1, "the newest seconds are no gap");
+        assert_eq!(Recorded { from_ms: 15_000, ..whole.clone() }.spans(), [15_000..20_000, 40_000..60_000]);
         let trimmed = Recorded { trim: Some(Trim { from_ms: 5_000, to_ms: Some(25_000) }), ..whole };
         assert_eq!(trimmed.spans(), [5_000..20_000, 40_000..45_000]);
     }

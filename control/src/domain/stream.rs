@@ -1,13 +1,12 @@
-//! Validation of titles, key names, handles and schedules, and access rules for streams and their sessions.
+//! Validation of titles, key names, handles and schedules, and what edges are told about a stream.
 
 use super::text::name;
 use cluster::{Invalid, claims::records::StreamWithClaim};
 use proto::{
     StreamId, UserId,
-    access::{Rehearsal, StreamAccess},
+    access::{Periods, StreamAccess},
     api::{Rendition, UserRole},
     fleet::StreamCache,
-    stream::Visibility,
 };
 use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};
@@ -73,53 +72,24 @@ pub const fn key_overlap(seconds: u32) -> Result<u32, Invalid> {
 pub struct Facts {
     pub id: StreamId,
     pub owner: UserId,
-    pub visibility: Visibility,
-    /// See [`StreamAccess::private_media_ms`].
-    pub private_media_ms: Option<u64>,
+    pub periods: Periods,
     pub allowed_sites: Option<Vec<String>>,
-    pub rehearsal: Rehearsal,
 }
 
 impl Facts {
     pub fn present(id: StreamId, present: &StreamWithClaim) -> Self {
-        Self {
-            id,
-            owner: present.owner,
-            visibility: present.visibility,
-            private_media_ms: present.private_media_ms,
-            allowed_sites: present.allowed_sites.clone(),
-            rehearsal: present.rehearsal,
-        }
+        Self { id, owner: present.owner, periods: present.periods, allowed_sites: present.allowed_sites.clone() }
     }
 
     /// What edges need for admission.
     pub fn for_edges(&self) -> StreamAccess {
-        let stream = StreamCache { visibility: self.visibility, owner: self.owner };
         StreamAccess {
-            stream,
-            private_media_ms: self.private_media_ms,
+            stream: StreamCache { visibility: self.periods.visibility, owner: self.owner },
+            private_media_ms: self.periods.private_media_ms,
+            audience_media_ms: self.periods.audience_media_ms,
             allowed_sites: self.allowed_sites.clone(),
-            rehearsal: self.rehearsal,
+            rehearsal: self.periods.rehearsal,
         }
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
-    /// May manage it: its owner, a manager or an administrator.
-    Full,
-    /// May see and play it.
-    See,
-    /// May not know that it exists.
-    Nothing,
-}
-
-pub fn access(stream: &Facts, who: Option<(UserId, UserRole)>) -> Access {
-    match (who, stream.visibility) {
-        (Some((_, UserRole::Admin)), _) => Access::Full,
-        (Some((user, UserRole::User)), _) if user == stream.owner => Access::Full,
-        (_, Visibility::Public | Visibility::Unlisted) => Access::See,
-        (_, Visibility::Private) => Access::Nothing,
     }
 }
 
@@ -174,25 +144,6 @@ mod tests {
         assert!(title(&"ä".repeat(120)).is_ok());
         assert_eq!(key_name(" Office encoder ").unwrap(), "Office encoder");
         assert!(key_name(" ").is_err() && key_name(&"x".repeat(61)).is_err());
-    }
-
-    #[test]
-    fn strangers_do_not_learn_of_private_streams() {
-        let (owner, other) = (UserId::from_bytes([1; 16]), UserId::from_bytes([2; 16]));
-        let stream = |visibility| Facts {
-            id: StreamId::parse("cam").unwrap(),
-            owner,
-            visibility,
-            private_media_ms: None,
-            allowed_sites: None,
-            rehearsal: Rehearsal::default(),
-        };
-        assert_eq!(access(&stream(Visibility::Private), None), Access::Nothing);
-        assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::User))), Access::Nothing);
-        assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::Admin))), Access::Full);
-        assert_eq!(access(&stream(Visibility::Private), Some((owner, UserRole::User))), Access::Full);
-        assert_eq!(access(&stream(Visibility::Unlisted), None), Access::See);
-        assert_eq!(access(&stream(Visibility::Public), Some((other, UserRole::User))), Access::See);
     }
 
     #[test]

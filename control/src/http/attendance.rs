@@ -132,7 +132,7 @@ pub async fn report(
     let _turn = limits.queue().await?;
     let (pg, snapshots) = (&ports.pg, &ports.cache.snapshots);
     let (snapshot, _) = snapshots.get(pg, &stream).await?.ok_or(ApiError::StreamNotFound)?;
-    if !snapshots.is_valid(pg, &snapshot, token).await? {
+    if snapshots.holder(pg, &snapshot, token).await?.is_none() {
         return Err(ApiError::StreamNotFound);
     }
     if config.view_days > 0 {

@@ -3,7 +3,7 @@
 use super::Right;
 use crate::{
     config::Config,
-    domain::{api_key, stream::Access},
+    domain::api_key,
     error::ApiError,
     limits::{self, Limits},
     metrics::Metrics,
@@ -13,7 +13,7 @@ use crate::{
         Pg,
         api_keys::{self, Holder},
         audit::Actor,
-        people, refresh,
+        refresh,
         streams::{self, StreamRow},
         users,
     },
@@ -26,7 +26,8 @@ use kit::{
     token::{SharedKeys, TokenError},
 };
 use proto::{
-    EdgeId, NodeId, RecordingId, StreamId, UserId,
+    EdgeId, NodeId, StreamId, UserId,
+    access::{Action, Who},
     api::UserRole,
     internal::open_bearer,
     secret::{same, sha256_hex},
@@ -141,7 +142,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// For [`StreamRow::access`].
+    /// For [`StreamRow::relation`].
     pub const fn who(&self) -> (UserId, UserRole) {
         (self.user, self.role)
     }
@@ -267,15 +268,10 @@ pub struct Owner {
 }
 
 impl Owner {
-    /// Refuses a manager.
+    /// Refuses a manager, before any other error can show.
     pub fn check_owner(&self) -> Result<(), ApiError> {
-        if self.is_admin || self.by.user == self.stream.0.owner { Ok(()) } else { Err(ApiError::Forbidden) }
-    }
-
-    /// Refuses a manager the recordings of the owner's other streams.
-    pub async fn check_recordings(&self, pg: &Pg, ids: &[RecordingId]) -> Result<(), ApiError> {
-        let is_allowed = self.check_owner().is_ok() || people::manages_recordings(pg, ids, self.by.user).await?;
-        if is_allowed { Ok(()) } else { Err(ApiError::Forbidden) }
+        let who = Who::with(self.stream.relation(Some(self.identity.who())));
+        Ok(self.stream.decide(who, Action::Own).map(drop)?)
     }
 }
 
@@ -284,11 +280,8 @@ impl Guard for Owner {
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let User { by, identity } = User::check(req).await?;
         let stream = stream_in_path(req).await?;
-        match stream.access(Some(identity.who())) {
-            Access::Full => Ok(Self { by, is_admin: identity.is_admin(), identity, stream }),
-            Access::See => Err(ApiError::Forbidden),
-            Access::Nothing => Err(ApiError::StreamNotFound),
-        }
+        stream.decide(Who::with(stream.relation(Some(identity.who()))), Action::Manage)?;
+        Ok(Self { by, is_admin: identity.is_admin(), identity, stream })
     }
 }
 

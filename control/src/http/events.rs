@@ -81,7 +81,14 @@ pub async fn events(
     let mut comments = interval(KEEPALIVE_INTERVAL);
     comments.set_missed_tick_behavior(MissedTickBehavior::Delay);
     comments.reset();
-    let managed = people::streams_of(&**pg, identity.user).await?.into_iter().collect();
+    let mut managed = people::streams_of(&**pg, identity.user).await?;
+    // A manager who has not accepted yet gets a stream's events only by naming it.
+    if let Some(stream) = only.as_ref().filter(|stream| !identity.is_admin() && !managed.contains(stream))
+        && super::sessions::manages(&user, &pg, stream).await?
+    {
+        managed.push(stream.clone());
+    }
+    let managed = managed.into_iter().collect();
     let who = (identity.user, role);
     let until = Instant::now() + left;
     let listener =

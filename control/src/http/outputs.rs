@@ -40,7 +40,7 @@ pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<Output>>,
     responses((status = 201, body = Output), (status = 404, description = "stream-not-found"), (status = 409, description = "too-many-outputs, quota-exceeded"),
         (status = 422, description = "invalid-value")))]
 pub async fn create(owner: Owner, body: Json<CreateOutput>, outputs: Data<Outputs>) -> Result<HttpResponse, ApiError> {
-    Ok(HttpResponse::Created().json(outputs.create(&owner.stream.facts(), &body.value, &owner.by).await?))
+    Ok(HttpResponse::Created().json(outputs.create(&owner.stream.0.id, &body.value, &owner.by).await?))
 }
 
 /// Update an output
@@ -55,7 +55,7 @@ pub async fn update(
     body: Json<UpdateOutput>,
     outputs: Data<Outputs>,
 ) -> Result<web::Json<Output>, ApiError> {
-    outputs.update(&owner.stream.facts(), output_in_path(&req)?, &body.value, &owner.by).await.map(web::Json)
+    outputs.update(&owner.stream.0.id, output_in_path(&req)?, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Delete an output

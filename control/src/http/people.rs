@@ -48,7 +48,8 @@ pub async fn managers(
 
 /// Add a manager
 ///
-/// A manager can do everything except delete or transfer the stream, and choose its managers.
+/// A manager can do everything except delete or transfer the stream, and choose its managers. They have access at once, and are `pending` until
+/// they accept, unless an administrator adds them.
 #[utoipa::path(post, path = "/v1/streams/{stream}/managers", tag = "streams", request_body = Colleague, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 201, body = Person),
@@ -65,9 +66,21 @@ pub async fn add_manager(
     Ok(HttpResponse::Created().json(streams.add_manager(&owner.stream.0.id, &body.value.email, &owner.by).await?))
 }
 
+/// Agree to manage a stream
+///
+/// The stream then appears in your lists, and its owner can transfer it to you. To decline, remove yourself. Idempotent.
+#[utoipa::path(post, path = "/v1/streams/{stream}/managers:accept", tag = "streams", security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id")),
+    responses((status = 200, body = Person),
+        (status = 403, description = "forbidden"),
+        (status = 404, description = "stream-not-found, user-not-found")))]
+pub async fn accept_manager(owner: Owner, streams: Data<Streams>) -> Result<web::Json<Person>, ApiError> {
+    streams.accept_manager(&owner.stream.0.id, &owner.by).await.map(web::Json)
+}
+
 /// Remove a manager
 ///
-/// Revokes the stream keys, tokens and share links that they made, and disables their restreams. Managers can remove only themselves.
+/// Revokes the stream keys, tokens, share links and clip links that they made, and disables their restreams. Managers can remove only themselves.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/managers/{user}", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("user" = String, Path, description = "User id")),
     responses((status = 204),
@@ -75,22 +88,19 @@ pub async fn add_manager(
         (status = 404, description = "stream-not-found, user-not-found")))]
 pub async fn remove_manager(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
     let user = user_in_path(req.match_info().query("user"))?;
-    if user != owner.by.user {
-        owner.check_owner()?;
-    }
     streams.remove_manager(&owner.stream.0.id, user, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
 /// Transfer a stream
 ///
-/// Hands it and its recordings to one of its managers; an administrator can choose any account. The previous owner becomes a manager.
+/// Hands it and its recordings to a manager who has accepted; an administrator can choose any account. The previous owner becomes a manager.
 #[utoipa::path(post, path = "/v1/streams/{stream}:transfer", tag = "streams", request_body = Colleague, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Stream),
         (status = 403, description = "forbidden"),
         (status = 404, description = "stream-not-found, user-not-found"),
-        (status = 409, description = "too-many-streams, quota-exceeded"),
+        (status = 409, description = "manager-not-accepted, too-many-streams, quota-exceeded"),
         (status = 422, description = "invalid-value")))]
 pub async fn transfer(
     owner: Owner,
@@ -99,7 +109,7 @@ pub async fn transfer(
     quotas: Data<AccountQuotas>,
 ) -> Result<web::Json<Stream>, ApiError> {
     owner.check_owner()?;
-    streams.transfer(&owner.stream.0.id, &body.value.email, &quotas, (&owner.by, owner.is_admin)).await.map(web::Json)
+    streams.transfer(&owner.stream.0.id, &body.value.email, &quotas, &owner.by).await.map(web::Json)
 }
 
 /// List a stream's blocked viewers

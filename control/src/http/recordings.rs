@@ -1,6 +1,7 @@
 //! `/v1/streams/{stream}/recordings`. Edges serve the media, at the URLs in these responses.
 
 pub mod captions;
+pub mod clips;
 pub mod retention;
 pub mod timeline;
 
@@ -19,13 +20,11 @@ use crate::{
     limits::Limits,
     quotas::AccountQuotas,
     secrets::SharedSecrets,
-    store::{
-        cache::Cache,
-        pg::{
-            Pg, audit, downloads,
-            recordings::{self as store, Audience, reports},
-            status::NEWEST_RECORDINGS,
-        },
+    store::pg::{
+        Pg, audit, downloads,
+        recordings::{self as store, reports},
+        replays,
+        status::NEWEST_RECORDINGS,
     },
     streams::Streams,
 };
@@ -35,7 +34,8 @@ use actix_web::{
     web::{self, Data},
 };
 use proto::{
-    EdgeId, RecordingId,
+    EdgeId, RecordingId, StreamId, TokenId,
+    access::{Action, Relation, Who},
     api::{AdoptStore, Page, Recording, RecordingStorage, UpdateRecording},
     viewer::{self, Viewer, playback_id},
 };
@@ -49,17 +49,21 @@ fn recording_in_path(req: &HttpRequest) -> Result<RecordingId, ApiError> {
     RecordingId::parse(req.match_info().query("recording")).map_err(|_| ApiError::RecordingNotFound)
 }
 
-/// Adds the media URLs.
+/// Adds the media URLs, and the end of the grace period.
 fn shown(recording: Recording, req: &HttpRequest, config: &Config) -> Recording {
     let at = format!("{}/live/{}/{}", public::bases(req, config).hls, recording.stream, recording.id);
     let [hls, mp4, picture] = ["m3u8", "mp4", "jpg"].map(|extension| format!("{at}.{extension}"));
-    Recording { hls, mp4, picture, ..recording }
+    let erase_at = recording.expired_at.map(|expired_at| expired_at + config.recording_grace());
+    Recording { hls, mp4, picture, erase_at, ..recording }
 }
 
-/// `?token=&cursor=&limit=`.
+/// `?expired=&cursor=&limit=`.
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
+    /// For managers: lists the recordings that retention has hidden, and that can still be restored.
+    #[serde(default)]
+    expired: bool,
     /// The `next_cursor` of the previous page.
     cursor: Option<String>,
     /// The page size, 1 to 200. Default: 50.
@@ -71,7 +75,7 @@ pub struct ListQuery {
 /// Newest first.
 #[utoipa::path(get, path = "/v1/streams/{stream}/recordings", tag = "recordings",
     params(("stream" = String, Path, description = "Stream id"), ListQuery, TokenQuery),
-    responses((status = 200, body = Page<Recording>), (status = 404, description = "stream-not-found")))]
+    responses((status = 200, body = Page<Recording>), (status = 403, description = "forbidden"), (status = 404, description = "stream-not-found")))]
 pub async fn list(
     anyone: Anyone,
     req: HttpRequest,
@@ -80,18 +84,21 @@ pub async fn list(
     limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<web::Json<Page<Recording>>, ApiError> {
-    let ListQuery { cursor, limit } = query.into_inner();
+    let ListQuery { expired, cursor, limit } = query.into_inner();
     let query = PageQuery { cursor, limit };
     let limit = query.limit()?;
     let after = query.after::<ByTime<RecordingId>>()?.map(|place| (place.at, place.id));
-    let (ip, (snapshot, audience)) = (anyone.ip, visible(anyone, &req).await?);
-    let found = if after.is_none() && limit < NEWEST_RECORDINGS {
+    let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
+    let found = if expired {
+        snapshot.status.stream.decide(Who::with(relation), Action::Manage)?;
+        store::list_expired(&**pg, snapshot.id(), after, limit + 1).await?
+    } else if after.is_none() && limit < NEWEST_RECORDINGS {
         let count = usize::try_from(limit + 1).unwrap_or_default();
-        snapshot.newest_recordings(&pg, audience).await?.iter().take(count).cloned().collect()
+        snapshot.newest_recordings(&pg, relation).await?.iter().take(count).cloned().collect()
     } else {
         // The snapshot may not have counted towards the rate limit, but this query does.
         limits.take_read(None, ip)?;
-        store::list(&**pg, snapshot.id(), audience, after, limit + 1).await?
+        store::list(&**pg, snapshot.id(), relation, after, limit + 1).await?
     };
     let found = found.into_iter().map(|recording| shown(recording, &req, &config)).collect();
     Ok(web::Json(page(found, limit, |last: &Recording| ByTime { at: last.started_at, id: last.id })))
@@ -142,7 +149,7 @@ pub async fn download(
 ) -> Result<HttpResponse, ApiError> {
     let id = recording_in_path(&req)?;
     let query = download_query(&owner, id, DOWNLOAD_SECONDS, &pg, &secrets).await?;
-    let found = store::get(&**pg, &owner.stream.0.id, Audience::Owner, id).await?;
+    let found = store::get(&**pg, &owner.stream.0.id, Relation::Manager, id).await?;
     let mut location = format!("{}?{query}", shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config).mp4);
     // The edge checks the range.
     location.extend(
@@ -159,15 +166,26 @@ async fn download_query(
     pg: &Pg,
     secrets: &SharedSecrets,
 ) -> Result<String, ApiError> {
-    let (stream, now) = (&owner.stream.0.id, kit::clock::unix());
+    let stream = &owner.stream.0.id;
     let token = downloads::token(pg, owner.identity.family, stream).await?.ok_or(ApiError::Unauthenticated)?;
+    playback_query(stream, id, token, kit::clock::unix() + seconds, secrets)
+}
+
+/// The query parameter with which edges serve a recording, as far as the access rule gives it to this token.
+fn playback_query(
+    stream: &StreamId,
+    id: RecordingId,
+    token: TokenId,
+    expires_at: u64,
+    secrets: &SharedSecrets,
+) -> Result<String, ApiError> {
     let value = Viewer {
         session: playback_id(id),
         token: Some(token),
         client: None,
         edge: EdgeId::parse("control-api").map_err(ApiError::internal)?,
-        minted_at: now,
-        expires_at: now + seconds,
+        minted_at: kit::clock::unix(),
+        expires_at,
     };
     Ok(format!("{}={}", viewer::PARAM, value.seal(&secrets.get()?.keyring.current, stream)))
 }
@@ -190,12 +208,12 @@ pub async fn get(
     limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let (ip, (snapshot, audience)) = (anyone.ip, visible(anyone, &req).await?);
+    let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
     let id = recording_in_path(&req)?;
-    let mut found = snapshot.newest_recordings(&pg, audience).await?.iter().find(|newest| newest.id == id).cloned();
+    let mut found = snapshot.newest_recordings(&pg, relation).await?.iter().find(|newest| newest.id == id).cloned();
     if found.is_none() {
         limits.take_read(None, ip)?;
-        found = store::get(&**pg, snapshot.id(), audience, id).await?;
+        found = store::get(&**pg, snapshot.id(), relation, id).await?;
     }
     Ok(web::Json(shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config)))
 }
@@ -210,14 +228,15 @@ pub async fn get(
 pub async fn start(
     owner: Owner,
     req: HttpRequest,
-    pg: Data<Pg>,
     streams: Data<Streams>,
     quotas: Data<AccountQuotas>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
     streams.records(true)?;
-    quotas.check_storage(&**pg, owner.stream.0.owner).await?;
-    let found = store::start(&**pg, &owner.stream.0.id).await?;
+    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
+    quotas.check_storage(&transaction, stream.0.owner).await?;
+    let found = store::start(&transaction, &stream.0.id).await?;
+    transaction.commit().await?;
     Ok(web::Json(shown(found.ok_or(ApiError::StreamNotLive)?, &req, &config)))
 }
 
@@ -230,10 +249,12 @@ pub async fn start(
 pub async fn stop(
     owner: Owner,
     req: HttpRequest,
-    pg: Data<Pg>,
+    streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let found = store::stop(&**pg, &owner.stream.0.id, recording_in_path(&req)?).await?;
+    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
+    let found = store::stop(&transaction, &stream.0.id, recording_in_path(&req)?).await?;
+    transaction.commit().await?;
     Ok(web::Json(shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config)))
 }
 
@@ -249,15 +270,25 @@ pub async fn update(
     owner: Owner,
     req: HttpRequest,
     body: Json<UpdateRecording>,
-    cache: Data<Cache>,
-    pg: Data<Pg>,
+    streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
     let (stream, id) = (&owner.stream.0.id, recording_in_path(&req)?);
     let changes = UpdateRecording { title: body.value.title.as_deref().map(title).transpose()?, ..body.value };
-    let transaction = pg.begin().await?;
-    let found = store::update(&transaction, stream, id, &changes).await?;
-    let recording = found.ok_or(ApiError::RecordingNotFound)?;
+    let (transaction, _) = streams.lock(stream, &owner.by).await?;
+    if !store::update(&transaction, stream, id, changes.title.as_deref(), changes.keep).await? {
+        return Err(ApiError::RecordingNotFound);
+    }
+    match changes.private {
+        Some(true) => replays::make_private(&transaction, id).await?,
+        Some(false) => replays::make_public(&transaction, id).await?,
+        None => {}
+    }
+    if changes.private == Some(true) || changes.keep == Some(false) {
+        store::expiry::spare(&transaction, Some(stream)).await?;
+    }
+    let recording =
+        store::get(&transaction, stream, Relation::Manager, id).await?.ok_or(ApiError::RecordingNotFound)?;
     if let Some(keep) = changes.keep {
         let action = if keep { "recording.keep" } else { "recording.unkeep" };
         let detail = json!({ "recording": id, "title": recording.title });
@@ -267,7 +298,7 @@ pub async fn update(
         let action = if private { "recording.unpublish" } else { "recording.publish" };
         let detail = json!({ "recording": id, "title": recording.title });
         audit::commit(transaction, &owner.by, action, ("stream", stream), detail).await?;
-        cache.recording_changed(&owner.stream.facts()).await;
+        streams.cache.recording_changed(&owner.stream.facts()).await;
     } else {
         transaction.commit().await?;
     }
@@ -276,22 +307,17 @@ pub async fn update(
 
 /// Delete a recording
 ///
-/// Also deletes its files.
+/// Also erases its files, without a grace period. An expired recording can be deleted too.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/recordings/{recording}", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
     responses((status = 204), (status = 404, description = "stream-not-found, recording-not-found")))]
-pub async fn delete(
-    owner: Owner,
-    req: HttpRequest,
-    pg: Data<Pg>,
-    cache: Data<Cache>,
-) -> Result<HttpResponse, ApiError> {
+pub async fn delete(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
     let (stream, id) = (&owner.stream.0.id, recording_in_path(&req)?);
-    let transaction = pg.begin().await?;
+    let (transaction, _) = streams.lock(stream, &owner.by).await?;
     let title = store::delete(&transaction, stream, id).await?.ok_or(ApiError::RecordingNotFound)?;
     let detail = json!({ "recording": id, "title": title });
     audit::commit(transaction, &owner.by, "recording.delete", ("stream", stream), detail).await?;
-    cache.recording_changed(&owner.stream.facts()).await;
+    streams.cache.recording_changed(&owner.stream.facts()).await;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -302,7 +328,8 @@ pub async fn delete(
     responses((status = 200, body = RecordingStorage)))]
 pub async fn storage(_: Admin, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<RecordingStorage>, ApiError> {
     let disk = store::retention::disk(&pg, config.recording_days).await?;
-    Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await?, disk }))
+    let expiry_paused = store::retention::expiry_pause(&**pg, &config).await?;
+    Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await?, disk, expiry_paused }))
 }
 
 /// Adopt an edge's recording store

@@ -88,7 +88,7 @@ pub async fn access(
     body: Json<RecordingAccessRequest>,
     pg: Data<Pg>,
 ) -> Result<web::Json<RecordingAccess>, ApiError> {
-    Ok(web::Json(store::access(&**pg, &body.value).await?))
+    Ok(web::Json(store::playback::access(&**pg, &body.value).await?))
 }
 
 /// `POST /internal/v1/recordings:captions`.

@@ -11,7 +11,7 @@ use crate::{
     domain::{calendar, token::CODE_LEN},
     error::ApiError,
     limits::Limits,
-    store::pg::streams::{self as store, StreamRow},
+    store::pg::streams as store,
     streams::Streams,
 };
 use actix_web::{
@@ -22,7 +22,7 @@ use actix_web::{
 use proto::api::{Page, PublishReplay, Stream};
 use serde::Deserialize;
 
-const LISTED_MAX: i64 = 100;
+const LISTED_MAX: u64 = 100;
 
 /// List scheduled streams, and those for you
 ///
@@ -37,7 +37,7 @@ pub async fn schedule(
     let viewer = anyone.identity?.map(|identity| identity.user);
     let _turn = limits.queue().await?;
     let rows = store::schedule(&streams.pg, viewer, LISTED_MAX).await?;
-    let items = streams.with_viewers(rows.into_iter().map(StreamRow::redacted).collect());
+    let items = streams.with_viewers(rows);
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
@@ -82,7 +82,7 @@ pub async fn calendar_file(
 
 /// Publish a replay
 ///
-/// Whoever may watch the stream can then play this part of the recording, and the watch page offers it. Nothing is deleted.
+/// Those for whom it is published can then play this part of the recording, and the watch page offers it. Nothing is deleted.
 #[utoipa::path(put, path = "/v1/streams/{stream}/replay", tag = "recordings", request_body = PublishReplay, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Stream),
@@ -98,7 +98,7 @@ pub async fn publish_replay(
 
 /// Withdraw a replay
 ///
-/// Its recording becomes a draft again. Idempotent.
+/// Its recording becomes a draft again, and its age starts anew. Idempotent.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/replay", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204),

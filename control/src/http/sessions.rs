@@ -10,7 +10,7 @@ use crate::{
     error::ApiError,
     ports::Ports,
     sessions::{Filter, Known, SessionTable, traffic},
-    store::pg::{Pg, audit, broadcasts, claims::standby_stream, people, streams},
+    store::pg::{Pg, access, audit, broadcasts, claims::standby_stream, streams},
 };
 use actix_web::{
     HttpResponse,
@@ -20,6 +20,7 @@ use cluster::claims::{Claims, SessionSelector};
 use kit::kv::Kv;
 use proto::{
     SessionId, StreamId,
+    access::{Account, Action, Periods, What, Who, decide},
     api::{Page, SessionRead},
     session::{EndReason, Role},
 };
@@ -89,13 +90,14 @@ pub async fn list(
     let named = query.stream.as_deref().map(StreamId::parse).transpose().map_err(|_| ApiError::StreamNotFound)?;
     let streams = if user.identity.is_admin() {
         named.map(|stream| vec![stream])
+    } else if let Some(stream) = named {
+        Some(Vec::from_iter(manages(&user, &pg, &stream).await?.then_some(stream)))
     } else {
-        let own = streams::list(&**pg, Some(user.identity.user), None, None, STREAMS_MAX).await?;
+        let own = streams::list(&**pg, streams::Whose::Own(user.identity.user), None, None, STREAMS_MAX).await?;
         if i64::try_from(own.len()) == Ok(STREAMS_MAX) {
             kit::truncation::Limit::OwnStreams.exceeded();
         }
-        let own = own.into_iter().map(|stream| stream.0.id);
-        Some(own.filter(|stream| named.as_ref().is_none_or(|named| named == stream)).collect())
+        Some(own.into_iter().map(|stream| stream.0.id).collect())
     };
     let node = query.node.as_deref().map(node_in_path).transpose()?;
     let filter = Filter { streams, role: query.role, node };
@@ -118,10 +120,19 @@ pub async fn of_stream(
     listed(&sessions, (&pg, &kv), filter, PageQuery { cursor: query.cursor, limit: query.limit }).await
 }
 
-/// Sessions are hidden from all but their stream's managers. A session's own `owner` is out of date after a transfer.
+/// A session's own `owner` is out of date after a transfer. An administrator also sees the sessions of a stream that is gone.
+pub(super) async fn manages(user: &User, pg: &Pg, stream: &StreamId) -> Result<bool, ApiError> {
+    let mut account = Account { is_administrator: user.identity.is_admin(), ..Account::default() };
+    if !account.is_administrator {
+        account = access::account_of(pg, stream, user.by.user).await?;
+    }
+    Ok(decide(Who::signed_in(&account), What::Stream(&Periods::default()), Action::Manage, kit::clock::unix_ms())
+        .is_ok())
+}
+
+/// Sessions are hidden from all but their stream's managers.
 async fn check_manager(user: &User, pg: &Pg, stream: &StreamId) -> Result<(), ApiError> {
-    let is_allowed = user.identity.is_admin() || people::manages(pg, stream, user.by.user).await?;
-    if is_allowed { Ok(()) } else { Err(ApiError::SessionNotFound) }
+    if manages(user, pg, stream).await? { Ok(()) } else { Err(ApiError::SessionNotFound) }
 }
 
 /// Get a session

@@ -46,8 +46,7 @@ pub async fn put(
     config: Data<Config>,
 ) -> Result<web::Json<Source>, ApiError> {
     may_pull(owner.is_admin, &config)?;
-    owner.check_recordings(&sources.ports.pg, body.value.recordings.as_deref().unwrap_or_default()).await?;
-    sources.put(&owner.stream.facts(), &body.value, &owner.by).await.map(web::Json)
+    sources.put(&owner.stream.0.id, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Delete a stream's source

@@ -19,7 +19,10 @@ use crate::{
     limits::Limits,
     nodes::Nodes,
     ports::Ports,
-    store::pg::{Pg, recordings::Audience, srt_passphrases, streams as store},
+    store::pg::{
+        Pg, srt_passphrases,
+        streams::{self as store, Whose},
+    },
     streams::Streams,
     tokens::Tokens,
 };
@@ -39,6 +42,7 @@ use cluster::{
 use kit::clock;
 use proto::{
     StreamId,
+    access::Relation,
     api::{
         CreateStream, CreateToken, Ingest, NewStream, Page, Playback, RotateKey, RotatedKey, Route, Stream,
         UpdateStream,
@@ -53,7 +57,7 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
-    /// Default: all live public streams. `me`: those that you own or manage. `all`: every stream (admins).
+    /// Default: all live public streams. `me`: those that you own or manage. `offered`: those that you have been asked to manage. `all`: every stream (admins).
     #[param(inline)]
     owner: Option<OwnerFilter>,
     /// `KEY:VALUE`: only streams with this entry in their `metadata`. Without `owner`, it searches your own streams.
@@ -75,6 +79,8 @@ pub struct ListQuery {
 pub enum OwnerFilter {
     /// The caller's.
     Me,
+    /// Those that the caller has been asked to manage.
+    Offered,
     /// Everybody's.
     All,
 }
@@ -113,8 +119,9 @@ pub async fn list(
     let after = pages.after::<ByTime<StreamId>>()?.map(|place| (place.at, place.id));
     let identity = anyone.identity?.ok_or(ApiError::Unauthenticated)?;
     let owner = match filter {
-        OwnerFilter::Me => Some(identity.user),
-        OwnerFilter::All if identity.is_admin() => None,
+        OwnerFilter::Me => Whose::Own(identity.user),
+        OwnerFilter::Offered => Whose::Offered(identity.user),
+        OwnerFilter::All if identity.is_admin() => Whose::All,
         OwnerFilter::All => return Err(ApiError::Forbidden),
     };
     let found = streams.with_viewers(store::list(&streams.pg, owner, entry.as_ref(), after, limit + 1).await?);
@@ -157,16 +164,16 @@ pub async fn create(
     responses((status = 200, body = Stream), (status = 403, description = "sign-in-needed, not-in-audience"),
         (status = 404, description = "stream-not-found")))]
 pub async fn get(anyone: Anyone, req: HttpRequest, streams: Data<Streams>) -> Result<web::Json<Stream>, ApiError> {
-    let (snapshot, audience) = visible(anyone, &req).await?;
+    let (snapshot, relation) = visible(anyone, &req).await?;
     let (row, snapshots) = (snapshot.status.stream.clone(), &streams.cache.snapshots);
-    let row = if audience == Audience::Owner { row } else { row.redacted() };
+    let row = if relation >= Relation::Manager { row } else { row.seen_by(relation) };
     let mut stream = streams.with_viewers(vec![row]).pop().ok_or(ApiError::StreamNotFound)?;
-    stream.recordings_version = Some(snapshot.status.recordings_version(audience).to_owned());
+    stream.recordings_version = Some(snapshot.status.recordings_version(relation).to_owned());
     if let Some(live) = &mut stream.live {
         // The load balancer spreads the polls over all control-apis.
         let controls = streams.sessions.size().peers as u64 + 1;
         live.audience = live.viewers.max(snapshots.waiting(&stream.id) * controls);
-    } else if audience != Audience::Owner && stream.reconnecting.is_none() {
+    } else if relation < Relation::Manager && stream.reconnecting.is_none() {
         snapshots.count_waiting(&stream.id);
     }
     Ok(web::Json(stream))

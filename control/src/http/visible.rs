@@ -1,19 +1,13 @@
 //! What a caller may see of the stream in the path.
 
 use super::caller::{Anyone, part};
-use crate::{
-    domain::stream::Access,
-    error::ApiError,
-    limits::Limits,
-    ports::Ports,
-    store::{
-        pg::{people, recordings::Audience},
-        snapshots::Snapshot,
-    },
-};
+use crate::{error::ApiError, limits::Limits, ports::Ports, store::snapshots::Snapshot};
 use actix_web::{HttpRequest, web};
 use cluster::hooks::Hooks;
-use proto::StreamId;
+use proto::{
+    StreamId,
+    access::{Action, Deny, Relation, Who},
+};
 use serde::Deserialize;
 use std::sync::Arc;
 
@@ -25,41 +19,49 @@ pub(super) struct TokenQuery {
     token: Option<String>,
 }
 
-/// Fails unless the caller may watch the stream: with 403 if it has an audience, and otherwise with 404.
+/// Fails unless the caller may see the stream: with 403 if it has an audience, and otherwise with 404.
 /// Managers never get a shared snapshot, so they see their own changes.
-pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Snapshot>, Audience), ApiError> {
-    let (identity, ports) = (anyone.identity?, part::<Ports>(req));
-    let (pg, snapshots) = (&ports.pg, &ports.cache.snapshots);
+pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Snapshot>, Relation), ApiError> {
+    let identity = anyone.identity?;
+    let ports = part::<Ports>(req);
+    let pg = &ports.pg;
+    let snapshots = &ports.cache.snapshots;
     let id = StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::StreamNotFound)?;
     let (mut snapshot, is_shared) = snapshots.get(pg, &id).await?.ok_or(ApiError::StreamNotFound)?;
-    let who = identity.map(|identity| identity.who());
-    if is_shared && snapshot.status.stream.access(who) == Access::Full {
+    let caller = identity.map(|identity| identity.who());
+    if is_shared && snapshot.status.stream.relation(caller) >= Relation::Manager {
         snapshot = Snapshot::read(pg, &id).await?.ok_or(ApiError::StreamNotFound)?;
     }
     let stream = &snapshot.status.stream;
-    if stream.0.owner_disabled && !identity.is_some_and(|identity| identity.is_admin()) {
-        return Err(ApiError::StreamNotFound);
-    }
-    let is_public = match stream.access(who) {
-        Access::Full => return Ok((snapshot, Audience::Owner)),
-        Access::See => true,
-        Access::Nothing => false,
-    };
-    let query = web::Query::<TokenQuery>::from_query(req.query_string());
-    let token = query.map_err(|error| ApiError::bad_request(error.to_string()))?.into_inner().token;
-    let audience = match token.and_then(|text| part::<Hooks<Ports>>(req).play_token(&text, &id, anyone.ip)) {
-        Some(token) if snapshots.is_valid(pg, &snapshot, token).await? => Audience::TokenHolder,
-        _ if is_public => Audience::Public,
-        _ if !stream.has_audience() => return Err(ApiError::StreamNotFound),
-        _ => {
-            let (user, _) = who.ok_or(ApiError::SignInNeeded)?;
-            let limits = part::<Limits>(req);
-            let _turn = limits.queue().await?;
-            people::may_watch(pg, &id, user).await?.then_some(Audience::TokenHolder).ok_or(ApiError::NotInAudience)?
+    let mut relation = stream.relation(caller);
+    if relation == Relation::Public {
+        let query = web::Query::<TokenQuery>::from_query(req.query_string());
+        let token = query.map_err(|error| ApiError::bad_request(error.to_string()))?.into_inner().token;
+        if let Some(token) = token.and_then(|text| part::<Hooks<Ports>>(req).play_token(&text, &id, anyone.ip)) {
+            // A token opens media, and not what managers see of the stream.
+            relation = snapshots.holder(pg, &snapshot, token).await?.unwrap_or(relation).min(Relation::Token);
         }
-    };
+    }
+    if let Some(identity) = identity.filter(|_| relation == Relation::Public && stream.has_audience()) {
+        // Only where the answer cannot refuse the caller may it be a recent one.
+        let may_be_recent = is_shared && stream.decide(Who::PUBLIC, Action::See).is_ok();
+        relation = match snapshots.recent_member(&snapshot, identity.user).filter(|_| may_be_recent) {
+            Some(relation) => relation,
+            None => {
+                let limits = part::<Limits>(req);
+                let _turn = limits.queue().await?;
+                snapshots.member(pg, &snapshot, identity.user).await?
+            }
+        };
+    }
+    match stream.decide(Who::with(relation), Action::See) {
+        Ok(_) => {}
+        Err(Deny::Private) if stream.has_audience() && identity.is_none() => return Err(ApiError::SignInNeeded),
+        Err(Deny::Private) if stream.has_audience() => return Err(ApiError::NotInAudience),
+        Err(_) => return Err(ApiError::StreamNotFound),
+    }
     if is_shared && identity.is_none() {
         part::<Limits>(req).refund_read(anyone.ip);
     }
-    Ok((snapshot, audience))
+    Ok((snapshot, relation))
 }

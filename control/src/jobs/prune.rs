@@ -20,6 +20,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
         (retention::EVENTS, Some(config.event_days)),
         (retention::TOKENS, Some(config.token_days)),
         (retention::STREAM_KEYS, Some(config.token_days)),
+        (retention::CLIPS, Some(0)),
         (retention::DOWNLOADS, Some(downloads::RETENTION_DAYS)),
         (retention::BROADCASTS, config.broadcast_days),
         (retention::AUDIT, config.audit_days),

@@ -134,7 +134,7 @@ impl HookPorts for Ports {
     }
 
     async fn is_token_valid(&self, stream: &StreamId, jti: &TokenId) -> StoreResult<bool> {
-        tokens::is_valid(&self.pg, stream, *jti).await
+        tokens::holder(&self.pg, stream, *jti).await.map(|relation| relation.is_some())
     }
 
     async fn is_revoked(&self, credential: &Credential) -> StoreResult<bool> {

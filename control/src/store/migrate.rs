@@ -61,6 +61,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V60__twins", include_str!("../../migrations/0060_twins.sql")),
     ("V61__drills", include_str!("../../migrations/0061_drills.sql")),
     ("V62__captions", include_str!("../../migrations/0062_captions.sql")),
+    ("V63__access", include_str!("../../migrations/0063_access.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

@@ -15,11 +15,13 @@ macro_rules! read {
     (@ $row:ident $field:ident) => { $crate::store::pg::column($row, stringify!($field))? };
 }
 
+pub mod access;
 pub mod api_keys;
 pub mod attendance;
 pub mod audit;
 pub mod broadcasts;
 pub mod claims;
+pub mod clips;
 mod connection;
 pub mod diagnostics;
 pub mod downloads;

@@ -6,9 +6,9 @@
 mod waiting;
 
 use super::pg::{
-    Pg, StoreError, StoreResult,
+    Pg, StoreError, StoreResult, access,
     recordings::{
-        self, Audience,
+        self,
         timeline::{self, Excerpt},
     },
     status::{self, NEWEST_RECORDINGS, Status},
@@ -17,12 +17,17 @@ use super::pg::{
 use kit::rate::Rate;
 use moka::{policy::EvictionPolicy, sync::Cache};
 use parking_lot::Mutex;
-use proto::{StreamId, TokenId, api::Recording};
+use proto::{
+    StreamId, TokenId, UserId,
+    access::{Relation, Who},
+    api::Recording,
+};
 use std::{
     ops::Range,
     sync::Arc,
     time::{Duration, Instant},
 };
+use time::OffsetDateTime;
 use tokio::sync::OnceCell;
 use waiting::Waiting;
 
@@ -30,6 +35,9 @@ use waiting::Waiting;
 pub const READS: Rate = Rate { every: 1_000, burst: 10 };
 const STREAMS_MAX: u64 = 20_000;
 const TOKENS_MAX: u64 = 200_000;
+const MEMBERS_MAX: u64 = 200_000;
+/// How long a change of an account may take to show in the lists of a busy public stream. Its media is always checked anew.
+const MEMBER_LIFETIME: Duration = Duration::from_secs(60);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// One read for many requests. They share its failure too, instead of each waiting for a timeout in turn.
@@ -50,12 +58,17 @@ impl<T: Send + Sync> SharedRead<T> {
     }
 }
 
+/// Which of a snapshot's lists a relation gets.
+fn view(relation: Relation) -> usize {
+    relation.min(Relation::Manager) as usize
+}
+
 #[derive(Debug)]
 pub struct Snapshot {
     pub status: Status,
-    /// By [`Audience`].
-    recordings: [SharedRead<Vec<Recording>>; 3],
-    timelines: [SharedRead<Excerpt>; 3],
+    /// By [`view`].
+    recordings: [SharedRead<Vec<Recording>>; 4],
+    timelines: [SharedRead<Excerpt>; 4],
 }
 
 impl Snapshot {
@@ -69,15 +82,19 @@ impl Snapshot {
         &self.status.stream.0.id
     }
 
+    fn member_key(&self, user: UserId) -> (StreamId, OffsetDateTime, UserId) {
+        (self.id().clone(), self.status.stream.0.updated_at, user)
+    }
+
     /// The timeline of the default range, which only the first caller passes on.
-    pub async fn recent_timeline(&self, pg: &Pg, audience: Audience, range: &Range<u64>) -> StoreResult<&Excerpt> {
-        self.timelines[audience as usize].get(timeline::excerpt(pg, self.id(), audience, range)).await
+    pub async fn recent_timeline(&self, pg: &Pg, relation: Relation, range: &Range<u64>) -> StoreResult<&Excerpt> {
+        self.timelines[view(relation)].get(timeline::excerpt(pg, self.id(), relation, range)).await
     }
 
     /// At most [`NEWEST_RECORDINGS`], read on first use.
-    pub async fn newest_recordings(&self, pg: &Pg, audience: Audience) -> StoreResult<&[Recording]> {
-        let read = recordings::list(pg, self.id(), audience, None, NEWEST_RECORDINGS);
-        self.recordings[audience as usize].get(read).await.map(Vec::as_slice)
+    pub async fn newest_recordings(&self, pg: &Pg, relation: Relation) -> StoreResult<&[Recording]> {
+        let read = recordings::list(pg, self.id(), relation, None, NEWEST_RECORDINGS);
+        self.recordings[view(relation)].get(read).await.map(Vec::as_slice)
     }
 }
 
@@ -92,8 +109,10 @@ struct Slot {
 pub struct Snapshots {
     started: Instant,
     streams: Cache<StreamId, Arc<Mutex<Slot>>>,
-    /// Whether a token is valid, under one value of [`Status::revocations`].
-    tokens: Cache<(TokenId, String), bool>,
+    /// What a token gives, under one value of [`Status::revocations`].
+    tokens: Cache<(TokenId, String), Option<Relation>>,
+    /// An account's relation to a stream, as of the stream's last change.
+    members: Cache<(StreamId, OffsetDateTime, UserId), Relation>,
 }
 
 proto::debug_fields!(Snapshots {});
@@ -109,6 +128,7 @@ impl Default for Snapshots {
                 .time_to_idle(IDLE_TIMEOUT)
                 .build(),
             tokens: Cache::builder().max_capacity(TOKENS_MAX).eviction_policy(lru()).time_to_idle(IDLE_TIMEOUT).build(),
+            members: Cache::builder().max_capacity(MEMBERS_MAX).time_to_live(MEMBER_LIFETIME).build(),
         }
     }
 }
@@ -135,15 +155,28 @@ impl Snapshots {
         }
     }
 
-    /// Whether a token was issued and is not revoked. The caller checks its signature, scope and expiry.
-    pub async fn is_valid(&self, pg: &Pg, snapshot: &Snapshot, token: TokenId) -> StoreResult<bool> {
+    /// What a token gives, if it was issued and is not revoked. The caller checks its signature, scope and expiry.
+    pub async fn holder(&self, pg: &Pg, snapshot: &Snapshot, token: TokenId) -> StoreResult<Option<Relation>> {
         let key = (token, snapshot.status.revocations.clone());
-        if let Some(is_valid) = self.tokens.get(&key) {
-            return Ok(is_valid);
+        if let Some(relation) = self.tokens.get(&key) {
+            return Ok(relation);
         }
-        let is_valid = tokens::is_valid(pg, snapshot.id(), token).await?;
-        self.tokens.insert(key, is_valid);
-        Ok(is_valid)
+        let relation = tokens::holder(pg, snapshot.id(), token).await?;
+        self.tokens.insert(key, relation);
+        Ok(relation)
+    }
+
+    /// What an account may see as a viewer of the stream.
+    pub async fn member(&self, pg: &Pg, snapshot: &Snapshot, user: UserId) -> StoreResult<Relation> {
+        let account = access::account_of(pg, snapshot.id(), user).await?;
+        let relation = Who::signed_in(&account).relation().unwrap_or(Relation::Public).min(Relation::Token);
+        self.members.insert(snapshot.member_key(user), relation);
+        Ok(relation)
+    }
+
+    /// The last answer of [`Self::member`], unless the stream has changed since.
+    pub fn recent_member(&self, snapshot: &Snapshot, user: UserId) -> Option<Relation> {
+        self.members.get(&snapshot.member_key(user))
     }
 
     /// See [`Waiting::poll`].

@@ -45,7 +45,7 @@ impl Streams {
 
     /// Revokes a key, and disconnects its publishers.
     pub async fn revoke_key(&self, id: &StreamId, key: Uuid, by: &Actor) -> Result<(), ApiError> {
-        let transaction = self.pg.begin().await?;
+        let (transaction, _) = self.lock(id, by).await?;
         let retired = stream_keys::retire(&transaction, id, Which::One(key), 0).await?;
         if retired.is_empty() {
             return Err(ApiError::KeyNotFound);

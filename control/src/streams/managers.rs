@@ -1,6 +1,6 @@
 //! A stream's managers, and changes of its owner.
 
-use super::Streams;
+use super::{Streams, authorize, withdrawal::Withdrawn};
 use crate::{
     domain::{
         account::Email,
@@ -11,41 +11,24 @@ use crate::{
     store::{
         cache,
         pg::{
-            Db,
+            Db, access,
             audit::{self, Actor},
-            people::{self, MANAGERS},
-            stream_keys::{self, Retired, Which},
-            streams as store,
-            tokens::{self, Revoked},
-            users,
+            people::{self, MANAGERS, OFFERS},
+            streams as store, users,
         },
     },
-    tokens::announce_revoked,
 };
 use cluster::Invalid;
 use proto::{
     StreamId, UserId,
+    access::{Action, Issuer, Relation},
     api::{Person, Stream},
 };
 use serde_json::json;
 
 const MANAGERS_MAX: i64 = 50;
-
-/// Why a manager's credentials end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Departure {
-    Removed,
-    /// Their account was disabled or deleted. The share links that they sent to others keep working.
-    AccountClosed,
-}
-
-/// Credentials that were revoked in a transaction. Pass them to [`Streams::disconnect`] after committing it.
-#[derive(Debug, Default)]
-#[must_use]
-pub struct Withdrawn {
-    tokens: Revoked,
-    keys: Vec<(StreamId, Vec<Retired>)>,
-}
+/// A removed manager loses what they made, even one who is an administrator.
+const REMOVED: Issuer = Issuer::Account(Relation::Public);
 
 /// Finds an account that can run streams, and locks it until the transaction ends.
 async fn colleague(db: &impl Db, email: &str, field: &'static str) -> Result<UserId, ApiError> {
@@ -88,99 +71,102 @@ pub async fn transfer_all(
 }
 
 impl Streams {
-    /// Idempotent.
+    /// The manager is pending until they accept, unless an administrator adds them. Idempotent.
     pub async fn add_manager(&self, id: &StreamId, email: &str, by: &Actor) -> Result<Person, ApiError> {
         let transaction = self.pg.begin().await?;
         // Accounts are locked before streams.
         let user = colleague(&transaction, email, "email").await?;
-        if store::lock(&transaction, id, by.user).await?.ok_or(ApiError::StreamNotFound)?.0.owner == user {
+        let (stream, actor) = authorize(&transaction, id, by, Action::Own).await?;
+        if stream.0.owner == user {
             return Err(Invalid { field: "email", rule: "must not be that of the stream's owner" }.into());
         }
-        let manager = MANAGERS.add(&transaction, id, user).await?.ok_or(ApiError::UserNotFound)?;
+        if MANAGERS.get(&transaction, id, user).await?.is_none() {
+            OFFERS.add(&transaction, id, user).await?;
+        }
+        if actor.is_administrator {
+            people::accept(&transaction, id, user).await?;
+        }
         if MANAGERS.count(&transaction, id).await? > MANAGERS_MAX {
             return Err(ApiError::TooManyManagers { limit: MANAGERS_MAX });
         }
+        let manager = MANAGERS.get(&transaction, id, user).await?.ok_or(ApiError::UserNotFound)?;
         self.commit(transaction, id, by, ("stream.add_manager", json!({ "user": user }))).await?;
         self.restart_events(user).await;
         Ok(manager)
     }
 
-    pub async fn remove_manager(&self, id: &StreamId, user: UserId, by: &Actor) -> Result<(), ApiError> {
+    /// The actor agrees to manage the stream. Idempotent.
+    pub async fn accept_manager(&self, id: &StreamId, by: &Actor) -> Result<Person, ApiError> {
         let (transaction, _) = self.lock(id, by).await?;
-        if !MANAGERS.remove(&transaction, id, user).await? {
+        let was_pending = people::accept(&transaction, id, by.user).await?;
+        let manager = MANAGERS.get(&transaction, id, by.user).await?.ok_or(ApiError::UserNotFound)?;
+        if was_pending {
+            self.commit(transaction, id, by, ("stream.accept_manager", json!({ "user": by.user }))).await?;
+            self.restart_events(by.user).await;
+        }
+        Ok(manager)
+    }
+
+    /// Managers can remove only themselves.
+    pub async fn remove_manager(&self, id: &StreamId, user: UserId, by: &Actor) -> Result<(), ApiError> {
+        let transaction = self.pg.begin().await?;
+        authorize(&transaction, id, by, if user == by.user { Action::Manage } else { Action::Own }).await?;
+        if !people::remove_manager(&transaction, id, user).await? {
             return Err(ApiError::UserNotFound);
         }
-        let withdrawn = self.withdraw(&transaction, vec![id.clone()], user, Departure::Removed).await?;
+        let mut withdrawn = Withdrawn::default();
+        self.withdraw(&transaction, id, user, REMOVED, &mut withdrawn).await?;
         self.commit(transaction, id, by, ("stream.remove_manager", json!({ "user": user }))).await?;
         self.restart_events(user).await;
         self.disconnect(withdrawn).await
     }
 
-    /// An owner can hand a stream to one of its managers, and an administrator to anyone. Its sessions continue.
+    /// Removes an account as the manager of all streams.
+    pub async fn remove_everywhere(
+        &self,
+        db: &impl Db,
+        user: UserId,
+        withdrawn: &mut Withdrawn,
+    ) -> Result<(), ApiError> {
+        for stream in people::lock_managed(db, user).await? {
+            people::remove_manager(db, &stream, user).await?;
+            self.withdraw(db, &stream, user, REMOVED, withdrawn).await?;
+        }
+        Ok(())
+    }
+
+    /// An owner can hand a stream to a manager who has accepted, and an administrator to anyone. Its sessions continue.
     pub async fn transfer(
         &self,
         id: &StreamId,
         email: &str,
         quotas: &AccountQuotas,
-        (by, is_admin): (&Actor, bool),
+        by: &Actor,
     ) -> Result<Stream, ApiError> {
         let transaction = self.pg.begin().await?;
         let to = colleague(&transaction, email, "email").await?;
-        let was = store::lock(&transaction, id, by.user).await?.ok_or(ApiError::StreamNotFound)?.0;
-        if !is_admin && was.owner != by.user {
-            return Err(ApiError::Forbidden);
+        let (was, actor) = authorize(&transaction, id, by, Action::Own).await?;
+        let from = was.0.owner;
+        let recipient = access::account_of(&transaction, id, to).await?;
+        let has_agreed = actor.is_administrator || recipient.is_manager;
+        if !has_agreed && recipient.is_offered {
+            return Err(ApiError::ManagerNotAccepted);
         }
-        if was.owner == to || !is_admin && !people::manages(&transaction, id, to).await? {
+        if !has_agreed || from == to {
             return Err(Invalid { field: "email", rule: "must be that of one of the stream's managers" }.into());
         }
-        people::transfer(&transaction, id, was.owner, to).await?;
+        people::transfer(&transaction, id, from, to).await?;
         check_room(&transaction, quotas, to).await?;
-        // Otherwise the keys of a disabled owner would work again.
-        let closed = Vec::from_iter(was.owner_disabled.then(|| id.clone()));
-        let withdrawn = self.withdraw(&transaction, closed, was.owner, Departure::AccountClosed).await?;
-        let stream =
-            self.commit(transaction, id, by, ("stream.transfer", json!({ "from": was.owner, "to": to }))).await?;
+        if was.0.live.is_some() {
+            quotas.check_broadcasts(&transaction, to).await?;
+        }
+        // If the previous owner is disabled, their keys would otherwise work again.
+        let issuer = access::account_of(&transaction, id, from).await?.issuer();
+        let mut withdrawn = Withdrawn::default();
+        self.withdraw(&transaction, id, from, issuer, &mut withdrawn).await?;
+        let stream = self.commit(transaction, id, by, ("stream.transfer", json!({ "from": from, "to": to }))).await?;
         self.restart_events(to).await;
         self.disconnect(withdrawn).await.map(|()| stream)
-    }
-
-    /// Ends what an account made for all the streams that it manages for others.
-    pub async fn withdraw_all(&self, db: &impl Db, user: UserId, why: Departure) -> Result<Withdrawn, ApiError> {
-        let streams = people::lock_managed(db, user).await?;
-        for stream in streams.iter().filter(|_| why == Departure::Removed) {
-            MANAGERS.remove(db, stream, user).await?;
-        }
-        self.withdraw(db, streams, user, why).await
-    }
-
-    async fn withdraw(
-        &self,
-        db: &impl Db,
-        streams: Vec<StreamId>,
-        user: UserId,
-        why: Departure,
-    ) -> Result<Withdrawn, ApiError> {
-        let mut withdrawn = Withdrawn::default();
-        for id in streams {
-            people::disable_outputs(db, &id, user).await?;
-            withdrawn.tokens.extend(tokens::revoke_issued(db, &id, user, why == Departure::Removed).await?);
-            withdrawn.tokens.extend(tokens::revoke_lapsed(db, Some(&id), Some(user)).await?);
-            let keys = stream_keys::retire(db, &id, Which::MadeBy(user), 0).await?;
-            if !stream_keys::has_main(db, &id).await? {
-                // Nobody knows this key. Rotating it gives a usable one.
-                stream_keys::insert(db, &id, &self.generate_key(&id)?.hash(), None, None).await?;
-            }
-            withdrawn.keys.push((id, keys));
-        }
-        Ok(withdrawn)
-    }
-
-    pub async fn disconnect(&self, withdrawn: Withdrawn) -> Result<(), ApiError> {
-        announce_revoked(&self.cache, &self.claims, withdrawn.tokens).await?;
-        for (stream, keys) in withdrawn.keys {
-            self.announce_retired(&stream, &keys, true).await?;
-        }
-        Ok(())
     }
 
     /// An event stream reads its account's streams when it opens.

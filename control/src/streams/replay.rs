@@ -3,20 +3,26 @@
 use super::Streams;
 use crate::{
     error::ApiError,
-    store::pg::{audit::Actor, replays},
+    store::pg::{audit::Actor, recordings::expiry, replays},
 };
 use cluster::Invalid;
 use proto::{
     StreamId,
-    api::{PublishReplay, Stream},
+    api::{PublishReplay, PublishedFor, Stream},
+    stream::Visibility,
 };
 use serde_json::json;
 
 impl Streams {
     pub async fn publish_replay(&self, id: &StreamId, replay: &PublishReplay, by: &Actor) -> Result<Stream, ApiError> {
-        let (transaction, _) = self.lock(id, by).await?;
-        check(replay, replays::publish(&transaction, id, replay).await?.ok_or(ApiError::RecordingNotFound)?)?;
-        self.commit(transaction, id, by, ("stream.publish_replay", json!(replay))).await
+        let (transaction, stream) = self.lock(id, by).await?;
+        let is_private = stream.0.visibility == Visibility::Private;
+        let by_default = if is_private { PublishedFor::Audience } else { PublishedFor::Everyone };
+        let published_for = replay.published_for.unwrap_or(by_default);
+        let duration_ms = replays::publish(&transaction, id, replay, published_for).await?;
+        check(replay, duration_ms.ok_or(ApiError::RecordingNotFound)?)?;
+        let detail = json!(PublishReplay { published_for: Some(published_for), ..*replay });
+        self.commit(transaction, id, by, ("stream.publish_replay", detail)).await
     }
 
     /// Idempotent.
@@ -24,6 +30,7 @@ impl Streams {
         let (transaction, stream) = self.lock(id, by).await?;
         let Some(recording) = stream.0.replay else { return Ok(()) };
         replays::withdraw(&transaction, id, recording).await?;
+        expiry::spare(&transaction, Some(id)).await?;
         self.commit(transaction, id, by, ("stream.withdraw_replay", json!({ "recording": recording }))).await.map(drop)
     }
 }

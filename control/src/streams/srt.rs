@@ -34,14 +34,14 @@ impl Streams {
         }
         let id = Uuid::new_v4();
         let sealed = self.secrets.sealer.seal(&sealed::SRT_PASSPHRASE.purpose(id), passphrase.as_bytes());
-        let transaction = self.pg.begin().await?;
+        let (transaction, _) = self.lock(stream, by).await?;
         store::set(&transaction, stream, id, &sealed.map_err(ApiError::internal)?).await?;
         audit::commit(transaction, by, "stream.set_srt_passphrase", ("stream", stream), json!({})).await?;
         Ok(passphrase)
     }
 
     pub async fn remove_srt_passphrase(&self, stream: &StreamId, by: &Actor) -> Result<(), ApiError> {
-        let transaction = self.pg.begin().await?;
+        let (transaction, _) = self.lock(stream, by).await?;
         store::delete(&transaction, stream).await?;
         Ok(audit::commit(transaction, by, "stream.remove_srt_passphrase", ("stream", stream), json!({})).await?)
     }

@@ -12,13 +12,15 @@ use crate::{
     store::pg::{
         audit::{self, Actor},
         people::BLOCKED,
-        streams, tokens as store,
+        tokens::{self as store, Joined},
     },
+    streams::authorize,
 };
 use cluster::Invalid;
 use kit::{clock, kv::Cmd};
 use proto::{
     StreamId, TokenId, UserId,
+    access::Action,
     api::{IssuedToken, Token},
     keys,
     session::Role,
@@ -30,9 +32,11 @@ use std::collections::BTreeSet;
 impl Tokens {
     /// An account's own play token; `None` if it may not watch. Its tabs and reloads share one row.
     pub async fn join(&self, stream: &StreamId, user: UserId) -> Result<Option<IssuedToken>, ApiError> {
-        let (transaction, id) = (self.pg.begin().await?, TokenId::guest(kit::random::bytes()));
-        let Some(token) = store::join(&transaction, stream, user, id, OPENED_SECONDS).await? else { return Ok(None) };
-        if token.id == id {
+        let transaction = self.pg.begin().await?;
+        let Some(Joined { token, is_new }) = store::join(&transaction, stream, user, OPENED_SECONDS).await? else {
+            return Ok(None);
+        };
+        if is_new {
             // Before the commit, so that neither a second tab nor a revocation can overtake it.
             self.cache.token_issued(&token).await;
             self.metrics.api.tokens.with_label_values(&[Role::Play.as_str(), "issued"]).inc();
@@ -53,7 +57,7 @@ impl Tokens {
         let viewer_id = valid_viewer_id(viewer_id).ok_or(Invalid { field: "viewer_id", rule })?;
         let (mut revoked, account) = (foreign_tokens(ports, stream, &viewer_id).await?, account_of(&viewer_id));
         let transaction = self.pg.begin().await?;
-        streams::lock(&transaction, stream, by.user).await?.ok_or(ApiError::StreamNotFound)?;
+        authorize(&transaction, stream, by, Action::Manage).await?;
         if let Some(user) = account {
             BLOCKED.add(&transaction, stream, user).await?;
         }
@@ -68,6 +72,7 @@ impl Tokens {
 
     pub async fn unblock(&self, stream: &StreamId, user: UserId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
+        authorize(&transaction, stream, by, Action::Manage).await?;
         if !BLOCKED.remove(&transaction, stream, user).await? {
             return Err(ApiError::UserNotFound);
         }

@@ -46,7 +46,7 @@ async fn edges_learn_until_when_a_stream_had_private_media() {
         let path = format!("/internal/v1/streams/{}", scene.stream);
         assert_eq!(scene.edge.get(control, &path).await.is(200).read::<StreamAccess>(), written);
         assert_eq!(cached().await, written, "after Redis has lost it");
-        written.public_from_ms()
+        written.periods().live_from_ms(proto::access::Who::PUBLIC, 0).ok()
     };
     assert_eq!(change(json!({ "visibility": "public" })).await, Some(0), "it has never been live");
     scene.live("c1").await;

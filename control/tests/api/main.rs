@@ -4,6 +4,7 @@
 mod disclosure;
 mod helpers;
 mod input;
+mod issuers;
 mod postgres;
 mod quotas;
 mod retention;

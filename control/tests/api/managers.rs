@@ -12,6 +12,7 @@ impl Scene {
     pub(crate) async fn manager(&self, name: &str) -> Session {
         let user = self.control().user(name).await;
         self.control().post(&self.path("/managers"), Some(&self.owner), json!({ "email": user.email })).await.is(201);
+        self.control().post(&self.path("/managers:accept"), Some(&user), json!({})).await.is(200);
         user
     }
 
@@ -20,7 +21,7 @@ impl Scene {
         self.control().delete(&path, Some(&self.owner)).await.is(204);
     }
 
-    async fn make(&self, who: &Session, rest: &str, body: Value) -> Value {
+    pub(crate) async fn make(&self, who: &Session, rest: &str, body: Value) -> Value {
         self.control().post(&self.path(rest), Some(who), body).await.is(201).body
     }
 

@@ -1,13 +1,17 @@
 //! Recordings: edge leases and owner operations.
 
 mod access;
+mod audiences;
 mod captions;
 mod checks;
+mod clips;
+mod expiry;
 mod leases;
 mod migration;
 mod retention;
 mod series;
 mod timeline;
+mod upgrade;
 
 use super::{
     edge::Edge,

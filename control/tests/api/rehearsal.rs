@@ -40,7 +40,7 @@ async fn a_public_stream_in_rehearsal_is_offline_everywhere() {
     let before_ms = kit::clock::unix_ms();
     scene.configure(json!({ "rehearsal": false })).await.is(200);
     let access: StreamAccess = edge.get(control, &format!("/internal/v1/streams/{}", scene.stream)).await.read();
-    let from_ms = access.rehearsal.not_before_ms(None).unwrap();
+    let from_ms = access.periods().live_from_ms(proto::access::Who::PUBLIC, 0).unwrap();
     assert!(from_ms > before_ms);
     assert_eq!(until("it is restreamed again", &restream).await["not_before_ms"], from_ms);
     assert_eq!(database.count(&format!("recordings WHERE stopped_at IS NULL AND not_before_ms = {from_ms}")).await, 1);

@@ -1,6 +1,6 @@
 //! What a credential gives the right to, for publishers and viewers.
 
-use super::{Admission, Admitted, Ask, Bounds, Gate, Issuers, take};
+use super::{Admission, Admitted, Ask, Bounds, Gate, Issuers, gate::is_public, take};
 use crate::{
     cluster::replica::Secrets,
     config::AuthMode,
@@ -13,11 +13,12 @@ use kit::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    access::{Rehearsal, StreamAccess},
+    access::{Periods, StreamAccess},
     fleet::{KeyCache, Placement},
     internal::Credential,
     keys,
     session::{EndReason, Known, Role},
+    stream::Visibility,
     stream_key::StreamKey,
     token::MediaClaims,
     viewer::Viewer,
@@ -342,8 +343,7 @@ impl Admission {
         let asked_at = self.replica.changes();
         let replies = self.kv.run(commands).await.ok();
         let (session, right) = replies.as_ref().map_or((None, None), |all| (all.first(), all.get(1)));
-        if public && self.visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?.public_from_ms().is_none()
-        {
+        if public && !is_public(&self.visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?) {
             return Err(ApiError::TokenMissing);
         }
         if token.is_some() && right.is_some_and(Reply::is_nil) && self.filled().await {
@@ -362,7 +362,7 @@ impl Admission {
 
     pub(crate) async fn gate(&self, stream: &StreamId) -> Result<Gate, ApiError> {
         if self.mode == AuthMode::Open {
-            return Ok(Gate::Known { public_from_ms: Some(0), rehearsal: Rehearsal::default() });
+            return Ok(Gate::Known(Periods::always(Visibility::Public)));
         }
         let asked_at = self.replica.changes();
         let reply = self.kv.one(Cmd::get(&keys::stream(stream))).await.ok();

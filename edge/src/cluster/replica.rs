@@ -273,6 +273,7 @@ pub(crate) mod tests {
         StreamAccess {
             stream: StreamCache { visibility, owner: UserId::from_bytes([1; 16]) },
             private_media_ms: None,
+            audience_media_ms: None,
             rehearsal: proto::access::Rehearsal::default(),
             allowed_sites: None,
         }

@@ -6,10 +6,10 @@
 //! | a token | [`crate::admit::Admission::play`] admits it, as for every other protocol |
 //! | a viewer value made from a token | the token was not revoked |
 //! | a playback value, which a recording's playlist gives out | the token was not revoked, and the request is for that recording |
+//! | a clip's playback value | the request is for recordings, of which it gets the clip's interval |
 //! | nothing, or a viewer value made without a token | neither the stream nor the recording is private |
 //!
-//! Without a token, a request gets only the live media that was received after the stream stopped being private. Only a preview token gets
-//! that of a rehearsal.
+//! [`proto::access::decide`] then says which part of the media it gets: here for live media, and at control-api for a recording.
 
 mod playback;
 

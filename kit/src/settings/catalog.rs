@@ -21,7 +21,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["REDIS_SENTINEL_PASSWORD", "REDIS_SENTINEL_USERNAME"], Described("none"), "credentials of the Sentinels themselves, if they require any; those in `REDIS_URL` are for the primary"),
         ] },
         Topic { title: "Retention", reader: Reader::Control, settings: &[
-            Setting(&["RECORDING_DAYS"], Described("never"), "days after which recordings are deleted, unless they are kept or their stream has its own retention"),
+            Setting(&["RECORDING_DAYS"], Described("never"), "days after which recordings expire, unless they are kept or their stream has its own retention"),
+            Setting(&["RECORDING_GRACE_HOURS"], Value("72"), "hours for which an expired recording is hidden and can be restored, before it is erased. 0 erases it at once"),
             Setting(&["RECORDING_ROLLOVER_SECONDS"], Value("43200"), "length at which a recording ends and the next one starts"),
             Setting(&["RECORDING_SOURCE_ROLLOVER_SECONDS"], Value("3600"), "the same for streams with an always-on source"),
             Setting(&["VIEW_DAYS"], Value("30"), "days to keep [views and attendance](views.md), which include addresses and names; `0` stores none"),

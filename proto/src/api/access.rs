@@ -27,6 +27,9 @@ pub struct Person {
     /// When the account was put on this list.
     #[serde(with = "time::serde::rfc3339")]
     pub added_at: OffsetDateTime,
+    /// A manager who has not accepted yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pending: bool,
 }
 
 /// `POST /v1/streams/{stream}/managers` and `POST /v1/streams/{stream}:transfer`.
@@ -64,6 +67,21 @@ pub struct PublishReplay {
     /// Where it ends. Default: at the recording's end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_ms: Option<u64>,
+    /// Default: `audience` if the stream is private, and otherwise `everyone`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published_for: Option<PublishedFor>,
+}
+
+crate::labels! {
+    /// Who may play a replay.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum PublishedFor {
+        /// The stream's audience and the holders of its tokens, even if the stream is public.
+        Audience = "audience",
+        /// Whoever may watch the stream.
+        Everyone = "everyone",
+    }
 }
 
 /// The part of a recording that viewers get, as offsets from its start.

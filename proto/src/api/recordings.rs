@@ -4,7 +4,7 @@ mod timeline;
 
 pub use timeline::*;
 
-use super::Trim;
+use super::{PublishedFor, Trim};
 use crate::ids::{EdgeId, RecordingId, StreamId};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -81,6 +81,15 @@ pub struct Recording {
     /// The part that the audience gets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trim: Option<Trim>,
+    /// Present if it is published as a replay, which exempts it from retention.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published_for: Option<PublishedFor>,
+    /// When retention hid it. Present only in the list of expired recordings.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub expired_at: Option<OffsetDateTime>,
+    /// When its grace period ends. It is erased sooner if the space is needed.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub erase_at: Option<OffsetDateTime>,
     /// Its length in milliseconds, once it is ready.
     pub duration_ms: u64,
     /// Its size so far.
@@ -103,7 +112,7 @@ pub struct UpdateRecording {
     #[schema(min_length = 1, max_length = 120)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
-    /// `false` publishes it: whoever may play the stream may then play it.
+    /// `false` publishes it: whoever may play the stream may then play it. `true` also withdraws a replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<bool>,
     /// `true` exempts it from retention.
@@ -138,6 +147,8 @@ pub struct RecordingStorage {
     pub edges: Vec<EdgeStorage>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskForecast>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expiry_paused: Option<ExpiryPause>,
 }
 
 /// `POST /v1/recordings/storage:adopt`.

@@ -109,9 +109,12 @@ pub struct SkippedRecording {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SkipReason {
+    /// It was deleted, or has expired.
     Deleted,
-    /// It was made private, or the source's stream stopped being private.
+    /// It is closed to the programme's viewers, and has no consent.
     Private,
+    /// After a transfer, its stream has another owner than the programme's.
+    OtherOwner,
     /// Some or all of its files are missing or damaged. A loop tries it again in every round.
     Unreadable,
 }

@@ -198,13 +198,17 @@ pub struct RecordingAccessRequest {
     pub stream: StreamId,
     pub recording: RecordingId,
     pub token: Option<TokenId>,
+    /// The edge obeys [`RecordingAccess::interval`]. One of version 0.4 does not, and is refused what would need it.
+    #[serde(default)]
+    pub applies_interval: bool,
 }
 
-/// The facts that decide who may play a recording.
+/// What the access rule gives the caller of a recording.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordingAccess {
-    /// It belongs to this stream, is not deleted, and its owner is enabled.
+    /// It belongs to this stream, and is not hidden from the caller.
     pub exists: bool,
+    /// The caller has no token, and needs one. The other fields are those for a play token.
     pub private: bool,
     /// Unlike Redis, this also covers expired tokens.
     pub token_revoked: bool,
@@ -238,6 +242,8 @@ pub struct CaptionUploads {
 pub const TIMELINE_PAGE_LEN: usize = 32;
 /// Stands for all recordings of a stream in [`crate::viewer::playback_id`].
 pub const ALL_RECORDINGS: RecordingId = RecordingId::from_bytes([0; 16]);
+/// Stands for the recordings of a clip in [`crate::viewer::playback_id`]. An edge of version 0.4 takes it for an unknown recording.
+pub const CLIP_RECORDINGS: RecordingId = RecordingId::from_bytes([0xff; 16]);
 
 /// `POST /internal/v1/recordings:timeline`. The response is a page of [`TimelineEntry`], oldest first, not filtered by access rights.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -7,7 +7,6 @@ use proto::{
     fleet::Placement,
     internal::Credential,
     session::{EndReason, Protocol, Role, Session},
-    stream::Visibility,
 };
 use std::net::IpAddr;
 
@@ -243,10 +242,7 @@ impl LiveClaim {
 #[derive(Debug)]
 pub struct StreamWithClaim {
     pub owner: UserId,
-    pub visibility: Visibility,
-    /// See [`proto::access::StreamAccess::private_media_ms`].
-    pub private_media_ms: Option<u64>,
+    pub periods: proto::access::Periods,
     pub allowed_sites: Option<Vec<String>>,
-    pub rehearsal: proto::access::Rehearsal,
     pub live: Option<LiveClaim>,
 }

@@ -10,7 +10,7 @@ use super::{
 use crate::{claims::homes::Hold, connection::ConnectionId, sessions::viewer};
 use proto::{
     StreamId, UserId,
-    access::Rehearsal,
+    access::{Deny, Periods, Relation, Who},
     fleet::Placement,
     internal::Credential,
     session::{Known, Protocol, Role, Session},
@@ -23,10 +23,9 @@ use proto::{
 const GOP_CACHE_MS: u64 = 30_000;
 
 struct Facts {
-    rehearsal: Rehearsal,
     owner: Option<UserId>,
     /// `None` while both stores are unavailable.
-    visibility: Option<Visibility>,
+    periods: Option<Periods>,
     placement: Placement,
     /// The ticket's session, if it was opened before.
     session: Option<Known>,
@@ -64,11 +63,11 @@ impl<P: HookPorts> Hooks<P> {
         bound_to(client, &from.client)?;
         validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), client.is_some())?;
         at_home(&facts.placement, from)?;
-        // The stream became private after the edge's check.
-        if facts.visibility == Some(Visibility::Private) && ticket.credential == Some(Credential::Open) {
-            return Err(Refusal::Private);
-        }
-        self.check_rehearsal(&facts, ticket.credential.as_ref())?;
+        // The stream may have changed since the edge's check, which stands if nobody can tell.
+        let periods = facts.periods.unwrap_or(Periods::always(Visibility::Public));
+        // A ticket without a credential was admitted by a token that it does not name.
+        let who = ticket.credential.as_ref().map_or(Who::with(Relation::Token), |it| Who::holding(it.token()));
+        self.check_access(&periods, &facts.placement, who)?;
         let session = self.session(hook, from, stream, Some(&ticket), facts.placement.epoch);
         self.open(Known { session, owner: facts.owner, credential: ticket.credential }).await
     }
@@ -87,11 +86,14 @@ impl<P: HookPorts> Hooks<P> {
             Some(text) => self.check_token(text, stream, Role::Play, hook.address(), session.id).await,
             None => Err(Refusal::Private),
         };
+        let periods = facts.periods.unwrap_or(Periods::always(Visibility::Private));
         let credential = match credential {
-            Err(refusal) if facts.visibility.unwrap_or_default() == Visibility::Private => return Err(refusal),
+            Err(refusal) if periods.live_from_ms(Who::PUBLIC, self.ports.unix_ms()) == Err(Deny::Private) => {
+                return Err(refusal);
+            }
             credential => credential.unwrap_or(Credential::Open),
         };
-        if let Err(refusal) = self.check_rehearsal(&facts, Some(&credential)) {
+        if let Err(refusal) = self.check_access(&periods, &facts.placement, Who::holding(credential.token())) {
             if let Some(token) = credential.token() {
                 self.ports.return_token(&token, session.id).await;
             }
@@ -100,10 +102,15 @@ impl<P: HookPorts> Hooks<P> {
         self.open(Known { session, owner: facts.owner, credential: Some(credential) }).await
     }
 
-    /// A node cannot withhold older media, so its own viewers wait until it has none of the rehearsal left.
-    fn check_rehearsal(&self, facts: &Facts, credential: Option<&Credential>) -> Result<(), Refusal> {
-        let from_ms = facts.rehearsal.not_before_ms(credential.and_then(Credential::token)).ok_or(Refusal::NotLive)?;
-        let oldest_ms = self.ports.unix_ms().saturating_sub(GOP_CACHE_MS).max(facts.placement.since_ms);
+    /// A node cannot withhold older media, so its own viewers wait until it has none left that is closed to them.
+    fn check_access(&self, periods: &Periods, placement: &Placement, who: Who) -> Result<(), Refusal> {
+        let now_ms = self.ports.unix_ms();
+        let from_ms = match periods.live_from_ms(who, now_ms) {
+            Ok(from_ms) => from_ms,
+            Err(Deny::NotLive) => return Err(Refusal::NotLive),
+            Err(_) => return Err(Refusal::Private),
+        };
+        let oldest_ms = now_ms.saturating_sub(GOP_CACHE_MS).max(placement.since_ms);
         if oldest_ms >= from_ms { Ok(()) } else { Err(Refusal::NotLive) }
     }
 
@@ -134,13 +141,7 @@ impl<P: HookPorts> Hooks<P> {
         let Playing { placement, stream: known, session } =
             self.ports.playing(stream, ticket.map(|ticket| ticket.session)).await;
         if let (Some(placement), Some(known)) = (placement, known) {
-            return Ok(Facts {
-                rehearsal: known.rehearsal,
-                owner: Some(known.stream.owner),
-                visibility: Some(known.stream.visibility),
-                placement,
-                session,
-            });
+            return Ok(Facts { owner: Some(known.stream.owner), periods: Some(known.periods()), placement, session });
         }
         let Some(present) = self.claims.of_stream(stream).await? else {
             return self.facts_from_memory(from, stream, ticket, session);
@@ -148,13 +149,7 @@ impl<P: HookPorts> Hooks<P> {
         let present = present.ok_or(Refusal::NoStream)?;
         self.ports.cache_stream(stream, &present).await;
         let placement = present.live.ok_or(Refusal::NotLive)?.placement();
-        Ok(Facts {
-            rehearsal: present.rehearsal,
-            owner: Some(present.owner),
-            visibility: Some(present.visibility),
-            placement,
-            session,
-        })
+        Ok(Facts { owner: Some(present.owner), periods: Some(present.periods), placement, session })
     }
 
     /// With both stores unavailable, the placement comes from the last known home, or else from the ticket, which is
@@ -183,12 +178,6 @@ impl<P: HookPorts> Hooks<P> {
             since_ms: self.ports.unix_ms(),
             edge: None,
         };
-        Ok(Facts {
-            rehearsal: Rehearsal::default(),
-            owner: home.and_then(|home| home.owner),
-            visibility: None,
-            placement,
-            session: known,
-        })
+        Ok(Facts { owner: home.and_then(|home| home.owner), periods: None, placement, session: known })
     }
 }

@@ -11,7 +11,7 @@ use crate::{
         cache::Cache,
         pg::{
             Pg, audit,
-            recordings::{self, Audience, captions as store},
+            recordings::{self, captions as store},
         },
     },
 };
@@ -22,6 +22,7 @@ use actix_web::{
 use cluster::Invalid;
 use proto::{
     CaptionLanguage,
+    access::Relation,
     api::{RecordingState, UploadedCaptions},
 };
 use serde_json::{Value, json};
@@ -49,7 +50,7 @@ pub async fn download_captions(
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
     let (stream, id, language) = (&owner.stream.0.id, recording_in_path(&req)?, language_in_path(&req)?);
-    recordings::get(&**pg, stream, Audience::Owner, id).await?.ok_or(ApiError::RecordingNotFound)?;
+    recordings::get(&**pg, stream, Relation::Manager, id).await?.ok_or(ApiError::RecordingNotFound)?;
     let query = download_query(&owner, id, DOWNLOAD_SECONDS, &pg, &secrets).await?;
     let base = public::bases(&req, &config).hls;
     Ok(redirect(format!("{base}/live/{stream}/{id}/captions.vtt?language={language}&{query}")))
@@ -72,7 +73,7 @@ pub async fn upload_captions(
     cache: Data<Cache>,
 ) -> Result<web::Json<UploadedCaptions>, ApiError> {
     let (language, bytes) = (language_in_path(&req)?, body::read(payload, captions::BYTES_MAX).await?);
-    let recording = recordings::get(&**pg, &owner.stream.0.id, Audience::Owner, recording_in_path(&req)?).await?;
+    let recording = recordings::get(&**pg, &owner.stream.0.id, Relation::Manager, recording_in_path(&req)?).await?;
     let end_ms = recording.filter(|it| it.state == RecordingState::Ready).map(|it| it.duration_ms);
     let read = move || {
         let parsed = captions::parse(&bytes, language).map_err(|error| error.to_string())?;

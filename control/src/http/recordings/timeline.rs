@@ -14,11 +14,8 @@ use crate::{
     limits::Limits,
     secrets::SharedSecrets,
     store::pg::{
-        Pg,
-        recordings::{
-            Audience,
-            timeline::{self as store, Excerpt, SPANS_MAX},
-        },
+        Db, Pg, StoreResult,
+        recordings::timeline::{self as store, Excerpt, SPANS_MAX},
     },
 };
 use actix_web::{
@@ -27,6 +24,7 @@ use actix_web::{
 };
 use proto::{
     StreamId,
+    access::Relation,
     api::{Timeline, TimelineSpan, timestamp},
     internal::ALL_RECORDINGS,
 };
@@ -71,7 +69,7 @@ fn time(unix_ms: u64) -> OffsetDateTime {
     OffsetDateTime::UNIX_EPOCH.saturating_add(Duration::milliseconds(unix_ms.cast_signed()))
 }
 
-fn url(stream: &StreamId, extension: &str, req: &HttpRequest, config: &Config) -> String {
+pub(super) fn url(stream: &StreamId, extension: &str, req: &HttpRequest, config: &Config) -> String {
     format!("{}/live/{stream}/timeline.{extension}", public::bases(req, config).hls)
 }
 
@@ -85,6 +83,13 @@ fn spans_within(recording: &Recorded, range: &Range<u64>) -> Vec<TimelineSpan> {
         growing: recording.running && Some(span) == spans.last(),
     };
     spans.iter().filter(|span| span.start < range.end && span.end > range.start).map(shown).collect()
+}
+
+/// Whether anything was recorded in the range.
+pub(super) async fn has_media(db: &impl Db, stream: &StreamId, range: Range<OffsetDateTime>) -> StoreResult<bool> {
+    let range = unix_ms(range.start)..unix_ms(range.end);
+    let excerpt = store::excerpt(db, stream, Relation::Manager, &range).await?;
+    Ok(excerpt.recordings.iter().any(|recording| !spans_within(recording, &range).is_empty()))
 }
 
 /// Get a stream's timeline
@@ -104,14 +109,14 @@ pub async fn get_timeline(
 ) -> Result<web::Json<Timeline>, ApiError> {
     let (now_ms, pg) = (kit::clock::unix_ms(), &**pg);
     let range = query.range(now_ms)?;
-    let (ip, (snapshot, audience)) = (anyone.ip, visible(anyone, &req).await?);
-    let (stream, is_manager) = (snapshot.id(), audience == Audience::Owner);
+    let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
+    let (stream, is_manager) = (snapshot.id(), relation >= Relation::Manager);
     let Excerpt { recordings, oldest_ms } = if query.from.or(query.to).is_none() {
-        snapshot.recent_timeline(pg, audience, &range).await?
+        snapshot.recent_timeline(pg, relation, &range).await?
     } else {
         // The snapshot may not have counted towards the rate limit, but these queries do.
         limits.take_read(None, ip)?;
-        &store::excerpt(pg, stream, audience, &range).await?
+        &store::excerpt(pg, stream, relation, &range).await?
     };
     let mut spans = Vec::from_iter(recordings.iter().flat_map(|recording| spans_within(recording, &range)));
     if recordings.len().max(spans.len()) as u64 > SPANS_MAX {

@@ -288,8 +288,9 @@ impl ClaimStore for Pg {
 
     async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<StreamWithClaim>> {
         let sql = concat!(
-            "SELECT s.owner_id AS owner, s.id AS stream, s.visibility, s.allowed_sites, rehearsal_of(s),
-                (extract(epoch FROM s.private_media_at) * 1000)::int8 AS private_media_ms,",
+            "SELECT s.owner_id AS owner, s.id AS stream, s.allowed_sites, ",
+            super::access::period_columns!(),
+            ",",
             columns!(),
             " FROM streams s JOIN users u ON u.id = s.owner_id LEFT JOIN claims b ON b.stream_id = s.id
               WHERE s.id = $1 AND s.deleted_at IS NULL AND u.disabled_at IS NULL"
@@ -297,14 +298,7 @@ impl ClaimStore for Pg {
         self.urgent(sql, &[stream]).await?.first(|row| {
             read!(
                 row,
-                StreamWithClaim {
-                    owner,
-                    visibility,
-                    private_media_ms,
-                    allowed_sites,
-                    rehearsal: column(row, "rehearsal_of")?,
-                    live: held(row)?
-                }
+                StreamWithClaim { owner, allowed_sites, periods: super::access::periods(row)?, live: held(row)? }
             )
         })
     }

@@ -1,8 +1,9 @@
 //! Restream outputs. Edges lease them while their streams are live, as with recordings.
 
-use super::{Column, Db, Row, StoreResult, column};
+use super::{Column, Db, Row, StoreResult, access, column};
 use proto::{
     EdgeId, StreamId,
+    access::{CredentialKind, Who},
     api::{Output, OutputState},
     internal::OutputReport,
 };
@@ -112,11 +113,17 @@ pub struct Leased {
 
 /// Each with its [`proto::internal::OutputWork::not_before_ms`].
 pub async fn of_edge(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<(Leased, u64)>> {
-    let sql = "SELECT *, stream_id AS stream FROM outputs, audience_from_ms(stream_id) not_before_ms
-               WHERE edge = $1 AND not_before_ms IS NOT NULL ORDER BY created_at";
-    db.run(sql, &[edge])
-        .await?
-        .all(|row| Ok((read!(row, Leased { id, stream, url, stream_key, latency_ms })?, column(row, "not_before_ms")?)))
+    let sql = concat!(
+        "SELECT o.*, o.stream_id AS stream, ",
+        access::period_columns!(),
+        " FROM outputs o JOIN streams s ON s.id = o.stream_id WHERE o.edge = $1 ORDER BY o.created_at"
+    );
+    let allowed = |row: &Row| {
+        let who = Who::unrevoked(CredentialKind::Restream);
+        let Ok(not_before_ms) = access::periods(row)?.live_from_ms(who, kit::clock::unix_ms()) else { return Ok(None) };
+        Ok(Some((read!(row, Leased { id, stream, url, stream_key, latency_ms })?, not_before_ms)))
+    };
+    Ok(db.run(sql, &[edge]).await?.all(allowed)?.into_iter().flatten().collect())
 }
 
 /// Lets any other edge take an edge's outputs at once.

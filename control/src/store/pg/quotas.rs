@@ -40,7 +40,7 @@ pub async fn lock(db: &impl Db, user: UserId) -> StoreResult<()> {
 pub async fn usage(db: &impl Db, user: UserId) -> StoreResult<QuotaUsage> {
     let sql = format!(
         "WITH own AS (SELECT id AS stream_id FROM streams WHERE owner_id = $1 AND deleted_at IS NULL), stored AS (
-             SELECT bytes FROM recordings JOIN own USING (stream_id) WHERE deleted_at IS NULL
+             SELECT bytes FROM recordings JOIN own USING (stream_id) WHERE deleted_at IS NULL AND expired_at IS NULL
              UNION ALL SELECT length(bytes) FROM pictures JOIN own USING (stream_id)
              UNION ALL SELECT length(bytes) FROM pictures WHERE user_id = $1
          )

@@ -2,17 +2,26 @@
 
 pub mod captions;
 pub mod checks;
+pub mod expiry;
 pub mod leases;
+pub mod playback;
 pub mod reports;
 pub mod retention;
 pub mod series;
 pub mod timeline;
 
-use super::{Db, Pg, Row, StoreResult, column};
+use super::{
+    Db, Pg, Row, StoreResult,
+    access::{self, Subject, is_replay, recording_columns},
+    column,
+    people::OWN_STREAMS,
+};
 use proto::{
     RecordingId, StreamId, UserId,
-    api::{Recording, UpdateRecording},
-    internal::{InventoryEntry, RecordingAccess, RecordingAccessRequest, WORK_ENTRIES_MAX},
+    access::{Action, Relation, Who},
+    api::{PublishedFor, Recording, Trim},
+    internal::{InventoryEntry, WORK_ENTRIES_MAX},
+    stream::Visibility,
 };
 use time::OffsetDateTime;
 
@@ -21,60 +30,42 @@ const LEGACY_WINDOW_SECONDS: u64 = 20;
 /// A recording runs at least this long, so that an edge has taken it before it stops.
 const DURATION_SECONDS_MIN: u64 = 8;
 
-const COLUMNS: &str =
-    "id, stream_id AS stream, title, started_at, duration_ms, bytes, gaps, private, keep, draft, next,
-    recording_trim(recordings) AS trim, coalesce(series_started_at, started_at) AS series_started_at,
-    (SELECT ms_to_time(min(from_ms)) FROM recording_spans WHERE recording_id = id) AS media_from,
-    (SELECT visibility = 'private' FROM streams WHERE streams.id = stream_id) AS stream_private,
-    coalesce(problem, missing_track) AS problem,
-    CASE WHEN stopped_at IS NULL AND finished_at IS NULL THEN 'recording' WHEN finished_at IS NULL THEN 'saving'
-         WHEN duration_ms = 0 THEN 'failed' ELSE 'ready' END AS state";
+const SELECT: &str = concat!(
+    "SELECT r.id, r.stream_id AS stream, r.title, r.duration_ms, r.bytes, r.gaps, r.keep, r.next, r.expired_draft, r.expired_trim_to_ms,
+    coalesce(r.series_started_at, r.started_at) AS series_started_at, coalesce(r.problem, r.missing_track) AS problem,
+    (SELECT ms_to_time(min(from_ms)) FROM recording_spans WHERE recording_id = r.id) AS media_from,
+    CASE WHEN r.stopped_at IS NULL AND r.finished_at IS NULL THEN 'recording' WHEN r.finished_at IS NULL THEN 'saving'
+         WHEN r.duration_ms = 0 THEN 'failed' ELSE 'ready' END AS state, ",
+    is_replay!(),
+    " AS is_replay, ",
+    recording_columns!(),
+    " FROM recordings r JOIN streams s ON s.id = r.stream_id"
+);
+/// Continues after the recording `($2, $3)`.
+const NEWEST_FIRST: &str =
+    "AND ($2::timestamptz IS NULL OR (r.started_at, r.id) < ($2, $3)) ORDER BY r.started_at DESC, r.id DESC";
 
-/// Which of a stream's recordings a caller sees.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Audience {
-    Owner,
-    /// Neither drafts nor failed ones.
-    TokenHolder,
-    /// No private ones either.
-    Public,
-}
-
-impl Audience {
-    /// Only managers see the untrimmed length.
-    fn read(self, row: &Row) -> StoreResult<Recording> {
-        let mut recording = recording(row)?;
-        if let Some(trim) = recording.trim.filter(|_| self != Self::Owner) {
-            recording.duration_ms =
-                recording.duration_ms.min(trim.to_ms.unwrap_or(u64::MAX)).saturating_sub(trim.from_ms);
-        }
-        Ok(recording)
-    }
-
-    pub(super) const fn condition(self) -> &'static str {
-        match self {
-            Self::Owner => "deleted_at IS NULL",
-            Self::TokenHolder => "deleted_at IS NULL AND recording_is_visible(recordings, 'token')",
-            Self::Public => "deleted_at IS NULL AND recording_is_visible(recordings, 'public')",
-        }
-    }
-}
-
-/// Leaves the URLs empty.
-fn recording(row: &Row) -> StoreResult<Recording> {
-    let (hls, mp4, picture) = Default::default();
+/// As its managers see it. Leaves the URLs empty.
+fn recording(row: &Row, Subject { periods, facts }: &Subject) -> StoreResult<Recording> {
+    let stream_private = periods.visibility == Visibility::Private;
+    let by_default = if stream_private { PublishedFor::Audience } else { PublishedFor::Everyone };
+    let published_for = column::<Option<PublishedFor>>(row, "published_for")?.unwrap_or(by_default);
+    let is_replay: bool = column(row, "is_replay")?;
     read!(
         row,
         Recording {
-            hls: hls,
-            mp4: mp4,
-            picture: picture,
+            hls: String::new(),
+            mp4: String::new(),
+            picture: String::new(),
+            erase_at: None,
+            private: facts.is_private,
+            stream_private: stream_private,
+            trim: facts.trim,
+            published_for: is_replay.then_some(published_for),
             id,
             stream,
             title,
             state,
-            private,
-            stream_private,
             problem,
             started_at,
             series_started_at,
@@ -82,7 +73,7 @@ fn recording(row: &Row) -> StoreResult<Recording> {
             next,
             keep,
             draft,
-            trim,
+            expired_at,
             duration_ms,
             bytes,
             gaps
@@ -90,49 +81,76 @@ fn recording(row: &Row) -> StoreResult<Recording> {
     )
 }
 
+/// `None` if the rule hides it from this relation. Its length is that of the allowed part.
+fn visible(row: &Row, relation: Relation) -> StoreResult<Option<Recording>> {
+    let subject = Subject::read(row)?;
+    let Ok(allow) = subject.decide(Who::with(relation), Action::See) else { return Ok(None) };
+    let mut recording = recording(row, &subject)?;
+    if let Some(trim) = allow.trim {
+        recording.duration_ms = recording.duration_ms.min(trim.to_ms.unwrap_or(u64::MAX)).saturating_sub(trim.from_ms);
+    }
+    if let Some(stopped_ms) = subject.facts.stopped_ms {
+        recording.duration_ms = recording.duration_ms.min(stopped_ms.saturating_sub(allow.interval.from_ms));
+    }
+    Ok(Some(recording))
+}
+
 /// Recordings of a stream, newest first.
 pub async fn list(
     db: &impl Db,
     stream: &StreamId,
-    audience: Audience,
+    relation: Relation,
     after: Option<(OffsetDateTime, RecordingId)>,
     rows_max: i64,
 ) -> StoreResult<Vec<Recording>> {
-    let visible = audience.condition();
-    let sql = format!(
-        "SELECT {COLUMNS} FROM recordings WHERE stream_id = $1 AND {visible}
-           AND ($2::timestamptz IS NULL OR (started_at, id) < ($2, $3))
-         ORDER BY started_at DESC, id DESC LIMIT $4"
-    );
+    let sql = format!("{SELECT} WHERE s.id = $1 AND {} {NEWEST_FIRST}", access::candidates(relation));
     let (at, id) = after.unzip();
-    db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(|row| audience.read(row))
+    access::select_allowed(db, &sql, &[stream, &at, &id], rows_max.unsigned_abs(), |row| visible(row, relation)).await
 }
 
-/// The recordings of all of an account's streams, newest first.
+/// The recordings of a stream that are in their grace period, newest first, as they were before they expired.
+pub async fn list_expired(
+    db: &impl Db,
+    stream: &StreamId,
+    after: Option<(OffsetDateTime, RecordingId)>,
+    rows_max: i64,
+) -> StoreResult<Vec<Recording>> {
+    let sql = format!(
+        "{SELECT} WHERE s.id = $1 AND r.expired_at IS NOT NULL AND r.deleted_at IS NULL {NEWEST_FIRST} LIMIT $4"
+    );
+    let (at, id) = after.unzip();
+    db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(|row| {
+        let mut expired = recording(row, &Subject::read(row)?)?;
+        let to_ms = column(row, "expired_trim_to_ms")?;
+        expired.trim = expired.trim.map(|trim| Trim { to_ms, ..trim }).filter(|trim| *trim != Trim::default());
+        expired.draft = column(row, "expired_draft")?;
+        expired.keep = false;
+        Ok(expired)
+    })
+}
+
+/// The recordings of the streams that an account owns or has agreed to manage, newest first.
 pub async fn of_owner(
     db: &impl Db,
     owner: UserId,
     after: Option<(OffsetDateTime, RecordingId)>,
     rows_max: i64,
 ) -> StoreResult<Vec<Recording>> {
-    let sql = format!(
-        "SELECT {COLUMNS} FROM recordings
-         WHERE deleted_at IS NULL AND stream_id IN (SELECT id FROM streams WHERE manages(id, $1) AND deleted_at IS NULL)
-           AND ($2::timestamptz IS NULL OR (started_at, id) < ($2, $3))
-         ORDER BY started_at DESC, id DESC LIMIT $4"
-    );
+    let sql =
+        format!("{SELECT} WHERE s.id IN ({OWN_STREAMS}) AND {} {NEWEST_FIRST}", access::candidates(Relation::Manager));
     let (at, id) = after.unzip();
-    db.run(&sql, &[&owner, &at, &id, &rows_max]).await?.all(recording)
+    let allowed = |row: &Row| visible(row, Relation::Manager);
+    access::select_allowed(db, &sql, &[&owner, &at, &id], rows_max.unsigned_abs(), allowed).await
 }
 
 pub async fn get(
     db: &impl Db,
     stream: &StreamId,
-    audience: Audience,
+    relation: Relation,
     id: RecordingId,
 ) -> StoreResult<Option<Recording>> {
-    let sql = format!("SELECT {COLUMNS} FROM recordings WHERE stream_id = $1 AND id = $2 AND {}", audience.condition());
-    db.run(&sql, &[stream, &id]).await?.first(|row| audience.read(row))
+    let sql = format!("{SELECT} WHERE s.id = $1 AND r.id = $2 AND r.deleted_at IS NULL");
+    Ok(db.run(&sql, &[stream, &id]).await?.first(|row| visible(row, relation))?.flatten())
 }
 
 /// Starts recording a live stream, unless it is already being recorded. `None` if it is not live.
@@ -141,38 +159,33 @@ pub async fn start(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Record
                WHERE id = $1 AND EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = $1 AND (ended_at IS NULL OR interrupted))
                ON CONFLICT DO NOTHING";
     db.run(sql, &[stream]).await?;
-    let sql = format!("SELECT {COLUMNS} FROM recordings WHERE stream_id = $1 AND stopped_at IS NULL");
-    db.run(&sql, &[stream]).await?.first(recording)
+    let sql = format!("{SELECT} WHERE s.id = $1 AND r.stopped_at IS NULL");
+    db.run(&sql, &[stream]).await?.first(|row| recording(row, &Subject::read(row)?))
 }
 
 /// Stops a recording and its series.
 pub async fn stop(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreResult<Option<Recording>> {
-    let sql = format!(
-        "UPDATE recordings SET stopped_at = coalesce(stopped_at, now())
-         WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING {COLUMNS}"
-    );
-    let stopped = db.run(&sql, &[stream, &id]).await?.first(recording)?;
-    if stopped.is_some() {
+    let sql = "UPDATE recordings SET stopped_at = coalesce(stopped_at, now()) WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL";
+    if db.run(sql, &[stream, &id]).await?.changed == 1 {
         series::stop(db, stream, id).await?;
     }
-    Ok(stopped)
+    get(db, stream, Relation::Manager, id).await
 }
 
+/// False if there is no such recording.
 pub async fn update(
     db: &impl Db,
     stream: &StreamId,
     id: RecordingId,
-    UpdateRecording { title, private, keep }: &UpdateRecording,
-) -> StoreResult<Option<Recording>> {
-    let sql = format!(
-        "UPDATE recordings SET title = coalesce($3, title), private = coalesce($4, private), draft = draft AND $4 IS NOT FALSE,
-             keep = coalesce($5, keep)
-         WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING {COLUMNS}"
-    );
-    db.run(&sql, &[stream, &id, title, private, keep]).await?.first(recording)
+    title: Option<&str>,
+    keep: Option<bool>,
+) -> StoreResult<bool> {
+    let sql = "UPDATE recordings SET title = coalesce($3, title), keep = coalesce($4, keep)
+               WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL AND expired_at IS NULL";
+    Ok(db.run(sql, &[stream, &id, &title, &keep]).await?.changed == 1)
 }
 
-/// Marks a recording for deletion, and returns its title if it exists.
+/// Marks a recording for deletion, also an expired one, and returns its title if it exists.
 pub async fn delete(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreResult<Option<String>> {
     let sql = "UPDATE recordings SET deleted_at = now(), stopped_at = coalesce(stopped_at, now())
                WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING title";
@@ -191,33 +204,6 @@ pub async fn stop_ended(pg: &Pg) -> StoreResult<()> {
 /// Removes the rows of recordings whose files an edge has deleted.
 pub async fn forget(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
     db.run("DELETE FROM recordings WHERE id = ANY ($1) AND deleted_at IS NOT NULL", &[&ids]).await.map(drop)
-}
-
-pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResult<RecordingAccess> {
-    let sql = "SELECT r.private, r.captions_revision,
-                   EXISTS (SELECT 1 FROM tokens WHERE id = $3 AND revoked_at IS NOT NULL)
-                   OR EXISTS (SELECT 1 FROM downloads WHERE token = $3 AND NOT may_download_stream(credential, s.id)) AS token_revoked,
-                   CASE WHEN token_audience($3) <> 'owner' THEN recording_trim(r) END AS trim,
-                   greatest(extract(epoch FROM coalesce(r.stopped_at, now()) - r.started_at), 0)::int8 AS duration_seconds
-               FROM recordings r JOIN streams s ON s.id = r.stream_id JOIN users u ON u.id = s.owner_id
-               WHERE r.stream_id = $1 AND r.id = $2 AND r.deleted_at IS NULL AND u.disabled_at IS NULL
-                 AND (token_audience($3) = 'owner' OR NOT recording_is_withheld(r))";
-    let rows = db.run(sql, &[&request.stream, &request.recording, &request.token]).await?;
-    let found = rows.first(|row| {
-        read!(
-            row,
-            RecordingAccess {
-                exists: true,
-                interval: None,
-                private,
-                token_revoked,
-                duration_seconds,
-                trim,
-                captions_revision
-            }
-        )
-    })?;
-    Ok(found.unwrap_or_default())
 }
 
 /// A page of all recordings, including those that await deletion.

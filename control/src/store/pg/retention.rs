@@ -17,6 +17,7 @@ pub struct Table(&'static str, &'static str);
 pub const ATTENDANCE: Table = Table("attendance", "ended_at");
 pub const AUDIT: Table = Table("audit_log", "at");
 pub const BROADCASTS: Table = Table("broadcasts", "ended_at");
+pub const CLIPS: Table = Table("clips", "expires_at");
 pub const DOWNLOADS: Table = Table("downloads", "requested_at");
 pub const EVENTS: Table = Table("events", "at");
 pub const SAMPLES: Table = Table("samples", "at");

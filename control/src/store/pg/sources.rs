@@ -1,8 +1,14 @@
 //! The sources of streams, and their leases.
 
-use super::{Db, Row, StoreResult, column};
+use super::{
+    Db, Row, StoreResult,
+    access::{self, Subject, account_columns, recording_columns},
+    column,
+    people::OWN_STREAMS,
+};
 use proto::{
     EdgeId, RecordingId, SessionId, StreamId, UserId,
+    access::{Account, Programme},
     api::{EncoderRole, SkippedRecording, Source, SourceMode, SourceState, SourceSummary},
     internal::SourceReport,
 };
@@ -26,7 +32,7 @@ const UNTAKEN_SECONDS: u64 = 10;
 /// Whether the source `s` is to be pulled now.
 pub(super) const IS_WANTED: &str = "(s.mode = 'always' OR coalesce(s.wanted_until > now(), false))
     AND (s.start_at IS NULL OR (s.start_at <= now() AND (s.repeats OR now() < s.start_at + interval '1 millisecond' *
-        (SELECT coalesce(sum(r.duration_ms), 0) FROM unnest(s.recordings) listed JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL))))
+        (SELECT coalesce(sum(trimmed_ms(r)), 0) FROM unnest(s.recordings) listed JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL))))
     AND EXISTS (SELECT 1 FROM streams t JOIN users u ON u.id = t.owner_id
         WHERE t.id = s.stream_id AND t.deleted_at IS NULL AND u.disabled_at IS NULL)";
 
@@ -47,28 +53,47 @@ pub struct Settings {
     pub mode: SourceMode,
     pub backup: bool,
     pub zone: Option<String>,
+    /// Who chose `recordings`. `None`: the stream's owner.
+    pub made_by: Option<UserId>,
 }
 
 fn settings(row: &Row) -> StoreResult<Settings> {
     read!(
         row,
-        Settings { id, server, address, recordings, consented, withdrawn, start_at, repeats, mode, backup, zone }
+        Settings {
+            id,
+            server,
+            address,
+            recordings,
+            consented,
+            withdrawn,
+            start_at,
+            repeats,
+            mode,
+            backup,
+            zone,
+            made_by
+        }
     )
 }
 
+pub async fn get_settings(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Settings>> {
+    db.run("SELECT * FROM sources WHERE stream_id = $1", &[stream]).await?.first(settings)
+}
+
+/// Leaves `private_recordings` empty.
 pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Source>> {
-    let sql = "SELECT listed AS recording, r.title,
-                   CASE WHEN r.id IS NULL THEN 'deleted' WHEN listed = ANY (s.recordings) THEN 'unreadable' ELSE 'private' END AS reason
-               FROM sources s CROSS JOIN LATERAL (
-                   (SELECT unnest(withdrawn) EXCEPT SELECT unnest(recordings)) UNION (SELECT unnest(unreadable) INTERSECT SELECT unnest(recordings))
-               ) skipped (listed) LEFT JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL
-               WHERE s.stream_id = $1 ORDER BY r.title, listed";
+    let sql = "SELECT * FROM (
+                   SELECT listed AS recording, r.title, CASE WHEN r.id IS NULL THEN 'deleted' WHEN listed <> ALL (s.recordings) THEN 'private'
+                       WHEN origin.owner_id <> target.owner_id THEN 'other_owner' WHEN listed = ANY (s.unreadable) THEN 'unreadable' END AS reason
+                   FROM sources s JOIN streams target ON target.id = s.stream_id
+                   CROSS JOIN LATERAL (SELECT DISTINCT unnest(withdrawn || recordings)) known (listed)
+                   LEFT JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL AND r.expired_at IS NULL
+                   LEFT JOIN streams origin ON origin.id = r.stream_id WHERE s.stream_id = $1
+               ) skipped WHERE reason IS NOT NULL ORDER BY title, recording";
     let skipped = db.run(sql, &[stream]).await?;
-    let sql = format!(
-        "SELECT s.*, {IS_WANTED} AS wanted, lease_until > now() AS leased,
-             ARRAY(SELECT listed FROM unnest(consented) listed WHERE needs_token(listed)) AS private
-         FROM sources s WHERE stream_id = $1"
-    );
+    let sql =
+        format!("SELECT s.*, {IS_WANTED} AS wanted, lease_until > now() AS leased FROM sources s WHERE stream_id = $1");
     db.run(&sql, &[stream]).await?.first(|row| {
         let Settings { server, recordings, start_at, repeats, mode, backup, zone, .. } = settings(row)?;
         let (state, error, edge) = match (column(row, "wanted")?, column(row, "leased")?) {
@@ -78,11 +103,10 @@ pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Source>>
         };
         let role = if backup { EncoderRole::Backup } else { EncoderRole::Primary };
         let skipped = skipped.all(|row| read!(row, SkippedRecording { recording, title, reason }))?;
-        let private_recordings = column(row, "private")?;
         Ok(Source {
             server,
             recordings,
-            private_recordings,
+            private_recordings: Vec::new(),
             skipped,
             start_at,
             repeats,
@@ -96,24 +120,35 @@ pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Source>>
     })
 }
 
-/// Locks the stream's source, or the stream if it has none, until the transaction ends.
+/// Locks the stream's source until the transaction ends.
 pub async fn lock(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Settings>> {
-    db.run("SELECT 1 FROM streams WHERE id = $1 FOR NO KEY UPDATE", &[stream]).await?;
     db.run("SELECT * FROM sources WHERE stream_id = $1 FOR UPDATE", &[stream]).await?.first(settings)
 }
 
 /// Its edge keeps it, unless the zone changes.
 pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Settings) -> StoreResult<()> {
-    let sql = "INSERT INTO sources (id, stream_id, credential, server, address, recordings, start_at, repeats, mode, backup, zone, consented, withdrawn)
-               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
+    let sql = "INSERT INTO sources (id, stream_id, credential, server, address, recordings, start_at, repeats, mode, backup, zone, consented, withdrawn, made_by)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)
                ON CONFLICT (stream_id) DO UPDATE SET server = $4, address = $5, recordings = $6, start_at = $7, repeats = $8, mode = $9,
-                   backup = $10, zone = $11, consented = $12, withdrawn = $13, state = 'connecting', error = NULL, unreadable = '{}',
+                   backup = $10, zone = $11, consented = $12, withdrawn = $13, made_by = $14, state = 'connecting', error = NULL, unreadable = '{}',
                    revision = sources.revision + 1,
                    previous_edge = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.previous_edge END,
                    edge = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.edge END,
                    lease_until = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.lease_until ELSE now() END";
-    let Settings { id, server, address, recordings, consented, withdrawn, start_at, repeats, mode, backup, zone } =
-        source;
+    let Settings {
+        id,
+        server,
+        address,
+        recordings,
+        consented,
+        withdrawn,
+        start_at,
+        repeats,
+        mode,
+        backup,
+        zone,
+        made_by,
+    } = source;
     let ([recordings, consented, withdrawn], mode) =
         ([recordings, consented, withdrawn].map(Vec::as_slice), mode.as_str());
     db.run(
@@ -132,6 +167,7 @@ pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Set
             zone,
             &consented,
             &withdrawn,
+            made_by,
         ],
     )
     .await
@@ -151,23 +187,52 @@ pub async fn has_credential(db: &impl Db, credential: &str) -> StoreResult<bool>
 pub struct Candidate {
     /// The stream that it was recorded from.
     pub stream: StreamId,
-    /// It or that stream is private.
-    pub is_private: bool,
-    /// It is private, and the source's stream is not.
-    pub needs_consent: bool,
+    pub has_same_owner: bool,
+    pub subject: Subject,
+    /// The facts, for that stream, of the account that chose it.
+    pub issuer: Account,
+    /// Without consent, and as if that account managed the programme.
+    pub programme: Programme,
 }
 
-/// Those of the recordings that are finished and belong to the owner of `stream`. One that late segments have reopened stays playable.
+/// Those of the recordings that are finished. One that late segments have reopened stays playable. `issuer` defaults to the owner of `stream`.
 pub async fn candidates(
     db: &impl Db,
     stream: &StreamId,
     ids: &[RecordingId],
+    issuer: Option<UserId>,
 ) -> StoreResult<HashMap<RecordingId, Candidate>> {
-    let sql = "SELECT r.id, r.stream_id AS stream, is_private, is_private AND target.visibility <> 'private' AS needs_consent
-               FROM recordings r JOIN streams t ON t.id = r.stream_id JOIN streams target USING (owner_id), needs_token(r.id) is_private
-               WHERE r.id = ANY ($2) AND target.id = $1 AND (r.finished_at IS NOT NULL OR r.duration_ms > 0) AND r.deleted_at IS NULL";
-    let entry = |row: &Row| Ok((column(row, "id")?, read!(row, Candidate { stream, is_private, needs_consent })?));
-    Ok(db.run(sql, &[stream, &ids]).await?.all(entry)?.into_iter().collect())
+    let sql = concat!(
+        "SELECT r.id, r.stream_id AS stream, s.owner_id = target.owner_id AS has_same_owner, target.visibility AS target_visibility,
+             target.audience IS NOT NULL AS has_audience, ",
+        recording_columns!(),
+        ", ",
+        account_columns!(),
+        " FROM recordings r JOIN streams s ON s.id = r.stream_id JOIN streams target ON target.id = $1
+          LEFT JOIN users a ON a.id = coalesce($3, target.owner_id)
+          WHERE r.id = ANY ($2) AND (r.finished_at IS NOT NULL OR r.duration_ms > 0) AND r.deleted_at IS NULL"
+    );
+    let entry = |row: &Row| {
+        let programme = Programme {
+            visibility: column(row, "target_visibility")?,
+            has_audience: column(row, "has_audience")?,
+            is_managed_by_issuer: true,
+            has_consent: false,
+        };
+        let subject = Subject::read(row)?;
+        let issuer = access::account(row)?;
+        let candidate =
+            read!(row, Candidate { subject: subject, issuer: issuer, programme: programme, stream, has_same_owner })?;
+        Ok((column(row, "id")?, candidate))
+    };
+    Ok(db.run(sql, &[stream, &ids, &issuer]).await?.all(entry)?.into_iter().collect())
+}
+
+/// Ends the consent that an account gave in the stream's programme.
+pub async fn end_consent(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<()> {
+    db.run("UPDATE sources SET consented = '{}' WHERE stream_id = $1 AND made_by = $2", &[stream, &user])
+        .await
+        .map(drop)
 }
 
 pub async fn withdraw(db: &impl Db, source: Uuid, recording: RecordingId) -> StoreResult<()> {
@@ -250,7 +315,7 @@ fn summaries() -> String {
 /// An account's sources, by stream id.
 pub async fn list(db: &impl Db, owner: UserId, after: Option<StreamId>, limit: i64) -> StoreResult<Vec<SourceSummary>> {
     let sql = format!(
-        "SELECT * FROM {} WHERE manages(stream, $1) AND stream > coalesce($2, '') ORDER BY stream LIMIT $3",
+        "SELECT * FROM {} WHERE stream IN ({OWN_STREAMS}) AND stream > coalesce($2, '') ORDER BY stream LIMIT $3",
         summaries()
     );
     db.run(&sql, &[&owner, &after, &limit])

@@ -1,13 +1,14 @@
 //! Streams and their current publishers.
 
-use super::{Db, Row, StoreResult, column};
-use crate::domain::{
-    settings::Settings,
-    stream::{Access, Facts, access},
+use super::{
+    Db, Row, StoreResult,
+    access::{self, account_columns, is_private, is_replay, period_columns},
+    column,
 };
+use crate::domain::{settings::Settings, stream::Facts};
 use proto::{
     StreamId, UserId,
-    access::Rehearsal,
+    access::{Account, Action, Decision, Periods, RecordingFacts, Relation, What, Who, decide},
     api::{Audience, Live, Stream, UserRole},
     stream::Visibility,
 };
@@ -15,8 +16,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use time::OffsetDateTime;
 
 /// The columns of [`Facts`].
-const FACTS: &str = "id, owner_id AS owner, visibility, allowed_sites, rehearsal_of(streams) AS rehearsal,
-    (extract(epoch FROM private_media_at) * 1000)::int8 AS private_media_ms";
+const FACTS: &str = concat!("s.id, s.owner_id AS owner, s.allowed_sites, ", period_columns!());
 
 /// A stream as stored. Viewers are not stored, so `live` has 0 of them.
 #[derive(Debug, Clone)]
@@ -25,11 +25,12 @@ pub struct StreamRow(pub Stream, Arc<Rights>);
 /// Shared, so that a viewer's poll does not copy the audience.
 #[derive(Debug)]
 struct Rights {
-    private_media_ms: Option<u64>,
-    rehearsal: Rehearsal,
+    periods: Periods,
     rehearsal_media_at: Option<OffsetDateTime>,
+    /// Including those who have not accepted yet.
     managers: Vec<UserId>,
     audience: Option<Audience>,
+    replay_is_private: bool,
 }
 
 impl StreamRow {
@@ -37,19 +38,24 @@ impl StreamRow {
         Facts {
             id: self.0.id.clone(),
             owner: self.0.owner,
-            visibility: self.0.visibility,
-            private_media_ms: self.1.private_media_ms,
-            rehearsal: self.1.rehearsal,
+            periods: self.1.periods,
             allowed_sites: self.0.allowed_sites.clone(),
         }
     }
 
-    pub fn access(&self, who: Option<(UserId, UserRole)>) -> Access {
-        if who.is_some_and(|(user, _)| self.1.managers.contains(&user)) {
-            Access::Full
-        } else {
-            access(&self.facts(), who)
-        }
+    /// The caller's relation as far as this row tells: a member of the audience counts as the public.
+    pub fn relation(&self, caller: Option<(UserId, UserRole)>) -> Relation {
+        let account = caller.map(|(user, role)| Account {
+            is_administrator: role == UserRole::Admin,
+            is_owner: user == self.0.owner,
+            is_manager: self.1.managers.contains(&user),
+            ..Account::default()
+        });
+        account.and_then(|account| Who::signed_in(&account).relation()).unwrap_or(Relation::Public)
+    }
+
+    pub fn decide(&self, who: Who, action: Action) -> Decision {
+        decide(who, What::Stream(&self.1.periods), action, kit::clock::unix_ms())
     }
 
     pub fn has_audience(&self) -> bool {
@@ -60,9 +66,20 @@ impl StreamRow {
         Stream { audience: self.1.audience.as_ref().filter(|_| self.0.can_manage).cloned(), ..self.0 }
     }
 
-    /// Without what only its managers may know, which includes every trace of a rehearsal.
-    pub fn redacted(mut self) -> Self {
-        let (stream, rehearsed_until) = (&mut self.0, self.1.rehearsal_media_at);
+    /// As the public sees it.
+    pub fn redacted(self) -> Self {
+        self.seen_by(Relation::Public)
+    }
+
+    /// Without what only its managers may know, which includes every trace of a rehearsal, and without a replay that this viewer may not play.
+    pub fn seen_by(mut self, viewer: Relation) -> Self {
+        let stream = &mut self.0;
+        let replay = RecordingFacts { is_private: self.1.replay_is_private, ..RecordingFacts::default() };
+        let what = What::Recording(&self.1.periods, &replay);
+        if decide(Who::with(viewer), what, Action::See, kit::clock::unix_ms()).is_err() {
+            stream.replay = None;
+        }
+        let rehearsed_until = self.1.rehearsal_media_at;
         (stream.description, stream.metadata, stream.allowed_sites) = (None, None, None);
         (stream.can_manage, stream.review_recordings) = (false, false);
         if std::mem::take(&mut stream.rehearsal) {
@@ -77,26 +94,54 @@ impl StreamRow {
     }
 }
 
-pub(super) const SELECT: &str =
-    "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
-        s.slate, s.real_time, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
-        s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
-        s.video, s.summary, s.duration_minutes, s.audience, s.rehearsal, rehearsal_of(s), s.rehearsal_media_at, s.review_recordings,
-        (SELECT id FROM recordings WHERE id = s.replay_id AND deleted_at IS NULL AND NOT draft AND NOT private) AS replay,
-        ARRAY(SELECT m.id FROM stream_managers JOIN users m ON m.id = user_id WHERE stream_id = s.id AND m.disabled_at IS NULL) AS managers,
-        u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
-        coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
-        (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
-        (SELECT jsonb_build_object('since', time_text(ended_at), 'until', time_text(reconnect_until))
-         FROM broadcasts WHERE stream_id = s.id AND interrupted LIMIT 1) AS reconnecting,
-        (extract(epoch FROM s.private_media_at) * 1000)::int8 AS private_media_ms,
-        h.media, h.health -> 'status' AS health, u.disabled_at IS NOT NULL AS owner_disabled,
-        (SELECT jsonb_build_object('at', time_text(b.ended_at), 'reason', b.reason)
-         FROM (SELECT ended_at, reason, interrupted FROM broadcasts WHERE stream_id = s.id ORDER BY started_at DESC, id DESC LIMIT 1) b
-         WHERE c.epoch IS NULL AND NOT b.interrupted AND b.reason IS NOT NULL AND b.ended_at > now() - interval '5 minutes') AS ended
-    FROM streams s JOIN users u ON u.id = s.owner_id
-    LEFT JOIN claims c ON c.stream_id = s.id AND c.state = 'live'
-    LEFT JOIN stream_health h ON h.stream_id = s.id AND h.session_id = c.session_id";
+macro_rules! columns {
+    () => {
+        concat!(
+            period_columns!(),
+            ", s.id, s.title, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
+            s.slate, s.real_time, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
+            s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
+            s.video, s.summary, s.duration_minutes, s.audience, s.review_recordings, r.id AS replay, ",
+            is_private!(),
+            " IS TRUE AS replay_is_private,
+            ARRAY(SELECT m.id FROM (SELECT user_id FROM stream_managers WHERE stream_id = s.id
+                                    UNION ALL SELECT user_id FROM manager_offers WHERE stream_id = s.id) added
+                  JOIN users m ON m.id = user_id WHERE m.disabled_at IS NULL AND NOT m.watch_only) AS managers,
+            u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
+            coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
+            (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
+            (SELECT jsonb_build_object('since', time_text(ended_at), 'until', time_text(reconnect_until))
+             FROM broadcasts WHERE stream_id = s.id AND interrupted LIMIT 1) AS reconnecting,
+            h.media, h.health -> 'status' AS health, u.disabled_at IS NOT NULL AS owner_disabled,
+            (SELECT jsonb_build_object('at', time_text(b.ended_at), 'reason', b.reason)
+             FROM (SELECT ended_at, reason, interrupted FROM broadcasts WHERE stream_id = s.id ORDER BY started_at DESC, id DESC LIMIT 1) b
+             WHERE c.epoch IS NULL AND NOT b.interrupted AND b.reason IS NOT NULL AND b.ended_at > now() - interval '5 minutes') AS ended"
+        )
+    };
+}
+
+macro_rules! tables {
+    () => {
+        concat!(
+            " FROM streams s JOIN users u ON u.id = s.owner_id
+            LEFT JOIN claims c ON c.stream_id = s.id AND c.state = 'live'
+            LEFT JOIN stream_health h ON h.stream_id = s.id AND h.session_id = c.session_id
+            LEFT JOIN recordings r ON r.id = s.replay_id AND r.deleted_at IS NULL AND ",
+            is_replay!()
+        )
+    };
+}
+
+pub(super) const SELECT: &str = concat!("SELECT ", columns!(), tables!());
+/// Also selects the facts of the account `$1`.
+const SELECT_FOR_ACCOUNT: &str = concat!(
+    "SELECT account.*, ",
+    columns!(),
+    tables!(),
+    " LEFT JOIN users a ON a.id = $1 CROSS JOIN LATERAL (SELECT ",
+    account_columns!(),
+    ") account"
+);
 
 pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
     let live = match column::<Option<u64>>(row, "epoch")? {
@@ -143,13 +188,17 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             on_demand
         }
     );
-    let rehearsal = column(row, "rehearsal_of")?;
-    let rights = read!(row, Rights { rehearsal: rehearsal, private_media_ms, rehearsal_media_at, managers, audience });
+    let periods = Periods { is_suspended: column(row, "owner_disabled")?, ..access::periods(row)? };
+    let rights = read!(row, Rights { periods: periods, rehearsal_media_at, managers, audience, replay_is_private });
     Ok(StreamRow(stream?, Arc::new(rights?)))
 }
 
 fn facts(row: &Row) -> StoreResult<Facts> {
-    read!(row, Facts { id, owner, visibility, private_media_ms, allowed_sites, rehearsal })
+    read!(row, Facts { periods: access::periods(row)?, id, owner, allowed_sites })
+}
+
+pub async fn facts_of(db: &impl Db, ids: &[StreamId]) -> StoreResult<Vec<Facts>> {
+    db.run(&format!("SELECT {FACTS} FROM streams s WHERE id = ANY ($1)"), &[&ids]).await?.all(facts)
 }
 
 /// A stream that was not deleted.
@@ -159,14 +208,14 @@ pub async fn get(db: &impl Db, id: &StreamId) -> StoreResult<Option<StreamRow>> 
 
 /// Those of `ids` that are private.
 pub async fn private_of(db: &impl Db, ids: &[StreamId]) -> StoreResult<Vec<Facts>> {
-    let sql = format!("SELECT {FACTS} FROM streams WHERE id = ANY ($1) AND visibility = 'private'");
+    let sql = format!("SELECT {FACTS} FROM streams s WHERE id = ANY ($1) AND visibility = 'private'");
     db.run(&sql, &[&ids]).await?.all(facts)
 }
 
 /// Streams in rehearsal that have a publisher.
 pub async fn rehearsing(db: &impl Db) -> StoreResult<Vec<Facts>> {
     let sql = format!(
-        "SELECT {FACTS} FROM streams WHERE rehearsal AND id IN (SELECT stream_id FROM claims WHERE state = 'live')"
+        "SELECT {FACTS} FROM streams s WHERE rehearsal AND id IN (SELECT stream_id FROM claims WHERE state = 'live')"
     );
     db.run(&sql, &[]).await?.all(facts)
 }
@@ -174,21 +223,21 @@ pub async fn rehearsing(db: &impl Db) -> StoreResult<Vec<Facts>> {
 /// Streams that changed in the last 2 minutes, which is twice their cache TTL, and whether each is deleted or hidden.
 pub async fn recently_changed(db: &impl Db) -> StoreResult<Vec<(Facts, bool)>> {
     let sql = format!("SELECT {FACTS}, deleted_at IS NOT NULL
-                   OR EXISTS (SELECT 1 FROM users u WHERE u.id = owner_id AND u.disabled_at IS NOT NULL) AS deleted FROM streams
+                   OR EXISTS (SELECT 1 FROM users u WHERE u.id = owner_id AND u.disabled_at IS NOT NULL) AS deleted FROM streams s
                WHERE updated_at > now() - interval '2 minutes'");
     db.run(&sql, &[]).await?.all(|row| Ok((facts(row)?, column(row, "deleted")?)))
 }
 
 /// Streams of one owner that were not deleted.
 pub async fn of_owner(db: &impl Db, owner: UserId) -> StoreResult<Vec<Facts>> {
-    let sql = format!("SELECT {FACTS} FROM streams WHERE owner_id = $1 AND deleted_at IS NULL");
+    let sql = format!("SELECT {FACTS} FROM streams s WHERE owner_id = $1 AND deleted_at IS NULL");
     db.run(&sql, &[&owner]).await?.all(facts)
 }
 
 /// Marks an owner's streams as changed, so that a refill of Redis includes them.
 pub async fn touch_all(db: &impl Db, owner: UserId) -> StoreResult<Vec<Facts>> {
     let sql =
-        format!("UPDATE streams SET updated_at = now() WHERE owner_id = $1 AND deleted_at IS NULL RETURNING {FACTS}");
+        format!("UPDATE streams s SET updated_at = now() WHERE owner_id = $1 AND deleted_at IS NULL RETURNING {FACTS}");
     db.run(&sql, &[&owner]).await?.all(facts)
 }
 
@@ -223,15 +272,17 @@ pub async fn update(db: &impl Db, id: &StreamId, settings: &Settings) -> StoreRe
     db.run(&sql, &[id, &settings.to_json()]).await.map(drop)
 }
 
-/// Locks a stream until the transaction ends, and reads it. `None` if it is gone, or the account may no longer manage it.
-pub async fn lock(db: &impl Db, id: &StreamId, by: UserId) -> StoreResult<Option<StreamRow>> {
-    db.run("SELECT 1 FROM streams WHERE id = $1 FOR NO KEY UPDATE", &[id]).await?;
+/// Locks a stream until the transaction ends.
+pub async fn lock_row(db: &impl Db, id: &StreamId) -> StoreResult<()> {
+    db.run("SELECT 1 FROM streams WHERE id = $1 FOR NO KEY UPDATE", &[id]).await.map(drop)
+}
+
+/// Locks a stream until the transaction ends, and reads it with an account's facts. `None` if it is gone.
+pub async fn lock(db: &impl Db, id: &StreamId, by: UserId) -> StoreResult<Option<(StreamRow, Account)>> {
+    lock_row(db, id).await?;
     // A statement of its own sees what was committed while this transaction waited for the lock.
-    let sql = format!(
-        "{SELECT} WHERE s.id = $1 AND s.deleted_at IS NULL
-           AND EXISTS (SELECT 1 FROM users WHERE id = $2 AND disabled_at IS NULL AND (role = 'admin' OR manages($1, $2)))"
-    );
-    db.run(&sql, &[id, &by]).await?.first(stream)
+    let sql = format!("{SELECT_FOR_ACCOUNT} WHERE s.id = $2 AND s.deleted_at IS NULL");
+    db.run(&sql, &[&by, id]).await?.first(|row| Ok((stream(row)?, access::account(row)?)))
 }
 
 /// Deletes a stream; false when it is gone already. Its row stays, for history.
@@ -241,22 +292,39 @@ pub async fn delete(db: &impl Db, id: &StreamId) -> StoreResult<bool> {
     Ok(db.run(sql, &[id]).await?.changed == 1)
 }
 
-/// The streams that an account owns or manages, or all, newest first.
+/// Whose streams to list.
+#[derive(Debug, Clone, Copy)]
+pub enum Whose {
+    All,
+    /// Those that the account owns, or has agreed to manage.
+    Own(UserId),
+    /// Those that it has been asked to manage.
+    Offered(UserId),
+}
+
+/// Newest first.
 pub async fn list(
     db: &impl Db,
-    owner: Option<UserId>,
+    whose: Whose,
     metadata: Option<&BTreeMap<String, String>>,
     after: Option<(OffsetDateTime, StreamId)>,
     rows_max: i64,
 ) -> StoreResult<Vec<StreamRow>> {
+    let (user, condition) = match whose {
+        Whose::All => (None, "$1::uuid IS NULL"),
+        Whose::Own(user) => (
+            Some(user),
+            "(s.owner_id = $1 OR s.id = ANY (ARRAY(SELECT stream_id FROM stream_managers WHERE user_id = $1)))",
+        ),
+        Whose::Offered(user) => (Some(user), "s.id IN (SELECT stream_id FROM manager_offers WHERE user_id = $1)"),
+    };
     let sql = format!(
-        "{SELECT} WHERE s.deleted_at IS NULL AND ($5::jsonb IS NULL OR s.metadata @> $5)
-           AND ($1::uuid IS NULL OR s.owner_id = $1 OR s.id = ANY (ARRAY(SELECT stream_id FROM stream_managers WHERE user_id = $1)))
+        "{SELECT} WHERE s.deleted_at IS NULL AND ($5::jsonb IS NULL OR s.metadata @> $5) AND {condition}
            AND ($2::timestamptz IS NULL OR (s.created_at, s.id) < ($2, $3))
          ORDER BY s.created_at DESC, s.id DESC LIMIT $4"
     );
     let (at, id) = after.unzip();
-    db.run(&sql, &[&owner, &at, &id, &rows_max, &metadata]).await?.all(stream)
+    db.run(&sql, &[&user, &at, &id, &rows_max, &metadata]).await?.all(stream)
 }
 
 /// Live public streams, latest start first.
@@ -270,15 +338,22 @@ pub async fn directory(db: &impl Db, rows_max: i64) -> StoreResult<Vec<StreamRow
 
 /// Public streams that are scheduled, and private ones with this account in their audience that are live, scheduled or have a replay.
 /// An event that starts late stays listed for its planned length.
-pub async fn schedule(db: &impl Db, viewer: Option<UserId>, rows_max: i64) -> StoreResult<Vec<StreamRow>> {
+pub async fn schedule(db: &impl Db, viewer: Option<UserId>, rows_max: u64) -> StoreResult<Vec<StreamRow>> {
     let sql = format!(
-        "{SELECT} CROSS JOIN LATERAL (SELECT c.stream_id IS NOT NULL AND NOT s.rehearsal AS is_live,
-             s.starts_at + make_interval(mins => coalesce(s.duration_minutes, $3)) > now() AS is_due) phase
+        "{SELECT_FOR_ACCOUNT} CROSS JOIN LATERAL (SELECT c.stream_id IS NOT NULL AND NOT s.rehearsal AS is_live,
+             s.starts_at + make_interval(mins => coalesce(s.duration_minutes, $2)) > now() AS is_due) phase
          WHERE s.deleted_at IS NULL AND u.disabled_at IS NULL AND (
              s.visibility = 'public' AND s.starts_at IS NOT NULL AND is_due AND NOT is_live
-             OR s.visibility = 'private' AND s.audience IS NOT NULL AND $1::uuid IS NOT NULL AND may_watch(s.id, $1) AND (is_live OR is_due
-                OR EXISTS (SELECT 1 FROM recordings WHERE id = s.replay_id AND deleted_at IS NULL AND NOT draft AND NOT private)))
-         ORDER BY is_live DESC, CASE WHEN is_due THEN s.starts_at END, s.updated_at DESC, s.id LIMIT $2"
+             OR s.visibility = 'private' AND s.audience IS NOT NULL AND $1::uuid IS NOT NULL AND (is_live OR is_due OR r.id IS NOT NULL)
+                AND (admits_all OR shares_group OR listed_at IS NOT NULL OR is_administrator OR is_owner OR is_manager))
+         ORDER BY is_live DESC, CASE WHEN is_due THEN s.starts_at END, s.updated_at DESC, s.id"
     );
-    db.run(&sql, &[&viewer, &rows_max, &crate::domain::calendar::DEFAULT_MINUTES]).await?.all(stream)
+    let allowed = |row: &Row| {
+        // An offer puts a stream into none of the account's lists.
+        let account = Account { is_offered: false, ..access::account(row)? };
+        let relation = Who::signed_in(&account).relation().unwrap_or(Relation::Public);
+        let found = stream(row)?;
+        Ok(found.decide(Who::with(relation), Action::See).is_ok().then(|| found.seen_by(relation)))
+    };
+    access::select_allowed(db, &sql, &[&viewer, &crate::domain::calendar::DEFAULT_MINUTES], rows_max, allowed).await
 }

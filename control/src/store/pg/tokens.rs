@@ -1,10 +1,21 @@
 //! Publish and play tokens. The token itself is not stored, because its signature authenticates it.
 
-use super::{Db, Param, Row, StoreResult, column};
+use super::{
+    Db, Param, Row, StoreResult,
+    access::{self, account_columns, period_columns, token_columns},
+    column,
+};
 use crate::domain::token::ACCOUNT_PREFIX;
-use proto::{StreamId, TokenId, UserId, api::Token};
+use proto::{
+    StreamId, TokenId, UserId,
+    access::{Action, CredentialKind, Relation, What, Who, decide},
+    api::Token,
+};
 use std::collections::HashMap;
 use time::OffsetDateTime;
+
+/// Own tokens that one statement reads for a check.
+const CHECKED_MAX: u64 = 10_000;
 
 const COLUMNS: &str =
     "id, action, single_use, code_hash IS NOT NULL AS link, name, viewer_id, ip, created_at, expires_at, revoked_at";
@@ -30,38 +41,56 @@ pub async fn insert(
         .map(drop)
 }
 
-/// Locks the stream until the transaction ends and counts the valid tokens that its managers issued. `None` if the account is no longer one.
-pub async fn count_valid(db: &impl Db, stream: &StreamId, by: UserId) -> StoreResult<Option<i64>> {
-    db.run("SELECT 1 FROM streams WHERE id = $1 FOR UPDATE", &[stream]).await?;
-    let sql = "SELECT (SELECT count(*) FROM tokens WHERE stream_id = $1 AND user_id IS NULL AND revoked_at IS NULL AND expires_at > now()) AS n
-               FROM users WHERE id = $2 AND disabled_at IS NULL AND (role = 'admin' OR manages($1, $2))";
-    db.run(sql, &[stream, &by]).await?.first(|row| column(row, "n"))
+/// Counts the valid tokens that a stream's managers issued.
+pub async fn count_valid(db: &impl Db, stream: &StreamId) -> StoreResult<i64> {
+    let sql = "SELECT count(*) AS n FROM tokens WHERE stream_id = $1 AND user_id IS NULL AND revoked_at IS NULL AND expires_at > now()";
+    db.run(sql, &[stream]).await?.one(|row| column(row, "n"))
 }
 
-/// An account's own play token that is valid for at least `seconds`, created with `id` if it has none. `None` if it may not watch.
+/// What an account's own token gives now. `None` if that is not even the stream's page.
+fn own_relation(row: &Row, taken_as: Relation) -> StoreResult<Option<Relation>> {
+    let who = Who { credential: CredentialKind::Own(taken_as), issuer: access::account(row)?.issuer() };
+    let periods = access::periods(row)?;
+    let decision = decide(who, What::Stream(&periods), Action::See, kit::clock::unix_ms());
+    Ok(who.relation().filter(|_| decision.is_ok()))
+}
+
+/// An account's own play token, and whether this request created it.
+#[derive(Debug)]
+pub struct Joined {
+    pub token: Token,
+    pub is_new: bool,
+}
+
+/// An account's own play token for its present relation that is valid for at least `seconds`. `None` if it may not watch.
 ///
 /// Changes to the stream and the account wait until the transaction ends, so they find the token.
-pub async fn join(
-    db: &impl Db,
-    stream: &StreamId,
-    user: UserId,
-    id: TokenId,
-    seconds: u64,
-) -> StoreResult<Option<Token>> {
+pub async fn join(db: &impl Db, stream: &StreamId, user: UserId, seconds: u64) -> StoreResult<Option<Joined>> {
     db.run("SELECT 1 FROM users u, streams s WHERE s.id = $1 AND u.id = $2 FOR SHARE", &[stream, &user]).await?;
-    let sql = format!(
-        "WITH member AS (
-             SELECT display_name FROM users WHERE id = $2 AND may_watch($1, $2)
-         ), known AS (
-             SELECT {COLUMNS} FROM tokens, member
-             WHERE user_id = $2 AND stream_id = $1 AND revoked_at IS NULL AND expires_at > now() + $4 * interval '1 second' LIMIT 1
-         ), created AS (
-             INSERT INTO tokens (id, stream_id, made_by, user_id, action, single_use, expires_at, name, viewer_id)
-             SELECT $3, $1, $2, $2, 'play', false, now() + interval '1 day', left(display_name, 60), $5::text || id_text($2)
-             FROM member WHERE NOT EXISTS (TABLE known) RETURNING {COLUMNS}
-         ) TABLE known UNION ALL TABLE created"
+    let sql = concat!(
+        "SELECT known.*, ",
+        period_columns!(),
+        ", ",
+        account_columns!(),
+        " FROM streams s JOIN users a ON a.id = $2 LEFT JOIN (
+             SELECT id, action, single_use, false AS link, name, viewer_id, ip, created_at, expires_at, revoked_at FROM tokens
+             WHERE user_id = $2 AND stream_id = $1 AND revoked_at IS NULL AND expires_at > now() + $3 * interval '1 second') known ON true
+          WHERE s.id = $1 AND s.deleted_at IS NULL"
     );
-    db.run(&sql, &[stream, &user, &id, &seconds, &ACCOUNT_PREFIX]).await?.first(token)
+    let rows = db.run(sql, &[stream, &user, &seconds]).await?;
+    let Some(relation) = rows.first(|row| own_relation(row, Relation::Token))?.flatten() else { return Ok(None) };
+    let known = rows.all(|row| column::<Option<TokenId>>(row, "id")?.map(|_| token(row)).transpose())?;
+    if let Some(token) = known.into_iter().flatten().find(|token| token.id.own_relation() == Some(relation)) {
+        return Ok(Some(Joined { token, is_new: false }));
+    }
+    let sql = format!(
+        "INSERT INTO tokens (id, stream_id, made_by, user_id, action, single_use, expires_at, name, viewer_id)
+         SELECT $3, $1, $2, $2, 'play', false, now() + interval '1 day', left(display_name, 60), $4::text || id_text($2)
+         FROM users WHERE id = $2 RETURNING {COLUMNS}"
+    );
+    let id = TokenId::own(relation, kit::random::bytes());
+    let token = db.run(&sql, &[stream, &user, &id, &ACCOUNT_PREFIX]).await?.one(token)?;
+    Ok(Some(Joined { token, is_new: true }))
 }
 
 /// Tokens that were revoked in the database, and have yet to be announced.
@@ -75,12 +104,36 @@ async fn revoke_where(db: &impl Db, condition: &str, params: &[&dyn Param]) -> S
     db.run(&sql, params).await?.all(|row| Ok((column(row, "stream_id")?, token(row)?)))
 }
 
-/// Revokes the tokens of accounts that may no longer watch. `None` selects all streams or accounts.
+/// Revokes accounts' own tokens that give nothing any more, or whose id tells edges more than they give. `None` selects all streams or accounts.
 pub async fn revoke_lapsed(db: &impl Db, stream: Option<&StreamId>, user: Option<UserId>) -> StoreResult<Revoked> {
-    let condition =
-        "user_id IS NOT NULL AND ($1::text IS NULL OR stream_id = $1) AND ($2::uuid IS NULL OR user_id = $2)
-                     AND (num_nonnulls($1, $2) > 0 OR expires_at > now()) AND NOT may_watch(stream_id, user_id)";
-    revoke_where(db, condition, &[&stream, &user]).await
+    let sql = concat!(
+        "SELECT t.id, s.deleted_at IS NOT NULL AS is_deleted, ",
+        period_columns!(),
+        ", ",
+        account_columns!(),
+        " FROM tokens t JOIN streams s ON s.id = t.stream_id LEFT JOIN users a ON a.id = t.user_id
+          WHERE t.user_id IS NOT NULL AND t.revoked_at IS NULL AND ($1::text IS NULL OR t.stream_id = $1) AND ($2::uuid IS NULL OR t.user_id = $2)
+            AND (num_nonnulls($1, $2) > 0 OR t.expires_at > now()) AND ($3::uuid IS NULL OR t.id > $3) ORDER BY t.id LIMIT $4"
+    );
+    let check = |row: &Row| {
+        let id: TokenId = column(row, "id")?;
+        let gives = own_relation(row, id.own_relation().unwrap_or(Relation::Audience))?;
+        Ok((id, column::<bool>(row, "is_deleted")? || gives.is_none() || gives < id.own_relation()))
+    };
+    let mut lapsed = Vec::new();
+    let mut after = None;
+    loop {
+        let page = db.run(sql, &[&stream, &user, &after, &CHECKED_MAX]).await?.all(check)?;
+        lapsed.extend(page.iter().filter(|(_, has_lapsed)| *has_lapsed).map(|(id, _)| *id));
+        after = page.last().map(|(id, _)| *id);
+        if (page.len() as u64) < CHECKED_MAX {
+            break;
+        }
+    }
+    if lapsed.is_empty() {
+        return Ok(Vec::new());
+    }
+    revoke_where(db, "id = ANY ($1)", &[&lapsed.as_slice()]).await
 }
 
 /// Revokes the tokens that an account took for itself.
@@ -161,11 +214,21 @@ pub async fn by_code(db: &impl Db, stream: &StreamId, code_hash: &str) -> StoreR
     db.run(&sql, &[&code_hash, stream]).await?.first(token)
 }
 
-/// Whether a token of a stream was issued, has not expired and was not revoked, and its stream not deleted.
-pub async fn is_valid(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult<bool> {
-    let sql = "SELECT 1 FROM tokens t JOIN streams s ON s.id = t.stream_id
-               WHERE t.id = $1 AND t.stream_id = $2 AND t.revoked_at IS NULL AND t.expires_at > now() AND s.deleted_at IS NULL";
-    Ok(db.run(sql, &[&id, stream]).await?.changed == 1)
+/// What a token gives. `None` unless it was issued, has not expired, was not revoked or withdrawn, and its stream exists.
+pub async fn holder(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult<Option<Relation>> {
+    let sql = concat!(
+        "SELECT ",
+        token_columns!(),
+        ", ",
+        account_columns!(),
+        " FROM tokens t JOIN streams s ON s.id = t.stream_id LEFT JOIN users a ON a.id = t.made_by
+          WHERE t.id = $1 AND t.stream_id = $2 AND t.revoked_at IS NULL AND t.expires_at > now() AND s.deleted_at IS NULL"
+    );
+    let relation = |row: &Row| {
+        let issuer = access::account(row)?.issuer();
+        Ok(access::credential(row, id)?.and_then(|credential| Who { credential, issuer }.relation()))
+    };
+    Ok(db.run(sql, &[&id, stream]).await?.first(relation)?.flatten())
 }
 
 pub async fn is_revoked(db: &impl Db, id: TokenId) -> StoreResult<bool> {

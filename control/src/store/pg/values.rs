@@ -4,8 +4,7 @@ use crate::domain::account::Email;
 use bytes::BytesMut;
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
-    access::Rehearsal,
-    api::{Audience, Caption, DeliveryState, EventType, Quota, Rendition, Trim, UserRole},
+    api::{Audience, Caption, DeliveryState, EventType, Quota, Rendition, UserRole},
     session::{EndReason, Protocol, Role},
     stream::{Latency, VideoMode, Visibility},
 };
@@ -134,7 +133,7 @@ columns! {
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
-    Value: BTreeMap<String, String> | Audience | Rehearsal | Trim | Vec<Caption>, |json| serde_json::from_value(json).ok();
+    Value: BTreeMap<String, String> | Audience | Vec<Caption>, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 
@@ -150,7 +149,7 @@ macro_rules! texts {
     )+};
 }
 texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency VideoMode);
-texts!(proto::api::GapReason);
+texts!(proto::api::GapReason proto::api::PublishedFor proto::api::ExpiryPauseReason);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
 texts!(proto::api::SourceMode proto::api::SourceState proto::api::SkipReason);
 

@@ -16,13 +16,15 @@ impl Scene {
         scene
     }
 
-    async fn retain(&self, limits: Value) -> Value {
+    pub(super) async fn retain(&self, limits: Value) -> Value {
         self.control().put(&self.path("/retention"), Some(&self.owner), limits).await.is(200).body
     }
 
     /// Waits until exactly the recordings of these ages are left.
     async fn is_left(&self, condition: &str) {
-        let wrong = format!("recordings, coalesce(title::int) age WHERE (deleted_at IS NULL) <> ({condition})");
+        let wrong = format!(
+            "recordings, coalesce(title::int) age WHERE (deleted_at IS NULL AND expired_at IS NULL) <> ({condition})"
+        );
         until(condition, async || (self.test.database.count(&wrong).await == 0).then_some(())).await;
     }
 }
@@ -34,7 +36,7 @@ async fn the_oldest_recordings_expire_unless_they_are_kept() {
     let all = control.get(&scene.path("/recordings?limit=100"), owner).await.is(200).body;
     let kept = scene.path(&format!("/recordings/{}", all["items"][90]["id"].as_str().unwrap()));
     assert_eq!(control.patch(&kept, owner, json!({ "keep": true })).await.is(200).body["keep"], true);
-    scene.test.database.run("UPDATE streams SET replay_id = (SELECT id FROM recordings WHERE title = '80')").await;
+    scene.publish_replay(serde_json::from_value(all["items"][80]["id"].clone()).unwrap()).await;
     for bad in [json!({ "days": 0 }), json!({ "days": 36_501 }), json!({ "max_bytes": 0 })] {
         control.put(&scene.path("/retention"), owner, bad).await.is_problem(422, "invalid-value");
     }
@@ -53,7 +55,9 @@ async fn a_streams_days_replace_the_default() {
         [(json!({}), None, 100), (json!({ "days": 3 }), one_day, 72), (json!({}), one_day, 24)]
     {
         scene.retain(limits).await;
-        control::store::pg::recordings::retention::expire(&client, default_days).await.unwrap();
+        control::store::pg::recordings::expiry::expire(&client, default_days, time::OffsetDateTime::now_utc())
+            .await
+            .unwrap();
         scene.is_left(&format!("age < {left}")).await;
     }
     scene.stop().await;

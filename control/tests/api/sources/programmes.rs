@@ -7,7 +7,7 @@ use crate::{
 use proto::{
     RecordingId, StreamId,
     api::{PutSource, SkipReason, Source, SourceState},
-    internal::{SourceInput, SourceWork, SourcesRequest},
+    internal::{Schedule, SourceInput, SourceWork, SourcesRequest},
 };
 use serde_json::{Value, json};
 use time::{Duration, OffsetDateTime};
@@ -56,12 +56,16 @@ impl Channel {
 
     /// What is assigned to its edge.
     async fn on_air(&self) -> Vec<RecordingId> {
+        self.schedule().await.recordings.into_iter().map(|(_, id)| id).collect()
+    }
+
+    async fn schedule(&self) -> Schedule {
         let (scene, request) = (&self.scene, json!(SourcesRequest::default()));
         let work = async || {
             scene.edge.post(scene.control(), "/internal/v1/sources", &request).await.read::<Vec<SourceWork>>().pop()
         };
         let SourceInput::Recordings(schedule) = until("an edge has it", work).await.input else { panic!("an address") };
-        schedule.recordings.into_iter().map(|(_, id)| id).collect()
+        schedule
     }
 }
 
@@ -160,5 +164,63 @@ async fn deleting_recordings_keeps_the_position_of_the_programme() {
         assert_eq!((position, source.state == SourceState::Idle), (expected, expected < 0), "{elapsed} {deleted:?}");
         assert_eq!(source.skipped.iter().filter(|it| it.reason == SkipReason::Deleted).count(), deleted.len());
     }
+    channel.scene.stop().await;
+}
+
+#[actix_web::test]
+async fn an_audience_gets_a_replay_within_its_trim_and_no_draft_without_consent() {
+    let channel = Channel::start("private").await;
+    let control = channel.scene.control();
+    let admin = Some(&channel.admin);
+    channel.scene.configure(json!({ "audience": { "groups": ["staff"] } })).await.is(200);
+    channel.set_visibility(&channel.library, "private").await;
+    let [replay, other] = channel.recordings().await;
+    let path = format!("/v1/streams/{}/replay", channel.library);
+    for allow_private in [false, true] {
+        control.put(&path, admin, json!({ "recording": replay, "from_ms": 5_000 })).await.is(200);
+        channel.put(json!({ "recordings": [replay, other], "allow_private": allow_private })).await.is(200);
+        assert_eq!(json!(channel.schedule().await.trims), json!([[replay, { "from_ms": 5_000 }]]));
+        control.delete(&path, admin).await.is(204);
+        assert_eq!(channel.on_air().await, [other]);
+    }
+    channel.put(json!({ "recordings": [replay] })).await.is_problem(422, "invalid-value");
+    channel.put(json!({ "recordings": [replay], "allow_private": true })).await.is(200);
+    assert_eq!(channel.on_air().await, [replay]);
+    channel.scene.stop().await;
+}
+
+#[actix_web::test]
+async fn consent_ends_with_the_right_of_the_account_that_gave_it() {
+    let channel = Channel::start("public").await;
+    let control = channel.scene.control();
+    let [private, public] = channel.recordings().await;
+    channel.set_private(private, true).await;
+    let ada = control.admin("ada").await;
+    let programme = json!({ "recordings": [private, public], "allow_private": true });
+    control.put(&channel.scene.path("/source"), Some(&ada), programme).await.is(200);
+    assert_eq!(channel.on_air().await, [private, public]);
+    let account = format!("/v1/users/{}", ada.token.user.id);
+    control.patch(&account, Some(&channel.admin), json!({ "disabled": true })).await.is(200);
+    assert_eq!(channel.on_air().await, [public]);
+    channel.scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_programme_that_a_transfer_takes_off_the_air_says_so() {
+    let channel = Channel::start("public").await;
+    let scene = &channel.scene;
+    let [id] = channel.recordings().await;
+    channel.put(json!({ "recordings": [id], "loop": true })).await.is(200);
+    assert_eq!(channel.on_air().await, [id]);
+    let transfer = async |to: &Session| {
+        scene.control().post(&scene.path(":transfer"), Some(&channel.admin), json!({ "email": to.email })).await.is(200)
+    };
+    transfer(&scene.control().user("bob").await).await;
+    scene.edge.post(scene.control(), "/internal/v1/sources", &json!(SourcesRequest::default())).await.is(200);
+    let source = channel.source().await;
+    assert_eq!(source.skipped[0].reason, SkipReason::OtherOwner);
+    assert!(source.error.unwrap().contains("transfer"));
+    transfer(&scene.owner).await;
+    assert_eq!(channel.on_air().await, [id]);
     channel.scene.stop().await;
 }

@@ -8,7 +8,7 @@ use crate::{
 };
 use proto::{
     EdgeId, RecordingId, StreamId,
-    internal::{ALL_RECORDINGS, RecordingAccess, RecordingAccessRequest},
+    internal::{ALL_RECORDINGS, CLIP_RECORDINGS, RecordingAccess, RecordingAccessRequest},
     viewer::{Viewer, playback_id},
 };
 use std::time::{Duration, Instant};
@@ -98,7 +98,12 @@ impl Playback<'_> {
 
     async fn access(&self, recording: RecordingId) -> Result<RecordingAccess, ApiError> {
         let Hls { cluster, lookups, admission, .. } = self.hls;
-        let request = RecordingAccessRequest { stream: self.stream.clone(), recording, token: self.pass.token() };
+        let request = RecordingAccessRequest {
+            stream: self.stream.clone(),
+            recording,
+            token: self.pass.token(),
+            applies_interval: true,
+        };
         let changes = cluster.replica.changes();
         let cached = lookups.recordings.get(&request).filter(|(_, at, _)| *at == changes);
         match cached {
@@ -118,12 +123,26 @@ impl Playback<'_> {
 }
 
 fn check_value(value: &Viewer, recording: RecordingId, access: &RecordingAccess) -> Result<(), ApiError> {
+    if value.session == playback_id(CLIP_RECORDINGS) {
+        return check_clip(value, access);
+    }
     if is_playback(value) && ![recording, ALL_RECORDINGS].map(playback_id).contains(&value.session) {
         return Err(ApiError::TokenInvalid(Fault::Unknown));
     }
     let begun = access.duration_seconds.filter(|_| is_playback(value));
     let extension = begun.map_or(0, |seconds| seconds.saturating_add(PAUSE_ALLOWANCE_SECONDS));
     if value.expires_at.saturating_add(extension.min(PLAYBACK_SECONDS_MAX)) < kit::clock::unix() {
+        return Err(ApiError::TokenInvalid(Fault::Expired));
+    }
+    Ok(())
+}
+
+fn check_clip(value: &Viewer, access: &RecordingAccess) -> Result<(), ApiError> {
+    // A control-api of version 0.4 takes the clip for a play token, and names no interval.
+    if access.interval.is_none() {
+        return Err(ApiError::TokenInvalid(Fault::Unknown));
+    }
+    if value.expires_at <= kit::clock::unix() {
         return Err(ApiError::TokenInvalid(Fault::Expired));
     }
     Ok(())

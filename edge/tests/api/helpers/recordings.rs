@@ -40,7 +40,7 @@ impl Recorded {
             Some((_, "captions")) => json!(self.captions),
             Some((_, "timeline")) => json!(self.timeline),
             Some((_, "access")) => {
-                let RecordingAccessRequest { stream, recording, token } =
+                let RecordingAccessRequest { stream, recording, token, .. } =
                     serde_json::from_slice(&request.body).unwrap();
                 let row = self.rows.get(&recording).filter(|_| stream.as_str() == "cam").copied().unwrap_or_default();
                 json!(RecordingAccess { token_revoked: row.token_revoked && token.is_some(), ..row })

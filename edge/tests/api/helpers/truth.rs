@@ -137,12 +137,18 @@ impl Truth {
     pub(crate) fn add_stream(&self, name: &str, visibility: Visibility) -> StreamId {
         let id = StreamId::parse(name).unwrap();
         let before = self.known.lock().unwrap().streams.get(&id).cloned();
-        let private_media_ms =
-            before.and_then(|was| was.public_from_ms().map_or(Some(kit::clock::unix_ms()), |_| was.private_media_ms));
+        let private_media_ms = before.and_then(|was| {
+            if was.stream.visibility == Visibility::Private {
+                Some(kit::clock::unix_ms())
+            } else {
+                was.private_media_ms
+            }
+        });
         let stream = StreamCache { visibility, owner: UserId::from_bytes([7; 16]) };
         let cache = StreamAccess {
             stream,
             private_media_ms,
+            audience_media_ms: None,
             allowed_sites: None,
             rehearsal: proto::access::Rehearsal::default(),
         };

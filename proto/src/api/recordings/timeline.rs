@@ -72,15 +72,15 @@ pub enum GapReason {
     Missing,
 }
 
-/// `PUT /v1/streams/{stream}/retention`. Kept recordings are exempt from both limits.
+/// `PUT /v1/streams/{stream}/retention`. Kept recordings and published replays are exempt from both limits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutRetention {
-    /// A recording is deleted this many days after it was completed. Default: `RECORDING_DAYS`.
+    /// A recording expires this many days after it was completed. Default: `RECORDING_DAYS`.
     #[schema(minimum = 1, maximum = 36_500)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days: Option<u32>,
-    /// A recording is deleted once the newer ones reach this size. Default: no limit.
+    /// A recording expires once the newer ones reach this size. Default: no limit.
     #[schema(minimum = 1)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_bytes: Option<u64>,
@@ -96,6 +96,12 @@ pub struct Retention {
     /// `RECORDING_DAYS`, which applies if `days` is absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default_days: Option<u32>,
+    /// `RECORDING_GRACE_HOURS`: how long an expired recording can be restored.
+    #[serde(default)]
+    pub grace_hours: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expiry_paused: Option<ExpiryPause>,
+    /// Without expired recordings.
     pub stored_bytes: u64,
     /// The part of `stored_bytes` that retention never deletes.
     pub kept_bytes: u64,
@@ -106,6 +112,51 @@ pub struct Retention {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskForecast>,
 }
+
+/// No recording expires, and no grace period ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct ExpiryPause {
+    pub reason: ExpiryPauseReason,
+    /// Absent for `clock`.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub since: Option<OffsetDateTime>,
+}
+
+crate::labels! {
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum ExpiryPauseReason {
+        /// The database was restored from a backup. An administrator resumes expiry.
+        Restored = "restored",
+        /// Over a day has passed since the last check, or time went back. It also ends after the grace period.
+        TimeJump = "time_jump",
+        /// PostgreSQL's clock disagrees with the cluster's. It ends when they agree.
+        Clock = "clock",
+    }
+}
+
+impl ExpiryPauseReason {
+    /// What happened, for an operator.
+    pub const fn cause(self) -> &'static str {
+        match self {
+            Self::Restored => "expiry of recordings is paused after a restore",
+            Self::TimeJump => "expiry of recordings is paused, because time has jumped since the last check",
+            Self::Clock => "expiry of recordings is paused, because PostgreSQL's clock disagrees with the cluster's",
+        }
+    }
+
+    pub const fn remedy(self) -> &'static str {
+        match self {
+            Self::Restored => "check their limits and which to keep, then run `keystone recordings resume-expiry`",
+            Self::TimeJump => "if the clock and the database are current, run `keystone recordings resume-expiry`",
+            Self::Clock => "correct the clock; if expiry is still paused then, run `keystone recordings resume-expiry`",
+        }
+    }
+}
+
+/// The action and target of the audit entry that `keystone restore` writes. It pauses expiry, also if the backup has the schema of an earlier version.
+pub const RESTORE_ACTION: &str = "recordings.restore_backup";
+pub const EXPIRY_TARGET: (&str, &str) = ("recordings", "expiry");
 
 /// The stream is live, and its recording has stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]

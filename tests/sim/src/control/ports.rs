@@ -140,9 +140,8 @@ impl ClaimStore for Ports {
 
     async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<StreamWithClaim>> {
         let live = self.pg(|pg, _| pg.live().into_iter().find(|held| held.stream == *stream)).await?;
-        let (owner, visibility, rehearsal) =
-            (crate::pg::OWNER, Visibility::Public, proto::access::Rehearsal::default());
-        Ok(Some(StreamWithClaim { owner, visibility, private_media_ms: None, allowed_sites: None, rehearsal, live }))
+        let periods = proto::access::Periods::always(Visibility::Public);
+        Ok(Some(StreamWithClaim { owner: crate::pg::OWNER, periods, allowed_sites: None, live }))
     }
 
     async fn streams_by_node(&self) -> StoreResult<BTreeMap<NodeId, u32>> {

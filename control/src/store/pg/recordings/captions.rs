@@ -11,7 +11,7 @@ use serde_json::Value;
 /// Locks a recording and gives it a new revision, which does not repeat after a restore. Returns its title if it exists.
 pub async fn revise(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreResult<Option<String>> {
     let sql = "UPDATE recordings SET captions_revision = greatest(captions_revision + 1, time_to_ms(now()))
-               WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING title";
+               WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL AND expired_at IS NULL RETURNING title";
     db.run(sql, &[stream, &id]).await?.first(|row| column(row, "title"))
 }
 

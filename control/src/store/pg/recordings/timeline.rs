@@ -1,12 +1,16 @@
 //! A stream's recordings by clock time.
 
-use super::Audience;
 use crate::{
     domain::recordings::Recorded,
-    store::pg::{Db, Row, StoreResult, column},
+    store::pg::{
+        Db, Row, StoreResult,
+        access::{self, Subject, recording_columns},
+        column,
+    },
 };
 use proto::{
     StreamId,
+    access::{Action, Relation, Who},
     api::TimelineGap,
     internal::{StoredSpan, TIMELINE_PAGE_LEN, TimelineEntry, TimelineRequest},
 };
@@ -38,37 +42,56 @@ pub struct Excerpt {
 }
 
 /// The range is in Unix milliseconds.
-pub async fn excerpt(db: &impl Db, stream: &StreamId, audience: Audience, range: &Range<u64>) -> StoreResult<Excerpt> {
-    let oldest = recordings(db, stream, audience, &(0..kit::clock::unix_ms()), 1).await?.pop();
+pub async fn excerpt(db: &impl Db, stream: &StreamId, relation: Relation, range: &Range<u64>) -> StoreResult<Excerpt> {
+    let oldest = recordings(db, stream, relation, &(0..kit::clock::unix_ms()), 1).await?.pop();
     let oldest_ms = oldest.map(|oldest| oldest.spans().first().map_or(oldest.started_ms, |span| span.start));
-    Ok(Excerpt { recordings: recordings(db, stream, audience, range, SPANS_MAX + 1).await?, oldest_ms })
+    Ok(Excerpt { recordings: recordings(db, stream, relation, range, SPANS_MAX + 1).await?, oldest_ms })
 }
 
 /// The oldest recordings that may have media in the range.
 async fn recordings(
     db: &impl Db,
     stream: &StreamId,
-    audience: Audience,
+    relation: Relation,
     range: &Range<u64>,
     rows_max: u64,
 ) -> StoreResult<Vec<Recorded>> {
     let sql = format!(
-        "SELECT id, private, duration_ms, stopped_at IS NULL AS running, CASE WHEN $5 THEN recording_trim(recordings) END AS trim,
-             time_to_ms(started_at) AS started_ms, time_to_ms(coalesce(stopped_at, now())) AS stopped_ms,
+        "SELECT r.id, r.duration_ms, r.stopped_at IS NULL AS running, {},
+             time_to_ms(r.started_at) AS started_ms, time_to_ms(coalesce(r.stopped_at, now())) AS stopped_ms,
              to_jsonb(ARRAY(SELECT jsonb_build_object('start', from_ms, 'end', until_ms) FROM recording_spans
-                            WHERE recording_id = id ORDER BY from_ms)) AS stored
-         FROM recordings WHERE stream_id = $1 AND {} AND (finished_at IS NULL OR duration_ms > 0)
-           AND coalesce(stopped_at, 'infinity') > ms_to_time($2) AND started_at < ms_to_time($3)
-         ORDER BY coalesce(stopped_at, 'infinity') LIMIT $4",
-        audience.condition()
+                            WHERE recording_id = r.id ORDER BY from_ms)) AS stored
+         FROM recordings r JOIN streams s ON s.id = r.stream_id WHERE s.id = $1 AND {} AND (r.finished_at IS NULL OR r.duration_ms > 0)
+           AND coalesce(r.stopped_at, 'infinity') > ms_to_time($2) AND r.started_at < ms_to_time($3)
+         ORDER BY coalesce(r.stopped_at, 'infinity')",
+        recording_columns!(),
+        access::candidates(relation)
     );
-    let (from_ms, to_ms) = (range.start.saturating_sub(MARGIN_MS), range.end + MARGIN_MS);
-    db.run(&sql, &[stream, &from_ms, &to_ms, &rows_max, &(audience != Audience::Owner)]).await?.all(recorded)
+    let from_ms = range.start.saturating_sub(MARGIN_MS);
+    let to_ms = range.end + MARGIN_MS;
+    access::select_allowed(db, &sql, &[stream, &from_ms, &to_ms], rows_max, |row| recorded(row, relation)).await
 }
 
-fn recorded(row: &Row) -> StoreResult<Recorded> {
+/// `None` if the rule hides it from this relation.
+fn recorded(row: &Row, relation: Relation) -> StoreResult<Option<Recorded>> {
+    let subject = Subject::read(row)?;
+    let Ok(allow) = subject.decide(Who::with(relation), Action::See) else { return Ok(None) };
     let stored = serde_json::from_value(column(row, "stored")?).unwrap_or_default();
-    read!(row, Recorded { stored: stored, id, private, running, started_ms, stopped_ms, duration_ms, trim })
+    let recorded = read!(
+        row,
+        Recorded {
+            stored: stored,
+            private: subject.facts.is_private,
+            trim: allow.trim,
+            from_ms: allow.interval.from_ms,
+            id,
+            running,
+            started_ms,
+            stopped_ms,
+            duration_ms
+        }
+    );
+    recorded.map(Some)
 }
 
 /// Finds the reason for each gap. Media ends a little before its broadcast does, and starts a little after.
@@ -94,7 +117,7 @@ pub async fn page(db: &impl Db, request: &TimelineRequest) -> StoreResult<Vec<Ti
     let sql = "SELECT id, time_to_ms(started_at) AS started_ms, time_to_ms(stopped_at) AS stopped_ms,
                    CASE WHEN finished_at IS NOT NULL THEN greatest(time_to_ms(stopped_at) + CASE WHEN next IS NULL THEN $4 ELSE 0 END,
                        (SELECT max(until_ms) FROM recording_spans WHERE recording_id = id)) END AS until_ms
-               FROM recordings WHERE stream_id = $1 AND deleted_at IS NULL AND (finished_at IS NULL OR duration_ms > 0)
+               FROM recordings WHERE stream_id = $1 AND deleted_at IS NULL AND expired_at IS NULL AND (finished_at IS NULL OR duration_ms > 0)
                  AND coalesce(stopped_at, 'infinity') >= ms_to_time($2)
                ORDER BY coalesce(stopped_at, 'infinity') LIMIT $3";
     let rows = db.run(sql, &[&request.stream, &request.from_ms, &(TIMELINE_PAGE_LEN as u64), &MARGIN_MS]).await?;

@@ -82,6 +82,7 @@ impl HookPorts for Ports {
             stream: read.is_ok().then_some(proto::access::StreamAccess {
                 stream: StreamCache { visibility: Visibility::Public, owner: crate::pg::OWNER },
                 private_media_ms: None,
+                audience_media_ms: None,
                 allowed_sites: None,
                 rehearsal: proto::access::Rehearsal::default(),
             }),
