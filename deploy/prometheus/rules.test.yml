@@ -552,6 +552,24 @@ tests:
         values: '7x80'
     alert_rule_test:
       - { alertname: KeystoneRecordingDiskFilling, eval_time: 20m }
+  - name: KeystoneRecordingExpiryPaused
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_recording_expiry_paused{job="control-api",instance="c0"}'
+        values: '1x80'
+    alert_rule_test:
+      - alertname: KeystoneRecordingExpiryPaused
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {"severity": "warning"}
+            exp_annotations: {"summary": "Recordings do not expire.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneRecordingExpiryPaused.html"}
+  - name: KeystoneRecordingExpiryPaused in normal operation
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_recording_expiry_paused{job="control-api",instance="c0"}'
+        values: '0x80'
+    alert_rule_test:
+      - { alertname: KeystoneRecordingExpiryPaused, eval_time: 20m }
   - name: KeystoneRecordingLoss
     interval: 15s
     input_series:

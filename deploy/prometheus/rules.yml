@@ -262,6 +262,14 @@ groups:
         annotations:
           summary: "Recordings will fill their disk within 7 days."
           runbook_url: https://keystone.example.com/docs/runbooks/KeystoneRecordingDiskFilling.html
+      - alert: KeystoneRecordingExpiryPaused
+        expr: >-
+          max(keystone_control_recording_expiry_paused) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Recordings do not expire."
+          runbook_url: https://keystone.example.com/docs/runbooks/KeystoneRecordingExpiryPaused.html
       - alert: KeystoneRecordingLoss
         expr: >-
           sum(increase(keystone_edge_recording_segments_lost_total[15m])) > 0

@@ -2,6 +2,7 @@
 
 mod access;
 mod backup;
+mod clips;
 mod drill;
 mod edges;
 mod ids;
@@ -14,6 +15,7 @@ mod webhooks;
 
 pub use access::{AccessCommand, AudienceArgs, StreamSettings};
 pub use backup::{Backup, Restore};
+pub use clips::{ClipsCommand, CreateClip};
 pub use drill::Drill;
 pub use edges::EdgesCommand;
 pub use ladder::Ladder;
@@ -94,6 +96,13 @@ pub enum Command {
         api: ApiArgs,
         #[command(subcommand)]
         command: RecordingsCommand,
+    },
+    /// List, create and revoke links to one interval of a stream's recordings.
+    Clips {
+        #[command(flatten)]
+        api: ApiArgs,
+        #[command(subcommand)]
+        command: ClipsCommand,
     },
     /// List, create, test and delete webhooks, and inspect their deliveries.
     Webhooks {
@@ -346,6 +355,7 @@ mod tests {
                 "streams",
                 "tokens",
                 "recordings",
+                "clips",
                 "webhooks",
                 "health",
                 "ladder",

@@ -6,6 +6,7 @@
 mod access;
 mod address;
 pub(crate) mod client;
+mod clips;
 mod download;
 mod drill;
 mod edges;
@@ -27,8 +28,8 @@ mod users;
 mod webhooks;
 
 use crate::cli::{
-    ApiArgs, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, StreamsCommand, TokensCommand,
-    UsersCommand, WebhooksCommand,
+    ApiArgs, ClipsCommand, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, StreamsCommand,
+    TokensCommand, UsersCommand, WebhooksCommand,
 };
 use client::ApiClient;
 pub use client::ClientError;
@@ -130,7 +131,9 @@ pub async fn users(api: ApiArgs, command: UsersCommand, config: Config) -> anyho
 pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     let shown = match command {
-        StreamsCommand::List { all } => streams::list(&mut client, all).await?,
+        StreamsCommand::List { all: true, .. } => streams::list(&mut client, "all").await?,
+        StreamsCommand::List { offered: true, .. } => streams::list(&mut client, "offered").await?,
+        StreamsCommand::List { .. } => streams::list(&mut client, "me").await?,
         StreamsCommand::Create { title, visibility, record } => {
             streams::create(&mut client, &title, &visibility, record).await?
         }
@@ -158,11 +161,28 @@ pub async fn tokens(api: ApiArgs, command: TokensCommand, config: Config) -> any
     Ok(ExitCode::SUCCESS)
 }
 
+/// `keystone clips …`.
+pub async fn clips(api: ApiArgs, command: ClipsCommand, config: Config) -> anyhow::Result<ExitCode> {
+    let mut client = ApiClient::open(&api, &config).await?;
+    let shown = match command {
+        ClipsCommand::List { stream } => clips::list(&mut client, &stream).await?,
+        ClipsCommand::Create(args) => clips::create(&mut client, args).await?,
+        ClipsCommand::Revoke { stream, id } => clips::revoke(&mut client, &stream, &id).await?,
+    };
+    shown.print(api.json);
+    Ok(ExitCode::SUCCESS)
+}
+
 /// `keystone recordings …`.
 pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     let shown = match command {
-        RecordingsCommand::List { stream } => recordings::list(&mut client, &stream).await?,
+        RecordingsCommand::List { stream, expired: false } => recordings::list(&mut client, &stream, "").await?,
+        RecordingsCommand::List { stream, expired: true } => {
+            recordings::list(&mut client, &stream, "&expired=true").await?
+        }
+        RecordingsCommand::Restore { recording } => recordings::restore(&mut client, &recording).await?,
+        RecordingsCommand::ResumeExpiry => recordings::resume_expiry(&mut client).await?,
         RecordingsCommand::Start { stream } => recordings::start(&mut client, &stream).await?,
         RecordingsCommand::Stop { stream } => recordings::stop(&mut client, &stream).await?,
         RecordingsCommand::Download { recording, file, clip } => {

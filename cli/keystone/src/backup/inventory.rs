@@ -2,6 +2,7 @@
 
 use super::layout::{MARKER, existing};
 use anyhow::{Context as _, ensure};
+use proto::api::{EXPIRY_TARGET, RESTORE_ACTION};
 use proto::secret::sha256_hex;
 use std::{collections::BTreeSet, path::Path};
 use tokio_postgres::{Client, error::SqlState};
@@ -64,6 +65,14 @@ pub(super) async fn forget_store(url: &str) -> anyhow::Result<()> {
         column(&client, sql).await?;
     }
     Ok(())
+}
+
+/// Logs the restore. control-api then lets no recording expire until an administrator resumes that.
+pub(super) async fn pause_expiry(url: &str) -> anyhow::Result<()> {
+    let (kind, name) = EXPIRY_TARGET;
+    let sql =
+        format!("INSERT INTO audit_log (action, target, detail) VALUES ('{RESTORE_ACTION}', '{kind}/{name}', '{{}}')");
+    column(&connect(url).await?, &sql).await.map(drop)
 }
 
 async fn connect(url: &str) -> anyhow::Result<Client> {

@@ -4,7 +4,7 @@ use super::{
     STDIO,
     archive::{Manifest, Reader},
     database::Database,
-    inventory::forget_store,
+    inventory::{forget_store, pause_expiry},
     layout::{Layout, MARKER},
     swap::{Area, PREVIOUS_PREFIX, STAGING, swap},
 };
@@ -74,6 +74,11 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
 
     let kept = collect_replaced(&areas, &layout, &previous);
     print(&format!("Restored into {}. Start `keystone up` with the same --data.", root.display()));
+    if !manifest.external_database {
+        print(
+            "No recording expires until you run `keystone recordings resume-expiry`. Check their limits and which to keep first.",
+        );
+    }
     for folder in &kept {
         print(&format!("The replaced data is in {}. Delete it when you no longer need it.", folder.display()));
     }
@@ -202,7 +207,8 @@ async fn stage_cluster(
     let database = Database::start(data, stores.join(STAGING), &secrets, config).await?;
     let loaded = async {
         database.load(backup.database()?)?;
-        forget_store(database.url()).await
+        forget_store(database.url()).await?;
+        pause_expiry(database.url()).await
     };
     let loaded = loaded.await;
     database.stop().await?;

@@ -20,14 +20,20 @@ pub enum AccessCommand {
         /// The stream's id or watch URL.
         #[arg(value_parser = ids::stream)]
         stream: String,
-        /// Add this account.
+        /// Add this account. Unless you are an administrator, it is pending until it accepts.
         #[arg(long, value_name = "EMAIL")]
         add: Option<String>,
         /// Remove this account, and revoke the keys, tokens and links that it made.
         #[arg(long, value_name = "EMAIL")]
         remove: Option<String>,
     },
-    /// Hand a stream and its recordings to one of its managers. The previous owner becomes a manager.
+    /// Agree to manage a stream. It then appears in your lists, and its owner can transfer it to you.
+    Accept {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+    },
+    /// Hand a stream and its recordings to a manager who has accepted. The previous owner becomes a manager.
     Transfer {
         /// The stream's id or watch URL.
         #[arg(value_parser = ids::stream)]
@@ -89,8 +95,11 @@ pub enum AccessCommand {
         /// Where it ends.
         #[arg(long, value_name = "TIME", value_parser = position)]
         to: Option<Duration>,
+        /// Who may play it [default: `audience` if the stream is private, and otherwise `everyone`].
+        #[arg(long = "for", value_name = "WHOM", value_parser = ["audience", "everyone"])]
+        published_for: Option<String>,
         /// Make the replay a draft again.
-        #[arg(long, conflicts_with_all = ["recording", "from", "to"])]
+        #[arg(long, conflicts_with_all = ["recording", "from", "to", "published_for"])]
         withdraw: bool,
     },
 }
@@ -113,7 +122,7 @@ pub struct StreamSettings {
     /// Record its broadcasts.
     #[arg(long, value_name = "BOOL")]
     pub record: Option<bool>,
-    /// Keep new recordings as drafts until they are published.
+    /// Keep new recordings as drafts until they are published. Turning it off opens the drafts to viewers.
     #[arg(long, value_name = "BOOL")]
     pub review_recordings: Option<bool>,
 }

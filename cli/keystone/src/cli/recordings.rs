@@ -14,6 +14,9 @@ pub enum RecordingsCommand {
         /// The stream's id or watch URL.
         #[arg(value_parser = ids::stream)]
         stream: String,
+        /// List those that retention has hidden, and that can still be restored.
+        #[arg(long)]
+        expired: bool,
     },
     /// Record a live stream from now on.
     Start {
@@ -62,15 +65,15 @@ pub enum RecordingsCommand {
         #[arg(long, value_name = "TIME", value_parser = timestamp::parse)]
         to: OffsetDateTime,
     },
-    /// Show or change how long a stream's recordings are stored. Those beyond a new limit are deleted at once.
+    /// Show or change how long a stream's recordings are stored. Those beyond a new limit expire at once, and can be restored during their grace period.
     Retention {
         /// The stream's id or watch URL.
         #[arg(value_parser = ids::stream)]
         stream: String,
-        /// Delete recordings this many days after they end.
+        /// Let recordings expire this many days after they end.
         #[arg(long)]
         days: Option<u32>,
-        /// Delete the oldest recordings beyond this many gigabytes.
+        /// Let the oldest recordings expire beyond this many gigabytes.
         #[arg(long = "max-gb", value_name = "MAX_GB", value_parser = gigabytes)]
         max_bytes: Option<u64>,
         /// Remove the limits that this command does not set.
@@ -87,12 +90,19 @@ pub enum RecordingsCommand {
         #[command(flatten)]
         recording: RecordingArgs,
     },
+    /// Bring back an expired recording, and keep it.
+    Restore {
+        #[command(flatten)]
+        recording: RecordingArgs,
+    },
+    /// Let recordings expire again after a restore or a jump in time (administrators).
+    ResumeExpiry,
     /// Give a private recording the same visibility as its stream.
     Publish {
         #[command(flatten)]
         recording: RecordingArgs,
     },
-    /// Make a recording private: it needs a token even while its stream is public.
+    /// Make a recording private: it needs a token even while its stream is public. A replay is withdrawn.
     Unpublish {
         #[command(flatten)]
         recording: RecordingArgs,

@@ -11,6 +11,9 @@ pub enum StreamsCommand {
         /// List the streams of all accounts; for administrators.
         #[arg(long)]
         all: bool,
+        /// List the streams that you have been asked to manage.
+        #[arg(long, conflicts_with = "all")]
+        offered: bool,
     },
     /// Create a stream, and print its key and URLs. The key is shown only once.
     Create {
@@ -85,7 +88,7 @@ pub struct SourceArgs {
     /// Start again after the last recording.
     #[arg(long = "loop", requires = "recordings")]
     pub repeats: bool,
-    /// Also play private recordings on a stream that is not private.
+    /// Also play private recordings on a stream that is not private, and drafts on one with an audience.
     #[arg(long, requires = "recordings")]
     pub allow_private: bool,
     /// Pull only while somebody watches.

@@ -217,6 +217,7 @@ pub struct Restreams {
 pub struct Storage {
     pub edges: Vec<EdgeStorage>,
     pub disk: Option<proto::api::DiskForecast>,
+    pub expiry_paused: Option<proto::api::ExpiryPause>,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]

@@ -22,6 +22,10 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         AccessCommand::Set { stream, settings } => {
             (format!("{stream} is updated."), client.patch(&path(&stream, ""), &changes(settings)).await?)
         }
+        AccessCommand::Accept { stream } => {
+            let manager = client.post(&path(&stream, "/managers:accept"), &json!({})).await?;
+            (format!("You manage {stream}."), manager)
+        }
         AccessCommand::Transfer { stream, email } => {
             let changed = client.post(&path(&stream, ":transfer"), &json!({ "email": email })).await?;
             (format!("{stream} belongs to {email}."), changed)
@@ -52,9 +56,13 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
             client.delete(&path(&stream, "/replay")).await?;
             (format!("{stream} has no replay."), json!({}))
         }
-        AccessCommand::Replay { stream, recording: Some(recording), from, to, .. } => {
+        AccessCommand::Replay { stream, recording: Some(recording), from, to, published_for, .. } => {
             let [from_ms, to_ms] = [from, to].map(|at| at.map(|at| u64::try_from(at.as_millis()).unwrap_or(u64::MAX)));
-            let body = json!({ "recording": recording, "from_ms": from_ms.unwrap_or(0), "to_ms": to_ms });
+            let mut body = json!({ "recording": recording, "from_ms": from_ms.unwrap_or(0), "to_ms": to_ms });
+            // An older control-api rejects fields that it does not know, even null ones.
+            if let Some(published_for) = published_for {
+                body["published_for"] = published_for.into();
+            }
             let published = client.put(&path(&stream, "/replay"), &body).await.map_err(with_trim_flags)?;
             (format!("The replay of {stream} is published."), published)
         }
@@ -98,9 +106,11 @@ async fn managers(
         let manager = managers.remove(found.with_context(|| format!("{email} is not a manager of {stream}"))?);
         client.delete(&format!("{path}/{}", text(&manager, &["/id"]))).await?;
     }
-    let mut table = Table::new(&["email", "name", "id"]);
+    let mut table = Table::new(&["email", "name", "id", "state"]);
     for manager in &managers {
-        table.row(["/email", "/display_name", "/id"].map(|field| text(manager, &[field])).to_vec());
+        let mut cells = ["/email", "/display_name", "/id"].map(|field| text(manager, &[field])).to_vec();
+        cells.push(if manager["pending"] == true { "pending" } else { "accepted" }.to_owned());
+        table.row(cells);
     }
     Ok(CommandOutput::lines(table.lines(), Value::Array(managers)))
 }

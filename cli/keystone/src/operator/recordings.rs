@@ -33,8 +33,9 @@ fn path(RecordingArgs { stream, recording }: &RecordingArgs) -> String {
     format!("/v1/streams/{stream}/recordings/{recording}")
 }
 
-pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
-    let path = format!("/v1/streams/{stream}/recordings?limit=200");
+/// `filter` is further query parameters, each with its `&`.
+pub(crate) async fn list(client: &mut ApiClient, stream: &str, filter: &str) -> Result<CommandOutput, ClientError> {
+    let path = format!("/v1/streams/{stream}/recordings?limit=200{filter}");
     let (recordings, more) = client.all(&path, RECORDINGS_MAX).await?;
     let shown = CommandOutput::lines(table(&recordings, kit::clock::unix_ms()).lines(), Value::Array(recordings));
     Ok(if more { shown.with_note(format!("Only the newest {RECORDINGS_MAX} recordings are listed.")) } else { shown })
@@ -65,7 +66,8 @@ fn table(recordings: &[Value], now_ms: u64) -> Table {
 fn state(recording: &Value) -> String {
     let private = (recording["private"] == true).then_some("private");
     let kept = (recording["keep"] == true).then_some("kept");
-    [recording["state"].as_str(), private, recording["problem"].as_str(), kept]
+    let expired = recording["erase_at"].as_str().map(|time| format!("expired, restorable until {time:.16}Z"));
+    [recording["state"].as_str(), private, recording["problem"].as_str(), kept, expired.as_deref()]
         .into_iter()
         .flatten()
         .collect::<Vec<_>>()
@@ -90,6 +92,17 @@ pub(crate) async fn set_keep(
     let updated = client.patch(&path(recording), &json!({ "keep": keep })).await?;
     let result = if keep { "exempt from" } else { "subject to" };
     Ok(CommandOutput::line(format!("Recording {} is {result} retention.", recording.recording), updated))
+}
+
+pub(crate) async fn restore(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
+    let restored = client.post(&format!("{}:restore", path(recording)), &json!({})).await?;
+    let result = if restored["keep"] == true { "is available, and exempt from retention" } else { "has not expired" };
+    Ok(CommandOutput::line(format!("Recording {} {result}.", recording.recording), restored))
+}
+
+pub(crate) async fn resume_expiry(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
+    client.post("/v1/recordings/expiry:resume", &json!({})).await?;
+    Ok(CommandOutput::line("Recordings beyond their limits expire again.".to_owned(), json!({})))
 }
 
 pub(crate) async fn retention(
@@ -118,6 +131,8 @@ pub(crate) async fn retention(
     ];
     lines.extend(serde_json::from_value(found["disk"].clone()).map(|disk| format!("disk        {}", forecast(disk))));
     lines.extend(found["paused"]["reason"].as_str().map(|reason| format!("paused      {reason}")));
+    lines.extend(number(&found, &["/grace_hours"]).map(|hours| format!("grace       {hours} hours")));
+    lines.extend(found["expiry_paused"]["reason"].as_str().map(|reason| format!("expiry      paused: {reason}")));
     Ok(CommandOutput::lines(lines, found))
 }
 

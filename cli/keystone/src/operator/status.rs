@@ -8,7 +8,7 @@ use super::{
     storage,
     table::Table,
 };
-use proto::api::ClusterTotals;
+use proto::api::{ClusterTotals, ExpiryPause};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,6 +31,7 @@ pub(crate) struct Snapshot {
     sessions: Part,
     /// What each edge reports about its spool and the recording store.
     storage: Part,
+    expiry_pause: Option<ExpiryPause>,
     /// There are more sessions than were read.
     more: bool,
     /// Health by stream id, for the first [`STREAMS_SHOWN`] streams.
@@ -50,12 +51,11 @@ impl Snapshot {
         };
         let health = stream_health(client, sessions.as_deref().unwrap_or_default()).await;
         let totals = client.get("/v1/cluster").await.ok().and_then(|totals| serde_json::from_value(totals).ok());
-        let storage = match client.get("/v1/recordings/storage").await {
-            // control-api 0.1 has no such route.
-            Err(ClientError::Refused { status, .. }) if status == 404 => Ok(Vec::new()),
-            result => result.map(|report| report["edges"].as_array().cloned().unwrap_or_default()),
-        };
-        Self { totals, nodes, edges, controls, sessions, storage, more, health }
+        let report = client.get("/v1/recordings/storage").await;
+        let expiry_pause =
+            report.as_ref().ok().and_then(|report| serde_json::from_value(report["expiry_paused"].clone()).ok());
+        let storage = report.map(|report| report["edges"].as_array().cloned().unwrap_or_default());
+        Self { totals, nodes, edges, controls, sessions, storage, expiry_pause, more, health }
     }
 
     /// Whether every part answered.
@@ -114,7 +114,8 @@ impl Snapshot {
         let storage = self.storage.iter().flatten().filter_map(storage_problem);
         let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions, &self.storage];
         let errors: BTreeSet<_> = parts.iter().filter_map(|part| Some(part.as_ref().err()?.to_string())).collect();
-        nodes.chain(edges).chain(storage).chain(errors).collect()
+        let expiry = self.expiry_pause.map(|pause| format!("{}: {}", pause.reason.cause(), pause.reason.remedy()));
+        nodes.chain(edges).chain(storage).chain(expiry).chain(errors).collect()
     }
 
     /// The summary and the tables, with at most `shown` sessions.
@@ -387,6 +388,18 @@ mod tests {
         for report in reports.into_iter().chain([json!({ "edge": "e1", "segments_waiting": 300 })]) {
             let lines = Snapshot { storage: Ok(vec![report]), edges: Ok(vec![json!({})]), ..snapshot() }.lines(0, 0);
             assert!(lines[0].starts_with("PROBLEM") && lines[1].starts_with("  recordings at e1: "), "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn paused_expiry_names_the_command_that_resumes_it() {
+        for reason in proto::api::ExpiryPauseReason::ALL {
+            let expiry_pause = Some(ExpiryPause { reason, since: None });
+            let lines = Snapshot { expiry_pause, edges: Ok(vec![json!({})]), ..snapshot() }.lines(0, 0);
+            assert!(
+                lines[0].starts_with("PROBLEM") && lines[1].contains("keystone recordings resume-expiry"),
+                "{lines:?}"
+            );
         }
     }
 

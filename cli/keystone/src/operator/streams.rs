@@ -33,8 +33,7 @@ const DETAILS: [(&str, &str); 14] = [
     ("play token", "/play_token/token"),
 ];
 
-pub(crate) async fn list(client: &mut ApiClient, all: bool) -> Result<CommandOutput, ClientError> {
-    let owner = if all { "all" } else { "me" };
+pub(crate) async fn list(client: &mut ApiClient, owner: &str) -> Result<CommandOutput, ClientError> {
     let (streams, more) = client.all(&format!("/v1/streams?owner={owner}&limit=200"), STREAMS_MAX).await?;
     let mut table = Table::new(&["stream", "state", "viewers", "visibility", "owner", "title"]);
     for stream in &streams {

@@ -2,7 +2,7 @@
 
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
 use crate::{
-    doctor::facts::{EdgeStorage, Facts},
+    doctor::facts::{EdgeStorage, Facts, Storage},
     operator::storage::{Problem, explain, forecast},
 };
 
@@ -11,8 +11,8 @@ const CHECK: &str = "recordings";
 const WARN_DAYS: u64 = 7;
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
-    let (edges, disk) = match &facts.storage {
-        Some(Ok(storage)) => (&storage.edges, storage.disk),
+    let Storage { edges, disk, expiry_paused } = match &facts.storage {
+        Some(Ok(storage)) => storage,
         Some(Err(why)) => return vec![skipped(CHECK, why)],
         None => return vec![skipped(CHECK, NOT_SIGNED_IN)],
     };
@@ -37,6 +37,7 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
         ),
         Some(_) | None => ok("retention", format!("the disk {}", forecast(disk))),
     }));
+    findings.extend(expiry_paused.map(|pause| warn("expiry", pause.reason.cause(), pause.reason.remedy())));
     findings
 }
 

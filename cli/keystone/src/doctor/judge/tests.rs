@@ -83,7 +83,7 @@ fn well() -> Facts {
         disks: vec![("/".to_owned(), 50 << 30, 100 << 30)],
         on_server: true,
         recordings_enabled: true,
-        storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2], disk: None })),
+        storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2], ..Storage::default() })),
         diagnostics: Some(Ok(Diagnostics::default())),
         ..Facts::default()
     }
@@ -317,8 +317,10 @@ fn storage_problems_name_their_remedy() {
         (None, 0, Verdict::Warn, "every edge"),
     ] {
         let edge = EdgeStorage { edge: "e1".to_owned(), problem: problem.map(str::to_owned), segments_waiting };
-        let found =
-            finding_of(&Facts { storage: Some(Ok(Storage { edges: vec![edge], disk: None })), ..well() }, "recordings");
+        let found = finding_of(
+            &Facts { storage: Some(Ok(Storage { edges: vec![edge], ..Storage::default() })), ..well() },
+            "recordings",
+        );
         assert!(found.verdict == verdict && found.remedy.contains(remedy), "{found:?}");
     }
 }
@@ -327,7 +329,8 @@ fn storage_problems_name_their_remedy() {
 fn a_disk_that_fills_within_a_week_is_a_warning() {
     for (days_until_full, verdict) in [(Some(6), Verdict::Warn), (Some(7), Verdict::Ok), (None, Verdict::Ok)] {
         let disk = Some(proto::api::DiskForecast { days_held: 20, days_until_full });
-        let found = finding_of(&Facts { storage: Some(Ok(Storage { edges: vec![], disk })), ..well() }, "retention");
+        let found =
+            finding_of(&Facts { storage: Some(Ok(Storage { disk, ..Storage::default() })), ..well() }, "retention");
         assert!(found.verdict == verdict && found.reason.contains("has room for 20 days"), "{found:?}");
     }
 }
