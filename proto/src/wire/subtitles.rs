@@ -4,6 +4,8 @@ use crate::api::Caption;
 
 const ARROW: &str = "-->";
 const TEXT_LEN_MAX: usize = 4_096;
+/// A caption every second for 30 hours. It limits the memory that a file of tiny ones takes.
+pub const CAPTIONS_MAX: usize = 110_000;
 /// Other text in angle brackets is not markup, and stays.
 const TAGS: [&str; 11] = ["b", "i", "u", "s", "c", "v", "font", "span", "lang", "ruby", "rt"];
 const MARKUP_LEN_MAX: usize = 200;
@@ -33,49 +35,74 @@ pub enum Fault {
     Reversed,
     #[error("the caption is longer than {TEXT_LEN_MAX} bytes")]
     TooLong,
+    #[error("the file has more than {CAPTIONS_MAX} captions")]
+    TooMany,
     #[error("a character is damaged or not text; save the file as UTF-8")]
     Encoding,
 }
 
-/// A line's number and its trimmed text.
-type Line<'a> = (usize, &'a str);
+#[derive(Debug, Clone, Copy)]
+struct Line<'a> {
+    number: usize,
+    /// Trimmed.
+    text: &'a str,
+    is_timing: bool,
+}
 
 /// The captions in order of their start. Only a `WebVTT` file may have none.
+///
+/// Nothing is kept per line, because a file can have millions.
 pub fn parse(text: &str) -> Result<Vec<Caption>, Error> {
     let text = text.trim_end_matches(['\0', '\u{1a}']).replace("\r\r\n", "\n").replace("\r\n", "\n");
-    let is_space = |letter: char| letter.is_whitespace() || letter == '\u{feff}';
-    let mut lines = Vec::<Line<'_>>::new();
-    for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
-        // YouTube starts captions with a line that has only a space.
-        if line != " " || !lines.last().is_some_and(|(_, previous)| is_timing(previous)) {
-            lines.push((number, line.trim_matches(is_space)));
-        }
+    if let Some(line) = lines(&text).find(|line| line.text.contains(|it: char| it.is_control() && it != '\t')) {
+        return Err(Error { line: line.number, fault: Fault::Encoding });
     }
-    if let Some((line, _)) = lines.iter().find(|(_, text)| text.contains(|it: char| it.is_control() && it != '\t')) {
-        return Err(Error { line: *line, fault: Fault::Encoding });
-    }
-    let mut blocks = lines.split(|(_, text)| text.is_empty()).filter(|block| !block.is_empty()).peekable();
-    let is_webvtt = keyword(blocks.peek().ok_or(Error { line: 1, fault: Fault::Timing })?) == "WEBVTT";
+    let mut lines = lines(&text);
+    let is_filled = |line: &Line<'_>| !line.text.is_empty();
+    let mut start = lines.find(is_filled);
+    let is_webvtt = keyword(start.ok_or(Error { line: 1, fault: Fault::Timing })?) == "WEBVTT";
     let mut captions = Vec::new();
-    for block in blocks {
-        let timing = block.iter().position(|(_, text)| is_timing(text));
-        let is_comment = is_webvtt && matches!(keyword(block), "WEBVTT" | "NOTE" | "STYLE" | "REGION");
-        match (timing, block) {
-            // One line before the times is the caption's identifier.
-            (Some(at), _) if at <= 1 || is_comment => read_block(block.split_at(at).1, &mut captions)?,
-            _ if is_comment => {}
-            (_, [(_, first), (line, _), ..]) if is_number(first) => {
-                return Err(Error { line: *line, fault: Fault::Timing });
-            }
-            _ => return Err(Error { line: block.first().map_or(1, |(line, _)| *line), fault: Fault::Timing }),
-        }
+    while let Some(first) = start {
+        let mut block = lines.by_ref().take_while(is_filled);
+        let timing = if is_webvtt && matches!(keyword(first), "WEBVTT" | "NOTE" | "STYLE" | "REGION") {
+            block.find(|line| line.is_timing)
+        } else {
+            Some(first_timing(first, &mut block)?)
+        };
+        read_block(timing, block, &mut captions)?;
+        start = lines.find(is_filled);
     }
     captions.sort_by_key(|caption| caption.start_ms);
     Ok(captions)
 }
 
-fn keyword<'a>(block: &[Line<'a>]) -> &'a str {
-    block.first().and_then(|(_, text)| text.split_whitespace().next()).unwrap_or_default()
+fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
+    let mut follows_timing = false;
+    (1..).zip(text.split(['\n', '\r'])).filter_map(move |(number, line)| {
+        // YouTube starts captions with a line that has only a space.
+        if follows_timing && line == " " {
+            return None;
+        }
+        let text = line.trim_matches(|letter: char| letter.is_whitespace() || letter == '\u{feff}');
+        follows_timing = !text.is_empty() && is_timing(text);
+        Some(Line { number, text, is_timing: follows_timing })
+    })
+}
+
+fn keyword(line: Line<'_>) -> &str {
+    line.text.split_whitespace().next().unwrap_or_default()
+}
+
+/// One line before the times is the caption's identifier.
+fn first_timing<'a>(first: Line<'a>, rest: &mut impl Iterator<Item = Line<'a>>) -> Result<Line<'a>, Error> {
+    if first.is_timing {
+        return Ok(first);
+    }
+    match rest.next() {
+        Some(second) if second.is_timing => Ok(second),
+        Some(second) if is_number(first.text) => Err(Error { line: second.number, fault: Fault::Timing }),
+        Some(_) | None => Err(Error { line: first.number, fault: Fault::Timing }),
+    }
 }
 
 fn is_number(text: &str) -> bool {
@@ -91,15 +118,26 @@ fn is_timing(line: &str) -> bool {
     })
 }
 
-/// `block` starts with times. It has several captions if the blank lines between them are missing.
-fn read_block(block: &[Line<'_>], captions: &mut Vec<Caption>) -> Result<(), Error> {
-    let mut chunks = block.chunk_by(|_, (_, text)| !is_timing(text)).peekable();
-    while let Some([(line, timing), rest @ ..]) = chunks.next() {
-        let error = |fault| Error { line: *line, fault };
-        let (start_ms, end_ms) = times(timing).ok_or(error(Fault::Timing))?;
-        let mut lines: Vec<_> = rest.iter().map(|(_, text)| *text).collect();
-        lines.pop_if(|last| chunks.peek().is_some() && is_number(last));
-        let text = plain(&lines.join("\n"));
+/// Reads the `rest` of a block after its first times. It has several captions if the blank lines between them are missing.
+fn read_block<'a>(
+    mut next: Option<Line<'a>>,
+    mut rest: impl Iterator<Item = Line<'a>>,
+    captions: &mut Vec<Caption>,
+) -> Result<(), Error> {
+    while let Some(timing) = next.take() {
+        let error = |fault| Error { line: timing.number, fault };
+        let (start_ms, end_ms) = times(timing.text).ok_or(error(Fault::Timing))?;
+        let mut marked = String::new();
+        for line in rest.by_ref() {
+            if line.is_timing {
+                next = Some(line);
+                break;
+            }
+            marked.push('\n');
+            marked.push_str(line.text);
+        }
+        let before_identifier = marked.rsplit_once('\n').filter(|(_, last)| next.is_some() && is_number(last));
+        let text = plain(before_identifier.map_or(&marked, |(before, _)| before));
         if end_ms < start_ms {
             return Err(error(Fault::Reversed));
         }
@@ -107,6 +145,9 @@ fn read_block(block: &[Line<'_>], captions: &mut Vec<Caption>) -> Result<(), Err
             return Err(error(Fault::TooLong));
         }
         captions.extend((!text.is_empty() && start_ms < end_ms).then_some(Caption { start_ms, end_ms, text }));
+        if captions.len() > CAPTIONS_MAX {
+            return Err(error(Fault::TooMany));
+        }
     }
     Ok(())
 }
@@ -129,16 +170,30 @@ fn millis(time: &str) -> Option<u64> {
 fn plain(mut text: &str) -> String {
     let mut out = String::new();
     while let Some(letter) = text.chars().next() {
-        let (replacement, len) = markup(text).unwrap_or_else(|| (letter.into(), letter.len_utf8()));
-        out += &replacement;
+        let len = match markup(text) {
+            Some((replacement, len)) => {
+                out.push_str(&replacement);
+                len
+            }
+            None => {
+                out.push(letter);
+                letter.len_utf8()
+            }
+        };
         text = text.split_at(len).1;
     }
-    out.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
+    let lines = out.lines().map(str::trim).filter(|line| !line.is_empty());
+    lines.flat_map(|line| ["\n", line]).skip(1).collect()
 }
 
 /// What replaces the tag or character reference at the start of `text`, and its length.
 fn markup(text: &str) -> Option<(String, usize)> {
-    let (_, close) = [("<", b'>'), ("&", b';'), ("{\\", b'}')].into_iter().find(|(open, _)| text.starts_with(open))?;
+    let close = match text.as_bytes() {
+        [b'<', ..] => b'>',
+        [b'&', ..] => b';',
+        [b'{', b'\\', ..] => b'}',
+        _ => return None,
+    };
     let end = text.bytes().take(MARKUP_LEN_MAX).position(|byte| byte == close)?;
     let content = text.get(1..end)?;
     let replacement = match close {

@@ -13,6 +13,8 @@ use std::collections::HashMap;
 
 pub const BYTES_MAX: usize = 1024 * 1024;
 const ROWS_MAX: usize = 1_000;
+/// As many as a spreadsheet has. Empty cells at the end of a row do not count.
+const COLUMNS_MAX: usize = 16_384;
 const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// The headers of each column, as [`keyword`]s. If a file has several of them, the first here wins.
@@ -42,6 +44,8 @@ pub enum ListError {
     Empty,
     #[error("the file lists more than {ROWS_MAX} cameras")]
     TooLong,
+    #[error("the header has more than {COLUMNS_MAX} columns")]
+    TooWide,
 }
 
 #[derive(Debug)]
@@ -75,15 +79,22 @@ impl Camera {
 
 pub fn parse(bytes: &[u8]) -> Result<List, ListError> {
     let text = decode(bytes)?;
-    let is_header = |cells: &[String]| COLUMNS.iter().take(2).all(|column| position(cells, column).is_some());
+    let is_header = |cells: &[String]| {
+        let keywords = keywords(cells);
+        COLUMNS.iter().take(2).all(|column| position(&keywords, column).is_some())
+    };
     let table = DELIMITERS.into_iter().find_map(|delimiter| {
         let mut records = records(&text, delimiter);
         Some((records.find(|(_, cells)| is_header(cells))?.1, records))
     });
     let (header, records) = table.ok_or(ListError::NoHeader)?;
+    if header.len() > COLUMNS_MAX {
+        return Err(ListError::TooWide);
+    }
+    let keywords = keywords(&header);
     let mut columns = HashMap::new();
-    for (name, at) in COLUMNS.iter().filter_map(|column| Some((column.0, position(&header, column)?))) {
-        if header.iter().skip(at + 1).any(|other| keyword(other) == keyword(&header[at])) {
+    for (name, at) in COLUMNS.iter().filter_map(|column| Some((column.0, position(&keywords, column)?))) {
+        if keywords[at + 1..].contains(&keywords[at]) {
             return Err(ListError::DuplicateColumn(name));
         }
         columns.insert(name, at);
@@ -126,28 +137,36 @@ fn decode(bytes: &[u8]) -> Result<String, ListError> {
     Ok(encoding.decode(bytes).0.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// The rows that are not empty, with their line numbers, and without empty cells at their end.
+/// The rows that are not empty, with their line numbers, and without empty cells at their end. A row that is too wide is cut off one cell
+/// after the limit.
 fn records(text: &str, delimiter: u8) -> impl Iterator<Item = (u64, Vec<String>)> {
-    let reader =
+    let mut reader =
         csv::ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).from_reader(text.as_bytes());
+    // The reader's own iterators copy the buffers of the widest row so far for every row.
+    let mut record = csv::StringRecord::new();
     // A flexible reader of valid UTF-8 in memory has no errors.
-    reader.into_records().flatten().filter_map(|record| {
-        let mut cells: Vec<_> = record.iter().map(|cell| cell.trim().to_owned()).collect();
-        cells.truncate(cells.iter().rposition(|cell| !cell.is_empty())? + 1);
-        // A record's position is before the blank lines above it.
-        let position = record.position()?;
-        let blank =
-            text.get(usize::try_from(position.byte()).ok()?..)?.bytes().take_while(|byte| *byte == b'\n').count();
-        Some((position.line() + blank as u64, cells))
-    })
+    std::iter::from_fn(move || reader.read_record(&mut record).ok()?.then(|| row(text, &record))).flatten()
+}
+
+fn row(text: &str, record: &csv::StringRecord) -> Option<(u64, Vec<String>)> {
+    let width = record.len() - record.iter().rev().position(|cell| !cell.trim().is_empty())?;
+    let cells = record.iter().take(width.min(COLUMNS_MAX + 1)).map(|cell| cell.trim().to_owned()).collect();
+    // A record's position is before the blank lines above it.
+    let position = record.position()?;
+    let blank = text.get(usize::try_from(position.byte()).ok()?..)?.bytes().take_while(|byte| *byte == b'\n').count();
+    Some((position.line() + blank as u64, cells))
+}
+
+fn keywords(cells: &[String]) -> Vec<String> {
+    cells.iter().map(|cell| keyword(cell)).collect()
 }
 
 fn keyword(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-fn position(header: &[String], (name, aliases): &(&str, &[&str])) -> Option<usize> {
-    std::iter::once(name).chain(*aliases).find_map(|name| header.iter().position(|cell| keyword(cell) == *name))
+fn position(keywords: &[String], (name, aliases): &(&str, &[&str])) -> Option<usize> {
+    std::iter::once(name).chain(*aliases).find_map(|name| keywords.iter().position(|keyword| keyword == name))
 }
 
 /// Viewers see the name, so a misplaced address and its password must not become one.
