@@ -37,10 +37,13 @@ pub async fn lock(db: &impl Db, user: UserId) -> StoreResult<()> {
     db.run("SELECT pg_advisory_xact_lock(hashtext('keystone quotas'), uuid_hash($1))", &[&user]).await.map(drop)
 }
 
+/// Captions count as stored, after compression: `pg_column_size` knows that size without reading them.
 pub async fn usage(db: &impl Db, user: UserId) -> StoreResult<QuotaUsage> {
     let sql = format!(
         "WITH own AS (SELECT id AS stream_id FROM streams WHERE owner_id = $1 AND deleted_at IS NULL), stored AS (
              SELECT bytes FROM recordings JOIN own USING (stream_id) WHERE deleted_at IS NULL AND expired_at IS NULL
+             UNION ALL SELECT pg_column_size(c.captions) FROM recording_captions c
+                 JOIN recordings r ON r.id = c.recording_id JOIN own USING (stream_id) WHERE r.deleted_at IS NULL AND r.expired_at IS NULL
              UNION ALL SELECT length(bytes) FROM pictures JOIN own USING (stream_id)
              UNION ALL SELECT length(bytes) FROM pictures WHERE user_id = $1
          )
