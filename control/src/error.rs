@@ -206,6 +206,8 @@ kit::problems! {
         IdempotencyMismatch = UNPROCESSABLE_ENTITY "idempotency-mismatch" "Idempotency-Key used before",
         #[error("too many requests; try again in {retry_after} s")]
         RateLimited { retry_after: u64 } = TOO_MANY_REQUESTS "rate-limited" "Too many requests",
+        #[error("too many uploads are in progress; try again")]
+        TooManyUploads = TOO_MANY_REQUESTS "too-many-uploads" "Too many uploads",
         #[error("too many people are signing in right now; try again")]
         Busy = SERVICE_UNAVAILABLE "busy" "Busy",
         #[error("the database is unavailable; retry later")]
@@ -253,6 +255,7 @@ impl ApiError {
             | Self::RedisUnavailable(_)
             | Self::NoNode { .. }
             | Self::TooManyListeners
+            | Self::TooManyUploads
             | Self::TimedOut => Some(RETRY_UNAVAILABLE_SECONDS),
             _ => None,
         }

@@ -45,6 +45,7 @@ pub mod stream_health;
 pub mod streamers;
 pub mod streams;
 pub mod tokens;
+pub mod upload;
 pub mod users;
 pub mod views;
 mod visible;

@@ -1,8 +1,10 @@
 //! Rate limits, counted in Redis for the whole cluster; in this process while Redis is unavailable.
 
 mod attempts;
+mod uploads;
 
 pub use attempts::{Attempts, LINK, REFRESH, SSO};
+pub use uploads::{Permit, Sender};
 
 use crate::{domain::account::REFRESH_TTL, error::ApiError, metrics::Metrics};
 use kit::{
@@ -85,6 +87,7 @@ pub struct Limits {
     hasher: RandomState,
     metrics: Metrics,
     attempts: Arc<attempts::State>,
+    uploads: Arc<uploads::State>,
 }
 
 proto::debug_fields!(Limits {});
@@ -92,7 +95,7 @@ proto::debug_fields!(Limits {});
 impl Limits {
     pub fn new(kv: Kv, metrics: Metrics) -> Self {
         let local = (0..LOCAL_SLOTS).map(|_| AtomicU64::new(0)).collect();
-        Self { kv, local, hasher: RandomState::new(), metrics, attempts: Arc::default() }
+        Self { kv, local, hasher: RandomState::new(), metrics, attempts: Arc::default(), uploads: Arc::default() }
     }
 
     pub async fn take_at(&self, rule: Rule, address: IpAddr) -> Result<(), ApiError> {

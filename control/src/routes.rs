@@ -244,7 +244,7 @@ pub fn table() -> Vec<Row> {
         row(Method::POST, "/internal/v1/outputs", Internal, http::work::single),
         row(Method::POST, "/internal/v1/recordings", Internal, http::work::single),
         row(Method::POST, "/internal/v1/recordings:access", Internal, http::recordings_internal::access),
-        row(Method::POST, "/internal/v1/recordings:captions", Internal, http::recordings_internal::captions),
+        row(Method::POST, "/internal/v1/recordings:captions", Internal, http::recordings::captions::read_captions),
         row(Method::POST, "/internal/v1/recordings:list", Internal, http::recordings_internal::inventory),
         row(Method::POST, "/internal/v1/recordings:timeline", Internal, http::recordings_internal::timeline),
         row(Method::GET, "/internal/v1/sessions/{session}", Internal, http::internal::session),

@@ -3,6 +3,8 @@
 mod import;
 mod programme;
 
+pub use import::check_puller;
+
 use crate::{
     domain::source::{self as rules, address},
     error::ApiError,

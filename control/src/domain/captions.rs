@@ -8,6 +8,8 @@ use proto::{
 };
 
 pub const BYTES_MAX: usize = 2 * 1024 * 1024;
+/// Edges read no response of over 4 MiB.
+pub const JSON_BYTES_MAX: usize = 4_000_000;
 /// The languages that Windows-1252 covers. Any other code page would be misread without an error.
 const WESTERN: &str = "af ca da de en es eu fi fo fr ga gd gl id is it lb ms nb nl nn no pt rm sv sw tl";
 

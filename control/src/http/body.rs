@@ -10,9 +10,13 @@ use std::time::Duration;
 pub const BODY_BYTES_MAX: usize = 16 * 1024;
 pub const BODY_SECONDS_MAX: u64 = 10;
 
-pub async fn read(mut payload: web::Payload, limit: usize) -> Result<Vec<u8>, ApiError> {
+/// For small bodies. Large ones are an [`super::upload::Upload`], which limits how many are held at once.
+pub async fn read(payload: web::Payload, limit: usize) -> Result<Vec<u8>, ApiError> {
+    read_into(Vec::new(), payload, limit).await
+}
+
+pub(super) async fn read_into(mut body: Vec<u8>, mut payload: web::Payload, limit: usize) -> Result<Vec<u8>, ApiError> {
     let whole = async {
-        let mut body = Vec::new();
         while let Some(chunk) = payload.next().await {
             let chunk = chunk.map_err(|_| ApiError::bad_request("the request body is incomplete"))?;
             if body.len() + chunk.len() > limit {

@@ -1,10 +1,6 @@
 //! `/internal/v1`: requests from edges and other control-apis.
 
-use super::{
-    body::{self, Json},
-    caller::Edge,
-    nodes::node_in_path,
-};
+use super::{body::Json, caller::Edge, nodes::node_in_path, upload::Upload};
 use crate::{
     domain::stream::Facts,
     edge_sessions::EdgeSessions,
@@ -147,11 +143,11 @@ const SESSIONS_BYTES_MAX: usize = 256 * 1024;
 /// Responds with 200 and the outcomes of the reported sessions. Idempotent.
 pub async fn tell(
     edge: Edge,
-    payload: web::Payload,
+    upload: Upload,
     edge_sessions: Data<EdgeSessions>,
 ) -> Result<web::Json<SessionsAnswer>, ApiError> {
-    let bytes = body::read(payload, SESSIONS_BYTES_MAX).await?;
-    let asked: SessionsRequest = body::parse(&bytes)?;
+    let report = upload.report::<SessionsRequest>(&edge, SESSIONS_BYTES_MAX).await?;
+    let asked = report.value;
     if asked.edge != edge.edge {
         return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }
@@ -165,9 +161,9 @@ pub async fn tell(
 const JOURNAL_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Responds with 204 once every entry is stored or discarded as obsolete. Idempotent. The edge must retry if PostgreSQL is unavailable.
-pub async fn hand_in(_: Edge, payload: web::Payload, hooks: Data<Hooks<Ports>>) -> Result<HttpResponse, ApiError> {
-    let bytes = body::read(payload, JOURNAL_BYTES_MAX).await?;
-    let asked: JournalRequest = body::parse(&bytes)?;
+pub async fn hand_in(edge: Edge, upload: Upload, hooks: Data<Hooks<Ports>>) -> Result<HttpResponse, ApiError> {
+    let report = upload.report::<JournalRequest>(&edge, JOURNAL_BYTES_MAX).await?;
+    let asked = report.value;
     if asked.entries.len() > BATCH_MAX {
         return Err(ApiError::bad_request(format!("`entries` may have at most {BATCH_MAX} entries")));
     }

@@ -1,18 +1,20 @@
 //! Pictures of accounts and streams.
 
 use super::{
-    body,
     caller::{Anyone, Owner, User},
+    upload::{Parsed, Upload},
 };
 use crate::{
     domain::picture::{PICTURE_BYTES_MAX, content_type},
     error::ApiError,
     quotas::AccountQuotas,
     store::pg::{
-        Pg,
+        Pg, Transaction,
         audit::{self, Actor},
         pictures::{self as store, Of},
+        users,
     },
+    streams::Streams,
 };
 use actix_web::{
     HttpResponse,
@@ -47,19 +49,20 @@ pub async fn get(_: Anyone, path: web::Path<String>, pg: Data<Pg>) -> Result<Htt
     responses((status = 200, body = Picture), (status = 413, description = "body-too-large"), (status = 422, description = "invalid-value")))]
 pub async fn put_own(
     user: User,
-    body: web::Payload,
+    upload: Upload,
     pg: Data<Pg>,
     quotas: Data<AccountQuotas>,
 ) -> Result<web::Json<Picture>, ApiError> {
-    let bytes = body::read(body, PICTURE_BYTES_MAX).await?;
-    let upload = Upload { bytes: &bytes, owner: user.by.user, quotas: &quotas };
-    change(&pg, Of::User(user.by.user), Some(upload), &user.by).await.map(web::Json)
+    let image = read(upload, &user.by).await?;
+    let transaction = lock_account(&pg, &user.by).await?;
+    let new = New { image: &image.value, owner: user.by.user, quotas: &quotas };
+    change(transaction, Of::User(user.by.user), Some(new), &user.by).await.map(web::Json)
 }
 
 /// Delete your picture
 #[utoipa::path(delete, path = "/v1/auth/me/picture", tag = "pictures", security(("bearer" = [])), responses((status = 204)))]
 pub async fn delete_own(user: User, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    change(&pg, Of::User(user.by.user), None, &user.by).await?;
+    change(lock_account(&pg, &user.by).await?, Of::User(user.by.user), None, &user.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -72,37 +75,57 @@ pub async fn delete_own(user: User, pg: Data<Pg>) -> Result<HttpResponse, ApiErr
         (status = 422, description = "invalid-value")))]
 pub async fn put(
     owner: Owner,
-    body: web::Payload,
-    pg: Data<Pg>,
+    upload: Upload,
+    streams: Data<Streams>,
     quotas: Data<AccountQuotas>,
 ) -> Result<web::Json<Picture>, ApiError> {
-    let bytes = body::read(body, PICTURE_BYTES_MAX).await?;
-    let upload = Upload { bytes: &bytes, owner: owner.stream.0.owner, quotas: &quotas };
-    change(&pg, Of::Stream(&owner.stream.0.id), Some(upload), &owner.by).await.map(web::Json)
+    let image = read(upload, &owner.by).await?;
+    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
+    let new = New { image: &image.value, owner: stream.0.owner, quotas: &quotas };
+    change(transaction, Of::Stream(&stream.0.id), Some(new), &owner.by).await.map(web::Json)
 }
 
 /// Delete a stream's cover
 #[utoipa::path(delete, path = "/v1/streams/{stream}/picture", tag = "pictures", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]
-pub async fn delete(owner: Owner, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    change(&pg, Of::Stream(&owner.stream.0.id), None, &owner.by).await?;
+pub async fn delete(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
+    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
+    change(transaction, Of::Stream(&stream.0.id), None, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
+struct Image {
+    kind: &'static str,
+    bytes: Vec<u8>,
+}
+
+async fn read(upload: Upload, by: &Actor) -> Result<Parsed<Image>, ApiError> {
+    upload.file(by.user, PICTURE_BYTES_MAX, |bytes| Ok(Image { kind: content_type(&bytes)?, bytes })).await
+}
+
+/// Begins a change of an account's own picture, unless the account was disabled while the body arrived.
+async fn lock_account(pg: &Pg, by: &Actor) -> Result<Transaction, ApiError> {
+    let transaction = pg.begin().await?;
+    users::lock_enabled(&transaction, by.user).await?.ok_or(ApiError::Unauthenticated)?;
+    Ok(transaction)
+}
+
 /// An image, and the account whose storage it uses.
-struct Upload<'a> {
-    bytes: &'a [u8],
+struct New<'a> {
+    image: &'a Image,
     owner: UserId,
     quotas: &'a AccountQuotas,
 }
 
-async fn change(pg: &Pg, of: Of<'_>, upload: Option<Upload<'_>>, by: &Actor) -> Result<Picture, ApiError> {
-    let transaction = pg.begin().await?;
-    let id = match upload {
-        Some(Upload { bytes, owner, quotas }) => {
-            let id = store::put(&transaction, of, content_type(bytes)?, bytes).await?;
-            quotas.check_storage(&transaction, owner).await?;
+async fn change(transaction: Transaction, of: Of<'_>, new: Option<New<'_>>, by: &Actor) -> Result<Picture, ApiError> {
+    let id = match new {
+        Some(New { image, owner, quotas }) => {
+            let before = store::size(&transaction, of).await?;
+            let id = store::put(&transaction, of, image.kind, &image.bytes).await?;
+            if image.bytes.len() as u64 > before {
+                quotas.check_storage(&transaction, owner).await?;
+            }
             Some(id)
         }
         None => {

@@ -17,9 +17,8 @@ use proto::{
     EdgeId,
     api::StorageProblem,
     internal::{
-        CaptionUploads, CaptionsRequest, InventoryEntry, InventoryRequest, RecorderStatus, RecordingAccess,
-        RecordingAccessRequest, RecordingsRequest, RecordingsResponse, TimelineEntry, TimelineRequest,
-        WORK_ENTRIES_MAX,
+        InventoryEntry, InventoryRequest, RecorderStatus, RecordingAccess, RecordingAccessRequest, RecordingsRequest,
+        RecordingsResponse, TimelineEntry, TimelineRequest, WORK_ENTRIES_MAX,
     },
 };
 
@@ -89,15 +88,6 @@ pub async fn access(
     pg: Data<Pg>,
 ) -> Result<web::Json<RecordingAccess>, ApiError> {
     Ok(web::Json(store::playback::access(&**pg, &body.value).await?))
-}
-
-/// `POST /internal/v1/recordings:captions`.
-pub async fn captions(
-    _: Edge,
-    body: Json<CaptionsRequest>,
-    pg: Data<Pg>,
-) -> Result<web::Json<CaptionUploads>, ApiError> {
-    Ok(web::Json(store::captions::get(&**pg, &body.value).await?))
 }
 
 /// `POST /internal/v1/recordings:list`.

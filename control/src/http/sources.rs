@@ -1,21 +1,23 @@
 //! `/v1/sources`, `/v1/streams/{stream}/source`, and what edges ask about sources.
 
 use super::{
-    body::{self, Json},
-    caller::{Edge, Owner, User},
+    Right,
+    body::Json,
+    caller::{Edge, Guard, Owner, User, part},
     page::{PageQuery, page},
     query::Query,
+    upload::Upload,
 };
 use crate::{
     config::Config,
     domain::source::list,
     error::ApiError,
-    sources::Sources,
-    store::pg::{Pg, sources as store},
+    sources::{Sources, check_puller},
+    store::pg::{Pg, audit::Actor, sources as store, users},
     streams::Streams,
 };
 use actix_web::{
-    HttpResponse,
+    HttpRequest, HttpResponse,
     web::{self, Data},
 };
 use proto::{
@@ -64,6 +66,22 @@ const fn may_pull(is_admin: bool, config: &Config) -> Result<(), ApiError> {
     if is_admin || config.sources_for_users { Ok(()) } else { Err(ApiError::SourcesRestricted) }
 }
 
+/// An account that may test and import sources. As a guard, it is checked before the body is read.
+#[derive(Debug)]
+pub struct Puller {
+    by: Actor,
+}
+
+impl Guard for Puller {
+    const RIGHT: Right = Right::User;
+    async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
+        let User { by, .. } = User::check(req).await?;
+        let account = users::get(&**part::<Pg>(req), by.user).await?.ok_or(ApiError::Unauthenticated)?;
+        check_puller(&account, part::<Config>(req).sources_for_users)?;
+        Ok(Self { by })
+    }
+}
+
 /// List your sources
 ///
 /// Ordered by stream id.
@@ -83,14 +101,12 @@ pub async fn list(
 ///
 /// An edge connects and returns the first keyframe, or the step that failed. This can take 50 s, and stores nothing.
 #[utoipa::path(post, path = "/v1/sources:test", tag = "sources", request_body = TestSource, security(("bearer" = [])),
-    responses((status = 200, body = SourceTest), (status = 403, description = "sources-restricted"), (status = 422, description = "invalid-value")))]
+    responses((status = 200, body = SourceTest), (status = 403, description = "sources-restricted, watch-only"), (status = 422, description = "invalid-value")))]
 pub async fn test(
-    user: User,
+    _: Puller,
     body: Json<TestSource>,
     sources: Data<Sources>,
-    config: Data<Config>,
 ) -> Result<web::Json<SourceTest>, ApiError> {
-    may_pull(user.identity.is_admin(), &config)?;
     sources.test(&body.value).await.map(web::Json)
 }
 
@@ -109,21 +125,19 @@ pub struct ImportQuery {
 /// If any row is invalid, nothing changes.
 #[utoipa::path(post, path = "/v1/sources:import", tag = "sources", params(ImportQuery), security(("bearer" = [])),
     request_body(content = String, content_type = "text/csv"),
-    responses((status = 200, body = SourceImport), (status = 400, description = "bad-request"), (status = 403, description = "sources-restricted"),
+    responses((status = 200, body = SourceImport), (status = 400, description = "bad-request"), (status = 403, description = "sources-restricted, watch-only"),
         (status = 409, description = "too-many-streams")))]
 pub async fn import(
-    user: User,
+    Puller { by }: Puller,
     query: Query<ImportQuery>,
-    payload: web::Payload,
+    upload: Upload,
     sources: Data<Sources>,
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<SourceImport>, ApiError> {
-    may_pull(user.identity.is_admin(), &config)?;
-    let bytes = body::read(payload, list::BYTES_MAX).await?;
-    let list = web::block(move || list::parse(&bytes)).await.map_err(ApiError::internal)?;
-    let list = list.map_err(|error| ApiError::bad_request(error.to_string()))?;
-    sources.import(&streams, list, query.dry_run, &user.by).await.map(web::Json)
+    let parse = |bytes: Vec<u8>| list::parse(&bytes).map_err(|error| ApiError::bad_request(error.to_string()));
+    let list = upload.file(by.user, list::BYTES_MAX, parse).await?;
+    sources.import(&streams, list.value, query.dry_run, &by, config.sources_for_users).await.map(web::Json)
 }
 
 /// `POST /internal/v1/sources:demand`: an authorized viewer waits for this stream. The response says whether a source is being started.

@@ -1,8 +1,8 @@
 //! Stream health: edges report it, and owners read it.
 
 use super::{
-    body,
     caller::{Edge, Owner},
+    upload::Upload,
 };
 use crate::{
     error::ApiError,
@@ -28,8 +28,8 @@ pub async fn stream_health(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Strea
 }
 
 /// `POST /internal/v1/health`: stores a list of reports and responds with 204.
-pub async fn report(_: Edge, payload: web::Payload, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    let reports: Vec<HealthReport> = body::parse(&body::read(payload, REQUEST_BYTES_MAX).await?)?;
-    store::save(&**pg, &reports).await?;
+pub async fn report(edge: Edge, upload: Upload, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
+    let reports = upload.report::<Vec<HealthReport>>(&edge, REQUEST_BYTES_MAX).await?;
+    store::save(&**pg, &reports.value).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -4,6 +4,7 @@ use super::{
     body,
     caller::{Edge, part},
     recordings_internal,
+    upload::Upload,
 };
 use crate::{
     config::Config, error::ApiError, outputs::Outputs, ports::Ports, sources::Sources, store::pg::transcoding,
@@ -20,10 +21,10 @@ const REQUEST_BYTES_MAX: usize = 1024 * 1024;
 pub async fn exchange(
     caller: Edge,
     req: HttpRequest,
-    payload: web::Payload,
+    upload: Upload,
 ) -> Result<web::Json<Map<String, Value>>, ApiError> {
-    let parts: Map<_, _> = body::parse(&body::read(payload, REQUEST_BYTES_MAX).await?)?;
-    let parts = parts.into_iter().filter(|(_, request)| !request.is_null());
+    let report = upload.report::<Map<_, _>>(&caller, REQUEST_BYTES_MAX).await?;
+    let parts = report.value.into_iter().filter(|(_, request)| !request.is_null());
     let results = parts
         .map(async |(name, request)| run(&req, &caller.edge, &name, request).await.map(|response| (name, response)));
     let (mut response, mut failure) = (Map::new(), None);
@@ -39,9 +40,9 @@ pub async fn exchange(
 }
 
 /// `POST /internal/v1/{part}`: one part alone.
-pub async fn single(caller: Edge, req: HttpRequest, payload: web::Payload) -> Result<web::Json<Value>, ApiError> {
-    let request = body::parse(&body::read(payload, REQUEST_BYTES_MAX).await?)?;
-    run(&req, &caller.edge, req.path().rsplit('/').next().unwrap_or_default(), request).await.map(web::Json)
+pub async fn single(caller: Edge, req: HttpRequest, upload: Upload) -> Result<web::Json<Value>, ApiError> {
+    let report = upload.report(&caller, REQUEST_BYTES_MAX).await?;
+    run(&req, &caller.edge, req.path().rsplit('/').next().unwrap_or_default(), report.value).await.map(web::Json)
 }
 
 fn read<T: DeserializeOwned>(request: Value) -> Result<T, ApiError> {

@@ -10,17 +10,39 @@ use crate::{
     store::pg::{
         audit::{self, Actor},
         sources::{self as store, Settings},
-        streams,
+        streams, users,
     },
     streams::Streams,
 };
 use proto::{
-    api::{ImportOutcome, ImportedRow, SourceImport},
+    api::{ImportOutcome, ImportedRow, SourceImport, User, UserRole},
     internal::source_hash,
 };
 use serde_json::json;
 use std::collections::HashMap;
 use uuid::Uuid;
+
+/// The invalid rows that a refusal names. A dry run lists all.
+const ERRORS_MAX: usize = 100;
+
+/// Fails unless the account may test and import sources. `for_users` is the setting `SOURCES_FOR_USERS`.
+pub fn check_puller(account: &User, for_users: bool) -> Result<(), ApiError> {
+    if account.role != UserRole::Admin && !for_users {
+        return Err(ApiError::SourcesRestricted);
+    }
+    if account.watch_only { Err(ApiError::WatchOnly) } else { Ok(()) }
+}
+
+fn check_rows(rows: &[ImportedRow]) -> Result<(), ApiError> {
+    let mut errors = rows.iter().filter_map(|row| Some(format!("line {}: {}", row.line, row.error.as_ref()?)));
+    let mut named: Vec<_> = errors.by_ref().take(ERRORS_MAX).collect();
+    if named.is_empty() {
+        return Ok(());
+    }
+    let others = errors.count();
+    named.extend((others > 0).then(|| format!("A dry run also lists the other {others}")));
+    Err(ApiError::bad_request(format!("nothing was imported. {}", named.join(". "))))
+}
 
 impl Sources {
     /// Adds all new cameras, or none. A dry run reports invalid rows instead of failing.
@@ -30,10 +52,14 @@ impl Sources {
         list: List,
         dry_run: bool,
         by: &Actor,
+        for_users: bool,
     ) -> Result<SourceImport, ApiError> {
         let transaction = self.ports.pg.begin().await?;
         // This locks the account, so that concurrent imports see each other's cameras.
         streams::count_of(&transaction, by.user).await?;
+        // The account may have lost the right while its file arrived.
+        let account = users::lock_enabled(&transaction, by.user).await?.ok_or(ApiError::Unauthenticated)?;
+        check_puller(&account, for_users)?;
         let owned = store::of_owner(&transaction, by.user).await?;
         let identity = |source: &Settings| Some((self.open(source)?.url, source.zone.clone()));
         let known: HashMap<_, _> =
@@ -60,11 +86,7 @@ impl Sources {
         if dry_run {
             return Ok(SourceImport { rows, ignored_columns: list.ignored_columns });
         }
-        let errors: Vec<_> =
-            rows.iter().filter_map(|row| Some(format!("line {}: {}", row.line, row.error.as_ref()?))).collect();
-        if !errors.is_empty() {
-            return Err(ApiError::bad_request(format!("nothing was imported. {}", errors.join(". "))));
-        }
+        check_rows(&rows)?;
         let mut created = Vec::new();
         for (row, Camera { stream, address, server, mode, zone }) in
             rows.iter_mut().filter(|row| row.outcome == ImportOutcome::New).zip(new)

@@ -1,11 +1,18 @@
-//! `/v1/streams/{stream}/recordings/{recording}/captions/{language}`.
+//! `/v1/streams/{stream}/recordings/{recording}/captions/{language}`, and how edges read these captions.
 
 use super::{DOWNLOAD_SECONDS, download_query, recording_in_path, redirect};
 use crate::{
     config::Config,
-    domain::captions,
+    domain::captions::{self, JSON_BYTES_MAX},
     error::ApiError,
-    http::{body, caller::Owner, public},
+    http::{
+        body::Json,
+        caller::{Edge, Owner},
+        public,
+        upload::{self, Upload},
+    },
+    limits::{Limits, Sender},
+    quotas::AccountQuotas,
     secrets::SharedSecrets,
     store::{
         cache::Cache,
@@ -14,6 +21,7 @@ use crate::{
             recordings::{self, captions as store},
         },
     },
+    streams::Streams,
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -24,11 +32,9 @@ use proto::{
     CaptionLanguage,
     access::Relation,
     api::{RecordingState, UploadedCaptions},
+    internal::{CaptionUploads, CaptionsRequest},
 };
-use serde_json::{Value, json};
-
-/// Edges read no response of over 4 MiB.
-const JSON_BYTES_MAX: usize = 4_000_000;
+use serde_json::json;
 
 fn language_in_path(req: &HttpRequest) -> Result<CaptionLanguage, Invalid> {
     let invalid = Invalid { field: "language", rule: "must be a language tag, such as en or pt-BR" };
@@ -64,33 +70,51 @@ pub async fn download_captions(
         ("language" = String, Path, description = "A BCP 47 tag, or `und`")),
     request_body(content = String, content_type = "text/plain"),
     responses((status = 200, body = UploadedCaptions), (status = 400, description = "bad-request"),
-        (status = 404, description = "stream-not-found, recording-not-found"), (status = 422, description = "invalid-value")))]
+        (status = 404, description = "stream-not-found, recording-not-found"), (status = 409, description = "quota-exceeded"),
+        (status = 422, description = "invalid-value")))]
 pub async fn upload_captions(
     owner: Owner,
     req: HttpRequest,
-    payload: web::Payload,
+    upload: Upload,
     pg: Data<Pg>,
+    streams: Data<Streams>,
+    quotas: Data<AccountQuotas>,
     cache: Data<Cache>,
 ) -> Result<web::Json<UploadedCaptions>, ApiError> {
-    let (language, bytes) = (language_in_path(&req)?, body::read(payload, captions::BYTES_MAX).await?);
+    let language = language_in_path(&req)?;
     let recording = recordings::get(&**pg, &owner.stream.0.id, Relation::Manager, recording_in_path(&req)?).await?;
-    let end_ms = recording.filter(|it| it.state == RecordingState::Ready).map(|it| it.duration_ms);
-    let read = move || {
-        let parsed = captions::parse(&bytes, language).map_err(|error| error.to_string())?;
-        // Video editors often start their timecode at one hour.
-        if let Some((first, end_ms)) = parsed.first().zip(end_ms)
-            && first.start_ms >= end_ms
-        {
-            let (start, end) = (first.start_ms / 1_000, end_ms / 1_000);
-            return Err(format!("the first caption starts at {start} s, but the recording ends at {end} s"));
-        }
-        let value = Some(json!(parsed)).filter(|value| value.to_string().len() <= JSON_BYTES_MAX);
-        Ok((parsed.len() as u64, value.ok_or("the file has too much text")?))
-    };
-    let read = web::block(read).await.map_err(ApiError::internal)?;
-    let (captions, value) = read.map_err(|detail| ApiError::BadRequest { field: Some("file".into()), detail })?;
-    replace(&owner, &req, Some(&value), &pg, &cache).await?;
-    Ok(web::Json(UploadedCaptions { language: language.to_string(), captions }))
+    let recording = recording.ok_or(ApiError::RecordingNotFound)?;
+    let end_ms = (recording.state == RecordingState::Ready).then_some(recording.duration_ms);
+    let parse = move |bytes: Vec<u8>| convert(&bytes, language, end_ms);
+    let file = upload.file(owner.by.user, captions::BYTES_MAX, parse).await?;
+    let change = Change::Save { json: &file.value.json, quotas: &quotas };
+    replace(&owner, &req, change, &streams, &cache).await?;
+    Ok(web::Json(UploadedCaptions { language: language.to_string(), captions: file.value.count }))
+}
+
+/// A file's captions as they are stored.
+struct Converted {
+    count: u64,
+    json: String,
+}
+
+/// `end_ms` is the length of the recording, once it is known.
+fn convert(bytes: &[u8], language: CaptionLanguage, end_ms: Option<u64>) -> Result<Converted, ApiError> {
+    let invalid = |detail| ApiError::BadRequest { field: Some("file".into()), detail };
+    let parsed = captions::parse(bytes, language).map_err(|error| invalid(error.to_string()))?;
+    // Video editors often start their timecode at one hour.
+    if let Some((first, end_ms)) = parsed.first().zip(end_ms)
+        && first.start_ms >= end_ms
+    {
+        let start = first.start_ms / 1_000;
+        let end = end_ms / 1_000;
+        return Err(invalid(format!("the first caption starts at {start} s, but the recording ends at {end} s")));
+    }
+    let json = serde_json::to_string(&parsed).map_err(ApiError::internal)?;
+    if json.len() > JSON_BYTES_MAX {
+        return Err(invalid("the file has too much text".to_owned()));
+    }
+    Ok(Converted { count: parsed.len() as u64, json })
 }
 
 /// Delete a recording's uploaded captions
@@ -103,30 +127,68 @@ pub async fn upload_captions(
 pub async fn delete_captions(
     owner: Owner,
     req: HttpRequest,
-    pg: Data<Pg>,
+    streams: Data<Streams>,
     cache: Data<Cache>,
 ) -> Result<HttpResponse, ApiError> {
-    replace(&owner, &req, None, &pg, &cache).await.map(|()| HttpResponse::NoContent().finish())
+    replace(&owner, &req, Change::Delete, &streams, &cache).await.map(|()| HttpResponse::NoContent().finish())
+}
+
+enum Change<'a> {
+    Save { json: &'a str, quotas: &'a AccountQuotas },
+    Delete,
 }
 
 async fn replace(
     owner: &Owner,
     req: &HttpRequest,
-    captions: Option<&Value>,
-    pg: &Pg,
+    change: Change<'_>,
+    streams: &Streams,
     cache: &Cache,
 ) -> Result<(), ApiError> {
-    let (stream, id, language) = (&owner.stream.0.id, recording_in_path(req)?, language_in_path(req)?.to_string());
-    let transaction = pg.begin().await?;
-    let title = store::revise(&transaction, stream, id).await?.ok_or(ApiError::RecordingNotFound)?;
-    match captions {
-        Some(captions) if store::save(&transaction, id, &language, captions).await? => {}
-        Some(_) => return Err(Invalid { field: "language", rule: "must be one of at most 32 per recording" }.into()),
-        None => store::delete(&transaction, id, &language).await?,
-    }
-    let action = if captions.is_some() { "recording.upload_captions" } else { "recording.delete_captions" };
+    let id = recording_in_path(req)?;
+    let language = language_in_path(req)?.to_string();
+    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
+    let title = store::revise(&transaction, &stream.0.id, id).await?.ok_or(ApiError::RecordingNotFound)?;
+    let action = match change {
+        Change::Save { json, quotas } => {
+            let before = store::size(&transaction, id, &language).await?;
+            if !store::save(&transaction, id, &language, json).await? {
+                return Err(Invalid { field: "language", rule: "must be one of at most 32 per recording" }.into());
+            }
+            if store::size(&transaction, id, &language).await? > before {
+                quotas.check_storage(&transaction, stream.0.owner).await?;
+            }
+            "recording.upload_captions"
+        }
+        Change::Delete => {
+            store::delete(&transaction, id, &language).await?;
+            "recording.delete_captions"
+        }
+    };
     let detail = json!({ "recording": id, "title": title, "language": language });
-    audit::commit(transaction, &owner.by, action, ("stream", stream), detail).await?;
-    cache.recording_changed(&owner.stream.facts()).await;
+    audit::commit(transaction, &owner.by, action, ("stream", &stream.0.id), detail).await?;
+    cache.recording_changed(&stream.facts()).await;
     Ok(())
+}
+
+/// `POST /internal/v1/recordings:captions`. The response is [`CaptionUploads`].
+pub async fn read_captions(
+    Edge { edge }: Edge,
+    body: Json<CaptionsRequest>,
+    pg: Data<Pg>,
+    limits: Data<Limits>,
+) -> Result<HttpResponse, ApiError> {
+    // Playlists need only the languages, and must not wait behind large files.
+    if body.value.language.is_none() {
+        let languages = store::get(&**pg, &body.value).await?.languages;
+        return Ok(HttpResponse::Ok().json(CaptionUploads { languages, captions: Vec::new() }));
+    }
+    let sender = Sender::Read(edge);
+    let memory = limits.reserve(&sender, JSON_BYTES_MAX).await?;
+    let _turn = limits.turn(&sender).await?;
+    let store::Stored { languages, json } = store::get(&**pg, &body.value).await?;
+    // PostgreSQL adds spaces, with which the response could exceed what edges read.
+    let compact = move || serde_json::to_vec(&CaptionUploads { languages, captions: serde_json::from_str(&json)? });
+    let json = web::block(compact).await.map_err(ApiError::internal)?.map_err(ApiError::internal)?;
+    Ok(upload::respond(json, memory))
 }

@@ -28,6 +28,14 @@ pub async fn put(db: &impl Db, of: Of<'_>, kind: &str, bytes: &[u8]) -> StoreRes
     db.run(sql, &[&user, &stream, &kind, &bytes]).await?.one(|row| column(row, "id"))
 }
 
+/// The picture's bytes; 0 if there is none.
+pub async fn size(db: &impl Db, of: Of<'_>) -> StoreResult<u64> {
+    let (user, stream) = of.columns();
+    let sql =
+        "SELECT coalesce(sum(length(bytes)), 0)::int8 AS bytes FROM pictures WHERE user_id = $1 OR stream_id = $2";
+    db.run(sql, &[&user, &stream]).await?.one(|row| column(row, "bytes"))
+}
+
 pub async fn remove(db: &impl Db, of: Of<'_>) -> StoreResult<()> {
     let (user, stream) = of.columns();
     db.run("DELETE FROM pictures WHERE user_id = $1 OR stream_id = $2", &[&user, &stream]).await.map(drop)

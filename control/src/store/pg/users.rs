@@ -116,6 +116,12 @@ pub async fn get(db: &impl Db, id: UserId) -> StoreResult<Option<User>> {
     db.run(&format!("SELECT {COLUMNS} FROM users WHERE id = $1"), &[&id]).await?.first(user)
 }
 
+/// The account, unless it is disabled. Nobody else can change it until the transaction ends.
+pub async fn lock_enabled(db: &impl Db, id: UserId) -> StoreResult<Option<User>> {
+    let sql = format!("SELECT {COLUMNS} FROM users WHERE id = $1 AND disabled_at IS NULL FOR NO KEY UPDATE");
+    db.run(&sql, &[&id]).await?.first(user)
+}
+
 pub async fn password_hash(db: &impl Db, id: UserId) -> StoreResult<Option<String>> {
     db.run("SELECT password_hash FROM users WHERE id = $1", &[&id]).await?.first(|row| column(row, "password_hash"))
 }

@@ -4,7 +4,7 @@ use crate::domain::account::Email;
 use bytes::BytesMut;
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
-    api::{Audience, Caption, DeliveryState, EventType, Quota, Rendition, UserRole},
+    api::{Audience, DeliveryState, EventType, Quota, Rendition, UserRole},
     session::{EndReason, Protocol, Role},
     stream::{Latency, VideoMode, Visibility},
 };
@@ -133,7 +133,7 @@ columns! {
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
-    Value: BTreeMap<String, String> | Audience | Vec<Caption>, |json| serde_json::from_value(json).ok();
+    Value: BTreeMap<String, String> | Audience, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 
