@@ -50,7 +50,7 @@ impl Edge {
         &self.id
     }
 
-    fn bearer(&self, secrets: &Secrets) -> String {
+    pub(crate) fn bearer(&self, secrets: &Secrets) -> String {
         bearer(&secrets.keyring.current, &self.id, kit::clock::unix())
     }
 

@@ -71,4 +71,5 @@ mod streams;
 mod tokens;
 mod totp;
 mod transcoding;
+mod uploads;
 mod webhooks;

@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 
 impl Scene {
     /// A stream that is live and being recorded.
-    async fn recorded(visibility: &str) -> (Self, RecordingId) {
+    pub(crate) async fn recorded(visibility: &str) -> (Self, RecordingId) {
         let scene = Self::start(visibility).await;
         scene.test.database.run("UPDATE streams SET record = true").await;
         scene.live("pub").await;
