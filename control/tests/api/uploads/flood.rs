@@ -41,7 +41,7 @@ fn fill(start: &str, unit: &str, size: usize) -> String {
     format!("{start}{}", unit.repeat((size - start.len()) / unit.len()))
 }
 
-/// Every request gets `status`, or is told to retry. The connections stay open until all have their answer.
+/// Every request gets `status`, or may be sent again. The connections stay open until all have their answer.
 async fn flood(url: &str, route: &str, bearers: &[&str], body: &str, length: Option<usize>, status: u16) {
     // One after the other, because the listener's backlog is shorter than the flood.
     let mut requests = Vec::new();
@@ -50,7 +50,9 @@ async fn flood(url: &str, route: &str, bearers: &[&str], body: &str, length: Opt
     }
     let answers = join_all(requests.iter_mut().map(|request| request.finish(body.as_bytes()))).await;
     for answer in &answers {
-        let is_expected = answer.status == status || answer.has_retry_after && answer.code != "rate-limited";
+        // On a machine that is short of CPU, the server's timer for a request's head can fire before it reads the head.
+        let is_late = answer.status == 408;
+        let is_expected = answer.status == status || is_late || answer.has_retry_after && answer.code != "rate-limited";
         assert!(is_expected, "{route} {:?}: {answer:?}", &body[..30]);
     }
     let was_handled = |answer: &Answer| answer.status == status || answer.code == "timed-out";

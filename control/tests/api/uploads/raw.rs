@@ -45,7 +45,7 @@ impl Begun {
             let header = |name| head.lines().find_map(|line| line.strip_prefix(name));
             let status = head.split(' ').nth(1).unwrap().parse().unwrap();
             let mut code = String::new();
-            if status >= 400 {
+            if header("content-type: ") == Some("application/problem+json") {
                 let mut problem = vec![0; header("content-length: ").unwrap().parse().unwrap()];
                 reader.read_exact(&mut problem).await.unwrap();
                 let problem: serde_json::Value = serde_json::from_slice(&problem).expect(&head);
