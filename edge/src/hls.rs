@@ -131,6 +131,10 @@ impl Hls {
         Ok((transcoder.clone(), transcoder.policy(&self.channels.streams.get(stream)?)))
     }
 
+    pub(crate) fn has_transcoder(&self) -> bool {
+        self.channels.upstream.transcoder.is_configured()
+    }
+
     pub(crate) fn control(&self) -> &Control {
         &self.cluster.control
     }

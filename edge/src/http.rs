@@ -82,7 +82,7 @@ pub(crate) const MONITORED_ROUTES: [(&str, &str); 4] = [
     ("DELETE", "session"),
     (
         "GET",
-        "hls-playlist hls-segment http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4 recording-captions",
+        "hls-playlist hls-segment http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4 recording-captions recording-cut",
     ),
 ];
 
@@ -169,6 +169,8 @@ fn recording_routes(config: &mut ServiceConfig) {
     config.service(read(captions("/{stream}/timeline/captions.json"), recordings::timeline::captions));
     config.service(read(captions("/{stream}/{recording}/captions.json"), recordings::captions::json));
     config.service(read(captions("/{stream}/{recording}/captions.vtt"), recordings::captions::download));
+    config.service(read(fetched("/{stream}/timeline/cut.json", "recording-cut"), recordings::timeline::preview));
+    config.service(read(fetched("/{stream}/{recording}/cut.json", "recording-cut"), recordings::cut::json));
     config.service(read(fetched("/{stream}/{recording}/{segment}", "recording-segment"), recordings::segment));
     config.service(read(fetched("/{stream}/{recording}.jpg", "recording-picture"), recordings::picture));
     config.service(read(fetched("/{stream}/{recording}.mp4", "recording-mp4"), recordings::mp4));

@@ -1,7 +1,7 @@
 //! Recordings: this edge saves streams' HLS segments to the object store, and serves what any edge saved.
 //!
 //! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] writes segments to the [`spool`], from where a
-//! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`] and the [`reader`], and the [`timeline`] joins recordings.
+//! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`], the [`cut`] and the [`reader`], and the [`timeline`] joins recordings.
 //! [`checks`] report what publishers sent and no segment has. Callers authorize a request before they read anything here.
 
 mod backoff;
@@ -13,6 +13,7 @@ mod checks;
 mod convert;
 mod cues;
 mod cursor;
+mod cut;
 mod index;
 mod lists;
 mod metrics;
@@ -35,6 +36,7 @@ mod version;
 
 pub(crate) use captions::Transcript;
 pub use check::check_recordings;
+pub(crate) use cut::{Limits, Preview};
 pub(crate) use lists::PlaylistRequest;
 pub(crate) use metrics::StorageMetrics;
 pub(crate) use mp4::{Clip, Download};
@@ -60,7 +62,7 @@ use moka::future::Cache;
 use monitor::Monitor;
 use mp4::Downloads;
 use name::{FileName, SegmentName};
-use proto::{RecordingId, StreamId, api::Trim, internal::RecordingAccess};
+use proto::{RecordingId, StreamId, internal::RecordingAccess};
 use reader::{FileCache, Reader};
 use scheduler::Scheduler;
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -79,13 +81,14 @@ pub(crate) struct Playable {
     /// The viewer value that its files need.
     pub(crate) value: Option<String>,
     /// The client gets only this part, as if it were the whole.
-    pub(crate) trim: Option<Trim>,
+    pub(crate) limits: Limits,
     captions_revision: u64,
 }
 
 impl Playable {
     pub(crate) fn new(stream: StreamId, id: RecordingId, (value, access): (Option<String>, RecordingAccess)) -> Self {
-        Self { stream, id, value, trim: access.trim, captions_revision: access.captions_revision }
+        let limits = Limits { trim: access.trim, interval: access.interval };
+        Self { stream, id, value, limits, captions_revision: access.captions_revision }
     }
 }
 
@@ -104,7 +107,9 @@ pub(crate) struct Recordings {
     lists: Lists,
     files: FileCache,
     uploads: captions::Uploads,
-    conversions: convert::Conversions,
+    conversions: Arc<convert::Conversions>,
+    outlines: cut::Outlines,
+    renderer: Arc<cut::Renderer>,
     thumbnails: Cache<(String, SegmentName), Arc<Jpeg>>,
 }
 
@@ -118,6 +123,7 @@ impl Recordings {
         let store = Store::open(config).context("RECORDINGS_URL cannot be used")?;
         let weigh = |_: &_, jpeg: &Arc<Jpeg>| u32::try_from(jpeg.body.len()).unwrap_or(u32::MAX);
         let storage_metrics = StorageMetrics::new(&metrics.registry);
+        let conversions = Arc::new(convert::Conversions::new(hls.clone()));
         Ok(Self {
             store,
             hls,
@@ -131,7 +137,9 @@ impl Recordings {
             lists: Lists::default(),
             files: FileCache::default(),
             uploads: captions::Uploads::default(),
-            conversions: convert::Conversions::default(),
+            renderer: Arc::new(cut::Renderer::new(conversions.clone())),
+            conversions,
+            outlines: cut::Outlines::default(),
             thumbnails: Cache::builder()
                 .max_capacity(THUMBNAIL_CACHE_BYTES)
                 .weigher(weigh)
@@ -151,26 +159,18 @@ impl Recordings {
     }
 
     fn reader(&self, stream: &StreamId, id: RecordingId) -> Reader {
-        Reader::new(self.store.recording(stream, id), self.files.clone())
+        let pieces = cut::Pieces::new(self.renderer.clone(), stream.clone());
+        Reader::new(self.store.recording(stream, id), self.files.clone(), pieces)
     }
 
-    /// The playlist of a whole recording.
     pub(crate) async fn playlist(
-        &self,
-        stream: &StreamId,
-        id: RecordingId,
-        request: PlaylistRequest,
-    ) -> Result<Bytes, ApiError> {
-        self.playlist_of(&Playable::new(stream.clone(), id, Default::default()), request, Form::Whole).await
-    }
-
-    pub(crate) async fn playlist_of(
         &self,
         of: &Playable,
         request: PlaylistRequest,
         form: Form,
     ) -> Result<Bytes, ApiError> {
-        self.lists.playlist(&self.store.recording(&of.stream, of.id), of, request, form).await
+        let (reader, listing) = self.open(of).await?;
+        self.lists.playlist(&reader.folder, of.id, listing, request, form).await
     }
 
     pub(crate) async fn range_playlist(
@@ -182,25 +182,25 @@ impl Recordings {
         self.lists.range_playlist(range, request, form).await
     }
 
-    /// Refuses a segment outside the part that the client may play.
-    pub(crate) async fn check_trim(&self, of: &Playable, file: &str) -> Result<(), ApiError> {
-        if of.trim.is_none() {
-            return Ok(());
+    /// Refuses a segment outside the part that the client may play. Returns whether it is a piece of a stored one.
+    pub(crate) async fn check_limits(&self, of: &Playable, file: &str) -> Result<bool, ApiError> {
+        if of.limits.are_none() {
+            return Ok(false);
         }
-        let Some(name) = FileName::parse(file).ok_or(ApiError::SegmentNotFound)?.segment() else { return Ok(()) };
-        let listing = self.lists.get(&self.store.recording(&of.stream, of.id), of.trim).await?;
-        if listing.segments.all().any(|entry| entry.name == name) { Ok(()) } else { Err(ApiError::SegmentNotFound) }
+        let Some(name) = FileName::parse(file).ok_or(ApiError::SegmentNotFound)?.segment() else { return Ok(false) };
+        Ok(self.entry(of, name).await?.name.is_piece())
     }
 
     /// A segment or init section, by the name in the playlist.
-    pub(crate) async fn segment(&self, stream: &StreamId, id: RecordingId, file: &str) -> Result<Bytes, ApiError> {
-        self.reader(stream, id).file(FileName::parse(file).ok_or(ApiError::SegmentNotFound)?).await
+    pub(crate) async fn segment(&self, of: &Playable, file: &str) -> Result<Bytes, ApiError> {
+        self.check_limits(of, file).await?;
+        self.reader_of(of).await?.file(FileName::parse(file).ok_or(ApiError::SegmentNotFound)?).await
     }
 
     /// A keyframe from before the position or, if there is none, the next one. The flag is false if the position is not recorded yet.
     pub(crate) async fn thumbnail(&self, of: &Playable, at_ms: u64) -> Result<(Arc<Jpeg>, bool), ApiError> {
-        let reader = self.reader(&of.stream, of.id);
-        self.extract_thumbnail(&reader, &*self.lists.get(&reader.folder, of.trim).await?, at_ms).await
+        let (reader, listing) = self.open(of).await?;
+        self.extract_thumbnail(&reader, &listing, at_ms).await
     }
 
     pub(crate) async fn range_thumbnail(&self, range: Range) -> Result<Arc<Jpeg>, ApiError> {
@@ -231,8 +231,7 @@ impl Recordings {
     }
 
     pub(crate) async fn download(&self, of: &Playable, clip: Clip, client: IpAddr) -> Result<Download<'_>, ApiError> {
-        let reader = self.reader(&of.stream, of.id);
-        let listing = self.lists.latest(&reader.folder, of.trim).await?;
+        let (reader, listing) = self.open_latest(of).await?;
         self.downloads.prepare(reader, listing, clip, client).await
     }
 

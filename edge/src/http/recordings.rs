@@ -1,6 +1,7 @@
 //! Recordings under `/live/{stream}/`: playlist, segments, pictures, and all of it as one MP4.
 
 pub(super) mod captions;
+pub(super) mod cut;
 pub(super) mod timeline;
 mod tracks;
 
@@ -82,7 +83,7 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     let (recordings, playable) = admit(&req, &services).await?;
     let uri = |variant| media_uri(&req, playable.value.as_deref(), variant);
     let render = async |request, form| {
-        recordings.playlist_of(&playable, PlaylistRequest { viewer: playable.value.clone(), ..request }, form).await
+        recordings.playlist(&playable, PlaylistRequest { viewer: playable.value.clone(), ..request }, form).await
     };
     playlist_response(&req, Box::pin(recordings.offer(&playable, tracks, uri)).await?, render).await
 }
@@ -97,14 +98,18 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
         return Ok(captions::respond(&req, text.into(), webvtt::CONTENT_TYPE));
     }
     let (stored, is_padded) = stored.strip_prefix(PADDED).map_or((stored, false), |rest| (rest, true));
-    recordings.check_trim(&playable, stored).await?;
+    let is_piece = Box::pin(recordings.check_limits(&playable, stored)).await?;
     let body = if is_padded {
         Box::pin(recordings.padded_file(&playable, variant, stored)).await?
     } else {
-        recordings.variant_file(&playable, variant, stored).await?
+        Box::pin(recordings.variant_file(&playable, variant, stored)).await?
     };
-    // Two conversions of a segment may differ.
-    let etag = if variant.is_copy() { hls::etag(&body) } else { format!("\"{}-{name}\"", playable.id) };
+    // Two encoders may make different bytes of the same frames. Padding may come from a piece.
+    let etag = if variant.is_copy() || is_piece || is_padded {
+        hls::etag(&body)
+    } else {
+        format!("\"{}-{name}\"", playable.id)
+    };
     Ok(file::answer(&req, body, &etag, content_type(name), cache_control(&playable)).0)
 }
 

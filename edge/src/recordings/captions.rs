@@ -104,12 +104,14 @@ impl Recordings {
         first: SegmentName,
         span: ops::Range<u64>,
     ) -> Result<Vec<Caption>, ApiError> {
-        let folder = self.store.recording(&of.stream, of.id);
-        let (permitted, whole) = (self.lists.get(&folder, of.trim).await?, self.lists.get(&folder, None).await?);
-        let from = position(&whole.segments, first)?;
-        // A caption that starts before a trim has the words that were cut.
-        let (earliest, to) =
-            (from.saturating_sub(position(&permitted.segments, first)?), from + (span.end - span.start));
+        let (reader, permitted) = self.open(of).await?;
+        let whole = self.lists.get(&reader.folder).await?;
+        let (origin, shown) =
+            permitted.cut.as_ref().map_or((0, 0..u64::MAX), |cut| (cut.origin_ms, cut.positions.clone()));
+        let from = origin + position(&permitted.segments, first)?;
+        let to = shown.end.min(from + (span.end - span.start));
+        // A caption that starts before a cut has the words that were removed.
+        let earliest = shown.start;
         let tag = language.to_string();
         let uploads;
         let recorded;
@@ -117,9 +119,9 @@ impl Recordings {
             uploads = self.uploaded(of, Some(tag)).await?;
             uploads.captions.split_at(uploads.captions.partition_point(|caption| caption.start_ms < earliest)).1
         } else {
-            let near = whole.segments.timeline().skip_while(|(at, _)| *at < earliest || at + LOOKBACK_MS < from);
+            let near = whole.segments.timeline().skip_while(|(at, _)| at + LOOKBACK_MS < from);
             let cues = near.take_while(|(at, _)| *at < to).flat_map(|(at, entry)| whole.cues.of(entry, at));
-            recorded = webvtt::captions(cues, language);
+            recorded = webvtt::captions(cues.filter(|(at, _)| *at >= earliest), language);
             &recorded
         };
         let moved = |ms| ms - from + span.start;
@@ -137,7 +139,7 @@ impl Recordings {
     ) -> Result<String, ApiError> {
         let name = file.strip_suffix(webvtt::EXTENSION).and_then(FileName::parse).and_then(FileName::segment);
         let name = name.ok_or(ApiError::SegmentNotFound)?;
-        let entry = self.lists.entry(&self.store.recording(&of.stream, of.id), of.trim, name).await?;
+        let entry = self.entry(of, name).await?;
         let start = entry.details.ok_or(ApiError::SegmentNotFound)?.start_ms.unsigned_abs();
         Ok(webvtt::segment(start, self.captions(of, language, name, start..start + entry.duration_ms).await?))
     }
@@ -147,7 +149,7 @@ impl Recordings {
         of: &Playable,
         language: Option<CaptionLanguage>,
     ) -> Result<Transcript, ApiError> {
-        let listing = self.lists.latest(&self.store.recording(&of.stream, of.id), of.trim).await?;
+        let (_, listing) = self.open_latest(of).await?;
         let first = listing.segments.all().next().ok_or(ApiError::RecordingNotFound)?.name;
         self.join_captions(&listing, &[(first, of.clone())], language).await
     }

@@ -1,4 +1,4 @@
-//! Converts a recorded segment to H.264 when a player asks for it. Each is a job of its own within the transcoding budget.
+//! Converts a recorded segment to H.264 when a player asks for it, and the frames at the ends of a cut. Each is a job of its own within the transcoding budget.
 
 use super::{
     Playable, Recordings,
@@ -8,20 +8,21 @@ use super::{
 };
 use crate::{
     error::ApiError,
+    hls::Hls,
     transcode::{Policy, Transcoder},
 };
 use bytes::Bytes;
 use media::{
     Frame, MediaTime, TrackId,
     codec::{Codec, h264},
-    format::cmaf::{self, Init, Selection},
-    transcode::{Input, Job, VideoProfile},
+    format::cmaf::{self, Init, Selection, Timing, nearest_ms},
+    transcode::{Input, Job, Output, VideoProfile},
 };
 use moka::{future::Cache, policy::EvictionPolicy};
-use proto::api::TranscodingProblem as Problem;
+use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{sync::Arc, time::Duration};
 use tokio::{
-    sync::Semaphore,
+    sync::{Semaphore, SemaphorePermit},
     time::{Instant, sleep, timeout},
 };
 
@@ -41,18 +42,43 @@ const PREFERRED_COST_MAX: u32 = 700;
 
 #[derive(Debug)]
 pub(super) struct Conversions {
+    hls: Arc<Hls>,
     /// By folder and segment. All languages share them. `None` if browsers decode the original.
     frames: Cache<(String, SegmentName), Option<Arc<[Frame]>>>,
     places: Semaphore,
 }
 
-impl Default for Conversions {
-    fn default() -> Self {
+impl Conversions {
+    pub(super) fn new(hls: Arc<Hls>) -> Self {
         let weigh = |key: &(String, _), frames: &Option<Arc<[Frame]>>| {
             u32::try_from(size_of_val(key) + key.0.len() + frames.as_deref().map_or(0, size)).unwrap_or(u32::MAX)
         };
         let frames = Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_idle(CACHE_IDLE_TIMEOUT);
-        Self { frames: frames.eviction_policy(EvictionPolicy::lru()).build(), places: Semaphore::new(CONVERSIONS_MAX) }
+        Self {
+            hls,
+            frames: frames.eviction_policy(EvictionPolicy::lru()).build(),
+            places: Semaphore::new(CONVERSIONS_MAX),
+        }
+    }
+
+    /// Comes before the input is read.
+    pub(super) fn enter(&self) -> Result<Place<'_>, ApiError> {
+        let permit = self.places.try_acquire().map_err(|_| unavailable(Problem::NoCapacity))?;
+        Ok(Place { hls: &self.hls, _permit: permit })
+    }
+}
+
+/// The right to hold the input of one conversion.
+pub(super) struct Place<'a> {
+    hls: &'a Hls,
+    _permit: SemaphorePermit<'a>,
+}
+
+impl Place<'_> {
+    pub(super) async fn convert(self, stream: &StreamId, work: &Work) -> Result<Vec<Frame>, ApiError> {
+        let (transcoder, policy) = self.hls.transcoder(stream)?;
+        let frames = work.convert(&transcoder, &policy).await;
+        frames.inspect_err(|problem| transcoder.count_failure(stream, *problem)).map_err(unavailable)
     }
 }
 
@@ -65,7 +91,7 @@ impl Recordings {
         name: SegmentName,
         tracks: Selection,
     ) -> Result<Bytes, ApiError> {
-        let reader = self.reader(&of.stream, of.id);
+        let reader = self.reader_of(of).await?;
         let data = reader.file(FileName::Segment(name)).await?;
         let body = match self.converted(of, init, name).await? {
             Some(frames) => cmaf::with_video(init, &data, tracks, &frames),
@@ -81,17 +107,14 @@ impl Recordings {
         init: &Init,
         name: SegmentName,
     ) -> Result<Option<Arc<[Frame]>>, ApiError> {
-        let reader = self.reader(&of.stream, of.id);
+        let reader = self.reader_of(of).await?;
         let convert = async {
-            let _place = self.conversions.places.try_acquire().map_err(|_| unavailable(Problem::NoCapacity))?;
-            let (transcoder, policy) = self.hls.transcoder(&of.stream)?;
-            let listing = self.lists.get(&reader.folder, None).await?;
+            let place = self.conversions.enter()?;
+            // All clients share the result for a stored segment, so it must not depend on the limits of one.
+            let listing =
+                if name.is_piece() { self.permitted(of).await? } else { self.lists.get(&reader.folder).await? };
             let Some(work) = Work::read(&reader, &listing.segments, init, name).await? else { return Ok(None) };
-            let frames = work
-                .convert(&transcoder, &policy)
-                .await
-                .inspect_err(|problem| transcoder.count_failure(&of.stream, *problem));
-            Ok(Some(frames.map_err(unavailable)?.into()))
+            Ok(Some(place.convert(&of.stream, &work).await?.into()))
         };
         let frames = self.conversions.frames.try_get_with((reader.folder.to_string(), name), Box::pin(convert)).await;
         frames.map_err(Arc::<ApiError>::unwrap_or_clone)
@@ -99,16 +122,30 @@ impl Recordings {
 }
 
 /// What is decoded for one segment.
-struct Work {
+pub(super) struct Work {
     /// From a keyframe on. Empty if the segment has no video that can be decoded.
     frames: Vec<Frame>,
     /// The presentation times to keep. With B-frames, those of neighbouring segments interleave, so each ends where the next begins.
     from: MediaTime,
     until: Option<MediaTime>,
     source: VideoProfile,
+    /// The result is played between frames of the original.
+    is_replacement: bool,
 }
 
 impl Work {
+    /// Encodes the frames of `run` again. `None` unless `frames` has them and their keyframe.
+    pub(super) fn replacing(init: &Init, mut frames: Vec<Frame>, run: &[Timing]) -> Option<Self> {
+        let wanted = run.first()?.pts..=run.last()?.pts;
+        let is_wanted = |frame: &Frame| wanted.contains(&nearest_ms(frame.pts));
+        let from = frames.iter().filter(|frame| is_wanted(frame)).map(|frame| frame.pts).min()?;
+        let last = frames.iter().filter(|frame| is_wanted(frame)).map(|frame| frame.pts).max()?;
+        let source = profile(init, frame_rate(&frames))?;
+        frames.truncate(frames.iter().rposition(is_wanted)? + 1);
+        frames.drain(..frames.iter().rposition(|frame| frame.keyframe && frame.pts <= from)?);
+        Some(Self { frames, from, until: Some(last + MediaTime::from_millis(1)), source, is_replacement: true })
+    }
+
     /// `None` if the segment needs no conversion.
     async fn read(
         reader: &Reader,
@@ -116,7 +153,9 @@ impl Work {
         init: &Init,
         name: SegmentName,
     ) -> Result<Option<Self>, ApiError> {
-        let Some((width, height)) = init.iter().find_map(|track| track.format.display_size()) else { return Ok(None) };
+        if init.tracks.video.is_none() {
+            return Ok(None);
+        }
         let video = async |name| {
             let mut frames = cmaf::frames(init, &reader.file(FileName::Segment(name)).await?).map_err(|_| DAMAGED)?;
             frames.retain(|frame| frame.track == TrackId::VIDEO);
@@ -147,17 +186,8 @@ impl Work {
             Some(next) => first_pts(&video(next.name).await?),
             None => None,
         };
-        let (width, height) = (width.into(), height.into());
-        // The deinterlacer leaves progressive frames as they are.
-        let source = VideoProfile {
-            width,
-            height,
-            frame_rate,
-            interlaced: !init.needs_copy(),
-            webrtc_safe: false,
-            needs_copy: init.needs_copy(),
-        };
-        Ok(Some(Self { frames, from: from.unwrap_or_default(), until, source }))
+        let from = from.unwrap_or_default();
+        Ok(profile(init, frame_rate).map(|source| Self { frames, from, until, source, is_replacement: false }))
     }
 
     async fn convert(&self, transcoder: &Arc<Transcoder>, policy: &Policy) -> Result<Vec<Frame>, Problem> {
@@ -185,6 +215,9 @@ impl Work {
             let is_own = |frame: &Frame| self.until.is_none_or(|until| frame.pts.millis() < until.millis());
             frames.extend(input.read(output, tag).filter(is_own));
         }
+        if self.is_replacement && !frames.first().is_some_and(|frame| frame.keyframe) {
+            return Err(Problem::Failed);
+        }
         Ok(frames)
     }
 
@@ -192,13 +225,37 @@ impl Work {
     fn choose_job(&self, transcoder: &Transcoder, policy: &Policy, start_ms: u32) -> Result<Job, Problem> {
         let job = |output| Job::Renditions { source: self.source, outputs: vec![output], start_ms };
         let check = |job: Job| transcoder.check(policy, &job, 0).map(|()| job);
-        let mut jobs = self.source.webrtc_copies().into_iter().map(job);
+        let budget = transcoder.capacity().map_or(0, |capacity| capacity.budget_millicores);
+        let mut jobs = self.outputs(|output| job(output).cost() <= budget).into_iter().map(job);
         let cheapest = jobs.next_back().ok_or(Problem::Failed)?;
-        jobs.filter(|job| job.cost() <= PREFERRED_COST_MAX)
+        jobs.filter(|job| self.is_replacement || job.cost() <= PREFERRED_COST_MAX)
             .map(check)
             .find(Result::is_ok)
             .unwrap_or_else(|| check(cheapest))
     }
+
+    /// Best first. A replacement is smaller than the original only if waiting for this edge's budget would never help.
+    fn outputs(&self, fits_budget: impl Fn(Output) -> bool) -> Vec<Output> {
+        let mut outputs = if self.is_replacement { self.source.replacements() } else { Vec::new() };
+        if !outputs.iter().copied().any(fits_budget) {
+            outputs.extend(self.source.webrtc_copies());
+        }
+        outputs
+    }
+}
+
+/// `None` without video.
+fn profile(init: &Init, frame_rate: u32) -> Option<VideoProfile> {
+    let (width, height) = init.iter().find_map(|track| track.format.display_size())?;
+    Some(VideoProfile {
+        width: width.into(),
+        height: height.into(),
+        frame_rate,
+        // The deinterlacer leaves progressive frames as they are.
+        interlaced: !init.needs_copy(),
+        webrtc_safe: false,
+        needs_copy: init.needs_copy(),
+    })
 }
 
 /// The segments before it, nearest first, and the one after it. They end at a discontinuity.

@@ -64,6 +64,18 @@ impl Cues {
         self.by_segment.extend(other.by_segment.get(&name).map(|cues| (name, cues.clone())));
     }
 
+    /// Gives a piece those cues of its `sources` whose presentation time is kept.
+    pub(super) fn join(
+        &mut self,
+        other: &Self,
+        sources: &[SegmentName],
+        name: SegmentName,
+        keeps: impl Fn(u64) -> bool,
+    ) {
+        let cues = sources.iter().filter_map(|source| other.by_segment.get(source)).flat_map(|cues| cues.iter());
+        self.by_segment.insert(name, cues.filter(|cue| keeps(cue.pts_ms)).cloned().collect());
+    }
+
     /// A segment's cues, with their times on a clock on which it starts at `start_ms`.
     pub(super) fn of(&self, entry: &Entry, start_ms: u64) -> impl Iterator<Item = (u64, &Cue)> {
         let first_ms = entry.details.unwrap_or_default().start_ms.unsigned_abs();

@@ -1,7 +1,6 @@
 //! Caches the segment lists of recordings, and the playlists made from them.
 
 use super::{
-    Playable,
     name::{PADDED, SegmentName},
     playlist::{self, Form, Location, Options},
     segments::Entry,
@@ -12,7 +11,7 @@ use crate::{error::ApiError, hls::gzip};
 use bytes::Bytes;
 use media::hls::{Container, Variant, webvtt};
 use moka::{Expiry, future::Cache, policy::EvictionPolicy};
-use proto::{RecordingId, api::Trim, viewer};
+use proto::{RecordingId, viewer};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -24,7 +23,7 @@ const SEGMENTS_MAX: u32 = 432_000;
 const PLAYLIST_BYTES_MAX: u64 = 32 * 1024 * 1024;
 const CONCURRENT_RENDERS: usize = 2;
 /// How often the store is asked about a growing and a complete recording.
-const GROWING_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const GROWING_INTERVAL: Duration = Duration::from_secs(1);
 const COMPLETE_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -49,7 +48,9 @@ impl PlaylistRequest {
 
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct PlaylistKey {
-    trim: Option<Trim>,
+    /// These tell the cuts of a recording apart.
+    first: Option<SegmentName>,
+    last: Option<SegmentName>,
     form: Form,
     folder: String,
     duration_ms: u64,
@@ -75,8 +76,8 @@ pub(super) struct Lists {
     current: Cache<String, Arc<Listing>>,
     /// Outlives `current`, so that only the parts that have changed are read again.
     growing: Cache<String, Arc<Listing>>,
-    /// By folder, trim, and the length and completeness of the whole.
-    trimmed: Cache<String, Arc<Listing>>,
+    /// By folder, limits, and the length and completeness of the whole.
+    cuts: Cache<String, Arc<Listing>>,
     playlists: Cache<PlaylistKey, Bytes>,
     renders: Arc<Semaphore>,
 }
@@ -95,7 +96,7 @@ impl Default for Lists {
         Self {
             current: lists().expire_after(Refresh).build(),
             growing: lists().time_to_live(COMPLETE_INTERVAL).build(),
-            trimmed: lists().time_to_live(COMPLETE_INTERVAL).build(),
+            cuts: lists().time_to_live(COMPLETE_INTERVAL).build(),
             playlists: playlists.eviction_policy(EvictionPolicy::lru()).time_to_idle(COMPLETE_INTERVAL).build(),
             renders: Arc::new(Semaphore::new(CONCURRENT_RENDERS)),
         }
@@ -103,50 +104,30 @@ impl Default for Lists {
 }
 
 impl Lists {
-    /// The segments as they were a moment ago.
-    pub(super) async fn get(&self, folder: &Folder, trim: Option<Trim>) -> Result<Arc<Listing>, ApiError> {
+    /// All segments, as they were a moment ago.
+    pub(super) async fn get(&self, folder: &Folder) -> Result<Arc<Listing>, ApiError> {
         let listing = self.current.try_get_with(folder.to_string(), Box::pin(self.read(folder))).await;
-        let mut listing = listing.map_err(Arc::unwrap_or_clone)?;
-        if let Some(trim) = trim {
-            let key = format!("{folder}/{trim:?}/{}/{}", listing.segments.all().len(), listing.is_complete());
-            let trimmed = async {
-                let has_end = trim.to_ms.is_some_and(|to_ms| to_ms <= listing.segments.duration_ms());
-                Arc::new(Listing::of(
-                    listing.segments.trimmed(trim),
-                    listing.cues.clone(),
-                    listing.is_complete() || has_end,
-                ))
-            };
-            listing = Box::pin(self.trimmed.get_with(key, trimmed)).await;
-        }
+        let listing = listing.map_err(Arc::unwrap_or_clone)?;
         if listing.segments.all().len() == 0 { Err(ApiError::RecordingNotFound) } else { Ok(listing) }
     }
 
-    /// Waits for the next listing if this one lacks the segment, because the player's playlist may be from another edge.
-    pub(super) async fn entry(
+    pub(super) async fn cut(
         &self,
-        folder: &Folder,
-        trim: Option<Trim>,
-        name: SegmentName,
-    ) -> Result<Entry, ApiError> {
-        let find = |listing: &Listing| listing.segments.all().rfind(|entry| entry.name == name).copied();
-        let mut listing = self.get(folder, trim).await?;
-        if !listing.is_complete() && find(&listing).is_none() {
-            tokio::time::sleep(GROWING_INTERVAL).await;
-            listing = self.get(folder, trim).await?;
-        }
-        find(&listing).ok_or(ApiError::SegmentNotFound)
+        key: String,
+        cut: impl Future<Output = Result<Listing, ApiError>>,
+    ) -> Result<Arc<Listing>, ApiError> {
+        self.cuts.try_get_with(key, async { cut.await.map(Arc::new) }).await.map_err(Arc::unwrap_or_clone)
     }
 
-    /// Notices at once that the recording was completed, so that a download right after `recording.ready` is whole.
-    pub(super) async fn latest(&self, folder: &Folder, trim: Option<Trim>) -> Result<Arc<Listing>, ApiError> {
+    /// Forgets a listing that has been completed since it was read.
+    pub(super) async fn refresh(&self, folder: &Folder) -> Result<(), ApiError> {
         let key = folder.to_string();
         if let Some(cached) = self.current.get(&key).await
             && !folder.is_current(&cached).await?
         {
             self.current.invalidate(&key).await;
         }
-        self.get(folder, trim).await
+        Ok(())
     }
 
     async fn read(&self, folder: &Folder) -> Result<Arc<Listing>, ApiError> {
@@ -162,15 +143,21 @@ impl Lists {
     pub(super) async fn playlist(
         &self,
         folder: &Folder,
-        &Playable { id, trim, .. }: &Playable,
+        id: RecordingId,
+        listing: Arc<Listing>,
         request: PlaylistRequest,
         form: Form,
     ) -> Result<Bytes, ApiError> {
-        let listing = self.get(folder, trim).await?;
-        let (duration_ms, complete) = (listing.segments.duration_ms(), listing.is_complete());
-        let key =
-            PlaylistKey { trim, form, folder: folder.to_string(), duration_ms, complete, request: request.clone() };
         let first = listing.segments.all().next().map(|entry| entry.name);
+        let key = PlaylistKey {
+            first,
+            last: listing.segments.all().next_back().map(|entry| entry.name),
+            form,
+            folder: folder.to_string(),
+            duration_ms: listing.segments.duration_ms(),
+            complete: listing.is_complete(),
+            request: request.clone(),
+        };
         let locations = Vec::from_iter(first.map(|first| request.location(first, id, request.viewer.as_deref())));
         let render = self.render(listing, locations, request, form);
         self.playlists.try_get_with(key, render).await.map_err(Arc::unwrap_or_clone)

@@ -9,7 +9,7 @@ mod tables;
 mod tracks;
 mod transfer;
 
-use super::{reader::Reader, segments::Entry, store::Listing};
+use super::{name::checksum, reader::Reader, segments::Entry, store::Listing};
 use crate::{config::Ffmpeg, error::ApiError};
 use kit::metrics::IntCounterVec;
 use moka::{future::Cache, policy::EvictionPolicy};
@@ -66,8 +66,21 @@ impl Selection {
             .take_while(|(position, _)| self.clip.to_ms.is_none_or(|to_ms| *position < to_ms))
     }
 
-    fn etag(&self) -> String {
+    /// Makes its pieces and returns their checksums. Encoders may differ, so one download must use the same bytes throughout.
+    async fn pin_pieces(&self, reader: &mut Reader) -> Result<Vec<u32>, ApiError> {
+        let names = Vec::from_iter(self.timeline().map(|(_, entry)| entry.name).filter(|name| name.is_piece()));
+        let mut checksums = Vec::new();
+        for name in names {
+            let body = reader.segment(name).await?;
+            checksums.push(checksum(&body));
+            reader.pieces.pin(name, body);
+        }
+        Ok(checksums)
+    }
+
+    fn etag(&self, pieces: Vec<u32>) -> String {
         let mut words = vec![LAYOUT_VERSION, self.clip.from_ms, self.clip.to_ms.unwrap_or(0)];
+        words.extend(pieces.into_iter().map(u64::from));
         for (position, entry) in self.timeline() {
             let checksum = entry.name.fmp4.map_or(0, |checksums| checksums.data);
             words.extend([position, checksum.into(), entry.part().unwrap_or(0)]);
@@ -105,17 +118,18 @@ impl Downloads {
     /// Checks that the store has every file of the clip.
     pub(super) async fn prepare(
         &self,
-        reader: Reader,
+        mut reader: Reader,
         listing: Arc<Listing>,
         clip: Clip,
         client: IpAddr,
     ) -> Result<Download<'_>, ApiError> {
         let slot = self.slots.acquire(client)?;
         let selection = Selection::new(&reader, listing, clip).await?;
-        let etag = selection.etag();
+        let pieces = selection.pin_pieces(&mut reader).await.map_err(|error| self.failed(&reader, error))?;
+        let etag = selection.etag(pieces);
         let open = async {
             let stored = reader.inventory().await?;
-            if !selection.timeline().all(|(_, entry)| stored.has_files(entry)) {
+            if !selection.timeline().all(|(_, entry)| entry.name.is_piece() || stored.has_files(entry)) {
                 return Err(ApiError::DownloadFailed { reason: "a segment is missing from the store" });
             }
             Ok(Movie::open(&reader, &selection).await?.map(Arc::new))

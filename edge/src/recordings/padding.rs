@@ -18,7 +18,8 @@ type Described = (Entry, Init);
 
 impl Recordings {
     pub(crate) async fn padded_file(&self, of: &Playable, variant: Variant, name: &str) -> Result<Bytes, ApiError> {
-        let (reader, file) = (self.reader(&of.stream, of.id), FileName::parse(name).ok_or(ApiError::SegmentNotFound)?);
+        let file = FileName::parse(name).ok_or(ApiError::SegmentNotFound)?;
+        let reader = self.reader_of(of).await?;
         let Some([own, later]) = Box::pin(self.find_later(of, file)).await? else {
             return Box::pin(self.variant_file(of, variant, name)).await;
         };
@@ -50,8 +51,7 @@ impl Recordings {
 
     /// The file's segment, and the next one that has a track which it lacks.
     async fn find_later(&self, of: &Playable, file: FileName) -> Result<Option<[Described; 2]>, ApiError> {
-        let reader = self.reader(&of.stream, of.id);
-        let listing = self.lists.get(&reader.folder, of.trim).await?;
+        let (reader, listing) = self.open(of).await?;
         let is_own =
             |entry: &Entry| file.segment() == Some(entry.name) || entry.name.init().map(FileName::Init) == Some(file);
         let mut previous = None;

@@ -1,6 +1,8 @@
 //! Reads a recording's files from the store for playback and downloads.
 
 use super::{
+    cut::Pieces,
+    index,
     name::{FileName, SegmentName, checksum},
     segments::{Entry, Segments},
     store::{Folder, Inventory},
@@ -50,13 +52,14 @@ impl Default for FileCache {
 pub(super) struct Reader {
     pub(super) folder: Folder,
     cache: FileCache,
+    pub(super) pieces: Pieces,
     /// For a time range: the recordings after the first, and the position among them of each of their files.
     others: Arc<(Vec<Folder>, HashMap<FileName, usize>)>,
 }
 
 impl Reader {
-    pub(super) fn new(folder: Folder, cache: FileCache) -> Self {
-        Self { folder, cache, others: Arc::default() }
+    pub(super) fn new(folder: Folder, cache: FileCache, pieces: Pieces) -> Self {
+        Self { folder, cache, pieces, others: Arc::default() }
     }
 
     /// Also reads these segments, from another recording.
@@ -96,13 +99,31 @@ impl Reader {
     /// A file that a playlist names, through the cache.
     pub(super) async fn file(&self, file: FileName) -> Result<Bytes, ApiError> {
         match file {
+            FileName::Segment(name) if name.is_piece() => self.piece(name).await,
+            FileName::MpegTs(name) if name.is_piece() => self.mpegts(name).await,
             FileName::Init(_) | FileName::Segment(_) => self.cached(file, None, self.stored(file)).await,
             FileName::MpegTs(name) => self.cached(file, None, self.mpegts(name)).await,
         }
     }
 
+    /// A segment of the store, through the cache.
+    pub(super) async fn original(&self, name: SegmentName) -> Result<Bytes, ApiError> {
+        let file = FileName::Segment(name);
+        self.cached(file, None, self.stored(file)).await
+    }
+
+    /// A segment or a piece, for a reader that would only flush the cache.
+    pub(super) async fn segment(&self, name: SegmentName) -> Result<Bytes, ApiError> {
+        if name.is_piece() { self.piece(name).await } else { self.stored(FileName::Segment(name)).await }
+    }
+
+    async fn piece(&self, name: SegmentName) -> Result<Bytes, ApiError> {
+        let own = Self::new(self.folder_of(FileName::Segment(name)).clone(), self.cache.clone(), self.pieces.clone());
+        Box::pin(self.pieces.read(&own, name)).await
+    }
+
     /// Reads a file from the store and verifies its checksum.
-    pub(super) async fn stored(&self, file: FileName) -> Result<Bytes, ApiError> {
+    async fn stored(&self, file: FileName) -> Result<Bytes, ApiError> {
         let body = self.folder_of(file).file(file).await?.ok_or(ApiError::SegmentNotFound)?;
         let expected = match file {
             FileName::Init(checksum) => Some(checksum),
@@ -115,10 +136,10 @@ impl Reader {
         Ok(body)
     }
 
-    /// Zero if the segment is missing.
+    /// Zero if the segment is missing. A piece counts as its whole segment, so that it need not be made.
     pub(super) async fn size(&self, name: SegmentName) -> Result<u64, ApiError> {
         let folder = self.folder_of(FileName::Segment(name));
-        let read = async { Ok(folder.size(FileName::Segment(name)).await?) };
+        let read = async { Ok(folder.size(FileName::Segment(name.original())).await?) };
         Box::pin(self.cache.sizes.try_get_with(format!("{folder}/{name}"), read)).await.map_err(Arc::unwrap_or_clone)
     }
 
@@ -128,7 +149,7 @@ impl Reader {
     }
 
     pub(super) async fn mpegts(&self, name: SegmentName) -> Result<Bytes, ApiError> {
-        let data = self.stored(FileName::Segment(name)).await?;
+        let data = self.segment(name).await?;
         let Some(init) = name.init() else { return Ok(data) };
         let init = Some(self.init(init).await?).filter(Init::fits_mpegts).ok_or(ApiError::SegmentNotFound)?;
         cmaf::to_mpegts(&init, &data).map_err(|_| DAMAGED)
@@ -136,6 +157,10 @@ impl Reader {
 
     /// A version of a partial playlist that reaches at least to `last`.
     pub(super) async fn part(&self, id: u64, last: SegmentName) -> Result<Bytes, ApiError> {
+        if let Some(init) = last.init().filter(|_| last.is_piece()) {
+            let lines = index::lines(last, &self.init(init).await?, &self.piece(last).await?);
+            return lines.map(Bytes::from).map_err(|_| DAMAGED);
+        }
         let folder = self.folder_of(FileName::Segment(last));
         let read = async {
             let is_unlisted = last.own_part() == Some(id);

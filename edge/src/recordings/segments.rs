@@ -2,7 +2,6 @@
 
 use super::name::SegmentName;
 use media::hls::Container;
-use proto::api::Trim;
 use std::{collections::BTreeMap, fmt};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -163,22 +162,6 @@ impl Segments {
             .scan(0_u64, |end, entry| Some((std::mem::replace(end, end.saturating_add(entry.duration_ms)), entry)))
     }
 
-    /// The whole segments of a range, from the keyframe at or before its start.
-    pub(super) fn trimmed(&self, Trim { from_ms, to_ms }: Trim) -> Self {
-        let mut keyframe = None;
-        for ((position, entry), (previous, _)) in self.timeline().zip(self.with_previous()) {
-            if entry.keyframe_ms().is_some_and(|offset| position + offset <= from_ms) {
-                keyframe = Some(position);
-            } else if position <= from_ms && previous.is_some_and(|previous| entry.is_discontinuous(previous)) {
-                keyframe = None;
-            }
-        }
-        let (start, end) = (keyframe.unwrap_or(from_ms), to_ms.unwrap_or(u64::MAX));
-        let within =
-            self.timeline().filter(|(position, entry)| position + entry.duration_ms > start && *position < end);
-        within.map(|(_, entry)| *entry).collect()
-    }
-
     /// Places where segments are missing, at the start of a publish or within it.
     pub(super) fn gaps(&self) -> u64 {
         self.with_previous().filter(|(previous, entry)| entry.follows_gap(*previous)).count() as u64
@@ -214,7 +197,7 @@ pub(super) mod tests {
     }
 
     pub(crate) fn fmp4(epoch: u64, number: u64) -> Entry {
-        let name = SegmentName { epoch, number, fmp4: Some(Checksums { init: 10, data: 11 }) };
+        let name = SegmentName { epoch, number, fmp4: Some(Checksums { init: 10, data: 11, cut: None }) };
         let details = Details { unix_ms: number * 2_000, keyframe_ms: Some(0), part: Some(1), ..Details::default() };
         Entry { name, details: Some(details), ..legacy(epoch, number) }
     }

@@ -70,7 +70,7 @@ pub(super) fn join(init: &[u8], data: &[u8]) -> Bytes {
 pub(super) fn split(mut content: Bytes, expected: Checksums) -> Option<(Bytes, Bytes)> {
     let len = usize::try_from(content.try_get_u64().ok()?).ok()?;
     let init = content.split_to(len.min(content.len()));
-    (Checksums { init: checksum(&init), data: checksum(&content) } == expected).then_some((init, content))
+    (Checksums { init: checksum(&init), data: checksum(&content), cut: None } == expected).then_some((init, content))
 }
 
 /// Runs spool I/O off the async threads.

@@ -4,7 +4,15 @@ mod picker;
 
 pub(crate) use picker::End;
 
-use super::{Playable, Recordings, cues::Cues, mp4::Clip, name::SegmentName, reader::Reader, store::Listing};
+use super::{
+    Playable, Recordings,
+    cues::Cues,
+    cut::{Cut, Preview},
+    mp4::Clip,
+    name::SegmentName,
+    reader::Reader,
+    store::Listing,
+};
 use crate::{cluster::control::Control, error::ApiError};
 use moka::future::Cache;
 use picker::Picker;
@@ -52,6 +60,27 @@ impl Pages {
         };
         self.current.try_get_with_by_ref(&request, Box::pin(read)).await.map_err(Arc::unwrap_or_clone)
     }
+
+    /// When a recording started that has media from `from_ms` on.
+    pub(super) async fn started_ms(&self, control: &Control, of: &Playable, from_ms: u64) -> Result<u64, ApiError> {
+        let mut page_ms = first_page_ms(from_ms);
+        for _ in 0..PAGES_MAX {
+            let page = self.get(control, TimelineRequest { stream: of.stream.clone(), from_ms: page_ms }).await?;
+            if let Some(entry) = page.iter().find(|entry| entry.id == of.id) {
+                return Ok(entry.started_ms);
+            }
+            page_ms = next_page_ms(&page).ok_or(ApiError::RecordingNotFound)?;
+        }
+        Err(ApiError::RecordingNotFound)
+    }
+}
+
+const fn first_page_ms(from_ms: u64) -> u64 {
+    from_ms.saturating_sub(MARGIN_MS) / LOOKUP_STEP_MS * LOOKUP_STEP_MS
+}
+
+fn next_page_ms(page: &Page) -> Option<u64> {
+    Some(page.get(TIMELINE_PAGE_LEN - 1)?.stopped_ms? + 1)
 }
 
 /// The media of a time range.
@@ -61,19 +90,33 @@ pub(crate) struct Range {
     /// Each with the first of its segments in the range.
     pub(super) recordings: Vec<(SegmentName, Playable)>,
     pub(super) clip: Clip,
+    /// Of the recordings that have limits, in order.
+    cuts: Vec<Arc<Cut>>,
+}
+
+impl Range {
+    /// What it shows, if all its recordings were cut to one interval.
+    pub(crate) fn preview(&self) -> Result<Preview, ApiError> {
+        let shown = || self.cuts.iter().map(|cut| &cut.dates).filter(|dates| !dates.is_empty());
+        Ok(Preview {
+            from_ms: shown().next().ok_or(ApiError::RangeEmpty)?.start,
+            to_ms: shown().next_back().ok_or(ApiError::RangeEmpty)?.end,
+            exact: !self.cuts.iter().any(|cut| cut.is_inward),
+        })
+    }
 }
 
 /// The state of a search through a stream's recordings.
 struct Search {
     picker: Picker,
-    visited: Vec<(Playable, Arc<Cues>)>,
+    visited: Vec<(Playable, Arc<Listing>)>,
     /// The last visited recording, if it may get more segments.
     growing: Option<TimelineEntry>,
 }
 
 impl Search {
     /// Returns whether later recordings are needed.
-    fn visit(&mut self, entry: TimelineEntry, playable: Playable, listing: Option<&Listing>) -> bool {
+    fn visit(&mut self, entry: TimelineEntry, playable: Playable, listing: Option<&Arc<Listing>>) -> bool {
         // A playlist may only grow at its end.
         let is_recent = |stopped_ms| stopped_ms + LAST_SEGMENT_TIMEOUT_MS > kit::clock::unix_ms();
         if self.growing.is_some_and(|previous| previous.stopped_ms.is_none_or(is_recent))
@@ -82,8 +125,16 @@ impl Search {
             return false;
         }
         if let Some(listing) = listing {
-            self.picker.add(self.visited.len(), entry.started_ms, &listing.segments);
-            self.visited.push((playable, listing.cues.clone()));
+            if let Some(cut) = &listing.cut {
+                self.picker.include_cut(cut.dates.start, &listing.segments);
+            }
+            let origin_ms = listing.cut.as_ref().map_or(0, |cut| cut.origin_ms);
+            self.picker.add(self.visited.len(), entry.started_ms + origin_ms, &listing.segments);
+            self.visited.push((playable, listing.clone()));
+            if listing.cut.as_ref().is_some_and(|cut| cut.ends_interval) {
+                self.growing = None;
+                return false;
+            }
         }
         let is_growing = entry.until_ms.is_none() || listing.is_some_and(|listing| !listing.is_complete());
         self.growing = is_growing.then_some(entry);
@@ -101,7 +152,7 @@ impl Recordings {
         admit: impl AsyncFn(RecordingId, Duration) -> Result<Option<Playable>, ApiError>,
     ) -> Result<Range, ApiError> {
         let mut search = Search { picker: Picker::new(from_ms, end), visited: Vec::new(), growing: None };
-        let mut page_ms = from_ms.saturating_sub(MARGIN_MS) / LOOKUP_STEP_MS * LOOKUP_STEP_MS;
+        let mut page_ms = first_page_ms(from_ms);
         for _ in 0..PAGES_MAX {
             let page = self.pages.get(control, TimelineRequest { stream: stream.clone(), from_ms: page_ms }).await?;
             for entry in page.iter().filter(|entry| entry.until_ms.is_none_or(|until_ms| until_ms >= from_ms)) {
@@ -112,12 +163,12 @@ impl Recordings {
                 };
                 let Some(playable) = admit(entry.id, Duration::from_millis(distance_ms)).await? else { continue };
                 let listing = self.listing_of(entry, &playable).await?;
-                if !search.visit(*entry, playable, listing.as_deref()) {
+                if !search.visit(*entry, playable, listing.as_ref()) {
                     return self.join(search, end);
                 }
             }
-            match page.get(TIMELINE_PAGE_LEN - 1).and_then(|last| last.stopped_ms) {
-                Some(stopped_ms) => page_ms = stopped_ms + 1,
+            match next_page_ms(&page) {
+                Some(next_ms) => page_ms = next_ms,
                 None => return self.join(search, end),
             }
         }
@@ -126,12 +177,10 @@ impl Recordings {
 
     /// `None` if the store has no segment of the recording.
     async fn listing_of(&self, entry: &TimelineEntry, playable: &Playable) -> Result<Option<Arc<Listing>>, ApiError> {
-        let folder = self.store.recording(&playable.stream, playable.id);
-        let mut listing = self.lists.get(&folder, playable.trim).await;
-        // An empty folder is not cached, so only a trim can have emptied an outdated listing.
-        let may_be_outdated = listing.as_ref().map_or(playable.trim.is_some(), |listing| !listing.is_complete());
-        if entry.until_ms.is_some() && may_be_outdated {
-            listing = self.lists.latest(&folder, playable.trim).await;
+        let mut listing = self.permitted(playable).await;
+        if entry.until_ms.is_some() && listing.as_ref().is_ok_and(|listing| !listing.is_complete()) {
+            self.lists.refresh(&self.store.recording(&playable.stream, playable.id)).await?;
+            listing = self.permitted(playable).await;
         }
         match listing {
             Err(ApiError::RecordingNotFound) => Ok(None),
@@ -146,8 +195,8 @@ impl Recordings {
         };
         let (mut reader, mut recordings, mut cues) = (None::<Reader>, Vec::new(), Cues::default());
         for picked in picker.picked.chunk_by(|a, b| a.recording == b.recording) {
-            let (playable, own_cues) = &visited[picked[0].recording];
-            picked.iter().for_each(|picked| cues.copy(own_cues, picked.entry.name));
+            let (playable, own_listing) = &visited[picked[0].recording];
+            picked.iter().for_each(|picked| cues.copy(&own_listing.cues, picked.entry.name));
             let own = self.reader(&playable.stream, playable.id);
             match &mut reader {
                 Some(reader) => reader.include(own.folder, picked.iter().map(|picked| &picked.entry)),
@@ -155,9 +204,11 @@ impl Recordings {
             }
             recordings.push((picked[0].entry.name, playable.clone()));
         }
-        let reader = reader.filter(|_| !is_empty).ok_or(ApiError::RangeEmpty)?;
+        let mut reader = reader.filter(|_| !is_empty).ok_or(ApiError::RangeEmpty)?;
+        let cuts = Vec::from_iter(visited.iter().filter_map(|(_, listing)| listing.cut.clone()));
+        cuts.iter().for_each(|cut| reader.pieces.allow(Some(cut)));
         let segments = picker.picked.iter().map(|picked| picked.entry).collect();
         let listing = Arc::new(Listing::of(segments, cues.into(), is_complete));
-        Ok(Range { reader, listing, recordings, clip: picker.clip() })
+        Ok(Range { reader, listing, recordings, clip: picker.clip(), cuts })
     }
 }

@@ -44,8 +44,7 @@ impl Recordings {
         mut request: TrackRequest,
         uri: impl Fn(Variant) -> String,
     ) -> Result<Offer, ApiError> {
-        let reader = self.reader(&of.stream, of.id);
-        let listing = self.lists.get(&reader.folder, of.trim).await?;
+        let (reader, listing) = self.open(of).await?;
         let languages = self.listed_languages(&listing, &[of], &request).await?;
         if request.format.captions.is_none()
             && request.format.audio.is_none()
@@ -83,7 +82,8 @@ impl Recordings {
 
     /// A segment or init section of a variant.
     pub(crate) async fn variant_file(&self, of: &Playable, variant: Variant, file: &str) -> Result<Bytes, ApiError> {
-        let (reader, file) = (self.reader(&of.stream, of.id), FileName::parse(file).ok_or(ApiError::SegmentNotFound)?);
+        let file = FileName::parse(file).ok_or(ApiError::SegmentNotFound)?;
+        let reader = self.reader_of(of).await?;
         let checksum = match file {
             FileName::Init(checksum) => Some(checksum),
             FileName::Segment(name) | FileName::MpegTs(name) => name.init(),

@@ -7,13 +7,17 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    recordings::{PlaylistRequest, Recordings},
+    recordings::{Form, Playable, PlaylistRequest, Recordings},
 };
 use media::{
     format::cmaf::Init,
     hls::{Container, Variant},
 };
-use proto::{RecordingId, StreamId, internal::Schedule};
+use proto::{
+    RecordingId,
+    api::Trim,
+    internal::{RecordingAccess, Schedule},
+};
 use pull::hls::Playlist;
 use std::{cell::RefCell, collections::VecDeque};
 use tokio::sync::mpsc;
@@ -35,13 +39,14 @@ pub(super) struct Playback {
 }
 
 impl Playback {
-    /// Adopts a new schedule without an interruption, if it only lacks recordings that are not on air.
+    /// Adopts a new schedule without an interruption, if it only lacks recordings that are not on air, and trims no other differently.
     pub(super) fn follow(&self, old: &Schedule, new: &Schedule) -> bool {
         let (kept, removed): (Vec<_>, Vec<_>) =
             old.recordings.iter().cloned().partition(|it| new.recordings.contains(it));
         self.removed.borrow_mut().extend(removed.iter().map(|(_, id)| *id));
         let is_on_air = removed.iter().any(|(_, id)| self.current.borrow().contains(id));
-        kept == new.recordings && old.repeats == new.repeats && !removed.is_empty() && !is_on_air
+        let has_same_trims = kept.iter().all(|(_, id)| trim(old, *id) == trim(new, *id));
+        kept == new.recordings && has_same_trims && old.repeats == new.repeats && !removed.is_empty() && !is_on_air
     }
 
     pub(super) fn unreadable(&self) -> Vec<RecordingId> {
@@ -64,6 +69,16 @@ impl Playback {
         current.truncate(PREFETCHED + 2);
         true
     }
+}
+
+fn trim(schedule: &Schedule, id: RecordingId) -> Option<Trim> {
+    schedule.trims.iter().find(|(other, _)| *other == id).map(|(_, trim)| *trim)
+}
+
+/// Its recordings, each within its trim.
+fn playables(schedule: &Schedule) -> Vec<Playable> {
+    let access = |id| RecordingAccess { trim: trim(schedule, id), ..RecordingAccess::default() };
+    schedule.recordings.iter().map(|(stream, id)| Playable::new(stream.clone(), *id, (None, access(*id)))).collect()
 }
 
 struct Segment {
@@ -105,8 +120,9 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     async fn run(mut self, schedule: &Schedule) -> Result<(), Error> {
+        let playables = playables(schedule);
         let mut playlists = Vec::new();
-        for recording in &schedule.recordings {
+        for recording in &playables {
             playlists.push(self.playlist(recording).await?);
         }
         let durations: Vec<_> = playlists.iter().flatten().map(|segment| segment.duration_ms).collect();
@@ -117,7 +133,7 @@ impl Reader<'_> {
         self.due_ms = now_ms - offset_ms;
         loop {
             let (began_ms, is_whole_round) = (self.due_ms, first == 0);
-            for (recording, playlist) in schedule.recordings.iter().zip(&mut playlists) {
+            for (recording, playlist) in playables.iter().zip(&mut playlists) {
                 if playlist.is_empty() && first == 0 {
                     *playlist = self.playlist(recording).await?;
                 }
@@ -136,7 +152,7 @@ impl Reader<'_> {
     }
 
     /// Empty if the recording has no files.
-    async fn playlist(&self, (stream, id): &(StreamId, RecordingId)) -> Result<Vec<Segment>, Error> {
+    async fn playlist(&self, of: &Playable) -> Result<Vec<Segment>, Error> {
         let request = PlaylistRequest {
             container: Some(Container::Fmp4),
             viewer: None,
@@ -144,8 +160,8 @@ impl Reader<'_> {
             is_padded: false,
             gzip: false,
         };
-        let text = readable(self.recordings.playlist(stream, *id, request).await)?;
-        self.playback.set_readable(*id, text.is_some());
+        let text = readable(Box::pin(self.recordings.playlist(of, request, Form::Whole)).await)?;
+        self.playback.set_readable(of.id, text.is_some());
         let Some(text) = text else { return Ok(Vec::new()) };
         let Some(Playlist::Media(playlist)) = Playlist::parse(&text) else {
             return Err(Error::Recording(ApiError::Internal));
@@ -161,25 +177,19 @@ impl Reader<'_> {
     }
 
     /// `None` if the segment is missing or damaged.
-    async fn read(
-        &mut self,
-        stream: &StreamId,
-        id: RecordingId,
-        segment: &Segment,
-        is_first: bool,
-    ) -> Result<Option<Vec<Item>>, Error> {
-        let Some(data) = readable(self.recordings.segment(stream, id, &segment.name).await)? else { return Ok(None) };
+    async fn read(&mut self, of: &Playable, segment: &Segment, is_first: bool) -> Result<Option<Vec<Item>>, Error> {
+        let Some(data) = readable(Box::pin(self.recordings.segment(of, &segment.name)).await)? else { return Ok(None) };
         let Some(init) = &segment.init else { return Ok(self.stream.segment(&data, is_first).ok()) };
-        let init = readable(self.recordings.segment(stream, id, init).await)?.and_then(|init| Init::parse(init).ok());
+        let init = readable(Box::pin(self.recordings.segment(of, init)).await)?.and_then(|init| Init::parse(init).ok());
         let items = init.and_then(|init| segments::fmp4(&init, &data, is_first).ok());
         Ok(items.map(|items| self.stream.finish().into_iter().chain(items).collect()))
     }
 
     /// Queues the segments that are readable and not overdue.
-    async fn queue(&mut self, (stream, id): &(StreamId, RecordingId), segments: &[Segment]) -> Result<(), Error> {
+    async fn queue(&mut self, of: &Playable, segments: &[Segment]) -> Result<(), Error> {
         let (mut follows_gap, mut misses, mut is_intact) = (true, 0, true);
         for segment in segments {
-            if misses == MISSES_MAX || self.playback.removed.borrow().contains(id) {
+            if misses == MISSES_MAX || self.playback.removed.borrow().contains(&of.id) {
                 break;
             }
             if kit::clock::unix_ms() > self.due_ms + segment.duration_ms.max(LAG_MAX_MS) {
@@ -187,8 +197,8 @@ impl Reader<'_> {
                 follows_gap = true;
                 continue;
             }
-            match self.read(stream, *id, segment, follows_gap || segment.is_discontinuous).await? {
-                Some(items) if self.playback.enter(*id) => {
+            match self.read(of, segment, follows_gap || segment.is_discontinuous).await? {
+                Some(items) if self.playback.enter(of.id) => {
                     self.due_ms += segment.duration_ms;
                     (follows_gap, misses) = (false, 0);
                     self.out.send(items).await.map_err(|_| Error::Interrupted)?;
@@ -196,11 +206,32 @@ impl Reader<'_> {
                 Some(_) => self.stream = TransportStream::default(),
                 None => {
                     (follows_gap, misses, is_intact) = (true, misses + 1, false);
-                    self.playback.set_readable(*id, false);
+                    self.playback.set_readable(of.id, false);
                 }
             }
         }
-        self.playback.set_readable(*id, is_intact);
+        self.playback.set_readable(of.id, is_intact);
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_trim_restarts_the_programme_also_when_another_recording_leaves() {
+        let [first, second] = [1, 2].map(|byte| RecordingId::from_bytes([byte; 16]));
+        let schedule = |ids: &[RecordingId], from_ms| Schedule {
+            recordings: ids.iter().map(|id| ("cam".parse().unwrap(), *id)).collect(),
+            trims: ids.iter().map(|id| (*id, Trim { from_ms, to_ms: None })).collect(),
+            start_ms: 0,
+            repeats: true,
+        };
+        let follows = |new: &Schedule| Playback::default().follow(&schedule(&[first, second], 1_000), new);
+        assert!(follows(&schedule(&[first], 1_000)));
+        assert!(!follows(&schedule(&[first], 2_000)));
+        assert!(!follows(&schedule(&[first, second], 2_000)));
+        assert_eq!(playables(&schedule(&[first], 7))[0].limits.trim, Some(Trim { from_ms: 7, to_ms: None }));
     }
 }

@@ -168,6 +168,11 @@ impl Transcoder {
         self.capacity().is_some() || !self.peers_with_room(0).is_empty()
     }
 
+    /// Whether any edge is meant to transcode video, even if this one's encoder fails now.
+    pub(crate) fn is_configured(&self) -> bool {
+        self.disabled.is_none() || self.is_available()
+    }
+
     /// Whether some edge would take a job, as far as is known here. `expected` is its cost, if an earlier run has shown that.
     pub(crate) fn check(&self, policy: &Policy, job: &Job, expected: u32) -> Result<(), Problem> {
         let (claim, obstacle) = (claim(policy, job, expected), self.obstacle(job.encodes_video()));

@@ -5,6 +5,7 @@
 mod elng;
 mod embedded;
 mod emsg;
+mod excerpt;
 mod fragment;
 mod init;
 mod remux;
@@ -16,6 +17,7 @@ pub use embedded::{EmbeddedAudio, embedded_audio};
 pub(crate) use embedded::{copy_embedded, embed};
 pub(crate) use emsg::with_cues;
 pub use emsg::{TimedCue, cues};
+pub use excerpt::{Excerpt, Outline, Picture, Timing, nearest_ms};
 pub(crate) use fragment::{Sample, fragment, read};
 pub use fragment::{SampleInfo, samples};
 pub use init::Init;

@@ -65,6 +65,12 @@ impl VideoProfile {
         copies.dedup();
         copies
     }
+
+    /// The possible replacements for some of its frames, each cheaper than the one before. They have its size.
+    pub fn replacements(&self) -> Vec<Output> {
+        let output = self.scaled(Rendition::Source, u32::MAX, CONVERSION_HEADROOM);
+        [Preset::Veryfast, Preset::Superfast, Preset::Ultrafast].map(|preset| Output { preset, ..output }).into()
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

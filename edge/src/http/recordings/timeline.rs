@@ -3,7 +3,7 @@
 use super::{
     HttpResult,
     captions::{language, respond_json},
-    media_uri, playlist_response, position_ms, send_download, track_request,
+    cut, media_uri, playlist_response, position_ms, send_download, track_request,
 };
 use crate::{
     error::ApiError,
@@ -13,6 +13,7 @@ use crate::{
 use actix_web::{HttpRequest, http::Method, web};
 use proto::{
     StreamId,
+    access::Interval,
     api::{TIMELINE_GAP_MS, timestamp},
 };
 use time::{OffsetDateTime, macros::format_description};
@@ -29,12 +30,26 @@ async fn open<'a>(
     services: &'a Services,
     bounds: (u64, End),
 ) -> Result<(&'a Recordings, Range), ApiError> {
+    open_within(req, services, bounds, None).await
+}
+
+/// With an `interval`, every recording is cut as for a clip link.
+async fn open_within<'a>(
+    req: &HttpRequest,
+    services: &'a Services,
+    bounds: (u64, End),
+    interval: Option<Interval>,
+) -> Result<(&'a Recordings, Range), ApiError> {
     let recordings = services.recordings.as_deref().ok_or(ApiError::RangeEmpty)?;
     let stream = StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::RangeEmpty)?;
     let ask = media::ask(req, services)?;
     let playback = services.hls.range_playback(&stream, &ask).await?;
     let admit = async |id, delay| match playback.admit(id, delay).await {
-        Ok(admitted) => Ok(Some(Playable::new(stream.clone(), id, admitted))),
+        Ok(admitted) => {
+            let mut playable = Playable::new(stream.clone(), id, admitted);
+            playable.limits = interval.map_or(playable.limits, |interval| playable.limits.within_interval(interval));
+            Ok(Some(playable))
+        }
         Err(ApiError::RecordingNotFound | ApiError::TokenMissing) => Ok(None),
         Err(error) => Err(error),
     };
@@ -87,6 +102,15 @@ pub(crate) async fn captions(req: HttpRequest, services: web::Data<Services>) ->
     let (language, from_ms) = (language(&req)?, unix_ms(time(&req, "from")?));
     let (recordings, range) = open(&req, &services, (from_ms, end_at(from_ms, time(&req, "to")?)?)).await?;
     respond_json(&req, &Box::pin(recordings.range_transcript(&range, language)).await?)
+}
+
+/// `timeline/cut.json?from={time}&to={time}`.
+pub(crate) async fn preview(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let from_ms = unix_ms(time(&req, "from")?);
+    let to = time(&req, "to")?;
+    let interval = Interval { from_ms, to_ms: Some(unix_ms(to)) };
+    let (_, range) = open_within(&req, &services, (from_ms, end_at(from_ms, to)?), Some(interval)).await?;
+    Ok(cut::respond(&range.preview()?))
 }
 
 fn end_at(from_ms: u64, to: OffsetDateTime) -> Result<End, ApiError> {

@@ -17,7 +17,7 @@ use crate::{
     error::ApiError,
     recordings::{
         index::{self, AUDIO_TRACKS_MAX, Index, Sample},
-        name::{FileName, SegmentName},
+        name::SegmentName,
         reader::{DAMAGED, Reader},
     },
 };
@@ -124,7 +124,7 @@ impl Movie {
     }
 
     async fn lay_out(&mut self, reader: &Reader) -> Result<(), ApiError> {
-        let blocks = self.sources.chunk_by(|a, b| a.part == b.part);
+        let blocks = self.sources.chunk_by(|a, b| a.part == b.part && !a.name.is_piece() && !b.name.is_piece());
         let blocks: Vec<(usize, Source)> = blocks.filter_map(|block| Some((block.len(), *block.last()?))).collect();
         let read = |(count, last): (usize, Source)| async move { (count, reader.part(last.part, last.name).await) };
         let mut parts = stream::iter(blocks).map(read).buffered(CONCURRENT_INDEX_READS);
@@ -255,7 +255,7 @@ impl Movie {
     }
 
     async fn read_media(&self, reader: &Reader, mut source: Source) -> Result<Bytes, ApiError> {
-        let (init, data) = (reader.init(source.init).await?, reader.stored(FileName::Segment(source.name)).await?);
+        let (init, data) = (reader.init(source.init).await?, reader.segment(source.name).await?);
         let mut out = Vec::with_capacity(data.len());
         for info in cmaf::samples(&init, &data).map_err(|_| DAMAGED)? {
             if self.place(&mut source, main_slot(info.track), Sample::from(&info)).is_some() {

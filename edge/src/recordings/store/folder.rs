@@ -3,6 +3,7 @@
 use super::{BULK_TIMEOUT, INVENTORY_TIMEOUT, Part, REMOVED_AT_ONCE, Store, StoreError, StoreResult};
 use crate::recordings::{
     cues::Cues,
+    cut::Cut,
     name::FileName,
     playlist::{
         Options, {self},
@@ -31,6 +32,8 @@ const PARTS: &str = "parts";
 pub(crate) struct Listing {
     pub(crate) segments: Segments,
     pub(crate) cues: Arc<Cues>,
+    /// Present if it has only the part that a client may play.
+    pub(crate) cut: Option<Arc<Cut>>,
     /// The sizes of the playlists that were read, which show whether they have changed.
     index_len: Option<u64>,
     parts: HashMap<Path, u64>,
@@ -39,7 +42,11 @@ pub(crate) struct Listing {
 impl Listing {
     /// A selection from the listings of one or more recordings.
     pub(crate) fn of(segments: Segments, cues: Arc<Cues>, is_complete: bool) -> Self {
-        Self { segments, cues, index_len: is_complete.then_some(0), parts: HashMap::new() }
+        Self { segments, cues, cut: None, index_len: is_complete.then_some(0), parts: HashMap::new() }
+    }
+
+    pub(crate) fn with_cut(self, cut: Cut) -> Self {
+        Self { cut: Some(Arc::new(cut)), ..self }
     }
 
     pub(crate) const fn is_complete(&self) -> bool {

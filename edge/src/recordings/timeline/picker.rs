@@ -52,6 +52,14 @@ impl Picker {
         pair.is_some_and(|(last, first)| first.name.follows(last.entry.name) || first.order() <= last.entry.order())
     }
 
+    /// Takes a cut whole if all that it shows is within the range. Its first segment is dated earlier than its first frame.
+    pub(super) fn include_cut(&mut self, shown_from_ms: u64, segments: &Segments) {
+        let first_ms = segments.all().next().and_then(Entry::date);
+        if let Some(first_ms) = first_ms.filter(|_| self.media_ms == 0 && self.from_ms <= shown_from_ms) {
+            self.from_ms = self.from_ms.min(first_ms);
+        }
+    }
+
     /// Segments of version 0.1 have no dates, and are counted from `started_ms`.
     pub(super) fn add(&mut self, recording: usize, started_ms: u64, segments: &Segments) {
         for (position, entry) in segments.timeline() {

@@ -1,0 +1,216 @@
+//! Reads the segments around the two ends of a cut.
+
+use super::{
+    boundary::{Boundary, Located},
+    bounds::{Bound, Bounds, Placed},
+    pieces::{Plan, Side},
+};
+use crate::{
+    error::ApiError,
+    recordings::{
+        name::{FileName, SegmentName},
+        reader::{DAMAGED, Reader},
+    },
+};
+use media::format::{cmaf::Outline, mpegts};
+use moka::{future::Cache, policy::EvictionPolicy};
+use std::{ops::RangeInclusive, sync::Arc, time::Duration};
+
+/// How far a keyframe is looked for in each direction: about a minute.
+const SEGMENTS_MAX: usize = 25;
+/// The largest input of a transcoding job.
+const PIXELS_MAX: u32 = 4_096 * 2_304;
+/// How long after the end of an MPEG-TS segment its frames may be shown, unless a keyframe follows.
+const TS_REORDER_MS: u64 = 1_000;
+const CACHE_BYTES: u64 = 8 * 1024 * 1024;
+const CACHE_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// By folder and segment. A growing recording is cut again with every segment, and must not be read again.
+#[derive(Debug)]
+pub(crate) struct Outlines(Cache<(String, SegmentName), Arc<Outline>>);
+
+impl Default for Outlines {
+    fn default() -> Self {
+        let weigh = |key: &(String, SegmentName), outline: &Arc<Outline>| {
+            let Outline { pictures, audio, others } = &**outline;
+            let size = size_of_val(&**pictures) + size_of_val(&**audio) + size_of_val(&**others);
+            u32::try_from(size_of_val(key) + key.0.len() + size).unwrap_or(u32::MAX)
+        };
+        let cache = Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_idle(CACHE_IDLE_TIMEOUT);
+        Self(cache.eviction_policy(EvictionPolicy::lru()).build())
+    }
+}
+
+pub(super) struct Survey<'a> {
+    reader: &'a Reader,
+    cache: &'a Outlines,
+    all: &'a [Placed],
+    bounds: &'a Bounds,
+    plan: Plan,
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn new(reader: &'a Reader, cache: &'a Outlines, all: &'a [Placed], bounds: &'a Bounds) -> Self {
+        Self { reader, cache, all, bounds, plan: Plan::new(bounds.indices.clone()) }
+    }
+
+    pub(super) async fn plan(mut self, can_encode: bool) -> Result<Plan, ApiError> {
+        if let Some(start) = self.bounds.start.filter(|_| !self.plan.indices.is_empty()) {
+            self.start(start, can_encode && !self.bounds.is_rewind).await?;
+        }
+        if let Some(end) = self.bounds.end.filter(|_| !self.plan.indices.is_empty()) {
+            self.end(end, can_encode).await?;
+        }
+        Ok(self.plan)
+    }
+
+    async fn start(&mut self, bound: Bound, may_encode: bool) -> Result<(), ApiError> {
+        let Some(time) = self.time(bound) else { return self.start_of_mpegts(bound).await };
+        if self.try_start(bound.index, time, may_encode).await? {
+            return Ok(());
+        }
+        self.plan.is_inward = true;
+        let unread = self.plan.outlines.keys().next_back().map_or(bound.index, |last| last + 1);
+        let has_keyframe = |index: &usize| self.all.get(*index).is_some_and(|it| it.entry.keyframe_ms().is_some());
+        let next = (unread..self.bounds.indices.end).find(has_keyframe);
+        match next.and_then(|index| Some((index, self.time(Bound { index, offset_ms: 0 })?))) {
+            Some((index, time)) if self.try_start(index, time, false).await? => {}
+            Some(_) | None => self.plan.indices.start = self.plan.indices.end,
+        }
+        Ok(())
+    }
+
+    /// False if playback can start only after the segments that were read.
+    async fn try_start(&mut self, index: usize, from: i64, may_encode: bool) -> Result<bool, ApiError> {
+        let first = self.read_back(index, from).await?;
+        let continues = |survey: &Self, last: usize| last + 1 < survey.bounds.indices.end && survey.joins(last + 1);
+        let mut last = index;
+        while last - index < SEGMENTS_MAX
+            && continues(self, last)
+            && (last == index || !self.has_start(first..=last, from))
+        {
+            last += 1;
+            self.read(last).await?;
+        }
+        let is_final = !continues(self, last) && (self.bounds.is_complete || last + 1 < self.all.len());
+        let may_encode = may_encode && self.fits_encoder(index).await?;
+        let Some(boundary) = Boundary::start(&self.pictures(first..=last), from, is_final, may_encode) else {
+            return Ok(false);
+        };
+        self.plan.indices.start = first;
+        self.plan.is_inward |= boundary.is_inward;
+        self.plan.start = Some(Side { index, reach: first..=last, boundary });
+        Ok(true)
+    }
+
+    /// Whether these have the next keyframe and its leading frames, or no video at all.
+    fn has_start(&self, indices: RangeInclusive<usize>, from: i64) -> bool {
+        let pictures = self.pictures(indices);
+        let mut rest = pictures.iter().map(|(_, it)| it).skip_while(|it| !it.keyframe || it.timing.pts < from);
+        pictures.is_empty() || rest.next().is_some_and(|keyframe| rest.any(|it| it.timing.pts > keyframe.timing.pts))
+    }
+
+    async fn end(&mut self, bound: Bound, may_encode: bool) -> Result<(), ApiError> {
+        let Some(to) = self.time(bound) else { return self.end_of_mpegts(bound).await };
+        let first = self.read_back(bound.index, to.saturating_sub(1)).await?;
+        let may_encode = may_encode && self.fits_encoder(bound.index).await?;
+        let boundary = Boundary::end(&self.pictures(first..=bound.index), to, may_encode);
+        self.plan.is_inward |= boundary.is_inward;
+        self.plan.end = Some(Side { index: bound.index, reach: first..=bound.index, boundary });
+        Ok(())
+    }
+
+    /// Reads back to a keyframe that is shown by `time`, and returns the index of the first segment.
+    async fn read_back(&mut self, index: usize, time: i64) -> Result<usize, ApiError> {
+        let mut first = index;
+        loop {
+            let outline = self.read(first).await?;
+            let has_keyframe = outline.pictures.iter().any(|picture| picture.keyframe && picture.timing.pts <= time);
+            if has_keyframe || index - first == SEGMENTS_MAX || !self.joins(first) || self.size(index).await?.is_none()
+            {
+                return Ok(first);
+            }
+            first -= 1;
+        }
+    }
+
+    async fn read(&mut self, index: usize) -> Result<Arc<Outline>, ApiError> {
+        let name = self.name(index)?;
+        let reader = self.reader;
+        let read = async move {
+            let init = reader.init(name.init().ok_or(DAMAGED)?).await?;
+            Outline::read(&init, &reader.original(name).await?).map(Arc::new).map_err(|_| DAMAGED)
+        };
+        let outline = Box::pin(self.cache.0.try_get_with((reader.folder.to_string(), name), read)).await;
+        let outline = outline.map_err(Arc::<ApiError>::unwrap_or_clone)?;
+        self.plan.outlines.insert(index, outline.clone());
+        Ok(outline)
+    }
+
+    /// `None` without video.
+    async fn size(&self, index: usize) -> Result<Option<(u16, u16)>, ApiError> {
+        let init = self.reader.init(self.name(index)?.init().ok_or(DAMAGED)?).await?;
+        Ok(init.tracks.video.and_then(|track| track.format.dimensions))
+    }
+
+    async fn fits_encoder(&self, index: usize) -> Result<bool, ApiError> {
+        Ok(self.size(index).await?.is_some_and(|(width, height)| u32::from(width) * u32::from(height) <= PIXELS_MAX))
+    }
+
+    fn name(&self, index: usize) -> Result<SegmentName, ApiError> {
+        self.all.get(index).map(|placed| placed.entry.name).ok_or(ApiError::SegmentNotFound)
+    }
+
+    fn time(&self, bound: Bound) -> Option<i64> {
+        Some(self.all.get(bound.index)?.media()?.start.saturating_add_unsigned(bound.offset_ms))
+    }
+
+    /// Whether a segment continues the timestamps of the one before it.
+    fn joins(&self, index: usize) -> bool {
+        let pair = index.checked_sub(1).and_then(|previous| self.all.get(previous)).zip(self.all.get(index));
+        pair.is_some_and(|(previous, own)| !own.entry.is_discontinuous(&previous.entry))
+    }
+
+    fn pictures(&self, indices: RangeInclusive<usize>) -> Vec<Located> {
+        let outlines = self.plan.outlines.range(indices);
+        outlines.flat_map(|(index, outline)| outline.pictures.iter().map(|picture| (*index, *picture))).collect()
+    }
+
+    /// Starts with the next whole segment that can be decoded.
+    async fn start_of_mpegts(&mut self, bound: Bound) -> Result<(), ApiError> {
+        let end = self.plan.indices.end;
+        self.plan.indices.start = end;
+        for index in (bound.index + usize::from(bound.offset_ms > 0)..end).take(SEGMENTS_MAX) {
+            if self.is_independent(index).await? {
+                self.plan.indices.start = index;
+                break;
+            }
+        }
+        self.plan.is_inward |= self.plan.indices.start != bound.index;
+        Ok(())
+    }
+
+    async fn end_of_mpegts(&mut self, bound: Bound) -> Result<(), ApiError> {
+        let Some(last) = self.all.get(bound.index) else { return Ok(()) };
+        let to_ms = last.position.saturating_add(bound.offset_ms);
+        while let Some(index) = self.plan.indices.clone().next_back()
+            && let Some(placed) = self.all.get(index)
+        {
+            let margin_ms = to_ms.checked_sub(placed.position.saturating_add(placed.entry.duration_ms));
+            if let Some(margin_ms) = margin_ms
+                && (margin_ms >= TS_REORDER_MS || !self.joins(index + 1) || self.is_independent(index + 1).await?)
+            {
+                break;
+            }
+            self.plan.indices.end = index;
+            self.plan.is_inward = true;
+        }
+        Ok(())
+    }
+
+    /// Whether its video, if it has any, starts with a keyframe.
+    async fn is_independent(&self, index: usize) -> Result<bool, ApiError> {
+        let frames = mpegts::frames(&self.reader.file(FileName::MpegTs(self.name(index)?)).await?);
+        Ok(frames.iter().find(|frame| frame.codec.is_video()).is_none_or(mpegts::Pes::is_entry_point))
+    }
+}
