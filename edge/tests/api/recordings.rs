@@ -5,6 +5,7 @@ mod clips;
 mod completeness;
 mod continuity;
 mod cues;
+mod cuts;
 mod decoded;
 mod durability;
 mod legacy;

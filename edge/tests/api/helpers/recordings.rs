@@ -6,7 +6,7 @@ use proto::{
     internal::{
         BatchReport, CaptionUploads, FinishedRecording, InventoryEntry, InventoryRequest, PublisherCheck,
         RecorderStatus, RecordingAccess, RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest,
-        RecordingsResponse, TimelineEntry, WorkDetails,
+        RecordingsResponse, SourceWork, TimelineEntry, WorkDetails,
     },
 };
 use serde_json::json;
@@ -27,6 +27,8 @@ pub(crate) struct Recorded {
     pub(crate) checks: BTreeMap<SessionId, PublisherCheck>,
     pub(crate) timeline: Vec<TimelineEntry>,
     pub(crate) captions: CaptionUploads,
+    /// A source that plays recordings.
+    pub(crate) programme: Option<SourceWork>,
 }
 
 impl Recorded {

@@ -381,6 +381,9 @@ impl Truth {
                 Reply::json(200, &json!({}))
             }
             _ if path.starts_with("/internal/v1/recordings") => known.recording.respond(&request),
+            _ if path == "/internal/v1/sources" && known.recording.programme.is_some() => {
+                Reply::json(200, &json!(known.recording.programme.as_slice()))
+            }
             _ if path == "/internal/v1/claims" && known.undecided => problem(503, "unavailable"),
             _ if path == "/internal/v1/claims" => reserve(&mut known, &request.body),
             _ if path == "/internal/v1/claims:release" => release(&mut known, &request.body),

@@ -88,7 +88,7 @@ async fn expect(
 ) {
     let subtitles = live_segment.replacen('.', ".t-en.", 1) + ".vtt";
     let live = ["cam.m3u8", live_segment, &subtitles, "cam.jpg", "cam.flv"].map(|file| (format!("/live/{file}"), live));
-    let recorded = [".m3u8", SEGMENT, ".jpg", ".mp4", "/captions.json", "/captions.vtt"]
+    let recorded = [".m3u8", SEGMENT, ".jpg", ".mp4", "/captions.json", "/captions.vtt", "/cut.json"]
         .map(|file| (format!("/live/cam/{id}{file}"), recorded));
     for (path, statuses) in live.into_iter().chain(recorded) {
         for (column, query) in queries.iter().enumerate() {

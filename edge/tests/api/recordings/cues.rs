@@ -171,6 +171,29 @@ async fn captions_follow_rights_trims_rollovers_and_uploads() {
 }
 
 #[actix_web::test]
+async fn a_cut_within_a_segment_removes_the_cues_outside_it() {
+    let folder = Folder::new();
+    let cues: [(u32, CueKind, &[u8]); 4] = [
+        (2_200, CueKind::Caption, b"too early"),
+        (3_000, CueKind::Caption, b"published"),
+        (5_500, CueKind::Caption, b"too late"),
+        (5_600, CueKind::Metadata, b"too late"),
+    ];
+    let (world, _nodes) = broadcast(&folder, &[("EDGE_TRANSCODE_CORES", "1")], &cues).await;
+    world.truth.ended("cam", 1);
+    world.finish().await;
+    let trim = Some(Trim { from_ms: 2_500, to_ms: Some(5_000) });
+    let id = add(&world, &folder, &folder.recording(), (0, 0), RecordingAccess { trim, ..RecordingAccess::default() });
+    assert_eq!(world.transcript(&format!("{id}/captions.json")).await, ["500-2500 published"]);
+    assert_eq!(world.subtitles(0, "/live/cam/", &format!("{id}.m3u8?captions=all")).await.0, ["published"]);
+    let mut text = String::new();
+    for uri in world.list_of(&format!("{id}.m3u8?audio=0&format=fmp4")).await.uris {
+        text += &String::from_utf8_lossy(&world.fetch(&format!("/live/cam/{uri}")).await);
+    }
+    assert!(text.contains("published") && !text.contains("too early") && !text.contains("too late"));
+}
+
+#[actix_web::test]
 async fn a_growing_recording_in_a_bucket_lists_its_newest_caption() {
     let (folder, bucket) = (Folder::new(), Bucket::start().await);
     let (world, _nodes) = broadcast(&folder, &bucket.settings(), &[(7_500, CueKind::Caption, b"Goodbye")]).await;

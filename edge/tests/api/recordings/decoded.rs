@@ -72,9 +72,12 @@ impl Decoded {
         self.track(false).map(|frame| frame.checksum.clone()).collect()
     }
 
-    /// Asserts that the last audio frame has the same distance from the last video frame as in `source`.
+    /// Seconds from the last video frame to the last audio frame.
+    pub(super) fn skew(&self) -> f64 {
+        self.track(false).last().unwrap().pts - self.track(true).last().unwrap().pts
+    }
+
     pub(super) fn assert_in_sync_with(&self, source: &Self) {
-        let skew = |media: &Self| media.track(false).last().unwrap().pts - media.track(true).last().unwrap().pts;
-        assert!((skew(self) - skew(source)).abs() < 0.05, "{} s instead of {} s", skew(self), skew(source));
+        assert!((self.skew() - source.skew()).abs() < 0.05, "{} s instead of {} s", self.skew(), source.skew());
     }
 }

@@ -1,6 +1,6 @@
 //! Other codecs, languages and the encoder's ladder, in live HLS and in recordings.
 
-mod flv;
+pub(super) mod flv;
 
 use super::{Folder, ID, decoded::Decoded};
 use crate::{
@@ -24,13 +24,14 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 /// Open GOPs with leading pictures.
-const HEVC: &str = "-c:v libx265 -preset ultrafast -x265-params bframes=2:b-adapt=0:log-level=error -tag:v hvc1";
+pub(super) const HEVC: &str =
+    "-c:v libx265 -preset ultrafast -x265-params bframes=2:b-adapt=0:log-level=error -tag:v hvc1";
 const AV1: &str = "-c:v libaom-av1 -usage realtime -cpu-used 8";
 const VP9: &str = "-c:v libvpx-vp9 -deadline realtime";
 const JOBS: &str = "keystone_edge_transcode_jobs";
 
 /// Video at 10 fps as Enhanced RTMP, which Debian 12's FFmpeg cannot write, and the checksums of its decoded frames.
-fn enhanced(seconds: u32, options: &str) -> (Vec<Tag>, Vec<String>) {
+pub(super) fn enhanced(seconds: u32, options: &str) -> (Vec<Tag>, Vec<String>) {
     let file = encoded(&format!(
         "-v error -f lavfi -i testsrc2=s=64x64:r=10 -t {seconds} -g 20 {options} -use_editlist 0
          -movflags empty_moov+delay_moov+default_base_moof -f mp4 -"
@@ -49,7 +50,7 @@ fn enhanced(seconds: u32, options: &str) -> (Vec<Tag>, Vec<String>) {
 }
 
 /// AAC or H.264 as track 1 of Enhanced RTMP.
-fn second_track(tags: &[Tag]) -> Vec<Tag> {
+pub(super) fn second_track(tags: &[Tag]) -> Vec<Tag> {
     let body = |tag: &Tag| match (tag.tag_type, tag.body[1]) {
         (8, packet) => [&[0x95, packet][..], b"mp4a\x01", &tag.body[2..]].concat(),
         (_, packet) => {
@@ -60,20 +61,20 @@ fn second_track(tags: &[Tag]) -> Vec<Tag> {
     tags.iter().map(|tag| Tag::new(tag.tag_type, tag.timestamp, body(tag))).collect()
 }
 
-fn merge(tracks: &[&[Tag]]) -> Vec<Tag> {
+pub(super) fn merge(tracks: &[&[Tag]]) -> Vec<Tag> {
     let mut tags = tracks.concat();
     tags.sort_by_key(|tag| (tag.timestamp, !tag.is_header()));
     tags
 }
 
-async fn original_world(folder: &Folder, cores: &str) -> (World, Vec<FakeRtmp>) {
+pub(super) async fn original_world(folder: &Folder, cores: &str) -> (World, Vec<FakeRtmp>) {
     let (world, nodes) = World::with_store(folder, &[("EDGE_TRANSCODE_CORES", cores)]).await;
     world.truth.set_video(VideoMode::Original);
     (world, nodes)
 }
 
 /// Records a publish, whose publisher stays connected.
-async fn record(world: &World, tags: &[Tag]) -> Caller {
+pub(super) async fn record(world: &World, tags: &[Tag]) -> Caller {
     let name = format!("cam?token={}&languages=en,de-CH", world.token("cam", Role::Publish));
     let mut publisher = Caller::connect(world.rtmp(), Role::Publish, "rtmp://edge/live", &name).await.accepted();
     world.truth.record(ID, "cam", RecordingTask::Record);
@@ -84,7 +85,7 @@ async fn record(world: &World, tags: &[Tag]) -> Caller {
     publisher
 }
 
-async fn finish(world: &World, publisher: Caller) {
+pub(super) async fn finish(world: &World, publisher: Caller) {
     let placement = || world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
     let last = placement().unwrap();
     drop(publisher);

@@ -9,7 +9,7 @@ use media::{
 use proto::api::{HealthStatus, Rendition};
 
 /// Reads a response until it has this many video frames.
-async fn watch(world: &World, edge: usize, query: &str, frames: usize) -> Vec<u8> {
+pub(crate) async fn watch(world: &World, edge: usize, query: &str, frames: usize) -> Vec<u8> {
     let (mut response, mut file) = (world.get(edge, &format!("/live/cam.flv?{query}")).await, Vec::new());
     assert_eq!(response.status(), 200);
     while track(&file, TrackKind::Video).len() < frames {
