@@ -42,6 +42,7 @@ nav:
       - Other players: players.md
       - Managers, audiences and rehearsals: access.md
       - Recordings: recordings.md
+      - Cuts: cuts.md
       - Viewer analytics: views.md
   - Host:
       - Choose a deployment: hosting.md

@@ -210,8 +210,10 @@ impl Work {
         run.close_input();
         let mut frames = Vec::new();
         while let Some((output, tag)) = run.output.recv().await.transpose()? {
-            // The policy may arrive after the job has started.
-            policy.borrow().allowed.then_some(()).ok_or(Problem::Quota)?;
+            // The policy may arrive after the job has started. A replay must play whatever the quota, and its ends cost one encode.
+            if !self.is_replacement && !policy.borrow().allowed {
+                return Err(Problem::Quota);
+            }
             let is_own = |frame: &Frame| self.until.is_none_or(|until| frame.pts.millis() < until.millis());
             frames.extend(input.read(output, tag).filter(is_own));
         }

@@ -147,6 +147,8 @@ async fn a_trim_has_exactly_its_frames_and_each_end_is_encoded_once() {
     let folder = Folder::new();
     let tags = source();
     let world = World::recorded(&folder, &[script.setting(), CORES], &[&tags]).await;
+    // The owner has no transcoding quota left.
+    world.truth.set_transcoding(&[], false);
 
     let on_keyframes = 8_200..16_200;
     world.assert_serves(&world.trimmed(&folder, &on_keyframes).to_string(), "", &tags, &on_keyframes).await;
