@@ -1,6 +1,6 @@
 """The kinds of caller, and how each stands to a stream."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 from model import NOTHING, ROOT, Model, Relation, overlap
@@ -21,6 +21,8 @@ class Caller:
     # An account or a credential.
     name: str
     stream: str
+    # There, a preview token counts as any other.
+    in_api: bool = field(default=False, compare=False)
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}".strip()
@@ -45,7 +47,10 @@ class Caller:
             relation = min(model.relation(credential.maker, self.stream), Relation.TOKEN)
             # It may have been revoked when its account lost a right.
             return (relation if credential.lowest >= credential.taken_as == relation else Relation.NOBODY), relation
-        return (GIVES[self.kind], GIVES[self.kind]) if self.kind in GIVES else invalid
+        if self.kind not in GIVES:
+            return invalid
+        relation = Relation.TOKEN if self.in_api else GIVES[self.kind]
+        return relation, relation
 
     def recorded(self, model: Model, recording: str) -> tuple[range, list[range]]:
         """The frames of a recording that it must get, and those that it may get."""

@@ -5,7 +5,7 @@ import copy
 import random
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import outputs_api
 import outputs_media
@@ -13,15 +13,19 @@ from callers import ACCOUNTS, EXCERPTS, PUBLISHERS, Caller, callers
 from live import Live
 from model import ROOT, Model, Relation
 from operation import Operation
-from probe import ANYTHING, Expected, Got, Probe
+from probe import ANYTHING, Got, Probe
 from wire import Unexpected
 from world import World
 
 # A change reaches an edge within 5 s even without its event, and a rehearsal takes as long to stop viewers.
+CACHE_SECONDS = 5
 CLOSING_SECONDS = 10
 OPENING_SECONDS = 10
 # A restream tries again after up to 30 s.
 LIVE_OPENING_SECONDS = 40
+# On a busy machine, an edge's lookups at control-api time out.
+ERROR_SECONDS = 10
+REQUESTS_AT_ONCE = 3
 FIRST_PAUSE = 0.05
 PAUSE_MAX = 1.0
 ERROR = "gets an error for"
@@ -46,6 +50,14 @@ class Failure:
     # The name of the caller, if any.
     caller: str = ""
     about: str = ""
+
+
+@dataclass
+class Outcome:
+    failure: Failure | None
+    tried_at: float
+    # For how many seconds after the step the failure is excused.
+    excused: float
 
 
 def describe(model: Model, name: str) -> str:
@@ -75,6 +87,8 @@ def thing(world: World, probe: Probe, item: object) -> str:
 def party(model: Model, probe: Probe, verdict: str) -> str:
     """Who has too much depends on the credential. What is missing is usually missing for all of them."""
     caller = probe.caller
+    if verdict == ERROR:
+        return "a caller"
     if caller.name == ROOT:
         return f"the {probe.output.partition(' #')[0]}"
     if verdict == "lacks" and caller.kind not in (*EXCERPTS, *PUBLISHERS, "preview"):
@@ -91,6 +105,8 @@ class Checker:
     # Known disagreements, with the number of their check. Later checks ignore them, so that a sequence can go on.
     known: dict[tuple[str, str, str], int] = field(default_factory=dict)
     checks: int = 0
+    # When each probe last passed, and the model then.
+    passed: dict[tuple[Caller, str], tuple[float, Model]] = field(default_factory=dict)
     # The model at the previous check.
     checked: Model = field(default_factory=Model)
 
@@ -107,42 +123,61 @@ class Checker:
                 return Failure(Kind(verdict, who, subject), [detail], str(probe.caller), about)
         return None
 
-    async def attempt(self, probe: Probe, before: Model) -> tuple[Failure | None, float]:
-        """Returns what is wrong, and for how many seconds after the step that is excused.
+    def never_excused(self, probe: Probe, before: Model, forbidden: Got) -> Got:
+        """What was closed before the step too, and at the caller's last try if a cache can still have that answer."""
+        passed_at, then = self.passed.get((probe.caller, probe.output), (0, before))
+        for model in (before, then) if time.monotonic() - passed_at < CACHE_SECONDS else (before,):
+            if probe.caller.stream in model.streams:
+                forbidden = probe.expect(model).forbidden(forbidden)
+        return forbidden
 
-        What was closed before the step and still is has no excuse.
-        """
+    async def attempt(self, probe: Probe, before: Model) -> Outcome:
         expected = probe.expect(self.world.model)
+        now = time.monotonic()
         try:
             got = await probe.look()
         except Unexpected as error:
-            return self.failure(probe, ERROR, {str(error)}), OPENING_SECONDS
+            return Outcome(self.failure(probe, ERROR, {str(error)}), now, ERROR_SECONDS)
         if forbidden := expected.forbidden(got):
-            earlier = probe.expect(before) if probe.caller.stream in before.streams else Expected()
-            if failure := self.failure(probe, "gets", earlier.forbidden(forbidden)):
-                return failure, 0
+            if failure := self.failure(probe, "gets", self.never_excused(probe, before, forbidden)):
+                return Outcome(failure, now, 0)
             if failure := self.failure(probe, "gets", forbidden):
-                return failure, CLOSING_SECONDS
-        return self.failure(probe, "lacks", expected.missing(got)), LIVE_OPENING_SECONDS if self.world.media.is_live else OPENING_SECONDS
+                return Outcome(failure, now, CLOSING_SECONDS)
+        excused = LIVE_OPENING_SECONDS if self.world.media.is_live else OPENING_SECONDS
+        return Outcome(self.failure(probe, "lacks", expected.missing(got)), now, excused)
 
-    async def judge(self, probe: Probe, before: Model, started: float) -> Failure | None:
+    async def judge(self, probe: Probe, before: Model, started: float, first: Outcome | None = None) -> Failure | None:
         """Repeats a probe until it passes or its excuse ends."""
         pause = FIRST_PAUSE
-        while True:
-            waited = time.monotonic() - started
-            failure, excused = await self.attempt(probe, before)
-            if failure is None:
-                return None
-            if waited >= excused:
+        outcome = first or await self.attempt(probe, before)
+        first_try = time.monotonic()
+        while failure := outcome.failure:
+            since = first_try if failure.kind.verdict == ERROR else started
+            if not outcome.excused or outcome is not first and outcome.tried_at - since >= outcome.excused:
                 self.known[failure.kind.verdict, failure.kind.caller, failure.about] = self.checks
                 return failure
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, PAUSE_MAX)
+            # The first try was before those of the other probes, which is pause enough.
+            if outcome is not first:
+                self.world.give_turn()
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, PAUSE_MAX)
+            outcome = await self.attempt(probe, before)
+        self.passed[probe.caller, probe.output] = (time.monotonic(), self.checked)
+        return None
 
     async def run(self, probes: list[Probe], before: Model, started: float) -> list[Failure]:
-        """Live outputs wait for frames, and run together. The others go one at a time, which keeps the cluster's queues short."""
+        """Live outputs wait for frames, and all run together. The others must not fill the cluster's queues."""
         live = asyncio.gather(*(self.judge(probe, before, started) for probe in probes if probe.is_live))
-        others = [await self.judge(probe, before, started) for probe in probes if not probe.is_live]
+        queue = (probe for probe in probes if not probe.is_live)
+
+        async def work() -> list[tuple[Probe, Outcome]]:
+            return [(probe, await self.attempt(probe, before)) for probe in queue]
+
+        await self.world.take_turn()
+        shares = await asyncio.gather(*(work() for _ in range(REQUESTS_AT_ONCE)))
+        others = [await self.judge(probe, before, started, first) for share in shares for probe, first in share]
+        if self.world.media.is_live:
+            self.world.give_turn()
         return [failure for failure in others + await live if failure]
 
     def choose_callers(self, stream: str, before: Model, step: Operation) -> list[Caller]:
@@ -188,7 +223,7 @@ class Checker:
             yield from outputs_api.of_account(world, caller)
         if caller.kind == "clip":
             yield from outputs_media.of_clip(world, caller)
-        yield from outputs_api.of_stream(world, caller, recordings)
+        yield from outputs_api.of_stream(world, replace(caller, in_api=True), recordings)
         # Edges know no accounts, which come there with the token that they have joined with.
         if caller.kind in ACCOUNTS:
             return
@@ -207,6 +242,7 @@ class Checker:
         """`only` names the one caller to try."""
         world = self.world
         model = world.model
+        await world.take_turn()
         started = time.monotonic()
         self.checks += 1
         chosen: dict[Caller, list[str]] = {}

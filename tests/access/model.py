@@ -53,12 +53,18 @@ class Stream:
     rehearsal: bool = False
     review: bool = False
     replay: str | None = None
+    # The page's replay until it was made private. The manual does not say whether it returns there.
+    hidden_replay: str | None = None
     # "encoder" or "camera" during a broadcast.
     source: str | None = None
     programme: Programme | None = None
+    # What its programmes have been allowed to play.
+    aired: set[range] = field(default_factory=set)
     days: int | None = None
     # The size limit, in recordings of equal size.
     size: int | None = None
+    # The current step has started a recording.
+    has_grown: bool = False
     live_since: int = 0
     public_since: int = 0
     audience_since: int = 0
@@ -80,10 +86,13 @@ class Recording:
     # It stays a draft when review is turned off.
     held_back: bool = False
     published: bool = False
+    was_published: bool = False
     trim: tuple[int, int | None] = (0, None)
     keep: bool = False
     age: int = field(default=0, compare=False)
     days_expired: int | None = None
+    # Why it is beyond the size limit: "growth", which leaves it no grace period, or a "change".
+    crowded_by: str | None = None
 
     @property
     def expired(self) -> bool:
@@ -221,6 +230,11 @@ class Model:
     def has_same_owner(self, recording: str, name: str) -> bool:
         return self.streams[self.recordings[recording].stream].owner == self.streams[name].owner
 
+    def on_air(self, name: str) -> list[range]:
+        """The frames that a stream's programme plays."""
+        programme = self.streams[name].programme
+        return [self.recordings[it].trimmed for it in programme.recordings if self.has_same_owner(it, name)] if programme else []
+
     def lapse_consent(self, recording: str) -> None:
         for stream in self.streams.values():
             if stream.programme:
@@ -229,6 +243,7 @@ class Model:
     # What follows from any change.
 
     def settle(self) -> None:
+        self.note_crowding()
         self.expire()
         for credential in self.credentials.values():
             self.settle_credential(credential)
@@ -281,6 +296,7 @@ class Model:
 
         programme.recordings = [listed for listed in programme.recordings if stays(listed)]
         programme.estranged |= {listed for listed in programme.recordings if not self.has_same_owner(listed, name)}
+        self.streams[name].aired |= set(self.on_air(name))
 
     def end_broadcast(self, name: str) -> None:
         self.streams[name].source = None
@@ -289,26 +305,29 @@ class Model:
 
     # Retention.
 
-    def beyond_limits(self, name: str, with_expired: bool = False) -> set[str]:
-        stream = self.streams[name]
-        counted = [
-            (key, recording)
-            for key, recording in self.recordings_of(name).items()
-            if not recording.keep and not recording.published and (with_expired or not recording.expired)
-        ]
-        return {
-            key
-            for newer, (key, recording) in enumerate(reversed(counted))
-            if not recording.running and (recording.age >= (stream.days or FOREVER) or newer >= (stream.size or FOREVER))
-        }
+    def limited(self, name: str) -> dict[str, Recording]:
+        return {key: it for key, it in self.recordings_of(name).items() if not it.keep and not it.published}
+
+    def note_crowding(self) -> None:
+        for name, stream in self.streams.items():
+            beyond = list(self.limited(name))[: -stream.size] if stream.size else []
+            for key, recording in self.recordings_of(name).items():
+                recording.crowded_by = recording.crowded_by or ("growth" if stream.has_grown else "change")
+                if key not in beyond:
+                    recording.crowded_by = None
+            stream.has_grown = False
+
+    def beyond_limits(self, name: str) -> set[str]:
+        days = self.streams[name].days or FOREVER
+        return {key for key, it in self.limited(name).items() if it.crowded_by or it.age >= days}
 
     def expire(self) -> None:
         if self.expiry_paused:
             return
         for stream in self.streams:
             for name in self.beyond_limits(stream):
-                self.recordings[name].days_expired = 0
-        self.recordings = {name: it for name, it in self.recordings.items() if (it.days_expired or 0) < GRACE_DAYS}
+                self.recordings[name].days_expired = self.recordings[name].days_expired or 0
+        self.recordings = {name: it for name, it in self.recordings.items() if (it.days_expired or 0) < GRACE_DAYS and it.crowded_by != "growth"}
 
     def retention_has_work(self) -> bool:
         """Whether a retention job, even a wrong one, has a recording to consider."""

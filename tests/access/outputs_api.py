@@ -104,11 +104,13 @@ def page(world: World, caller: Caller) -> Probe:
 
     def expect(model: Model) -> Expected:
         least, most = caller.relations(model)
-        replay = model.streams[caller.stream].replay
+        stream = model.streams[caller.stream]
+        hidden = [name for name, it in model.recordings.items() if name == stream.hidden_replay and it.published]
         parts = [
             only_if(model.sees_page(least, caller.stream), model.sees_page(most, caller.stream) or most == Relation.MANAGER, "the page"),
             for_managers(caller, model, "the settings"),
-            expect_listed(caller, model, [replay] if replay else []),
+            expect_listed(caller, model, [stream.replay] if stream.replay else []),
+            Expected(may=expect_listed(caller, model, hidden).may),
         ]
         return Expected([item for part in parts for item in part.must], [allowed for part in parts for allowed in part.may])
 
@@ -196,7 +198,8 @@ def of_account(world: World, caller: Caller) -> Iterator[Probe]:
 
     def expect_schedule(model: Model) -> Expected:
         visible = [name for name in model.streams if model.sees_page(model.relation(account, name), name)]
-        return Expected(may=[[name for name in visible if name not in offered(model) or model.is_member(account, name) or model.accounts[account].admin]])
+        unasked = [] if model.accounts[account].admin else [name for name in offered(model) if not model.is_member(account, name)]
+        return Expected(may=[[name for name in visible if name not in unasked]])
 
     yield Probe(caller, "own streams", read(world, caller, "/streams", streams, "owner=me"), lambda model: expect_streams(model, own(model)))
     yield Probe(caller, "own recordings", read(world, caller, "/recordings", recordings), expect_recordings)

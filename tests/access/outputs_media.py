@@ -8,7 +8,7 @@ from contextlib import closing, suppress
 from callers import Caller
 from frames import marked
 from live import Live, Receiver
-from model import FOREVER, ROOT, Model, Relation
+from model import ROOT, Model, Relation
 from probe import Expected, Got, Probe, fetch, granted, in_captions, in_mp4, in_picture, in_playlist
 from wire import read_chunk
 from world import World, timestamp
@@ -153,19 +153,13 @@ def of_clip(world: World, caller: Caller) -> Iterator[Probe]:
     yield Probe(caller, "clip thumbnail", look_at_picture, expect_picture)
 
 
-def on_air(model: Model, stream: str) -> list[range]:
-    """The frames that a stream's programme plays."""
-    programme = model.streams[stream].programme
-    return [model.recordings[name].trimmed for name in programme.recordings if model.has_same_owner(name, stream)] if programme else []
-
-
 def expect_live(model: Model, stream: str, least: Relation, most: Relation) -> Expected:
     programme = model.streams[stream].programme
     if programme is None:
         return Expected(may=[model.live(most, stream)], some=bool(model.streams[stream].source and model.live(least, stream)))
     # Its frames have the numbers of their recordings, which do not tell when they were on air.
     is_sure = any(name not in programme.estranged for name in programme.recordings)
-    return Expected(may=on_air(model, stream) if model.live(most, stream) else [], some=is_sure and bool(model.live(least, stream)))
+    return Expected(may=model.on_air(stream) if model.live(most, stream) else [], some=is_sure and bool(model.live(least, stream)))
 
 
 def flv(world: World, media: Live, caller: Caller) -> Probe:
@@ -195,7 +189,7 @@ def of_live(world: World, media: Live, caller: Caller) -> Iterator[Probe]:
         """HLS and thumbnails also have what a programme played before it changed."""
         expected = expect_live(model, stream, *caller.relations(model))
         if model.streams[stream].programme and model.live(caller.relations(model)[1], stream):
-            expected.may = [range(FOREVER)]
+            expected.may = list(model.streams[stream].aired)
         return expected
 
     if caller.key("live") in world.kept:

@@ -4,6 +4,7 @@
 import argparse
 import ast
 import asyncio
+import re
 import signal
 import sys
 import tempfile
@@ -32,6 +33,7 @@ def options() -> argparse.Namespace:
     parser.add_argument("--parallel", type=int, help="how many run at once (default: 32, or 6 with --live)")
     parser.add_argument("--replay", type=Path, nargs="+", metavar="FILE", help="run the steps in each file, as a failure prints them")
     parser.add_argument("--keep-going", action="store_true", help="go on after a failure, and report each kind once")
+    parser.add_argument("--kinds", default="", metavar="REGEX", help="shrink and report only these kinds of failure")
     parser.add_argument("--no-shrink", action="store_true", help="report failures with all their steps")
     parser.add_argument("--exhaustive", action="store_true", help="try every caller on every recording after each step, not only the last")
     parser.add_argument("--check-every", type=int, default=1, metavar="STEPS", help="check less often, to explore with a slow build")
@@ -99,6 +101,8 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
         await explore(player, sequences, parallel)
         print(stage.cost(sum(sequence.steps_done for sequence in sequences)), flush=True)
         cases = group(sequences)
+        failed = bool(cases)
+        cases = [case for case in cases if re.search(arguments.kinds, str(case.failure.kind))]
         if not arguments.keep_going:
             cases = sorted(cases, key=lambda case: len(case.steps))[:1]
         if cases and not arguments.no_shrink:
@@ -106,7 +110,7 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
             player.keep_going = True
             await shrink(player, cases, parallel if rules.live else parallel * SHRINK_FACTOR)
         report(cases, not arguments.no_shrink)
-        return 1 if cases else 0
+        return int(failed)
     finally:
         await stage.stop()
 

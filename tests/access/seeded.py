@@ -30,7 +30,10 @@ class Template:
     stream_times: list[str]
 
     def write(self, folder: Path, stored: Stored, epoch: int) -> None:
-        """Stores a copy with other frame numbers and dates. A segment's name has its epoch, its number and its checksum; a partial playlist's is random."""
+        """Stores a copy with other frame numbers and dates.
+
+        A segment's name has its epoch, its number and its checksum; a partial playlist's is random.
+        """
         (folder / "parts").mkdir(parents=True)
         names = {}
         for name, data in self.files.items():
@@ -144,7 +147,8 @@ class Seeded:
         self.now += FRAMES * FRAME_MS
         # The lease keeps the real edge from continuing it.
         return f"""INSERT INTO recordings (id, stream_id, title, started_at, bytes, edge, turn, lease_until)
-                   VALUES ('{stored.id}', '{stream_id}', '{name}', ms_to_time({stored.date}), {RECORDING_BYTES}, 'seeded', 1, now() + interval '1 day');
+                   VALUES ('{stored.id}', '{stream_id}', '{name}', ms_to_time({stored.date}), {RECORDING_BYTES},
+                           'seeded', 1, now() + interval '1 day');
                    INSERT INTO recording_spans VALUES ('{stored.id}', {stored.date}, {self.now})"""
 
     def finish(self, name: str) -> str:

@@ -38,9 +38,10 @@ def generate(seed: int, length: int, rules: Rules) -> list[Operation]:
     rng = random.Random(seed)
     topics = {topic.__name__: rng.choice(TOPIC_FACTORS) for topic in TOPICS}
     kinds = list(OPERATIONS.values())
-    weights = [kind.weight * topics[kind.__module__] * rng.choice(OPERATION_FACTORS) for kind in kinds]
+    factors = {kind.__name__: topics[kind.__module__] * rng.choice(OPERATION_FACTORS) for kind in kinds}
     if rules.live:
-        weights = [max(weight, kind.weight) * LIVE_FACTORS[kind.__name__] if kind.__name__ in LIVE_FACTORS else weight for kind, weight in zip(kinds, weights, strict=True)]
+        factors |= {name: max(factors[name], 1) * factor for name, factor in LIVE_FACTORS.items()}
+    weights = [kind.weight * factors[kind.__name__] for kind in kinds]
     model = Model(asks_managers=rules.version >= (0, 5))
     steps: list[Operation] = []
     opening = [steps_streams.Create, rng.choice([steps_streams.Record, steps_streams.Start])]
@@ -102,6 +103,8 @@ class Player:
 
     async def advance(self, world: World, step: Operation) -> None:
         model = world.model
+        if not self.rules.live:
+            await world.take_turn()
         clock = world.media.clock()
         is_permitted = step.permitted(model)
         response = await step.perform(world)
@@ -116,6 +119,7 @@ class Player:
             model.settle()
         await world.media.follow(model)
         if (had_work or model.retention_has_work()) and type(step).__module__ in RETENTION_TOPICS:
+            world.give_turn()
             await self.stage.await_retention()
 
     async def play_in(self, world: World, sequence: Sequence) -> None:
@@ -136,6 +140,7 @@ class Player:
             if is_last or sequence.only is None and sequence.steps_done % self.check_every == 0:
                 for failure in await checker.check(before, step, self.exhaustive or is_last, sequence.only or ""):
                     sequence.note(failure)
+            world.give_turn()
             if sequence.failures and not self.keep_going:
                 return
 
@@ -146,6 +151,7 @@ class Player:
         try:
             await self.play_in(world, sequence)
         finally:
+            world.give_turn()
             await world.media.close()
         await world.delete_streams()
         await self.stage.leave()

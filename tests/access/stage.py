@@ -52,6 +52,8 @@ class Stage:
         self.token = ""
         self.canary_stream = ""
         self.expiry_paused = False
+        # Any change empties an edge's cache of rights, so sequences that take turns cost far fewer lookups.
+        self.turn = asyncio.Lock()
         self.active = 0
         self.waiting: list[tuple[str, asyncio.Future[None]]] = []
         self.cpu_ticks: Counter[str] = Counter()

@@ -17,7 +17,7 @@ class Restart(ClusterOperation):
     weight = 0.4
 
     async def perform(self, world: World) -> None:
-        await world.stage.barrier("restart")
+        await world.barrier("restart")
 
 
 class BackUp(ClusterOperation):
@@ -27,7 +27,7 @@ class BackUp(ClusterOperation):
         return super().possible(model, rules) and bool(model.recordings) and not model.backup and not model.was_restored
 
     async def perform(self, world: World) -> None:
-        await world.stage.barrier("backup")
+        await world.barrier("backup")
         world.backup = copy.deepcopy(world.kept)
 
     def apply(self, model: Model) -> None:
@@ -41,7 +41,7 @@ class Restore(ClusterOperation):
         return super().possible(model, rules) and model.backup is not None
 
     async def perform(self, world: World) -> None:
-        await world.stage.barrier("restore")
+        await world.barrier("restore")
         world.sign_ins.clear()
         # The manual does not say what becomes of credentials that are newer than the backup.
         world.kept = world.backup
@@ -60,7 +60,7 @@ class ResumeExpiry(ClusterOperation):
         return model.expiry_paused
 
     async def perform(self, world: World) -> None:
-        await world.stage.barrier("resume")
+        await world.barrier("resume")
 
     def apply(self, model: Model) -> None:
         model.expiry_paused = False

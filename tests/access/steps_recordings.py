@@ -66,10 +66,12 @@ class Publish(RecordingOperation):
             model.lapse_consent(self.recording)
         recording.private = private
         recording.published = True
+        recording.was_published = True
         recording.draft = False
         recording.held_back = False
         recording.trim = self.trim
         stream.replay = self.recording
+        stream.hidden_replay = None
 
 
 class Withdraw(StreamOperation):
@@ -94,14 +96,17 @@ class SetPrivate(RecordingOperation):
 
     def apply(self, model: Model) -> None:
         recording = model.recordings[self.recording]
-        review = model.streams[self.stream].review
+        stream = model.streams[self.stream]
         if not self.private:
+            recording.published = recording.was_published
             recording.draft = False
             recording.held_back = False
         elif recording.published:
-            withdraw(model, self.recording, as_draft=review)
+            if stream.replay == self.recording:
+                stream.hidden_replay = self.recording
+            withdraw(model, self.recording, as_draft=stream.review)
         elif not recording.private:
-            recording.draft |= review
+            recording.draft |= stream.review
             model.lapse_consent(self.recording)
         recording.private = self.private
 
@@ -210,7 +215,8 @@ class SetRetention(StreamOperation):
         stream = model.streams[self.stream]
         stream.days = self.days
         stream.size = self.size
-        beyond = model.beyond_limits(self.stream, with_expired=True)
+        model.note_crowding()
+        beyond = model.beyond_limits(self.stream)
         for name, recording in model.recordings_of(self.stream).items():
             if name not in beyond:
                 recording.days_expired = None

@@ -31,6 +31,7 @@ def set_review(model: Model, name: str, on: bool) -> None:
 def start_recording(model: Model, stream_name: str, name: str) -> None:
     stream = model.streams[stream_name]
     if stream.source and not stream.rehearsal:
+        stream.has_grown = True
         frames = range(model.clock, FOREVER)
         model.recordings[name] = Recording(stream_name, frames, stream.private, draft=stream.review, from_camera=stream.source == "camera")
 
@@ -154,6 +155,7 @@ class GoLive(StreamOperation):
         stream.rehearsal = False
         stream.live_since = model.clock
         stream.replay = None
+        stream.hidden_replay = None
         start_recording(model, self.stream, self.name)
 
 

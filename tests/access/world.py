@@ -78,6 +78,7 @@ class World:
         self.stage = stage
         self.model = Model(asks_managers=stage.version >= (0, 5))
         self.name = secrets.token_hex(6)
+        self.has_turn = False
         self.client = stage.new_client()
         self.accounts = {name: uuid.uuid4().hex for name in self.model.accounts}
         self.api_keys = {name: f"ksk_{secrets.token_urlsafe(32)}" for name in self.accounts}
@@ -90,6 +91,21 @@ class World:
         self.kept: dict[tuple[str, str, str], Any] = {}
         # The same, as of the backup.
         self.backup: dict[tuple[str, str, str], Any] = {}
+
+    async def take_turn(self) -> None:
+        if not self.has_turn:
+            await self.stage.turn.acquire()
+            self.has_turn = True
+
+    def give_turn(self) -> None:
+        """Before any wait."""
+        if self.has_turn:
+            self.has_turn = False
+            self.stage.turn.release()
+
+    async def barrier(self, action: str) -> None:
+        self.give_turn()
+        await self.stage.barrier(action)
 
     def email(self, account: str) -> str:
         return f"{account}-{self.name}@example.org"
