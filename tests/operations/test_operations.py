@@ -197,6 +197,8 @@ class Operations(unittest.TestCase):
     def check_restored(self, server, stream, recorded):
         server.record()
         self.assertEqual(server.play(stream), recorded)
+        server.wait_for_status("PROBLEM.*keystone recordings resume-expiry")
+        server.text("recordings", "resume-expiry")
         server.wait_for_status("OK")
 
     def test_folder(self):
