@@ -6,6 +6,7 @@ check.py rollback PROGRAMS PREVIOUS_PROGRAMS
 """
 
 import base64
+import copy
 import hmac
 import json
 import shutil
@@ -34,6 +35,7 @@ from harness import (
     webhook_receiver,
 )
 from schema import Schema, check_schema_file
+from states import NewStates, expire
 from surface import breaks, surface
 
 HERE = Path(__file__).resolve().parent
@@ -114,9 +116,18 @@ def empty_cluster(programs: Path) -> Iterator[Cluster]:
         yield cluster
 
 
-def check_responses(cluster: Cluster, expected: Expected) -> None:
+def upgraded_responses(expected: Expected) -> dict[str, Any]:
+    """The release's responses with the one intended change of a value: a private stream's replay is for its audience."""
+    responses = copy.deepcopy(dict(expected["responses"]))
+    if event := expected.get("event"):
+        [replay] = [item for item in responses[f"/streams/{event['stream']}/recordings"]["items"] if item["id"] == event["replay"]]
+        replay.update(private=True, published_for="audience")
+    return responses
+
+
+def check_responses(cluster: Cluster, responses: dict[str, Any]) -> None:
     owner = cluster.login("owner")
-    changed = [line for path, old in expected["responses"].items() for line in differences(old, cluster.get_all_pages(path, owner), path)]
+    changed = [line for path, old in responses.items() for line in differences(old, cluster.get_all_pages(path, owner), path)]
     assert set(changed) <= INTENDED_DIFFERENCES, "\n".join(changed)
 
 
@@ -238,7 +249,7 @@ def check_upgrade(release: Path, programs: Path) -> None:
     with upgraded(release, programs) as (cluster, expected, received):
         spooled = cluster.spooled_frames()
         with cluster.up():
-            check_responses(cluster, expected)
+            check_responses(cluster, upgraded_responses(expected))
             check_accounts(cluster, expected)
             use_profile(cluster, json.loads((release / "profile.json").read_text()))
             check_recording(cluster, expected)
@@ -270,7 +281,7 @@ def check_restore(release: Path, programs: Path) -> None:
         shutil.rmtree(cluster.data)
         cluster.cli("restore", backup, "--data", cluster.data)
         with cluster.up():
-            check_responses(cluster, expected)
+            check_responses(cluster, upgraded_responses(expected))
             check_accounts(cluster, expected)
             use_profile(cluster, json.loads((release / "profile.json").read_text()))
             check_recording(cluster, expected)
@@ -285,7 +296,7 @@ def check_archive(release: Path, programs: Path) -> None:
         with cluster.up(stores_only=True):
             move_to_present(cluster, expected["captured_at"], webhook_receiver()[0])
         with cluster.up():
-            check_responses(cluster, expected)
+            check_responses(cluster, upgraded_responses(expected))
             check_accounts(cluster, expected)
             use_profile(cluster, json.loads((release / "profile.json").read_text()))
             check_recording(cluster, expected)
@@ -310,42 +321,81 @@ def check_archive_without_database(release: Path, programs: Path) -> None:
 
 def record(cluster: Cluster) -> tuple[str, str, list[str]]:
     """Records a short broadcast. Returns the stream, the recording and its frames."""
-    with cluster.recorded_broadcast(cluster.login("owner"), "Short") as (stream, recording):
+    with cluster.recorded_broadcast(cluster.login("author"), "Short") as (stream, recording):
         pass
     return stream, recording, complete_recording(cluster, stream, recording)
 
 
+@contextmanager
+def running(cluster: Cluster, control: Path, edge: Path) -> Iterator[None]:
+    """Starts the cluster with the edge of one folder of programs, and everything else of another."""
+    with tempfile.TemporaryDirectory() as folder:
+        for program in control.iterdir():
+            Path(folder, program.name).symlink_to(edge / program.name if program.name == "edge-gateway" else program)
+        cluster.programs = control
+        cluster.overrides["KEYSTONE_BIN_DIR"] = folder
+        with cluster.up():
+            check_version(cluster, "/controls", control / "control-api")
+            check_version(cluster, "/edges", edge / "edge-gateway")
+            use_profile(cluster, json.loads(cluster.profile.read_text()))
+            yield
+
+
+def check_version(cluster: Cluster, path: str, program: Path) -> None:
+    version = run(program, "--version").split()[1]
+    owner = cluster.login("owner")
+    until(f"{path} has only {version}", lambda: {item["version"].split()[0] for item in cluster.api("GET", path, owner)["items"]} == {version})
+
+
+def check_previous_retention(cluster: Cluster, stream: str, recording: str) -> None:
+    """The previous release erases a recording by age, so its job has also seen those that it must leave."""
+    expire(cluster, stream, cluster.login("author"))
+    until("the recording is erased", lambda: not cluster.stored_segments(stream, recording))
+
+
 def check_rollback(programs: Path, previous_programs: Path) -> None:
-    """The previous release works on what this version migrated and wrote, and can be upgraded again."""
+    """The previous release works on what this version migrated and wrote, alone and with either of its services, and can be upgraded again."""
     version = run(previous_programs / "control-api", "--version")
     assert PREVIOUS.name in version.split(), f"expected the programs of {PREVIOUS.name}, found {version}"
     with upgraded(PREVIOUS, programs) as (cluster, expected, received):
         with cluster.up():
             cluster.cli("login", cluster.origin, "--email", "owner@example.org", stdin=f"{PASSWORD}\n")
             cluster.api("PUT", f"/streams/{expected['camera']}/source", cluster.login("owner"), CAMERA_SOURCE)
+            cluster.api("POST", "/auth/register", body={"email": "author@example.org", "password": PASSWORD})
+            states = NewStates(cluster)
             recordings = [record(cluster)]
-            stalled = cluster.stall_recording(cluster.login("owner"))
+            stalled = cluster.stall_recording(cluster.login("author"))
         cluster.unblock_store(stalled[0])
         spooled = cluster.spooled_frames()
 
-        cluster.programs = previous_programs
-        with cluster.up():
-            check_responses(cluster, expected)
+        with running(cluster, control=previous_programs, edge=previous_programs):
+            check_responses(cluster, expected["responses"])
             check_accounts(cluster, expected)
-            use_profile(cluster, json.loads(cluster.profile.read_text()))
             check_recording(cluster, expected)
+            check_event(cluster, expected)
             recordings.append((*stalled, check_spool(cluster, *stalled, spooled)))
             check_recordings(cluster, recordings)
             recordings.append(record(cluster))
             check_broadcast(cluster, expected, received)
             check_source(cluster, expected)
+            stream, recording, _ = recordings.pop(0)
+            check_previous_retention(cluster, stream, recording)
             # Rows in newer tables must not block a deletion.
-            cluster.api("DELETE", f"/streams/{recordings.pop(0)[0]}", cluster.login("owner"))
+            cluster.api("DELETE", f"/streams/{stream}", cluster.login("owner"))
+            states.check(cluster, is_control_current=False, is_edge_current=False)
 
-        cluster.programs = programs
-        with cluster.up():
-            use_profile(cluster, json.loads(cluster.profile.read_text()))
+        for control, edge in [(previous_programs, programs), (programs, previous_programs)]:
+            with running(cluster, control, edge):
+                check_recording(cluster, expected)
+                check_event(cluster, expected)
+                check_recordings(cluster, recordings)
+                recordings.append(record(cluster))
+                states.check(cluster, is_control_current=control == programs, is_edge_current=edge == programs)
+
+        with running(cluster, control=programs, edge=programs):
+            check_event(cluster, expected)
             check_recordings(cluster, recordings)
+            states.check_are_back(cluster)
 
 
 def check_recordings(cluster: Cluster, recordings: list[tuple[str, str, list[str]]]) -> None:

@@ -263,11 +263,11 @@ class Cluster:
         return sorted(self.spool.glob("*/*.m4s*"))
 
     def record_broadcast(self, stream: str, key: str, manager: str, srt_passphrase: str = "", video: list[str] = H264) -> str:
-        """Publishes about three seconds to a stream that records. Returns the id of the complete recording."""
+        """Publishes a few seconds to a stream that records. Returns the id of the complete recording."""
         earlier = set(self.recording_ids(stream, manager))
         with self.publish(key, srt_passphrase, video):
             recording = until("it is recorded", lambda: set(self.recording_ids(stream, manager)) - earlier).pop()
-            until("segments are stored", lambda: len(self.stored_segments(stream, recording)) >= 2)
+            until("segments are stored", lambda: len(self.stored_segments(stream, recording)) >= 3)
         self.ready_recording(stream, recording, manager)
         return recording
 
