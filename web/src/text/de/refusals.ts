@@ -45,6 +45,11 @@ export const refusals: typeof english = {
   "watch-only": "Dieses Konto darf nur zuschauen.",
   "owns-streams": "Dieses Konto besitzt Streams. Gib zuerst einen neuen Besitzer an.",
   "too-many-managers": "Dieser Stream hat zu viele Manager. Entferne zuerst einen.",
+  "manager-not-accepted": "Diese Person hat noch nicht angenommen. Bitte sie, das unter „Meine Streams“ zu tun.",
+  "clip-not-found": "Dieser Link ist abgelaufen oder schon widerrufen.",
+  "too-many-clips": "Dieser Stream hat zu viele Links zu Ausschnitten. Widerrufe erst ein paar.",
+  "clocks-disagree": "Die Uhr der Datenbank weicht von der Uhr der Server ab. Stelle sie zuerst richtig.",
+  "too-many-uploads": "Es laufen zu viele Uploads. Nichts wurde geändert.",
   "not-scheduled": "Für diesen Stream ist kein Beginn geplant.",
   "wrong-password": "Das aktuelle Passwort ist falsch.",
   "no-h264":

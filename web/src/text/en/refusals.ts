@@ -41,6 +41,11 @@ export const refusals = {
   "watch-only": "This account can only watch.",
   "owns-streams": "This account owns streams. Name a new owner first.",
   "too-many-managers": "This stream has too many managers. Remove one first.",
+  "manager-not-accepted": "This person has not accepted yet. Ask them to accept under “My streams”.",
+  "clip-not-found": "This clip link has expired or was already revoked.",
+  "too-many-clips": "This stream has too many clip links. Revoke some first.",
+  "clocks-disagree": "The database's clock differs from the servers'. Correct it first.",
+  "too-many-uploads": "Too many uploads are running. Nothing was changed.",
   "not-scheduled": "This stream has no scheduled start.",
   "wrong-password": "The current password is wrong.",
   "no-h264":
