@@ -17,6 +17,7 @@ import { useWork } from "../ui/work";
 import { AddCamera } from "./cameras/add";
 import { ImportCameras } from "./cameras/import";
 import { type Entry, EntryState, Filter, Thumbnail, useOverview } from "./cameras/overview";
+import { Offers } from "./offers";
 import { fieldsOf, StreamFields } from "./stream/fields";
 import { keepKey } from "./stream/keys";
 
@@ -55,6 +56,7 @@ export function Streams(): JSX.Element {
           </button>
         )}
       </Head>
+      <Offers />
       {query.data === undefined && <Refusal problem={query.error} again={() => void query.refetch()} />}
       {query.data === undefined && query.error === null && <Waiting rows={3} what={studio.streams.loading} />}
       {none && (

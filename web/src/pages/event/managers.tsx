@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
-import { call, owns, useWho } from "../../api/keystone";
+import { call, isAdmin, owns, useWho } from "../../api/keystone";
 import type { Person, Stream } from "../../api/schema";
 import { go } from "../../router";
 import { eventTexts } from "../../text/event";
@@ -51,12 +51,16 @@ export function Managers({ stream }: { stream: Stream }): JSX.Element {
           <li key={person.id} class="line wrap">
             <PersonName of={person} />
             <div class="inline">
-              {owns(stream) && button("transfer", person)}
+              {person.pending && <State is={text.pending} tone="warn" />}
+              {owns(stream) && (!person.pending || isAdmin()) && button("transfer", person)}
               {(owns(stream) || isMe(person)) && button("remove", person)}
             </div>
           </li>
         ))}
       </ul>
+      {owns(stream) && !isAdmin() && data?.items.some(({ pending }) => pending) && (
+        <p class="soft">{text.pendingMeans}</p>
+      )}
       <Refusal problem={error} />
       {owns(stream) && <Add stream={stream.id} />}
       {asking && (

@@ -8,6 +8,8 @@ export const event: typeof english = {
   review: "Aufzeichnungen als Entwurf behalten",
   reviewMeans:
     "Zuschauer können während der Übertragung zurückspulen. Danach sehen sie nur die Wiederholung, die du veröffentlichst.",
+  reviewOff:
+    "Beim Speichern werden die Entwürfe freigegeben: Wer sie live sehen durfte, kann sie dann abspielen. Zurückgezogene Wiederholungen bleiben Entwürfe.",
   notManager: "Du verwaltest diesen Stream nicht. Sein Besitzer kann dich als Manager hinzufügen.",
   unsaved: "Nicht gespeicherte Änderungen",
   unsavedElsewhere: "Du hast Änderungen noch nicht gespeichert. Sie gelten noch nicht.",
@@ -56,10 +58,32 @@ export const event: typeof english = {
     from: "Anfang",
     to: "Ende",
     here: "Aktuelle Position übernehmen",
-    trimMeans: "Zuschauer bekommen nur diesen Teil. Manager behalten die ganze Aufzeichnung.",
+    trimMeans: "Zuschauer bekommen nichts außerhalb dieses Teils. Manager behalten die ganze Aufzeichnung.",
     invalid: "Gib Zeiten wie 1:30 ein. Der Anfang muss vor dem Ende liegen.",
     publish: "Wiederholung veröffentlichen",
     update: "Wiederholung aktualisieren",
+    earlier: "Veröffentlicht. Sie steht unter Aufzeichnungen, aber der Link des Streams bietet sie nicht mehr an.",
+    forWhom: "Wer die Wiederholung sehen kann",
+    publishedFor: {
+      audience: {
+        label: "Nur das Publikum",
+        means:
+          "Das angemeldete Publikum des Streams und alle mit einem Freigabelink, auch wenn der Stream öffentlich ist.",
+      },
+      everyone: {
+        label: "Alle, die den Stream sehen können",
+        means: "Solange der Stream nicht privat ist, sind das alle mit seinem Link.",
+      },
+    },
+    cutAsk: "Mit diesem Anfang und Ende veröffentlichen?",
+    withdrawAsk: "Diese Wiederholung zurückziehen?",
+    withdrawMeans: "Sie wird ein Entwurf, den nur Manager sehen.",
+    withdrawToPrivate:
+      "Sie wird eine private Aufzeichnung. Das angemeldete Publikum und alle mit einem Freigabelink können sie weiter sehen.",
+    withdrawAlso: "Die Aufbewahrung gilt wieder für sie. Links zu Ausschnitten gelten weiter.",
+    keepPrivate: "Privat halten",
+    keepPrivateMeans:
+      "Solange der Stream privat ist, ändert sich nichts. Wenn du ihn öffentlich machst, bleibt diese Aufzeichnung privat.",
     withdraw: "Zurückziehen",
   },
   share: {
@@ -83,7 +107,10 @@ export const event: typeof english = {
     remove: "Entfernen",
     removeAsk: (name) => `${name} als Manager entfernen?`,
     removeMeans:
-      "Die Streamschlüssel, Freigabelinks und Weiterleitungen dieser Person werden ungültig. Wer sie nutzt, wird getrennt.",
+      "Die Streamschlüssel, Freigabelinks, Links zu Ausschnitten und Weiterleitungen dieser Person werden ungültig. Wer sie nutzt, wird getrennt.",
+    pending: "Noch nicht angenommen",
+    pendingMeans:
+      "Neue Manager können den Stream sofort betreiben. Zum Besitzer kannst du sie machen, sobald sie unter „Meine Streams“ angenommen haben.",
     transfer: "Zum Besitzer machen",
     transferAsk: (name) => `Diesen Stream an ${name} übergeben?`,
     transferMeans:

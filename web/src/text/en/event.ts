@@ -5,6 +5,8 @@ export const event = {
   durationMeans: "optional, for calendars",
   review: "Keep recordings as drafts",
   reviewMeans: "Viewers can rewind during a broadcast. Afterwards they see only the replay that you publish.",
+  reviewOff:
+    "Saving opens the drafts: everyone who was allowed to watch them live can then play them. Withdrawn replays stay drafts.",
   notManager: "You don't manage this stream. Its owner can add you as a manager.",
   unsaved: "Unsaved changes",
   unsavedElsewhere: "You have unsaved changes. They don't apply yet.",
@@ -53,10 +55,31 @@ export const event = {
     from: "Starts at",
     to: "Ends at",
     here: "Use current position",
-    trimMeans: "Viewers get only this part. Managers keep the whole recording.",
+    trimMeans: "Viewers get nothing outside this part. Managers keep the whole recording.",
     invalid: "Enter times like 1:30, with the start before the end.",
     publish: "Publish replay",
     update: "Update replay",
+    earlier: "Published. It is listed under Recordings, but the stream's link no longer offers it.",
+    forWhom: "Who can watch the replay",
+    publishedFor: {
+      audience: {
+        label: "Audience only",
+        means: "The stream's signed-in audience and people with a share link, even while the stream is public.",
+      },
+      everyone: {
+        label: "Everyone who can watch the stream",
+        means: "While the stream is public or unlisted, that is anyone with its link.",
+      },
+    },
+    cutAsk: "Publish with this start and end?",
+    withdrawAsk: "Withdraw this replay?",
+    withdrawMeans: "It becomes a draft that only managers can watch.",
+    withdrawToPrivate:
+      "It becomes a private recording. The signed-in audience and people with a share link can still watch it.",
+    withdrawAlso: "Retention applies to it again. Clip links keep working.",
+    keepPrivate: "Keep private",
+    keepPrivateMeans:
+      "Nothing changes while the stream is private. If you make it public, this recording stays private.",
     withdraw: "Withdraw",
   },
   share: {
@@ -79,7 +102,10 @@ export const event = {
     remove: "Remove",
     removeAsk: (name: string) => `Remove ${name} as a manager?`,
     removeMeans:
-      "The stream keys, share links and restreams that they created stop working, and anyone using them is disconnected.",
+      "The stream keys, share links, clip links and restreams that they created stop working, and anyone using them is disconnected.",
+    pending: "Not accepted yet",
+    pendingMeans:
+      "New managers can run the stream at once. You can make them the owner after they accept under “My streams”.",
     transfer: "Make owner",
     transferAsk: (name: string) => `Hand this stream over to ${name}?`,
     transferMeans:
