@@ -1,7 +1,9 @@
-/** An overview of the media nodes. */
+/** An overview of the media nodes, below what needs an administrator. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { lastDay, nodes as nodesQuery, totals as totalsQuery } from "../../api/admin-queries";
+import { call } from "../../api/keystone";
+import { LATER_MS } from "../../api/queries";
 import type { Node } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
@@ -11,7 +13,9 @@ import { Copy } from "../../ui/copy";
 import { Icon } from "../../ui/icons";
 import { Note, Refusal } from "../../ui/notice";
 import { Bar, Empty, Figure, State, Ticking, Waiting } from "../../ui/parts";
+import { useSite } from "../../ui/site";
 import { ago, bitrate, percent, span } from "../../ui/time";
+import { ExpiryPaused } from "../expiry-pause";
 import { shares, standing } from "./shares";
 
 /** Samples further apart than this are drawn with a gap. */
@@ -21,6 +25,22 @@ const DAY_GAP_S = 700;
 const PUBLIC_SETTINGS = "KEYSTONE_DOMAIN=live.example.com\nPUBLIC_IP=203.0.113.7";
 
 export function Overview(): JSX.Element {
+  const { recordings } = useSite();
+  const { data: storage } = useQuery({
+    queryKey: ["recordings", "storage"],
+    queryFn: ({ signal }) => call("GET /v1/recordings/storage", { signal }),
+    enabled: Boolean(recordings),
+    refetchInterval: LATER_MS,
+  });
+  return (
+    <div class="stack">
+      {storage?.expiry_paused && <ExpiryPaused pause={storage.expiry_paused} />}
+      <Nodes />
+    </div>
+  );
+}
+
+function Nodes(): JSX.Element {
   const text = admin.overview;
   const { data, error, refetch } = useQuery(nodesQuery);
   const totals = useQuery(totalsQuery).data;
