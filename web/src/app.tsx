@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { client, useReached, useWho } from "./api/keystone";
 import { queries } from "./api/queries";
-import { go, parse, type Route, usePath, useTitle } from "./router";
+import { go, parse, type Route, usePath, useQueryString, useTitle } from "./router";
 import { common } from "./text/common";
 import { useLanguage } from "./text/language";
 import { Icon } from "./ui/icons";
@@ -16,6 +16,7 @@ import { useSite } from "./ui/site";
 const Directory = lazy(() => import("./pages/directory").then((module) => module.Directory));
 const Watch = lazy(() => import("./pages/watch").then((module) => module.Watch));
 const RecordingPage = lazy(() => import("./pages/recording").then((module) => module.RecordingPage));
+const ClipPage = lazy(() => import("./pages/clips/page").then((module) => module.ClipPage));
 const StreamerPage = lazy(() => import("./pages/streamer").then((module) => module.StreamerPage));
 const Account = lazy(() => import("./pages/account").then((module) => module.Account));
 const Profile = lazy(() => import("./pages/profile").then((module) => module.Profile));
@@ -160,6 +161,7 @@ function Shown({ route }: { route: Route }): JSX.Element {
 }
 
 function Chosen({ route }: { route: Route }): JSX.Element {
+  const clip = new URLSearchParams(useQueryString()).get("clip");
   switch (route.page) {
     case "directory":
       return <Directory />;
@@ -179,7 +181,7 @@ function Chosen({ route }: { route: Route }): JSX.Element {
     case "stream":
       return <StreamPage key={route.id} id={route.id} tab={route.tab} />;
     case "watch":
-      return <Watch key={route.id} id={route.id} />;
+      return clip === null ? <Watch key={route.id} id={route.id} /> : <ClipPage stream={route.id} code={clip} />;
     case "recording":
       return <RecordingPage key={route.id} stream={route.stream} id={route.id} />;
     case "streamer":

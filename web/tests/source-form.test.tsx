@@ -35,7 +35,7 @@ test("adding a private recording asks for consent again", async () => {
       <SourceForm stream={{ id: "cam", visibility: "public" } as Stream} saved={saved} onClose={vi.fn()} />
     </QueryClientProvider>,
   );
-  const consent = () => screen.findByLabelText<HTMLInputElement>("Play the private recordings too");
+  const consent = () => screen.findByLabelText<HTMLInputElement>("Play the restricted recordings too");
   expect((await consent()).checked).toBe(true);
   fireEvent.click(screen.getByLabelText(/Board.*Private/));
   expect((await consent()).validity.valueMissing).toBe(true);

@@ -129,37 +129,6 @@ export const streamer = (handle: string) =>
     refetchInterval: SOON_MS,
   });
 
-/** `who` as with [`stream`]. */
-export const recordings = (stream: string, who: string) =>
-  paged(
-    ["recordings", stream, who],
-    (cursor, signal) =>
-      asViewer(stream, who, (token, anonymous) =>
-        call("GET /v1/streams/{stream}/recordings", {
-          path: { stream },
-          query: { limit: 24, cursor, token },
-          signal,
-          anonymous,
-        }),
-      ),
-    SOON_MS,
-  );
-
-export const recording = (stream: string, id: string, who: string) =>
-  queryOptions({
-    queryKey: ["recordings", stream, who, id],
-    queryFn: ({ signal }) =>
-      asViewer(stream, who, (token, anonymous) =>
-        call("GET /v1/streams/{stream}/recordings/{recording}", {
-          path: { stream, recording: id },
-          query: { token },
-          signal,
-          anonymous,
-        }),
-      ),
-    refetchInterval: ({ state }) => ["recording", "saving"].includes(state.data?.state ?? "") && SOON_MS,
-  });
-
 export const registration = queryOptions({
   queryKey: ["registration"],
   queryFn: ({ signal }) => call("GET /v1/auth/register", { signal }),

@@ -1,6 +1,7 @@
-/** Downloads a part of a recording. */
-import type { JSX } from "preact";
+/** Selects a part of a recording to download or share. */
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
+import type { Range } from "../play/recorded";
 import { clip } from "../text/clip";
 import { common } from "../text/common";
 import { Download } from "../ui/download";
@@ -20,14 +21,17 @@ interface Props {
   /** In seconds. */
   length: number;
   playhead: () => number;
+  /** The control that shares the selected part. */
+  share?: (range: Range) => ComponentChildren;
 }
 
-export function Clip({ mp4, length, playhead }: Props): JSX.Element {
+export function Clip({ mp4, length, playhead, share }: Props): JSX.Element {
   const [range, setRange] = useState(() => {
     const from = playhead() < length - 1 ? playhead() : 0;
     return { from: position(from), to: position(Math.min(from + DEFAULT_LENGTH_S, Math.ceil(length))) };
   });
-  const [from, to] = [parsePosition(range.from), parsePosition(range.to)];
+  const from = parsePosition(range.from);
+  const to = parsePosition(range.to);
   const url = new URL(mp4, location.href);
   url.searchParams.set("from", String(from));
   url.searchParams.set("to", String(to));
@@ -45,9 +49,12 @@ export function Clip({ mp4, length, playhead }: Props): JSX.Element {
         </div>
       ))}
       {from < to && from < length ? (
-        <Download key={url.href} class="button primary" href={url.href}>
-          {clip.download}
-        </Download>
+        <>
+          <Download key={url.href} class="button primary" href={url.href}>
+            {clip.download}
+          </Download>
+          {share?.({ from, to })}
+        </>
       ) : (
         <p role="status">{clip.invalid}</p>
       )}

@@ -2,8 +2,9 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { useWho } from "../api/keystone";
-import { needsAudience, recording as recordingQuery, stream as streamQuery } from "../api/queries";
+import { manages, useWho } from "../api/keystone";
+import { needsAudience, stream as streamQuery } from "../api/queries";
+import { recording as recordingQuery } from "../api/recordings";
 import type { Recording } from "../api/schema";
 import { behind } from "../play/given";
 import { linked } from "../play/linked";
@@ -14,16 +15,20 @@ import { recordingAt } from "../play/urls";
 import { type Choice, usePlayer } from "../play/use-player";
 import { useTitle } from "../router";
 import { common } from "../text/common";
+import { recordingPageTexts } from "../text/recording-page";
 import { timeline } from "../text/timeline";
 import { Download } from "../ui/download";
+import { lazy } from "../ui/lazy";
 import { Note, Refusal } from "../ui/notice";
 import { Waiting } from "../ui/parts";
-import { Length, usePlayToken } from "../ui/recordings";
+import { Length, useRecordingToken } from "../ui/recordings";
 import { between, day, position } from "../ui/time";
 import { Clip } from "./clip";
 import { EventDetails } from "./event/recording";
 import { Gate } from "./event/viewer";
 import { Transcript } from "./transcript/transcript";
+
+const SharePart = lazy(() => import("./clips/share").then((module) => module.SharePart), null);
 
 /** How far behind live `?rewind` starts. */
 const REWIND_S = 20;
@@ -53,14 +58,14 @@ export function RecordingPage({ stream, id }: { stream: string; id: string }): J
     ) : (
       <Waiting what={common.recordings.loading} />
     );
-  if (data.state === "failed") return <Note tone="bad">{common.recordings.lost}</Note>;
+  if (data.state === "failed") return <Note tone="bad">{recordingPageTexts.lost}</Note>;
   return <Playback recording={data} me={me} />;
 }
 
 function Playback({ recording, me }: { recording: Recording; me: string }): JSX.Element {
   const { id, stream, state } = recording;
   const growing = state === "recording";
-  const token = usePlayToken(stream, recording.private);
+  const token = useRecordingToken(recording);
   const latestToken = useRef(token);
   latestToken.current = token;
   // The "Live" button of a growing recording plays the stream on this page.
@@ -112,7 +117,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
             <button
               key={at}
               type="button"
-              aria-label={common.recordings.playFrom(position(at))}
+              aria-label={recordingPageTexts.playFrom(position(at))}
               onClick={() => playFrom(at)}
             >
               <img src={recordingAt(recording, "jpg", token.value, at)} alt="" loading="lazy" />
@@ -142,6 +147,11 @@ function Details({
   mp4: string | undefined;
   playhead: () => number;
 }): JSX.Element {
+  const who = useWho();
+  const { data: stream } = useQuery({
+    ...streamQuery(recording.stream, who.phase === "in" ? who.user.id : ""),
+    refetchInterval: false,
+  });
   const [clipping, setClipping] = useState(false);
   const length = recording.state === "ready" ? recording.duration_ms / 1000 : Number.POSITIVE_INFINITY;
   return (
@@ -155,7 +165,7 @@ function Details({
         </div>
         <div class="actions">
           <a class="button" href={`/watch/${recording.stream}${behind()}`}>
-            {common.recordings.toStream}
+            {recordingPageTexts.toStream}
           </a>
           {recording.next && (
             <a class="button" href={`/watch/${recording.stream}/${recording.next}${behind()}`}>
@@ -172,7 +182,14 @@ function Details({
           </button>
         </div>
       </header>
-      {clipping && mp4 && <Clip mp4={mp4} length={length} playhead={playhead} />}
+      {clipping && mp4 && (
+        <Clip
+          mp4={mp4}
+          length={length}
+          playhead={playhead}
+          share={(range) => manages(stream) && <SharePart recording={recording} range={range} />}
+        />
+      )}
     </>
   );
 }

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import type { Stream } from "../api/schema";
 import { behind } from "../play/given";
 import { common } from "../text/common";
+import { watchShareTexts } from "../text/watch-share";
 import { Copy } from "../ui/copy";
 import { Dialog } from "../ui/dialog";
 import { lazy } from "../ui/lazy";
@@ -26,8 +27,8 @@ export function Share({ id, link, privateStream, onClose }: Props): JSX.Element 
           <ShareLinks stream={privateStream} />
         ) : (
           <>
-            <Copy label={common.watch.link} value={link} />
-            <Copy label={common.watch.embedCode} value={frame} block />
+            <Copy label={watchShareTexts.link} value={link} />
+            <Copy label={watchShareTexts.embedCode} value={frame} block />
           </>
         )}
       </div>

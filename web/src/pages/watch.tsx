@@ -132,14 +132,7 @@ function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): J
         )}
       </header>
       {stream && <Announcement stream={stream} video={video} playing={playing} />}
-      {recordings && stream && (
-        <PastRecordings
-          stream={id}
-          version={stream.recordings_version}
-          seeking={playing.seeking}
-          onRunning={setRunning}
-        />
-      )}
+      {recordings && stream && <PastRecordings stream={stream} seeking={playing.seeking} onRunning={setRunning} />}
       {manages(stream) && <Listener />}
       <SidePanel id={id} />
       {sharing && (

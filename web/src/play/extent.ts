@@ -1,5 +1,6 @@
 /** What the seek bar spans: one recording, the live broadcast, or an hour of the stream's timeline. Times are in seconds. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { clipThumbnail } from "./clip-urls";
 import { gapsIn, getRecorded, type Range, type Recorded, seriesOf } from "./recorded";
 import { renewalDelay } from "./remote";
 import { recordingAt, timelineAt, timestamp } from "./urls";
@@ -103,8 +104,9 @@ export function useExtent(playing: Playing, visible: boolean): Extent | undefine
   if (origin)
     return { ...byClock(seeking, replay?.token, origin, hour, listed ? gapsIn(listed.spans, hour) : []), open: true };
   if (!replay || replay.byClock) return broadcast;
-  const { id, length, token } = replay;
+  const { id, length, token, clip } = replay;
   if (!id || !length) return undefined;
-  const thumbnail = (position: number) => recordingAt({ ...seeking, id }, "jpg", token, position);
+  const thumbnail = (position: number) =>
+    clip ? clipThumbnail(clip(), position) : recordingAt({ ...seeking, id }, "jpg", token, position);
   return { start: 0, end: length, gaps: [], growing: id === running, thumbnail };
 }

@@ -2,8 +2,9 @@
 import type Hls from "hls.js/light";
 import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
-import type { AudioChoice } from "../api/schema";
+import type { AudioChoice, OpenedClip } from "../api/schema";
 import { common } from "../text/common";
+import { clipCaptions, clipPlaylist } from "./clip-urls";
 import { Cursor, PIECE_S } from "./cursor";
 import { type HlsRates, meter } from "./hls";
 import { followCues } from "./hls-cues";
@@ -14,7 +15,7 @@ import { stopLiveCues } from "./live-cues";
 import { recordingController } from "./long-gop";
 import { autoplay, setPaused } from "./pause";
 import { BOUNDARY_MARGIN_S, Periods } from "./periods";
-import { getRecorded, getText, rangeQuery, seriesOf } from "./recorded";
+import { getRecorded, getText, rangeQuery, seriesOf, unixTime } from "./recorded";
 import { type CaptionSource, RecordedCaptions } from "./recorded-captions";
 import { tracksOf } from "./recorded-tracks";
 import { renewalDelay } from "./remote";
@@ -39,6 +40,8 @@ export interface Replay {
   readonly id?: string | undefined;
   /** Plays the stream's timeline, across recordings. `position` then counts clock time from `origin`. */
   readonly byClock?: boolean;
+  /** Plays a clip link instead of the recording `id`. Returns its current URLs. */
+  readonly clip?: () => OpenedClip;
   /** A Unix time; by default the start of the recording `id`. */
   origin?: number | undefined;
   /** Without `byClock`, a negative position counts from the end. */
@@ -129,7 +132,9 @@ export class RecordingPlayer implements Player {
   }
 
   async #url(query: Record<string, string>): Promise<string> {
-    const [{ id = "", byClock }, token] = [this.replay, await this.#token()];
+    const { id = "", byClock, clip } = this.replay;
+    if (clip) return clipPlaylist(clip(), query);
+    const token = await this.#token();
     const source = { stream: this.stream, server: this.options.server, id };
     if (byClock) return timelineAt(source, "m3u8", token, query);
     return withToken(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}`, token);
@@ -137,7 +142,8 @@ export class RecordingPlayer implements Player {
 
   #captionSource(): CaptionSource {
     const { replay, stream, options } = this;
-    const { byClock = false, id = "" } = replay;
+    const { byClock = false, id = "", clip } = replay;
+    if (clip) return this.#clipCaptionSource(clip);
     const source = { stream, server: options.server, id: byClock ? "timeline" : id };
     return {
       byClock,
@@ -149,6 +155,19 @@ export class RecordingPlayer implements Player {
       },
       url: async (range, query) =>
         captionsAt(source, "json", await this.#token(), { ...(byClock && rangeQuery(range)), ...query }),
+    };
+  }
+
+  #clipCaptionSource(clip: () => OpenedClip): CaptionSource {
+    const range = { from: unixTime(clip().from), to: unixTime(clip().to) };
+    return {
+      byClock: true,
+      playhead: () => {
+        const date = this.#hls?.playingDate;
+        return date ? date.getTime() / 1000 : range.from + this.replay.position;
+      },
+      available: () => range,
+      url: async (_, query) => clipCaptions(clip(), query),
     };
   }
 

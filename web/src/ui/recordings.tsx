@@ -2,9 +2,9 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { call, tokenFor, useWho } from "../api/keystone";
-import { recordings as recordingsQuery } from "../api/queries";
-import type { Recording } from "../api/schema";
+import { call, manages, useWho } from "../api/keystone";
+import { knownStream, previewToken, recordings as recordingsQuery } from "../api/recordings";
+import type { Recording, Stream } from "../api/schema";
 import { credential } from "../play/credential";
 import { behind } from "../play/given";
 import { recordingAt } from "../play/urls";
@@ -24,20 +24,26 @@ const TimelinePanel = lazy(() => import("../pages/timeline/panel").then((module)
 const TOKEN_MS = 3_600_000;
 const LIST_INTERVAL_MS = 5_000;
 
+interface PlayToken {
+  ready: boolean;
+  value: string | undefined;
+}
+
 /**
- * The token for a stream's recordings; most need none. Administrators get one only when `managing`, because it is
- * audited.
+ * The token for a stream's recordings; most need none. `whole`: a manager gets one that also plays what viewers cannot.
+ * Administrators get none otherwise, because it is audited.
  */
-export function usePlayToken(stream: string, managing = false): { ready: boolean; value: string | undefined } {
+export function usePlayToken(stream: string, whole = false): PlayToken {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : undefined;
-  const isAdmin = who.phase === "in" && who.user.role === "admin";
+  const wantsPreview = whole && behind() === "";
   const load = () => call("GET /v1/streams/{stream}", { path: { stream } });
   const { data, isFetched } = useQuery({
-    queryKey: ["play-token", stream, me, isAdmin && managing],
-    queryFn: async () =>
-      (await credential(stream, me, "hls", load)) ??
-      (isAdmin && managing ? tokenFor(stream, "play", true, true) : null),
+    queryKey: ["play-token", stream, me, wantsPreview],
+    queryFn: async () => {
+      if (wantsPreview && me && manages(await knownStream(stream, me))) return previewToken(stream);
+      return (await credential(stream, me, "hls", load)) ?? null;
+    },
     enabled: who.phase !== "starting",
     staleTime: TOKEN_MS,
     refetchInterval: TOKEN_MS,
@@ -45,6 +51,9 @@ export function usePlayToken(stream: string, managing = false): { ready: boolean
   });
   return { ready: isFetched, value: data ?? undefined };
 }
+
+export const useRecordingToken = (recording: Recording): PlayToken =>
+  usePlayToken(recording.stream, Boolean(recording.private || recording.draft || recording.trim));
 
 /** A recording's duration, which ticks while it is in progress. */
 export function Length({ of }: { of: Recording }): JSX.Element {
@@ -103,21 +112,20 @@ function RecordingCard({ of, token }: { of: Recording; token: string | undefined
 /** The stream's recordings, if any, below the player. `onRunning` receives the one in progress. */
 export function PastRecordings({
   stream,
-  version,
   seeking,
   onRunning,
 }: {
-  stream: string;
-  /** The list is read again when this changes. Without it, as from servers up to 0.3, the list is polled. */
-  version: string | null | undefined;
+  stream: Stream;
   /** The player that the timeline controls. */
   seeking: Seeking;
   onRunning: (id: string | undefined) => void;
 }): JSX.Element | null {
   const who = useWho();
-  const token = usePlayToken(stream);
+  // The list is read again when this changes. Without it, as from servers up to 0.3, the list is polled.
+  const version = stream.recordings_version;
+  const token = usePlayToken(stream.id);
   const query = useInfiniteQuery({
-    ...recordingsQuery(stream, who.phase === "in" ? who.user.id : ""),
+    ...recordingsQuery(stream.id, who.phase === "in" ? who.user.id : ""),
     enabled: who.phase !== "starting",
     refetchInterval: ({ state }) => (!version || state.error !== null) && LIST_INTERVAL_MS,
   });
@@ -143,7 +151,13 @@ export function PastRecordings({
   return (
     <section class="stack">
       {hasTimeline && (
-        <TimelinePanel seeking={seeking} token={token.value} recordings={all} complete={!query.hasNextPage} />
+        <TimelinePanel
+          stream={stream}
+          seeking={seeking}
+          token={token.value}
+          recordings={all}
+          complete={!query.hasNextPage}
+        />
       )}
       <div class="watch-head">
         <h2>{common.recordings.title}</h2>

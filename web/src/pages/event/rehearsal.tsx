@@ -3,7 +3,7 @@ import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, manages, useWho } from "../../api/keystone";
-import { recordings } from "../../api/queries";
+import { recordings } from "../../api/recordings";
 import type { Stream } from "../../api/schema";
 import { source } from "../../api/sources";
 import { common } from "../../text/common";

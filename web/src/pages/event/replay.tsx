@@ -2,13 +2,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
-import type { Recording, Stream } from "../../api/schema";
+import type { PublishedFor, Recording, Stream } from "../../api/schema";
 import { eventTexts } from "../../text/event";
-import { Refusal } from "../../ui/notice";
+import { Confirm } from "../../ui/dialog";
 import { position } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { parsePosition } from "../clip";
+import { type Cut, CutRefusal, getCut, precisePosition, RealCut } from "../clips/cut";
 import { changed } from "../stream/changed";
+import { Withdraw } from "./withdraw";
 
 interface Props {
   stream: Stream;
@@ -17,61 +19,130 @@ interface Props {
   playhead: () => number;
 }
 
+type Ends = Record<"from" | "to", string>;
+
+function statusOf(stream: Stream, recording: Recording): string {
+  const text = eventTexts.replay;
+  if (stream.replay === recording.id) return text.published;
+  if (recording.published_for) return text.earlier;
+  return recording.draft ? text.draftMeans : text.offer;
+}
+
 export function PublishReplay({ stream, recording, playhead }: Props): JSX.Element {
   const text = eventTexts.replay;
   const { id, trim, duration_ms } = recording;
   const { busy, problem, run } = useWork();
-  const [range, setRange] = useState({
+  const [ends, setEnds] = useState<Ends>({
     from: position((trim?.from_ms ?? 0) / 1000),
     to: position(Math.ceil((trim?.to_ms ?? duration_ms) / 1000)),
   });
-  const [from_ms, to_ms] = [1000 * parsePosition(range.from), 1000 * parsePosition(range.to)];
+  const [chosen, setChosen] = useState<PublishedFor>();
+  const [inexact, setInexact] = useState<Cut>();
+  const [withdrawing, setWithdrawing] = useState(false);
+  const published_for =
+    chosen ?? recording.published_for ?? (stream.visibility === "private" ? "audience" : "everyone");
+  const from_ms = 1000 * parsePosition(ends.from);
+  const to_ms = 1000 * parsePosition(ends.to);
   const isValid = from_ms < Math.min(to_ms, duration_ms);
-  const isPublished = stream.replay === id;
-  const path = { stream: stream.id };
-  const body = { recording: id, from_ms, ...(to_ms < duration_ms && { to_ms }) };
-  const act = (request: () => Promise<unknown>) => () => void run(() => request().then(() => changed(stream.id)));
+  const endsEarly = to_ms < duration_ms;
+  const isOffered = stream.replay === id;
+  const verb = isOffered ? text.update : text.publish;
+  const publish = async (): Promise<void> => {
+    const body = { recording: id, from_ms, ...(endsEarly && { to_ms }), published_for };
+    await call("PUT /v1/streams/{stream}/replay", { path: { stream: stream.id }, body });
+    await changed(stream.id);
+  };
+  const publishIfExact = async (): Promise<void> => {
+    if (from_ms === 0 && !endsEarly) return publish();
+    const cut = await getCut(stream.id, id, {
+      from: String(from_ms / 1000),
+      ...(endsEarly && { to: String(to_ms / 1000) }),
+    });
+    if (cut.exact) return publish();
+    setInexact(cut);
+  };
   return (
     <section class="panel">
       <h2>{text.title}</h2>
-      <p role="status">{isPublished ? text.published : recording.draft ? text.draftMeans : text.offer}</p>
-      <div class="clip">
-        {(["from", "to"] as const).map((end) => (
-          <div key={end}>
-            <label>
-              {text[end]}
-              <input
-                value={range[end]}
-                onInput={({ currentTarget }) => setRange({ ...range, [end]: currentTarget.value })}
-              />
-            </label>
-            <button type="button" onClick={() => setRange({ ...range, [end]: position(playhead()) })}>
-              {text.here}
-            </button>
-          </div>
-        ))}
-      </div>
+      <p role="status">{statusOf(stream, recording)}</p>
+      <TrimFields ends={ends} onChange={setEnds} playhead={playhead} disabled={busy} />
       <p class={isValid ? "soft" : "bad-text"}>{isValid ? text.trimMeans : text.invalid}</p>
-      <Refusal problem={problem} />
+      <ForWhom stream={stream} recording={recording} value={published_for} onChange={setChosen} />
+      <CutRefusal problem={problem} />
       <div class="actions">
-        <button
-          type="button"
-          class="primary"
-          disabled={busy || !isValid}
-          onClick={act(() => call("PUT /v1/streams/{stream}/replay", { path, body }))}
-        >
-          {isPublished ? text.update : text.publish}
+        <button type="button" class="primary" disabled={busy || !isValid} onClick={() => void run(publishIfExact)}>
+          {verb}
         </button>
-        {isPublished && (
-          <button
-            type="button"
-            disabled={busy}
-            onClick={act(() => call("DELETE /v1/streams/{stream}/replay", { path }))}
-          >
+        {(isOffered || recording.published_for) && (
+          <button type="button" disabled={busy} onClick={() => setWithdrawing(true)}>
             {text.withdraw}
           </button>
         )}
       </div>
+      {inexact && (
+        <Confirm title={text.cutAsk} verb={verb} act={publish} onClose={() => setInexact(undefined)}>
+          <RealCut cut={inexact} label={precisePosition} />
+        </Confirm>
+      )}
+      {withdrawing && <Withdraw stream={stream} recording={recording} onClose={() => setWithdrawing(false)} />}
     </section>
+  );
+}
+
+interface TrimProps {
+  ends: Ends;
+  onChange: (ends: Ends) => void;
+  playhead: () => number;
+  /** While the cut is checked, because the answer is for these ends. */
+  disabled: boolean;
+}
+
+function TrimFields({ ends, onChange, playhead, disabled }: TrimProps): JSX.Element {
+  const text = eventTexts.replay;
+  return (
+    <div class="clip">
+      {(["from", "to"] as const).map((end) => (
+        <div key={end}>
+          <label>
+            {text[end]}
+            <input
+              value={ends[end]}
+              disabled={disabled}
+              onInput={({ currentTarget }) => onChange({ ...ends, [end]: currentTarget.value })}
+            />
+          </label>
+          <button type="button" disabled={disabled} onClick={() => onChange({ ...ends, [end]: position(playhead()) })}>
+            {text.here}
+          </button>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+interface ForWhomProps {
+  stream: Stream;
+  recording: Recording;
+  value: PublishedFor;
+  onChange: (value: PublishedFor) => void;
+}
+
+function ForWhom({ stream, recording, value, onChange }: ForWhomProps): JSX.Element {
+  const text = eventTexts.replay;
+  const hasAudience = stream.visibility === "private" || stream.audience || recording.published_for === "audience";
+  const choices: PublishedFor[] = hasAudience ? ["audience", "everyone"] : ["everyone"];
+  return (
+    <fieldset>
+      <legend>{text.forWhom}</legend>
+      {choices.map((choice) => (
+        <label key={choice} class="choice">
+          <input type="radio" name="published_for" checked={choice === value} onChange={() => onChange(choice)} />
+          <span>
+            <strong>{text.publishedFor[choice].label}</strong>
+            <span class="soft">{text.publishedFor[choice].means}</span>
+          </span>
+        </label>
+      ))}
+    </fieldset>
   );
 }

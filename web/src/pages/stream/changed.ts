@@ -4,7 +4,10 @@ import { queries } from "../../api/queries";
 export async function changed(stream: string): Promise<void> {
   const keys = [
     ["streams"],
-    ...["stream", "recordings", "play-token", "keys", "tokens", "outputs"].map((kind) => [kind, stream]),
+    ...["stream", "recordings", "preview-token", "play-token", "clips", "keys", "tokens", "outputs"].map((kind) => [
+      kind,
+      stream,
+    ]),
   ];
   await Promise.all(keys.map((queryKey) => queries.invalidateQueries({ queryKey })));
 }

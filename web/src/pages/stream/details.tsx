@@ -1,8 +1,10 @@
 /** A stream's summary, planned length, description and allowed sites, and whether its recordings are reviewed. */
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import type { Stream, UpdateStream } from "../../api/schema";
 import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
+import { Note } from "../../ui/notice";
 import { useSite } from "../../ui/site";
 
 type Details = Pick<Stream, "description" | "allowed_sites" | "summary" | "duration_minutes" | "review_recordings">;
@@ -34,15 +36,28 @@ export function DetailFields({
         {text.sites} <span class="hint">{text.sitesMeans}</span>
         <input name="sites" defaultValue={allowed_sites?.join(" ")} />
       </label>
-      {recordings && (
-        <label class="choice">
-          <input type="checkbox" name="review" defaultChecked={Boolean(review_recordings)} />
-          <span>
-            <strong>{eventTexts.review}</strong>
-            <span class="soft">{eventTexts.reviewMeans}</span>
-          </span>
-        </label>
-      )}
+      {recordings && <ReviewField saved={Boolean(review_recordings)} />}
+    </>
+  );
+}
+
+function ReviewField({ saved }: { saved: boolean }): JSX.Element {
+  const [edited, setEdited] = useState<boolean>();
+  return (
+    <>
+      <label class="choice">
+        <input
+          type="checkbox"
+          name="review"
+          defaultChecked={saved}
+          onChange={({ currentTarget }) => setEdited(currentTarget.checked)}
+        />
+        <span>
+          <strong>{eventTexts.review}</strong>
+          <span class="soft">{eventTexts.reviewMeans}</span>
+        </span>
+      </label>
+      {saved && edited === false && <Note tone="warn">{eventTexts.reviewOff}</Note>}
     </>
   );
 }

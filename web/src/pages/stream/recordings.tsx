@@ -3,7 +3,8 @@ import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, useWho } from "../../api/keystone";
-import { queries, recordings } from "../../api/queries";
+import { queries } from "../../api/queries";
+import { recordings } from "../../api/recordings";
 import type { Recording, Stream } from "../../api/schema";
 import { recordingAt } from "../../play/urls";
 import { common } from "../../text/common";
@@ -16,9 +17,12 @@ import { Empty, More, State, VisibilityTag, Waiting } from "../../ui/parts";
 import { Length, RecordingPicture, usePlayToken } from "../../ui/recordings";
 import { day, size } from "../../ui/time";
 import { useWork } from "../../ui/work";
+import { ClipLinks } from "../clips/links";
+import { Withdraw } from "../event/withdraw";
+import { Expired, useExpired } from "./expired";
 import { KeepMark, Storage } from "./retention";
 
-type Asking = { what: "rename" | "delete" | "visibility"; recording: Recording };
+type Asking = { what: "rename" | "delete" | "visibility" | "withdraw"; recording: Recording };
 
 const pathOf = ({ stream, id }: Recording) => ({ stream, recording: id });
 
@@ -27,6 +31,7 @@ export function Recordings({ stream }: { stream: Stream }): JSX.Element {
   const who = useWho();
   const token = usePlayToken(stream.id, true);
   const query = useInfiniteQuery(recordings(stream.id, who.phase === "in" ? who.user.id : ""));
+  const expired = useExpired(stream.id);
   const [asking, setAsking] = useState<Asking>();
   const changed = () => void queries.invalidateQueries({ queryKey: ["recordings", stream.id] });
   const close = () => {
@@ -44,7 +49,9 @@ export function Recordings({ stream }: { stream: Stream }): JSX.Element {
   return (
     <div class="stack">
       {stream.live && <Now stream={stream} running={running} onChanged={changed} />}
-      {(all.length > 0 || stream.record) && <Storage stream={stream.id} />}
+      {(all.length > 0 || expired.items.length > 0 || stream.record) && <Storage stream={stream.id} />}
+      <Expired stream={stream.id} {...expired} onDelete={(recording) => setAsking({ what: "delete", recording })} />
+      <ClipLinks stream={stream.id} panel />
       {all.length === 0 && (
         <Empty icon="live" title={text.none}>
           <p>{stream.record ? text.noneYet : text.off}</p>
@@ -57,7 +64,13 @@ export function Recordings({ stream }: { stream: Stream }): JSX.Element {
       )}
       <ul class="rows recordings">
         {all.map((one) => (
-          <Row key={one.id} recording={one} token={token.value} onAsk={(what) => setAsking({ what, recording: one })} />
+          <Row
+            key={one.id}
+            stream={stream}
+            recording={one}
+            token={token.value}
+            onAsk={(what) => setAsking({ what, recording: one })}
+          />
         ))}
       </ul>
       <More query={query} />
@@ -65,6 +78,7 @@ export function Recordings({ stream }: { stream: Stream }): JSX.Element {
       {asking?.what === "visibility" && (
         <ChangeVisibility stream={stream} recording={asking.recording} onClose={close} />
       )}
+      {asking?.what === "withdraw" && <Withdraw stream={stream} recording={asking.recording} onClose={close} />}
       {asking?.what === "delete" && (
         <Confirm
           title={studio.settings.deleteAsk(asking.recording.title)}
@@ -80,14 +94,15 @@ export function Recordings({ stream }: { stream: Stream }): JSX.Element {
 }
 
 interface RowProps {
+  stream: Stream;
   recording: Recording;
   token: string | undefined;
   onAsk: (what: Asking["what"]) => void;
 }
 
-function Row({ recording, token, onAsk }: RowProps): JSX.Element {
+function Row({ stream, recording, token, onAsk }: RowProps): JSX.Element {
   const text = studio.recordings;
-  const { title, state, gaps, bytes, problem } = recording;
+  const { title, state, gaps, bytes, problem, published_for } = recording;
   const href = `/watch/${recording.stream}/${recording.id}`;
   const playable = state !== "failed";
   return (
@@ -102,7 +117,8 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
           <strong>{playable ? <a href={href}>{title}</a> : title}</strong>
           {state === "recording" && <State is={text.recording} tone="good" />}
           {!playable && <State is={text.failed} tone="bad" />}
-          {playable && recording.private && <VisibilityTag of="private" />}
+          {published_for && <State is={eventTexts.replay.title} tone="good" />}
+          {playable && recording.private && !published_for && <VisibilityTag of="private" />}
           {playable && recording.draft && <State is={eventTexts.replay.draft} tone="warn" />}
           {playable && gaps > 0 && <State is={text.gaps(gaps)} tone="warn" />}
         </p>
@@ -115,6 +131,7 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
             </>
           )}
           {bytes > 0 && ` · ${text.stored(size(bytes))}`}
+          {published_for && ` · ${eventTexts.replay.publishedFor[published_for].label}`}
         </p>
         {problem && <p class="bad-text">{text.problems[problem]}</p>}
       </div>
@@ -125,15 +142,7 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
             <Download class="button small" href={recordingAt(recording, "mp4", token)}>
               {common.recordings.download}
             </Download>
-            {recording.draft ? (
-              <a class="button small" href={href}>
-                {eventTexts.replay.trim}
-              </a>
-            ) : (
-              <button type="button" class="small" onClick={() => onAsk("visibility")}>
-                {recording.private ? text.publish : text.makePrivate}
-              </button>
-            )}
+            <AccessActions stream={stream} recording={recording} onAsk={onAsk} />
             <button type="button" class="small" onClick={() => onAsk("rename")}>
               {text.rename}
             </button>
@@ -147,6 +156,37 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
   );
 }
 
+function AccessActions({ stream, recording, onAsk }: Omit<RowProps, "token">): JSX.Element {
+  const text = eventTexts.replay;
+  if (!recording.draft && !recording.published_for)
+    return (
+      <button type="button" class="small" onClick={() => onAsk("visibility")}>
+        {visibilityChange(stream, recording).verb}
+      </button>
+    );
+  return (
+    <>
+      <a class="button small" href={`/watch/${stream.id}/${recording.id}`}>
+        {recording.published_for ? text.edit : text.trim}
+      </a>
+      {recording.published_for && (
+        <button type="button" class="small" onClick={() => onAsk("withdraw")}>
+          {text.withdraw}
+        </button>
+      )}
+    </>
+  );
+}
+
+/** On a private stream, closing a recording matters only for when the stream is opened. */
+function visibilityChange({ visibility }: Stream, recording: Recording): { verb: string; means: string } {
+  const text = studio.recordings;
+  if (recording.private) return { verb: text.publish, means: text.publishMeans(common.visibility[visibility].label) };
+  if (visibility === "private")
+    return { verb: eventTexts.replay.keepPrivate, means: eventTexts.replay.keepPrivateMeans };
+  return { verb: text.makePrivate, means: common.visibility.private.means };
+}
+
 function ChangeVisibility({
   stream,
   recording,
@@ -156,18 +196,16 @@ function ChangeVisibility({
   recording: Recording;
   onClose: () => void;
 }): JSX.Element {
-  const text = studio.recordings;
+  const { verb, means } = visibilityChange(stream, recording);
   const body = { private: !recording.private };
   return (
     <Confirm
       title={recording.title}
-      verb={body.private ? text.makePrivate : text.publish}
+      verb={verb}
       act={() => call("PATCH /v1/streams/{stream}/recordings/{recording}", { path: pathOf(recording), body })}
       onClose={onClose}
     >
-      <p>
-        {body.private ? common.visibility.private.means : text.publishMeans(common.visibility[stream.visibility].label)}
-      </p>
+      <p>{means}</p>
     </Confirm>
   );
 }

@@ -1,5 +1,5 @@
 /** How much a stream stores, for how long, and what is missing. */
-import { useQuery } from "@tanstack/preact-query";
+import { queryOptions, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
@@ -11,10 +11,11 @@ import { timeline } from "../../text/timeline";
 import { Dialog, FormEnd } from "../../ui/dialog";
 import { Note, Refusal } from "../../ui/notice";
 import { Figure } from "../../ui/parts";
-import { day, size } from "../../ui/time";
+import { day, period, size } from "../../ui/time";
 import { useWork } from "../../ui/work";
+import { ExpiryPaused } from "../expiry-pause";
 import { Gaps, useListing } from "../timeline/gaps";
-import { DAY } from "../timeline/local-time";
+import { DAY, HOUR } from "../timeline/local-time";
 
 const REFRESH_INTERVAL_MS = 15_000;
 const GB = 1e9;
@@ -24,18 +25,25 @@ const WARNING_DAYS = 30;
 const inDays = (days: number): string => (days < 1 ? text.underADay : text.days(Math.floor(days)));
 const changed = (stream: string): Promise<void> => queries.invalidateQueries({ queryKey: ["recordings", stream] });
 
-export function Storage({ stream }: { stream: string }): JSX.Element {
-  const { data, error, refetch } = useQuery({
+export const retentionOf = (stream: string) =>
+  queryOptions({
     queryKey: ["recordings", stream, "retention"],
     queryFn: ({ signal }) => call("GET /v1/streams/{stream}/retention", { path: { stream }, signal }),
     refetchInterval: REFRESH_INTERVAL_MS,
   });
+
+const graceOf = ({ grace_hours }: Retention): string =>
+  grace_hours ? text.grace(period(grace_hours * HOUR)) : text.noGrace;
+
+export function Storage({ stream }: { stream: string }): JSX.Element {
+  const { data, error, refetch } = useQuery(retentionOf(stream));
   const [openedAt] = useState(Date.now() / 1000);
   const week = useListing(stream, { from: openedAt - 7 * DAY, to: openedAt + DAY });
   const [editing, setEditing] = useState(false);
   if (!data) return <Refusal problem={error} again={() => void refetch()} />;
   const { paused, disk, max_bytes } = data;
-  const [days, untilFull] = [data.days ?? data.default_days, disk?.days_until_full ?? WARNING_DAYS];
+  const days = data.days ?? data.default_days;
+  const untilFull = disk?.days_until_full ?? WARNING_DAYS;
   return (
     <section class="panel">
       <h2>{text.title}</h2>
@@ -44,6 +52,7 @@ export function Storage({ stream }: { stream: string }): JSX.Element {
           {text.paused(day(paused.since))} {timeline.reasons[paused.reason]}
         </Note>
       )}
+      {data.expiry_paused && <ExpiryPaused pause={data.expiry_paused} />}
       {untilFull < WARNING_DAYS && <Note tone="warn">{text.fillsUp(inDays(untilFull))}</Note>}
       <dl class="figures">
         <Figure id="stored" label={text.stored} value={size(data.stored_bytes)} />
@@ -55,6 +64,7 @@ export function Storage({ stream }: { stream: string }): JSX.Element {
         {[days && text.byAge(text.days(days)), max_bytes && text.bySize(size(max_bytes))].filter(Boolean).join(" ") ||
           text.forever}
       </p>
+      {Boolean(days || max_bytes) && <p class="soft">{graceOf(data)}</p>}
       <div class="actions">
         {week.data?.oldest && (
           <a class="button primary" href={`/watch/${stream}?t`}>
@@ -108,7 +118,9 @@ function Limits({ stream, saved, onClose }: { stream: string; saved: Retention; 
             placeholder={text.noLimit}
           />
         </label>
-        <Note tone="warn">{text.deletes}</Note>
+        <Note tone="warn">
+          {text.expires} {graceOf(saved)}
+        </Note>
         <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
       </form>
     </Dialog>

@@ -4,15 +4,16 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
 import { call, useWho } from "../../api/keystone";
-import { recordings as recordingsOf } from "../../api/queries";
-import type { PutSource, Source, Stream } from "../../api/schema";
+import { recordings as recordingsOf } from "../../api/recordings";
+import type { PutSource, Recording, Source, Stream } from "../../api/schema";
 import { ownRecordings } from "../../api/sources";
 import { common } from "../../text/common";
+import { eventTexts } from "../../text/event";
 import { sourceTexts as text } from "../../text/source";
 import { studio } from "../../text/studio";
 import { Dialog, FormEnd } from "../../ui/dialog";
 import { Refusal } from "../../ui/notice";
-import { More, VisibilityTag, Waiting } from "../../ui/parts";
+import { More, State, Waiting } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { day, local, position } from "../../ui/time";
 import { useWork } from "../../ui/work";
@@ -149,10 +150,23 @@ function Options({ saved }: Pick<Props, "saved">): JSX.Element {
 
 interface PickerProps {
   stream: Stream;
-  /** The private recordings that the saved source plays. */
+  /** The restricted recordings that the saved source plays. */
   consented: string[];
   selected: string[];
   onChange: (selected: string[]) => void;
+}
+
+/** Why a recording is closed to the viewers of a public programme, if it is. */
+function restrictionOf(recording: Recording): string | undefined {
+  if (recording.draft) return eventTexts.replay.draft;
+  if (recording.private || recording.stream_private) return common.visibility.private.label;
+  // Every replay has a trim, even if it is whole.
+  if (recording.published_for) return eventTexts.replay.title;
+  return recording.trim ? text.trimmed : undefined;
+}
+
+function needsConsent({ visibility, audience }: Stream, recording: Recording): boolean {
+  return visibility === "private" ? Boolean(audience && recording.draft) : restrictionOf(recording) !== undefined;
 }
 
 function RecordingPicker({ stream, consented, selected, onChange }: PickerProps): JSX.Element {
@@ -163,18 +177,27 @@ function RecordingPicker({ stream, consented, selected, onChange }: PickerProps)
   const [saved] = useState(selected);
   const ready = query.data?.pages.flatMap(({ items }) => items).filter(({ state }) => state === "ready") ?? [];
   const rows = [
-    ...ready.map(({ id, title, started_at, duration_ms, ...recording }) => ({
-      id,
-      title,
-      detail: `${day(started_at)} · ${position(duration_ms / 1000)}`,
-      isPrivate: recording.private || recording.stream_private === true,
+    ...ready.map((recording) => ({
+      id: recording.id,
+      title: recording.title,
+      detail: `${day(recording.started_at)} · ${position(recording.duration_ms / 1000)}`,
+      restriction: restrictionOf(recording),
+      takesConsent: needsConsent(stream, recording),
     })),
     // Deleted, or on a later page. They need a row so that they can be deselected.
     ...[...new Set(saved)]
       .filter((id) => query.data && !ready.some((each) => each.id === id))
-      .map((id) => ({ id, title: text.unlisted, detail: id, isPrivate: consented.includes(id) })),
+      .map((id) => ({
+        id,
+        title: text.unlisted,
+        detail: id,
+        restriction: undefined,
+        takesConsent: consented.includes(id),
+      })),
   ];
-  const privateIds = rows.filter(({ id, isPrivate }) => isPrivate && selected.includes(id)).map(({ id }) => id);
+  const restrictedIds = rows
+    .filter(({ id, takesConsent }) => takesConsent && selected.includes(id))
+    .map(({ id }) => id);
   const toggle = (id: string) =>
     onChange(selected.includes(id) ? selected.filter((each) => each !== id) : [...selected, id]);
   return (
@@ -188,7 +211,7 @@ function RecordingPicker({ stream, consented, selected, onChange }: PickerProps)
         ))}
       {query.data && rows.length === 0 && <p class="soft">{text.noRecordings}</p>}
       <div class="picker">
-        {rows.map(({ id, title, detail, isPrivate }) => {
+        {rows.map(({ id, title, detail, restriction }) => {
           const place = selected.indexOf(id) + 1;
           return (
             <label key={id} class="choice">
@@ -202,14 +225,14 @@ function RecordingPicker({ stream, consented, selected, onChange }: PickerProps)
                 <strong>{place > 0 ? `${place}. ${title}` : title}</strong>
                 <span class="soft">{detail}</span>
               </span>
-              {isPrivate && <VisibilityTag of="private" />}
+              {restriction && <State is={restriction} tone="plain" />}
             </label>
           );
         })}
         <More query={query} />
       </div>
-      {privateIds.length > 0 && stream.visibility !== "private" && (
-        <Consent key={privateIds.join()} isGiven={privateIds.every((id) => consented.includes(id))} />
+      {restrictedIds.length > 0 && (
+        <Consent key={restrictedIds.join()} isGiven={restrictedIds.every((id) => consented.includes(id))} />
       )}
     </fieldset>
   );

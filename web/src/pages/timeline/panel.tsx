@@ -1,7 +1,8 @@
 /** A stream's recordings as one timeline by clock time, below its player. Times are Unix seconds. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Recording } from "../../api/schema";
+import { manages } from "../../api/keystone";
+import type { Recording, Stream } from "../../api/schema";
 import { clockTime } from "../../play/clock";
 import { behind } from "../../play/given";
 import { linked } from "../../play/linked";
@@ -15,12 +16,15 @@ import { timeline as text } from "../../text/timeline";
 import { Copy } from "../../ui/copy";
 import { Download } from "../../ui/download";
 import { Icon } from "../../ui/icons";
+import { lazy } from "../../ui/lazy";
 import { Note, Refusal } from "../../ui/notice";
 import { day, during, period } from "../../ui/time";
 import { Gaps, useListing } from "./gaps";
 import { DAY, HOUR, MINUTE } from "./local-time";
 import { Ruler } from "./ruler";
 import { TimeField } from "./time-field";
+
+const ShareInterval = lazy(() => import("../clips/share").then((module) => module.ShareInterval), null);
 
 /** The length of each zoom level, and the distance between its labels. */
 const ZOOMS = new Map([
@@ -51,6 +55,7 @@ const includes = ({ from, to }: Range, time: number): boolean => from <= time &&
 const rangeOf = ({ from, to }: Ends): Range | undefined => (from && to && from < to ? { from, to } : undefined);
 
 interface Props {
+  stream: Stream;
   seeking: Seeking;
   token: string | undefined;
   /** Newest first. `complete` if the stream has no others. */
@@ -68,11 +73,11 @@ function firstView({ recordings, complete }: Props, time: number | undefined): R
 }
 
 export function TimelinePanel(props: Props): JSX.Element {
-  const { seeking, token } = props;
-  const { stream, replay, play } = seeking;
+  const { stream, seeking, token } = props;
+  const { replay, play } = seeking;
   const rewound = replay?.origin ? replay.origin + replay.position : replay?.date;
   const [view, setView] = useState(() => firstView(props, rewound));
-  const { data, error, refetch, isPlaceholderData } = useListing(stream, view, token);
+  const { data, error, refetch, isPlaceholderData } = useListing(stream.id, view, token);
   const now = data?.now() ?? Date.now() / 1000;
   const [playhead, length] = [rewound ?? now, view.to - view.from];
   const show = (time: number, zoom = length): void => setView(viewAround(time, zoom, now));
@@ -134,6 +139,7 @@ export function TimelinePanel(props: Props): JSX.Element {
           onChange={setClip}
           playhead={playhead}
           url={(range) => timelineAt(seeking, "mp4", token, rangeQuery(range))}
+          share={(range) => manages(stream) && <ShareInterval stream={stream} range={range} now={now} />}
         />
       )}
       <Gaps gaps={data?.gaps ?? []} summary={text.gaps} />
@@ -190,7 +196,7 @@ function Zoom({
 }
 
 interface ActionsProps {
-  stream: string;
+  stream: Stream;
   playhead: number;
   now: number;
   clip: Ends | undefined;
@@ -218,8 +224,17 @@ function Actions({ stream, playhead, now, clip, onClip }: ActionsProps): JSX.Ele
           {common.recordings.clip}
         </button>
       </div>
-      {shared && <Copy label={text.linkTo(clockTime(shared))} value={linkTo(stream, shared)} />}
+      {shared && <Copy label={text.linkTo(clockTime(shared))} value={linkTo(stream.id, shared)} />}
+      {shared && stream.visibility === "private" && <PrivateLinkNote stream={stream} />}
     </>
+  );
+}
+
+function PrivateLinkNote({ stream }: { stream: Stream }): JSX.Element {
+  return (
+    <Note tone="warn">
+      {behind() === "" ? text.linkIsPrivate : text.linkHasAccess} {manages(stream) && text.shareInstead}
+    </Note>
   );
 }
 
@@ -234,9 +249,10 @@ interface ClipProps {
   onChange: (ends: Ends) => void;
   playhead: number;
   url: (range: Range) => string;
+  share: (range: Range) => ComponentChildren;
 }
 
-function ClipForm({ ends, onChange, playhead, url }: ClipProps): JSX.Element {
+function ClipForm({ ends, onChange, playhead, url, share }: ClipProps): JSX.Element {
   const range = rangeOf(ends);
   return (
     <div class="timeline-row">
@@ -249,9 +265,12 @@ function ClipForm({ ends, onChange, playhead, url }: ClipProps): JSX.Element {
         </div>
       ))}
       {range && range.to - range.from <= CLIP_MAX_S ? (
-        <Download key={url(range)} class="button primary" href={url(range)}>
-          {clipText.download}
-        </Download>
+        <>
+          <Download key={url(range)} class="button primary" href={url(range)}>
+            {clipText.download}
+          </Download>
+          {share(range)}
+        </>
       ) : (
         <p role="status">{text.badClip}</p>
       )}

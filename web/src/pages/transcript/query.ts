@@ -2,14 +2,14 @@ import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/preac
 import type { Recording } from "../../api/schema";
 import { type CaptionList, getCaptions } from "../../play/recorded-captions";
 import { captionsAt } from "../../play/urls";
-import { usePlayToken } from "../../ui/recordings";
+import { useRecordingToken } from "../../ui/recordings";
 
 /** While the recording grows. */
 const POLL_INTERVAL_MS = 30_000;
 
 /** Without `language`, returns the first. */
 export function useCaptionList(recording: Recording, language?: string): UseQueryResult<CaptionList> {
-  const token = usePlayToken(recording.stream, recording.private);
+  const token = useRecordingToken(recording);
   return useQuery({
     // The token decides whether the trim applies.
     queryKey: ["captions", recording.id, recording.state, language, token.value],

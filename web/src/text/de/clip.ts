@@ -5,6 +5,7 @@ export const clip: typeof english = {
   to: "Ende",
   here: { from: "Hier beginnen", to: "Hier enden" },
   download: "Ausschnitt herunterladen",
-  keyframes: "Ein Ausschnitt wird nicht neu kodiert. Er beginnt am Keyframe vor dem Anfang und kann daher länger sein.",
+  keyframes:
+    "Dieser Download wird nicht neu kodiert. Er beginnt am Keyframe vor dem Anfang und kann daher länger sein.",
   invalid: "Gib Zeiten innerhalb der Aufzeichnung ein, etwa 1:30. Der Anfang muss vor dem Ende liegen.",
 };

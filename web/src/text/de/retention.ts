@@ -13,14 +13,25 @@ export const retention: typeof english = {
   paused: (since) => `Die Aufzeichnung pausiert seit ${since} und geht automatisch weiter.`,
   forever: "Aufzeichnungen bleiben, bis du sie löschst.",
   byAge: (days) => `Aufzeichnungen bleiben ${days} erhalten.`,
-  bySize: (size) => `Ab ${size} werden die ältesten Aufzeichnungen gelöscht.`,
+  bySize: (size) => `Ab ${size} laufen die ältesten Aufzeichnungen ab.`,
   change: "Aufbewahrung ändern",
   maxDays: "Aufbewahrung in Tagen",
   maxSize: "Größenlimit in GB",
   noLimit: "Kein Limit",
   byDefault: (days) => `Standard: ${days}`,
-  deletes:
-    "Aufzeichnungen über diesen Limits werden gleich nach dem Speichern gelöscht, die ältesten zuerst. Mit „Behalten“ markierte bleiben.",
+  expires:
+    "Aufzeichnungen über diesen Limits laufen gleich nach dem Speichern ab, die ältesten zuerst. Mit „Behalten“ markierte und veröffentlichte Wiederholungen bleiben.",
+  grace: (time) =>
+    `Abgelaufene Aufzeichnungen lassen sich ${time} lang wiederherstellen, falls ihr Platz nicht früher gebraucht wird.`,
+  noGrace: "Abgelaufene Aufzeichnungen werden sofort gelöscht.",
+  expired: {
+    title: "Abgelaufene Aufzeichnungen",
+    means: "Niemand kann sie ansehen. Eine wiederhergestellte Aufzeichnung wird mit „Behalten“ markiert.",
+    erased: (time) => `Wird am ${time} gelöscht, bei Platzmangel früher`,
+    waits: "Ihre Schonfrist endet nicht, solange der Ablauf pausiert",
+    restore: "Wiederherstellen",
+    restoreWhat: (title) => `${title} wiederherstellen`,
+  },
   keep: "Behalten",
   keepMeans: "Diese Aufzeichnung nie automatisch löschen",
   gaps: counted("Lücke in den letzten 7 Tagen", "Lücken in den letzten 7 Tagen"),

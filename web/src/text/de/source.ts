@@ -30,12 +30,16 @@ export const source: typeof english = {
   noRecordings: "Es gibt noch keine fertigen Aufzeichnungen.",
   unlisted: "Eine Aufzeichnung, die hier nicht aufgeführt ist",
   selectOne: "Wähle mindestens eine Aufzeichnung aus",
-  allowPrivate: "Auch die privaten Aufzeichnungen abspielen",
-  allowPrivateMeans: "Alle, die diesen Stream ansehen können, sehen sie dann.",
-  privateCount: counted("private Aufzeichnung", "private Aufzeichnungen"),
+  trimmed: "Gekürzt",
+  allowPrivate: "Auch die eingeschränkten Aufzeichnungen abspielen",
+  allowPrivateMeans:
+    "Alle, die diesen Stream ansehen können, sehen dann die gewählten Entwürfe und die privaten und gekürzten Aufzeichnungen, jeweils ohne die weggeschnittenen Teile.",
+  privateCount: counted("eingeschränkte Aufzeichnung", "eingeschränkte Aufzeichnungen"),
   deletedCount: counted("gelöschte Aufzeichnung wurde entfernt.", "gelöschte Aufzeichnungen wurden entfernt."),
   skipped: {
-    private: (title) => `„${title}“ wurde entfernt, weil die Aufzeichnung privat war.`,
+    private: (title) => `„${title}“ wurde entfernt, weil die Aufzeichnung privat oder anders eingeschränkt war.`,
+    other_owner: (title) =>
+      `„${title}“ wurde entfernt, weil die Aufzeichnung einen anderen Besitzer hat als dieser Stream.`,
     unreadable: (title) => `„${title}“ hat fehlende oder beschädigte Dateien, die übersprungen werden.`,
   },
   start: "Startzeit",

@@ -176,7 +176,7 @@ export const studio: typeof english = {
   },
   share: {
     means:
-      "Dieser Stream ist privat: Andere brauchen einen Freigabelink, aber kein Konto. Wenn du einen Link widerrufst, werden alle getrennt, die damit zuschauen.",
+      "Dieser Stream ist privat: Andere brauchen einen Freigabelink, aber kein Konto. Ein Link öffnet den Livestream, seine Zeitleiste und alle Aufzeichnungen außer Entwürfen, auch zum Herunterladen. Wenn du einen Link widerrufst, werden alle getrennt, die damit zuschauen.",
     name: "Name des Links (optional)",
     example: "Marketing-Team",
     expiresAfter: "Gültig für",

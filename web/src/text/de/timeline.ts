@@ -16,6 +16,10 @@ export const timeline: typeof english = {
   badClip: "Das Ende muss nach dem Anfang liegen, höchstens 24 Stunden.",
   link: "Link zu dieser Stelle",
   linkTo: (time) => `Link zu ${time}`,
+  linkIsPrivate: "Dieser Stream ist privat. Der Link öffnet ihn nur für Personen, die schon Zugriff haben.",
+  shareInstead: "Um anderen diese Stelle zu zeigen, wähle „Ausschnitt“ und dann „Ausschnitt teilen“.",
+  linkHasAccess:
+    "Dieser Link gibt deinen Zugriff weiter: Er öffnet den Livestream, seine Zeitleiste und seine Aufzeichnungen.",
   next: "Nächster Teil",
   gaps: counted("Lücke in diesem Zeitraum", "Lücken in diesem Zeitraum"),
   newestOnly: (count) => `Nur die neuesten ${count} werden angezeigt.`,

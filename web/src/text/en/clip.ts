@@ -4,6 +4,6 @@ export const clip = {
   here: { from: "Start here", to: "End here" },
   download: "Download clip",
   keyframes:
-    "A clip is not re-encoded, so it starts at the keyframe before the start and can be longer than this range.",
+    "This download is not re-encoded, so it starts at the keyframe before the start and can be longer than this range.",
   invalid: "Enter times within the recording, such as 1:30, with the start before the end.",
 };

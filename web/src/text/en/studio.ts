@@ -176,7 +176,7 @@ export const studio = {
   },
   share: {
     means:
-      "This stream is private: others need a share link to watch, but no account. If you revoke a link, everyone watching with it is disconnected.",
+      "This stream is private: others need a share link, but no account. A link opens the live stream, its timeline and all its recordings except drafts, with downloads. If you revoke a link, everyone watching with it is disconnected.",
     name: "Link name (optional)",
     example: "Marketing team",
     expiresAfter: "Expires after",

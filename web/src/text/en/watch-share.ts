@@ -1,0 +1,4 @@
+export const watchShare = {
+  link: "Link",
+  embedCode: "Embed code",
+};
