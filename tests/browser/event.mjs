@@ -28,7 +28,8 @@ const tab = (page, name) => link(page.locator(".tabs"), name).click();
 const hasFocus = (locator) => locator.and(locator.page().locator(":focus")).waitFor();
 const emailOf = (name) => `${name}@staff.example.org`;
 
-export const event = (run) => withCompany(run, [prepare, invite, rehearse, broadcast, replay, attendance, handOver]);
+export const event = (run) =>
+  withCompany(run, [prepare, invite, rehearse, broadcast, replay, attendance, handOver, openUp, withdraw]);
 export const mail = (run) => withCompany(run, [passwords]);
 
 /** Runs the steps on a cluster of its own. They share `run`, and add to it. */
@@ -170,7 +171,16 @@ async function prepare(run) {
   await olga.getByLabel("Colleague's email").fill(emailOf("Max"));
   await button(olga, "Add manager").click();
   await button(olga, `Remove ${emailOf("Max")}`).waitFor();
+  await olga.getByText("Not accepted yet").waitFor();
+  assert.equal(await button(olga, `Make owner ${emailOf("Max")}`).count(), 0);
   await look(run, olga, "settings");
+  await run.max.goto(`${base}/streams`);
+  await run.max.getByText("lets its owner hand it over").waitFor();
+  await look(run, run.max, "offer");
+  await button(run.max, `Accept ${TITLE}`).click();
+  await run.max.locator(".own-stream", { hasText: TITLE }).waitFor();
+  await olga.reload();
+  await button(olga, `Make owner ${emailOf("Max")}`).waitFor();
 }
 
 async function invite(run) {
@@ -273,6 +283,7 @@ async function replay(run) {
   await plays(max);
   await max.getByLabel("Starts at").fill("0:04");
   await max.getByLabel("Ends at").fill("0:16");
+  await max.getByRole("radio", { name: /^Audience only/, checked: true }).waitFor();
   await button(max, "Publish replay").click();
   await button(max, "Withdraw").waitFor();
   await look(run, max, "publish");
@@ -326,6 +337,47 @@ async function handOver(run) {
   await vera.reload();
   await link(vera, "Watch the replay").click();
   await plays(vera);
+}
+
+/** The stream becomes public, and its replay stays the audience's. Only the API keeps an audience on a public stream. */
+async function openUp(run) {
+  const { address, admin, base, vera } = run;
+  const send = (method, path, body, headers) =>
+    fetch(`${base}/api/v1/${path}`, {
+      method,
+      headers: { "Content-Type": "application/json", ...headers },
+      body: JSON.stringify(body),
+    });
+  const { access_token } = await (
+    await send("POST", "auth/login", { email: admin.email, password: admin.password })
+  ).json();
+  const path = `streams/${address.split("/").at(-1)}`;
+  assert((await send("PATCH", path, { visibility: "public" }, { Authorization: `Bearer ${access_token}` })).ok);
+  await Promise.all([vera.waitForResponse(new RegExp(`${path}\\?token=`)), vera.goto(address)]);
+  await link(vera, "Watch the replay").click();
+  await plays(vera);
+  await vera.reload();
+  await plays(vera);
+  const stranger = await visit(run, address);
+  await stranger.getByRole("heading", { name: TITLE }).waitFor();
+  await stranger.locator(".summary").waitFor();
+  assert.equal(await link(stranger, "Watch the replay").count(), 0);
+  await stranger.goto(vera.url());
+  await stranger.getByText("This recording doesn't exist.").waitFor();
+  await stranger.context().close();
+}
+
+async function withdraw(run) {
+  const { max } = run;
+  await max.getByLabel("Keep recordings as drafts").uncheck();
+  await max.getByText("Saving opens the drafts").waitFor();
+  await look(run, max, "review-off");
+  await button(max, "Discard").click();
+  await tab(max, "Recordings");
+  await max.locator(".tag", { hasText: "Replay" }).waitFor();
+  await look(run, max, "recordings");
+  await confirm(max, "Withdraw");
+  await max.locator(".tag", { hasText: "Draft" }).waitFor();
 }
 
 async function passwords(run) {

@@ -16,6 +16,7 @@ import { accounts } from "./accounts.mjs";
 import { launch } from "./browser.mjs";
 import { cameras } from "./cameras.mjs";
 import { captions } from "./captions.mjs";
+import { clips } from "./clips.mjs";
 import { startCluster } from "./cluster.mjs";
 import { codecs } from "./codecs.mjs";
 import { crash } from "./crash.mjs";
@@ -26,6 +27,7 @@ import { embed } from "./embed.mjs";
 import { encoder } from "./encoder.mjs";
 import { event, mail } from "./event.mjs";
 import { example } from "./example.mjs";
+import { expiry } from "./expiry.mjs";
 import { https } from "./https.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
@@ -61,6 +63,8 @@ const SCENARIOS = new Map(
     cues,
     speech,
     timeline,
+    clips,
+    expiry,
     codecs,
     takeover,
     accounts,
@@ -88,7 +92,7 @@ const SHORT = ["live", "share", "takeover"];
 /** `speech` downloads a model, and has a stage of its own. */
 const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "crash", "cues", "source", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "crash", "cues", "source", "expiry", "looks"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
 const NO_UDP = [
   "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",

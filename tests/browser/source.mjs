@@ -122,9 +122,9 @@ async function programme(run, operator, server, encoders) {
   await dialog.getByLabel("Loop").check();
   await dialog.locator("[name=allow_private]:invalid").waitFor();
   await inspect(run, operator, "source-consent");
-  await dialog.getByLabel("Play the private recordings too").check();
+  await dialog.getByLabel("Play the restricted recordings too").check();
   await dialog.getByRole("button", { name: "Save" }).click();
-  await card.getByText("1 private recording").waitFor();
+  await card.getByText("1 restricted recording").waitFor();
   await inspect(run, operator, "source-private");
 
   step("making it private again withdraws the consent");

@@ -7,6 +7,7 @@ import { startCluster } from "./cluster.mjs";
 import { pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 import { near, PHONE, prepare, press, shows } from "./player.mjs";
+import { sql } from "./sql.mjs";
 
 const ROLLOVER_S = 6;
 const PLAYLIST_KBPS_MAX = 50;
@@ -104,6 +105,7 @@ async function retention({ base, step, shot }, owner, id) {
   await shot(owner, "retention-dialog");
   await owner.getByRole("button", { name: "Save" }).click();
   await owner.getByText("Recordings are kept for 900 days.").waitFor();
+  await owner.getByText("can be restored for 3 days").waitFor();
   await owner.reload();
   await owner.getByRole("checkbox", { name: "Keep", checked: true }).waitFor();
   await shot(owner, "retention");
@@ -148,13 +150,13 @@ async function byClock({ browser, said, step }, page, start, stop) {
 
 /** @type {(run: Run & { data: string }, id: string, from: number, to: number) => void} Lists a recording for each of these hours. Its id is the hour. */
 function listHours({ data }, id, from, to) {
-  const sql = `WITH added AS (
+  const statement = `WITH added AS (
       INSERT INTO recordings (id, stream_id, title, keep, started_at, stopped_at, finished_at, duration_ms, bytes)
       SELECT lpad(hour::text, 32, '0')::uuid, '${id}', 'History', true, ended - interval '1 hour', ended, ended, ${HOUR_MS}, 1
       FROM generate_series(${REPEATED_HOUR + from}, ${REPEATED_HOUR + to}) AS hour, to_timestamp((hour + 1) * 3600) AS ended
       RETURNING id, started_at, stopped_at)
     INSERT INTO recording_spans SELECT id, time_to_ms(started_at), time_to_ms(stopped_at) FROM added`;
-  execFileSync("psql", [/postgres(ql)?:\/\/[^\s'"]+/.exec(readFileSync(`${data}/doctor.env`, "utf8"))[0], "-qc", sql]);
+  sql(data, statement);
 }
 
 /** @type {(run: Run & { data: string }, id: string, spans: { recording: string, from: string }[]) => Promise<number[]>} Returns the page's heap sizes. */
