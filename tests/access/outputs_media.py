@@ -16,6 +16,8 @@ from world import World, timestamp
 HOUR_MS = 3_600_000
 # Later than the end of any recording.
 LAST_SECOND = 3600
+# A download URL lasts 16 minutes, which a batch can exceed.
+DOWNLOAD_SECONDS = 15 * 60
 
 Look = Callable[[], Awaitable[Got]]
 
@@ -95,7 +97,8 @@ def of_recording(world: World, caller: Caller, name: str, at_end: bool) -> Itera
         return Probe(caller, f"segment {name}", text(world, caller, f"{path}/{file}"), expect)
 
     def expect_download(model: Model) -> Expected:
-        return Expected(caller.excerpt(model, name), caller.recorded(model, name)[1])
+        is_fresh = time.monotonic() - world.made[caller.name]["at"] < DOWNLOAD_SECONDS
+        return Expected(caller.excerpt(model, name) if is_fresh else (), caller.recorded(model, name)[1])
 
     if caller.key(name) in world.kept:
         yield probe("earlier segment URL", kept_url(world, caller, name), "none")

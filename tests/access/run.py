@@ -86,6 +86,10 @@ async def explore(player: Player, sequences: list[Sequence], parallel: int) -> N
 
 
 async def main(arguments: argparse.Namespace, home: Path) -> int:
+    task = asyncio.current_task()
+    assert task
+    # Stops the cluster and removes its folder, as Ctrl-C does.
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
     stage = Stage(arguments.programs.resolve(), home)
     rules = Rules(stage.version, arguments.live, exact_cuts=stage.version >= (0, 5) and not arguments.keyframe_cuts)
     parallel = arguments.parallel or (6 if rules.live else 32)
@@ -116,7 +120,5 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
 
 
 if __name__ == "__main__":
-    # Stops the cluster and removes its folder, as Ctrl-C does.
-    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))
     with tempfile.TemporaryDirectory(prefix="keystone-access-") as folder:
         sys.exit(asyncio.run(main(options(), Path(folder))))

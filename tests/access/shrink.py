@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from check import Failure
 from operation import Operation
 from sequence import Player, Sequence, possible_steps
+from steps_cluster import ClusterOperation
 
-ROUNDS_MAX = 30
-# How many shorter sequences a round tries for one failure.
-CANDIDATES_MAX = 8
+ROUNDS_MAX = 10
+COMBINATIONS = 4
 
 
 @dataclass
@@ -23,44 +23,55 @@ class Case:
     is_reproduced: bool = False
 
 
-def shorter(steps: list[Operation], player: Player) -> list[list[Operation]]:
-    """Without one run of steps, and those that depend on it. The shortest come first."""
-    found = {}
-    size = max(len(steps) // 2, 1)
-    while size:
-        for start in range(1, len(steps), size):
-            candidate = list(possible_steps(steps[:start] + steps[start + size :], player.rules))
-            found[repr(candidate)] = candidate
-        size //= 2
-    return sorted(found.values(), key=len)
+@dataclass
+class Trial:
+    case: Case
+    steps: list[Operation]
+    # Positions in `steps`.
+    left_out: list[int]
 
 
-async def attempt(player: Player, trials: list[tuple[Case, list[Operation]]], parallel: int) -> None:
-    """Gives each case the shortest of its trials that fails."""
-    sequences = [Sequence(case.seed, steps, case.failure.caller if case.is_quick else None) for case, steps in trials]
+async def failing(player: Player, trials: list[Trial], parallel: int) -> list[Trial]:
+    """Returns the trials that fail as their case does. Each case keeps the shortest."""
+    sequences = []
+    for trial in trials:
+        steps = [step for position, step in enumerate(trial.steps) if position not in trial.left_out]
+        only = trial.case.failure.caller if trial.case.is_quick else None
+        sequences.append(Sequence(trial.case.seed, list(possible_steps(steps, player.rules)), only))
     for start in range(0, len(sequences), parallel):
         await player.play_batch(sequences[start : start + parallel])
-    for (case, _), sequence in zip(trials, sequences, strict=True):
-        if found := sequence.failures.get(case.failure.kind):
-            case.is_reproduced = True
-            if len(found[1]) <= len(case.steps):
-                case.failure = found[0]
-                case.steps = found[1]
+    failed = []
+    for trial, sequence in zip(trials, sequences, strict=True):
+        if found := sequence.failures.get(trial.case.failure.kind):
+            failed.append(trial)
+            trial.case.is_reproduced = True
+            if len(found[1]) <= len(trial.case.steps):
+                trial.case.failure, trial.case.steps = found
+    return failed
+
+
+def combined(removable: list[Trial]) -> list[Trial]:
+    """Leaves out several steps, each of which could go alone."""
+    positions = [trial.left_out[0] for trial in removable]
+    counts = {len(positions) * share // COMBINATIONS for share in range(1, COMBINATIONS + 1)}
+    return [Trial(removable[0].case, removable[0].steps, positions[:count]) for count in counts if count > 1]
 
 
 async def shrink(player: Player, cases: list[Case], parallel: int) -> None:
-    await attempt(player, [(case, case.steps) for case in cases], parallel)
-    slow = [case for case in cases if not case.is_reproduced]
-    for case in slow:
-        case.is_quick = False
-    await attempt(player, [(case, case.steps) for case in slow], parallel)
-    tried = set()
+    def unreproduced() -> list[Trial]:
+        return [Trial(case, case.steps, []) for case in cases if not case.is_reproduced]
+
+    # Restarts and restores take long, and few failures need them.
+    slow = [[position for position, step in enumerate(case.steps) if isinstance(step, ClusterOperation)] for case in cases]
+    await failing(player, [Trial(case, case.steps, positions) for case, positions in zip(cases, slow, strict=True) if positions], parallel)
+    await failing(player, unreproduced(), parallel)
+    for case in cases:
+        case.is_quick = case.is_reproduced
+    await failing(player, unreproduced(), parallel)
+    active = [case for case in cases if case.is_reproduced]
     for _ in range(ROUNDS_MAX):
-        trials = []
-        for case in cases:
-            untried = [steps for steps in shorter(case.steps, player) if case.is_reproduced and (case.failure.kind, repr(steps)) not in tried]
-            trials += [(case, steps) for steps in untried[:CANDIDATES_MAX]]
-        if not trials:
-            return
-        tried |= {(case.failure.kind, repr(steps)) for case, steps in trials}
-        await attempt(player, trials, parallel)
+        # The first step creates the stream.
+        singles = [Trial(case, case.steps, [position]) for case in active for position in range(1, len(case.steps))]
+        removable = await failing(player, singles, parallel)
+        active = [case for case in active if any(trial.case is case for trial in removable)]
+        await failing(player, [trial for case in active for trial in combined([it for it in removable if it.case is case])], parallel)

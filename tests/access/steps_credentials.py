@@ -1,12 +1,13 @@
 """Steps that make and revoke keys, tokens, links and restreams."""
 
+import time
 from typing import Literal
 from urllib.parse import urlsplit
 
 from model import Credential, Model, Relation, Restream
 from operation import MAIN, Operation, Rules, StreamOperation
 from wire import Response
-from world import World
+from world import TOKEN_SECONDS, World
 
 RESTREAMS_MAX = 2
 TOKENS: dict[str, dict[str, object]] = {
@@ -29,7 +30,8 @@ class Issue(StreamOperation):
             response = await self.call(world, "POST", "/keys", {"name": self.name})
         else:
             viewer = {"viewer_id": self.name} if self.kind in ("play", "link") else {}
-            response = await self.call(world, "POST", "/tokens", TOKENS[self.kind] | viewer)
+            lifetime = {} if self.kind == "invitation" else {"ttl_seconds": TOKEN_SECONDS}
+            response = await self.call(world, "POST", "/tokens", TOKENS[self.kind] | viewer | lifetime)
         world.made[self.name] = response.json()
         return response
 
@@ -68,7 +70,7 @@ class Download(StreamOperation):
     async def perform(self, world: World) -> Response:
         path = f"/v1{world.path(self.stream, self.recording)}/download"
         response = await world.stage.api.request("GET", path, world.client, world.api_keys[self.by])
-        world.made[self.name] = {"query": urlsplit(response.headers.get("location", "")).query}
+        world.made[self.name] = {"query": urlsplit(response.headers.get("location", "")).query, "at": time.monotonic()}
         return response
 
     def apply(self, model: Model) -> None:

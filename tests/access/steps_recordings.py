@@ -177,8 +177,8 @@ class SetProgramme(StreamOperation):
         )
 
     async def perform(self, world: World) -> Response:
-        body = {"recordings": [world.recordings[name].id for name in self.recordings], "allow_private": self.allow_private, "loop": True}
-        return await self.call(world, "PUT", "/source", body | ({} if world.media.is_live else {"start_at": FAR_FUTURE}))
+        body = {"recordings": [world.recordings[name].id for name in self.recordings], "allow_private": self.allow_private}
+        return await self.call(world, "PUT", "/source", body | ({"loop": True} if world.media.is_live else {"start_at": FAR_FUTURE}))
 
     def apply(self, model: Model) -> None:
         consented = {name for name in self.recordings if self.allow_private and model.is_closed(name)}

@@ -5,7 +5,7 @@ from typing import Literal
 from model import FOREVER, Credential, Model, Recording, Stream
 from operation import MAIN, Operation, Rules, StreamOperation
 from wire import Response
-from world import World, succeeded
+from world import TOKEN_SECONDS, World, succeeded
 
 RECORDINGS_MAX = 4
 # Every stream starts with these, so that each has a caller from the first step on.
@@ -57,7 +57,7 @@ class Create(Operation):
         world.streams[self.new] = created["stream"]["id"]
         world.made[f"{self.new}'s key"] = created
         for kind, options in FIRST_TOKENS.items():
-            response = await world.call("ann", "POST", f"{world.path(self.new)}/tokens", {"action": "play", **options})
+            response = await world.call("ann", "POST", f"{world.path(self.new)}/tokens", {"action": "play", "ttl_seconds": TOKEN_SECONDS, **options})
             world.made[f"{self.new}'s {kind}"] = succeeded(response)
 
     def apply(self, model: Model) -> None:

@@ -16,6 +16,8 @@ from wire import Response, Unexpected
 
 # An access token lasts 15 minutes.
 SIGN_IN_SECONDS = 600
+# Longer than a batch takes on a slow machine.
+TOKEN_SECONDS = 4 * 3600
 SCOPES = "{streams:write,tokens:write,sessions:read}"
 
 
