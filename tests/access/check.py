@@ -66,6 +66,7 @@ def describe(model: Model, name: str) -> str:
         return "an erased recording"
     states = {
         "an expired recording": recording.expired,
+        "a withdrawn replay": recording.was_published and not recording.published,
         "a running draft": recording.draft and recording.running,
         "a draft": recording.draft,
         "a replay for the audience": recording.published and recording.private,
@@ -73,6 +74,15 @@ def describe(model: Model, name: str) -> str:
         "a private recording": recording.private,
     }
     return next((state for state, applies in states.items() if applies), "a recording")
+
+
+def circumstance(model: Model, probe: Probe, verdict: str, about: str) -> str:
+    """Tells apart the causes that would otherwise hide each other in one kind."""
+    if about not in model.recordings:
+        return ""
+    if probe.output == "programme" and not model.has_same_owner(about, probe.caller.stream):
+        return " of another owner"
+    return " after a restore" if verdict == "lacks" and model.was_restored else ""
 
 
 def thing(world: World, probe: Probe, item: object) -> str:
@@ -119,6 +129,7 @@ class Checker:
             about = probe.output.partition(" #")[0] if verdict == ERROR else thing(self.world, probe, item)
             if self.known.get((verdict, who, about), self.checks) == self.checks:
                 subject = describe(model, about) if about in self.world.recordings else about.partition(" #")[0]
+                subject += circumstance(model, probe, verdict, about)
                 detail = f"{probe.caller}, {probe.output} of {probe.caller.stream}: {verdict} {sorted(items, key=lambda it: str(it).zfill(5))}"
                 return Failure(Kind(verdict, who, subject), [detail], str(probe.caller), about)
         return None

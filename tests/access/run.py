@@ -37,6 +37,7 @@ def options() -> argparse.Namespace:
     parser.add_argument("--no-shrink", action="store_true", help="report failures with all their steps")
     parser.add_argument("--exhaustive", action="store_true", help="try every caller on every recording after each step, not only the last")
     parser.add_argument("--check-every", type=int, default=1, metavar="STEPS", help="check less often, to explore with a slow build")
+    parser.add_argument("--caller", default="", help='try only this caller, such as "anonymous" or "joined sam", to explore faster')
     parser.add_argument("--keyframe-cuts", action="store_true", help="trim and clip only at keyframes")
     return parser.parse_args()
 
@@ -98,10 +99,13 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
     else:
         seeds = range(arguments.seed, arguments.seed + arguments.sequences)
         sequences = [Sequence(seed, generate(seed, arguments.steps, rules)) for seed in seeds]
+    for sequence in sequences:
+        sequence.caller = arguments.caller
+        sequence.check_every = arguments.check_every
     try:
         await stage.start()
         template = None if rules.live else await record_template(stage)
-        player = Player(stage, rules, template, arguments.keep_going, arguments.exhaustive, arguments.check_every)
+        player = Player(stage, rules, template, arguments.keep_going, arguments.exhaustive)
         await explore(player, sequences, parallel)
         print(stage.cost(sum(sequence.steps_done for sequence in sequences)), flush=True)
         cases = group(sequences)

@@ -80,13 +80,18 @@ def possible_steps(steps: list[Operation], rules: Rules) -> Iterator[Operation]:
 class Sequence:
     seed: int
     steps: list[Operation]
-    # Checks only after the last step, and only this caller.
-    only: str | None = None
+    # The one caller to try, besides the checks of the store, the programmes and the restreams.
+    caller: str = ""
+    check_every: int = 1
     # The first failure of each kind, with the steps up to it.
     failures: dict[Kind, tuple[Failure, list[Operation]]] = field(default_factory=dict)
     steps_done: int = 0
+    is_quiet: bool = False
 
     def note(self, failure: Failure) -> None:
+        # A batch takes minutes, and may be stopped before its report.
+        if not self.failures and not self.is_quiet:
+            print(f"seed {self.seed}, step {self.steps_done}: {self.steps[self.steps_done - 1]}: {failure.details[0]}", flush=True)
         known, steps = self.failures.setdefault(failure.kind, (failure, self.steps[: self.steps_done]))
         if known is not failure and len(steps) == self.steps_done:
             known.details += failure.details
@@ -99,7 +104,6 @@ class Player:
     template: Template | None
     keep_going: bool
     exhaustive: bool
-    check_every: int
 
     async def advance(self, world: World, step: Operation) -> None:
         model = world.model
@@ -137,8 +141,8 @@ class Player:
                 sequence.note(Failure(Kind(str(error).partition(":")[0], type(step).__name__, ""), [str(error)]))
                 return
             is_last = sequence.steps_done == len(sequence.steps)
-            if is_last or sequence.only is None and sequence.steps_done % self.check_every == 0:
-                for failure in await checker.check(before, step, self.exhaustive or is_last, sequence.only or ""):
+            if is_last or sequence.steps_done % sequence.check_every == 0:
+                for failure in await checker.check(before, step, self.exhaustive or is_last, sequence.caller):
                     sequence.note(failure)
             world.give_turn()
             if sequence.failures and not self.keep_going:

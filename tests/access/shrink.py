@@ -9,6 +9,8 @@ from steps_cluster import ClusterOperation
 
 ROUNDS_MAX = 10
 COMBINATIONS = 4
+# A step that fails by itself needs no caller.
+NOBODY = "nobody"
 
 
 @dataclass
@@ -36,8 +38,11 @@ async def failing(player: Player, trials: list[Trial], parallel: int) -> list[Tr
     sequences = []
     for trial in trials:
         steps = [step for position, step in enumerate(trial.steps) if position not in trial.left_out]
-        only = trial.case.failure.caller if trial.case.is_quick else None
-        sequences.append(Sequence(trial.case.seed, list(possible_steps(steps, player.rules)), only))
+        sequence = Sequence(trial.case.seed, list(possible_steps(steps, player.rules)), is_quiet=True)
+        if trial.case.is_quick:
+            sequence.caller = trial.case.failure.caller or NOBODY
+            sequence.check_every = len(sequence.steps)
+        sequences.append(sequence)
     for start in range(0, len(sequences), parallel):
         await player.play_batch(sequences[start : start + parallel])
     failed = []
