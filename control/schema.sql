@@ -148,6 +148,22 @@ CREATE TRIGGER claims_resume BEFORE UPDATE ON claims
 CREATE TRIGGER track_copies AFTER INSERT OR UPDATE ON claims
     FOR EACH ROW WHEN (new.state = 'live'::text) EXECUTE FUNCTION track_copies();
 
+CREATE TABLE clips (
+    id uuid NOT NULL,
+    stream_id text NOT NULL,
+    made_by uuid NOT NULL,
+    code_hash text NOT NULL,
+    title text NOT NULL,
+    starts_at timestamp with time zone NOT NULL,
+    ends_at timestamp with time zone NOT NULL,
+    created_at timestamp with time zone NOT NULL DEFAULT now(),
+    expires_at timestamp with time zone NOT NULL,
+    CONSTRAINT clips_pkey PRIMARY KEY (id),
+    CONSTRAINT clips_code_hash_key UNIQUE (code_hash),
+    CONSTRAINT clips_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id) ON DELETE CASCADE
+);
+CREATE INDEX clips_of ON clips USING btree (stream_id, created_at DESC, id DESC);
+
 CREATE TABLE deliveries (
     webhook_id uuid NOT NULL,
     event bigint NOT NULL,
@@ -219,6 +235,16 @@ CREATE TABLE installation (
     CONSTRAINT installation_pkey PRIMARY KEY (singleton),
     CONSTRAINT installation_singleton_check CHECK (singleton)
 );
+
+CREATE TABLE manager_offers (
+    stream_id text NOT NULL,
+    user_id uuid NOT NULL,
+    added_at timestamp with time zone NOT NULL DEFAULT now(),
+    CONSTRAINT manager_offers_pkey PRIMARY KEY (stream_id, user_id),
+    CONSTRAINT manager_offers_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id) ON DELETE CASCADE,
+    CONSTRAINT manager_offers_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE
+);
+CREATE INDEX manager_offers_user ON manager_offers USING btree (user_id);
 
 CREATE TABLE merged_views (
     id uuid NOT NULL,
@@ -413,6 +439,16 @@ CREATE TABLE recording_edges (
     CONSTRAINT recording_edges_pkey PRIMARY KEY (edge)
 );
 
+CREATE TABLE recording_expiry (
+    singleton boolean NOT NULL DEFAULT true,
+    checked_at timestamp with time zone NOT NULL,
+    written_by text NOT NULL,
+    reason text,
+    since timestamp with time zone,
+    CONSTRAINT recording_expiry_pkey PRIMARY KEY (singleton),
+    CONSTRAINT recording_expiry_singleton_check CHECK (singleton)
+);
+
 CREATE TABLE recording_holes (
     recording_id uuid NOT NULL,
     video boolean NOT NULL,
@@ -505,13 +541,22 @@ CREATE TABLE recordings (
     next uuid,
     predates_rollover boolean NOT NULL DEFAULT false,
     captions_revision bigint NOT NULL DEFAULT 0,
+    published_for text,
+    ends_in_rehearsal boolean NOT NULL DEFAULT false,
+    retained_from timestamp with time zone,
+    is_spared boolean NOT NULL DEFAULT false,
+    expired_at timestamp with time zone,
+    expired_draft boolean,
+    expired_trim_to_ms bigint,
     CONSTRAINT recordings_pkey PRIMARY KEY (id),
     CONSTRAINT recordings_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id),
     CONSTRAINT recordings_missing_track_check CHECK (missing_track = ANY (ARRAY['video_missing'::text, 'audio_missing'::text])),
+    CONSTRAINT recordings_published_for_check CHECK (published_for = ANY (ARRAY['audience'::text, 'everyone'::text])),
     CONSTRAINT recordings_title_check CHECK (length(title) >= 1 AND length(title) <= 120)
 );
 CREATE INDEX recordings_active ON recordings USING btree (started_at) WHERE finished_at IS NULL AND deleted_at IS NULL;
 CREATE INDEX recordings_deleted ON recordings USING btree (deleted_at) WHERE deleted_at IS NOT NULL;
+CREATE INDEX recordings_expired ON recordings USING btree (expired_at) WHERE expired_at IS NOT NULL AND deleted_at IS NULL;
 CREATE INDEX recordings_expiry ON recordings USING btree (stream_id, finished_at) WHERE deleted_at IS NULL AND NOT keep;
 CREATE INDEX recordings_leased ON recordings USING btree (edge) WHERE edge IS NOT NULL;
 CREATE INDEX recordings_of ON recordings USING btree (stream_id, started_at DESC, id DESC);
@@ -619,6 +664,7 @@ CREATE TABLE sources (
     consented uuid[] NOT NULL DEFAULT '{}'::uuid[],
     withdrawn uuid[] NOT NULL DEFAULT '{}'::uuid[],
     unreadable uuid[] NOT NULL DEFAULT '{}'::uuid[],
+    made_by uuid,
     CONSTRAINT sources_pkey PRIMARY KEY (id),
     CONSTRAINT sources_stream_id_key UNIQUE (stream_id),
     CONSTRAINT sources_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id) ON DELETE CASCADE,
@@ -725,6 +771,8 @@ CREATE TABLE streams (
     rehearsal_media_at timestamp with time zone,
     review_recordings boolean NOT NULL DEFAULT false,
     replay_id uuid,
+    audience_media_at timestamp with time zone,
+    review_media_at timestamp with time zone,
     CONSTRAINT streams_pkey PRIMARY KEY (id),
     CONSTRAINT streams_id_check CHECK (id ~ '^[A-Za-z0-9_-]{1,64}$'::text),
     CONSTRAINT streams_title_check CHECK (length(title) >= 1 AND length(title) <= 120),
@@ -740,6 +788,8 @@ CREATE TRIGGER streams_go_live BEFORE UPDATE OF rehearsal ON streams
     FOR EACH ROW WHEN (old.rehearsal AND NOT new.rehearsal) EXECUTE FUNCTION streams_go_live();
 CREATE TRIGGER streams_listed_since BEFORE UPDATE OF audience ON streams
     FOR EACH ROW EXECUTE FUNCTION streams_listed_since();
+CREATE TRIGGER streams_periods BEFORE UPDATE OF audience, review_recordings ON streams
+    FOR EACH ROW EXECUTE FUNCTION streams_periods();
 CREATE TRIGGER streams_picture_deleted AFTER UPDATE OF deleted_at ON streams
     FOR EACH ROW WHEN (new.deleted_at IS NOT NULL) EXECUTE FUNCTION streams_picture_deleted();
 CREATE TRIGGER streams_private_media BEFORE UPDATE OF visibility ON streams
@@ -1248,7 +1298,9 @@ BEGIN
     RETURN EXISTS (
         SELECT 1 FROM streams s, users u WHERE s.id = stream AND s.deleted_at IS NULL AND u.id = account AND u.disabled_at IS NULL AND (
             NOT EXISTS (SELECT 1 FROM blocked_viewers WHERE stream_id = stream AND user_id = account) AND (
-                s.visibility <> 'private' OR s.audience -> 'signed_in' = 'true'
+                s.visibility <> 'private' AND NOT EXISTS (
+                    SELECT 1 FROM recordings WHERE stream_id = stream AND published_for = 'audience' AND private AND deleted_at IS NULL)
+                OR s.audience -> 'signed_in' = 'true'
                 OR u.company_subject IS NOT NULL AND s.audience -> 'groups' ?| u.sso_groups
                 OR (s.listed_since ->> lower(u.email))::timestamptz > coalesce(u.email_claimed_at, '-infinity'))
             OR u.role = 'admin' OR manages(stream, account)));
@@ -1469,6 +1521,22 @@ BEGIN
     RETURN NEW;
 END $function$;
 
+CREATE FUNCTION streams_periods()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    media_at timestamptz := (SELECT coalesce(ended_at, now()) FROM broadcasts WHERE stream_id = NEW.id ORDER BY started_at DESC LIMIT 1);
+BEGIN
+    IF OLD.audience IS NULL AND NEW.audience IS NOT NULL THEN
+        NEW.audience_media_at := media_at;
+    END IF;
+    IF NEW.review_recordings AND NOT OLD.review_recordings THEN
+        NEW.review_media_at := media_at;
+    END IF;
+    RETURN NEW;
+END $function$;
+
 CREATE FUNCTION streams_picture_deleted()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -1605,6 +1673,14 @@ BEGIN
     RETURN NULL;
 END $function$;
 
+CREATE FUNCTION trimmed_ms(r recordings)
+ RETURNS bigint
+ LANGUAGE sql
+ IMMUTABLE
+AS $function$
+    SELECT greatest(least(r.duration_ms, CASE WHEN r.expired_at IS NULL THEN r.trim_to_ms ELSE r.expired_trim_to_ms END) - coalesce(r.trim_from_ms, 0), 0)
+$function$;
+
 CREATE FUNCTION users_email_claimed()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -1695,10 +1771,10 @@ BEGIN
     END IF;
     elapsed_ms := greatest(extract(epoch FROM now() - programme.start_at) * 1000, 0);
     -- The completed rounds of a loop, plus what the current round has played of this recording.
-    SELECT elapsed_ms - min(position_ms) + sum(least(greatest(position_ms - begin_ms, 0), duration_ms)) INTO shift_ms FROM (
-        SELECT id, duration_ms, sum(duration_ms) OVER (ORDER BY place) - duration_ms AS begin_ms,
-               CASE WHEN programme.repeats THEN elapsed_ms % greatest(sum(duration_ms) OVER (), 1) ELSE elapsed_ms END AS position_ms
-        FROM unnest(programme.recordings) WITH ORDINALITY AS listed (id, place) JOIN recordings USING (id)
+    SELECT elapsed_ms - min(position_ms) + sum(least(greatest(position_ms - begin_ms, 0), length_ms)) INTO shift_ms FROM (
+        SELECT r.id, length_ms, sum(length_ms) OVER (ORDER BY place) - length_ms AS begin_ms,
+               CASE WHEN programme.repeats THEN elapsed_ms % greatest(sum(length_ms) OVER (), 1) ELSE elapsed_ms END AS position_ms
+        FROM unnest(programme.recordings) WITH ORDINALITY AS listed (id, place) JOIN recordings r ON r.id = listed.id, trimmed_ms(r) length_ms
     ) slots WHERE id = recording;
     UPDATE sources SET start_at = start_at + shift_ms * interval '1 millisecond', recordings = array_remove(recordings, recording),
         consented = array_remove(consented, recording), withdrawn = withdrawn || recording

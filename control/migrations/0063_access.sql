@@ -45,6 +45,20 @@ FROM streams s WHERE s.id = r.stream_id AND r.trim_from_ms IS NOT NULL AND NOT r
 UPDATE recordings r SET ends_in_rehearsal = true
 FROM audit_log l WHERE r.draft AND l.action = 'stream.rehearse' AND l.target = 'stream/' || r.stream_id AND l.at = r.stopped_at;
 
+-- In 0.4, an account's own token opens every private recording. So on a stream with a replay for the audience, only members get and keep one.
+CREATE OR REPLACE FUNCTION may_watch(stream text, account uuid) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN EXISTS (
+        SELECT 1 FROM streams s, users u WHERE s.id = stream AND s.deleted_at IS NULL AND u.id = account AND u.disabled_at IS NULL AND (
+            NOT EXISTS (SELECT 1 FROM blocked_viewers WHERE stream_id = stream AND user_id = account) AND (
+                s.visibility <> 'private' AND NOT EXISTS (
+                    SELECT 1 FROM recordings WHERE stream_id = stream AND published_for = 'audience' AND private AND deleted_at IS NULL)
+                OR s.audience -> 'signed_in' = 'true'
+                OR u.company_subject IS NOT NULL AND s.audience -> 'groups' ?| u.sso_groups
+                OR (s.listed_since ->> lower(u.email))::timestamptz > coalesce(u.email_claimed_at, '-infinity'))
+            OR u.role = 'admin' OR manages(stream, account)));
+END $$;
+
 -- The last check of retention, and its pause. At most one row.
 CREATE TABLE recording_expiry (
     singleton  boolean PRIMARY KEY DEFAULT true CHECK (singleton),

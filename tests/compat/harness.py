@@ -39,8 +39,8 @@ def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None
     return done.stdout
 
 
-def until(what: str, probe: Callable[[], T | None]) -> T:
-    deadline = time.monotonic() + WAIT_TIMEOUT
+def until(what: str, probe: Callable[[], T | None], timeout: float = WAIT_TIMEOUT) -> T:
+    deadline = time.monotonic() + timeout
     while time.monotonic() < deadline:
         if found := probe():
             return found

@@ -11,6 +11,8 @@ RETENTION_DAYS = 30
 # Between the second and the third keyframe.
 TRIM_FROM_MS = 1500
 THIRD_KEYFRAME = 10
+# The previous release checks accounts' tokens once a minute, and may have just missed its turn.
+TOKEN_SWEEP_SECONDS = 130
 CLIP_URLS = ("hls", "mp4", "picture")
 
 
@@ -57,11 +59,12 @@ class AudienceReplay:
         cluster.api("PUT", f"{path}/replay", author, {"recording": self.recording.id, "from_ms": TRIM_FROM_MS})
         cluster.api("PATCH", path, author, {"visibility": "public"})
         self.frame_count = len(self.play(cluster))
+        self.stranger_token = cluster.join(self.recording.stream, cluster.login("stranger"))
 
     def play(self, cluster: Cluster) -> list[str]:
         return frames(self.recording.url(cluster, "m3u8", cluster.join(self.recording.stream, cluster.login("member"))))
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: Cluster, is_control_current: bool) -> None:
         # The previous release starts at the keyframe before the trim, and this version encodes the frames up to the next one again.
         played = self.play(cluster)
         assert self.frame_count <= len(played) < len(self.recording.frames), f"a member gets {len(played)} frames of the replay"
@@ -69,8 +72,14 @@ class AudienceReplay:
         assert played[-len(unchanged) :] == unchanged, "the replay has other frames"
         assert not cluster.recording_ids(self.recording.stream), "anyone can list the audience's replay"
         assert_closed(cluster, self.recording, "", "anyone gets the audience's replay")
-        token = cluster.join(self.recording.stream, cluster.login("stranger"))
-        assert_closed(cluster, self.recording, token, "a stranger who has joined gets the audience's replay")
+        if is_control_current:
+            self.stranger_token = cluster.join(self.recording.stream, cluster.login("stranger"))
+        else:
+            response = cluster.try_api("POST", f"/streams/{self.recording.stream}/tokens:join", cluster.login("stranger"))
+            assert is_refused(response), f"a stranger gets a token that opens private recordings: {response}"
+            playlist = self.recording.url(cluster, "m3u8", self.stranger_token)
+            until("the stranger's earlier token has ended", lambda: is_refused(request("GET", playlist)), TOKEN_SWEEP_SECONDS)
+        assert_closed(cluster, self.recording, self.stranger_token, "a stranger who has joined gets the audience's replay")
 
     def check_is_back(self, cluster: Cluster, author: str) -> None:
         assert cluster.api("GET", self.recording.api_path, author)["published_for"] == "audience"
@@ -207,7 +216,7 @@ class NewStates:
 
     def check(self, cluster: Cluster, is_control_current: bool, is_edge_current: bool) -> None:
         author = cluster.login("author")
-        self.replay.check(cluster)
+        self.replay.check(cluster, is_control_current)
         self.expired.check(cluster, author)
         self.manager.check(cluster, is_control_current)
         self.clip.check(cluster, is_control_current and is_edge_current)
