@@ -157,12 +157,20 @@ impl Snapshots {
 
     /// What a token gives, if it was issued and is not revoked. The caller checks its signature, scope and expiry.
     pub async fn holder(&self, pg: &Pg, snapshot: &Snapshot, token: TokenId) -> StoreResult<Option<Relation>> {
+        if snapshot.status.stream.0.owner_disabled {
+            return Ok(None);
+        }
         let key = (token, snapshot.status.revocations.clone());
         if let Some(relation) = self.tokens.get(&key) {
             return Ok(relation);
         }
-        let relation = tokens::holder(pg, snapshot.id(), token).await?;
-        self.tokens.insert(key, relation);
+        let who = tokens::facts(pg, snapshot.id(), token).await?;
+        let relation = who.and_then(|who| who.relation());
+        // The token of a disabled owner works again when they are enabled, and no revocation marks that.
+        let may_return = who.is_some() && relation.is_none();
+        if !may_return {
+            self.tokens.insert(key, relation);
+        }
         Ok(relation)
     }
 

@@ -5,7 +5,6 @@ use crate::{
     media::Scene,
 };
 use control::{http::Right, routes::table};
-use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
@@ -118,9 +117,9 @@ async fn what_version_0_4_left_to_a_former_administrator_is_withdrawn() {
 }
 
 /// A body that the route would accept, or `None` if it reads none.
-fn body_for(method: &Method, route: &str, recording: &Value) -> Option<Value> {
+fn body_for(method: &str, route: &str, recording: &Value) -> Option<Value> {
     let name = json!({ "name": "Late" });
-    Some(match (method.as_str(), route.strip_prefix("/v1/streams/{stream}").unwrap()) {
+    Some(match (method, route.strip_prefix("/v1/streams/{stream}").unwrap()) {
         ("GET" | "DELETE", _) | (_, ":end" | "/recordings" | "/managers:accept") => return None,
         (_, route) if route.ends_with(":stop") || route.ends_with(":restore") => return None,
         // Only the owner chooses these, and uploads have their own test.
@@ -153,7 +152,9 @@ async fn a_request_that_ends_after_its_managers_removal_changes_nothing() {
     let [.., output] = scene.credentials_of(&scene.owner).await;
     let entries = database.count("audit_log").await;
     for row in table().into_iter().filter(|row| row.right == Right::Owner) {
-        let Some(body) = body_for(&row.method, row.path, &recording).map(|body| body.to_string()) else { continue };
+        let Some(body) = body_for(row.method.as_str(), row.path, &recording).map(|body| body.to_string()) else {
+            continue;
+        };
         database
             .run(&format!("INSERT INTO stream_managers VALUES ('{}', '{}')", scene.stream, max.token.user.id))
             .await;
@@ -182,5 +183,20 @@ async fn a_request_that_ends_after_its_managers_removal_changes_nothing() {
     }
     assert_eq!(database.count("audit_log").await, entries);
     control.stop().await;
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_token_that_was_refused_while_its_owner_was_disabled_works_again() {
+    let scene = Scene::start("private").await;
+    let control = scene.control();
+    let root = control.admin("root").await;
+    let token = scene.make(&scene.owner, "/tokens", json!({ "action": "play" })).await;
+    let page = scene.path(&format!("?token={}", token["token"].as_str().unwrap()));
+    let account = format!("/v1/users/{}", scene.owner.token.user.id);
+    for (disabled, status) in [(true, 404), (false, 200)] {
+        control.patch(&account, Some(&root), json!({ "disabled": disabled })).await.is(200);
+        control.get(&page, None).await.is(status);
+    }
     scene.stop().await;
 }

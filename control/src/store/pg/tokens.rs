@@ -216,6 +216,11 @@ pub async fn by_code(db: &impl Db, stream: &StreamId, code_hash: &str) -> StoreR
 
 /// What a token gives. `None` unless it was issued, has not expired, was not revoked or withdrawn, and its stream exists.
 pub async fn holder(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult<Option<Relation>> {
+    Ok(facts(db, stream, id).await?.and_then(|who| who.relation()))
+}
+
+/// A token and its issuer. `None` if the token has ended for good.
+pub async fn facts(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult<Option<Who>> {
     let sql = concat!(
         "SELECT ",
         token_columns!(),
@@ -224,11 +229,11 @@ pub async fn holder(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult
         " FROM tokens t JOIN streams s ON s.id = t.stream_id LEFT JOIN users a ON a.id = t.made_by
           WHERE t.id = $1 AND t.stream_id = $2 AND t.revoked_at IS NULL AND t.expires_at > now() AND s.deleted_at IS NULL"
     );
-    let relation = |row: &Row| {
+    let who = |row: &Row| {
         let issuer = access::account(row)?.issuer();
-        Ok(access::credential(row, id)?.and_then(|credential| Who { credential, issuer }.relation()))
+        Ok(access::credential(row, id)?.map(|credential| Who { credential, issuer }))
     };
-    Ok(db.run(sql, &[&id, stream]).await?.first(relation)?.flatten())
+    Ok(db.run(sql, &[&id, stream]).await?.first(who)?.flatten())
 }
 
 pub async fn is_revoked(db: &impl Db, id: TokenId) -> StoreResult<bool> {
