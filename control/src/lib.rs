@@ -4,6 +4,7 @@
 //! builds the components. Cluster decisions are in the `cluster` crate, which reaches stores and media nodes through [`ports`]. Pure rules
 //! are in `domain`, and all SQL is in `store`. Modules have no circular dependencies.
 
+pub mod access;
 pub mod accounts;
 pub mod app;
 pub mod cli;

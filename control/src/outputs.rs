@@ -1,6 +1,7 @@
 //! Restream outputs and their sealed stream keys.
 
 use crate::{
+    access::authorize,
     domain::{
         output::{Destination, host, latency_ms},
         stream::key_name,
@@ -14,7 +15,6 @@ use crate::{
         audit::{self, Actor},
         leases, outputs as store, people, sealed,
     },
-    streams::authorize,
 };
 use cluster::scheduler::Offer;
 use proto::{

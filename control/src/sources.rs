@@ -6,6 +6,7 @@ mod programme;
 pub use import::check_puller;
 
 use crate::{
+    access::authorize,
     domain::source::{self as rules, address},
     error::ApiError,
     ports::Ports,
@@ -15,7 +16,6 @@ use crate::{
         leases, pictures, sealed,
         sources::{self as store, Leased, Settings},
     },
-    streams::authorize,
 };
 use cluster::{
     Invalid,

@@ -8,6 +8,7 @@ mod srt;
 pub mod withdrawal;
 
 use crate::{
+    access::authorize,
     config::Config,
     domain::{
         account::Email,
@@ -37,7 +38,7 @@ pub use directory::Directory;
 use kit::clock;
 use proto::{
     StreamId, UserId,
-    access::{Account, Action, Who},
+    access::Action,
     api::{CreateStream, Stream, Token, UpdateStream, VideoMode},
     session::EndReason,
     stream::Visibility,
@@ -258,19 +259,6 @@ impl Streams {
         }
         streams
     }
-}
-
-/// Locks a stream until the transaction ends, and checks the actor's right then. Changes of one stream take turns, so a manager who was removed
-/// while their request was arriving makes none. Also returns the actor's facts.
-pub async fn authorize(
-    db: &impl Db,
-    id: &StreamId,
-    by: &Actor,
-    action: Action,
-) -> Result<(StreamRow, Account), ApiError> {
-    let (stream, account) = store::lock(db, id, by.user).await?.ok_or(ApiError::StreamNotFound)?;
-    stream.decide(Who::signed_in(&account), action)?;
-    Ok((stream, account))
 }
 
 /// Stores settings, with what they mean for the stream's recordings, and returns the changed stream.

@@ -3,6 +3,7 @@
 mod viewers;
 
 use crate::{
+    access::authorize,
     domain::{
         metadata::viewer_id,
         stream::key_name,
@@ -20,7 +21,6 @@ use crate::{
             tokens as store,
         },
     },
-    streams::authorize,
 };
 use cluster::claims::{Claims, SessionSelector};
 use kit::clock;

@@ -4,7 +4,6 @@
 //! escapes, splits or aliases: SRS cuts a stream name at its last dot and splits queries on `=`, `,`, `&` and `;`
 //! (docs/srs.md).
 
-use crate::access::Relation;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{fmt, str::FromStr};
 
@@ -121,7 +120,7 @@ text_id!(
 );
 
 /// Length in bytes of ids that are random numbers.
-const RANDOM_ID_BYTES: usize = 16;
+pub(crate) const RANDOM_ID_BYTES: usize = 16;
 
 macro_rules! random_id {
     ($(#[$doc:meta])* $name:ident, $what:literal) => {
@@ -184,9 +183,6 @@ const FOREIGN: [u8; 8] = [0; 8];
 const PREVIEW: [u8; 7] = *b"preview";
 /// The prefix of the ids of invitations and of an audience's tokens.
 const GUEST: [u8; 5] = *b"guest";
-/// The prefixes of the tokens that accounts take for themselves, by their relation at that time. Each begins with [`GUEST`].
-const OWN: [(Relation, [u8; 8]); 3] =
-    [(Relation::Public, *b"guestpub"), (Relation::Audience, *b"guestaud"), (Relation::Token, *b"guestman")];
 /// The prefix of the ids of clip links.
 const CLIP: [u8; 7] = *b"excerpt";
 
@@ -201,7 +197,7 @@ impl TokenId {
         self.as_bytes().starts_with(&FOREIGN)
     }
 
-    fn prefixed(prefix: &[u8], mut random: [u8; RANDOM_ID_BYTES]) -> Self {
+    pub(crate) fn prefixed(prefix: &[u8], mut random: [u8; RANDOM_ID_BYTES]) -> Self {
         random.iter_mut().zip(prefix).for_each(|(byte, prefix)| *byte = *prefix);
         Self::from_bytes(random)
     }
@@ -214,18 +210,6 @@ impl TokenId {
     /// The id of a token that an edge refuses while it cannot find out whether the stream is in rehearsal.
     pub fn guest(random: [u8; RANDOM_ID_BYTES]) -> Self {
         Self::prefixed(&GUEST, random)
-    }
-
-    /// The id of a token that an account with this relation takes for itself. A manager's gives what a play token gives.
-    pub fn own(relation: Relation, random: [u8; RANDOM_ID_BYTES]) -> Self {
-        let [lowest, ..] = OWN;
-        let (_, prefix) = OWN.into_iter().rfind(|(given, _)| *given <= relation).unwrap_or(lowest);
-        Self::prefixed(&prefix, random)
-    }
-
-    /// The most that an account's own token gives. `None` for other tokens, and for those of version 0.4.
-    pub fn own_relation(&self) -> Option<Relation> {
-        OWN.into_iter().find(|(_, prefix)| self.as_bytes().starts_with(prefix)).map(|(relation, _)| relation)
     }
 
     pub fn clip(random: [u8; RANDOM_ID_BYTES]) -> Self {

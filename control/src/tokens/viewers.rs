@@ -2,6 +2,7 @@
 
 use super::{Tokens, announce_revoked, at};
 use crate::{
+    access::authorize,
     domain::{
         metadata::valid_viewer_id,
         token::{OPENED_SECONDS, account_of},
@@ -14,7 +15,6 @@ use crate::{
         people::BLOCKED,
         tokens::{self as store, Joined},
     },
-    streams::authorize,
 };
 use cluster::Invalid;
 use kit::{clock, kv::Cmd};

@@ -1,7 +1,7 @@
 //! The caller: a credential, and the relation that the account behind it has to the stream now.
 
 use super::Interval;
-use crate::TokenId;
+use crate::{TokenId, ids::RANDOM_ID_BYTES};
 use time::OffsetDateTime;
 
 /// A caller's relation to a stream. Each has the rights of those before it.
@@ -163,5 +163,23 @@ impl Who {
 
     pub fn is_withdrawn(self) -> bool {
         self.relation().is_none()
+    }
+}
+
+/// The prefixes of the tokens that accounts take for themselves, by their relation at that time. Each begins with that of [`TokenId::guest`].
+const OWN: [(Relation, [u8; 8]); 3] =
+    [(Relation::Public, *b"guestpub"), (Relation::Audience, *b"guestaud"), (Relation::Token, *b"guestman")];
+
+impl TokenId {
+    /// The id of a token that an account with this relation takes for itself. A manager's gives what a play token gives.
+    pub fn own(relation: Relation, random: [u8; RANDOM_ID_BYTES]) -> Self {
+        let [lowest, ..] = OWN;
+        let (_, prefix) = OWN.into_iter().rfind(|(given, _)| *given <= relation).unwrap_or(lowest);
+        Self::prefixed(&prefix, random)
+    }
+
+    /// The most that an account's own token gives. `None` for other tokens, and for those of version 0.4.
+    pub fn own_relation(&self) -> Option<Relation> {
+        OWN.into_iter().find(|(_, prefix)| self.as_bytes().starts_with(prefix)).map(|(relation, _)| relation)
     }
 }

@@ -89,7 +89,7 @@ pub async fn mark_rehearsal_start(db: &impl Db, stream: &StreamId) -> StoreResul
 
 /// Ends the review of a stream's drafts, except for withdrawn replays and those that may reach into a rehearsal.
 pub async fn open_drafts(db: &impl Db, stream: &StreamId) -> StoreResult<()> {
-    let sql = "UPDATE recordings SET draft = expired_at IS NOT NULL, expired_draft = expired_draft AND false
+    let sql = "UPDATE recordings SET draft = expired_at IS NOT NULL, expired_draft = CASE WHEN expired_at IS NOT NULL THEN false END
                WHERE stream_id = $1 AND draft AND trim_from_ms IS NULL AND NOT ends_in_rehearsal AND deleted_at IS NULL";
     db.run(sql, &[stream]).await.map(drop)
 }
