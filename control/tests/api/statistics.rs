@@ -89,8 +89,13 @@ async fn a_slow_search_is_cancelled_with_its_own_error() {
     let root = test.control.admin("root").await;
     let blocker = test.database.client().await;
     blocker.batch_execute("BEGIN; LOCK TABLE audit_log").await.unwrap();
-    test.control.get("/v1/audit?q=x", Some(&root)).await.is_problem(503, "query-too-slow");
-    let waiting = "pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    // Retention waits for this table too.
+    let waiting = "pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE '%AS rank FROM audit_log%'";
+    let search = test.control.get("/v1/audit?q=x", Some(&root));
+    let waits =
+        crate::helpers::until("the statement waits", async || (test.database.count(waiting).await == 1).then_some(()));
+    let (response, ()) = tokio::join!(search, waits);
+    response.is_problem(503, "query-too-slow");
     crate::helpers::until("the statement ends", async || (test.database.count(waiting).await == 0).then_some(())).await;
     test.stop().await;
 }

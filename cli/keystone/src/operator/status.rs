@@ -342,6 +342,7 @@ mod tests {
             controls: Ok(Vec::new()),
             sessions: Ok(sessions),
             storage: Ok(vec![json!({"edge": "edge-1", "segments_waiting": 2})]),
+            expiry_pause: None,
             more: false,
             health: [("cam1".to_owned(), json!({"status": "warning", "warnings": [{"code": "b_frames"}]}))].into(),
         }

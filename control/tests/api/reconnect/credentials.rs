@@ -95,7 +95,7 @@ impl Scene {
         let is_valid = match &self.key {
             Credential::StreamKey { hash } => control::store::pg::stream_keys::find(pg, hash).await.unwrap().is_some(),
             other @ (Credential::Token { .. } | Credential::Open) => {
-                tokens::is_valid(pg, &self.stream, other.token().unwrap()).await.unwrap()
+                tokens::holder(pg, &self.stream, other.token().unwrap()).await.unwrap().is_some()
             }
         };
         is_valid && self.reserve_with(new_session(), json!({ "takeover": true })).await.status == 200

@@ -140,10 +140,11 @@ async fn expiry_waits_for_an_administrator_after_a_restore_or_a_jump_in_time() {
     let scene = Scene::start("public").await;
     let root = scene.control().admin("root").await;
     scene.retain(json!({ "days": 1 })).await;
+    scene.run_retention().await;
     let restore = "INSERT INTO audit_log (action, target, detail) VALUES ('recordings.restore_backup', 'recordings/expiry', '{}')";
     let jump = "UPDATE recording_expiry SET checked_at = now() - interval '2 days', written_by = pg_current_xact_id()::xid::text";
     let load_dump = "WITH dump AS (DELETE FROM recording_expiry RETURNING *) INSERT INTO recording_expiry TABLE dump";
-    for (sql, reason) in [(restore, "restored"), (jump, "time_jump"), (load_dump, "restored")] {
+    for (sql, reason) in [(jump, "time_jump"), (restore, "restored"), (load_dump, "restored")] {
         scene.test.database.run(sql).await;
         let old = scene.finished(9).await;
         assert_eq!([scene.fate(old).await, scene.fate(old).await], ["stored"; 2]);

@@ -22,15 +22,15 @@ const STATES: &str = "
     INSERT INTO stream_managers (stream_id, user_id) SELECT id, md5('manager')::uuid FROM shapes;
     INSERT INTO broadcasts (id, stream_id, node, protocol, epoch, session_id, started_at)
     SELECT gen_random_uuid(), id, 'n', 'rtmp', 1, gen_random_uuid(), now() - interval '2 hours' FROM shapes WHERE state <> 'offline';
-    INSERT INTO sources (id, stream_id, credential, server, address, mode, backup)
-    SELECT gen_random_uuid(), id, id, 'rtsp://camera', 'sealed', 'always', false FROM shapes WHERE state = 'camera';
+    INSERT INTO sources (id, stream_id, credential, server, address, mode, backup, recordings, repeats)
+    SELECT gen_random_uuid(), id, id, 'rtsp://camera', 'sealed', 'always', false, '{}', false FROM shapes WHERE state = 'camera';
     INSERT INTO recordings (stream_id, title, private, draft, trim_from_ms, started_at, stopped_at, finished_at, duration_ms)
     SELECT id, 'r', private, draft, trim, ended - interval '1 minute', ended, ended, 60000
     FROM shapes, unnest('{f,t}'::bool[]) private, unnest('{f,t}'::bool[]) draft, unnest('{NULL,5000}'::int8[]) trim,
         unnest(ARRAY[now() - interval '3 hours', now() - interval '1 hour']) ended;
     INSERT INTO tokens (id, stream_id, name, made_by, user_id, code_hash, action, single_use, expires_at)
     SELECT encode(prefix::bytea || substr(uuid_send(gen_random_uuid()), length(prefix) + 1), 'hex')::uuid, s.id, holder, md5(maker)::uuid,
-        CASE WHEN holder = maker THEN md5(maker)::uuid END, CASE WHEN holder = 'link' THEN s.id END, 'play', false, now() + interval '1 day'
+        CASE WHEN holder = maker THEN md5(maker)::uuid END, CASE WHEN holder = 'link' THEN repeat(md5(s.id), 2) END, 'play', false, now() + interval '1 day'
     FROM shapes s, (VALUES ('token', 'manager', ''), ('link', 'owner', 'guest'), ('preview', 'manager', 'preview'), ('member', 'member', 'guest'),
         ('stranger', 'stranger', 'guest'), ('former', 'demoted', 'preview')) kinds (holder, maker, prefix)
     WHERE holder <> maker OR may_watch(s.id, md5(maker)::uuid)";

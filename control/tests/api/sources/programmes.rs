@@ -153,9 +153,10 @@ async fn deleting_recordings_keeps_the_position_of_the_programme() {
                 format!("UPDATE recordings SET finished_at = now() - interval '2 days' WHERE id = '{}'", ids[*index]);
             channel.scene.test.database.run(&expire).await;
         }
-        control::store::pg::recordings::retention::expire(
+        control::store::pg::recordings::expiry::expire(
             &channel.scene.control().parts.ports.pg,
             std::num::NonZeroU32::new(1),
+            OffsetDateTime::now_utc(),
         )
         .await
         .unwrap();
