@@ -2,6 +2,8 @@
 
 import asyncio
 import itertools
+import os
+import signal
 import socket
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
@@ -26,13 +28,15 @@ READ_BYTES = 65_536
 @asynccontextmanager
 async def ffmpeg(*arguments: str) -> AsyncIterator[asyncio.subprocess.Process]:
     pipe = asyncio.subprocess.PIPE
-    command = ["setpriv", "--pdeathsig", "KILL", "ffmpeg", "-v", "quiet", *arguments]
+    command = ["setpriv", "--pdeathsig", "KILL", "ffmpeg", *arguments]
     child = await asyncio.create_subprocess_exec(*command, stdin=pipe, stdout=pipe)
     try:
         yield child
     finally:
-        with suppress(ProcessLookupError):
-            child.kill()
+        # `child.kill` would reap a process that has just ended, behind asyncio's back.
+        if child.returncode is None:
+            with suppress(ProcessLookupError):
+                os.kill(child.pid, signal.SIGKILL)
         await child.wait()
 
 
@@ -49,7 +53,7 @@ async def send(writer: asyncio.StreamWriter, numbers: Iterable[int]) -> None:
 
 
 async def publish(url: str, numbers: Iterable[int]) -> None:
-    source = ["-probesize", "32", "-analyzeduration", "1", "-fpsprobesize", "0", "-f", "flv", "-i", "-"]
+    source = ["-v", "error", "-probesize", "32", "-analyzeduration", "1", "-fpsprobesize", "0", "-f", "flv", "-i", "-"]
     async with ffmpeg(*source, "-c", "copy", "-flush_packets", "1", "-f", "flv", url) as encoder:
         assert encoder.stdin
         await send(encoder.stdin, numbers)
@@ -93,7 +97,7 @@ class Receiver:
         """Acts as another platform's RTMP server."""
         copy = ["-map", "0", "-c", "copy", "-flush_packets", "1", "-f", "data", "-"]
         for _ in range(CONNECTIONS_MAX):
-            async with ffmpeg("-listen", "1", "-probesize", "32", "-f", "data", "-i", url, *copy) as server:
+            async with ffmpeg("-v", "quiet", "-listen", "1", "-probesize", "32", "-f", "data", "-i", url, *copy) as server:
                 assert server.stdout
                 while data := await server.stdout.read(READ_BYTES):
                     self.receive(data)

@@ -102,6 +102,8 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
     for sequence in sequences:
         sequence.caller = arguments.caller
         sequence.check_every = arguments.check_every
+    cases: list[Case] = []
+    was_shrunk = False
     try:
         await stage.start()
         template = None if rules.live else await record_template(stage)
@@ -117,9 +119,11 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
             print(f"Shrinking {len(cases)} kinds of failure", flush=True)
             player.keep_going = True
             await shrink(player, cases, parallel if rules.live else parallel * SHRINK_FACTOR)
-        report(cases, not arguments.no_shrink)
+            was_shrunk = True
         return int(failed)
     finally:
+        # Also if shrinking is interrupted.
+        report(cases, was_shrunk)
         await stage.stop()
 
 

@@ -4,6 +4,7 @@
 //! programs that `cargo build --workspace` puts beside the tests.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that cannot go on says so, and shows its counts")]
 
+mod access_model;
 mod all_only;
 mod backup;
 mod balancer;

@@ -1,0 +1,21 @@
+//! A brief run of the model-based test of access and retention (tests/access/README.md).
+
+use crate::support::{program, repository};
+use std::process::Command;
+
+fn run(arguments: &[&str]) {
+    let mut command = Command::new("python3");
+    command.arg("-B").arg(repository().join("tests/access/run.py"));
+    command.arg(program("keystone").parent().unwrap()).arg("--no-shrink").args(arguments);
+    assert!(command.status().unwrap().success(), "Keystone disagrees with the model");
+}
+
+#[test]
+fn seeded_sequences_agree_with_the_manual() {
+    run(&["--sequences", "4", "--steps", "12"]);
+}
+
+#[test]
+fn live_sequences_agree_with_the_manual() {
+    run(&["--live", "--sequences", "1", "--steps", "8"]);
+}
