@@ -95,7 +95,7 @@ pub enum AccessCommand {
         /// Where it ends.
         #[arg(long, value_name = "TIME", value_parser = position)]
         to: Option<Duration>,
-        /// Who may play it [default: `audience` if the stream is private, and otherwise `everyone`].
+        /// Who may play it. Without `--from` and `--to`, its trim stays [default: `audience` if the stream is private, and otherwise `everyone`].
         #[arg(long = "for", value_name = "WHOM", value_parser = ["audience", "everyone"])]
         published_for: Option<String>,
         /// Make the replay a draft again.

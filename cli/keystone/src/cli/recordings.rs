@@ -153,7 +153,7 @@ pub(super) fn seconds(text: &str) -> Result<f64, &'static str> {
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
 fn gigabytes(text: &str) -> Result<u64, &'static str> {
     let number = text.parse::<f64>().ok().filter(|number| (0.001..=1e9).contains(number));
-    number.map(|number| (number * 1e9).round() as u64).ok_or("use a positive number of gigabytes, such as 500 or 0.5")
+    number.map(|number| (number * 1e9).round() as u64).ok_or("use from 0.001 to 1e9 gigabytes, such as 500 or 0.5")
 }
 
 #[cfg(test)]

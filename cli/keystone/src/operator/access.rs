@@ -9,7 +9,9 @@ use super::{
 };
 use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
 use anyhow::{Context as _, Result};
+use proto::api::Trim;
 use serde_json::{Value, json};
+use std::time::Duration;
 
 fn path(stream: &str, rest: &str) -> String {
     format!("/v1/streams/{stream}{rest}")
@@ -58,16 +60,39 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         }
         AccessCommand::Replay { stream, recording: Some(recording), from, to, published_for, .. } => {
             let [from_ms, to_ms] = [from, to].map(|at| at.map(|at| u64::try_from(at.as_millis()).unwrap_or(u64::MAX)));
-            let mut body = json!({ "recording": recording, "from_ms": from_ms.unwrap_or(0), "to_ms": to_ms });
-            // An older control-api rejects fields that it does not know, even null ones.
-            if let Some(published_for) = published_for {
-                body["published_for"] = published_for.into();
-            }
-            let published = client.put(&path(&stream, "/replay"), &body).await.map_err(with_trim_flags)?;
-            (format!("The replay of {stream} is published."), published)
+            let trim = (from.is_some() || to.is_some()).then(|| Trim { from_ms: from_ms.unwrap_or(0), to_ms });
+            return publish(client, &stream, &recording, trim, published_for).await;
         }
     };
     Ok(CommandOutput::line(line, response))
+}
+
+async fn publish(
+    client: &mut ApiClient,
+    stream: &str,
+    recording: &str,
+    trim: Option<Trim>,
+    published_for: Option<String>,
+) -> Result<CommandOutput> {
+    let trim = match trim {
+        Some(trim) => trim,
+        // Changing only who may play a replay must not publish what was trimmed off.
+        None if published_for.is_some() => {
+            let stored = client.get(&path(stream, &format!("/recordings/{recording}"))).await?;
+            serde_json::from_value::<Option<Trim>>(stored["trim"].clone())?.unwrap_or_default()
+        }
+        None => Trim::default(),
+    };
+    let mut body = json!({ "recording": recording, "from_ms": trim.from_ms, "to_ms": trim.to_ms });
+    // An older control-api rejects fields that it does not know, even null ones.
+    if let Some(published_for) = published_for {
+        body["published_for"] = published_for.into();
+    }
+    let published = client.put(&path(stream, "/replay"), &body).await.map_err(with_trim_flags)?;
+    let position = |ms: u64| format!("{} s", Duration::from_millis(ms).as_secs_f64());
+    let end = trim.to_ms.map_or_else(|| "the end".to_owned(), position);
+    let note = format!("It plays from {} to {end}.", position(trim.from_ms));
+    Ok(CommandOutput::line(format!("The replay of {stream} is published."), published).with_note(note))
 }
 
 /// Names the command's flags in place of the request's fields.

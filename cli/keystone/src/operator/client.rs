@@ -66,7 +66,9 @@ pub enum ClientError {
     /// The token or password is no longer valid.
     #[error("{base} rejected the credentials: sign in with `keystone login`, or renew KEYSTONE_TOKEN")]
     Unknown { base: String },
-    #[error("this command is for administrators only: create one with `control-api admin create`")]
+    #[error(
+        "this account may not do this. A stream's commands need its owner or a manager, and the cluster's are for administrators only: create one with `control-api admin create`"
+    )]
     NotAdmin,
     /// control-api returned an error.
     #[error("{code}: {detail}")]

@@ -43,7 +43,9 @@ pub(crate) async fn login(args: &Login, config: &Config) -> Result<CommandOutput
         json!({ "api": base, "email": profile.email, "profile": name.to_string_lossy() }),
     );
     if !is_admin {
-        shown = shown.with_note("This account is not an administrator: most commands will be refused.");
+        shown = shown.with_note(
+            "This account is not an administrator: it can run only its own streams and those that it manages.",
+        );
     }
     Ok(shown)
 }

@@ -233,6 +233,8 @@ async fn each_person_sees_only_their_part_of_an_event() {
     let (_, _, error) = keystone(event.up, &too_late).await;
     assert!(error.contains("--from: must be before the end of the recording"), "{error}");
     event.command("replay", &[&recording.id.to_string(), "--from", &talk_starts]).await;
+    // This keeps the trim.
+    event.command("replay", &[&recording.id.to_string(), "--for", "audience"]).await;
     event.table("replay", (&recorded, 1), "blue", &["green"]).await;
     event.table("replay", (&live_outputs(), 1), "", &[""]).await;
     event.table("whole replay", (&recorded[..2], u32::MAX), "blue", &["green blue"]).await;
