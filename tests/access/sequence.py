@@ -152,11 +152,9 @@ class Player:
         world = World(self.stage)
         world.media = Seeded(world, self.template) if self.template else Live(world)
         await world.create_accounts()
-        try:
-            await self.play_in(world, sequence)
-        finally:
-            world.give_turn()
-            await world.media.close()
+        await self.play_in(world, sequence)
+        world.give_turn()
+        await world.media.close()
         await world.delete_streams()
         await self.stage.leave()
 
