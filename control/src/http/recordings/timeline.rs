@@ -110,7 +110,8 @@ pub async fn get_timeline(
     let (now_ms, pg) = (kit::clock::unix_ms(), &**pg);
     let range = query.range(now_ms)?;
     let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
-    let (stream, is_manager) = (snapshot.id(), relation >= Relation::Manager);
+    let stream = snapshot.id();
+    let is_manager = relation >= Relation::Manager;
     let Excerpt { recordings, oldest_ms } = if query.from.or(query.to).is_none() {
         snapshot.recent_timeline(pg, relation, &range).await?
     } else {

@@ -255,7 +255,8 @@ impl Movie {
     }
 
     async fn read_media(&self, reader: &Reader, mut source: Source) -> Result<Bytes, ApiError> {
-        let (init, data) = (reader.init(source.init).await?, reader.segment(source.name).await?);
+        let init = reader.init(source.init).await?;
+        let data = reader.segment(source.name).await?;
         let mut out = Vec::with_capacity(data.len());
         for info in cmaf::samples(&init, &data).map_err(|_| DAMAGED)? {
             if self.place(&mut source, main_slot(info.track), Sample::from(&info)).is_some() {

@@ -129,7 +129,8 @@ async fn a_private_recording_needs_a_token_and_has_the_same_uris_at_every_edge()
 
 #[actix_web::test]
 async fn what_is_trimmed_off_is_served_nowhere() {
-    let (folder, trim) = (Folder::new(), Some(Trim { from_ms: 2_000, to_ms: None }));
+    let folder = Folder::new();
+    let trim = Some(Trim { from_ms: 2_000, to_ms: None });
     let (world, frames, ids) = three_recordings(&folder, RecordingAccess { trim, ..Default::default() }).await;
     for file in ["m3u8", "mp4"] {
         assert_eq!(world.frames(&format!("{}.{file}", ids[1])).await, frames[60..80]);
