@@ -88,7 +88,8 @@ pub async fn list(
     let query = PageQuery { cursor, limit };
     let limit = query.limit()?;
     let after = query.after::<ByTime<RecordingId>>()?.map(|place| (place.at, place.id));
-    let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
+    let ip = anyone.ip;
+    let (snapshot, relation) = visible(anyone, &req).await?;
     let found = if expired {
         snapshot.status.stream.decide(Who::with(relation), Action::Manage)?;
         store::list_expired(&**pg, snapshot.id(), after, limit + 1).await?
@@ -208,7 +209,8 @@ pub async fn get(
     limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
+    let ip = anyone.ip;
+    let (snapshot, relation) = visible(anyone, &req).await?;
     let id = recording_in_path(&req)?;
     let mut found = snapshot.newest_recordings(&pg, relation).await?.iter().find(|newest| newest.id == id).cloned();
     if found.is_none() {

@@ -50,7 +50,8 @@ impl Directory {
                 Ok(streams) => {
                     let listing = Arc::new(Listing::new(streams));
                     kept.next_read = Some(now + DIRECTORY_TTL.max((now - started) * DIRECTORY_TTL_FACTOR));
-                    (kept.listing, kept.stale) = (Some((now, Arc::clone(&listing))), false);
+                    kept.listing = Some((now, Arc::clone(&listing)));
+                    kept.stale = false;
                     return Ok(listing);
                 }
                 Err(ApiError::PostgresUnavailable(_)) if kept.listing.is_some() => kept.stale = true,

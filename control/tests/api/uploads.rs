@@ -99,7 +99,9 @@ async fn an_account_that_has_used_its_share_delays_no_other() {
     let limits = &control.parts.limits;
     let path = captions_path(&scene, id, "en");
     let upload = async |who| put(control, &path, Some(who), FILE.into()).await;
-    let [sending, parsing, slow] = [scene.manager("sam").await, scene.manager("pat").await, scene.manager("sue").await];
+    let sending = scene.manager("sam").await;
+    let parsing = scene.manager("pat").await;
+    let slow = scene.manager("sue").await;
     let memory = limits.reserve(&Sender::Account(sending.token.user.id), ACCOUNT_SHARE).await.unwrap();
     let turn = limits.turn(&Sender::Account(parsing.token.user.id)).await.unwrap();
     let stalled = admitted(control, &format!("PUT {path}"), &slow, 2 * MIB).await;

@@ -109,7 +109,8 @@ pub async fn get_timeline(
 ) -> Result<web::Json<Timeline>, ApiError> {
     let (now_ms, pg) = (kit::clock::unix_ms(), &**pg);
     let range = query.range(now_ms)?;
-    let (ip, (snapshot, relation)) = (anyone.ip, visible(anyone, &req).await?);
+    let ip = anyone.ip;
+    let (snapshot, relation) = visible(anyone, &req).await?;
     let stream = snapshot.id();
     let is_manager = relation >= Relation::Manager;
     let Excerpt { recordings, oldest_ms } = if query.from.or(query.to).is_none() {
