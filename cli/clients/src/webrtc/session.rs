@@ -151,13 +151,21 @@ impl Session {
                 }
                 Wake::Frame(Some(Frame::End(why))) => return why,
                 Wake::Frame(None) => return "the source ended".into(),
-                Wake::Frame(Some(frame)) => self.send(frame),
+                Wake::Frame(Some(frame)) => {
+                    self.send(frame).and_then(|()| self.packetize().map_err(|error| error.to_string()))
+                }
                 Wake::Timer => self.rtc.handle_input(Input::Timeout(Instant::now())).map_err(|error| error.to_string()),
             };
             if let Err(why) = done {
                 return why;
             }
         }
+    }
+
+    /// str0m packetizes one written frame per timeout. Waiting frames come before the timer, so a backlog would never get one.
+    fn packetize(&mut self) -> Result<(), RtcError> {
+        self.drain()?;
+        self.rtc.handle_input(Input::Timeout(Instant::now()))
     }
 
     fn coalesced(&self, deadline: Instant) -> Instant {

@@ -217,7 +217,8 @@ async fn survive_failures(mut up: Up, count: usize) {
     up.stop().await;
 }
 
-#[tokio::test]
+/// Its ten clients need more CPU than one thread gets on a busy machine.
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn accepted_cues_arrive_once_and_in_order_across_killed_nodes_and_reconnects() {
     Box::pin(survive_failures(Up::start_default(&[]).await, 20)).await;
 }
@@ -281,7 +282,7 @@ async fn refusals_say_why_and_a_rehearsal_stays_private() {
 mod all_only {
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
     async fn five_hundred_cues_also_cross_a_region_link() {
         let mut up = Up::start_default(&[]).await;
         for node in up.admin.value(Method::GET, "/v1/nodes", None).await.unwrap()["items"].as_array().unwrap() {

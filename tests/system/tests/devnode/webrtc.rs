@@ -66,6 +66,19 @@ async fn frames_reach_two_viewers_and_hooks_come_in_order() {
     node.stop().await;
 }
 
+/// On a busy machine, the next frame is always due. str0m ends a session with more than 512 frames that it has not packetized.
+#[tokio::test]
+async fn a_publisher_that_is_behind_keeps_sending() {
+    need("ffmpeg");
+    let node = node(None).await;
+    let source = media::Source::Clip(media::Clip::still(std::time::Duration::from_micros(1)).await.unwrap());
+    let options = PublishOptions { url: url(&node, "whip", "one", ""), source, ..Default::default() };
+    let publisher = media::publish(options).await.unwrap();
+    publisher.until(PATIENCE, |stats| stats.frames_video > 1_000).await.unwrap();
+    publisher.stop().await.unwrap();
+    node.stop().await;
+}
+
 #[tokio::test]
 async fn a_viewer_that_came_first_sees_the_publisher_and_the_one_after_it() {
     need("ffmpeg");
