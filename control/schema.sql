@@ -188,6 +188,9 @@ CREATE TABLE downloads (
     token uuid NOT NULL DEFAULT gen_random_uuid(),
     credential uuid NOT NULL,
     requested_at timestamp with time zone NOT NULL DEFAULT now(),
+    made_by uuid,
+    requested_with uuid,
+    streams text[] NOT NULL DEFAULT '{}'::text[],
     CONSTRAINT downloads_pkey PRIMARY KEY (token),
     CONSTRAINT downloads_credential_key UNIQUE (credential)
 );

@@ -122,3 +122,7 @@ BEGIN
         consented = array_remove(consented, recording), withdrawn = withdrawn || recording
     WHERE id = source;
 END $$;
+
+-- A download token is withdrawn for one stream by removing that from `streams`. Its `credential` then becomes a random id, which ends the token for
+-- version 0.4 and makes room for a new one. `requested_with` keeps the sign-in or API key for the other streams.
+ALTER TABLE downloads ADD COLUMN made_by uuid, ADD COLUMN requested_with uuid, ADD COLUMN streams text[] NOT NULL DEFAULT '{}';

@@ -267,8 +267,6 @@ class Model:
             credential.lowest = min(credential.lowest, self.relation(maker, credential.stream))
             if self.accounts[maker].disabled or maker in self.streams[credential.stream].blocked:
                 credential.lowest = Relation.NOBODY
-        elif credential.kind == "download":
-            credential.ended = not self.stands_behind(maker, credential.stream)
         elif credential.kind in ("link", "invitation"):
             credential.ended |= not self.has_role(maker, credential.stream)
         else:

@@ -168,7 +168,9 @@ async fn download_query(
     secrets: &SharedSecrets,
 ) -> Result<String, ApiError> {
     let stream = &owner.stream.0.id;
-    let token = downloads::token(pg, owner.identity.family, stream).await?.ok_or(ApiError::Unauthenticated)?;
+    let token = downloads::token(pg, owner.identity.user, owner.identity.family, stream)
+        .await?
+        .ok_or(ApiError::Unauthenticated)?;
     playback_query(stream, id, token, kit::clock::unix() + seconds, secrets)
 }
 

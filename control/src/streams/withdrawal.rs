@@ -5,7 +5,7 @@ use crate::{
     domain::stream::Facts,
     error::ApiError,
     store::pg::{
-        Db, access, clips, people, sources,
+        Db, access, clips, downloads, people, sources,
         stream_keys::{self, Retired, Which},
         streams,
         tokens::{self, Revoked},
@@ -54,6 +54,9 @@ impl Streams {
         }
         if ends(CredentialKind::Consent) {
             sources::end_consent(db, stream, user).await?;
+        }
+        if ends(CredentialKind::Download) {
+            downloads::revoke(db, stream, user).await?;
         }
         if ends(ANY_CLIP) {
             clips::revoke_all(db, Some(stream), Some(user)).await?;

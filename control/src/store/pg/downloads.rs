@@ -6,7 +6,7 @@ use super::{
     column,
 };
 use proto::{
-    StreamId, TokenId,
+    StreamId, TokenId, UserId,
     access::{CredentialKind, Who},
 };
 use uuid::Uuid;
@@ -15,7 +15,7 @@ use uuid::Uuid;
 pub const RETENTION_DAYS: u32 = 2;
 
 /// The token for a sign-in or API key. `None` if that may no longer download the recordings of `stream`.
-pub async fn token(db: &impl Db, credential: Uuid, stream: &StreamId) -> StoreResult<Option<TokenId>> {
+pub async fn token(db: &impl Db, user: UserId, credential: Uuid, stream: &StreamId) -> StoreResult<Option<TokenId>> {
     let sql = concat!(
         "SELECT ",
         account_columns!(),
@@ -28,6 +28,16 @@ pub async fn token(db: &impl Db, credential: Uuid, stream: &StreamId) -> StoreRe
     {
         return Ok(None);
     }
-    let sql = "INSERT INTO downloads (credential) VALUES ($1) ON CONFLICT (credential) DO UPDATE SET requested_at = now() RETURNING token";
-    db.run(sql, &[&credential]).await?.first(|row| column(row, "token"))
+    let sql = "INSERT INTO downloads (credential, requested_with, made_by, streams) VALUES ($1, $1, $2, ARRAY[$3])
+               ON CONFLICT (credential) DO UPDATE
+               SET requested_at = now(), requested_with = $1, made_by = $2, streams = array_append(array_remove(downloads.streams, $3), $3)
+               RETURNING token";
+    db.run(sql, &[&credential, &user, stream]).await?.first(|row| column(row, "token"))
+}
+
+/// Ends the account's download URLs for this stream. Its others keep working, and later requests get a new token.
+pub async fn revoke(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<()> {
+    let sql = "UPDATE downloads SET credential = gen_random_uuid(), streams = array_remove(streams, $1)
+               WHERE made_by = $2 AND $1 = ANY (streams)";
+    db.run(sql, &[stream, &user]).await.map(drop)
 }

@@ -115,6 +115,7 @@ pub async fn lock_touched(db: &impl Db, user: UserId) -> StoreResult<Vec<StreamI
                    SELECT stream_id FROM tokens WHERE made_by = $1 AND user_id IS NULL AND revoked_at IS NULL
                    UNION SELECT stream_id FROM stream_keys WHERE made_by = $1 UNION SELECT stream_id FROM outputs WHERE made_by = $1
                    UNION SELECT stream_id FROM clips WHERE made_by = $1 UNION SELECT stream_id FROM sources WHERE made_by = $1
+                   UNION SELECT unnest(streams) FROM downloads WHERE made_by = $1
                    UNION SELECT stream_id FROM stream_managers WHERE user_id = $1 UNION SELECT stream_id FROM manager_offers WHERE user_id = $1
                ) ORDER BY id FOR NO KEY UPDATE";
     db.run(sql, &[&user]).await?.all(|row| column(row, "id"))

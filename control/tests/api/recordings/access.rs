@@ -142,3 +142,44 @@ async fn downloads_end_with_the_sign_in_key_or_role_that_requested_them() {
     }
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn a_download_does_not_return_with_its_makers_right() {
+    let (scene, id) = Scene::recorded("private").await;
+    let control = scene.control();
+    let manager = control.user("manager").await;
+    let other = control.post("/v1/streams", Some(&scene.owner), json!({ "title": "Other" })).await.is(201).body;
+    let other = other["stream"]["id"].as_str().unwrap();
+    let stream = scene.stream.as_str();
+    let add = async |stream: &str| {
+        let body = json!({ "email": manager.email });
+        control.post(&format!("/v1/streams/{stream}/managers"), Some(&scene.owner), body).await.is(201);
+    };
+    let remove = async |stream: &str| {
+        let path = format!("/v1/streams/{stream}/managers/{}", manager.token.user.id);
+        control.delete(&path, Some(&scene.owner)).await.is(204);
+    };
+    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
+    let download = async |stream: &str| {
+        let range = "from=2020-01-01T00:00:00Z&to=2020-01-01T00:01:00Z";
+        let url = format!("{}/v1/streams/{stream}/timeline/download?{range}", control.url);
+        let redirect = send(client.get(url).bearer_auth(&manager.token.access_token)).await.is(302);
+        let (_, query) = redirect.header("location").unwrap().split_once('?').unwrap();
+        let value = query.split('&').find_map(|pair| pair.strip_prefix("v=")).unwrap();
+        let secrets = control.parts.ports.secrets.get().unwrap();
+        Viewer::open(value, &secrets.keyring, &proto::StreamId::parse(stream).unwrap()).unwrap().token
+    };
+    let is_revoked = async |token| access(&scene, stream, id, &json!(token)).await.token_revoked;
+    add(stream).await;
+    add(other).await;
+    let first = download(stream).await;
+    download(other).await;
+
+    remove(other).await;
+    assert!(!is_revoked(first).await, "losing another stream ends nothing here");
+    remove(stream).await;
+    add(stream).await;
+    assert!(!is_revoked(download(stream).await).await);
+    assert!(is_revoked(first).await);
+    scene.stop().await;
+}

@@ -21,9 +21,10 @@ const RECORDING: &str = concat!(
 const TOKEN: &str =
     concat!("SELECT ", token_columns!(), ", made_by, revoked_at IS NOT NULL AS is_revoked FROM tokens t WHERE id = $3");
 /// A download has no issuer once its sign-in or API key has ended.
-const DOWNLOAD: &str =
-    "SELECT 'download', coalesce((SELECT user_id FROM refresh_families WHERE id = credential AND revoked_at IS NULL),
-    (SELECT user_id FROM api_keys WHERE id = credential)), false FROM downloads WHERE token = $3";
+const DOWNLOAD: &str = "SELECT 'download', coalesce(
+        (SELECT user_id FROM refresh_families WHERE id = coalesce(requested_with, credential) AND revoked_at IS NULL),
+        (SELECT user_id FROM api_keys WHERE id = coalesce(requested_with, credential))),
+    (credential <> requested_with AND $1 <> ALL (streams)) IS TRUE FROM downloads WHERE token = $3";
 const CLIP: &str =
     "SELECT 'clip' AS kind, made_by, false AS is_revoked, starts_at, ends_at, expires_at FROM clips WHERE id = $3";
 
