@@ -1,5 +1,5 @@
 /**
- * The page in real browsers against a real cluster. `node tests/browser/run.mjs [short|all|NAME…]`, names as in `scenarios.mjs`; `short` is what `make test`
+ * The page in real browsers against a real cluster. `node tests/browser/run.mjs [short|all|NAME…]`, names as in `scenarios.mjs`; `short` is what `make test-ci`
  * runs. Prints one JSON line for each scenario, and the counts; exit 1 when one failed.
  *
  * KEYSTONE_URL          a running cluster's address; without it `keystone up` is started for the run and ended after it
@@ -93,6 +93,8 @@ const SHORT = ["live", "share", "takeover"];
 const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
 const OWN = ["accounts", "nodes", "upgrade", "crash", "cues", "source", "expiry", "looks"];
+/** A killed process stays away until the others have taken over. */
+const SLOW_RESTARTS = ["--restart-delay", "10s"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
 const NO_UDP = [
   "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",
@@ -109,7 +111,7 @@ let failed = 0;
 await mkdir(folder, { recursive: true });
 const cluster = process.env.KEYSTONE_URL
   ? { base: process.env.KEYSTONE_URL.replace(/\/+$/, ""), stop: async () => undefined }
-  : await startCluster([], {
+  : await startCluster(SLOW_RESTARTS, {
       ...(names.includes("source") && { SOURCE_NETWORKS: "127.0.0.1/32" }),
       ...(names.includes("example") && { WEBHOOK_NETWORKS_FOR_USERS: "127.0.0.1/32" }),
     });

@@ -37,6 +37,9 @@ pub struct Up {
     /// Print the addresses as one line of JSON once the cluster is ready.
     #[arg(long, conflicts_with_all = ["deps_only", "public"])]
     pub json: bool,
+    /// Wait this long before restarting a process that has exited, to watch the others take over.
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    pub restart_delay: Option<Duration>,
 }
 
 /// What every cluster takes.

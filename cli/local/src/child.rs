@@ -13,7 +13,7 @@ use std::{
     os::fd::{AsFd, OwnedFd},
     path::{Path, PathBuf},
     process::{ExitStatus, Stdio},
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{
     process::{Child, Command},
@@ -46,7 +46,7 @@ pub struct Spec {
     pub user: RunAs,
     /// Added to this process's nice value. A negative one applies only with `CAP_SYS_NICE` or within `RLIMIT_NICE`.
     pub niceness: i32,
-    /// Standard output and error, rotated to `.old` at each start and by size.
+    /// Standard output and error, rotated to `.old` when the cluster starts and by size.
     pub log: PathBuf,
     /// Removed from its output if that goes to [`STDOUT`]. Log files are as private as the secrets beside them.
     pub secret: Option<String>,
@@ -124,8 +124,16 @@ pub(crate) enum Order {
     Signal(Signal),
 }
 
+/// What a start does with the log of the previous run.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Log {
+    Fresh,
+    /// Restarts in quick succession must not replace the lines that explain the first crash.
+    Continued,
+}
+
 /// A running child as its supervisor sees it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Running {
     pub(crate) spec: Spec,
     pub(crate) pid: u32,
@@ -138,6 +146,7 @@ pub(crate) struct Running {
 pub struct UnexpectedExit {
     pub name: String,
     pub status: ExitStatus,
+    pub uptime: Duration,
     pub log: PathBuf,
 }
 
@@ -158,11 +167,11 @@ impl Spec {
     ///
     /// `setpriv` sets the parent death signal after changing the user, which would clear it. The child has its own
     /// process group, so that Ctrl-C reaches only this process, which controls the shutdown order.
-    pub(crate) fn spawn(&self, stdin: Stdio) -> std::io::Result<Child> {
+    pub(crate) fn spawn(&self, stdin: Stdio, log: Log) -> std::io::Result<Child> {
         // Try the standard locations first, because an incomplete PATH would look like the child's failure.
         let setpriv =
             ["/usr/bin/setpriv", "/bin/setpriv"].into_iter().find(|path| Path::new(path).exists()).unwrap_or("setpriv");
-        let log: OwnedFd = match (&self.secret, fresh_log(&self.log)?) {
+        let log: OwnedFd = match (&self.secret, open_log(&self.log, log)?) {
             (Some(secret), log) if self.log == Path::new(STDOUT) => redact::pipe(secret.clone(), log)?.into(),
             (_, log) => log.into(),
         };
@@ -192,8 +201,8 @@ impl Spec {
 }
 
 /// Starts the child and the task that owns it. The task reports unrequested exits on `deaths`.
-pub(crate) fn start(spec: Spec, deaths: mpsc::Sender<UnexpectedExit>) -> Result<Running, ChildError> {
-    let child = spec.spawn(Stdio::null()).map_err(|source| spec.failed(source))?;
+pub(crate) fn start(spec: Spec, log: Log, deaths: mpsc::Sender<UnexpectedExit>) -> Result<Running, ChildError> {
+    let child = spec.spawn(Stdio::null(), log).map_err(|source| spec.failed(source))?;
     let pid = child.id().expect("a child that was not waited for has a pid");
     let (orders, inbox) = mpsc::channel(4);
     let (exit_sender, gone) = watch::channel(None);
@@ -209,6 +218,7 @@ async fn supervise(
     exit_sender: watch::Sender<Option<ExitStatus>>,
     deaths: mpsc::Sender<UnexpectedExit>,
 ) {
+    let started = Instant::now();
     let deadline = loop {
         tokio::select! {
             biased;
@@ -216,7 +226,7 @@ async fn supervise(
                 let status = status.unwrap_or_default();
                 exit_sender.send_replace(Some(status));
                 // If the channel is full or closed, it is no longer being read.
-                drop(deaths.try_send(UnexpectedExit { name: spec.name, status, log: spec.log }));
+                drop(deaths.try_send(UnexpectedExit { name: spec.name, status, uptime: started.elapsed(), log: spec.log }));
                 return;
             }
             () = tokio::time::sleep(ROTATE_INTERVAL), if spec.log != Path::new(STDOUT) => {
@@ -259,11 +269,15 @@ fn signal(child: &Child, signal: Signal) {
     }
 }
 
-fn fresh_log(path: &Path) -> std::io::Result<File> {
+fn open_log(path: &Path, log: Log) -> std::io::Result<File> {
     if path == Path::new(STDOUT) {
         return Ok(std::io::stdout().as_fd().try_clone_to_owned()?.into());
     }
-    if path.exists() {
+    let is_rotated = match log {
+        Log::Fresh => path.exists(),
+        Log::Continued => path.metadata().is_ok_and(|metadata| metadata.len() > LOG_BYTES_MAX),
+    };
+    if is_rotated {
         std::fs::rename(path, path.with_extension("log.old"))?;
     }
     File::options().create(true).append(true).open(path)
@@ -324,7 +338,7 @@ mod tests {
     #[test]
     fn an_open_log_is_rotated_by_size() {
         let path = std::env::temp_dir().join(format!("keystone-rotate-{}.log", std::process::id()));
-        let mut log = fresh_log(&path).unwrap();
+        let mut log = open_log(&path, Log::Fresh).unwrap();
         for line in ["one ", "two ", "three ", "four ", "five "] {
             log.write_all(line.as_bytes()).unwrap();
             rotate(&path, 6).unwrap();

@@ -3,7 +3,6 @@
 use crate::{
     admin::{self, Admin},
     caddy,
-    child::UnexpectedExit,
     config::Config,
     data::{remove, write_private},
     plan::{ClusterError, Options, Plan, PortBase, Programs},
@@ -89,11 +88,6 @@ impl Cluster {
     /// The supervisor, which kills, restarts and lists child processes.
     pub fn children(&mut self) -> &mut Supervisor {
         &mut self.supervisor
-    }
-
-    /// Waits for the next child to exit unexpectedly.
-    pub async fn died(&mut self) -> UnexpectedExit {
-        self.supervisor.died().await
     }
 
     /// Ends everything, and returns the names of children that had to be killed. Edges stop first, because they need the media nodes and

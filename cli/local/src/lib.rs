@@ -26,6 +26,7 @@ pub mod ready;
 mod redact;
 pub mod redis;
 pub mod report;
+pub mod restart;
 pub mod say;
 pub mod secrets;
 pub mod services;

@@ -108,8 +108,10 @@ async fn srs(url: &str) -> Result<(), String> {
 }
 
 /// Nothing is pooled: SRS holds a connection open and then serves two sessions as one client.
+/// It speaks plain HTTP, so no probe needs to parse the system's root certificates.
 fn client() -> reqwest::Client {
     reqwest::Client::builder()
+        .tls_certs_only([])
         .no_proxy()
         .pool_max_idle_per_host(0)
         .build()

@@ -3,7 +3,7 @@
 //! It restarts nothing by itself: the caller of [`Supervisor::died`] decides.
 
 use crate::{
-    child::{ChildError, Order, Running, STDOUT, Spec, UnexpectedExit, start, tail},
+    child::{ChildError, Log, Order, Running, STDOUT, Spec, UnexpectedExit, start, tail},
     ready::Ready,
 };
 use futures_util::{
@@ -63,7 +63,7 @@ impl Supervisor {
             if self.to_stdout {
                 spec.log = STDOUT.into();
             }
-            match start(spec, self.report.clone()) {
+            match start(spec, Log::Fresh, self.report.clone()) {
                 Ok(running) => group.push(running),
                 Err(error) => {
                     failed = Some(error);
@@ -99,24 +99,16 @@ impl Supervisor {
         self.deaths.try_recv().ok()
     }
 
-    /// Whether a child has ended and was not started again.
-    pub fn has_ended(&self) -> bool {
-        self.groups.iter().flatten().any(|child| child.gone.borrow().is_some())
-    }
-
-    /// Restarts every child that has exited, waits until it is ready, and returns each result. The original groups
-    /// start together, because their members may wait for each other.
-    pub async fn start_ended(&mut self) -> Vec<(String, Result<(), ChildError>)> {
-        let mut started = Vec::new();
-        for group in &mut self.groups {
-            let ended = group.iter_mut().filter(|child| child.gone.borrow().is_some());
-            let again = ended.map(async |child| {
-                let result = restart(child, self.report.clone()).await;
-                (child.spec.name.clone(), result)
-            });
-            started.extend(join_all(again).await);
-        }
-        started
+    /// Restarts a child that has exited, and continues its log. The returned future waits until it is ready.
+    pub(crate) fn respawn(
+        &mut self,
+        name: &str,
+    ) -> Result<impl Future<Output = Result<(), ChildError>> + use<>, ChildError> {
+        let report = self.report.clone();
+        let child = self.find(name)?;
+        *child = start(child.spec.clone(), Log::Continued, report)?;
+        let child = child.clone();
+        Ok(async move { until_ready(&child).await })
     }
 
     /// Names and process ids of the children that run.
@@ -160,7 +152,8 @@ impl Supervisor {
         let report = self.report.clone();
         let child = self.find(name)?;
         end(child, Order::Kill).await;
-        restart(child, report).await
+        *child = start(child.spec.clone(), Log::Fresh, report)?;
+        until_ready(child).await
     }
 
     /// Stops all children in reverse start order, and waits for them. Returns the names of those that had to be killed.
@@ -214,12 +207,6 @@ async fn ended(gone: &mut watch::Receiver<Option<ExitStatus>>) -> ExitStatus {
     }
 }
 
-/// Restarts a child that has exited, and waits until it is ready.
-async fn restart(child: &mut Running, report: mpsc::Sender<UnexpectedExit>) -> Result<(), ChildError> {
-    *child = start(child.spec.clone(), report)?;
-    until_ready(child).await
-}
-
 async fn exit_error(child: &Running) -> ChildError {
     let status = ended(&mut child.gone.clone()).await;
     ChildError::Ended { name: child.spec.name.clone(), status, log: tail(&child.spec.log) }
@@ -260,7 +247,7 @@ async fn look_until(ready: &Ready, within: Duration) -> Result<(), String> {
 /// # Panics
 /// Never: the pipe that is taken was asked for just before.
 pub async fn run_once(spec: &Spec, input: &str) -> Result<(), ChildError> {
-    let mut child = spec.spawn(Stdio::piped()).map_err(|source| spec.failed(source))?;
+    let mut child = spec.spawn(Stdio::piped(), Log::Fresh).map_err(|source| spec.failed(source))?;
     let mut stdin = child.stdin.take().expect("stdin was asked for");
     // A command that does not read its input has closed it; its exit status is what counts.
     drop(stdin.write_all(input.as_bytes()).await);

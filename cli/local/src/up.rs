@@ -2,7 +2,6 @@
 
 use crate::{
     args::Up,
-    child::UnexpectedExit,
     cluster::Cluster,
     config::Config,
     dotenv,
@@ -11,15 +10,12 @@ use crate::{
     paths::{EmbeddedWebUi, repository},
     plan::{ClusterError, Options, Scope},
     public::Public,
-    report, say,
+    report, restart, say,
     settings::{self, Target},
 };
-use std::{process::ExitCode, time::Duration};
+use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
-
-/// The delay before a dead child is restarted: long enough to observe how the others react.
-const RESTART_DELAY: Duration = Duration::from_secs(10);
 
 /// Runs the command. Exit code 0 after Ctrl-C or SIGTERM.
 pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi>) -> anyhow::Result<ExitCode> {
@@ -71,7 +67,7 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
     }
     tokio::select! {
         () = cancel.cancelled() => {}
-        () = keep(&mut cluster) => {}
+        () = restart::keep_running(cluster.children(), args.restart_delay.unwrap_or_default()) => {}
     }
     finish(cluster).await;
     Ok(ExitCode::SUCCESS)
@@ -103,33 +99,6 @@ fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>),
         say::note(&warning);
     }
     Ok((config, public))
-}
-
-/// Restarts children that exit, as a service manager would. Never returns.
-pub async fn keep(cluster: &mut Cluster) {
-    loop {
-        if !cluster.children().has_ended() {
-            report_exit(&cluster.died().await);
-        }
-        let pause = tokio::time::sleep(RESTART_DELAY);
-        tokio::pin!(pause);
-        loop {
-            tokio::select! {
-                death = cluster.died() => report_exit(&death),
-                () = &mut pause => break,
-            }
-        }
-        for (name, started) in cluster.children().start_ended().await {
-            match started {
-                Ok(()) => say::note(&format!("{name} is running again.")),
-                Err(error) => say::note(&format!("keystone: {error}")),
-            }
-        }
-    }
-}
-
-fn report_exit(death: &UnexpectedExit) {
-    say::note(&format!("{death}. It is restarted within {} s.", RESTART_DELAY.as_secs()));
 }
 
 /// Stops the cluster in order, and prints which children had to be killed.

@@ -16,8 +16,8 @@ use local::{
     config::Config,
     paths::repository,
     plan::{ClusterError, Scope},
-    report, say,
-    up::{cancel_on_signal, finish, keep},
+    report, restart, say,
+    up::{cancel_on_signal, finish},
 };
 use stage::{Show, Stage};
 use std::{process::ExitCode, time::Duration};
@@ -28,6 +28,8 @@ use tokio_util::sync::CancellationToken;
 const LINE_EVERY: Duration = Duration::from_secs(1);
 /// Of so many lines one is printed where it can't replace the last.
 const LINES_APART: u64 = 10;
+/// Long enough to watch the others take over from a process that was killed.
+const RESTART_DELAY: Duration = Duration::from_secs(10);
 
 /// Runs the command. Exit code 0 only if video and audio frames came out at the far end.
 pub async fn run(args: Demo, config: Config) -> anyhow::Result<ExitCode> {
@@ -57,7 +59,7 @@ async fn show(args: &Demo, cluster: &mut Cluster, cancel: &CancellationToken) ->
         biased;
         () = cancel.cancelled() => {}
         () = until(end) => {}
-        () = keep(cluster) => {}
+        () = restart::keep_running(cluster.children(), RESTART_DELAY) => {}
         () = lines(args.json, &mut stage) => {}
     }
     if !args.json {

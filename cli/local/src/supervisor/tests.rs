@@ -191,3 +191,32 @@ async fn a_child_gets_the_priority_that_nice_would_give_it() {
         assert_eq!(std::fs::read(&spec.log).unwrap(), [note.into_bytes(), expected.stdout].concat());
     }
 }
+
+#[tokio::test]
+async fn a_child_that_never_gets_ready_delays_no_other_restart() {
+    let dir = Dir::new("restart");
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = silent.local_addr().unwrap();
+    let child = |name| Spec {
+        ready: Ready::Running,
+        ready_within: Duration::from_secs(3_600),
+        ..dir.child(name, "echo started; exec sleep 600", address)
+    };
+    let mut supervisor = Supervisor::default();
+    supervisor.start(vec![child("slow"), child("other")]).await.unwrap();
+    supervisor.find("slow").unwrap().spec.ready = Ready::Redis { address, password: String::new() };
+    let first_runs = ["slow", "other"].map(|name| supervisor.find(name).unwrap().clone());
+    let crashes = async {
+        for Running { spec, orders, .. } in first_runs {
+            dir.until_logged(&spec.name, "started\n").await;
+            orders.send(Order::Signal(rustix::process::Signal::KILL)).await.unwrap();
+            dir.until_logged(&spec.name, "started\nstarted\n").await;
+        }
+    };
+    tokio::select! {
+        () = crate::restart::keep_running(&mut supervisor, Duration::ZERO) => unreachable!(),
+        done = tokio::time::timeout(Duration::from_secs(20), crashes) => done.expect("both continue their logs"),
+    }
+    assert_eq!(supervisor.running().len(), 2);
+    assert_eq!(supervisor.stop().await, [""; 0]);
+}
