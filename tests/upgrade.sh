@@ -26,7 +26,7 @@ fi
 "$previous/control-api" --version | grep -qwF "$version" || die "$previous does not have the programs of $version"
 
 status=0
-"$programs/keystone-trials" chaos --upgrade-from "$previous" --only upgrade,rollback "$@" || status=1
+"$programs/keystone-trials" chaos --upgrade-from "$previous" --only upgrade,rollback "$@" || status=$?
 if python3 -B tests/compat/check.py rollback "$programs" "$previous"; then
     echo "# pass 1"
 else

@@ -158,7 +158,15 @@ pub fn database_url() -> String {
 
 /// Reports a skipped test and the reason, on standard error and in the summary of `make test`. Return after calling it.
 pub fn skipped(test: &str, why: &str) {
-    let line = format!("skipped {test}: {why}\n");
+    report(&format!("skipped {test}: {why}\n"));
+}
+
+/// Reports that a known defect has occurred. The summary lists it, and does not count the test as passed.
+pub fn expected_failure(test: &str, what: &str) {
+    report(&format!("expected failure {test}: {what}\n"));
+}
+
+fn report(line: &str) {
     drop(std::io::stderr().write_all(line.as_bytes()));
     if let Some(path) = variable("KEYSTONE_TEST_SKIPS")
         && let Ok(mut file) = std::fs::OpenOptions::new().append(true).create(true).open(path)

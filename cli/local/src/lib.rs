@@ -12,6 +12,7 @@ pub mod cluster;
 pub mod config;
 pub mod data;
 pub mod dotenv;
+pub mod encoder;
 pub mod env_file;
 pub mod https;
 pub mod node;

@@ -1,8 +1,8 @@
 //! What `keystone-dev demo` prints: one line a second, as a table for people or as JSON for programs.
 
+use clients::webrtc::Stats;
 use serde::Serialize;
 use std::time::Duration;
-use trials::media::Stats;
 
 /// Frames and bytes that came out at the far end, over all sessions of the demo's viewer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

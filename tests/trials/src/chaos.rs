@@ -19,9 +19,9 @@ pub use tally::{At, ClientId, Doubles, Event, FeedLosses, Losses, Try, What, lon
 
 use crate::{
     cli,
-    expected::{ExpectedFailure, Results},
+    expected::{ExpectedFailure, Machine, Results},
     media::Clip,
-    trial::{self, Place},
+    trial::{self, Interference, Place},
 };
 use audience::{Audience, Keyed};
 use client::{Edges, Scene};
@@ -58,17 +58,19 @@ pub struct Outcome {
 impl Outcome {
     fn results(&self) -> Results {
         let mut results = Results::default();
-        self.rows.iter().for_each(|row| results.add(row.kind.title(), &row.broken(), EXPECTED_FAILURES));
+        self.rows
+            .iter()
+            .for_each(|row| results.add(row.kind.title(), &row.violations(), EXPECTED_FAILURES, row.machine));
         results
     }
 }
 
-/// Runs the command. The exit code is 1 if a check failed unexpectedly, or an expected failure passed.
+/// Runs the command.
 pub async fn command(args: cli::Chaos, config: Config) -> anyhow::Result<ExitCode> {
     trial::command("chaos", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
         page::sum(&outcome).iter().for_each(|line| say::out(line));
-        Ok((page::markdown(&args, &outcome, &hardware()), outcome.results().failed.len()))
+        Ok((page::markdown(&args, &outcome, &hardware()), outcome.results()))
     })
     .await
 }
@@ -140,7 +142,9 @@ async fn play(
     let mut rows = Vec::new();
     let kinds = order(&args.only, args.upgrade_from.is_some());
     for kind in std::iter::repeat_n(&kinds, usize::from(args.runs)).flatten() {
-        let row = stage.play(*kind).await;
+        let interference = Interference::watch();
+        let mut row = stage.play(*kind).await;
+        row.machine = if args.full_load { Machine::Saturated } else { interference.finish() };
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
     }

@@ -29,6 +29,8 @@ pub enum Command {
     Players(Players),
     /// Send floods and malformed input to a local edge, and measure the impact on its viewers (`make hostile`).
     Hostile(Hostile),
+    /// Run `keystone drill` repeatedly, with its default limits.
+    Drill(Drill),
     /// Run an RTSP camera on loopback, and print its address. It serves every path.
     Camera {
         /// Send HEVC instead of H.264.
@@ -50,11 +52,14 @@ pub struct Chaos {
     #[arg(long, value_name = "K", default_value_t = 4)]
     pub nodes: u16,
     /// Publishers, each with its own stream.
-    #[arg(long, value_name = "N", default_value_t = 60)]
+    #[arg(long, value_name = "N", default_value_t = scaled(60), default_value_if("full_load", "true", "60"))]
     pub publishers: u16,
     /// Viewers, distributed among the streams.
-    #[arg(long, value_name = "N", default_value_t = 200)]
+    #[arg(long, value_name = "N", default_value_t = scaled(200), default_value_if("full_load", "true", "200"))]
     pub viewers: u16,
+    /// Use 60 publishers and 200 viewers on any machine, and do not judge lateness.
+    #[arg(long)]
+    pub full_load: bool,
     /// The kind of media node. Default: `KEYSTONE_MEDIA`.
     #[arg(long, value_name = "KIND")]
     pub media: Option<Media>,
@@ -188,8 +193,12 @@ pub struct Scenarios {
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u16).range(4..=60))]
     pub cameras: u16,
     /// The audience of `town-hall`.
-    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u16).range(1..=2_000))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=2_000))]
+    #[arg(default_value_t = scaled(1_000), default_value_if("full_load", "true", "1000"))]
     pub viewers: u16,
+    /// Use 1,000 viewers on any machine, and do not judge lateness.
+    #[arg(long)]
+    pub full_load: bool,
     /// Only the faults of `broadcast` whose names start like this, such as `frozen.edge` or `killed`.
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub faults: Vec<String>,
@@ -287,8 +296,25 @@ pub struct Hostile {
     pub data: Option<PathBuf>,
 }
 
+/// `keystone-trials drill`.
+#[derive(Debug, Clone, Args)]
+pub struct Drill {
+    /// How many rounds to run.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
+    pub rounds: u16,
+    /// Keep the cluster's folder, with all logs.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}
+
 fn cores() -> u16 {
     std::thread::available_parallelism().map_or(1, |cores| u16::try_from(cores.get()).unwrap_or(u16::MAX))
+}
+
+/// The share of a full load for this machine. A full load fills two cores, so with five it leaves half of the machine free.
+fn scaled(full: u16) -> u16 {
+    const FULL_LOAD_CORES: u16 = 5;
+    full * cores().min(FULL_LOAD_CORES) / FULL_LOAD_CORES
 }
 
 fn default_jobs() -> u16 {
@@ -301,5 +327,13 @@ mod tests {
     fn the_command_line_is_consistent() {
         use clap::CommandFactory;
         super::Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn the_full_load_is_the_same_on_every_machine() {
+        use clap::Parser;
+        let cli = super::Cli::parse_from(["keystone-trials", "chaos", "--full-load"]);
+        let super::Command::Chaos(args) = cli.command else { panic!("{cli:?}") };
+        assert_eq!([args.publishers, args.viewers], [60, 200]);
     }
 }

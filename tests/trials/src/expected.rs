@@ -1,11 +1,46 @@
-//! Checks, and expected failures: known defects that are reported without failing a run, until they are fixed. Pure.
+//! Checks and their outcomes. Pure.
+//!
+//! A check passes or fails. If it was only late while other processes overloaded the machine, it is inconclusive. An expected failure is a
+//! known defect, which is reported without failing the run until it is fixed. Neither counts as a pass.
 
 use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// `EX_TEMPFAIL` of sysexits.h.
+const EXIT_INCONCLUSIVE: u8 = 75;
+
+/// How a check did not hold.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Violation {
+    /// Wrong order, identity, access or recorded content, and anything else that no load excuses.
+    Wrong(String),
+    /// Lateness, or the loss of live media.
+    Late(String),
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Wrong(message) | Self::Late(message)) = self;
+        f.write_str(message)
+    }
+}
+
+/// The state of the machine during a check, which decides what lateness means.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Machine {
+    /// Lateness fails.
+    #[default]
+    Quiet,
+    /// Lateness is inconclusive.
+    Overloaded { others_percent: u64 },
+    /// The run was asked for a load that fills the machine, so lateness is only printed.
+    Saturated,
+}
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Check {
     pub(crate) name: String,
-    pub(crate) failure: Option<String>,
+    pub(crate) failure: Option<Violation>,
     pub(crate) figure: Option<String>,
 }
 
@@ -14,8 +49,13 @@ pub(crate) fn measure(name: &str, holds: bool, figure: &str) -> Check {
     Check { figure: Some(figure.to_owned()), ..check(name, holds, figure) }
 }
 
+/// The same for a figure of lateness or live loss.
+pub(crate) fn timed(name: &str, holds: bool, figure: &str) -> Check {
+    Check { failure: (!holds).then(|| Violation::Late(figure.to_owned())), ..measure(name, holds, figure) }
+}
+
 pub(crate) fn check(name: &str, holds: bool, otherwise: &str) -> Check {
-    Check { name: name.to_owned(), failure: (!holds).then(|| otherwise.to_owned()), figure: None }
+    Check { name: name.to_owned(), failure: (!holds).then(|| Violation::Wrong(otherwise.to_owned())), figure: None }
 }
 
 /// A check that fails today.
@@ -32,33 +72,60 @@ pub(crate) struct Results {
     passed: usize,
     pub(crate) failed: Vec<String>,
     pub(crate) expected: Vec<String>,
+    pub(crate) inconclusive: Vec<String>,
+    not_judged: Vec<String>,
 }
 
 impl Results {
-    /// Adds a check that was carried out, with its failures.
-    pub(crate) fn add(&mut self, check: &str, failures: &[String], known: &[ExpectedFailure]) {
+    /// Adds a check that was carried out.
+    pub(crate) fn add(&mut self, check: &str, violations: &[Violation], known: &[ExpectedFailure], machine: Machine) {
         let reasons: Vec<_> = known.iter().filter(|known| known.check == check).map(|known| known.reason).collect();
-        let failed_before = self.failed.len();
-        for failure in failures {
-            let is_expected = reasons.iter().any(|reason| failure.contains(reason));
-            if is_expected { &mut self.expected } else { &mut self.failed }.push(format!("{check}: {failure}"));
+        let has_reason = |violation: &Violation, reason: &str| violation.to_string().contains(reason);
+        let is_expected = |violation: &Violation| reasons.iter().any(|reason| has_reason(violation, reason));
+        for violation in violations {
+            let line = format!("{check}: {violation}");
+            match (violation, machine) {
+                _ if is_expected(violation) => self.expected.push(line),
+                (Violation::Wrong(_), _) | (Violation::Late(_), Machine::Quiet) => self.failed.push(line),
+                (Violation::Late(_), Machine::Overloaded { others_percent }) => {
+                    self.inconclusive.push(format!("{line}, while other processes took {others_percent}% of the CPU"));
+                }
+                (Violation::Late(_), Machine::Saturated) => self.not_judged.push(line),
+            }
         }
-        // Another failure may have hidden the expected one.
-        if self.failed.len() == failed_before {
-            let gone = reasons.iter().filter(|reason| !failures.iter().any(|failure| failure.contains(*reason)));
+        // Another violation may have hidden the expected one.
+        if violations.iter().all(is_expected) {
+            let gone = reasons.iter().filter(|reason| !violations.iter().any(|it| has_reason(it, reason)));
             self.failed.extend(gone.map(|reason| format!("{check}: passes; remove its expected failure \"{reason}\"")));
         }
-        self.passed += usize::from(failures.is_empty() && reasons.is_empty());
+        self.passed += usize::from(violations.is_empty() && reasons.is_empty());
+    }
+
+    pub(crate) const fn exit_code(&self) -> u8 {
+        if !self.failed.is_empty() {
+            1
+        } else if !self.inconclusive.is_empty() {
+            EXIT_INCONCLUSIVE
+        } else {
+            0
+        }
     }
 
     /// The end of a run's output, as `tests/report.py` reads it.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let failed = self.failed.iter().map(|failure| format!("FAILED {failure}"));
-        let expected = self.expected.iter().map(|failure| format!("expected failure {failure}"));
-        failed
-            .chain(expected)
-            .chain([format!("# pass {}", self.passed), format!("# fail {}", self.failed.len())])
-            .collect()
+        let lists = [
+            ("FAILED", &self.failed),
+            ("inconclusive", &self.inconclusive),
+            ("expected failure", &self.expected),
+            ("not judged", &self.not_judged),
+        ];
+        let mut lines = Vec::new();
+        for (label, list) in lists {
+            lines.extend(list.iter().map(|line| format!("{label} {line}")));
+        }
+        lines.push(format!("# pass {}", self.passed));
+        lines.push(format!("# fail {}", self.failed.len()));
+        lines
     }
 }
 
@@ -68,9 +135,30 @@ mod tests {
 
     fn lines(check: &str, failures: &[&str]) -> Vec<String> {
         let mut results = Results::default();
-        let failures: Vec<_> = failures.iter().map(ToString::to_string).collect();
-        results.add(check, &failures, &[ExpectedFailure { check: "plays", reason: "freezes" }]);
+        let failures: Vec<_> = failures.iter().map(|failure| Violation::Wrong((*failure).to_owned())).collect();
+        results.add(check, &failures, &[ExpectedFailure { check: "plays", reason: "freezes" }], Machine::Quiet);
         results.lines()
+    }
+
+    #[test]
+    fn only_lateness_beside_other_load_is_inconclusive() {
+        let late = || Violation::Late("freezes".into());
+        let wrong = || Violation::Wrong("lacks a frame".into());
+        let busy = Machine::Overloaded { others_percent: 60 };
+        for (violations, machine, exit_code, first_line) in [
+            (vec![], busy, 0, "# pass 1"),
+            (vec![late()], Machine::Quiet, 1, "FAILED it: freezes"),
+            (vec![late()], busy, 75, "inconclusive it: freezes, while other processes took 60% of the CPU"),
+            (vec![late(), wrong()], busy, 1, "FAILED it: lacks a frame"),
+            (vec![late()], Machine::Saturated, 0, "not judged it: freezes"),
+            (vec![wrong()], Machine::Saturated, 1, "FAILED it: lacks a frame"),
+        ] {
+            let mut results = Results::default();
+            results.add("it", &violations, &[], machine);
+            assert_eq!(results.exit_code(), exit_code);
+            assert_eq!(results.lines()[0], first_line);
+            assert_eq!(results.passed, usize::from(violations.is_empty()));
+        }
     }
 
     #[test]

@@ -16,12 +16,12 @@ pub use row::{Flow, Row};
 
 use crate::{
     cli,
-    matrix::clients,
+    expected::Results,
     media::{self, PlayOptions, PublishOptions, SessionHandle},
-    trial,
+    trial::{self, Interference},
 };
 use anyhow::{Context as _, ensure};
-use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
+use local::{cluster::Cluster, config::Config, encoder, plan::Options, ports::Shape, say};
 use std::{
     net::{Ipv4Addr, SocketAddr},
     process::ExitCode,
@@ -54,7 +54,7 @@ pub struct Outcome {
     pub lasts: Duration,
 }
 
-/// Runs the command. The exit code is 1 if a check failed.
+/// Runs the command.
 pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitCode> {
     raise_files()?;
     trial::command("hostile", (args.data.clone(), args.write.as_deref()), config, async |place| {
@@ -62,9 +62,11 @@ pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitC
         let options = Options { shape, media: args.media, rate_limits: true, ..place.options() };
         let played = Box::pin(place.with_cluster(options, async |cluster| Box::pin(play(&args, cluster)).await));
         let (rows, media) = played.await?;
-        let broken: usize = rows.iter().map(|row| row.broken().len()).sum();
-        say::out(&format!("{} attacks: {broken} checks failed", rows.len() - 1));
-        Ok((page::markdown(&Outcome { rows, media, lasts: args.lasts }), broken))
+        let mut results = Results::default();
+        for row in &rows {
+            results.add(&row.title, &row.violations(), &[], row.machine);
+        }
+        Ok((page::markdown(&Outcome { rows, media, lasts: args.lasts }), results))
     })
     .await
 }
@@ -83,7 +85,9 @@ async fn play(args: &cli::Hostile, cluster: &mut Cluster) -> anyhow::Result<Vec<
     let stage = Box::pin(Stage::open(cluster)).await?;
     let mut rows = Vec::new();
     for attack in std::iter::once(None).chain(trial::chosen(&args.only).iter().copied().map(Some)) {
-        let row = stage.look(attack, args.lasts).await;
+        let interference = Interference::watch();
+        let mut row = stage.look(attack, args.lasts).await;
+        row.machine = interference.finish();
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
         tokio::time::sleep(REST).await;
@@ -125,9 +129,9 @@ impl Stage {
         });
         let publisher = publisher.await.context("publishing by WHIP")?;
         let live = rtmp.stream.id.to_string();
-        let (program, args) = clients::publisher(crate::matrix::Source::Rtmp, &at_edge, &live, &rtmp.stream_key)
+        let (program, args) = encoder::publisher(encoder::Source::Rtmp, &at_edge, &live, &rtmp.stream_key)
             .expect("RTMP is published by a program");
-        let encoder = clients::start(program, &args).context(program)?;
+        let encoder = encoder::start(program, &args).context(program)?;
         let url = format!("{}/rtc/v1/whep/{}", at_edge.http, web.stream.id);
         let viewer = PlayOptions { url, local_ip, ..Default::default() };
         let viewer = until(async || Ok(media::play(viewer.clone()).await?)).await.context("watching by WHEP")?;
@@ -170,7 +174,17 @@ impl Stage {
         let title = attack.map_or("none", Attack::title).to_owned();
         let idle = attack.is_some() && !done.any();
         let fault = done.fault.get().cloned();
-        Row { title, done: text, idle, fault, webrtc, flv, memory: (before, most, self.memory()), stall }
+        Row {
+            title,
+            done: text,
+            idle,
+            fault,
+            webrtc,
+            flv,
+            memory: (before, most, self.memory()),
+            stall,
+            ..Row::default()
+        }
     }
 
     /// Resident memory of the edge, bytes; 0 when it is gone.

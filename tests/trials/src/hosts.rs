@@ -14,7 +14,7 @@ mod wan;
 use crate::{
     cli::{self, HostsCase},
     expected::{Check, Results},
-    trial::{self, Place, namespaces},
+    trial::{self, Interference, Place, namespaces},
 };
 use anyhow::{Context as _, ensure};
 use cases::{EXPECTED_FAILURES, table::Fault};
@@ -45,7 +45,7 @@ const TOOLS: [(&str, &str); 7] = [
     ("ffmpeg", "ffmpeg"),
 ];
 
-/// Runs the command. The exit code is 1 if a check failed unexpectedly, or an expected failure passed.
+/// Runs the command.
 pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCode> {
     let programs = Programs::find(&config)?;
     if let Some((case, logs)) = args.inside.as_deref().zip(args.data.as_deref()) {
@@ -64,15 +64,16 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
         let mut results = Results::default();
         let run = async |name: String| {
             let started = Instant::now();
+            let interference = Interference::watch();
             let checks = place.cancel.run_until_cancelled(in_namespaces(&name, place)).await;
-            (name, checks, started.elapsed())
+            (name, checks, started.elapsed(), interference.finish())
         };
         let mut finished = stream::iter(names).map(run).buffer_unordered(args.jobs.into());
-        while let Some((name, checks, took)) = finished.next().await {
+        while let Some((name, checks, took, machine)) = finished.next().await {
             let failed_before = results.failed.len();
             match checks.ok_or(ClusterError::Cancelled)? {
                 Ok(checks) => checks.iter().for_each(|Check { name, failure, figure }| {
-                    results.add(name, failure.as_slice(), EXPECTED_FAILURES);
+                    results.add(name, failure.as_slice(), EXPECTED_FAILURES, machine);
                     figure.iter().for_each(|figure| say::note(&format!("hosts: {name}: {figure}")));
                 }),
                 Err(error) => results.failed.push(format!("{name}: not carried out: {error:#}")),
@@ -80,8 +81,7 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
             say::note(&format!("hosts: {name} took {} s", took.as_secs()));
             results.failed.iter().skip(failed_before).for_each(|failure| say::note(&format!("  {failure}")));
         }
-        results.lines().iter().for_each(|line| say::out(line));
-        Ok((String::new(), results.failed.len()))
+        Ok((String::new(), results))
     })
     .await
 }

@@ -2,7 +2,8 @@
 
 pub mod chaos;
 pub mod cli;
-mod expected;
+pub mod drill;
+pub mod expected;
 pub mod history;
 pub mod hls;
 pub mod hostile;

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use trials::{
     chaos,
     cli::{Cli, Command},
-    hostile, hosts, matrix, scenarios,
+    drill, hostile, hosts, matrix, scenarios,
 };
 
 // Children end with the thread that started them, so all of them are started from this one.
@@ -18,6 +18,7 @@ async fn main() -> ExitCode {
         Command::Hosts(args) => Box::pin(hosts::command(args, config)).await,
         Command::Scenarios(args) => Box::pin(scenarios::command(args, config)).await,
         Command::Players(args) => Box::pin(matrix::players::command(args, config)).await,
+        Command::Drill(args) => Box::pin(drill::command(args, config)).await,
         Command::Camera { hevc } => camera(hevc).await,
         Command::Hostile(args) => Box::pin(hostile::command(args, config)).await,
     })

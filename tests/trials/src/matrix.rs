@@ -7,7 +7,6 @@ mod case;
 mod cases;
 mod cell;
 mod checks;
-pub mod clients;
 mod clip;
 mod compare;
 mod documented;
@@ -33,25 +32,23 @@ mod whip;
 
 pub use browser::Browser;
 pub(crate) use browser::{Samples, Tab};
-pub use clients::Source;
 pub(crate) use judge::Playback;
 pub(crate) use lab::poll;
+pub use local::encoder::{EdgeAddress, edge_address};
 pub use programme::Programme;
 pub(crate) use programme::unroll;
 pub use screen::{PlayerSettings, Presented, Screen};
 
 use crate::{
     cli,
-    trial::{self, Place},
+    trial::{self, Interference, Place},
 };
 use anyhow::{Context as _, ensure};
 use case::{Case, Publisher, Setting};
 use cell::Row;
-use clients::EdgeAddress;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use lab::Lab;
 use local::{
-    cluster::Cluster,
     config::{Config, Media},
     plan::{ClusterError, Options},
     ports::Shape,
@@ -71,14 +68,15 @@ const START_INTERVAL: Duration = Duration::from_secs(3);
 /// Expensive cases are neighbours in the list, so it is played in steps of this size.
 const STRIDE: usize = 13;
 
-/// Runs the command. The exit code is 1 if a cell failed.
+/// Runs the command.
 pub async fn command(args: cli::Matrix, mut config: Config) -> anyhow::Result<ExitCode> {
     local::tools::media(&config, Media::Srs)?;
     config.passed_on.push(("SOURCE_NETWORKS".into(), "127.0.0.1/32".into()));
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
-        say::out(&format!("{}\n{}\n{}", outcome.remarks(), outcome.summary(), outcome.counts()));
-        Ok((outcome.markdown(), outcome.count(false)))
+        say::out(&outcome.summary());
+        outcome.skipped.iter().for_each(|why| say::out(&format!("skipped {why}")));
+        Ok((outcome.markdown(), outcome.results()))
     })
     .await
 }
@@ -115,8 +113,6 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
     }
     browser.stop().await?;
     outcome.rows.sort_by_key(|row| cases.iter().position(|case| case.name == row.case.name));
-    let repeated = outcome.rows.iter().any(|row| !row.first_attempt.is_empty());
-    outcome.overloaded = repeated || outcome.rows.first().is_some_and(Row::failed);
     Ok(Outcome { took: began.elapsed(), ..outcome })
 }
 
@@ -153,7 +149,7 @@ async fn prepare(args: &cli::Matrix, place: &Place, outcome: &mut Outcome) -> an
 /// Plays the cases, `jobs` at a time.
 async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<Row>> {
     let (slots, starting) = (Semaphore::new(jobs.into()), Mutex::new(()));
-    let play_once = async |case: &Case| {
+    let play_case = async |case: &Case| {
         let slot = slots.acquire_many(if case.setting.is_exclusive() { jobs.into() } else { 1 }).await?;
         let turn = starting.lock().await;
         let hold_back_next = async move {
@@ -161,67 +157,16 @@ async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<R
             drop(turn);
         };
         let limit = CASE_TIMEOUT + Duration::from_secs(2 * u64::from(case.window.end));
+        let interference = Interference::watch();
         let (row, ()) = tokio::join!(timeout(limit, Box::pin(round::play(lab, case, slot))), hold_back_next);
-        let row = row.with_context(|| format!("the case {} hangs", case.name))?;
+        let mut row = row.with_context(|| format!("the case {} hangs", case.name))?;
+        row.machine = interference.finish();
         page::lines(&row).iter().for_each(|line| say::out(line));
-        Ok(row)
+        anyhow::Ok(row)
     };
     let mut cases: Vec<_> = cases.iter().enumerate().collect();
     cases.sort_by_key(|(index, case)| (case.setting.is_exclusive(), index % STRIDE));
-    // While `jobs` cases play, as many are decoded. No more may wait for a slot, so that a control follows its case closely.
-    let rows = stream::iter(cases).map(|(_, case)| play_with_control(case, &play_once));
+    // While `jobs` cases play, as many are decoded.
+    let rows = stream::iter(cases).map(|(_, case)| play_case(case));
     rows.buffer_unordered(2 * usize::from(jobs)).try_collect().await
-}
-
-/// Repeats a case only if a busy machine could have caused its failures, and the control then fails too.
-async fn play_with_control(case: &Case, play: impl AsyncFn(&Case) -> anyhow::Result<Row>) -> anyhow::Result<Row> {
-    let first = play(case).await?;
-    if !first.may_be_overload() || !play(&cases::control()).await?.failed() {
-        return Ok(first);
-    }
-    Ok(Row { first_attempt: first.describe_failures(), ..play(case).await? })
-}
-
-/// Where clients come in at edge `i`.
-pub fn edge_address(cluster: &Cluster, i: u16) -> EdgeAddress {
-    let plan = cluster.plan();
-    let media = |port| std::net::SocketAddr::new(plan.options.host, port).to_string();
-    EdgeAddress {
-        http: format!("http://127.0.0.1:{}", plan.ports.edge_http(i)),
-        rtmp: media(plan.ports.edge_rtmp(i)),
-        srt: media(plan.ports.edge_srt(i)),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use case::{Output, Subject};
-    use judge::{Fault, Verdict};
-    use std::cell::RefCell;
-
-    /// Plays a case whose runs, and those of its control, end as listed. All of them must take place.
-    async fn outcome(runs: &[(&str, Option<Fault>)]) -> Row {
-        let (case, runs) = (Case { name: "case".to_owned(), ..cases::control() }, RefCell::new(runs.iter()));
-        let play = async |case: &Case| {
-            let (name, fault) = runs.borrow_mut().next().unwrap();
-            assert_eq!(case.name, *name);
-            Ok(Row::new(case, [(Subject::Output(Output::Page), fault.clone().map(Verdict::from).unwrap_or_default())]))
-        };
-        let row = play_with_control(&case, play).await.unwrap();
-        assert!(runs.borrow_mut().next().is_none());
-        row
-    }
-
-    #[tokio::test]
-    async fn a_case_is_repeated_only_if_the_control_fails_too() {
-        let late = || Some(Fault::OutOfSync(90.0));
-        assert!(!outcome(&[("case", None)]).await.failed());
-        assert!(outcome(&[("case", Some(Fault::Damaged(1)))]).await.failed());
-        assert!(outcome(&[("case", late()), ("control", None)]).await.failed());
-        assert!(outcome(&[("case", late()), ("control", late()), ("case", late())]).await.failed());
-        let repeated = outcome(&[("case", late()), ("control", late()), ("case", None)]).await;
-        assert!(!repeated.failed());
-        assert_eq!(repeated.first_attempt, ["Page: audio is +90 ms from video"]);
-    }
 }

@@ -22,8 +22,9 @@ pub use whep::Viewer;
 
 use crate::{
     cli::{self, Scenario},
-    expected::{Check, Results, check},
-    hosts, trial,
+    expected::{Check, Machine, Results, check},
+    hosts,
+    trial::{self, Interference},
 };
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum as _;
@@ -36,7 +37,7 @@ use std::{
 
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
-/// Runs the command. The exit code is 1 if a check failed.
+/// Runs the command.
 pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<ExitCode> {
     if let Some(logs) = &args.inside {
         let mut checks = Vec::new();
@@ -50,17 +51,18 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
         let mut results = Results::default();
         for scenario in trial::chosen(&args.only).iter().filter_map(Scenario::to_possible_value) {
             let scenario = scenario.get_name();
+            let interference = Interference::watch();
             let checks = place.cancel.run_until_cancelled(isolated(&place.data.join(scenario))).await;
+            let machine = if args.full_load { Machine::Saturated } else { interference.finish() };
             let incomplete = |error| vec![check("completes", false, &format!("{error:#}"))];
             for Check { name, failure, figure } in checks.ok_or(ClusterError::Cancelled)?.unwrap_or_else(incomplete) {
-                results.add(&format!("{scenario}.{name}"), failure.as_slice(), &[]);
+                results.add(&format!("{scenario}.{name}"), failure.as_slice(), &[], machine);
                 if let (None, Some(figure)) = (failure, figure) {
                     say::note(&format!("{scenario}.{name}: {figure}"));
                 }
             }
         }
-        results.lines().iter().for_each(|line| say::out(line));
-        Ok((String::new(), results.failed.len()))
+        Ok((String::new(), results))
     })
     .await
 }

@@ -1,10 +1,13 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
+mod interference;
 pub(crate) mod limits;
 pub(crate) mod namespaces;
-mod steal;
 pub(crate) mod usage;
 
+pub(crate) use interference::Interference;
+
+use crate::expected::Results;
 use anyhow::Context as _;
 use local::{
     api::{Api, ApiError},
@@ -26,7 +29,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use steal::Steal;
 use tokio::{
     runtime::{Builder, Runtime},
     task::JoinHandle,
@@ -128,19 +130,18 @@ impl Place {
     }
 }
 
-/// Runs a trial, which returns its report and its number of failures. Any failure gives exit code 1.
+/// Runs a trial, which returns its report and its results. The exit code is 1 if a check failed, or else 75 if one was inconclusive.
 pub(crate) async fn command(
     name: &str,
     (data, write): (Option<PathBuf>, Option<&Path>),
     config: Config,
-    run: impl AsyncFnOnce(&Place) -> anyhow::Result<(String, usize)>,
+    run: impl AsyncFnOnce(&Place) -> anyhow::Result<(String, Results)>,
 ) -> anyhow::Result<ExitCode> {
     let scratch = std::env::temp_dir().join(format!("keystone-{name}-{}", std::process::id()));
     let keep = data.is_some();
     let (root, cancel) = (repository(&std::env::current_dir()?), cancel_on_signal()?);
     let place = Place { root, data: data.unwrap_or(scratch), config, cancel };
-    let steal = Steal::watch();
-    let (page, broken) = match run(&place).await {
+    let (page, results) = match run(&place).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Cancelled)) => {
             say::note(&format!("{name}: interrupted; all processes were stopped"));
             if !keep && place.data.exists() {
@@ -150,15 +151,17 @@ pub(crate) async fn command(
         }
         made => made?,
     };
+    results.lines().iter().for_each(|line| say::out(line));
     if let Some(file) = write {
-        std::fs::write(file, page).with_context(|| file.display().to_string())?;
-    }
-    if broken > 0 {
-        if let Some(warning) = steal.warning() {
-            say::note(&format!("{name}: {warning}"));
+        if results.inconclusive.is_empty() {
+            std::fs::write(file, page).with_context(|| file.display().to_string())?;
+        } else {
+            say::note(&format!("{name}: {} is unchanged, because the machine was overloaded", file.display()));
         }
+    }
+    if results.exit_code() != 0 {
         say::note(&format!("{name}: logs are in {}", place.data.display()));
-        return Ok(ExitCode::FAILURE);
+        return Ok(ExitCode::from(results.exit_code()));
     }
     if !keep {
         std::fs::remove_dir_all(&place.data)?;
@@ -242,15 +245,9 @@ pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Threads for clients, which in reality have computers of their own. A negative `niceness` needs root.
-pub(crate) fn client_runtime(threads: usize, niceness: i32) -> Runtime {
-    let set_priority = move || {
-        if let Err(error) = rustix::process::nice(niceness) {
-            say::note(&format!("clients share the server's CPU priority: {error}"));
-        }
-    };
-    let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(threads).on_thread_start(set_priority).enable_all().build().expect("a thread can be started")
+/// Threads for clients, which in reality have computers of their own.
+pub(crate) fn client_runtime(threads: usize) -> Runtime {
+    Builder::new_multi_thread().worker_threads(threads).enable_all().build().expect("a thread can be started")
 }
 
 /// This process's longest scheduling delay. On an overloaded machine, the clients themselves drop media.

@@ -1,14 +1,13 @@
 //! The demo's publishers by RTMP and SRT: ffmpeg, where it can, started again when it ends.
 
-use local::say;
+use local::{
+    encoder::{self, EdgeAddress, Source},
+    say,
+};
 use std::{process::Stdio, time::Duration};
 use tokio::{
     process::{Child, Command},
     time::Instant,
-};
-use trials::matrix::{
-    Source,
-    clients::{self, EdgeAddress},
 };
 
 /// An encoder that ends sooner was refused.
@@ -28,7 +27,7 @@ pub(super) struct Encoder {
 impl Encoder {
     /// `None` for a source that no program publishes.
     pub(super) fn start(source: Source, edge: &EdgeAddress, stream: &str, key: &str) -> Option<Self> {
-        let (program, args) = clients::publisher(source, edge, stream, key)?;
+        let (program, args) = encoder::publisher(source, edge, stream, key)?;
         let mut encoder = Self { source, program, args, child: None, since: Instant::now(), reported: false };
         encoder.keep_going();
         Some(encoder)
@@ -49,7 +48,7 @@ impl Encoder {
             }
         }
         self.since = Instant::now();
-        let started = clients::start(self.program, &self.args);
+        let started = encoder::start(self.program, &self.args);
         self.child = started.inspect_err(|error| say::note(&format!("keystone: {}: {error}", self.program))).ok();
     }
 }

@@ -3,7 +3,14 @@
 use super::encoder::{self, Encoder};
 use crate::demo_line::{Line, Received, kbps};
 use anyhow::Context as _;
-use local::{api::Api, cluster::Cluster, say, tools::MediaChoice};
+use clients::webrtc::{self as media, MediaError, PlayOptions, PublishOptions, SessionHandle, Stats, TestPicture};
+use local::{
+    api::Api,
+    cluster::Cluster,
+    encoder::{Source, edge_address},
+    say,
+    tools::MediaChoice,
+};
 use proto::{
     api::{CreateStream, CreateToken, Page, RotatedKey, Stream},
     ids::StreamId,
@@ -14,10 +21,6 @@ use reqwest::Method;
 use serde_json::json;
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 use tokio::time::{Instant, sleep};
-use trials::{
-    matrix::{self, Source},
-    media::{self, MediaError, PlayOptions, PublishOptions, SessionHandle, Stats, TestPicture},
-};
 
 /// From the publisher's 201 to the first answer to a viewer: its ICE, DTLS and first keyframe.
 const VIEWABLE_WITHIN: Duration = Duration::from_secs(20);
@@ -147,7 +150,7 @@ impl Show {
     /// One more stream, from a program through an edge; its viewer comes when there is something to see.
     async fn encoder(cluster: &Cluster, api: &Api, source: Source) -> anyhow::Result<Option<Self>> {
         let (stream, key) = make(api, source.title()).await?;
-        let edge_address = matrix::edge_address(cluster, 0);
+        let edge_address = edge_address(cluster, 0);
         let Some(encoder) = Encoder::start(source, &edge_address, stream.as_str(), &key) else { return Ok(None) };
         Self::new(cluster, api, stream, Publisher::Encoder(encoder)).await.map(Some)
     }

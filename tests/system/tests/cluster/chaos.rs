@@ -19,6 +19,7 @@ async fn sessions_that_can_live_outlive_a_node_and_an_edge_and_the_others_come_b
         nodes: 3,
         publishers: 6,
         viewers: 12,
+        full_load: false,
         media: Some(Media::Builtin),
         only: vec![Kind::Node, Kind::Edge],
         runs: 1,

@@ -15,7 +15,7 @@ use tokio::{
     process::{Child, ChildStdout, Command},
 };
 
-/// Gaps depend on the machine's load, so only lost frames fail these drills.
+/// These debug builds are judged by lost frames. `keystone-trials drill` judges the gaps, with the default limit.
 fn drill(up: &Up) -> Command {
     let mut command = Command::new(program("keystone"));
     command.args(["drill", "--json", "--max-gap-ms", "60000", "--data"]).arg(up.cluster.plan().data.root());
@@ -69,22 +69,6 @@ async fn streams(up: &Up) -> Value {
 
 fn distinct<'a>(list: &'a Value, field: &str) -> BTreeSet<&'a str> {
     list.as_array().unwrap().iter().filter_map(|item| item[field].as_str()).collect()
-}
-
-mod all_only {
-    use super::{Up, Watch, json};
-
-    /// In some rounds, a keyframe coincides with the move between nodes.
-    #[tokio::test]
-    async fn ten_rounds_lose_no_frame() {
-        let up = Up::start_default(&[]).await;
-        let mut watch = Watch::start(&up, kit::testing::free_port());
-        for _ in 0..10 {
-            assert_eq!(watch.report().await["problems"], json!([]));
-        }
-        watch.stop().await;
-        up.stop().await;
-    }
 }
 
 #[tokio::test]

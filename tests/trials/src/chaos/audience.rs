@@ -20,8 +20,8 @@ const PROBE_EVERY: Duration = Duration::from_millis(250);
 /// The timeout of a probe's request.
 const PROBE_WITHIN: Duration = Duration::from_secs(8);
 
-/// At the cluster's priority, hundreds of clients that reconnect at once would wait for each other, and count that as the cluster's delay.
-static CLIENTS: LazyLock<Runtime> = LazyLock::new(|| trial::client_runtime(2, -10));
+/// Hundreds of clients that reconnect at once must not delay the tasks that inject and observe the fault.
+static CLIENTS: LazyLock<Runtime> = LazyLock::new(|| trial::client_runtime(2));
 
 /// The longest delay of the clients' own threads.
 pub(crate) fn stall() -> Notes<Duration> {

@@ -2,7 +2,7 @@
 
 use super::{eyes::Eyes, tally::FeedLosses};
 use crate::{
-    matrix::{clients::EdgeAddress, edge_address, ffmpeg},
+    matrix::{EdgeAddress, edge_address, ffmpeg},
     trial::{self, locked},
 };
 use anyhow::ensure;
@@ -30,8 +30,6 @@ const START_TIMEOUT: Duration = Duration::from_secs(20);
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 /// Starting FFmpeg takes a burst of CPU, so clients that were cut together restart one after the other.
 const RESTART_INTERVAL: Duration = Duration::from_millis(400);
-/// They also yield to the cluster, which is busiest just then.
-const RESTART_NICENESS: u8 = 10;
 static RESTART_TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 /// A viewer reconnects after this long without video. It exceeds every gap that is allowed.
 const VIDEO_TIMEOUT: Duration = Duration::from_secs(12);
@@ -206,14 +204,12 @@ async fn streams(owner: &Api, count: usize) -> anyhow::Result<Vec<(String, Strin
 
 /// Runs FFmpeg again whenever it ends. `attempts` holds its arguments for each edge.
 async fn keep_running(attempts: Vec<String>, publishes: bool, dir: PathBuf, log: PathBuf, record: Arc<Mutex<Record>>) {
-    let mut niceness = 0;
     for arguments in attempts.iter().cycle() {
         // A viewer that arrives before its publisher would be refused, and move to another edge.
         if !publishes {
             sleep(RECONNECT_DELAY).await;
         }
-        let mut command = ffmpeg::program("nice", &format!("-n {niceness} ffmpeg {} {arguments}", ffmpeg::QUIET));
-        niceness = RESTART_NICENESS;
+        let mut command = ffmpeg::command(arguments);
         match ffmpeg::spawn(command.current_dir(&dir).stdout(Stdio::piped()), &log) {
             Ok(mut child) => match child.stdout.take().filter(|_| !publishes) {
                 Some(frames) => time_frames(frames, &record).await,

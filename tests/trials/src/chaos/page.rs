@@ -26,13 +26,12 @@ pub(crate) fn sum(outcome: &Outcome) -> Vec<String> {
     let broken: usize = outcome.rows.iter().map(|row| row.broken().len()).sum();
     let mut lines = repeated(&outcome.rows);
     lines.push(format!(
-        "{} faults with {} clients on {}, {} in total: {broken} checks failed",
+        "{} faults with {} clients on {}, {} in total: {broken} checks did not hold",
         outcome.rows.len(),
         outcome.seated,
         outcome.media,
         seconds(outcome.took)
     ));
-    lines.extend(outcome.results().lines());
     lines
 }
 

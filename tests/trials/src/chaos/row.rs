@@ -1,6 +1,7 @@
 //! One row of the report: a fault, its impact, and the checks that failed. Pure.
 
 use super::tally::{Doubles, FeedLosses, Losses, percentile};
+use crate::expected::{Machine, Violation};
 use std::{collections::BTreeMap, time::Duration};
 
 /// How long a process stays frozen. It exceeds the timeouts of its peers.
@@ -143,6 +144,7 @@ pub struct Row {
     pub answers: BTreeMap<u16, usize>,
     /// The longest scheduling delay of the clients.
     pub stall: Duration,
+    pub machine: Machine,
 }
 
 impl Row {
@@ -162,18 +164,46 @@ impl Row {
             doubles: Doubles::default(),
             answers: BTreeMap::new(),
             stall: Duration::ZERO,
+            machine: Machine::Quiet,
         }
     }
 
-    /// A message for each failed check.
-    pub fn broken(&self) -> Vec<String> {
+    pub fn violations(&self) -> Vec<Violation> {
         if let Some(why) = &self.failed {
-            return vec![format!("could not run: {why}")];
+            return vec![Violation::Wrong(format!("could not run: {why}"))];
         }
+        let wrong = self.wrong().into_iter().map(Violation::Wrong);
+        wrong.chain(self.late().into_iter().map(Violation::Late)).collect()
+    }
+
+    /// A message for each violation.
+    pub fn broken(&self) -> Vec<String> {
+        self.violations().iter().map(ToString::to_string).collect()
+    }
+
+    /// What has not recovered long after every limit, and streams with two publishers.
+    fn wrong(&self) -> Vec<String> {
+        let mut wrong = Vec::new();
+        if !self.losses.out.is_empty() {
+            wrong.push(format!("{} clients had no media at the end", self.losses.out.len()));
+        }
+        if !self.feeds.out.is_empty() {
+            wrong.push(format!("without video at the end: {}", self.feeds.out.join(", ")));
+        }
+        if let Err(why) = &self.equal {
+            wrong.push(format!("session tables did not converge: {why}"));
+        }
+        let long = self.doubles.seen().iter().filter(|(_, time)| **time > DOUBLE_MAX);
+        wrong.extend(long.map(|(stream, time)| format!("{stream} had two publishers for {}", seconds(*time))));
+        wrong
+    }
+
+    /// Missed time limits. A client also gives up its session when media is late.
+    fn late(&self) -> Vec<String> {
         let limits = self.kind.limits();
         let mut broken = Vec::new();
         if self.stall > STALL_MAX {
-            broken.push(format!("the test clients stalled for {}: this machine is overloaded", seconds(self.stall)));
+            broken.push(format!("the test clients stalled for {}", seconds(self.stall)));
         }
         if !self.losses.needless.is_empty() {
             let who = &self.losses.needless;
@@ -196,21 +226,15 @@ impl Row {
         if let Some(last) = self.losses.reopened.last() {
             broken.extend(late("last reconnect", Some(*last), limits.reopened + deadline));
         }
-        if !self.losses.out.is_empty() {
-            broken.push(format!("{} clients had no media at the end", self.losses.out.len()));
+        if let Ok(took) = self.equal {
+            broken.extend(late("session table convergence", Some(took), limits.equal));
         }
-        match &self.equal {
-            Ok(took) => broken.extend(late("session table convergence", Some(*took), limits.equal)),
-            Err(why) => broken.push(format!("session tables did not converge within {}: {why}", seconds(limits.equal))),
-        }
-        let long = self.doubles.seen().iter().filter(|(_, time)| **time > DOUBLE_MAX);
-        broken.extend(long.map(|(stream, time)| format!("{stream} had two publishers for {}", seconds(*time))));
         broken.extend(self.broken_for_feeds(limits.video_gap));
         broken
     }
 
     fn broken_for_feeds(&self, gap_max: Option<Duration>) -> impl Iterator<Item = String> {
-        let FeedLosses { disconnected, longest_gap, out, .. } = &self.feeds;
+        let FeedLosses { disconnected, longest_gap, .. } = &self.feeds;
         let too_long = longest_gap.as_ref().zip(gap_max).filter(|((gap, _), max)| gap > max);
         let broken = [
             (gap_max.is_some() && !disconnected.is_empty())
@@ -218,7 +242,6 @@ impl Row {
             too_long.map(|((gap, name), max)| {
                 format!("{name} had no video for {}, more than {}", seconds(*gap), seconds(max))
             }),
-            (!out.is_empty()).then(|| format!("without video at the end: {}", out.join(", "))),
         ];
         broken.into_iter().flatten()
     }
@@ -334,7 +357,8 @@ mod tests {
         for at in [0, 6] {
             doubles.look(Duration::from_secs(at), &BTreeSet::from(["cam".to_owned()]));
         }
-        assert!(broken(Row { doubles, ..row }).contains("cam had two publishers for 6.00 s"));
+        let violations = Row { doubles, ..row }.violations();
+        assert_eq!(violations, [Violation::Wrong("cam had two publishers for 6.00 s".into())]);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The impact of an attack on live streams. Pure.
 
+use crate::expected::{Machine, Violation};
 use std::time::Duration;
 
 /// The longest gap between frames that a player's buffer hides.
@@ -62,34 +63,39 @@ pub struct Row {
     pub memory: (u64, u64, u64),
     /// The longest scheduling delay of this process.
     pub stall: Duration,
+    pub machine: Machine,
 }
 
 impl Row {
-    /// A message for each failed check.
+    /// A message for each violation.
     pub fn broken(&self) -> Vec<String> {
-        let mut broken = Vec::from_iter(self.fault.clone());
+        self.violations().iter().map(ToString::to_string).collect()
+    }
+
+    pub fn violations(&self) -> Vec<Violation> {
+        let mut broken = Vec::from_iter(self.fault.clone().map(Violation::Wrong));
         if self.idle {
-            broken.push("the attack did not start".to_owned());
+            broken.push(Violation::Wrong("the attack did not start".to_owned()));
         }
         for (name, flow) in [("WebRTC", &self.webrtc), ("HTTP-FLV", &self.flv)] {
             if flow.ended || flow.gaps.is_empty() {
-                broken.push(format!("{name} ended"));
+                broken.push(Violation::Wrong(format!("{name} ended")));
                 continue;
             }
             if flow.longest() > LONGEST_MAX {
-                broken.push(format!("{name} froze for {} ms", flow.longest().as_millis()));
+                broken.push(Violation::Late(format!("{name} froze for {} ms", flow.longest().as_millis())));
             }
             let pictures = u64::try_from(flow.gaps.len()).unwrap_or(u64::MAX);
             if flow.lost * 1_000 > pictures * LOST_MAX_PER_MILLE {
-                broken.push(format!("{name} lost {} of {pictures} frames", flow.lost));
+                broken.push(Violation::Late(format!("{name} lost {} of {pictures} frames", flow.lost)));
             }
         }
         let grown = self.memory.1.saturating_sub(self.memory.0);
         if grown > GROWTH_MAX {
-            broken.push(format!("the edge's memory grew by {} MiB", grown >> 20));
+            broken.push(Violation::Wrong(format!("the edge's memory grew by {} MiB", grown >> 20)));
         }
         if self.stall > STALL_MAX {
-            broken.push(format!("the measuring process stalled for {} ms", self.stall.as_millis()));
+            broken.push(Violation::Late(format!("the measuring process stalled for {} ms", self.stall.as_millis())));
         }
         broken
     }

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     cli,
-    expected::{Check, measure},
+    expected::{Check, timed},
     trial::limits::shaping,
 };
 use anyhow::{Context as _, ensure};
@@ -66,7 +66,7 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             ensure!(shown[1].edge.is_none(), "{fault}: the page that played by HLS has changed to WebRTC");
             checks.extend(play_on(&fault, &shown, [STOP_MAX; 2]));
             for (protocol, silence) in PROTOCOLS.iter().zip(shown.map(|shown| shown.longest_silence)) {
-                checks.push(measure(
+                checks.push(timed(
                     &format!("{fault}: audio plays on by {protocol}"),
                     silence <= STOP_MAX,
                     &format!("it stops for {silence:.2?}"),

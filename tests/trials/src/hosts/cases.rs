@@ -12,7 +12,7 @@ pub(super) mod table;
 use super::{clients::Lab, deployment::Failure, redundancy::Standby};
 use crate::{
     cli::HostsCase,
-    expected::{Check, ExpectedFailure, check, measure},
+    expected::{Check, ExpectedFailure, Violation, check, measure, timed},
 };
 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[];

@@ -6,7 +6,7 @@ use super::{
     network::Host,
 };
 use crate::{
-    expected::{Check, check, measure},
+    expected::{Check, timed},
     link::Conditions,
     matrix::{
         Browser, Playback, Samples, Tab, poll,
@@ -180,7 +180,7 @@ impl<'a> Pages<'a> {
             last.iter().all(|(freeze, percent)| *freeze <= FREEZE_MAX && *percent <= FRAMES_PERCENT_MAX).then_some(())
         })
         .await;
-        check(
+        timed(
             &format!("the watch pages are smooth {when}"),
             settled.is_some(),
             &format!("their freezes and percentages of frames are {last:.0?}"),
@@ -215,7 +215,7 @@ pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) ->
                 "it freezes for {longest_freeze:.2?} of at most {limit:?}, and shows {frames_percent}% of the frames"
             );
             let holds = *longest_freeze <= limit && *frames_percent >= FRAMES_PERCENT_MIN;
-            measure(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
+            timed(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
         })
         .collect()
 }

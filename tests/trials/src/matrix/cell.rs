@@ -4,6 +4,7 @@ use super::{
     case::{Case, Check, Output, Publisher, Subject},
     judge::{Fault, Verdict},
 };
+use crate::expected::{Machine, Violation};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Cell {
@@ -23,14 +24,13 @@ pub(crate) struct Row {
     pub(crate) cells: Vec<Cell>,
     /// Whether the watch page played by HLS rather than WebRTC.
     pub(crate) page_used_hls: bool,
-    /// The failures of a first attempt, if the case was repeated.
-    pub(crate) first_attempt: Vec<String>,
+    pub(crate) machine: Machine,
 }
 
 impl Row {
     pub(crate) fn new(case: &Case, verdicts: impl IntoIterator<Item = (Subject, Verdict)>) -> Self {
         let cells = verdicts.into_iter().map(|(subject, verdict)| Cell { subject, verdict }).collect();
-        Self { case: case.clone(), cells, page_used_hls: false, first_attempt: Vec::new() }
+        Self { case: case.clone(), cells, page_used_hls: false, machine: Machine::Quiet }
     }
 
     /// A case that had no stream to play.
@@ -53,35 +53,41 @@ impl Row {
         self.cells.iter().filter(|cell| !cell.passed())
     }
 
-    pub(crate) fn failed(&self) -> bool {
-        self.failures().next().is_some()
-    }
-
-    /// Whether the row failed only in ways that a busy machine causes: late data, and players that fall behind in real time.
-    pub(crate) fn may_be_overload(&self) -> bool {
-        let is_timing = |cell: &Cell, fault: &Fault| {
-            let real_time = matches!(self.case.publisher, Publisher::Chromium(_))
-                || self.case.dropout().is_some()
-                || matches!(
-                    cell.subject,
-                    Subject::Output(Output::Page | Output::Whep)
-                        | Subject::Check(Check::Aiortc | Check::Str0m | Check::HlsJs)
-                );
-            let late = matches!(
-                fault,
-                Fault::MissingFrames { .. }
-                    | Fault::Freeze(_)
-                    | Fault::Skip(_)
-                    | Fault::Latency(_)
-                    | Fault::Speed(_)
-                    | Fault::WrongTones(_)
-                    | Fault::Dropout(_)
-                    | Fault::OutOfSync(_)
+    pub(crate) fn violations(&self, cell: &Cell) -> Vec<Violation> {
+        let is_real_time = matches!(self.case.publisher, Publisher::Chromium(_))
+            || self.case.dropout().is_some()
+            || matches!(
+                cell.subject,
+                Subject::Output(Output::Page | Output::Whep)
+                    | Subject::Check(Check::Aiortc | Check::Str0m | Check::HlsJs)
             );
-            matches!(fault, Fault::Stall(_)) || real_time && late
+        let may_drop = is_real_time && !matches!(cell.subject, Subject::Output(Output::Recording | Output::Mp4));
+        let classify = |fault: &Fault| {
+            if may_drop || matches!(fault, Fault::Stall(_)) {
+                in_real_time(fault)
+            } else {
+                Violation::Wrong(fault.to_string())
+            }
         };
-        self.failed() && self.failures().all(|cell| cell.verdict.faults.iter().all(|fault| is_timing(cell, fault)))
+        cell.verdict.faults.iter().map(classify).collect()
     }
+}
+
+/// Classifies the fault of a client that drops what comes late.
+pub(super) fn in_real_time(fault: &Fault) -> Violation {
+    let is_late = matches!(
+        fault,
+        Fault::MissingFrames { .. }
+            | Fault::Stall(_)
+            | Fault::Freeze(_)
+            | Fault::Skip(_)
+            | Fault::Latency(_)
+            | Fault::Speed(_)
+            | Fault::WrongTones(_)
+            | Fault::Dropout(_)
+            | Fault::OutOfSync(_)
+    );
+    if is_late { Violation::Late(fault.to_string()) } else { Violation::Wrong(fault.to_string()) }
 }
 
 #[cfg(test)]
@@ -89,16 +95,16 @@ mod tests {
     use super::*;
     use crate::matrix::cases::control;
 
-    fn row(output: Output, faults: &[Fault]) -> Row {
-        Row::new(&control(), [(Subject::Output(output), Verdict { faults: faults.to_vec(), ..Verdict::default() })])
+    fn is_late(output: Output, fault: Fault) -> bool {
+        let row = Row::new(&control(), [(Subject::Output(output), fault.into())]);
+        matches!(row.violations(&row.cells[0])[..], [Violation::Late(_)])
     }
 
     #[test]
     fn only_timing_faults_are_attributed_to_load() {
-        assert!(row(Output::Page, &[Fault::Freeze(600.0)]).may_be_overload());
-        assert!(row(Output::Flv, &[Fault::Stall(600.0)]).may_be_overload());
-        assert!(!row(Output::Page, &[Fault::Freeze(600.0), Fault::Damaged(1)]).may_be_overload());
-        assert!(!row(Output::Recording, &[Fault::Freeze(600.0)]).may_be_overload());
-        assert!(!row(Output::Page, &[]).may_be_overload());
+        assert!(is_late(Output::Page, Fault::Freeze(600.0)));
+        assert!(is_late(Output::Flv, Fault::Stall(600.0)));
+        assert!(!is_late(Output::Page, Fault::Damaged(1)));
+        assert!(!is_late(Output::Recording, Fault::Freeze(600.0)));
     }
 }

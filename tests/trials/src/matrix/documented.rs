@@ -1,6 +1,6 @@
 //! Finds the FFmpeg commands with which the README and the manual tell people to publish.
 
-use super::clients::EdgeAddress;
+use super::EdgeAddress;
 use anyhow::Context as _;
 use proto::session::Protocol;
 use std::{fs, io, path::Path};

@@ -1,9 +1,9 @@
 //! A running cluster as the cases use it, and one case's stream on it.
 
 use super::{
+    EdgeAddress,
     browser::Browser,
     case::{BrowserVideo, Case, Credential, Output, PageMode, Publisher, Setting},
-    clients::EdgeAddress,
     edge_address, ffmpeg,
 };
 use crate::trial;

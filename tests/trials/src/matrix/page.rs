@@ -4,7 +4,7 @@ use super::{
     case::{Output, Subject},
     cell::{Cell, Row},
 };
-use crate::trial;
+use crate::{expected::Results, trial};
 use std::time::Duration;
 
 const TOP: &str = "# What plays where
@@ -27,8 +27,6 @@ pub(crate) struct Outcome {
     pub(crate) media: String,
     pub(crate) cores: usize,
     pub(crate) took: Duration,
-    /// The control failed at some time, so other failures are inconclusive.
-    pub(crate) overloaded: bool,
 }
 
 impl Outcome {
@@ -47,31 +45,31 @@ impl Outcome {
 
     pub(crate) fn summary(&self) -> String {
         let passed = self.count(true);
-        let overload = " The clean control failed: the machine is overloaded or nothing plays, so the other failures are inconclusive.";
         format!(
-            "{}, {} cores, {} s. {} cases: {passed} cells passed, {} failed.{}",
+            "{}, {} cores, {} s. {} cases: {passed} cells passed, {} failed.",
             self.media,
             self.cores,
             self.took.as_secs(),
             self.rows.len(),
             self.count(false),
-            if self.overloaded { overload } else { "" }
         )
     }
 
-    /// The end of a run's output, as `tests/report.py` reads it.
-    pub(crate) fn counts(&self) -> String {
-        let skipped: String = self.skipped.iter().map(|why| format!("skipped {why}\n")).collect();
-        format!("{skipped}# pass {}\n# fail {}", self.count(true), self.count(false))
+    /// Each cell is a check.
+    pub(crate) fn results(&self) -> Results {
+        let mut results = Results::default();
+        for row in &self.rows {
+            for cell in &row.cells {
+                let name = format!("{}, {}", row.case.name, cell.subject.title());
+                results.add(&name, &row.violations(cell), &[], row.machine);
+            }
+        }
+        results
     }
 
     /// Everything that needs a reader's attention, as Markdown sections.
-    pub(crate) fn remarks(&self) -> String {
-        let sections = [
-            ("First attempts of repeated cases", self.list(|row| row.first_attempt.clone())),
-            ("Skipped", self.skipped.clone()),
-            ("Failures", self.list(Row::describe_failures)),
-        ];
+    fn remarks(&self) -> String {
+        let sections = [("Skipped", self.skipped.clone()), ("Failures", self.list(Row::describe_failures))];
         let present = sections.iter().filter(|(_, lines)| !lines.is_empty());
         present.map(|(title, lines)| format!("\n## {title}\n\n{}", trial::list(lines, ""))).collect()
     }
@@ -132,11 +130,10 @@ mod tests {
         let webrtc = Verdict { raw_sync_ms: Some(140.2), ..good.clone() };
         let verdicts = [(Output::Page, good), (Output::Whep, webrtc), (Output::Rtmp, Fault::NoAudio.into())];
         let row = Row::new(&case, verdicts.map(|(output, verdict)| (Subject::Output(output), verdict)));
-        let page = Outcome { rows: vec![Row { page_used_hls: true, ..row }], overloaded: true, ..Outcome::default() }
-            .markdown();
+        let page = Outcome { rows: vec![Row { page_used_hls: true, ..row }], ..Outcome::default() }.markdown();
         for expected in [
             "| 99% -12 (HLS) | 99% -12, raw +140 | – | – | – | **failed** | – |",
-            "2 cells passed, 1 failed. The clean control",
+            "2 cells passed, 1 failed.",
             "## Failures\n\n- `control`, RTMP: no audio\n",
         ] {
             assert!(page.contains(expected), "{expected:?} is not in {page}");

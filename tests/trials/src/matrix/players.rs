@@ -4,6 +4,7 @@ mod captions;
 
 use super::{
     browser::Samples,
+    cell::in_real_time,
     clip::Clip,
     edge_address, ffmpeg,
     judge::{self, Expected, Fault, Frame, Playback, Verdict},
@@ -13,7 +14,8 @@ use super::{
 };
 use crate::{
     cli::{self, HlsInput, HlsPlayer},
-    trial::{self, Place},
+    expected::Results,
+    trial::{self, Interference, Place},
 };
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum;
@@ -37,19 +39,24 @@ pub async fn command(args: cli::Players, config: Config) -> anyhow::Result<ExitC
     trial::command("players", (args.data.clone(), None), config, async |place| {
         let options = Options { shape: Shape { controls: 1, edges: 2, nodes: 1 }, ..place.options() };
         let played = place.with_cluster(options, async |cluster| {
-            let mut failures = 0;
+            let mut results = Results::default();
             for input in trial::chosen(&args.input) {
-                failures += broadcast(place, cluster, *input, trial::chosen(&args.only)).await?;
+                broadcast(place, cluster, *input, trial::chosen(&args.only), &mut results).await?;
             }
-            Ok(failures)
+            Ok(results)
         });
         Ok((String::new(), Box::pin(played).await?.0))
     })
     .await
 }
 
-/// Returns the number of failures.
-async fn broadcast(place: &Place, cluster: &Cluster, input: HlsInput, players: &[HlsPlayer]) -> anyhow::Result<usize> {
+async fn broadcast(
+    place: &Place,
+    cluster: &Cluster,
+    input: HlsInput,
+    players: &[HlsPlayer],
+    results: &mut Results,
+) -> anyhow::Result<()> {
     let video = match input {
         HlsInput::X264 => "-c:v libx264",
         HlsInput::ShortGop => "-c:v libx264 -preset veryfast -g 60 -sc_threshold 0",
@@ -65,12 +72,12 @@ async fn broadcast(place: &Place, cluster: &Cluster, input: HlsInput, players: &
         (format!("{}/live/{id}.m3u8", cluster.origin()), format!("{}/rtc/v1/cues/{id}", cluster.origin()));
     let live = async {
         tokio::time::sleep(HEAD_START).await;
-        play_all(place, players, &url, &format!("{}-live", body.title)).await
+        play_all(place, players, &url, &format!("{}-live", body.title), results).await;
     };
-    let failures = tokio::select! {
-        failures = live => failures,
+    tokio::select! {
+        () = live => {}
         Err(error) = captions::post(&cues, &created.stream_key, &programme) => return Err(error.context("posting a caption")),
-    };
+    }
 
     owner.value(Method::POST, &format!("/v1/streams/{id}:end"), None).await?;
     let recorded = poll(STATE_TIMEOUT, async || {
@@ -81,13 +88,14 @@ async fn broadcast(place: &Place, cluster: &Cluster, input: HlsInput, players: &
     let http = reqwest::Client::builder().no_proxy().build()?;
     let listed = async || http.get(&url).send().await.ok()?.text().await.ok().filter(|text| text.contains("SUBTITLES"));
     poll(STATE_TIMEOUT, listed).await.context("the recording lists no captions")?;
-    Ok(failures + play_all(place, players, &url, &format!("{}-recorded", body.title)).await)
+    play_all(place, players, &url, &format!("{}-recorded", body.title), results).await;
+    Ok(())
 }
 
-async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str) -> usize {
-    let mut failures = 0;
+async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str, results: &mut Results) {
     for player in players {
         let label = format!("{source}-{}", name(player));
+        let interference = Interference::watch();
         let verdict = play(place, *player, url, &label).await;
         let verdict = verdict.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
         let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
@@ -98,9 +106,9 @@ async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str)
             Some(percent) => format!("{label}: {percent}% of the frames, and the right audio"),
             None => format!("{label}: FAILED {}", faults.join(", ")),
         });
-        failures += usize::from(!faults.is_empty());
+        let violations: Vec<_> = verdict.faults.iter().map(in_real_time).collect();
+        results.add(&label, &violations, &[], interference.finish());
     }
-    failures
 }
 
 async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyhow::Result<Verdict> {

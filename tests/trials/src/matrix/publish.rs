@@ -1,8 +1,8 @@
 //! The publishers.
 
 use super::{
+    EdgeAddress,
     case::{BrowserVideo, Case, Credential, INTERRUPTION, INTERRUPTION_SECOND, Publisher},
-    clients::EdgeAddress,
     clip::Clip,
     documented,
     dropout::{Dropout, FAILURE, RETURN},

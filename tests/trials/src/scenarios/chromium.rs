@@ -19,8 +19,7 @@ const FRAME_MS: f64 = 1_000.0 / 30.0;
 
 /// Starts Chromium on the clients' side of the link.
 pub async fn browser(installation: &Installation, tabs: u16) -> anyhow::Result<Browser> {
-    // A viewer has a computer of their own, so Chromium should not wait for the server's CPU. Without root, `nice` only warns.
-    let mut node = ffmpeg::program("nice", "-n -10 node");
+    let mut node = ffmpeg::program("node", "");
     node.env("RTC_SMOOTHING", "off");
     Browser::start_with(node, Some(SITE), &installation.root, &installation.logs.join("browser.log"), tabs).await
 }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     cli,
-    expected::{Check, measure},
+    expected::{Check, measure, timed},
     history::History,
     matrix::{ffmpeg, poll},
 };
@@ -182,7 +182,7 @@ impl Month {
             poll(left, records).await.with_context(|| format!("{name}: camera {number} does not record"))?;
         }
         let waited = (now() - since).unsigned_abs();
-        checks.push(measure(
+        checks.push(timed(
             &format!("{name}.records"),
             waited <= RESUME_TIMEOUT,
             &format!("all record after {waited:.1?}"),

@@ -10,7 +10,7 @@ use super::{
     staff::{self, Employee},
 };
 use crate::{
-    expected::{Check, measure},
+    expected::{Check, measure, timed},
     matrix::{Programme, poll},
     trial::{limits::SOCKET_BUFFER_BYTES, usage::Usage},
 };
@@ -154,7 +154,7 @@ async fn start(
     checks: &mut Vec<Check>,
 ) -> anyhow::Result<Duration> {
     let check = match page.until_playing(PLAY_TIMEOUT.saturating_sub(since.elapsed())).await {
-        Ok(_) => measure(name, since.elapsed() <= PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
+        Ok(_) => timed(name, since.elapsed() <= PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
         Err(error) => measure(name, false, &error.to_string()),
     };
     checks.push(check);
@@ -166,7 +166,7 @@ async fn start(
 
 fn decoded(name: &str, Shown { video_missing_percent: video, audio_missing_percent: audio, .. }: Shown) -> Check {
     let figure = format!("misses {video:.2}% of frames and {audio:.2}% of audio");
-    measure(name, video.max(audio) <= MISSING_PERCENT_MAX, &figure)
+    timed(name, video.max(audio) <= MISSING_PERCENT_MAX, &figure)
 }
 
 fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
@@ -202,10 +202,7 @@ fn played(name: &str, viewers: &[(Playout, Instant, Instant)]) -> [Check; 2] {
         "{served} of {all} get 99%; the worst miss {video:.2}% of frames and {audio:.2}% of audio; \
          the longest gap in video was {gap:.1?}, until {at:.1?} after the first frame"
     );
-    [
-        measure(&format!("{name}.start"), in_time == all, &start),
-        measure(&format!("{name}.media"), served == all, &media),
-    ]
+    [timed(&format!("{name}.start"), in_time == all, &start), timed(&format!("{name}.media"), served == all, &media)]
 }
 
 /// Compares Chromium with the light pages that did the same: they waited, watched and rewound.

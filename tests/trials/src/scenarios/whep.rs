@@ -40,12 +40,10 @@ const BLOCKED_TIMEOUT: Duration = Duration::from_millis(1_500);
 const ICE_ROUND_TRIPS_MAX: u32 = 8;
 const RECEIVE_BUFFER_BYTES: usize = 2 * 1_024 * 1_024;
 const DATAGRAM_BYTES_MAX: usize = 1_500;
-/// Packets are timed when they are read. At the server's priority, a busy machine would make those of 1,000 clients look late.
-const RECEIVER_NICENESS: i32 = -10;
 
 /// Real viewers have their own computers, so one client's handshake must not delay another's requests, or the reads that time its packets.
-static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(|| client_runtime(1, 0));
-static RECEIVERS: LazyLock<Runtime> = LazyLock::new(|| client_runtime(1, RECEIVER_NICENESS));
+static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(|| client_runtime(1));
+static RECEIVERS: LazyLock<Runtime> = LazyLock::new(|| client_runtime(1));
 /// Shared, which saves the server no work.
 static CERTIFICATE: LazyLock<Option<DtlsCert>> =
     LazyLock::new(|| str0m::crypto::from_feature_flags().dtls_provider.generate_certificate());

@@ -61,11 +61,38 @@ impl Usage {
     }
 }
 
+/// The fields of `/proc/PID/stat` that are needed here.
+#[derive(Debug)]
+pub(super) struct Stat {
+    name: String,
+    pub(super) parent: u32,
+    pub(super) is_kernel_thread: bool,
+    /// User and system time.
+    pub(super) ticks: u64,
+    /// The same of the children that it has waited for.
+    pub(super) reaped_ticks: u64,
+}
+
+impl Stat {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        const PF_KTHREAD: u64 = 0x0020_0000;
+        let (name, rest) = text.split_once('(')?.1.rsplit_once(") ")?;
+        // Numbered as in proc_pid_stat(5), where the name is the second.
+        let field = |number: usize| rest.split(' ').nth(number - 3)?.parse::<u64>().ok();
+        Some(Self {
+            name: name.to_owned(),
+            parent: field(4)?.try_into().ok()?,
+            is_kernel_thread: field(9)? & PF_KTHREAD != 0,
+            ticks: field(14)? + field(15)?,
+            reaped_ticks: field(16)? + field(17)?,
+        })
+    }
+}
+
 /// A process's name, and the user and system time of it and its reaped children.
 fn cpu_seconds(stat: &str) -> Option<(String, f64)> {
-    let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
-    let ticks: Option<f64> = fields.split(' ').skip(11).take(4).map(|field| field.parse::<f64>().ok()).sum();
-    Some((name.to_owned(), ticks? / TICKS_PER_SECOND))
+    let stat = Stat::parse(stat)?;
+    Some((stat.name, (stat.ticks + stat.reaped_ticks) as f64 / TICKS_PER_SECOND))
 }
 
 impl Cost {

@@ -66,13 +66,11 @@ const GOP: usize = 200;
 
 #[tokio::test]
 async fn moving_a_camera_with_a_keyframe_every_20_seconds_costs_no_frame() {
-    assert_none_lost(&move_camera().await);
-}
-
-#[tokio::test]
-#[ignore = "expected failure: live viewers sometimes get the overlap twice"]
-async fn moving_a_camera_repeats_no_live_frame() {
-    assert_eq!(move_camera().await, (0..2 * GOP + 30).map(|number| number % GOP).collect::<Vec<_>>());
+    let numbers = move_camera().await;
+    assert_none_lost(&numbers);
+    if !numbers.into_iter().eq((0..2 * GOP + 30).map(|number| number % GOP)) {
+        kit::testing::expected_failure("moving_a_camera", "a live viewer got the overlap twice");
+    }
 }
 
 fn assert_none_lost(numbers: &[usize]) {

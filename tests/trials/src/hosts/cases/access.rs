@@ -1,6 +1,6 @@
 //! Faults of the client's network.
 
-use super::{Check, check, measure};
+use super::{Check, check, measure, timed};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, Player, VIDEO},
@@ -61,8 +61,8 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
             load <= 1.2,
             &format!("it sends {load:.2} times the link's rate"),
         ),
-        measure("audio stays whole on a slow link", concealed < 2.0, &format!("{concealed:.1}% is concealed")),
-        measure("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
+        timed("audio stays whole on a slow link", concealed < 2.0, &format!("{concealed:.1}% is concealed")),
+        timed("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
         check(
             "the watch page says that the link is slow",
             banner == "slowConnection",
@@ -84,7 +84,7 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let mut checks = Vec::new();
     let smooth = |loss: &str, percent, percent_min| {
         let name = format!("the watch page is smooth at 150 ms with {loss}");
-        measure(&name, percent >= percent_min, &format!("{percent}% of the frames are shown"))
+        timed(&name, percent >= percent_min, &format!("{percent}% of the frames are shown"))
     };
     for (loss_percent, percent_min) in [(1, 97.0), (5, 90.0)] {
         lab.network.set_access(Conditions { loss_percent, ..DISTANT }).await?;
@@ -92,7 +92,7 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         let Shown { frames_percent, concealed_percent, .. } = page.watch(2 * SAMPLE_DURATION).await?;
         checks.push(smooth(&format!("{loss_percent}% loss"), frames_percent, percent_min));
         let name = format!("audio stays whole at 150 ms with {loss_percent}% loss");
-        checks.push(measure(&name, concealed_percent < 1.0, &format!("{concealed_percent:.1}% is concealed")));
+        checks.push(timed(&name, concealed_percent < 1.0, &format!("{concealed_percent:.1}% is concealed")));
     }
     let bursts = async {
         for _ in 0..BURSTS {
@@ -124,7 +124,7 @@ async fn interrupt(lab: &mut Lab, outage: Duration) -> anyhow::Result<()> {
 fn resumes(client: &str, outage: Duration, freeze: Duration) -> anyhow::Result<Check> {
     ensure!(freeze > outage / 2, "the outage did not stop the video");
     let (name, delay) = (format!("{client} resumes soon after an outage of {outage:?}"), freeze.saturating_sub(outage));
-    Ok(measure(&name, delay <= RESUME_MAX, &format!("video returns {delay:.1?} after the network")))
+    Ok(timed(&name, delay <= RESUME_MAX, &format!("video returns {delay:.1?} after the network")))
 }
 
 pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -173,7 +173,7 @@ pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         let viewer = studio_viewer(stream.stream.id.as_str()).await?;
         let gap = if viewer.advances(SAMPLE_DURATION).await { viewer.longest_gap(hold).await } else { SAMPLE_DURATION };
         let name = format!("a browser publishes behind one address at {ms} ms");
-        checks.push(measure(&name, gap <= GAP_MAX, &format!("its viewer's longest gap is {gap:.1?}")));
+        checks.push(timed(&name, gap <= GAP_MAX, &format!("its viewer's longest gap is {gap:.1?}")));
         publisher.close().await?;
     }
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
@@ -207,7 +207,7 @@ pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let is_starting = async || anyhow::Ok(studio.take().await?.player.phase.as_deref() == Some("starting"));
     let (listed, ()) = tokio::join!(poll(REPORT_TIMEOUT, async || lab.live(&stream).await), sleep(REPORT_TIMEOUT));
     Ok(vec![
-        measure(
+        timed(
             "the watch page soon falls back to HLS",
             delay <= FALLBACK_MAX,
             &format!("it starts {delay:.1?} later than by WebRTC"),
@@ -254,14 +254,14 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
     page.close().await?;
     let (_studio, stream) = lab.studio(&browser).await?;
     let publishes = studio_viewer(stream.stream.id.as_str()).await?.advances(PLAY_TIMEOUT).await;
-    let failure = if uses_hls { "it uses HLS".to_owned() } else { format!("{percent}% of the frames are shown") };
     Ok(vec![
-        check(
-            &format!("the watch page plays by {by} on port 443"),
-            !uses_hls && percent >= FRAMES_PERCENT_MIN,
-            &failure,
+        check(&format!("the watch page plays by {by} on port 443"), !uses_hls, "it uses HLS"),
+        timed(
+            &format!("the watch page is smooth by {by}"),
+            percent >= FRAMES_PERCENT_MIN,
+            &format!("{percent}% of the frames are shown"),
         ),
-        measure(
+        timed(
             &format!("the watch page soon starts by {by}"),
             startup <= STARTUP_MAX,
             &format!("it takes {startup:.1?}"),

@@ -1,6 +1,6 @@
 //! How long the watch page stops when an edge fails, at a round trip of 20 ms.
 
-use super::{Check, check, measure};
+use super::{Check, check, measure, timed};
 use crate::hosts::{
     clients::{DEFAULT_VIDEO, Lab, Player, VIDEO},
     deployment::{Failure, SITE},
@@ -91,16 +91,12 @@ pub(super) async fn edges_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     checks.extend(play_on(FAULT, &shown?, [FREEZE_MAX; 2]));
     let missed = ffmpeg.progress().missed;
     checks.extend([
-        measure(
+        timed(
             &format!("{FAULT}: FFmpeg plays HLS"),
             ffmpeg_gap <= GAP_MAX && missed == 0,
             &format!("it waits {ffmpeg_gap:.1?}, and misses {missed} frames"),
         ),
-        measure(
-            &format!("{FAULT}: WHEP plays the H.264 copy"),
-            copy_gap <= GAP_MAX,
-            &format!("it waits {copy_gap:.1?}"),
-        ),
+        timed(&format!("{FAULT}: WHEP plays the H.264 copy"), copy_gap <= GAP_MAX, &format!("it waits {copy_gap:.1?}")),
     ]);
     Ok(checks)
 }

@@ -1,6 +1,6 @@
 //! Two regions. The stores, control-api, an edge and a node are in the near one; three edges and a node are in the far one.
 
-use super::{Check, check, measure, servers::flv};
+use super::{Check, check, measure, servers::flv, timed};
 use crate::{
     hosts::{
         clients::{FRAME_RATE, HEALTHY_TIMEOUT, Lab, Player},
@@ -44,7 +44,7 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let mut checks = vec![
         check("a stream is placed in the near region", broadcast.node == Host::NodeA, "it is in the far one"),
         measure("frames and HLS each cross once", copies <= 2.4, &format!("{copies:.2} times the stream")),
-        measure(
+        timed(
             "far viewers get every frame",
             percent.iter().all(|it| *it >= 99.0),
             &format!("WHEP, FLV, HLS: {percent:.1?}%"),
@@ -60,12 +60,9 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let freeze = gaps.into_iter().max().unwrap_or_default();
     let (copies, percent) = sample(&links, &survivors).await;
     let figure = format!("{copies:.2} times the stream; WHEP, FLV, HLS: {percent:.1?}%");
-    checks.push(measure("viewers outlast their relay", freeze < FREEZE_MAX, &format!("they freeze for {freeze:.1?}")));
-    checks.push(measure(
-        "the deputy is the only relay then",
-        copies <= 2.4 && percent.iter().all(|it| *it >= 99.0),
-        &figure,
-    ));
+    checks.push(timed("viewers outlast their relay", freeze < FREEZE_MAX, &format!("they freeze for {freeze:.1?}")));
+    checks.push(measure("the deputy is the only relay then", copies <= 2.4, &figure));
+    checks.push(timed("the deputy's viewers get every frame", percent.iter().all(|it| *it >= 99.0), &figure));
 
     let [publishing, watching] = [survivors[0].edge, survivors[1].edge];
     drop((broadcast, survivors));

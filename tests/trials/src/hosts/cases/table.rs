@@ -1,7 +1,7 @@
 //! The cluster's promise, for every fault of one host or one link: a healthy publisher stays connected, viewers have video again within 5 s,
 //! and `keystone status` names the fault within 15 s. The viewers are light clients at each edge, and the watch page through the balancer.
 
-use super::{Check, check, servers::flv};
+use super::{Check, Violation, check, servers::flv, timed};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, Player},
@@ -162,12 +162,12 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
             disconnected.is_empty(),
             &format!("disconnected at {disconnected:?}"),
         ),
-        check(&format!("{fault}: viewers have video"), frozen.is_empty(), &format!("none: {}", frozen.join(", "))),
+        timed(&format!("{fault}: viewers have video"), frozen.is_empty(), &format!("without video: {frozen:?}")),
     ];
     checks.extend(play_on(&fault.to_string(), &shown?, [GAP_MAX; 2]));
     checks.extend(status.map(|said| Check {
         name: format!("{fault}: status names it"),
-        failure: said.err(),
+        failure: said.err().map(Violation::Wrong),
         figure: None,
     }));
     Ok(checks)

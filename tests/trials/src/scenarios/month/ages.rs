@@ -2,7 +2,7 @@
 
 use super::{Month, now, rfc3339, unix_ms};
 use crate::{
-    expected::{Check, measure},
+    expected::{Check, measure, timed},
     matrix::ffmpeg,
     scenarios::installation::ORIGIN,
 };
@@ -50,7 +50,8 @@ impl Month {
             let figures = [("edge-memory", edge_mib, "MiB"), ("page-heap", heap_mib, "MiB"), ("seek", seek_ms, "ms")];
             for ((name, value, unit), (_, first, _)) in figures.into_iter().zip(*baseline.get_or_insert(figures)) {
                 let ratio = value / first;
-                checks.push(measure(
+                let judge = if name == "seek" { timed } else { measure };
+                checks.push(judge(
                     &format!("{age}.{name}"),
                     ratio <= GROWTH_MAX,
                     &format!("{value:.1} {unit}, {ratio:.2} ×"),

@@ -1,5 +1,6 @@
 //! Where clients reach an edge, and the endless test encoder of the demo and of `hostile`.
 
+use crate::cluster::Cluster;
 use std::process::Stdio;
 use tokio::process::{Child, Command};
 
@@ -12,6 +13,17 @@ pub struct EdgeAddress {
     pub rtmp: String,
     /// `127.0.0.1:10080`.
     pub srt: String,
+}
+
+/// Where clients come in at edge `i`.
+pub fn edge_address(cluster: &Cluster, i: u16) -> EdgeAddress {
+    let plan = cluster.plan();
+    let media = |port| std::net::SocketAddr::new(plan.options.host, port).to_string();
+    EdgeAddress {
+        http: format!("http://127.0.0.1:{}", plan.ports.edge_http(i)),
+        rtmp: media(plan.ports.edge_rtmp(i)),
+        srt: media(plan.ports.edge_srt(i)),
+    }
 }
 
 /// The protocol of a test encoder.
@@ -32,7 +44,7 @@ impl Source {
     }
 }
 
-/// Program and arguments of a publisher; none for WHIP, which is [`crate::media::publish`].
+/// Program and arguments of a publisher; none for WHIP, which needs no other program.
 pub fn publisher(source: Source, edge: &EdgeAddress, stream: &str, key: &str) -> Option<(&'static str, Vec<String>)> {
     const ENCODER: &str = "-hide_banner -loglevel error -nostdin -re -f lavfi -i testsrc2=size=640x360:rate=30 -re -f lavfi -i \
          sine=frequency=440:sample_rate=48000 -c:v libx264 -preset ultrafast -tune zerolatency -pix_fmt yuv420p \
