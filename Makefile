@@ -12,7 +12,7 @@ BUILT := $(or $(CARGO_TARGET_DIR),target)
 KEYSTONE := $(BUILT)/debug/keystone
 # Programs that no production image has
 DEV := $(BUILT)/debug/keystone-dev
-TRIALS := $(BUILT)/debug/keystone-trials
+TRIALS := $(BUILT)/release/keystone-trials
 # Cargo derives features from the selected packages and targets. `--workspace --examples` gives the features of a test build (examples
 # enable dev-dependencies), so that all commands share one build of each crate.
 BUILD := $(CARGO) build --locked --workspace --examples
@@ -30,24 +30,40 @@ SCENARIOS_ARGS ?=
 HOSTILE_ARGS ?=
 # Passed to nextest: make test TEST_ARGS=whip
 TEST_ARGS ?=
-# The stages of `make test`, those that `make test-ci` adds, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
-QUICK_STAGES := runner unit deploy smoke ui
-CI_STAGES := cluster long
-SLOW_STAGES := check soak clients builtin browser speech install manual openapi stores sim kubernetes docs audit matrix chaos hosts scenarios upgrade
-STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(CI_STAGES) $(SLOW_STAGES))
+# The stages and their parts (tests/run.sh). Each stage and each part has a target: make test-cluster, make test-unit
+STAGES := quick lint cluster browser install trials
+PARTS.quick := runner unit deploy smoke ui
+PARTS.lint := check docs audit
+PARTS.cluster := system long soak builtin openapi stores sim access fuzz
+PARTS.browser := pages speech clients
+PARTS.install := packages manual kubernetes containers
+PARTS.trials := matrix players chaos drill hostile hosts scenarios upgrade
+PARTS := $(foreach stage,$(STAGES),$(PARTS.$(stage)))
+TEST_TARGETS := $(addprefix test-,$(STAGES) $(PARTS))
 # These need no debug build.
-LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim kubernetes docs audit matrix chaos hosts scenarios upgrade)
+LIGHT_TARGETS := $(addprefix test-,lint trials $(PARTS.lint) $(PARTS.trials) runner deploy ui sim access fuzz kubernetes containers)
+# A filter of nextest would match nothing in the other parts.
+ifneq ($(TEST_ARGS),)
+PARTS.quick := selected
+PARTS.cluster := system
+endif
 # What the page is built from
 PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
 COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
 
-.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-ci test-all $(STAGE_TARGETS) test-containers chaos matrix hosts scenarios players hostile bench sim fuzz docs
+.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-ci test-all $(TEST_TARGETS) help-all containers chaos matrix hosts scenarios players hostile bench sim fuzz docs
 
-help: ## List the commands
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
-	@echo "  make test-STAGE      Run one stage: $(QUICK_STAGES) $(CI_STAGES) $(SLOW_STAGES)"
+# `help` lists the targets with three hashes, and `help-all` also those with two.
+LIST = awk -F ':.*\#\# ' '/^[a-z-]+:.*$(1) / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
+help:
+	@$(call LIST,###)
+	@echo "  make test-NAME    Run one stage, or one of its parts:"
+	@$(foreach stage,$(STAGES),printf '    %-9s %s\n' $(stage) "$(PARTS.$(stage))";)
+
+help-all: ### List every command
+	@$(call LIST,##)
 
 setup: ## Install missing prerequisites (PostgreSQL, Redis, Caddy, Node, ffmpeg, Chromium)
 	@deploy/setup.sh test base
@@ -55,7 +71,7 @@ setup: ## Install missing prerequisites (PostgreSQL, Redis, Caddy, Node, ffmpeg,
 setup-%:
 	@deploy/setup.sh $(subst -, ,$*)
 
-build: setup ## Build the services and command-line tools
+build: setup ### Build the services and command-line tools
 	@$(BUILD) --bins
 
 web: setup web/dist/index.html ## Build the web UI into web/dist
@@ -73,7 +89,7 @@ test-web: build web ## Run the web UI's unit and browser tests (WEB_TESTS="live 
 	@npm --prefix web test
 	@KEYSTONE_BIN=$(abspath $(KEYSTONE)) node tests/browser/run.mjs $(WEB_TESTS)
 
-demo: ## Start a local cluster, publish test streams and play them (DEMO_ARGS="--for 30s --json")
+demo: ### Start a local cluster, and play test streams through it
 	@deploy/setup.sh demo base
 	@$(MAKE) --no-print-directory -j setup-demo-packages demo-page demo-programs
 	@exec $(DEV) demo $(DEMO_ARGS)
@@ -82,7 +98,7 @@ demo-page: setup-demo-tools
 demo-programs:
 	@deploy/build.sh $(BUILD) --bin control-api --bin edge-gateway --bin keystone-dev
 
-up: setup ## Start PostgreSQL, Redis and media nodes, in Docker if available, and write .env
+up: setup ### Start PostgreSQL, Redis and media nodes, and write .env
 	@$(BUILD) --quiet --bin keystone --bin keystone-dev
 	@if docker info >/dev/null 2>&1 && docker compose version >/dev/null 2>&1; then \
 		$(DEV) dev-settings && $(COMPOSE) up -d --wait && echo "up; \`make down\` ends it"; \
@@ -107,7 +123,7 @@ run-gateway: ## Run edge-gateway with the settings in .env
 run-web: setup ## Serve the web UI on port 5173 with live reload
 	@if [ -f .env ]; then set -a; . ./.env; set +a; fi; exec npm --prefix web run dev
 
-check: setup ## Check formatting, lints, types and repository rules
+check: setup ### Check formatting, lints, types and repository rules
 	@$(MAKE) --no-print-directory lint-rust lint-scripts
 	@$(CARGO) nextest run --locked --workspace --test tidy --status-level fail --final-status-level fail
 lint-rust:
@@ -129,31 +145,30 @@ test-setup:
 test-build:
 	@$(STAGE) "build" deploy/build.sh $(BUILD) --bins --tests --exclude bench --exclude sim
 
-test: test-prepare ## Run the unit, API, smoke, web UI and deployment tests (TEST_ARGS=whip)
-	@tests/run.sh "$(if $(TEST_ARGS),selected,$(QUICK_STAGES))" $(TEST_ARGS)
+test: test-quick ### Run the stage `quick` (TEST_ARGS=whip selects Rust tests)
 
-# The smoke tests are among the cluster tests.
-test-ci: test-prepare ## Run `make test`, all cluster tests, and the long unit and API tests
-	@tests/run.sh "$(filter-out smoke,$(QUICK_STAGES)) $(CI_STAGES)"
+# The smoke tests are among the system tests.
+test-ci: test-prepare ### Run what CI runs: `quick`, `system` and `long`
+	@tests/run.sh "$(filter-out smoke,$(PARTS.quick)) system long"
 
-test-all: test-prepare ## Run every stage, one after the other
-	@tests/run.sh "$(filter-out smoke,$(QUICK_STAGES)) $(CI_STAGES) $(SLOW_STAGES)"
+test-all: test-prepare ### Run every stage, one after the other
+	@tests/run.sh "$(filter-out smoke,$(PARTS))"
 
 $(LIGHT_TARGETS): test-reset setup
-$(filter-out $(LIGHT_TARGETS),$(STAGE_TARGETS)): test-prepare
-test-matrix test-hosts test-scenarios: web
+$(filter-out $(LIGHT_TARGETS),$(TEST_TARGETS)): test-prepare
+test-trials test-matrix test-hosts test-scenarios: web
 test-deploy: test-kubernetes
-$(STAGE_TARGETS):
-	@tests/run.sh $(@:test-%=%) $(TEST_ARGS)
+$(TEST_TARGETS): test-%:
+	@tests/run.sh "$(or $(PARTS.$*),$*)" $(TEST_ARGS)
 
-# PROGRAMS names a folder of optimised programs for the guest, in place of a build.
+# PROGRAMS names a folder of optimised programs for the guest, in place of a build: make test-containers CONTAINERS_ARGS="-k compose"
 CONTAINERS_ARGS ?=
-test-containers: web ## Run the container deployments, in Docker or else in an emulated guest (CONTAINERS_ARGS="-k compose")
+containers: web
 	@if [ -z "$$PROGRAMS" ] && ! docker info >/dev/null 2>&1; then \
 		$(MAKE) --no-print-directory build-optimised && export PROGRAMS=$(BUILT)/release; \
 	fi && exec tests/containers.sh $(CONTAINERS_ARGS)
 
-docs: ## Build the documentation site into .keystone/docs
+docs: ### Build the documentation site into .keystone/docs
 	@deploy/docs.sh
 
 # Debug builds overload two cores in real-time trials.
@@ -161,29 +176,29 @@ build-optimised: setup
 	@$(CARGO) build --locked --release --workspace --bins
 
 chaos: build-optimised ## Inject failures into a loaded cluster and write docs/chaos.md (CHAOS_ARGS="--only node")
-	@exec $(BUILT)/release/keystone-trials chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
+	@exec $(TRIALS) chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
 
 matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
 	@tests/clients/setup matrix && deploy/setup.sh mediamtx
-	@exec $(BUILT)/release/keystone-trials matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
+	@exec $(TRIALS) matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
 
 hosts: build-optimised web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
 	@deploy/setup.sh hosts
-	@exec $(BUILT)/release/keystone-trials hosts $(HOSTS_ARGS)
+	@exec $(TRIALS) hosts $(HOSTS_ARGS)
 
 scenarios: build-optimised web ## Run whole jobs on an installation with the shipped defaults (SCENARIOS_ARGS="--only town-hall")
 	@deploy/setup.sh hosts
-	@exec $(BUILT)/release/keystone-trials scenarios $(SCENARIOS_ARGS)
+	@exec $(TRIALS) scenarios $(SCENARIOS_ARGS)
 
-players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
+players: build-optimised ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
 	@tests/clients/setup players
 	@exec $(TRIALS) players $(PLAYERS_ARGS)
 
-hostile: build ## Test a local edge under floods and malformed input and write docs/hostile.md (HOSTILE_ARGS="--only stun")
+hostile: build-optimised ## Test a local edge under floods and malformed input and write docs/hostile.md (HOSTILE_ARGS="--only stun")
 	@exec $(TRIALS) hostile $(if $(HOSTILE_ARGS),$(HOSTILE_ARGS),--write docs/hostile.md)
 
 BENCH_ARGS ?=
-bench: web ## Run the benchmarks (BENCH_ARGS=startup; see bench/README.md)
+bench: web ### Run the benchmarks (bench/README.md)
 	@bench/run.sh $(BENCH_ARGS)
 
 SEEDS ?= 1000

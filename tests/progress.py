@@ -1,4 +1,4 @@
-"""Prints the progress of a stage of tests/run.sh until it is terminated.
+"""Prints the progress of a part of tests/run.sh until it is terminated.
 
 Usage: progress.py LOG
 """

@@ -1,6 +1,6 @@
-"""Summarises a run of tests/run.sh: failures, then skips, the stages, and a closing line with the counts.
+"""Summarises a run of tests/run.sh: failures, then skips, the parts, and a closing line with the counts.
 
-Usage: report.py FOLDER STAGE…
+Usage: report.py FOLDER PART…
 """
 
 import os
@@ -12,27 +12,39 @@ from dataclasses import dataclass
 from pathlib import Path
 
 EXCERPT_LINES_MAX = 200
+# As `keystone-trials` exits when checks were late on a machine that others overloaded.
+EXIT_INCONCLUSIVE = 75
+EXPECTED = "expected failure "
+INCONCLUSIVE = "inconclusive "
+SKIPPED = "skipped "
 COLOUR = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
 OUTCOMES = {"pass": "passed", "fail": "failed", "exec failed": "failed", "timed out": "failed"}
-# nextest calls the tests outside its filter skipped. Those belong to other stages.
+# nextest calls the tests outside its filter skipped. Those belong to other parts.
 NEXTEST = re.compile(r"(\d+) (passed|failed|exec failed|timed out)")
 COUNT = re.compile(r"(\d+) (passed|failed|skipped)")
 
 
 @dataclass
-class Stage:
+class Part:
     name: str
     seconds: int
     counts: Counter[str]
     log: list[str]
-    skips: list[str]
-
-    def expected_failures(self) -> list[str]:
-        return [line for line in self.log if line.startswith("expected failure ")]
+    # What neither passed nor failed, a line each.
+    remarks: list[str]
 
     def describe(self) -> str:
-        expected = len(self.expected_failures())
+        expected = len(starting(self.remarks, EXPECTED))
         return describe(self.counts) + (f", {expected} failed as expected" if expected else "")
+
+
+def starting(lines: list[str], *prefixes: str) -> list[str]:
+    return [line for line in lines if line.startswith(prefixes)]
+
+
+def tests_in(reports: list[str]) -> int:
+    """One test may report several lines."""
+    return len({line.partition(": ")[0] for line in reports})
 
 
 def counts_in(line: str) -> list[tuple[str, str]]:
@@ -45,20 +57,20 @@ def counts_in(line: str) -> list[tuple[str, str]]:
     return [(tap[2], tap[1])] if tap else []
 
 
-def count(log: list[str], skips: list[str], succeeded: bool) -> Counter[str]:
-    """A Rust test that lacks its tool passes and reports a skip. A stage that prints no counts is one test."""
+def count(log: list[str], reports: list[str], status: int) -> Counter[str]:
+    """A Rust test that lacks its tool or meets a known defect passes, and reports that. A part that prints no counts is one test."""
     counts: Counter[str] = Counter()
     for line in log:
         for number, outcome in counts_in(line.strip()):
             counts[OUTCOMES.get(outcome, outcome)] += int(number)
-    skip_lines = sum(line.startswith("skipped ") for line in log)
-    if succeeded and not counts and not skip_lines:
+    skip_lines = len(starting(log, SKIPPED))
+    if status == 0 and not counts and not skip_lines:
         counts["passed"] = 1
-    # One test may report several skips.
-    skipped_passes = len({line.partition(": ")[0] for line in skips})
-    counts["passed"] = max(0, counts["passed"] - skipped_passes)
-    counts["skipped"] = max(counts["skipped"], skip_lines) + skipped_passes
-    if not succeeded:
+    counts["passed"] = max(0, counts["passed"] - tests_in(reports))
+    counts["skipped"] = max(counts["skipped"], skip_lines) + tests_in(starting(reports, SKIPPED))
+    counts["inconclusive"] = len(starting(log, INCONCLUSIVE))
+    is_inconclusive = status == EXIT_INCONCLUSIVE and counts["inconclusive"] > 0
+    if status != 0 and not is_inconclusive:
         counts["failed"] = max(1, counts["failed"])
     return counts
 
@@ -67,10 +79,11 @@ def lines_of(path: Path) -> list[str]:
     return COLOUR.sub("", path.read_text(errors="replace")).splitlines() if path.exists() else []
 
 
-def read_stage(folder: Path, name: str, seconds: int, succeeded: bool) -> Stage:
-    log, skips = lines_of(folder / f"{name}.log"), lines_of(folder / f"{name}.skips")
-    counts = count(log, skips, succeeded)
-    return Stage(name, seconds, counts, log, skips + [line for line in log if line.startswith("skipped ")])
+def read_part(folder: Path, name: str, seconds: int, status: int) -> Part:
+    log = lines_of(folder / f"{name}.log")
+    reports = lines_of(folder / f"{name}.skips")
+    remarks = starting(reports + log, INCONCLUSIVE, EXPECTED, SKIPPED)
+    return Part(name, seconds, count(log, reports, status), log, remarks)
 
 
 def excerpt(log: list[str]) -> list[str]:
@@ -81,7 +94,10 @@ def excerpt(log: list[str]) -> list[str]:
 
 
 def describe(counts: Counter[str]) -> str:
-    return ", ".join(f"{counts[outcome]} {outcome}" for outcome in ("passed", "failed", "skipped"))
+    outcomes = ["passed", "failed", "skipped"]
+    if counts["inconclusive"]:
+        outcomes.append("inconclusive")
+    return ", ".join(f"{counts[outcome]} {outcome}" for outcome in outcomes)
 
 
 def row(name: str, seconds: int, text: str = "") -> str:
@@ -90,27 +106,28 @@ def row(name: str, seconds: int, text: str = "") -> str:
 
 def main(folder: Path, names: list[str]) -> int:
     records = (line.split("\t") for line in lines_of(folder / "times"))
-    times = {name: (int(seconds), status == "0") for name, seconds, status in records}
-    # A stage without a record was killed.
-    stages = [read_stage(folder, name, *times.get(name, (0, False))) for name in names]
-    total = sum((stage.counts for stage in stages), Counter[str]())
+    times = {name: (int(seconds), int(status)) for name, seconds, status in records}
+    # A part without a record was killed.
+    parts = [read_part(folder, name, *times.get(name, (0, 1))) for name in names]
+    total = sum((part.counts for part in parts), Counter[str]())
 
     out: list[str] = []
-    for stage in stages:
-        if stage.counts["failed"]:
-            out += ["", f"FAILED {stage.name} ({os.path.relpath(folder / stage.name)}.log)", *excerpt(stage.log)]
+    for part in parts:
+        if part.counts["failed"]:
+            out += ["", f"FAILED {part.name} ({os.path.relpath(folder / part.name)}.log)", *excerpt(part.log)]
     refused = os.environ.get("KEYSTONE_TEST_STRICT") == "1" and total["skipped"] > 0
     if refused:
         out += ["", "FAILED: tests were skipped, and KEYSTONE_TEST_STRICT is set"]
-    out += [line for stage in stages for line in stage.expected_failures()]
-    out += [line for stage in stages for line in stage.skips]
-    out += ["", "Time by stage (min:s); some overlap"]
+    out += [line for part in parts for line in part.remarks]
+    out += ["", "Time by part (min:s); some overlap"]
     out += [row(name, seconds) for name, (seconds, _) in times.items() if name not in names]
-    out += [row(stage.name, stage.seconds, stage.describe()) for stage in stages]
+    out += [row(part.name, part.seconds, part.describe()) for part in parts]
     out += [row("total", int(time.time()) - int((folder / "start").read_text())), describe(total)]
     (folder / "start").unlink()
     print("\n".join(out))
-    return 1 if total["failed"] or refused else 0
+    if total["failed"] or refused:
+        return 1
+    return EXIT_INCONCLUSIVE if total["inconclusive"] else 0
 
 
 if __name__ == "__main__":

@@ -1,10 +1,11 @@
 #!/bin/sh
-# Runs stages of the tests, each with its own log, and ends with a summary. `make test-STAGE` builds what a stage needs and calls this.
-#   tests/run.sh "STAGE…" [ARGUMENT…]     the arguments go to nextest
+# Runs parts of the tests, each with its own log, and ends with a summary. The Makefile groups them into stages, and builds what they need.
+#   tests/run.sh "PART…" [ARGUMENT…]     the arguments go to nextest
 # With KEYSTONE_TEST_STRICT=1, a test that is skipped for lack of a tool fails the run.
+# The exit status is 1 if a test failed, or else 75 if one was inconclusive.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-stages=${1:?which stages?}
+parts=${1:?which parts?}
 shift
 built=${CARGO_TARGET_DIR:-target}
 logs=$PWD/.keystone/stages
@@ -23,7 +24,7 @@ long='(package(bench) | package(sim) | binary_id(gossip::memory)
     | (binary_id(edge::api) & test(/^(recordings::(completeness|continuity|durability|legacy|long|mp4|tracks)|hls_cluster|transcode|\w+::hostile)::/))
     | (binary_id(media::suite) & test(/^(hls::(codecs|decoding|ladders|properties|tracks)|transcode)::/)))'
 clients='test(/^all_only::every_client/)'
-# Only the stages that test these packages build them.
+# Only the parts that test these packages build them.
 unbuilt="--exclude bench --exclude sim"
 # Tests reach no public server, and each HTTP or database client would parse all of the system's root certificates.
 one_root="target.'cfg(unix)'.runner = ['env', '-u', 'SSL_CERT_DIR', 'SSL_CERT_FILE=$PWD/tests/fixtures/unused-root.pem']"
@@ -41,38 +42,44 @@ nextest() {
 # trial NAME: a real-time trial, with optimised programs.
 trial() { make -s build-optimised && "$built/release/keystone-trials" "$1"; }
 
-stage_selected() { nextest default "not $slow" "$@"; }
-stage_unit() { nextest default "not $slow & not $long & not $system" --config "$one_root" "$@"; }
-stage_smoke() { nextest cluster "$smoke" "$@"; }
-stage_ui() { npm --prefix web run --silent test; }
-stage_deploy() { nice tests/deploy.sh; }
-stage_runner() { python3 -B tests/test_run.py; }
+part_selected() { nextest default "not $slow" "$@"; }
+part_unit() { nextest default "not $slow & not $long & not $system" --config "$one_root" "$@"; }
+part_smoke() { nextest cluster "$smoke" "$@"; }
+part_ui() { npm --prefix web run --silent test; }
+part_deploy() { nice tests/deploy.sh; }
+part_runner() { python3 -B tests/test_run.py; }
 
-stage_cluster() { nextest cluster "not $slow & $system" "$@"; }
-stage_long() { unbuilt='' && nextest long "not $slow & $long" --config "$one_root" "$@"; }
+part_system() { nextest cluster "not $slow & $system" "$@"; }
+part_long() { unbuilt='' && nextest long "not $slow & $long" --config "$one_root" "$@"; }
 
-stage_check() { make -s check; }
-stage_soak() { unbuilt='' && nextest soak "$slow & not $clients" "$@"; }
-stage_clients() { tests/clients/setup && nextest clients "$clients" "$@"; }
-stage_builtin() {
+part_check() { make -s check; }
+part_soak() { unbuilt='' && nextest soak "$slow & not $clients" "$@"; }
+part_clients() { tests/clients/setup && nextest clients "$clients" "$@"; }
+part_builtin() {
     export KEYSTONE_MEDIA=builtin
     nextest builtin "$system & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)" "$@"
 }
-stage_browser() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
-stage_speech() { python3 -B tests/test_captions.py && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs speech; }
-stage_install() { tests/install.sh; }
-stage_manual() {
+part_pages() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
+part_speech() { python3 -B tests/test_captions.py && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs speech; }
+part_packages() { tests/install.sh; }
+part_manual() {
     command -v "${SRS_BIN:-srs}" >/dev/null || { echo "skipped the hosting pages: there is no SRS" && return; }
     [ "$(id -u)" = 0 ] && sudo='' || sudo="sudo --preserve-env=SRS_BIN env PATH=$PATH"
     rm -rf .keystone/packages-debug && deploy/setup.sh manual && PROFILE=debug deploy/package.sh .keystone/packages-debug &&
         $sudo python3 -B tests/manual/test_hosting.py .keystone/packages-debug
 }
-stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
-stage_stores() { deploy/setup.sh valkey && python3 tests/stores/managed.py; }
-stage_sim() { make -s sim SEEDS=10000; }
-stage_kubernetes() { deploy/setup.sh kubernetes && .keystone/venv/bin/python -B tests/test_kubernetes.py; }
-stage_docs() { deploy/docs.sh; }
-stage_audit() {
+part_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
+part_stores() { deploy/setup.sh valkey && python3 tests/stores/managed.py; }
+part_sim() { make -s sim SEEDS=10000; }
+part_access() {
+    make -s build-optimised && python3 -B tests/access/run.py "$built/release" --sequences 64 &&
+        python3 -B tests/access/run.py "$built/release" --live --sequences 50
+}
+part_fuzz() { make -s fuzz; }
+part_containers() { make -s containers; }
+part_kubernetes() { deploy/setup.sh kubernetes && .keystone/venv/bin/python -B tests/test_kubernetes.py; }
+part_docs() { deploy/docs.sh; }
+part_audit() {
     # cargo-deny reads the crates of all platforms, and a build fetches only this one's.
     deploy/setup.sh machete && cargo fetch --locked --quiet || return
     cargo deny --offline check licenses bans sources && cargo machete || return
@@ -83,13 +90,16 @@ stage_audit() {
         echo "skipped advisories: their database cannot be fetched"
     fi
 }
-stage_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && trial matrix; }
-stage_chaos() { trial chaos; }
-stage_hosts() { deploy/setup.sh hosts && trial hosts; }
-stage_scenarios() { deploy/setup.sh hosts && trial scenarios; }
-stage_upgrade() { make -s build-optimised && tests/upgrade.sh "$built/release"; }
+part_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && trial matrix; }
+part_players() { tests/clients/setup players && trial players; }
+part_chaos() { trial chaos; }
+part_drill() { trial drill; }
+part_hostile() { trial hostile; }
+part_hosts() { deploy/setup.sh hosts && trial hosts; }
+part_scenarios() { deploy/setup.sh hosts && trial scenarios; }
+part_upgrade() { make -s build-optimised && tests/upgrade.sh "$built/release"; }
 
-# run STAGE [ARGUMENT…]
+# run PART [ARGUMENT…]
 run() (
     name=$1 start=$(date +%s)
     shift
@@ -97,24 +107,28 @@ run() (
     export KEYSTONE_TEST_SKIPS="$logs/$name.skips"
     python3 -B tests/progress.py "$logs/$name.log" &
     progress=$!
-    ("stage_$name" "$@") </dev/null >"$logs/$name.log" 2>&1
+    ("part_$name" "$@") </dev/null >"$logs/$name.log" 2>&1
     status=$?
     kill $progress
     tests/stage.sh --record "$name" "$start" $status
-    if [ $status = 0 ]; then echo "$name: done"; else echo "$name: FAILED"; fi
+    case $status in
+    0) echo "$name: done" ;;
+    75) echo "$name: INCONCLUSIVE" ;;
+    *) echo "$name: FAILED" ;;
+    esac
 )
 
-for stage in $stages; do
-    command -v "stage_$stage" >/dev/null || { echo "run.sh: there is no stage $stage" >&2; exit 64; }
+for part in $parts; do
+    command -v "part_$part" >/dev/null || { echo "run.sh: there is no part $part" >&2; exit 64; }
 done
 [ -f "$logs/start" ] || tests/stage.sh --reset
-for stage in $stages; do
-    case $stage in
-    # This uses the CPU time that the following stages leave.
+for part in $parts; do
+    case $part in
+    # This uses the CPU time that the following parts leave.
     deploy) run deploy & ;;
-    *) run "$stage" "$@" ;;
+    *) run "$part" "$@" ;;
     esac
 done
 wait
 # shellcheck disable=SC2086 # a list of names
-exec python3 tests/report.py "$logs" $stages
+exec python3 tests/report.py "$logs" $parts

@@ -15,9 +15,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [runner, unit, deploy, smoke, ui, cluster, long, check, soak, clients, builtin, browser, speech, install, manual, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts, scenarios, upgrade]
+        stage: [quick, lint, cluster, browser, install, trials]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -25,11 +25,29 @@ jobs:
           fetch-depth: 0
       - run: .ci/tools-from-images.sh
       # Ubuntu denies capabilities in user namespaces by default.
-      - if: matrix.stage == 'hosts' || matrix.stage == 'scenarios'
+      - if: matrix.stage == 'trials'
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make "test-$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+
+  # 2,000 sequences of the access model, in four shares.
+  access:
+    strategy:
+      fail-fast: false
+      matrix:
+        seed: [1, 501, 1001, 1501]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: .ci/tools-from-images.sh
+      - run: make build-optimised
+      - run: tests/access/run.py target/release --seed "$SEED" --sequences 500
+        env:
+          SEED: ${{ matrix.seed }}
 
   # The runner has Docker, kind, Helm and kubectl.
   kind:
