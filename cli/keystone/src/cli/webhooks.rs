@@ -3,7 +3,8 @@
 use super::ids;
 use clap::Subcommand;
 use proto::api::EventType;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use proto::api::timestamp;
+use time::format_description::well_known::Rfc3339;
 
 /// What can be done with webhooks.
 #[derive(Debug, Subcommand)]
@@ -52,9 +53,7 @@ pub enum WebhooksCommand {
 
 /// Converts to RFC 3339. A date alone means midnight UTC.
 fn time(text: &str) -> Result<String, String> {
-    let forms = [text.trim().to_owned(), format!("{}T00:00:00Z", text.trim())];
-    let valid = forms.into_iter().find(|form| OffsetDateTime::parse(form, &Rfc3339).is_ok());
-    valid.ok_or_else(|| "expected a date or a time with a zone, such as 2026-01-01 or 2026-01-01T18:00:00Z".to_owned())
+    timestamp::parse(text)?.format(&Rfc3339).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
@@ -63,7 +62,8 @@ mod tests {
 
     #[test]
     fn accepts_a_date_or_a_time_with_a_zone() {
-        assert_eq!(time("2026-01-01T18:00:00+01:00").as_deref(), Ok("2026-01-01T18:00:00+01:00"));
+        assert_eq!(time("2026-01-01T18:00:00+01:00").as_deref(), Ok("2026-01-01T17:00:00Z"));
+        assert_eq!(time("2026-01-01 18:00:00+0100").as_deref(), Ok("2026-01-01T17:00:00Z"));
         assert_eq!(time("2026-01-01\n").as_deref(), Ok("2026-01-01T00:00:00Z"));
         for bad in ["yesterday", "2026-02-30", "2026-01-01T18:00:00"] {
             assert!(time(bad).is_err(), "{bad}");
