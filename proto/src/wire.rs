@@ -9,3 +9,4 @@ pub mod sdp;
 pub mod srt;
 pub mod stun;
 pub mod subtitles;
+pub mod text;

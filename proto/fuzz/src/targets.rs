@@ -28,6 +28,8 @@ mod srt;
 mod stream_key;
 #[path = "targets/stun.rs"]
 mod stun;
+#[path = "targets/text.rs"]
+mod text;
 #[path = "targets/ticket.rs"]
 mod ticket;
 
@@ -71,7 +73,9 @@ pub(crate) const ALL: &[Target] = &[
     ("stream_key", stream_key::run),
     ("stun", stun::run),
     ("subtitles", cues::subtitles),
+    ("text", text::file),
     ("ticket", ticket::run),
+    ("timestamp", text::instant),
     ("transcode", media::transcode),
     ("viewer", hls::viewer),
 ];

@@ -1,6 +1,7 @@
 //! Reads `WebVTT` and `SubRip` files as editors save them. Only times and plain text are kept.
 
 use crate::api::Caption;
+use std::{iter, mem};
 
 const ARROW: &str = "-->";
 const TEXT_LEN_MAX: usize = 4_096;
@@ -8,6 +9,8 @@ const TEXT_LEN_MAX: usize = 4_096;
 pub const CAPTIONS_MAX: usize = 110_000;
 /// Other text in angle brackets is not markup, and stays.
 const TAGS: [&str; 11] = ["b", "i", "u", "s", "c", "v", "font", "span", "lang", "ruby", "rt"];
+/// `YouTube` shows a finished line for this long, before it scrolls up.
+const ECHO_MS_MAX: u64 = 10;
 const MARKUP_LEN_MAX: usize = 200;
 const ENTITIES: [(&str, char); 8] = [
     ("amp", '&'),
@@ -47,6 +50,17 @@ struct Line<'a> {
     /// Trimmed.
     text: &'a str,
     is_timing: bool,
+    /// It follows a blank line.
+    starts_block: bool,
+}
+
+/// What `,1000` means in a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fractions {
+    /// A second: speech tools round up without carrying.
+    Milliseconds,
+    /// A tenth, because other times have four digits too.
+    Decimal,
 }
 
 /// The captions in order of their start. Only a `WebVTT` file may have none.
@@ -57,27 +71,28 @@ pub fn parse(text: &str) -> Result<Vec<Caption>, Error> {
     if let Some(line) = lines(&text).find(|line| line.text.contains(|it: char| it.is_control() && it != '\t')) {
         return Err(Error { line: line.number, fault: Fault::Encoding });
     }
-    let mut lines = lines(&text);
-    let is_filled = |line: &Line<'_>| !line.text.is_empty();
-    let mut start = lines.find(is_filled);
-    let is_webvtt = keyword(start.ok_or(Error { line: 1, fault: Fault::Timing })?) == "WEBVTT";
+    let is_webvtt = keyword(lines(&text).next().ok_or(Error { line: 1, fault: Fault::Timing })?) == "WEBVTT";
+    let fractions = fractions(&text);
+    let mut lines = blocks(&text, is_webvtt).peekable();
     let mut captions = Vec::new();
-    while let Some(first) = start {
-        let mut block = lines.by_ref().take_while(is_filled);
+    while let Some(first) = lines.next() {
+        let mut block = iter::from_fn(|| lines.next_if(|line| !line.starts_block));
         let timing = if is_webvtt && matches!(keyword(first), "WEBVTT" | "NOTE" | "STYLE" | "REGION") {
             block.find(|line| line.is_timing)
         } else {
             Some(first_timing(first, &mut block)?)
         };
-        read_block(timing, block, &mut captions)?;
-        start = lines.find(is_filled);
+        read_block(timing, block, fractions, &mut captions)?;
     }
     captions.sort_by_key(|caption| caption.start_ms);
+    remove_echoes(&mut captions);
     Ok(captions)
 }
 
+/// The lines that are not blank.
 fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
     let mut follows_timing = false;
+    let mut follows_blank = true;
     (1..).zip(text.split(['\n', '\r'])).filter_map(move |(number, line)| {
         // YouTube starts captions with a line that has only a space.
         if follows_timing && line == " " {
@@ -85,8 +100,58 @@ fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
         }
         let text = line.trim_matches(|letter: char| letter.is_whitespace() || letter == '\u{feff}');
         follows_timing = !text.is_empty() && is_timing(text);
-        Some(Line { number, text, is_timing: follows_timing })
+        let starts_block = mem::replace(&mut follows_blank, text.is_empty());
+        (!text.is_empty()).then_some(Line { number, text, is_timing: follows_timing, starts_block })
     })
+}
+
+/// Like [`lines`], but in `SubRip` a blank line ends a caption only before another one. A damaged one counts, so that it is reported.
+fn blocks(text: &str, is_webvtt: bool) -> impl Iterator<Item = Line<'_>> {
+    let mut lines = lines(text).peekable();
+    let mut follows_timing = false;
+    iter::from_fn(move || {
+        let mut line = lines.next()?;
+        let is_first_text = mem::replace(&mut follows_timing, line.is_timing);
+        if is_webvtt || !line.starts_block || resembles_timing(line) {
+            return Some(line);
+        }
+        let is_counter = is_number(line.text);
+        match lines.peek_mut() {
+            Some(next) if resembles_timing(*next) && (is_counter || !next.starts_block) => next.starts_block = false,
+            next => line.starts_block = is_counter && !is_first_text && next.is_none_or(|next| !next.starts_block),
+        }
+        Some(line)
+    })
+}
+
+fn resembles_timing(line: Line<'_>) -> bool {
+    let is_time = |word: &str| {
+        word.starts_with(char::is_numeric)
+            && word.contains(':')
+            && word.bytes().filter(u8::is_ascii_digit).count() > "0000".len()
+    };
+    line.is_timing || is_time(keyword(line)) || (line.text.contains(ARROW) && line.text.contains(':'))
+}
+
+/// The automatic captions of `YouTube` scroll: each line comes again in a very short caption, and then above the next line.
+fn remove_echoes(captions: &mut Vec<Caption>) {
+    let mut follows_echo = false;
+    captions.dedup_by(|caption, previous| {
+        let last_line = previous.text.lines().next_back();
+        let is_adjacent = caption.start_ms.abs_diff(previous.end_ms) <= ECHO_MS_MAX;
+        let is_brief = caption.end_ms.abs_diff(caption.start_ms) <= ECHO_MS_MAX;
+        let is_echo = last_line == Some(&caption.text) && (is_brief || (follows_echo && is_adjacent));
+        if is_echo && is_adjacent {
+            previous.end_ms = caption.end_ms;
+        } else if let Some((first, rest)) = caption.text.split_once('\n')
+            && follows_echo
+            && last_line == Some(first)
+        {
+            caption.text = rest.to_owned();
+        }
+        follows_echo = is_echo;
+        is_echo
+    });
 }
 
 fn keyword(line: Line<'_>) -> &str {
@@ -122,11 +187,12 @@ fn is_timing(line: &str) -> bool {
 fn read_block<'a>(
     mut next: Option<Line<'a>>,
     mut rest: impl Iterator<Item = Line<'a>>,
+    fractions: Fractions,
     captions: &mut Vec<Caption>,
 ) -> Result<(), Error> {
     while let Some(timing) = next.take() {
         let error = |fault| Error { line: timing.number, fault };
-        let (start_ms, end_ms) = times(timing.text).ok_or(error(Fault::Timing))?;
+        let (start_ms, end_ms) = times(timing.text, fractions).ok_or(error(Fault::Timing))?;
         let mut marked = String::new();
         for line in rest.by_ref() {
             if line.is_timing {
@@ -152,19 +218,37 @@ fn read_block<'a>(
     Ok(())
 }
 
-fn times(line: &str) -> Option<(u64, u64)> {
-    let (start, rest) = line.split_once(ARROW)?;
-    millis(start.trim()).zip(millis(rest.split_whitespace().next()?))
+fn fractions(text: &str) -> Fractions {
+    let timings = lines(text).filter(|line| line.is_timing);
+    let mut digits = timings
+        .flat_map(|line| line.text.split([',', '.']).skip(1))
+        .filter_map(|rest| rest.split([' ', '\t', '-']).next());
+    if digits.any(|digits| digits.len() == 4 && is_number(digits) && digits != "1000") {
+        Fractions::Decimal
+    } else {
+        Fractions::Milliseconds
+    }
 }
 
-fn millis(time: &str) -> Option<u64> {
+fn times(line: &str, fractions: Fractions) -> Option<(u64, u64)> {
+    let (start, rest) = line.split_once(ARROW)?;
+    millis(start.trim(), fractions).zip(millis(rest.split_whitespace().next()?, fractions))
+}
+
+fn millis(time: &str, fractions: Fractions) -> Option<u64> {
     let number = |text: &str| text.parse::<u16>().ok().filter(|_| is_number(text)).map(u64::from);
     let (clock, fraction) = time.split_once([',', '.']).unwrap_or((time, "0"));
     let mut fields = clock.rsplitn(3, ':').map(number);
-    let (seconds, minutes, hours) = (fields.next()??, fields.next()??, fields.next().unwrap_or(Some(0))?);
-    let ms = number(&format!("{fraction:0<3.3}")).filter(|_| is_number(fraction))?;
+    // 60 comes from rounding up. More is a typo, except for minutes without hours.
+    let seconds = fields.next()?.filter(|seconds| *seconds <= 60)?;
+    let minutes = fields.next()??;
+    let hours = fields.next().map_or(Some(0), |hours| hours.filter(|_| minutes <= 60))?;
+    let ms = match (fraction, fractions) {
+        ("1000", Fractions::Milliseconds) => 1_000,
+        _ => number(&format!("{fraction:0<3.3}")).filter(|_| is_number(fraction))?,
+    };
     let terms = [(hours, 3_600_000), (minutes, 60_000), (seconds, 1_000), (ms, 1)];
-    (seconds < 60 && minutes < 60).then(|| terms.into_iter().map(|(count, unit)| count.saturating_mul(unit)).sum())
+    Some(terms.into_iter().map(|(count, unit)| count.saturating_mul(unit)).sum())
 }
 
 fn plain(mut text: &str) -> String {
@@ -209,7 +293,7 @@ fn tag(content: &str) -> Option<String> {
     match (name.as_str(), content.split_once(' ')) {
         ("br", _) => Some("\n".into()),
         ("v", Some((_, speaker))) => Some(format!("{}: ", plain(speaker))),
-        (name, _) => (TAGS.contains(&name) || millis(content).is_some()).then(String::new),
+        (name, _) => (TAGS.contains(&name) || millis(content, Fractions::Decimal).is_some()).then(String::new),
     }
 }
 
@@ -237,6 +321,9 @@ mod tests {
             &format!("\u{feff}\n{}\u{1a}", SUBRIP.replace('\n', " \r\n")),
             &SUBRIP.replace('\n', "\r"),
             &SUBRIP.replace("\n\n", "\n"),
+            &SUBRIP.replace("Q&A\n", "Q&A\n\n"),
+            &SUBRIP.replace('\n', "\n\n"),
+            &SUBRIP.replace("03,000", "02,1000").replace("01:00:00", "00:59:60").replace("01:00:02", "00:60:02"),
             &SUBRIP.replace("00:00:01,500 --> 00:00:03,000", "0:0:1.5-->00:00:03 X1:40 X2:600"),
             &SUBRIP.replace("42", "{\\an8}<font color=\"#fff\"><I>42</I></font>"),
             "WEBVTT - Town hall\nKind: captions\n\nSTYLE\n::cue { color: red }\n\nNOTE checked\n\n\
@@ -251,6 +338,25 @@ mod tests {
     }
 
     #[test]
+    fn four_digits_throughout_are_a_fraction() {
+        assert_eq!(
+            parse("00:05,1000 --> 75:06,2500\na").unwrap(),
+            [Caption { start_ms: 5_100, end_ms: 4_506_250, text: "a".into() }]
+        );
+    }
+
+    #[test]
+    fn a_scrolling_line_is_kept_as_often_as_it_is_said() {
+        let cues = "00:01.000 --> 00:01.990\n \nwell<00:01.500><c> then</c>\n\n00:01.990 --> 00:02.000\nwell then\n \n\n\
+                    00:02.000 --> 00:02.990\nwell then\nno\n\n00:02.990 --> 00:03.000\nno\n \n\n\
+                    00:03.000 --> 00:04.000\nno\nno\n\n00:04.000 --> 00:05.000\nno\nthanks\n";
+        let expected = [(1_000, "well then"), (2_000, "no"), (3_000, "no"), (4_000, "no\nthanks")]
+            .map(|(start_ms, text)| Caption { start_ms, end_ms: start_ms + 1_000, text: text.into() });
+        assert_eq!(parse(&format!("WEBVTT\n\n{cues}")).unwrap(), expected);
+        assert_eq!(parse(&cues.replace("\n \n", "\n\n")).unwrap(), expected);
+    }
+
+    #[test]
     fn a_fault_names_its_line() {
         for (right, wrong, line, fault) in [
             (SUBRIP, " \n", 1, Fault::Timing),
@@ -259,7 +365,10 @@ mod tests {
             ("01:00:00", "01:0O:00", 7, Fault::Timing),
             ("01:00:02", "01:00:62", 7, Fault::Timing),
             ("01:00:02", "00:00:02", 7, Fault::Reversed),
-            ("Q&A\n", "Q&A\n\n", 5, Fault::Timing),
+            ("2\n01:00:00,000 -->", "01:00:00,000 to", 6, Fault::Timing),
+            ("01:00:00,000 --> 01:00:02,000\n", "", 7, Fault::Timing),
+            ("42\n", "42\n\n3\n", 10, Fault::Timing),
+            (SUBRIP, "WEBVTT\n\n00:01.000 --> 00:02.000\nQ&A\n\nmore", 6, Fault::Timing),
             ("42", &"4".repeat(5_000), 7, Fault::TooLong),
             ("42", "4\u{0}2", 8, Fault::Encoding),
         ] {

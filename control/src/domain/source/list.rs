@@ -3,11 +3,11 @@
 use super::{address, pinned, zone};
 use crate::domain::{metadata, stream::title};
 use cluster::Invalid;
-use encoding_rs::{UTF_8, UTF_16LE, WINDOWS_1252};
 use proto::{
     api::{CreateStream, SourceMode},
     internal::SourceAddress,
     stream::Visibility,
+    wire::text,
 };
 use std::collections::HashMap;
 
@@ -34,8 +34,8 @@ const COLUMNS: [(&str, &[&str]); 10] = [
 /// Why a file cannot be read at all.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ListError {
-    #[error("this is a workbook; save it as CSV first")]
-    Workbook,
+    #[error(transparent)]
+    Text(#[from] text::Error),
     #[error("the file needs a header row with the columns `name` and `url`")]
     NoHeader,
     #[error("the header has the column `{0}` twice")]
@@ -78,7 +78,7 @@ impl Camera {
 }
 
 pub fn parse(bytes: &[u8]) -> Result<List, ListError> {
-    let text = decode(bytes)?;
+    let text = text::decode(bytes)?.replace("\r\n", "\n").replace('\r', "\n");
     let is_header = |cells: &[String]| {
         let keywords = keywords(cells);
         COLUMNS.iter().take(2).all(|column| position(&keywords, column).is_some())
@@ -124,17 +124,6 @@ pub fn parse(bytes: &[u8]) -> Result<List, ListError> {
         1..=ROWS_MAX => Ok(List { rows, ignored_columns: ignored.map(|(_, name)| name).collect() }),
         _ => Err(ListError::TooLong),
     }
-}
-
-/// A byte order mark names the encoding. Excel's plain "CSV" has none, and is in Windows-1252 in Western countries.
-fn decode(bytes: &[u8]) -> Result<String, ListError> {
-    let encoding = match bytes {
-        [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] => return Err(ListError::Workbook),
-        [_, 0, ..] => UTF_16LE,
-        _ if str::from_utf8(bytes).is_ok() => UTF_8,
-        _ => WINDOWS_1252,
-    };
-    Ok(encoding.decode(bytes).0.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// The rows that are not empty, with their line numbers, and without empty cells at their end. A row that is too wide is cut off one cell
@@ -220,7 +209,7 @@ mod tests {
         let tabs = "\u{feff}Name\tURL\tUser\tPassword\tRecord\rTür, north\trtsp://192.0.2.1/1\tu\tp%41\tx";
         for (bytes, line) in [
             (plain.as_bytes().to_vec(), 2),
-            (WINDOWS_1252.encode(plain).0.into_owned(), 2),
+            (encoding_rs::WINDOWS_1252.encode(plain).0.into_owned(), 2),
             (german.as_bytes().to_vec(), 6),
             (tabs.encode_utf16().flat_map(u16::to_le_bytes).collect(), 2),
         ] {
@@ -265,7 +254,7 @@ mod tests {
         for (text, error) in [
             ("", ListError::NoHeader),
             ("a,rtsp://a.example/1", ListError::NoHeader),
-            ("PK\x03\x04", ListError::Workbook),
+            ("PK\x03\x04", ListError::Text(text::Error::Document)),
             ("name,url\n,\n", ListError::Empty),
             ("name,url,URL\na,b,c", ListError::DuplicateColumn("url")),
             (&long, ListError::TooLong),
