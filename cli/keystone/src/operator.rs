@@ -137,7 +137,9 @@ pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> a
         StreamsCommand::Create { title, visibility, record } => {
             streams::create(&mut client, &title, &visibility, record).await?
         }
-        StreamsCommand::Import { file, dry_run } => streams::import(&mut client, &file, dry_run).await?,
+        StreamsCommand::Import { file, dry_run, rename } => {
+            streams::import(&mut client, &file, dry_run, rename).await?
+        }
         StreamsCommand::Delete { stream } => streams::delete(&mut client, &stream).await?,
         StreamsCommand::Show { stream } => streams::show(&mut client, &stream).await?,
         StreamsCommand::Source(source) => streams::source(&mut client, source).await?,

@@ -117,6 +117,9 @@ pub struct ImportQuery {
     /// Only reports what would happen to each row.
     #[serde(default)]
     dry_run: bool,
+    /// Gives streams that already have a row's address its name.
+    #[serde(default)]
+    rename: bool,
 }
 
 /// Import cameras
@@ -137,7 +140,10 @@ pub async fn import(
 ) -> Result<web::Json<SourceImport>, ApiError> {
     let parse = |bytes: Vec<u8>| list::parse(&bytes).map_err(|error| ApiError::bad_request(error.to_string()));
     let list = upload.file(by.user, list::BYTES_MAX, parse).await?;
-    sources.import(&streams, list.value, query.dry_run, &by, config.sources_for_users).await.map(web::Json)
+    sources
+        .import(&streams, list.value, query.dry_run, query.rename, &by, config.sources_for_users)
+        .await
+        .map(web::Json)
 }
 
 /// `POST /internal/v1/sources:demand`: an authorized viewer waits for this stream. The response says whether a source is being started.

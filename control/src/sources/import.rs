@@ -1,13 +1,16 @@
-//! Creates a stream with a source for each new camera of a list.
+//! Creates a stream with a source for each new camera of a list, and renames the others on request.
 
 use super::Sources;
 use crate::{
+    access::authorize,
     domain::{
+        settings,
         source::list::{Camera, List, Row},
-        stream::STREAMS_PER_OWNER_MAX,
+        stream::{Facts, STREAMS_PER_OWNER_MAX},
     },
     error::ApiError,
     store::pg::{
+        Db,
         audit::{self, Actor},
         sources::{self as store, Settings},
         streams, users,
@@ -15,7 +18,8 @@ use crate::{
     streams::Streams,
 };
 use proto::{
-    api::{ImportOutcome, ImportedRow, SourceImport, User, UserRole},
+    access::Action,
+    api::{ImportOutcome, ImportedRow, SourceImport, UpdateStream, User, UserRole},
     internal::source_hash,
 };
 use serde_json::json;
@@ -44,6 +48,19 @@ fn check_rows(rows: &[ImportedRow]) -> Result<(), ApiError> {
     Err(ApiError::bad_request(format!("nothing was imported. {}", named.join(". "))))
 }
 
+async fn rename_streams(db: &impl Db, rows: &[ImportedRow], by: &Actor) -> Result<Vec<Facts>, ApiError> {
+    let mut renamed = Vec::new();
+    for row in rows {
+        let ImportedRow { title, stream: Some(id), previous_title: Some(_), .. } = row else { continue };
+        authorize(db, id, by, Action::Manage).await?;
+        let change = UpdateStream { title: Some(title.clone()), ..UpdateStream::default() };
+        streams::update(db, id, &settings::Settings::check(change, crate::clock::now())?).await?;
+        audit::log(db, by, "stream.update", ("stream", id), json!({ "title": title, "fields": ["title"] })).await?;
+        renamed.push(streams::get(db, id).await?.ok_or(ApiError::StreamNotFound)?.facts());
+    }
+    Ok(renamed)
+}
+
 impl Sources {
     /// Adds all new cameras, or none. A dry run reports invalid rows instead of failing.
     pub async fn import(
@@ -51,6 +68,7 @@ impl Sources {
         streams: &Streams,
         list: List,
         dry_run: bool,
+        rename: bool,
         by: &Actor,
         for_users: bool,
     ) -> Result<SourceImport, ApiError> {
@@ -63,22 +81,24 @@ impl Sources {
         let owned = store::of_owner(&transaction, by.user).await?;
         let identity = |source: &Settings| Some((self.open(source)?.url, source.zone.clone()));
         let known: HashMap<_, _> =
-            owned.iter().filter_map(|(id, source)| Some((identity(source.as_ref()?)?, id))).collect();
+            owned.iter().filter_map(|(id, title, source)| Some((identity(source.as_ref()?)?, (id, title)))).collect();
         let (mut rows, mut new) = (Vec::new(), Vec::new());
         for Row { line, title, camera } in list.rows {
             let server = camera.as_ref().ok().map(|camera| camera.server.clone());
             let camera = camera.and_then(|camera| {
                 streams.records(camera.stream.record).map(|_| camera).map_err(|error| error.to_string())
             });
-            let (outcome, stream, error) = match camera.map(|camera| (known.get(&camera.identity()), camera)) {
+            let (outcome, existing, error) = match camera.map(|camera| (known.get(&camera.identity()), camera)) {
                 Err(error) => (ImportOutcome::Invalid, None, Some(error)),
-                Ok((Some(id), _)) => (ImportOutcome::Exists, Some((*id).clone()), None),
+                Ok((Some(existing), _)) => (ImportOutcome::Exists, Some(*existing), None),
                 Ok((None, camera)) => {
                     new.push(camera);
                     (ImportOutcome::New, None, None)
                 }
             };
-            rows.push(ImportedRow { line, title, outcome, server, stream, error });
+            let stream = existing.map(|(id, _)| id.clone());
+            let previous_title = existing.map(|(_, stored)| stored.clone()).filter(|stored| *stored != title);
+            rows.push(ImportedRow { line, title, outcome, server, stream, previous_title, error });
         }
         if i64::try_from(owned.len() + new.len()).unwrap_or(i64::MAX) > STREAMS_PER_OWNER_MAX {
             return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
@@ -87,7 +107,7 @@ impl Sources {
             return Ok(SourceImport { rows, ignored_columns: list.ignored_columns });
         }
         check_rows(&rows)?;
-        let mut created = Vec::new();
+        let mut changed = if rename { rename_streams(&transaction, &rows, by).await? } else { Vec::new() };
         for (row, Camera { stream, address, server, mode, zone }) in
             rows.iter_mut().filter(|row| row.outcome == ImportOutcome::New).zip(new)
         {
@@ -104,10 +124,10 @@ impl Sources {
             store::put(&transaction, &stream.id, &source_hash(&stream.id), &source).await?;
             audit::log(&transaction, by, "stream.set_source", ("stream", &stream.id), detail).await?;
             row.stream = Some(stream.id.clone());
-            created.push(stream);
+            changed.push(stream);
         }
         transaction.commit().await?;
-        for stream in &created {
+        for stream in &changed {
             self.ports.cache.stream_changed(stream).await;
         }
         Ok(SourceImport { rows, ignored_columns: list.ignored_columns })

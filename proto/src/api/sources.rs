@@ -50,7 +50,7 @@ pub struct PutSource {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_private: bool,
     /// When the first recording starts. Default: now.
-    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    #[serde(default, with = "super::timestamp::option", skip_serializing_if = "Option::is_none")]
     pub start_at: Option<OffsetDateTime>,
     /// The recordings start again after the last.
     #[serde(default, rename = "loop")]
@@ -202,6 +202,9 @@ pub struct ImportedRow {
     /// The stream that was created, or that already has this address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stream: Option<StreamId>,
+    /// That stream's title before the import, if it differs from `title`. Only `rename=true` replaces it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_title: Option<String>,
     /// Why the row is invalid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
@@ -213,7 +216,7 @@ crate::labels! {
     pub enum ImportOutcome {
         /// It was added or, in a dry run, would be.
         New = "new",
-        /// One of the account's streams has this address and zone, and stays unchanged.
+        /// One of the account's streams has this address and zone.
         Exists = "exists",
         Invalid = "invalid",
     }

@@ -33,6 +33,9 @@ pub enum StreamsCommand {
         /// Only show what would happen.
         #[arg(long)]
         dry_run: bool,
+        /// Give the streams of known addresses the names in the file.
+        #[arg(long)]
+        rename: bool,
     },
     /// Delete a stream with its source, keys and recordings. This cannot be undone.
     Delete {

@@ -141,7 +141,12 @@ pub(crate) async fn delete(client: &mut ApiClient, id: &str) -> Result<CommandOu
     Ok(CommandOutput::line(format!("{id} is deleted."), json!({})))
 }
 
-pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -> anyhow::Result<CommandOutput> {
+pub(crate) async fn import(
+    client: &mut ApiClient,
+    file: &Path,
+    dry_run: bool,
+    rename: bool,
+) -> anyhow::Result<CommandOutput> {
     let mut csv = Vec::new();
     let read = if file.as_os_str() == "-" {
         std::io::stdin().take(LIST_BYTES_MAX + 1).read_to_end(&mut csv)
@@ -158,7 +163,8 @@ pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -
         .collect();
     anyhow::ensure!(errors.is_empty(), "nothing was imported; correct these rows first:{errors}");
     if !dry_run {
-        report = client.upload("/v1/sources:import", &csv).await?;
+        report =
+            client.upload(if rename { "/v1/sources:import?rename=true" } else { "/v1/sources:import" }, &csv).await?;
     }
     let (rows, mut table) = (rows(&report), Table::new(&["line", "result", "stream", "server", "title"]));
     for row in &rows {
@@ -167,8 +173,16 @@ pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -
     let new = rows.iter().filter(|row| row["outcome"] == "new").count();
     let ignored = Some(&report["ignored_columns"]).filter(|names| **names != json!([]));
     let ignored = ignored.map(|names| format!(" Ignored columns: {}.", text(names, &[""]))).unwrap_or_default();
-    let note =
-        format!("{new} {}, {} already there.{ignored}", if dry_run { "to add" } else { "added" }, rows.len() - new);
+    let renamed = match rows.iter().filter(|row| row["previous_title"].is_string()).count() {
+        0 => String::new(),
+        count if !rename => format!(" {count} named differently in the file; --rename uses those names."),
+        count => format!(" {count} {}.", if dry_run { "to rename" } else { "renamed" }),
+    };
+    let note = format!(
+        "{new} {}, {} already there.{renamed}{ignored}",
+        if dry_run { "to add" } else { "added" },
+        rows.len() - new
+    );
     Ok(CommandOutput::lines(table.lines(), report).with_note(note))
 }
 

@@ -335,8 +335,8 @@ pub async fn failing(db: &impl Db, limit: i64) -> StoreResult<(Vec<SourceSummary
 }
 
 /// All streams of an account, with the sources of those that have one.
-pub async fn of_owner(db: &impl Db, owner: UserId) -> StoreResult<Vec<(StreamId, Option<Settings>)>> {
-    let sql = "SELECT t.id AS stream, s.* FROM streams t LEFT JOIN sources s ON s.stream_id = t.id WHERE owner_id = $1 AND deleted_at IS NULL";
+pub async fn of_owner(db: &impl Db, owner: UserId) -> StoreResult<Vec<(StreamId, String, Option<Settings>)>> {
+    let sql = "SELECT t.id AS stream, t.title, s.* FROM streams t LEFT JOIN sources s ON s.stream_id = t.id WHERE owner_id = $1 AND deleted_at IS NULL";
     let source = |row: &Row| column::<Option<Uuid>>(row, "id")?.map(|_| settings(row)).transpose();
-    db.run(sql, &[&owner]).await?.all(|row| Ok((column(row, "stream")?, source(row)?)))
+    db.run(sql, &[&owner]).await?.all(|row| Ok((column(row, "stream")?, column(row, "title")?, source(row)?)))
 }

@@ -55,6 +55,36 @@ async fn an_import_adds_all_new_cameras_or_none() {
 }
 
 #[actix_web::test]
+async fn a_second_import_corrects_names_on_request() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let root = control.admin("root").await;
+    let import = async |query: &str, name: &[u8], more: &str| {
+        let request = control.request(Method::POST, &format!("/v1/sources:import?{query}"));
+        send(
+            signed(request, Some(&root)).body([format!("url;name\n{URL};").as_bytes(), name, more.as_bytes()].concat()),
+        )
+        .await
+    };
+    let first = import("", "Ñêëàä".as_bytes(), "").await.is(200).body;
+    let path = format!("/v1/streams/{}", first["rows"][0]["stream"].as_str().unwrap());
+    let refusal = import("rename=true", b"\xd1\xea\xeb\xe0\xe4", "").await.is(400).body["detail"].to_string();
+    assert!(refusal.contains("line 2: ") && refusal.contains("UTF-8"), "{refusal}");
+    import("rename=true", "Склад".as_bytes(), "\nroof;Roof").await.is(400);
+    for (query, previous, stored) in [
+        ("", Some("Ñêëàä"), "Ñêëàä"),
+        ("rename=true&dry_run=true", Some("Ñêëàä"), "Ñêëàä"),
+        ("rename=true", Some("Ñêëàä"), "Склад"),
+        ("rename=true", None, "Склад"),
+    ] {
+        let report = import(query, "Склад".as_bytes(), "").await.is(200).body;
+        assert_eq!(report["rows"][0]["previous_title"].as_str(), previous, "{query}");
+        assert_eq!(control.get(&path, Some(&root)).await.is(200).body["title"], stored, "{query}");
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn owners_and_operators_learn_of_a_failing_source() {
     let scene = Scene::start("public").await;
     let (control, root) = (scene.control(), scene.control().admin("root").await);

@@ -14,15 +14,19 @@ import { useWork } from "../../ui/work";
 export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element {
   const work = useWork();
   const [checked, setChecked] = useState<{ csv: ArrayBuffer; plan: SourceImport }>();
+  const [rename, setRename] = useState(false);
   const rows = checked?.plan.rows ?? [];
-  const count = rows.some(({ error }) => error) ? 0 : rows.filter(({ outcome }) => outcome === "new").length;
+  const valid = rows.some(({ error }) => error) ? [] : rows;
+  const count = valid.filter(({ outcome }) => outcome === "new").length;
+  const renamable = valid.filter(({ previous_title }) => previous_title).length;
   const check = async (file: File | undefined): Promise<void> => {
     setChecked(undefined);
+    setRename(false);
     const csv = await file?.arrayBuffer();
     if (csv) setChecked({ csv, plan: await importCameras(csv, true) });
   };
   const apply = async (csv: ArrayBuffer): Promise<void> => {
-    await importCameras(csv, false);
+    await importCameras(csv, false, rename);
     void queries.invalidateQueries({ queryKey: ["streams"] });
     onClose();
   };
@@ -44,6 +48,12 @@ export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element
           />
         </label>
         {checked && <Plan {...checked.plan} />}
+        {renamable > 0 && (
+          <label class="check">
+            <input type="checkbox" checked={rename} onChange={() => setRename(!rename)} />
+            {text.renameCount(renamable)}
+          </label>
+        )}
         <Refusal problem={work.problem} />
       </div>
       <div class="actions end">
@@ -53,7 +63,7 @@ export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element
         <button
           type="button"
           class="primary"
-          disabled={work.busy || count === 0}
+          disabled={work.busy || count + (rename ? renamable : 0) === 0}
           onClick={() => checked && void work.run(() => apply(checked.csv))}
         >
           {work.busy ? common.oneMoment : count > 0 ? text.addCount(count) : text.import}
@@ -72,12 +82,13 @@ function Plan({ rows, ignored_columns }: SourceImport): JSX.Element {
       {ignored_columns.length > 0 && <Note tone="warn">{text.ignored(ignored_columns.join(", "))}</Note>}
       <Scroll label={text.rows}>
         <ul>
-          {(invalid.length > 0 ? invalid : rows).map(({ line, title, server, outcome, error }) => (
+          {(invalid.length > 0 ? invalid : rows).map(({ line, title, server, outcome, previous_title, error }) => (
             <li key={line}>
               <span class="meta">
                 <span class="soft">{text.line(line)}</span> <strong>{title}</strong>
-                {outcome === "exists" && <State is={text.exists} tone="plain" />}
+                {outcome === "exists" && !previous_title && <State is={text.exists} tone="plain" />}
               </span>
+              {previous_title && <span>{text.currentName(previous_title)}</span>}
               <span class={error ? "bad-text" : "soft"}>{error ?? server}</span>
             </li>
           ))}

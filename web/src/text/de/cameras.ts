@@ -50,7 +50,7 @@ export const cameras: typeof en = {
   },
   import: "Kameras importieren",
   importMeans:
-    "Eine Tabelle mit den Spalten „name“ und „url“ als CSV speichern. Optionale Spalten: user, password, record, visibility, description, mode, zone und fingerprint.",
+    "Eine Tabelle mit den Spalten „name“ und „url“ als CSV in UTF-8 speichern. Optionale Spalten: user, password, record, visibility, description, mode, zone und fingerprint.",
   file: "CSV-Datei",
   rows: "Zeilen",
   line: (line) => `Zeile ${line}`,
@@ -59,6 +59,8 @@ export const cameras: typeof en = {
   ignored: (names) => `Diese Spalten werden ignoriert: ${names}`,
   invalidCount: (count) => `Bitte ${counted("Zeile", "Zeilen")(count)} korrigieren und die Datei erneut wählen.`,
   addCount: (count) => `${counted("Kamera", "Kameras")(count)} hinzufügen`,
+  currentName: (name) => `Schon vorhanden als „${name}“`,
+  renameCount: (count) => `${counted("Kamera", "Kameras")(count)} wie in der Datei umbenennen`,
   onlyFailing: (count) => `Nur gestörte (${count})`,
   wall: "Videowand",
   emptyWall: "Noch keine Kameras oder Livestreams",

@@ -49,7 +49,7 @@ export const cameras = {
   },
   import: "Import cameras",
   importMeans:
-    "Save a spreadsheet with the columns “name” and “url” as CSV. Optional columns: user, password, record, visibility, description, mode, zone and fingerprint.",
+    "Save a spreadsheet with the columns “name” and “url” as CSV in UTF-8. Optional columns: user, password, record, visibility, description, mode, zone and fingerprint.",
   file: "CSV file",
   rows: "Rows",
   line: (line: number) => `Line ${line}`,
@@ -58,6 +58,8 @@ export const cameras = {
   ignored: (names: string) => `These columns are ignored: ${names}`,
   invalidCount: (count: number) => `Correct ${counted("row", "rows")(count)}, then choose the file again.`,
   addCount: (count: number) => `Add ${counted("camera", "cameras")(count)}`,
+  currentName: (name: string) => `Already added as “${name}”`,
+  renameCount: (count: number) => `Rename ${counted("camera", "cameras")(count)} as in the file`,
   onlyFailing: (count: number) => `Only failing (${count})`,
   wall: "Wall",
   emptyWall: "You have no cameras or live streams yet",
