@@ -6,6 +6,8 @@ use crate::{
     https,
     plan::{Options, Plan},
     ports::{Ports, on_loopback},
+    proxy,
+    public::Public,
     ready::Ready,
     settings::Vars,
     template::{TemplateError, fill},
@@ -23,6 +25,9 @@ const FREQUENT_CHECKS: &str = "\n\thealth_interval 250ms";
 const SINGLE_EDGE_CHECKS: &str = "\n\thealth_interval 2s";
 /// With the operator's own certificate, this replaces the site's `bind` line, which a public site does not need.
 const TLS_DIRECTIVE: &str = r#"tls "{$KEYSTONE_TLS_CERT}" "{$KEYSTONE_TLS_KEY}""#;
+/// The template's example, which `TRUSTED_PROXIES` replaces.
+const NO_TRUSTED_PROXIES: &str = "# trusted_proxies 192.0.2.0/24";
+const NO_REDIRECTS: &str = "auto_https disable_redirects";
 
 /// Writes the Caddyfile. Caddy is ready when the API responds through it.
 pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
@@ -32,6 +37,9 @@ pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
     std::fs::write(&file, caddyfile(&plan.options, plan.ports, &plan.settings)?).map_err(at(&file))?;
     // Caddy stores its certificates and last configuration in these folders.
     spec.env.extend(["XDG_DATA_HOME", "XDG_CONFIG_HOME"].map(|name| (name.into(), spec.dir.clone().into())));
+    // For the certificate authority. Caddy never sends requests for loopback to a proxy.
+    spec.env
+        .extend(proxy::OUTGOING.into_iter().filter_map(|name| Some((name.into(), plan.settings.get(name)?.into()))));
     spec.args = ["run", "--config", "Caddyfile", "--adapter", "caddyfile"].map(Into::into).into();
     let url = match plan.options.public {
         // Port 80 may only redirect to HTTPS, whose certificate takes a while to issue.
@@ -49,6 +57,7 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
     let loopback = IpAddr::V4(Ipv4Addr::LOCALHOST);
     let others = if options.host == loopback { String::new() } else { format!(" {}", options.host) };
     let (site, bind) = match &options.public {
+        Some(Public { listen: Some(at), .. }) => (format!("http://:{}", at.port()), format!("bind {}", at.ip())),
         Some(public) => (public.domain.clone().unwrap_or_else(|| ":80".to_owned()), String::new()),
         None => (format!("http://:{}", ports.caddy()), format!("bind {loopback}{others}")),
     };
@@ -68,8 +77,20 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
     };
     let template =
         if options.shape.edges == 1 { template.replace(FREQUENT_CHECKS, SINGLE_EDGE_CHECKS) } else { template };
+    let template = if needs_no_port_80(options) {
+        template.replace(&format!("{HTTPS_ONLY}{NO_REDIRECTS}"), NO_REDIRECTS)
+    } else {
+        template
+    };
+    let trusted = settings.get("TRUSTED_PROXIES").map(|list| list.replace(',', " ")).unwrap_or_default();
+    let template = if trusted.is_empty() {
+        template
+    } else {
+        template.replace(NO_TRUSTED_PROXIES, "trusted_proxies {$TRUSTED_PROXIES}")
+    };
     let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
-    let mut origins = vec![options.origin(ports)];
+    let mut origins =
+        vec![proxy::site_origin(options.public.as_ref(), settings).unwrap_or_else(|| options.origin(ports))];
     let media = ["EDGE_BASE_URL", "HLS_BASE_URL"].into_iter().filter_map(|name| settings.get(name));
     origins.extend(media.filter_map(|url| reqwest::Url::parse(url).ok()).map(|url| url.origin().ascii_serialization()));
     origins.dedup();
@@ -80,6 +101,7 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
             ("HOOK_PORT", ports.hooks().to_string()),
             ("HOOK_TAKERS", edges.clone()),
             ("BIND", bind),
+            ("TRUSTED_PROXIES", trusted),
             ("CONTROLS", on_loopback(options.shape.controls, |i| ports.control(i), " ")),
             ("EDGES", edges),
             ("WEB_ROOT", options.web_root.to_string_lossy().into_owned()),
@@ -88,10 +110,17 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
     )
 }
 
+/// A site with its own port and certificate shares the machine with another web server.
+fn needs_no_port_80(options: &Options) -> bool {
+    options
+        .public
+        .as_ref()
+        .is_some_and(|public| public.certificate.is_some() && public.host() != public.domain.as_deref())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::public::Public;
 
     fn options() -> Options {
         Options { web_root: "/a b/web/dist".into(), ..Options::in_repository(Path::new("/")) }
@@ -158,6 +187,18 @@ mod tests {
         for directive in ["img-src 'self'", "media-src 'self' blob:", "connect-src 'self'"] {
             assert_eq!(text.matches(&format!("{directive} https://media.example https://cdn.example;")).count(), 2);
         }
+    }
+
+    #[test]
+    fn behind_a_proxy_only_plain_http_is_served_and_only_that_proxy_is_trusted() {
+        let settings = [("TRUSTED_PROXIES".to_owned(), "10.0.0.2,fd00::/8".to_owned())].into();
+        let public =
+            Public { domain: Some("media.example".into()), listen: "10.0.0.4:81".parse().ok(), ..Public::default() };
+        let options = Options { public: Some(public), ..options() };
+        let text = caddyfile(&options, Ports::new(0).unwrap(), &settings).unwrap();
+        assert!(text.contains("\nhttp://:81 {\n\tbind 10.0.0.4\n"), "{text}");
+        assert_eq!(text.matches("\ttrusted_proxies 10.0.0.2 fd00::/8\n").count(), 2);
+        assert!(!written(&options).contains("\ttrusted_proxies"));
     }
 
     #[test]

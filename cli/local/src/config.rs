@@ -114,6 +114,8 @@ pub struct Config {
     pub log_filter: Option<String>,
     /// `KEYSTONE_DOMAIN`: the name under which `keystone up --public` is reached.
     pub domain: Option<String>,
+    /// `KEYSTONE_HTTP_LISTEN`: where `keystone up --public` serves a reverse proxy.
+    pub http_listen: Option<String>,
     /// `PUBLIC_IP`: the address at which clients reach the WebRTC port of `keystone up --public`.
     pub public_ip: Option<String>,
     /// `KEYSTONE_TLS_CERT`: the operator's own certificate chain for the domain.
@@ -173,6 +175,7 @@ impl Config {
                 .filter_map(|name| text(&name).map(|value| (name, value)))
                 .collect(),
             domain: text("KEYSTONE_DOMAIN"),
+            http_listen: text("KEYSTONE_HTTP_LISTEN"),
             public_ip: text("PUBLIC_IP"),
             tls_cert: get("KEYSTONE_TLS_CERT").map(PathBuf::from),
             tls_key: get("KEYSTONE_TLS_KEY").map(PathBuf::from),

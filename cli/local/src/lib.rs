@@ -22,6 +22,7 @@ pub mod plan;
 pub mod ports;
 pub mod postgres;
 pub mod program;
+mod proxy;
 pub mod public;
 pub mod ready;
 mod redact;

@@ -8,6 +8,7 @@ use crate::{
     paths::{EMBEDDED_WEB_UI, EmbeddedWebUi},
     ports::{PortError, Ports, Reservation, Shape, first_taken, free_shift},
     postgres::{Postgres, PostgresError},
+    proxy,
     public::Public,
     redis::Redis,
     say,
@@ -256,9 +257,14 @@ impl Plan {
         self.options.origin(self.ports)
     }
 
+    /// The origin of the URLs that clients are given: that of a reverse proxy, or else [`Self::origin`].
+    pub fn site_origin(&self) -> String {
+        proxy::site_origin(self.options.public.as_ref(), &self.settings).unwrap_or_else(|| self.origin())
+    }
+
     /// Where to open the web UI. A public cluster without a domain has no fixed origin.
     pub fn web_origin(&self) -> String {
-        Some(self.origin()).filter(|origin| !origin.is_empty()).unwrap_or_else(|| "http://localhost".to_owned())
+        Some(self.site_origin()).filter(|origin| !origin.is_empty()).unwrap_or_else(|| "http://localhost".to_owned())
     }
 
     /// A child with a folder and a log of its name.

@@ -31,7 +31,7 @@ pub fn json(cluster: &Cluster) -> serde_json::Value {
     let plan = cluster.plan();
     let settings = Vars::from_iter(with_settings(plan, control(plan, &plan.origin())));
     serde_json::json!({
-        "web": plan.web_origin(),
+        "web": plan.origin(),
         "https": plan.options.https_origin(plan.ports),
         "api": cluster.admin().api,
         "rtmp": settings.get("RTMP_BASE_URL"),
@@ -43,6 +43,7 @@ pub fn json(cluster: &Cluster) -> serde_json::Value {
 fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     let (ports, shape) = (plan.ports, plan.options.shape);
     rows.push(("web".into(), origin.to_owned()));
+    rows.extend(Some(plan.site_origin()).filter(|site| site != origin).map(|site| ("site".into(), site)));
     rows.extend(plan.options.https_origin(ports).map(|origin| ("HTTPS".into(), origin)));
     rows.push(("API".into(), format!("{origin}/api/v1/streams   (docs: {origin}/api/docs)")));
     rows.push(("WHIP, WHEP".into(), format!("{origin}/rtc/v1/whip/STREAM   {origin}/rtc/v1/whep/STREAM")));
@@ -83,6 +84,13 @@ pub fn notices(plan: &Plan, config: &Config) -> Vec<String> {
         } else {
             "Warning: anyone can register and publish. Set REGISTRATION=closed, or REGISTRATION=open with quotas."
         }));
+    }
+    if plan.options.public.as_ref().is_some_and(|public| public.listen.is_some())
+        && !plan.settings.contains_key("TRUSTED_PROXIES")
+    {
+        notices.push(
+            "Warning: all clients of a reverse proxy share one rate limit. Add its address to TRUSTED_PROXIES.".into(),
+        );
     }
     if let MediaChoice::Builtin { why, .. } = &plan.media {
         notices.push(format!("Using the built-in media node ({why}). It is not for production."));

@@ -5,11 +5,13 @@ use crate::{
     env_file::quoted,
     node::Node,
     plan::{Plan, Programs},
+    proxy,
     public::Public,
     ready::Ready,
     settings::{LOOPBACK, without_file_suffix},
 };
 use std::{
+    ffi::OsString,
     net::{IpAddr, Ipv6Addr, SocketAddr},
     path::Path,
     time::Duration,
@@ -64,9 +66,14 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         ("NODES_BOOTSTRAP", bootstrap.collect::<Vec<_>>().join(",")),
         ("NODES_SRT_ENCRYPTED", encrypted.collect::<Vec<_>>().join(",")),
         base_url(plan, origin),
-        ("CONTROL_API_CORS_ORIGINS", public.map_or(VITE_ORIGINS.to_owned(), Public::origin)),
+        ("CONTROL_API_CORS_ORIGINS", public.map_or(VITE_ORIGINS, |_| origin).to_owned()),
     ]);
     vars.extend(plan.secrets.default_registration(public.is_some()).map(|value| ("REGISTRATION", value.to_owned())));
+    // A proxy may replace the request's host, or pass on one that the client made up.
+    let is_proxied = |public: &Public| public.listen.is_some() || plan.settings.contains_key("TRUSTED_PROXIES");
+    if public.is_some_and(is_proxied) && !plan.settings.contains_key("EDGE_BASE_URL") {
+        vars.push(("SITE_URL", origin.to_owned()));
+    }
     if !is_off(plan, "EDGE_RTMP_LISTEN") {
         vars.push(("RTMP_BASE_URL", base("rtmp", plan.ports.edge_rtmp(0))));
     }
@@ -101,7 +108,7 @@ pub fn edge(plan: &Plan, origin: &str) -> Vec<Var> {
 
 /// What `keystone doctor` compares the cluster with: the settings of both services, `NAME=value` a line.
 pub fn for_doctor(plan: &Plan) -> String {
-    let origin = plan.origin();
+    let origin = plan.site_origin();
     let all = with_settings(plan, [control(plan, &origin), edge(plan, &origin), edge_listen(plan, 0)].concat());
     let line = |(name, value): (String, String)| {
         let is_plain = !value.contains(|letter: char| letter.is_whitespace() || "'\"#$".contains(letter));
@@ -114,7 +121,10 @@ pub fn for_doctor(plan: &Plan) -> String {
 pub fn with_settings(plan: &Plan, defaults: Vec<Var>) -> Vec<(String, String)> {
     let is_replaced = |name: &str| plan.settings.keys().any(|given| without_file_suffix(given) == name);
     let defaults = defaults.into_iter().filter(|(name, _)| !is_replaced(name));
-    plan.settings.clone().into_iter().chain(defaults.map(|(name, value)| (name.to_owned(), value))).collect()
+    proxy::with_loopback(plan.settings.clone())
+        .into_iter()
+        .chain(defaults.map(|(name, value)| (name.to_owned(), value)))
+        .collect()
 }
 
 /// Where control-api `i` listens: on loopback, Caddy and the nodes are there too.
@@ -144,7 +154,7 @@ pub fn edge_listen(plan: &Plan, i: u16) -> Vec<Var> {
 
 /// control-api `i`, serving.
 pub fn control_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
-    let mut vars = control(plan, &plan.origin());
+    let mut vars = control(plan, &plan.site_origin());
     vars.push(control_listen(plan, i));
     let mut spec = service(plan, &format!("control-{i}"), &programs.control, vars, plan.ports.control(i));
     // Last, so that it overrides an inherited one.
@@ -154,7 +164,7 @@ pub fn control_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
 
 /// edge-gateway `i`, serving.
 pub fn edge_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
-    let vars = [edge(plan, &plan.origin()), edge_listen(plan, i)].concat();
+    let vars = [edge(plan, &plan.site_origin()), edge_listen(plan, i)].concat();
     let mut spec = service(plan, &format!("edge-{i}"), &programs.edge, vars, plan.ports.edge_http(i));
     // There is one RTMPS port, and the first edge has it.
     for (_, listen) in spec.env.iter_mut().filter(|(name, _)| i > 0 && name == "EDGE_RTMPS_LISTEN") {
@@ -179,6 +189,8 @@ pub fn control_command(plan: &Plan, programs: &Programs, name: &str, args: &[&st
 fn service(plan: &Plan, name: &str, program: &Path, vars: Vec<Var>, port: u16) -> Spec {
     // A public cluster's services inherit the whole environment.
     let given = if plan.options.public.is_some() { &plan.environment } else { &plan.env };
+    let is_setting = |name: &OsString| name.to_str().is_some_and(|name| plan.settings.contains_key(name));
+    let given: Vec<_> = given.iter().filter(|(name, _)| !is_setting(name)).cloned().collect();
     let ours =
         with_settings(plan, vars).into_iter().filter(|(name, _)| given.iter().all(|(known, _)| known != name.as_str()));
     Spec {

@@ -5,6 +5,7 @@
 use crate::{
     config::{Config, ConfigError, INHERITED},
     env_file::Entry,
+    proxy,
 };
 use kit::settings::{Reader, names};
 use std::{collections::BTreeMap, net::SocketAddr};
@@ -14,7 +15,7 @@ const SERVICES: [Reader; 3] = [Reader::Control, Reader::Edge, Reader::Both];
 /// Caddy and the media nodes of a local cluster connect from here.
 pub(crate) const LOOPBACK: &str = "127.0.0.0/8,::1/128";
 /// Lists that must include [`LOOPBACK`].
-const NEEDS_LOOPBACK: [&str; 3] = ["EDGE_HOOKS_FROM", "NODES_CIDR", "TRUSTED_PROXIES"];
+const NEEDS_LOOPBACK: [&str; 2] = ["EDGE_HOOKS_FROM", "NODES_CIDR"];
 /// Prefixes of the settings that select and unlock PostgreSQL and Redis. `JWT_SECRET` encrypts keys in PostgreSQL.
 const STORES: [&str; 3] = ["DATABASE_URL", "JWT_SECRET", "REDIS_"];
 /// Settings that follow from the command line's ports and numbers of processes.
@@ -35,7 +36,7 @@ const LAYOUT: [&str; 12] = [
 /// A source with one of these describes another cluster, as a checkout's `.env` or a server's `edge.env` does.
 const STORE_ADDRESSES: [&str; 3] = ["DATABASE_URL", "REDIS_ADDR", "REDIS_URL"];
 /// Settings that would send this cluster's recordings or clients to that other cluster, or share its secret.
-const PER_CLUSTER: [&str; 9] = [
+const PER_CLUSTER: [&str; 10] = [
     "EDGE_BASE_URL",
     "EDGE_SECRET",
     "EDGE_SECRET_PREVIOUS",
@@ -43,10 +44,12 @@ const PER_CLUSTER: [&str; 9] = [
     "RECORDINGS_SPOOL",
     "RECORDINGS_URL",
     "RTMP_BASE_URL",
+    "SITE_URL",
     "SRT_BASE_URL",
     "WEBRTC_PUBLIC_ADDR",
 ];
-const PUBLIC_ONLY: [&str; 4] = ["KEYSTONE_DOMAIN", "KEYSTONE_TLS_CERT", "KEYSTONE_TLS_KEY", "PUBLIC_IP"];
+const PUBLIC_ONLY: [&str; 5] =
+    ["KEYSTONE_DOMAIN", "KEYSTONE_HTTP_LISTEN", "KEYSTONE_TLS_CERT", "KEYSTONE_TLS_KEY", "PUBLIC_IP"];
 /// Prefixes of the credentials for `RECORDINGS_URL`.
 const BUCKET_CREDENTIALS: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 
@@ -78,7 +81,7 @@ pub(crate) fn without_file_suffix(name: &str) -> &str {
 }
 
 fn is_service_setting(name: &str) -> bool {
-    names(&SERVICES).any(|documented| documented == without_file_suffix(name))
+    proxy::outgoing_name(name).is_some() || names(&SERVICES).any(|documented| documented == without_file_suffix(name))
 }
 
 fn is_bucket_credential(name: &str) -> bool {
@@ -87,6 +90,7 @@ fn is_bucket_credential(name: &str) -> bool {
 
 fn is_known(name: &str) -> bool {
     is_bucket_credential(name)
+        || PUBLIC_ONLY.contains(&name)
         || INHERITED.contains(&name)
         || is_service_setting(name)
         || names(&[Reader::Cli]).any(|documented| documented == name)
@@ -145,7 +149,9 @@ pub fn select(sources: &[(&str, Vars)], target: Target) -> Selection {
                 if let Some(why) = conflict(setting, value, other_cluster, target.edges).filter(|_| !target.public) {
                     ignored.entry(why).or_default().push(name.as_str());
                 } else {
-                    selection.settings.insert(name.clone(), value.clone());
+                    // Of a proxy variable in both cases, the upper one comes first and counts.
+                    let key = proxy::outgoing_name(name).unwrap_or(name).to_owned();
+                    selection.settings.entry(key).or_insert_with(|| value.clone());
                     used.push(name.as_str());
                 }
             }
@@ -171,7 +177,8 @@ pub fn select(sources: &[(&str, Vars)], target: Target) -> Selection {
 
 /// Whether `vars` has the setting `name`, directly or as a file.
 fn has(vars: &Vars, name: &str) -> bool {
-    vars.keys().any(|other| without_file_suffix(other) == without_file_suffix(name))
+    let setting = |name| proxy::outgoing_name(name).unwrap_or_else(|| without_file_suffix(name));
+    vars.keys().any(|other| setting(other) == setting(name))
 }
 
 /// Applies an env file over the environment in `config`, and selects the services' settings from both.
@@ -275,6 +282,14 @@ mod tests {
         assert_eq!((config.settings, config.media), (vars(&wanted), Media::Builtin));
         assert_eq!(config.passed_on, [("OIDC_CLIENT_SECRET_FILE".into(), "secret".into())]);
         assert_eq!(notices, ["Using OIDC_CLIENT_SECRET_FILE, SITE_NAME from a.env."]);
+    }
+
+    #[test]
+    fn a_files_proxy_replaces_the_environments_in_either_case() {
+        let shell = vars(&[("HTTPS_PROXY", "shell"), ("http_proxy", "shell"), ("no_proxy", ".example")]);
+        let file = vars(&[("https_proxy", "file"), ("HTTP_PROXY", "")]);
+        let selection = select(&[("the environment", shell), ("a.env", file)], LOCAL);
+        assert_eq!(selection.settings, vars(&[("HTTPS_PROXY", "file"), ("NO_PROXY", ".example")]));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use crate::{
     https, observe,
     paths::{EmbeddedWebUi, repository},
     plan::{ClusterError, Options, Scope},
+    proxy,
     public::Public,
     report, restart, say,
     settings::{self, Target},
@@ -92,6 +93,10 @@ fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>),
     let (config, notices) =
         settings::configure(config, (&origin, vars), target).map_err(|error| vec![format!("{origin}: {error}")])?;
     unknown.iter().chain(&notices).for_each(|notice| say::note(notice));
+    let mistakes = proxy::mistakes(&config.settings);
+    if !mistakes.is_empty() {
+        return Err(mistakes);
+    }
     let public = args.public.then(|| Public::of(&config)).transpose().map_err(|mistake| vec![mistake])?;
     if let Some(warning) =
         public.as_ref().and_then(|public| public.certificate.as_ref()?.warning(std::time::SystemTime::now()))

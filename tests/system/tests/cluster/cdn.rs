@@ -2,14 +2,14 @@
 use crate::{
     hls::{media_playlist_uri, media_sequence, tag_uri},
     rtmp::publish,
-    support::{PATIENCE, Scratch, Up, eventually},
+    support::{PATIENCE, Scratch, Up, eventually, nginx},
 };
 use futures_util::future::join_all;
 use local::config::{Config, Media};
 use proto::{StreamId, session::Role, stream::Visibility};
 use reqwest::{Client, Method};
 use std::path::Path;
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 
 const SITE: &str = include_str!("../../../../deploy/nginx/hls-cache.conf");
 const VIEWERS: usize = 30;
@@ -111,7 +111,6 @@ impl Cache {
     }
 }
 
-/// A single process, so that killing it leaves no workers.
 fn start_nginx(program: &Path, dir: &Path, address: &str, up: &Up) -> Child {
     let edges = [0, 1]
         .map(|edge| format!("server 127.0.0.1:{} max_fails=0;", up.cluster.plan().ports.edge_http(edge)))
@@ -120,9 +119,5 @@ fn start_nginx(program: &Path, dir: &Path, address: &str, up: &Up) -> Child {
         .replace("server 127.0.0.1:8082 max_fails=0;", &edges)
         .replace("listen 8090;", &format!("listen {address};"))
         .replace("/var/lib/nginx/keystone-hls", "cache");
-    let paths =
-        ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|name| format!("{name}_temp_path {name};")).concat();
-    let main = "daemon off; master_process off; pid pid; error_log stderr; events {}";
-    std::fs::write(dir.join("nginx.conf"), format!("{main} http {{ access_log off; {paths}\n{site} }}")).unwrap();
-    Command::new(program).args(["-c", "nginx.conf", "-p"]).arg(dir).kill_on_drop(true).spawn().unwrap()
+    nginx(program, dir, &site)
 }

@@ -35,6 +35,7 @@ mod ports;
 mod postgres;
 mod private;
 mod protocols;
+mod proxy;
 mod reconnect;
 mod recordings;
 mod rtmp;

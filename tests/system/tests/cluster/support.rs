@@ -16,6 +16,7 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
+use tokio::process::{Child, Command};
 pub(crate) use trials::trial::Scratch;
 use trials::{
     media::{self, PlayOptions, PublishOptions, SessionHandle, Source, TestPicture},
@@ -35,6 +36,15 @@ pub(crate) fn repository() -> PathBuf {
 /// One of our programs that other crates make.
 pub(crate) fn program(name: &'static str) -> PathBuf {
     local::tools::ours(&Config::from_process().unwrap(), name).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// A single process, so that killing it leaves no workers.
+pub(crate) fn nginx(program: &Path, dir: &Path, site: &str) -> Child {
+    let paths =
+        ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|name| format!("{name}_temp_path {name};")).concat();
+    let main = "daemon off; master_process off; pid pid; error_log stderr; events {}";
+    std::fs::write(dir.join("nginx.conf"), format!("{main} http {{ access_log off; {paths}\n{site} }}")).unwrap();
+    Command::new(program).args(["-c", "nginx.conf", "-p"]).arg(dir).kill_on_drop(true).spawn().unwrap()
 }
 
 /// A running cluster and an account on it.
@@ -84,6 +94,16 @@ impl Up {
         change: impl FnOnce(Options) -> Options,
     ) -> Self {
         let place = Place::new(&dir, settings).unwrap();
+        Self::launch_at(dir, place, media, change).await
+    }
+
+    /// `place` has its data in `dir`.
+    pub(crate) async fn launch_at(
+        dir: Scratch,
+        place: Place,
+        media: Media,
+        change: impl FnOnce(Options) -> Options,
+    ) -> Self {
         let options = Options { media: Some(media), rate_limits: true, durable: false, ..place.options() };
         let cluster = place.start(change(options)).await.unwrap_or_else(|error| panic!("{error}"));
         let (admin, user) = (trial::admin(&cluster).await.unwrap(), trial::account(&cluster).await.unwrap());
