@@ -239,6 +239,22 @@ CREATE TABLE installation (
     CONSTRAINT installation_singleton_check CHECK (singleton)
 );
 
+CREATE TABLE mail_queue (
+    id uuid NOT NULL,
+    user_id uuid NOT NULL,
+    invitation boolean NOT NULL,
+    code_hash text NOT NULL,
+    code bytea,
+    created_at timestamp with time zone NOT NULL DEFAULT now(),
+    due_at timestamp with time zone NOT NULL,
+    tries integer NOT NULL DEFAULT 0,
+    error text,
+    CONSTRAINT mail_queue_pkey PRIMARY KEY (id),
+    CONSTRAINT mail_queue_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE
+);
+CREATE INDEX mail_queue_due ON mail_queue USING btree (invitation, due_at) WHERE code IS NOT NULL;
+CREATE INDEX mail_queue_user ON mail_queue USING btree (user_id);
+
 CREATE TABLE manager_offers (
     stream_id text NOT NULL,
     user_id uuid NOT NULL,
@@ -352,10 +368,14 @@ CREATE TABLE password_resets (
     hash text NOT NULL,
     expires_at timestamp with time zone NOT NULL,
     self_service boolean NOT NULL DEFAULT false,
+    requested_hash text,
+    requested_expires_at timestamp with time zone,
     CONSTRAINT password_resets_pkey PRIMARY KEY (user_id),
     CONSTRAINT password_resets_hash_key UNIQUE (hash),
+    CONSTRAINT password_resets_requested_hash_key UNIQUE (requested_hash),
     CONSTRAINT password_resets_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE,
-    CONSTRAINT password_resets_hash_check CHECK (length(hash) = 64)
+    CONSTRAINT password_resets_hash_check CHECK (length(hash) = 64),
+    CONSTRAINT password_resets_requested_hash_check CHECK (length(requested_hash) = 64)
 );
 
 CREATE TABLE pictures (
@@ -872,6 +892,9 @@ CREATE TABLE users (
     watch_only boolean NOT NULL DEFAULT false,
     sso_groups text[] NOT NULL DEFAULT '{}'::text[],
     email_claimed_at timestamp with time zone DEFAULT now(),
+    sso_groups_overage boolean NOT NULL DEFAULT false,
+    sso_claims text,
+    invited_with text,
     CONSTRAINT users_pkey PRIMARY KEY (id),
     CONSTRAINT users_handle_key UNIQUE (handle),
     CONSTRAINT users_company_subject_check CHECK (length(company_subject) <= 255),

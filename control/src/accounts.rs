@@ -1,15 +1,18 @@
 //! Accounts and sign-ins: applies the rules of [`crate::domain::account`] to PostgreSQL.
 
 mod company;
+mod links;
 mod own;
 pub mod takeover;
 pub mod totp;
 
+pub use company::not_in_audience;
+
 use crate::{
     domain::{
         account::{
-            Email, INVITATION_TTL, REFRESH_BYTES, REFRESH_TTL, RefreshDecision, RefreshRefused, RefreshToken,
-            RefreshUse, check_password, decide_refresh, display_name,
+            Email, REFRESH_BYTES, REFRESH_TTL, RefreshDecision, RefreshRefused, RefreshToken, RefreshUse,
+            check_password, decide_refresh, display_name,
         },
         user_agent::Device,
     },
@@ -17,6 +20,7 @@ use crate::{
     limits::Limits,
     metrics::Metrics,
     oidc::Oidc,
+    outbox::Outbox,
     password::Hasher,
     ports::Ports,
     quotas::AccountQuotas,
@@ -37,7 +41,7 @@ use cluster::claims::{Claims, SessionSelector};
 use kit::token::SharedKeys;
 use proto::{
     UserId,
-    api::{CreateUser, Login, NewUser, Register, UpdateUser, User, UserRole},
+    api::{Login, Register, UpdateUser, User, UserRole},
     secret::sha256_hex,
     session::EndReason,
 };
@@ -92,6 +96,8 @@ pub struct Accounts {
     pub(crate) registration_open: bool,
     /// The SSO provider, if one is configured.
     pub company: Option<Oidc>,
+    /// `None` without a mail server.
+    pub(crate) outbox: Option<Arc<Outbox>>,
 }
 
 impl Accounts {
@@ -109,21 +115,6 @@ impl Accounts {
         let user = made.ok_or(ApiError::EmailTaken)?;
         audit::commit(transaction, &Actor { user: id, ip }, "user.register", ("user", id), json!({})).await?;
         Ok(user)
-    }
-
-    /// Creates an account for someone else, with a code that sets its first password.
-    pub async fn create(&self, body: &CreateUser, by: &Actor) -> Result<NewUser, ApiError> {
-        let email = Email::parse(&body.email)?;
-        let name = display_name(body.display_name.as_deref(), &email)?;
-        let role = body.role.unwrap_or(UserRole::User);
-        let hash = Hasher::unusable();
-        let transaction = self.pg.begin().await?;
-        let id = UserId::from_bytes(kit::random::bytes());
-        let made = users::insert(&transaction, id, &email, &name, role, &hash).await?;
-        let user = users::provision(&transaction, made.ok_or(ApiError::EmailTaken)?.id, body.watch_only).await?;
-        let reset = own::put_code(&transaction, id, INVITATION_TTL).await?.ok_or(ApiError::UserNotFound)?;
-        audit::commit(transaction, by, "user.create", ("user", id), json!({ "role": role })).await?;
-        Ok(NewUser { user, reset })
     }
 
     /// Signs in. An unknown email takes as long as a wrong password.

@@ -17,6 +17,7 @@ use crate::{
     },
     nodes::Nodes,
     oidc::Oidc,
+    outbox::Outbox,
     outputs::Outputs,
     password::Hasher,
     ports::Ports,
@@ -243,7 +244,9 @@ fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest
     let quotas = Arc::new(AccountQuotas { pg: ports.pg.clone(), claims: Arc::clone(&claims), defaults: config.quotas });
     let outputs =
         Arc::new(Outputs { quotas: Arc::clone(&quotas), pg: ports.pg.clone(), secrets: Arc::clone(&ports.secrets) });
+    let outbox = |mailer| Arc::new(Outbox { pg: ports.pg.clone(), secrets: Arc::clone(&ports.secrets), mailer });
     Ok(Jobs {
+        outbox: config.mail.clone().map(outbox),
         streams: Arc::new(Streams::new(&ports, &claims, config)),
         quotas,
         webhooks,
@@ -289,6 +292,7 @@ fn parts(jobs: Jobs, company: Option<Oidc>, config: Arc<Config>) -> Parts {
             quotas: Arc::clone(&jobs.quotas),
             registration_open: config.registration_open,
             company,
+            outbox: jobs.outbox.clone(),
         }),
         streams: Data::from(streams),
         tokens: Data::new(Tokens {

@@ -9,6 +9,7 @@ pub mod expiry;
 pub mod listing;
 pub mod metadata;
 pub mod output;
+pub mod people;
 pub mod picture;
 pub mod platform_rules;
 pub mod preview;

@@ -69,11 +69,11 @@ kit::problems! {
         #[error("`?session=cookie` needs the header `X-Keystone: 1`")]
         HeaderMissing = FORBIDDEN "header-missing" "Header missing",
         /// An SSO sign-in failed. The cause is logged.
-        #[error("SSO sign-in failed; try again")]
+        #[error("SSO sign-in failed; try again, or ask an administrator")]
         CompanyLogin(#[source] Failure) = FORBIDDEN "company-login-failed" "Company login failed",
-        #[error("the SSO provider has not verified this email")]
+        #[error("the SSO provider has not verified this email; verify it there, or ask an administrator about OIDC_TRUST_EMAIL")]
         EmailUnverified = FORBIDDEN "email-unverified" "Email not verified",
-        #[error("your account is not in a domain or group that may sign in here")]
+        #[error("your company account has no access to this site; ask an administrator")]
         SsoNotAllowed(#[source] Failure) = FORBIDDEN "sso-not-allowed" "Not allowed to sign in",
         #[error("the account with this email is linked to another SSO identity; an administrator can unlink it")]
         SsoAccountConflict = CONFLICT "sso-account-conflict" "Linked to another identity",
@@ -95,6 +95,12 @@ kit::problems! {
         SignInNeeded = FORBIDDEN "sign-in-needed" "Sign-in needed",
         #[error("your account is not in this stream's audience; if your groups have changed, sign in again")]
         NotInAudience = FORBIDDEN "not-in-audience" "Not in the audience",
+        #[error("you are in too many groups for the SSO provider to list (groups overage); an administrator can limit them to those of this application")]
+        AudienceNeedsGroups = FORBIDDEN "not-in-audience" "Not in the audience",
+        #[error("your account is not in this stream's audience, and the SSO provider has not verified its email; ask an administrator about OIDC_TRUST_EMAIL")]
+        AudienceNeedsEmail = FORBIDDEN "not-in-audience" "Not in the audience",
+        #[error("this account has no pending invitation; create a password reset link instead")]
+        NotInvited = CONFLICT "not-invited" "No pending invitation",
         #[error("this account can only watch; an administrator can change that")]
         WatchOnly = FORBIDDEN "watch-only" "Account can only watch",
         #[error("this account owns streams; name their new owner in transfer_to")]
@@ -266,6 +272,8 @@ impl ApiError {
         match self {
             Self::BadRequest { field, .. } => field.as_deref(),
             Self::Invalid(invalid) => Some(invalid.field),
+            Self::AudienceNeedsGroups => Some("groups"),
+            Self::AudienceNeedsEmail => Some("email"),
             Self::CommonPassword(_) => Some("password"),
             Self::QuotaExceeded(exceeded) => Some(exceeded.quota.as_str()),
             _ => None,

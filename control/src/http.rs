@@ -16,6 +16,7 @@ pub mod forward;
 pub mod health;
 pub mod history;
 pub mod hooks;
+pub mod integrations;
 pub mod internal;
 pub mod keys;
 pub mod nodes;

@@ -10,6 +10,7 @@ use crate::{
     config::Config,
     event_bus::EventBus,
     monitor::{dialback::Dialback, drain::Drains, enrolment::Enrolments, presence::Presence},
+    outbox::Outbox,
     outputs::Outputs,
     ports::Ports,
     quotas::AccountQuotas,
@@ -78,6 +79,8 @@ pub struct Jobs {
     pub(crate) dialback: Dialback,
     pub events: EventBus,
     pub webhooks: Arc<Webhooks>,
+    /// `None` without a mail server.
+    pub outbox: Option<Arc<Outbox>>,
     pub outputs: Arc<Outputs>,
     pub streams: Arc<Streams>,
     pub quotas: Arc<AccountQuotas>,
@@ -118,6 +121,9 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(15_000, "backlogs", |jobs| Box::pin(measure_backlogs(&jobs.ports)));
     every(3_600_000, "prune", |jobs| Box::pin(prune::run_once(&jobs.ports, &jobs.config).err_into()));
     every(5_000, "erase", |jobs| Box::pin(retention::erase_deleted_streams(&jobs.ports.pg).err_into()));
+    if jobs.outbox.is_some() {
+        every(1_000, "mail", |jobs| Box::pin(send_mail(jobs)));
+    }
     tasks.spawn("kicks", kick(Arc::clone(jobs), tasks.token()));
     // These can be cancelled at any point.
     let mut spawn_loop = |name: &'static str, run: for<'a> fn(&'a Jobs) -> BoxFuture<'a, ()>| {
@@ -237,6 +243,13 @@ async fn store_views(jobs: &Jobs) -> Result<(), Failure> {
         if config.view_days == 0 { Ok(()) } else { views::store(&ports.pg, rows).await }
     };
     queue::drain(&ports.kv, keys::VIEWS_QUEUE, store).await
+}
+
+async fn send_mail(jobs: &Jobs) -> Result<(), Failure> {
+    if let Some(outbox) = &jobs.outbox {
+        outbox.send_due().await?;
+    }
+    Ok(())
 }
 
 async fn enforce_quotas(jobs: &Jobs) -> Result<(), Failure> {

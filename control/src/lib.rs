@@ -22,6 +22,7 @@ pub mod metrics;
 pub mod monitor;
 pub mod nodes;
 pub mod oidc;
+pub mod outbox;
 pub mod outputs;
 pub mod password;
 pub mod ports;

@@ -1,14 +1,18 @@
-//! Sends invitations and password reset links by SMTP, as plain text.
+//! Composes messages, as plain text. [`crate::outbox`] queues them.
+
+pub mod smtp;
 
 use lettre::{
-    AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor,
+    Address, Message,
     message::{Mailbox, SinglePart},
+    transport::smtp::extension::ClientId,
 };
-use proto::api::{PasswordReset, User};
+use smtp::{CONNECT_TIMEOUT, Connection, MailError, Server};
 use std::time::Duration;
-use url::Url;
+use url::{Host, Url};
+use uuid::Uuid;
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     Invitation,
     Reset,
@@ -16,8 +20,10 @@ pub enum Purpose {
 
 #[derive(Clone)]
 pub struct Mailer {
-    transport: AsyncSmtpTransport<Tokio1Executor>,
-    from: Mailbox,
+    pub(crate) server: Server,
+    pub(crate) from: Mailbox,
+    /// Our name in EHLO.
+    greeting: ClientId,
     site_name: String,
     origin: String,
 }
@@ -25,32 +31,57 @@ pub struct Mailer {
 proto::debug_fields!(Mailer { origin });
 
 /// The code is in the fragment, which browsers send to no server.
-pub fn reset_link(origin: &str, reset: &PasswordReset) -> String {
-    format!("{origin}/reset#{}", reset.code)
+pub fn reset_link(origin: &str, code: &str) -> String {
+    format!("{origin}/reset#{code}")
+}
+
+/// Few servers take an international domain unless it is in Punycode.
+pub(crate) fn address(text: &str) -> Option<Address> {
+    let (user, domain) = text.trim().rsplit_once('@')?;
+    if domain.is_ascii() {
+        Address::new(user, domain).ok()
+    } else {
+        Address::new(user, Host::parse(domain).ok()?.to_string()).ok()
+    }
 }
 
 impl Mailer {
-    pub(crate) fn new(
-        transport: AsyncSmtpTransport<Tokio1Executor>,
-        from: Mailbox,
-        site_name: &str,
-        site_url: &Url,
-    ) -> Self {
-        Self { transport, from, site_name: site_name.to_owned(), origin: site_url.origin().ascii_serialization() }
+    pub(crate) fn new(server: Server, from: Mailbox, site_name: &str, site_url: &Url) -> Self {
+        // Servers demand a fully qualified name or an address literal (RFC 5321 section 4.1.4).
+        let greeting = match site_url.host() {
+            Some(Host::Domain(name)) if name.contains('.') => ClientId::Domain(name.trim_end_matches('.').to_owned()),
+            Some(Host::Ipv4(address)) => ClientId::Ipv4(address),
+            Some(Host::Ipv6(address)) => ClientId::Ipv6(address),
+            Some(Host::Domain(_)) | None => ClientId::Domain(from.email.domain().to_owned()),
+        };
+        Self {
+            server,
+            from,
+            greeting,
+            site_name: site_name.to_owned(),
+            origin: site_url.origin().ascii_serialization(),
+        }
     }
 
-    /// Returns whether the server accepted the message. A failure is logged.
-    pub async fn send(&self, purpose: Purpose, to: &User, reset: &PasswordReset, timeout: Duration) -> bool {
-        let attempt = async {
-            let sending = Box::pin(self.transport.send(self.compose(purpose, to, reset)?));
-            anyhow::Ok(tokio::time::timeout(timeout, sending).await??)
-        };
-        attempt.await.inspect_err(|error| tracing::error!(%error, ?purpose, user = %to.id, "cannot send mail")).is_ok()
+    /// Connects and logs in.
+    pub(crate) async fn connect(&self, limit: Duration) -> Result<Connection, MailError> {
+        Box::pin(self.server.connect(&self.greeting, limit)).await
+    }
+
+    /// Bypasses the queue, because the administrator wants to see the failure.
+    pub async fn send_test(&self, to: &str) -> Result<(), MailError> {
+        let text = format!("An administrator of {} sent this message to check that mail arrives.\n", self.origin);
+        let message = self.message(Uuid::new_v4(), to, format!("Test message from {}", self.site_name), text)?;
+        let mut connection = self.connect(CONNECT_TIMEOUT).await?;
+        connection.send(&message).await?;
+        connection.close().await;
+        Ok(())
     }
 
     /// The account's name is left out: with open registration, it is untrusted text sent to an unverified address.
-    fn compose(&self, purpose: Purpose, to: &User, reset: &PasswordReset) -> anyhow::Result<Message> {
-        let (site, link) = (&self.site_name, reset_link(&self.origin, reset));
+    pub(crate) fn compose(&self, id: Uuid, purpose: Purpose, to: &str, code: &str) -> Result<Message, MailError> {
+        let site = &self.site_name;
+        let link = reset_link(&self.origin, code);
         let (subject, opening, closing) = match purpose {
             Purpose::Invitation => (
                 format!("Your invitation to {site}"),
@@ -63,9 +94,14 @@ impl Mailer {
                 "The link works once and expires in a day.\nIf you did not ask for it, ignore this message.",
             ),
         };
-        let id = format!("<{}@{}>", uuid::Uuid::new_v4(), self.from.email.domain());
-        let head =
-            Message::builder().message_id(Some(id)).from(self.from.clone()).to(Mailbox::new(None, to.email.parse()?));
-        Ok(head.subject(subject).singlepart(SinglePart::plain(format!("{opening}\n\n{link}\n\n{closing}\n")))?)
+        self.message(id, to, subject, format!("{opening}\n\n{link}\n\n{closing}\n"))
+    }
+
+    /// Every attempt has the same `id`, so that a mailbox can drop a duplicate.
+    fn message(&self, id: Uuid, to: &str, subject: String, text: String) -> Result<Message, MailError> {
+        let to = address(to).ok_or_else(|| MailError::permanent("the recipient is not a valid mail address"))?;
+        let id = format!("<{id}@{}>", self.from.email.domain());
+        let head = Message::builder().message_id(Some(id)).from(self.from.clone()).to(Mailbox::new(None, to));
+        head.subject(subject).singlepart(SinglePart::plain(text)).map_err(MailError::permanent)
     }
 }

@@ -1,122 +1,135 @@
 //! SSO by OpenID Connect's authorization code flow with PKCE.
 
+mod client;
+
+pub use client::ProviderError;
+
 use crate::{
     config::OidcConfig,
-    domain::sso::{self, Claims, Identity, Refusal},
+    domain::sso::{
+        self, Claims, Identity, Refusal,
+        token::{self, CLOCK_SKEW_SECONDS_MAX, Expected, FailedCheck},
+    },
     error::ApiError,
     secrets::seal::Sealer,
 };
 use aws_lc_rs::digest::{SHA256, digest};
+use client::{Client, Metadata, Userinfo, invalid};
 use data_encoding::BASE64URL_NOPAD;
-use kit::{clock, jwks::IssuerKeys, token::TokenError};
-use parking_lot::Mutex;
-use reqwest::Response;
-use secrecy::ExposeSecret as _;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use kit::{clock, jwks::SignatureError};
+use serde::{Deserialize, Serialize};
 use url::Url;
 
-/// The time and size limits for a response from the provider.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
-const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
-/// How long its metadata and keys are cached. An unknown key causes an earlier refresh.
-const METADATA_TTL: Duration = Duration::from_secs(3_600);
-const KEY_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a user has to sign in at the provider, in seconds.
 pub const FLOW_SECONDS: u64 = 600;
 const RANDOM_LETTERS: usize = 43;
 /// The purpose that a flow's seal is bound to.
 const PURPOSE: &str = "company login";
+const ID_TOKEN: &str = "ID token";
+const USERINFO: &str = "userinfo";
 
 /// Why a sign-in failed.
 #[derive(Debug, thiserror::Error)]
 pub enum OidcError {
-    /// The flow has expired, belongs to another browser, or was not issued here.
-    #[error("the sign-in took too long or began in another window")]
+    #[error(
+        "no cookie matches the `state`: the sign-in took too long, or began in another browser or at another host than SITE_URL"
+    )]
     Flow,
-    #[error("the provider is unreachable or sent an invalid response: {0}")]
-    Provider(String),
-    #[error("the provider's token is not valid: {0}")]
-    Token(#[from] TokenError),
+    #[error("the provider returned the error {code}: {description}")]
+    Authorization { code: String, description: String },
+    #[error("the provider returned neither a code nor an error")]
+    NoCode,
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
+    #[error("the provider's {0} is not valid: {1}")]
+    Signature(&'static str, SignatureError),
+    #[error("the provider's {0} is not valid: {1}")]
+    Check(&'static str, FailedCheck),
+    #[error(
+        "the ID token lacks the email, its verification (see OIDC_TRUST_EMAIL) or the groups that a setting needs, and {0}"
+    )]
+    Incomplete(ProviderError),
+    #[error("the provider's clock is {0} s ahead of this server's")]
+    Clock(i64),
     #[error(transparent)]
     Refused(#[from] Refusal),
 }
 
 impl From<OidcError> for ApiError {
     fn from(error: OidcError) -> Self {
-        match error {
+        match &error {
             OidcError::Refused(Refusal::Unverified) => Self::EmailUnverified,
             OidcError::Refused(Refusal::Domain | Refusal::Group) => Self::SsoNotAllowed(error.into()),
+            OidcError::Authorization { code, .. } if code == "access_denied" => Self::SsoNotAllowed(error.into()),
             OidcError::Refused(Refusal::GroupsOverage) => Self::SsoGroupsOverage,
             OidcError::Refused(Refusal::MissingClaim(_))
             | OidcError::Flow
+            | OidcError::Authorization { .. }
+            | OidcError::NoCode
             | OidcError::Provider(_)
-            | OidcError::Token(_) => Self::CompanyLogin(error.into()),
+            | OidcError::Signature(..)
+            | OidcError::Check(..)
+            | OidcError::Incomplete(_)
+            | OidcError::Clock(_) => Self::CompanyLogin(error.into()),
         }
     }
 }
 
-/// The sealed state that the browser holds while it is at the provider.
-#[derive(Debug, Serialize, Deserialize)]
-struct Flow {
-    state: String,
-    nonce: String,
+/// The state that the browser holds, sealed, while it is at the provider.
+#[derive(Serialize, Deserialize)]
+pub struct Flow {
+    pub state: String,
+    pub nonce: String,
     verifier: String,
     redirect: String,
     /// The page to come back to.
-    to: String,
+    pub to: String,
     until: u64,
 }
 
-#[derive(Debug, Clone, Deserialize)]
-struct Description {
-    issuer: String,
-    authorization_endpoint: String,
-    token_endpoint: String,
-    userinfo_endpoint: Option<String>,
-    jwks_uri: String,
-    #[serde(default)]
-    token_endpoint_auth_methods_supported: Vec<String>,
-}
+proto::debug_fields!(Flow { until });
 
-#[derive(Debug, Clone)]
-struct Provider {
-    description: Description,
-    keys: IssuerKeys,
-    read_at: Instant,
-}
+impl Flow {
+    /// `redirect` is our callback URL.
+    pub fn new(redirect: String, to: String) -> Self {
+        let random = || kit::random::letters(RANDOM_LETTERS);
+        let until = clock::unix().saturating_add(FLOW_SECONDS);
+        Self { state: random(), nonce: random(), verifier: random(), redirect, to, until }
+    }
 
-#[derive(Deserialize)]
-struct Tokens {
-    id_token: String,
-    access_token: String,
+    pub fn seal(&self, sealer: &Sealer) -> Result<String, ApiError> {
+        let json = serde_json::to_vec(self).map_err(ApiError::internal)?;
+        Ok(BASE64URL_NOPAD.encode(&sealer.seal(PURPOSE, &json).map_err(ApiError::internal)?))
+    }
+
+    /// `None` if it has expired or was not sealed here.
+    pub fn open(sealer: &Sealer, sealed: &str) -> Option<Self> {
+        let opened = sealer.open(PURPOSE, &BASE64URL_NOPAD.decode(sealed.as_bytes()).ok()?).ok()?;
+        serde_json::from_slice::<Self>(&opened.plain).ok().filter(|flow| flow.until >= clock::unix())
+    }
+
+    fn grant<'a>(&'a self, code: &'a str) -> [(&'a str, &'a str); 3] {
+        [("code", code), ("redirect_uri", &self.redirect), ("code_verifier", &self.verifier)]
+    }
 }
 
 #[derive(Debug)]
 pub struct Oidc {
-    config: OidcConfig,
-    http: reqwest::Client,
-    provider: Mutex<Option<Arc<Provider>>>,
+    pub config: OidcConfig,
+    client: Client,
 }
 
 impl Oidc {
     pub fn new(config: OidcConfig) -> Result<Self, reqwest::Error> {
-        let http = reqwest::Client::builder().timeout(RESPONSE_TIMEOUT).redirect(reqwest::redirect::Policy::none());
-        Ok(Self { config, http: http.build()?, provider: Mutex::default() })
+        Ok(Self { client: Client::new(&config)?, config })
     }
 
-    /// Returns the authorization URL and the sealed flow for the browser's cookie. `redirect` is our callback URL.
-    pub async fn begin(&self, sealer: &Sealer, redirect: String, to: String) -> Result<(Url, String), OidcError> {
-        let provider = self.provider(METADATA_TTL).await?;
-        let random = || kit::random::letters(RANDOM_LETTERS);
-        let until = clock::unix().saturating_add(FLOW_SECONDS);
-        let flow = Flow { state: random(), nonce: random(), verifier: random(), redirect, to, until };
+    /// Returns the authorization URL. With `reauthenticate`, the provider is asked not to reuse its own session.
+    pub async fn begin(&self, flow: &Flow, reauthenticate: bool) -> Result<Url, OidcError> {
+        let provider = self.client.provider().await?;
         let challenge = BASE64URL_NOPAD.encode(digest(&SHA256, flow.verifier.as_bytes()).as_ref());
-        let url = Url::parse(&provider.description.authorization_endpoint);
-        let mut url = url.map_err(|error| OidcError::Provider(error.to_string()))?;
+        let url = Url::parse(&provider.metadata.authorization_endpoint);
+        let mut url = url.map_err(|error| invalid(client::DISCOVERY, error))?;
         url.query_pairs_mut()
             .append_pair("response_type", "code")
             .append_pair("client_id", &self.config.client_id)
@@ -125,117 +138,94 @@ impl Oidc {
             .append_pair("state", &flow.state)
             .append_pair("nonce", &flow.nonce)
             .append_pair("code_challenge", &challenge)
-            .append_pair("code_challenge_method", "S256");
-        let json = serde_json::to_vec(&flow).map_err(|error| OidcError::Provider(error.to_string()))?;
-        let sealed = sealer.seal(PURPOSE, &json).map_err(|_| OidcError::Flow)?;
-        Ok((url, BASE64URL_NOPAD.encode(&sealed)))
+            .append_pair("code_challenge_method", "S256")
+            .extend_pairs(reauthenticate.then(|| ("prompt", prompt(&provider.metadata))));
+        Ok(url)
     }
 
-    /// Exchanges an authorization code. Returns the identity and the path to return to.
-    pub async fn finish(
-        &self,
-        sealer: &Sealer,
-        kept: &str,
-        state: &str,
-        code: &str,
-    ) -> Result<(Identity, String), OidcError> {
-        let sealed = BASE64URL_NOPAD.decode(kept.as_bytes()).map_err(|_| OidcError::Flow)?;
-        let opened = sealer.open(PURPOSE, &sealed).map_err(|_| OidcError::Flow)?;
-        let flow: Flow = serde_json::from_slice(&opened.plain).map_err(|_| OidcError::Flow)?;
-        if flow.state != state || flow.until < clock::unix() {
-            return Err(OidcError::Flow);
-        }
-        let provider = self.provider(METADATA_TTL).await?;
-        let tokens = self.exchange(&provider.description, &flow, code).await?;
-        let mut claims = self.claims(Arc::clone(&provider), &tokens.id_token).await?;
-        if claims.get("nonce").is_none_or(|nonce| *nonce != flow.nonce) {
-            return Err(OidcError::Flow);
-        }
+    /// Exchanges an authorization code for an identity.
+    pub async fn finish(&self, flow: &Flow, code: &str) -> Result<Identity, OidcError> {
+        let provider = self.client.provider().await?;
+        let tokens = self.client.redeem(&provider.metadata, &flow.grant(code)).await?;
+        let mut claims = self.signed_claims(ID_TOKEN, &tokens.id_token).await?;
+        let expected = Expected { issuer: &provider.metadata.issuer, client_id: &self.config.client_id };
+        expected
+            .check_id_token(&claims, &flow.nonce, clock::unix())
+            .map_err(|check| OidcError::Check(ID_TOKEN, check))?;
         let policy = &self.config.policy;
-        if let Some(endpoint) = &provider.description.userinfo_endpoint
+        let mut is_email_provisional = false;
+        if let Some(url) = &provider.metadata.userinfo_endpoint
             && policy.needs_userinfo(&claims)
         {
-            let userinfo: Claims =
-                answer(self.http.get(endpoint).bearer_auth(&tokens.access_token).send().await).await?;
-            if userinfo.get("sub") != claims.get("sub") {
-                return Err(OidcError::Provider("userinfo describes another subject".to_owned()));
+            match self.client.userinfo(url, &tokens).await {
+                Ok(userinfo) => self.merge(&mut claims, userinfo, expected).await?,
+                Err(error) if policy.depends_on_userinfo(&claims) => return Err(OidcError::Incomplete(error)),
+                Err(error) => {
+                    tracing::info!(%error, "an SSO sign-in uses only its ID token");
+                    // AD FS refuses every request for userinfo.
+                    let is_refused =
+                        matches!(error, ProviderError::Status { status, .. } if matches!(status.as_u16(), 401 | 403));
+                    is_email_provisional = !is_refused && !claims.contains_key("email");
+                }
             }
-            sso::merge(&mut claims, userinfo);
         }
-        Ok((policy.identify(&self.config.issuer, &claims)?, flow.to))
+        Ok(Identity { is_email_provisional, ..policy.identify(&self.config.issuer, &claims)? })
     }
 
-    async fn exchange(&self, at: &Description, flow: &Flow, code: &str) -> Result<Tokens, OidcError> {
-        let (id, secret) = (&self.config.client_id, self.config.client_secret.expose_secret());
-        let mut form = vec![
-            ("grant_type", "authorization_code"),
-            ("code", code),
-            ("redirect_uri", &flow.redirect),
-            ("code_verifier", &flow.verifier),
-        ];
-        let methods = &at.token_endpoint_auth_methods_supported;
-        let by_header = methods.is_empty() || methods.iter().any(|method| method == "client_secret_basic");
-        let mut request = self.http.post(&at.token_endpoint);
-        if by_header {
-            // RFC 6749 section 2.3.1: both are form-encoded first.
-            let encoded = |text: &str| url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
-            request = request.basic_auth(encoded(id), Some(encoded(secret)));
-        } else {
-            form.extend([("client_id", id.as_str()), ("client_secret", secret)]);
-        }
-        let body = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
-        let request = request.header("content-type", "application/x-www-form-urlencoded").body(body);
-        answer(request.send().await).await
-    }
-
-    /// Verifies an ID token and returns its claims. An unknown key refreshes the provider's keys.
-    async fn claims(&self, provider: Arc<Provider>, token: &str) -> Result<Claims, OidcError> {
-        let check = |provider: &Provider| {
-            provider.keys.verify(token, &provider.description.issuer, &self.config.client_id, clock::unix())
+    async fn merge(&self, claims: &mut Claims, userinfo: Userinfo, expected: Expected<'_>) -> Result<(), OidcError> {
+        let failed = |check| OidcError::Check(USERINFO, check);
+        let userinfo = match userinfo {
+            Userinfo::Plain(userinfo) => userinfo,
+            Userinfo::Signed(token) => {
+                let userinfo = self.signed_claims(USERINFO, &token).await?;
+                expected.check_signed_userinfo(&userinfo).map_err(failed)?;
+                userinfo
+            }
         };
-        match check(&provider) {
-            Err(TokenError::UnknownKey) => Ok(check(&*self.provider(KEY_REFRESH_INTERVAL).await?)?),
-            checked => Ok(checked?),
-        }
+        token::check_subject(claims, &userinfo).map_err(failed)?;
+        sso::merge(claims, userinfo);
+        Ok(())
     }
 
-    /// The provider's metadata and keys, fetched at most `age` ago.
-    async fn provider(&self, age: Duration) -> Result<Arc<Provider>, OidcError> {
-        let known = self.provider.lock().clone();
-        if let Some(known) = known.filter(|known| known.read_at.elapsed() < age) {
-            return Ok(known);
+    /// A new key may have an old one's name. Reloading needs no rate limit of its own, because the token came from the provider.
+    async fn signed_claims(&self, what: &'static str, token: &str) -> Result<Claims, OidcError> {
+        let mut claims = self.client.provider().await?.keys.signed_claims(token);
+        if matches!(claims, Err(SignatureError::UnknownKey | SignatureError::Wrong)) {
+            claims = self.client.reload().await?.keys.signed_claims(token);
         }
-        let issuer = &self.config.issuer;
-        let at = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-        let description: Description = answer(self.http.get(at).send().await).await?;
-        // Auth0's issuer ends with a slash, which its dashboard does not show.
-        if description.issuer.trim_end_matches('/') != issuer.trim_end_matches('/') {
-            return Err(OidcError::Provider(format!("it reports a different issuer: {}", description.issuer)));
+        claims.map_err(|error| OidcError::Signature(what, error))
+    }
+
+    /// Checks what needs no user. Most providers look at the client's secret before they refuse an unknown code.
+    pub async fn check(&self, redirect: String) -> Result<(), OidcError> {
+        let provider = self.client.reload().await?;
+        if provider.keys.is_empty() {
+            return Err(
+                invalid(client::KEYS, "it has no public key, as with HS256; give the provider a signing key").into()
+            );
         }
-        let keys: serde_json::Value = answer(self.http.get(&description.jwks_uri).send().await).await?;
-        let keys = IssuerKeys::read(keys.to_string().as_bytes()).map_err(|e| OidcError::Provider(e.to_string()))?;
-        let provider = Arc::new(Provider { description, keys, read_at: Instant::now() });
-        *self.provider.lock() = Some(provider.clone());
-        Ok(provider)
+        if provider.clock_ahead_seconds > i64::from(CLOCK_SKEW_SECONDS_MAX) {
+            return Err(OidcError::Clock(provider.clock_ahead_seconds));
+        }
+        let flow = Flow::new(redirect, String::new());
+        match self.client.redeem(&provider.metadata, &flow.grant("keystone-doctor")).await {
+            Ok(_) => Ok(()),
+            Err(ProviderError::Status { status, code, .. })
+                if !code.is_empty() || matches!(status.as_u16(), 400 | 403) =>
+            {
+                Ok(())
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 }
 
-async fn answer<T: DeserializeOwned>(answer: reqwest::Result<Response>) -> Result<T, OidcError> {
-    let failed = |error: reqwest::Error| OidcError::Provider(kit::telemetry::chain(&error.without_url()).to_string());
-    let mut answer = answer.map_err(failed)?;
-    let status = answer.status();
-    let mut body = Vec::new();
-    while let Some(piece) = answer.chunk().await.map_err(failed)? {
-        if body.len() + piece.len() > RESPONSE_BYTES_MAX {
-            return Err(OidcError::Provider("the response is too large".to_owned()));
-        }
-        body.extend_from_slice(&piece);
+/// Many providers refuse `select_account`, so it is only for those without `login`.
+fn prompt(metadata: &Metadata) -> &'static str {
+    let offers = |name: &str| metadata.prompt_values_supported.iter().flatten().any(|value| value == name);
+    if metadata.issuer == sso::GOOGLE || offers("select_account") && !offers("login") {
+        "select_account"
+    } else {
+        "login"
     }
-    if !status.is_success() {
-        // Keep only the error code, such as `invalid_client`; the rest may contain secrets.
-        let why = serde_json::from_slice::<serde_json::Value>(&body).ok();
-        let why = why.and_then(|why| why.get("error")?.as_str().map(str::to_owned)).unwrap_or_default();
-        return Err(OidcError::Provider(format!("status {status} {why}")));
-    }
-    serde_json::from_slice(&body).map_err(|error| OidcError::Provider(error.to_string()))
 }

@@ -15,8 +15,9 @@ use tracing::Instrument as _;
 
 /// The request timeout. Stores and hooks have their own, shorter timeouts.
 pub const ANSWER_MAX: Duration = Duration::from_secs(10);
-/// A test waits for a camera's keyframe, and an import creates up to 1,000 streams.
-const SOURCES_TIMEOUT: Duration = Duration::from_secs(55);
+/// These wait for a camera, a mail server or an SSO provider, or import up to 1,000 rows.
+const SLOW_PATHS: [&str; 4] = ["/v1/sources:", "/v1/users:import", "/v1/mail:test", "/v1/auth/oidc"];
+const SLOW_TIMEOUT: Duration = Duration::from_secs(55);
 
 pub struct Row {
     pub method: Method,
@@ -39,7 +40,7 @@ where
 {
     // This runs at startup, and so in every test, but never during a request.
     assert_eq!(Args::RIGHT, right, "{method} {path}: the table and the handler's guard disagree");
-    let timeout = if path.starts_with("/v1/sources:") { SOURCES_TIMEOUT } else { ANSWER_MAX };
+    let timeout = if SLOW_PATHS.iter().any(|slow| path.starts_with(slow)) { SLOW_TIMEOUT } else { ANSWER_MAX };
     let route =
         web::method(method.clone()).to(move |InOrder(args): InOrder<Args>| answer(handler.clone(), args, timeout));
     Row { route, method, path, right }
@@ -72,6 +73,7 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/docs/{file:.*}", Anyone, http::site::page),
         row(Method::GET, "/v1/site", Anyone, http::site::site),
         row(Method::GET, "/v1/site/logo", Anyone, http::site::logo),
+        row(Method::GET, "/v1/site/connection", Anyone, http::integrations::connection),
         row(Method::POST, "/v1/auth/register", Anyone, http::auth::register),
         row(Method::GET, "/v1/auth/register", Anyone, http::auth::registration),
         row(Method::POST, "/v1/auth/login", Anyone, http::auth::login),
@@ -82,6 +84,7 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/auth/me", User, http::auth::me),
         row(Method::PATCH, "/v1/auth/me", User, http::account::update),
         row(Method::DELETE, "/v1/auth/me", User, http::account::delete),
+        row(Method::GET, "/v1/auth/me/claims", Admin, http::integrations::claims),
         row(Method::GET, "/v1/auth/sign-ins", User, http::account::sign_ins),
         row(Method::DELETE, "/v1/auth/sign-ins", User, http::account::end_other_sign_ins),
         row(Method::DELETE, "/v1/auth/sign-ins/{id}", User, http::account::end_sign_in),
@@ -172,6 +175,8 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/streamers/{handle}", Anyone, http::streamers::get),
         row(Method::GET, "/v1/users", Admin, http::users::list),
         row(Method::POST, "/v1/users", Admin, http::users::create),
+        row(Method::POST, "/v1/users:import", Admin, http::users::import),
+        row(Method::POST, "/v1/users/{user}:invite", Admin, http::users::invite),
         row(Method::POST, "/v1/users/{user}:reset-password", Admin, http::users::reset_password),
         row(Method::PATCH, "/v1/users/{user}", Admin, http::users::update),
         row(Method::DELETE, "/v1/users/{user}/sso", Admin, http::users::unlink_sso),
@@ -179,6 +184,8 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/users/{user}/quota", Admin, http::quotas::get),
         row(Method::PUT, "/v1/users/{user}/quota", Admin, http::quotas::set),
         row(Method::GET, "/v1/diagnostics", Admin, http::diagnostics::get),
+        row(Method::GET, "/v1/diagnostics/integrations", Admin, http::integrations::check_integrations),
+        row(Method::POST, "/v1/mail:test", Admin, http::integrations::test_mail),
         row(Method::GET, "/v1/audit", Admin, http::users::audit_log),
         row(Method::GET, "/v1/sessions", User, http::sessions::list),
         row(Method::GET, "/v1/sessions/{session}", User, http::sessions::get),

@@ -3,14 +3,12 @@
 use crate::token::{LEEWAY_SECONDS, TokenError};
 use data_encoding::BASE64URL_NOPAD;
 use jsonwebtoken::{
-    AlgorithmFamily, DecodingKey, Validation, decode, decode_header,
-    errors::ErrorKind,
-    jwk::{Jwk, JwkSet},
+    Algorithm, AlgorithmFamily, DecodingKey, Validation, crypto, decode, decode_header, errors::ErrorKind, jwk::Jwk,
 };
 use serde::{Deserialize, de::DeserializeOwned};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-/// Maximum token length in bytes. Corporate identity providers include long group lists.
+/// Maximum token length in bytes. It applies to tokens that clients present.
 const TOKEN_LEN_MAX: usize = 16 * 1024;
 /// Maximum number of keys per issuer.
 const KEYS_MAX: usize = 64;
@@ -22,8 +20,39 @@ pub fn issuer_of(token: &str) -> Option<String> {
         iss: String,
     }
     let claims = token.get(..TOKEN_LEN_MAX.min(token.len()))?.split('.').nth(1)?;
-    let claims = BASE64URL_NOPAD.decode(claims.as_bytes()).ok()?;
-    serde_json::from_slice::<Claims>(&claims).ok().map(|claims| claims.iss)
+    json_part::<Claims>(claims).map(|claims| claims.iss)
+}
+
+fn json_part<T: DeserializeOwned>(part: &str) -> Option<T> {
+    serde_json::from_slice(&BASE64URL_NOPAD.decode(part.trim_end_matches('=').as_bytes()).ok()?).ok()
+}
+
+/// Why [`IssuerKeys::signed_claims`] failed, in words for the operator.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SignatureError {
+    #[error("it is not a signed JWT")]
+    Malformed,
+    #[error("it is encrypted; turn token encryption off at the provider")]
+    Encrypted,
+    #[error("its algorithm {0:.16} is not supported; give the provider a signing key for RS256, PS256, ES256 or EdDSA")]
+    Algorithm(String),
+    #[error("the provider does not publish its signing key")]
+    UnknownKey,
+    #[error("its signature is wrong, or its RSA key has fewer than 2048 bits")]
+    Wrong,
+}
+
+/// Some issuers write numbers in padded or standard base64, or with the sign byte of Java's integers.
+fn read_key(mut key: Value) -> Option<Jwk> {
+    for name in ["n", "e", "x", "y"] {
+        let Some(Value::String(text)) = key.get_mut(name) else { continue };
+        let url_safe = text.trim_end_matches('=').replace('+', "-").replace('/', "_");
+        let bytes = BASE64URL_NOPAD.decode(url_safe.as_bytes()).ok()?;
+        let is_integer = matches!(name, "n" | "e");
+        let bytes: Vec<u8> = bytes.into_iter().skip_while(|byte| is_integer && *byte == 0).collect();
+        *text = BASE64URL_NOPAD.encode(&bytes);
+    }
+    serde_json::from_value(key).ok()
 }
 
 /// An issuer's public keys.
@@ -31,15 +60,52 @@ pub fn issuer_of(token: &str) -> Option<String> {
 pub struct IssuerKeys(Vec<Jwk>);
 
 impl IssuerKeys {
-    /// Parses a JWK set, ignoring symmetric keys and unknown key types.
+    /// Parses a JWK set, ignoring symmetric, malformed and unknown keys.
     pub fn read(json: &[u8]) -> Result<Self, serde_json::Error> {
+        #[derive(Deserialize)]
+        struct JwkSet {
+            keys: Vec<Value>,
+        }
         let JwkSet { keys } = serde_json::from_slice(json)?;
         let public = |key: &Jwk| {
             DecodingKey::from_jwk(key).is_ok_and(|key| {
                 matches!(key.family(), AlgorithmFamily::Rsa | AlgorithmFamily::Ec | AlgorithmFamily::Ed)
             })
         };
-        Ok(Self(keys.into_iter().filter(public).take(KEYS_MAX).collect()))
+        Ok(Self(keys.into_iter().filter_map(read_key).filter(public).take(KEYS_MAX).collect()))
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Verifies only the signature, with every key that could have made it. That is for tokens which come from the issuer itself: the
+    /// caller limits their size and checks their claims.
+    pub fn signed_claims(&self, token: &str) -> Result<Map<String, Value>, SignatureError> {
+        #[derive(Deserialize)]
+        struct Header {
+            alg: String,
+            kid: Option<String>,
+            enc: Option<String>,
+        }
+        let (message, signature) = token.rsplit_once('.').ok_or(SignatureError::Malformed)?;
+        let (header, claims) = message.split_once('.').ok_or(SignatureError::Malformed)?;
+        let Header { alg, kid, enc } = json_part(header).ok_or(SignatureError::Malformed)?;
+        if enc.is_some() {
+            return Err(SignatureError::Encrypted);
+        }
+        let algorithm = alg.parse::<Algorithm>().ok().filter(|algorithm| algorithm.family() != AlgorithmFamily::Hmac);
+        let algorithm = algorithm.ok_or_else(|| SignatureError::Algorithm(alg.escape_debug().to_string()))?;
+        let named =
+            self.0.iter().filter(|key| kid.is_none() || key.common.key_id.is_none() || key.common.key_id == kid);
+        let keys = named.filter_map(|key| DecodingKey::from_jwk(key).ok());
+        let mut keys = keys.filter(|key| key.family() == algorithm.family()).peekable();
+        keys.peek().ok_or(SignatureError::UnknownKey)?;
+        let signature = signature.trim_end_matches('=');
+        if !keys.any(|key| matches!(crypto::verify(signature, message.as_bytes(), &key, algorithm), Ok(true))) {
+            return Err(SignatureError::Wrong);
+        }
+        json_part(claims).ok_or(SignatureError::Malformed)
     }
 
     /// Verifies signature, issuer, audience, `exp` and `nbf`; a `now_unix` of 0 skips the last two. [`TokenError::UnknownKey`]: the issuer may have newer keys.

@@ -143,7 +143,7 @@ impl TrustedProxies {
 }
 
 /// Reads `192.0.2.1`, `192.0.2.1:80`, `2001:db8::1` or `[2001:db8::1]:80`.
-fn address_of(text: &str) -> Option<IpAddr> {
+pub fn address_of(text: &str) -> Option<IpAddr> {
     let address = IpAddr::from_str(text).ok().or_else(|| std::net::SocketAddr::from_str(text).ok().map(|a| a.ip()))?;
     Some(address.to_canonical())
 }

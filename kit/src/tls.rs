@@ -130,6 +130,36 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
+/// A PEM file of private authorities or of servers' own certificates, for a client that cannot take a [`ClientConfig`].
+#[derive(Debug, Clone)]
+pub struct PrivateTrust {
+    pinned: Vec<CertificateDer<'static>>,
+    verifier: Arc<WebPkiServerVerifier>,
+}
+
+impl PrivateTrust {
+    pub fn read(file: &Path) -> Result<Self, String> {
+        let pinned = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let pinned = pinned.map_err(|error| format!("cannot be read: {error}"))?;
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(pinned.iter().cloned());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
+        Ok(Self { pinned, verifier: verifier.map_err(|_| "must be a PEM file with a certificate")? })
+    }
+
+    /// Checks the DER chain of a completed handshake. A certificate that is itself in the file needs no matching name or dates.
+    pub fn verify(&self, chain: Vec<Vec<u8>>, host: &str) -> Result<(), Error> {
+        let chain: Vec<_> = chain.into_iter().map(CertificateDer::from).collect();
+        let (certificate, intermediates) = chain.split_first().ok_or(Error::NoCertificatesPresented)?;
+        if self.pinned.contains(certificate) {
+            return Ok(());
+        }
+        let name = ServerName::try_from(host).map_err(|_| Error::UnsupportedNameType)?;
+        self.verifier.verify_server_cert(certificate, intermediates, &name, &[], UnixTime::now()).map(drop)
+    }
+}
+
 /// A server configuration from PEM files with a certificate chain and a private key, without client authentication.
 pub fn server_config(cert_file: &Path, key_file: &Path) -> Result<ServerConfig, String> {
     let at = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());

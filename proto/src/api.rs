@@ -20,6 +20,8 @@ mod cluster;
 mod diagnostics;
 mod encoders;
 mod health;
+mod integrations;
+mod invitations;
 mod keys;
 mod outputs;
 mod patch;
@@ -57,6 +59,8 @@ pub use health::{
     AudioChoice, AudioTrack, BroadcastEnd, HealthReport, HealthStatus, HealthWarning, LiveMedia, Severity,
     StreamHealth, VideoTrack,
 };
+pub use integrations::{ClientConnection, Integrations, MailCheck, MailTest, SsoCheck, SsoClaims, TestMail};
+pub use invitations::{Invitation, InviteOutcome, InvitedRow, UserImport};
 pub use keys::{CreateKey, KeyInfo, NewKey, RotateKey, RotatedKey};
 pub use outputs::{CreateOutput, Output, OutputState, UpdateOutput};
 pub use quotas::{AccountQuota, Quota, QuotaExceeded, QuotaOverrides, QuotaUsage, Quotas};

@@ -1,6 +1,6 @@
 //! SSO accounts.
 
-use super::{Accounts, Client, Granted, takeover};
+use super::{Accounts, Client, Granted, own::email_taken, takeover};
 use crate::{
     domain::{
         account::{display_name, is_last_admin},
@@ -9,17 +9,17 @@ use crate::{
     error::ApiError,
     password::Hasher,
     store::pg::{
-        Transaction,
+        Pg, Transaction,
         audit::{self, Actor},
         refresh::{self, Ended},
-        users,
+        resets, sso, users,
     },
     streams::withdrawal::Withdrawn,
     tokens::announce_revoked,
 };
 use proto::{
     StreamId, UserId,
-    api::{Token, UpdateUser, User, UserRole},
+    api::{SsoClaims, Token, UpdateUser, User, UserRole},
     secret::sha256_hex,
 };
 use serde_json::json;
@@ -32,24 +32,31 @@ impl Accounts {
         let transaction = self.pg.begin().await?;
         let linked = users::by_subject(&transaction, &who.issuer, &subject).await?;
         let before = linked.as_ref().map(|user| user.role);
-        let (user, revoked) = match linked {
+        let (mut user, revoked) = match linked {
             Some(known) => (known, Vec::new()),
             None => self.link(&transaction, who, &subject, &Hasher::unusable(), client).await?,
         };
         if user.disabled_at.is_some() {
             return Err(ApiError::AccountDisabled);
         }
+        let is_verified = who.email_verified && !who.is_email_provisional;
+        let has_new_email = is_verified && who.email.folded() != user.email.to_lowercase();
+        if has_new_email {
+            follow_email(&transaction, &mut user, who, client).await?;
+        }
+        let gains_trust = who.email_verified && sso::is_distrusted(&transaction, user.id).await?;
         users::note_verification(&transaction, user.id, who.email_verified.then_some(&who.email)).await?;
         let regrouped = users::set_groups(&transaction, user.id, &who.groups).await?;
         let was_admin = user.role == UserRole::Admin;
-        let user = with_role(&transaction, User { sso: true, ..user }, who.admin).await?;
+        let user = with_role(&transaction, User { sso: true, invitation: None, ..user }, who.admin).await?;
+        note_sign_in(&transaction, &user, who).await?;
         let mut withdrawn = Withdrawn::default();
         if was_admin && user.role != UserRole::Admin {
             self.streams.withdraw_all(&transaction, user.id, &mut withdrawn).await?;
         }
         let hash = users::password_hash(&transaction, user.id).await?.ok_or(ApiError::Unauthenticated)?;
         let granted = self.grant(transaction, user, &hash, client).await?;
-        if regrouped || before != Some(granted.user.role) {
+        if regrouped || has_new_email || gains_trust || before != Some(granted.user.role) {
             self.rights_changed(granted.user.id).await;
         }
         announce_revoked(&self.cache, &self.claims, revoked).await?;
@@ -83,7 +90,12 @@ impl Accounts {
                 let name = display_name(who.name.as_deref(), &who.email)?;
                 let id = UserId::from_bytes(kit::random::bytes());
                 let made = users::insert(transaction, id, &who.email, &name, UserRole::User, hash).await?;
-                (users::provision(transaction, made.ok_or(ApiError::EmailTaken)?.id, who.watch_only).await?, Vec::new())
+                let user = users::provision(transaction, made.ok_or(ApiError::EmailTaken)?.id, who.watch_only).await?;
+                if !who.email_verified {
+                    tracing::info!(user = %id, "an unverified SSO address joins no audience; see OIDC_TRUST_EMAIL");
+                    sso::distrust_email(transaction, id).await?;
+                }
+                (user, Vec::new())
             }
         };
         if !users::link(transaction, user.id, &who.issuer, subject).await? {
@@ -107,6 +119,50 @@ impl Accounts {
         audit::commit(transaction, by, "user.unlink", ("user", id), json!({})).await?;
         self.rights_changed(id).await;
         Ok(())
+    }
+}
+
+/// Gives an account the new address that the provider has verified. Either way, the old one no longer opens anything.
+async fn follow_email(
+    transaction: &Transaction,
+    user: &mut User,
+    who: &Identity,
+    client: &Client,
+) -> Result<(), ApiError> {
+    if sso::set_email(transaction, user.id, &who.email).await.map_err(email_taken)? {
+        who.email.as_str().clone_into(&mut user.email);
+        let by = Actor { user: user.id, ip: client.ip };
+        let detail = json!({ "display_name": false, "email": true });
+        audit::log(transaction, &by, "user.change_profile", ("user", user.id), detail).await?;
+    } else {
+        tracing::warn!(user = %user.id, "the email has changed at the SSO provider, but another account has the new one");
+        sso::distrust_email(transaction, user.id).await?;
+    }
+    Ok(resets::forget(transaction, user.id).await?)
+}
+
+/// Claims are personal data, so they are stored only for those who can look at their own.
+async fn note_sign_in(transaction: &Transaction, user: &User, who: &Identity) -> Result<(), ApiError> {
+    if who.groups_overage {
+        tracing::warn!(user = %user.id, "groups overage: the user has too many groups for the SSO provider to send, so they match no audience");
+    }
+    let claims = (user.role == UserRole::Admin).then(|| SsoClaims {
+        claims: who.claims.clone(),
+        email_verified: who.email_verified,
+        role: who.admin.map(|admin| if admin { UserRole::Admin } else { UserRole::User }),
+        groups: who.groups.clone(),
+    });
+    let claims = claims.as_ref().map(serde_json::to_string).transpose().map_err(ApiError::internal)?;
+    Ok(sso::note_sign_in(transaction, user.id, who.groups_overage, claims).await?)
+}
+
+/// The error for an account that the access rule has refused. It names a cause that signing in again would not remove.
+pub async fn not_in_audience(pg: &Pg, stream: &StreamId, user: UserId) -> ApiError {
+    match sso::missing_for(pg, stream, user).await {
+        Ok(Some(sso::Missing { groups: true, .. })) => ApiError::AudienceNeedsGroups,
+        Ok(Some(sso::Missing { email: true, .. })) => ApiError::AudienceNeedsEmail,
+        Ok(_) => ApiError::NotInAudience,
+        Err(error) => error.into(),
     }
 }
 

@@ -2,11 +2,11 @@
 
 use super::Accounts;
 use crate::{
-    domain::account::{Email, RESET_TTL, ResetCode, check_display_name, check_password, is_last_admin},
+    domain::account::{Email, ResetCode, check_display_name, check_password, is_last_admin},
     error::ApiError,
     limits,
     store::pg::{
-        Db, StoreError, StoreResult,
+        StoreError,
         audit::{self, Actor},
         refresh::{self, Ended},
         refusal, resets, streams,
@@ -17,7 +17,7 @@ use crate::{
 use cluster::Invalid;
 use proto::{
     UserId,
-    api::{ChangePassword, DeleteMe, PasswordReset, ResetPassword, UpdateMe, User, UserRole},
+    api::{ChangePassword, DeleteMe, ResetPassword, UpdateMe, User, UserRole},
 };
 use serde_json::json;
 use std::net::IpAddr;
@@ -130,31 +130,6 @@ impl Accounts {
         users::password_hash(&self.pg, user).await?.ok_or(ApiError::Unauthenticated)
     }
 
-    /// Creates a reset code, which invalidates the account's previous one.
-    pub async fn make_reset_code(&self, of: UserId, by: &Actor) -> Result<PasswordReset, ApiError> {
-        let transaction = self.pg.begin().await?;
-        let made = put_code(&transaction, of, RESET_TTL).await?.ok_or(ApiError::UserNotFound)?;
-        audit::commit(transaction, by, "user.reset_code", ("user", of), json!({})).await?;
-        Ok(made)
-    }
-
-    /// Makes a code for a forgotten password. SSO accounts get none, because a password would outlast their access at the provider.
-    pub async fn request_reset_code(
-        &self,
-        email: &Email,
-        ip: IpAddr,
-    ) -> Result<Option<(User, PasswordReset)>, ApiError> {
-        let found = users::by_email(&self.pg, email).await?;
-        let Some((user, _)) = found.filter(|(user, _)| !user.sso && user.disabled_at.is_none()) else {
-            return Ok(None);
-        };
-        let transaction = self.pg.begin().await?;
-        let reset = put_code(&transaction, user.id, RESET_TTL).await?;
-        resets::mark_self_service(&transaction, user.id).await?;
-        audit::commit(transaction, None, "user.reset_code", ("user", user.id), json!({ "requested_from": ip })).await?;
-        Ok(reset.map(|reset| (user, reset)))
-    }
-
     /// Sets the password of the account that a code is for, and ends all its sign-ins.
     pub async fn reset_password(&self, body: ResetPassword, ip: IpAddr) -> Result<(), ApiError> {
         check_password(&body.password)?;
@@ -194,19 +169,11 @@ impl Accounts {
     }
 }
 
-/// Generates a code that is valid for `life`. `None` if the account does not exist.
-pub(super) async fn put_code(db: &impl Db, of: UserId, life: Duration) -> StoreResult<Option<PasswordReset>> {
-    let code = ResetCode::from_bytes(kit::random::bytes());
-    let expires_at = crate::clock::now() + life;
-    let put = resets::put(db, of, &code, expires_at).await?;
-    Ok(put.then(|| PasswordReset { code: code.expose(), url: None, mailed: None, expires_at }))
-}
-
 pub(super) fn password_missing() -> ApiError {
     ApiError::BadRequest { field: Some("current_password".to_owned()), detail: "the password is required".to_owned() }
 }
 
-fn email_taken(error: StoreError) -> ApiError {
+pub(super) fn email_taken(error: StoreError) -> ApiError {
     let constraint = refusal(&error).and_then(|refusal| refusal.constraint());
     if constraint == Some(users::EMAIL_UNIQUE) { ApiError::EmailTaken } else { error.into() }
 }

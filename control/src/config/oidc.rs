@@ -15,7 +15,7 @@ pub struct OidcConfig {
     pub client_secret: SecretString,
     /// `OIDC_SCOPES`, separated by spaces.
     pub scopes: String,
-    /// `OIDC_ALLOWED_DOMAINS`, `OIDC_REQUIRED_GROUP`, `OIDC_ADMIN_GROUP`, `OIDC_GROUPS_CLAIM`, `OIDC_WATCH_ONLY`.
+    /// `OIDC_ALLOWED_DOMAINS`, `OIDC_REQUIRED_GROUP`, `OIDC_ADMIN_GROUP`, `OIDC_GROUPS_CLAIM`, `OIDC_TRUST_EMAIL`, `OIDC_WATCH_ONLY`.
     pub policy: Policy,
 }
 
@@ -32,6 +32,7 @@ pub(super) fn read(env: &mut Env) -> Option<OidcConfig> {
             allowed_domains: env.read("OIDC_ALLOWED_DOMAINS", domains).unwrap_or_default(),
             expects_groups: env.text("OIDC_GROUPS_CLAIM").is_some()
                 || env.text("OIDC_SCOPES").is_some_and(|scopes| items(&scopes).any(|scope| scope == "groups")),
+            trusts_email: env.or("OIDC_TRUST_EMAIL", false),
             watch_only: env.or("OIDC_WATCH_ONLY", false),
             required_group: env.text("OIDC_REQUIRED_GROUP"),
             admin_group: env.text("OIDC_ADMIN_GROUP"),
@@ -58,6 +59,8 @@ fn domains(text: &str) -> Result<Vec<String>, String> {
 }
 
 fn issuer(text: &str) -> Result<String, String> {
+    // Many providers show the URL of their metadata instead.
+    let text = text.trim_end_matches("/.well-known/openid-configuration");
     let is_good = |url: Url| url.query().is_none() && url.fragment().is_none() && is_trustworthy(&url);
     let good = Url::parse(text).is_ok_and(is_good).then(|| text.to_owned());
     good.ok_or_else(|| "must be an https:// URL like https://login.example.com".to_owned())

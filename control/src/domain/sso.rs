@@ -1,5 +1,7 @@
 //! Who may sign in by SSO, decided from the provider's claims.
 
+pub mod token;
+
 use super::{
     account::{DISPLAY_NAME_CHARS_MAX, Email},
     settings, text,
@@ -9,7 +11,7 @@ use serde_json::{Map, Value};
 /// The claims of an ID token or a userinfo response.
 pub type Claims = Map<String, Value>;
 
-const GOOGLE: &str = "https://accounts.google.com";
+pub const GOOGLE: &str = "https://accounts.google.com";
 /// Issuers at which anyone can open an account. The Microsoft tenant is that of personal accounts.
 const PUBLIC_ISSUERS: [&str; 7] = [
     GOOGLE,
@@ -21,6 +23,11 @@ const PUBLIC_ISSUERS: [&str; 7] = [
     "https://www.linkedin.com/oauth",
 ];
 
+/// Where an address may be, best first. Users of Entra ID and AD FS without a mailbox only have their principal name.
+const ADDRESS_CLAIMS: [&str; 6] = ["email", "preferred_username", "upn", "emails", "mail", "unique_name"];
+/// Claims that belong to the protocol, or can contain a credential.
+const UNSHOWN_CLAIMS: [&str; 7] = ["nonce", "at_hash", "c_hash", "s_hash", "sid", "session_state", "_claim_sources"];
+
 #[derive(Debug, Clone, Default)]
 pub struct Policy {
     /// Lower case; empty allows every domain.
@@ -31,6 +38,8 @@ pub struct Policy {
     pub groups_claim: String,
     /// The operator has asked the provider for groups, so they are looked for in userinfo too.
     pub expects_groups: bool,
+    /// The operator vouches for every address that the provider sends.
+    pub trusts_email: bool,
     /// New accounts can only watch.
     pub watch_only: bool,
 }
@@ -48,6 +57,12 @@ pub struct Identity {
     /// The issuer, domain or group shows membership of the organisation, which overrides closed registration.
     pub member: bool,
     pub groups: Vec<String>,
+    /// The provider left the groups out, because they are too many.
+    pub groups_overage: bool,
+    /// Userinfo gave no answer for now, and might have had a better address. The account keeps the one that it has.
+    pub is_email_provisional: bool,
+    /// What an administrator sees of their own sign-in.
+    pub claims: Claims,
     /// Applies if this sign-in creates the account.
     pub watch_only: bool,
 }
@@ -74,12 +89,50 @@ fn string<'a>(claims: &'a Claims, name: &str) -> Option<&'a str> {
 fn verified(claims: &Claims) -> Option<bool> {
     let flag =
         ["email_verified", "xms_edov"].iter().filter_map(|name| claims.get(*name)).find(|flag| !flag.is_null())?;
-    Some(flag == true || flag == "true" || flag == "1")
+    Some(
+        flag == true || flag == 1 || flag == "1" || flag.as_str().is_some_and(|flag| flag.eq_ignore_ascii_case("true")),
+    )
+}
+
+/// Some providers send identifiers as numbers.
+fn identifier(value: &Value) -> Option<String> {
+    value.as_str().map(str::to_owned).or_else(|| value.as_u64().map(|number| number.to_string()))
+}
+
+pub fn subject(claims: &Claims) -> Option<String> {
+    identifier(claims.get("sub")?).filter(|subject| !subject.is_empty())
+}
+
+/// A claim with one value often comes without its array.
+fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+fn address(claims: &Claims) -> Option<Email> {
+    ADDRESS_CLAIMS.iter().find_map(|name| Email::parse(items(claims.get(*name)?).first()?.as_str()?).ok())
+}
+
+/// An object is one group with a `name`, or has the groups as its keys, as Zitadel's roles do.
+fn group_names(item: &Value) -> Vec<String> {
+    let Some(object) = item.as_object() else { return Vec::from_iter(identifier(item)) };
+    if let Some(name) = string(object, "name") {
+        return vec![name.to_owned()];
+    }
+    let granted = object.iter().filter(|(_, value)| !matches!(value, Value::Null | Value::Bool(false)));
+    granted.map(|(name, _)| name.clone()).collect()
+}
+
+fn display_name(claims: &Claims) -> Option<String> {
+    let parts = ["given_name", "family_name"].map(|part| string(claims, part).unwrap_or_default()).join(" ");
+    let name = string(claims, "name").unwrap_or(&parts).chars().filter(|c| !text::is_forbidden(*c));
+    text::name(&name.take(DISPLAY_NAME_CHARS_MAX).collect::<String>(), DISPLAY_NAME_CHARS_MAX)
 }
 
 /// Adds the userinfo claims that the ID token lacks. A verification only counts for the email that it came with.
 pub fn merge(claims: &mut Claims, mut userinfo: Claims) {
-    if string(claims, "email") != string(&userinfo, "email") {
+    claims.retain(|_, value| !value.is_null());
+    let email = |claims: &Claims| string(claims, "email").map(str::to_ascii_lowercase);
+    if email(claims) != email(&userinfo) {
         let unused = if string(claims, "email").is_some() { &mut userinfo } else { &mut *claims };
         unused.retain(|name, _| !["email", "email_verified", "xms_edov"].contains(&name.as_str()));
     }
@@ -93,13 +146,13 @@ impl Policy {
         self.required_group.is_some() || self.admin_group.is_some()
     }
 
-    fn groups<'a>(&self, claims: &'a Claims) -> Option<&'a [Value]> {
+    fn groups(&self, claims: &Claims) -> Option<Vec<String>> {
         // Auth0's custom claims are URLs, so the literal name comes first.
         let value = claims.get(&self.groups_claim).or_else(|| {
             let (first, rest) = self.groups_claim.split_once('.')?;
             rest.split('.').try_fold(claims.get(first)?, |value, name| value.get(name))
         })?;
-        Some(value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice))
+        (!value.is_null()).then(|| items(value).iter().flat_map(group_names).collect())
     }
 
     /// Whether the ID token lacks a claim that the decision depends on.
@@ -109,14 +162,26 @@ impl Policy {
             || (self.uses_groups() || self.expects_groups) && self.groups(claims).is_none()
     }
 
+    /// Whether a rule cannot be decided without userinfo. Missing groups must not demote an administrator.
+    pub fn depends_on_userinfo(&self, claims: &Claims) -> bool {
+        address(claims).is_none()
+            || !self.allowed_domains.is_empty() && !self.trusts_email && verified(claims).is_none()
+            || self.uses_groups() && self.groups(claims).is_none() && !self.has_overage(claims)
+    }
+
+    fn has_overage(&self, claims: &Claims) -> bool {
+        let distributed = claims.get("_claim_names").and_then(|names| names.get(&self.groups_claim)).is_some();
+        (distributed || self.groups_claim == "groups" && claims.contains_key("hasgroups"))
+            && self.groups(claims).is_none()
+    }
+
     pub fn identify(&self, issuer: &str, claims: &Claims) -> Result<Identity, Refusal> {
         let issuer = issuer.trim_end_matches('/');
-        let subject = string(claims, "sub").ok_or(Refusal::MissingClaim("sub"))?;
-        let address = |name| Email::parse(string(claims, name)?).ok();
-        let email_verified = address("email").is_some() && verified(claims) == Some(true);
-        // Entra ID users without a mailbox only have their principal name.
-        let email = address("email").or_else(|| address("preferred_username")).ok_or(Refusal::MissingClaim("email"))?;
-        if verified(claims) == Some(false) {
+        let subject = subject(claims).ok_or(Refusal::MissingClaim("sub"))?;
+        let email = address(claims).ok_or(Refusal::MissingClaim("email"))?;
+        let is_email_claim = string(claims, "email").map(str::trim) == Some(email.as_str());
+        let email_verified = self.trusts_email || is_email_claim && verified(claims) == Some(true);
+        if verified(claims) == Some(false) && !self.trusts_email {
             return Err(Refusal::Unverified);
         }
         if !self.allowed_domains.is_empty() {
@@ -129,28 +194,29 @@ impl Policy {
                 return Err(Refusal::Domain);
             }
         }
-        let groups = self.groups(claims);
-        let distributed = claims.get("_claim_names").and_then(|names| names.get(&self.groups_claim)).is_some();
-        let overage = distributed || self.groups_claim == "groups" && claims.contains_key("hasgroups");
-        if self.uses_groups() && groups.is_none() && overage {
+        let groups = self.groups(claims).unwrap_or_default();
+        let groups_overage = self.has_overage(claims);
+        if self.uses_groups() && groups_overage {
             return Err(Refusal::GroupsOverage);
         }
         // Providers omit an empty claim, so absence has to mean "no group". Keycloak writes groups as paths.
-        let is_in = |wanted: &String| {
-            let mut names = groups.unwrap_or_default().iter().filter_map(Value::as_str);
-            names.any(|name| name == wanted || name.strip_prefix('/') == Some(wanted))
-        };
+        let is_in =
+            |wanted: &String| groups.iter().any(|name| name == wanted || name.strip_prefix('/') == Some(wanted));
         if self.required_group.as_ref().is_some_and(|group| !is_in(group)) {
             return Err(Refusal::Group);
         }
-        let name = string(claims, "name").unwrap_or_default().chars().filter(|c| !text::is_forbidden(*c));
+        let mut shown = claims.clone();
+        shown.retain(|name, _| !UNSHOWN_CLAIMS.contains(&name.as_str()) && !name.ends_with("_token"));
         Ok(Identity {
             issuer: issuer.to_owned(),
-            subject: subject.to_owned(),
+            subject,
             email,
             email_verified,
-            name: text::name(&name.take(DISPLAY_NAME_CHARS_MAX).collect::<String>(), DISPLAY_NAME_CHARS_MAX),
-            groups: groups.unwrap_or_default().iter().filter_map(|name| settings::group(name.as_str()?)).collect(),
+            name: display_name(claims),
+            groups: groups.iter().filter_map(|name| settings::group(name)).collect(),
+            is_email_provisional: false,
+            groups_overage,
+            claims: shown,
             watch_only: self.watch_only,
             admin: self.admin_group.as_ref().map(is_in),
             member: !PUBLIC_ISSUERS.contains(&issuer)

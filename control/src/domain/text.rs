@@ -21,3 +21,10 @@ pub fn name(text: &str, chars_max: usize) -> Option<String> {
     let valid = text.chars().count() <= chars_max && !text.chars().all(is_invisible) && !text.contains(is_forbidden);
     valid.then(|| text.to_owned())
 }
+
+const EXCERPT_CHARS_MAX: usize = 400;
+
+/// Another server's message as one short line, for a log or a report.
+pub fn excerpt(text: &str) -> String {
+    text.chars().take(EXCERPT_CHARS_MAX).map(|c| if is_forbidden(c) { ' ' } else { c }).collect()
+}

@@ -163,6 +163,9 @@ pub async fn logout(
         let mut gone = cookie(&req, &config, String::new());
         gone.make_removal();
         response.cookie(gone);
+        if config.oidc.is_some() {
+            response.cookie(super::oidc::signed_out_cookie(&req, &config));
+        }
     }
     Ok(response.finish())
 }
@@ -174,9 +177,15 @@ pub async fn me(user: SignedIn, pg: Data<Pg>) -> Result<web::Json<User>, ApiErro
     users::get(&**pg, user.by.user).await?.map(web::Json).ok_or(ApiError::Unauthenticated)
 }
 
+/// Names and values. Other sites of a company's domain set cookies too, and a malformed one must not hide ours.
+pub(super) fn cookies(req: &HttpRequest) -> impl DoubleEndedIterator<Item = (&str, &str)> {
+    let pairs = req.headers().get_all(header::COOKIE).flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    pairs.filter_map(|pair| str::from_utf8(pair).ok()?.trim().split_once('='))
+}
+
 fn presented(req: &HttpRequest, by_cookie: bool, body: Option<Refresh>) -> Result<Option<RefreshToken>, ApiError> {
     let text = if by_cookie {
-        req.cookie(COOKIE).map(|cookie| cookie.value().to_owned())
+        cookies(req).find(|(name, _)| *name == COOKIE).map(|(_, value)| value.to_owned())
     } else {
         body.map(|body| body.refresh_token)
     };

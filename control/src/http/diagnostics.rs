@@ -37,6 +37,7 @@ pub async fn get(
 fn public_settings(config: &Config) -> BTreeMap<String, String> {
     let text = |url: &Option<Url>| url.as_ref().map_or("", Url::as_str).trim_end_matches('/').to_owned();
     let settings = [
+        ("SITE_URL", text(&config.site_url)),
         ("EDGE_BASE_URL", text(&config.urls.edge)),
         ("HLS_BASE_URL", text(&config.urls.hls)),
         ("RTMP_BASE_URL", text(&config.urls.rtmp)),

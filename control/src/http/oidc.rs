@@ -1,7 +1,7 @@
 //! SSO sign-in: the redirects between the web UI and the identity provider.
 
 use super::{
-    auth::{client, cookie},
+    auth::{client, cookie, cookies},
     caller::Anyone,
     public::page_origin,
     query::Query,
@@ -9,9 +9,10 @@ use super::{
 use crate::{
     accounts::{Accounts, Granted},
     config::Config,
+    domain::text::excerpt,
     error::ApiError,
     limits,
-    oidc::{FLOW_SECONDS, Oidc},
+    oidc::{FLOW_SECONDS, Flow, Oidc, OidcError},
     secrets::SharedSecrets,
 };
 use actix_web::{
@@ -22,8 +23,15 @@ use actix_web::{
 };
 use serde::Deserialize;
 
-/// Holds the flow's state while the browser is at the provider.
-const COOKIE: &str = "ks_oidc";
+/// Each flow has a cookie with this prefix, so that tabs do not disturb each other.
+const FLOW_PREFIX: &str = "ks_oidc_";
+/// A copy of the newest flow. Version 0.4 knows only this one, and may get either request during an upgrade.
+const NEWEST_FLOW: &str = "ks_oidc";
+/// Older flows are dropped beyond this size, because proxies limit a header to 8 KiB.
+const FLOWS_BYTES_MAX: usize = 4_000;
+/// Marks a browser that has signed out, until its next SSO sign-in.
+const SIGNED_OUT: &str = "ks_signed_out";
+const SIGNED_OUT_TTL: Duration = Duration::days(365);
 /// The maximum length of the return path.
 const TO_LEN_MAX: usize = 500;
 
@@ -42,26 +50,58 @@ pub struct BeginQuery {
 pub struct ReturnQuery {
     code: Option<String>,
     state: Option<String>,
+    error: Option<String>,
+    error_description: Option<String>,
 }
 
-fn found(location: &str) -> HttpResponse {
-    HttpResponse::Found()
-        .insert_header((header::LOCATION, location))
-        .insert_header((header::CACHE_CONTROL, "no-store"))
-        .finish()
+impl ReturnQuery {
+    fn code(&self) -> Result<&str, OidcError> {
+        if let Some(code) = self.error.as_deref().filter(|code| !code.is_empty()) {
+            let description = excerpt(self.error_description.as_deref().unwrap_or("no description"));
+            return Err(OidcError::Authorization { code: excerpt(code), description });
+        }
+        self.code.as_deref().filter(|code| !code.is_empty()).ok_or(OidcError::NoCode)
+    }
 }
 
-/// Redirects to the sign-in page, which shows the reason in the user's language.
-fn refused(error: &ApiError) -> HttpResponse {
+fn found(location: &str, cookies: Vec<Cookie<'_>>) -> HttpResponse {
+    let mut response = HttpResponse::Found();
+    for cookie in cookies {
+        response.cookie(cookie);
+    }
+    response.insert_header((header::LOCATION, location)).insert_header((header::CACHE_CONTROL, "no-store")).finish()
+}
+
+/// The web UI checks that this is a local path.
+fn fragment(to: &str) -> String {
+    url::form_urlencoded::byte_serialize(to.as_bytes()).collect::<String>().replace("%2F", "/")
+}
+
+/// The sign-in page, which shows the reason in the user's language. The next attempt still leads to `to`.
+fn refused(error: &ApiError, to: &str) -> String {
     tracing::warn!(error = %kit::telemetry::chain(error), "SSO sign-in failed");
-    found(&format!("/signin?problem={}", error.row().code))
+    format!("/signin?problem={}#{}", error.row().code, fragment(to)).trim_end_matches('#').to_owned()
 }
 
-fn flow_cookie(req: &HttpRequest, config: &Config, value: String) -> Cookie<'static> {
+fn sso_cookie(req: &HttpRequest, config: &Config, name: &str, value: &str, life: Duration) -> Cookie<'static> {
+    let cookie = Cookie::build(name.to_owned(), value.to_owned()).path(format!("{}/v1/auth/oidc", config.public_path));
     // A stricter cookie would not be sent with the provider's cross-site redirect.
-    let cookie = Cookie::build(COOKIE, value).path(format!("{}/v1/auth/oidc", config.public_path)).http_only(true);
-    let secure = super::public::is_https(req, config);
-    cookie.same_site(SameSite::Lax).secure(secure).max_age(Duration::seconds(FLOW_SECONDS.cast_signed())).finish()
+    cookie.http_only(true).same_site(SameSite::Lax).secure(super::public::is_https(req, config)).max_age(life).finish()
+}
+
+fn removal(req: &HttpRequest, config: &Config, name: &str) -> Cookie<'static> {
+    let mut cookie = sso_cookie(req, config, name, "", Duration::ZERO);
+    cookie.make_removal();
+    cookie
+}
+
+/// Makes the provider ask who is there at this browser's next sign-in.
+pub(super) fn signed_out_cookie(req: &HttpRequest, config: &Config) -> Cookie<'static> {
+    sso_cookie(req, config, SIGNED_OUT, "1", SIGNED_OUT_TTL)
+}
+
+pub(super) fn redirect_uri(origin: &str, config: &Config) -> String {
+    format!("{origin}{}/v1/auth/oidc/callback", config.public_path)
 }
 
 fn provider(accounts: &Accounts) -> Result<&Oidc, ApiError> {
@@ -83,17 +123,29 @@ pub async fn begin(
 ) -> Result<HttpResponse, ApiError> {
     let provider = provider(&accounts)?;
     accounts.limits.take_at(limits::SSO.all, anyone.ip).await?;
-    let redirect = format!("{}{}/v1/auth/oidc/callback", page_origin(&req, &config), config.public_path);
     let to = query.into_inner().to;
     let to = if to.len() <= TO_LEN_MAX { to } else { String::new() };
-    Ok(match provider.begin(&secrets.sealer, redirect, to).await {
-        Ok((url, kept)) => {
-            let mut answer = found(url.as_str());
-            answer.add_cookie(&flow_cookie(&req, &config, kept)).map_err(ApiError::internal)?;
-            answer
-        }
-        Err(error) => refused(&error.into()),
-    })
+    let flow = Flow::new(redirect_uri(&page_origin(&req, &config), &config), to);
+    let has_signed_out = cookies(&req).any(|cookie| cookie == (SIGNED_OUT, "1"));
+    let url = match provider.begin(&flow, has_signed_out).await {
+        Ok(url) => url,
+        Err(error) => return Ok(found(&refused(&error.into(), &flow.to), Vec::new())),
+    };
+    let sealed = flow.seal(&secrets.sealer)?;
+    let life = Duration::seconds(FLOW_SECONDS.cast_signed());
+    let names = [&flow_name(&flow.state), NEWEST_FLOW];
+    let mut changes = Vec::from(names.map(|name| sso_cookie(&req, &config, name, &sealed, life)));
+    let mut bytes = sealed.len();
+    // Browsers send the oldest cookie first.
+    for (name, value) in cookies(&req).filter(|(name, _)| name.starts_with(FLOW_PREFIX)).rev() {
+        bytes += value.len();
+        changes.extend((bytes > FLOWS_BYTES_MAX).then(|| removal(&req, &config, name)));
+    }
+    Ok(found(url.as_str(), changes))
+}
+
+fn flow_name(state: &str) -> String {
+    format!("{FLOW_PREFIX}{state:.8}")
 }
 
 /// Finish an SSO sign-in
@@ -110,24 +162,36 @@ pub async fn callback(
     secrets: Data<SharedSecrets>,
 ) -> Result<HttpResponse, ApiError> {
     let provider = provider(&accounts)?;
-    let signed_in = async {
-        let kept = req.cookie(COOKIE).map(|cookie| cookie.value().to_owned()).unwrap_or_default();
-        let (code, state) = (query.code.as_deref().unwrap_or_default(), query.state.as_deref().unwrap_or_default());
-        let (who, to) = provider.finish(&secrets.sealer, &kept, state, code).await?;
-        Ok((accounts.sign_in_as(&who, &client(&req, anyone.ip)).await?, to))
-    };
-    let mut gone = flow_cookie(&req, &config, String::new());
-    gone.make_removal();
-    let mut answer = match accounts.limits.attempt(limits::SSO, anyone.ip, Box::pin(signed_in)).await {
-        Ok((Granted { token, .. }, to)) => {
-            // The web UI checks that this is a local path.
-            let to: String = url::form_urlencoded::byte_serialize(to.as_bytes()).collect();
-            let mut answer = found(&format!("/signin?from=company#{}", to.replace("%2F", "/")));
-            answer.add_cookie(&cookie(&req, &config, token.expose())).map_err(ApiError::internal)?;
-            answer
+    let state = query.state.as_deref().unwrap_or_default();
+    let mut flow = None;
+    let mut changes = Vec::new();
+    for name in [&flow_name(state), NEWEST_FLOW] {
+        let opened =
+            cookies(&req).find(|cookie| cookie.0 == name).and_then(|(_, sealed)| Flow::open(&secrets.sealer, sealed));
+        if let Some(opened) = opened.filter(|opened| opened.state == state) {
+            flow = Some(opened);
+            changes.push(removal(&req, &config, name));
         }
-        Err(error) => refused(&error),
+    }
+    let signed_in = async {
+        let code = query.code()?;
+        let who = provider.finish(flow.as_ref().ok_or(OidcError::Flow)?, code).await?;
+        accounts.sign_in_as(&who, &client(&req, anyone.ip)).await
     };
-    answer.add_cookie(&gone).map_err(ApiError::internal)?;
-    Ok(answer)
+    let to = flow.as_ref().map_or("", |flow| &flow.to);
+    let location = match accounts.limits.attempt(limits::SSO, anyone.ip, Box::pin(signed_in)).await {
+        Ok(Granted { token, .. }) => {
+            changes.insert(0, cookie(&req, &config, token.expose()));
+            changes.push(removal(&req, &config, SIGNED_OUT));
+            format!("/signin?from=company#{}", fragment(to))
+        }
+        Err(error) => {
+            // Otherwise someone who chose the wrong account could never choose another.
+            if flow.is_some() && matches!(error, ApiError::SsoNotAllowed(_)) {
+                changes.push(signed_out_cookie(&req, &config));
+            }
+            refused(&error, to)
+        }
+    };
+    Ok(found(&location, changes))
 }

@@ -81,11 +81,12 @@ pub struct ProblemBody {
         http::nodes::cordon, http::nodes::drain, http::nodes::undrain,
         http::nodes::list, http::nodes::get, http::cluster::totals, http::edges::edges, http::edges::drain, http::drills::create, http::drills::move_stream, http::nodes::controls,
         http::users::list, http::users::create, http::users::update, http::users::reset_password, http::users::audit_log,
-        http::users::unlink_sso,
+        http::users::unlink_sso, http::users::import, http::users::invite,
         http::quotas::own,
         http::quotas::get,
         http::quotas::set,
         http::diagnostics::get,
+        http::integrations::check_integrations, http::integrations::test_mail, http::integrations::claims, http::integrations::connection,
         http::webhooks::list, http::webhooks::create, http::webhooks::update, http::webhooks::delete,
         http::webhooks::rotate_secret, http::webhooks::test, http::webhooks::replay, http::webhooks::deliveries,
     )

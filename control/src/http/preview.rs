@@ -100,7 +100,8 @@ pub async fn oembed(
     config: Data<Config>,
 ) -> Result<web::Json<Embed>, ApiError> {
     let origin = public::page_origin(&req, &config);
-    let stream = public_stream(&pg, stream_at(&query.url, &origin)).await?.0;
+    let id = stream_at(&query.url, &origin).or_else(|| stream_at(&query.url, &public::visited_origin(&req, &config)));
+    let stream = public_stream(&pg, id).await?.0;
     let preview = Preview {
         stream: &stream.id,
         title: &stream.title,

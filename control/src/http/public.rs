@@ -11,16 +11,21 @@ use url::{Position, Url};
 const RTMP_PORT: u16 = 1935;
 const SRT_PORT: u16 = 10080;
 
-/// Whether clients use TLS, according to the base URL or else the proxy.
+/// Whether clients use TLS, according to the settings or else the proxy.
 pub fn is_https(req: &HttpRequest, config: &Config) -> bool {
-    match &config.urls.edge {
+    match config.site_url.as_ref().or(config.urls.edge.as_ref()) {
         Some(base) => base.scheme() == "https",
         None => request_origin(req, config).scheme() == "https",
     }
 }
 
-/// The web UI's origin. It equals the request's, because both pass through the same proxy.
+/// The web UI's origin. A proxy may have dropped the request's port or replaced its host, so `SITE_URL` comes first.
 pub fn page_origin(req: &HttpRequest, config: &Config) -> String {
+    config.site_url.as_ref().map_or_else(|| visited_origin(req, config), |site| site.origin().ascii_serialization())
+}
+
+/// The origin under which this client has opened the web UI, which may be another name of the site.
+pub fn visited_origin(req: &HttpRequest, config: &Config) -> String {
     let scheme = if is_https(req, config) { "https" } else { "http" };
     format!("{scheme}://{}", &request_origin(req, config)[Position::BeforeHost..Position::AfterPort])
 }
@@ -77,7 +82,7 @@ impl Bases {
 
 /// The bases of all URLs that clients are given.
 pub fn bases(req: &HttpRequest, config: &Config) -> Bases {
-    let origin = request_origin(req, config);
+    let origin = config.site_url.clone().unwrap_or_else(|| request_origin(req, config));
     let edge = config.urls.edge.as_ref().unwrap_or(&origin);
     let host = edge.host_str().unwrap_or("localhost").to_owned();
     Bases {
@@ -86,7 +91,7 @@ pub fn bases(req: &HttpRequest, config: &Config) -> Bases {
         srt: config.urls.srt.as_ref().map_or_else(|| format!("srt://{host}:{SRT_PORT}"), text),
         edge: text(edge),
         // A request over loopback comes from an operator on the server, whose links are for others.
-        page: if is_loopback(&origin) && !is_loopback(edge) {
+        page: if config.site_url.is_none() && is_loopback(&origin) && !is_loopback(edge) {
             edge.origin().ascii_serialization()
         } else {
             page_origin(req, config)

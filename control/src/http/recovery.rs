@@ -1,47 +1,27 @@
-//! Invitation and reset links, and forgotten passwords.
+//! Forgotten passwords.
 
-use super::{
-    body::Json,
-    caller::{Anyone, part},
-    public::bases,
-};
+use super::{body::Json, caller::Anyone};
 use crate::{
     accounts::Accounts,
     config::Config,
     domain::account::{Email, ResetCode},
     error::ApiError,
     limits::{self, Limits, Rule},
-    mail::{Purpose, reset_link},
     store::pg::{Pg, resets, users},
 };
 use actix_web::{
-    HttpRequest, HttpResponse,
+    HttpResponse,
     web::{self, Data},
 };
 use proto::{
-    api::{CheckResetCode, ForgotPassword, PasswordReset, ResetAccount, User},
+    api::{CheckResetCode, ForgotPassword, ResetAccount},
     secret::sha256_hex,
 };
-use std::time::Duration;
 
-/// Below the request timeout, so that the administrator gets the link even if the mail server hangs.
-const WAITING_TIMEOUT: Duration = Duration::from_secs(7);
-const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
 /// Requests for reset links from one address: 30, then 6 a minute.
 const FORGOT_BY_ADDRESS: Rule = Rule { name: "forgot", burst: 30, every_ms: 10_000 };
 /// The same for one email, whether or not it has an account: 3, then 3 an hour.
 const FORGOT_BY_EMAIL: Rule = Rule { name: "forgot_email", burst: 3, every_ms: 1_200_000 };
-
-/// Adds the link to a code that an administrator has made, and mails it if there is a mail server.
-pub(super) async fn deliver(req: &HttpRequest, purpose: Purpose, to: &User, reset: &mut PasswordReset) {
-    let config = part::<Config>(req);
-    let origin =
-        config.site_url.as_ref().map_or_else(|| bases(req, &config).page, |url| url.origin().ascii_serialization());
-    reset.url = Some(reset_link(&origin, reset));
-    if let Some(mailer) = &config.mail {
-        reset.mailed = Some(mailer.send(purpose, to, reset, WAITING_TIMEOUT).await);
-    }
-}
 
 /// Request a password reset link
 ///
@@ -55,18 +35,14 @@ pub async fn forgot(
     accounts: Data<Accounts>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let mailer = config.mail.clone().ok_or(ApiError::RouteNotFound)?;
+    config.mail.as_ref().ok_or(ApiError::RouteNotFound)?;
     let email = Email::parse(&body.value.email)?;
     accounts.limits.take_at(FORGOT_BY_ADDRESS, anyone.ip).await?;
     accounts.limits.take_for(FORGOT_BY_EMAIL, &sha256_hex(email.folded().as_bytes())).await?;
     // The response does not wait for the lookup, so its timing reveals nothing either.
     actix_web::rt::spawn(async move {
-        match accounts.request_reset_code(&email, anyone.ip).await {
-            Ok(Some((user, reset))) => {
-                mailer.send(Purpose::Reset, &user, &reset, BACKGROUND_TIMEOUT).await;
-            }
-            Ok(None) => {}
-            Err(error) => tracing::error!(error = %kit::telemetry::chain(&error), "cannot create a reset link"),
+        if let Err(error) = accounts.request_reset_code(&email, anyone.ip).await {
+            tracing::error!(error = %kit::telemetry::chain(&error), "cannot create a reset link");
         }
     });
     Ok(HttpResponse::NoContent().finish())
@@ -87,5 +63,9 @@ pub async fn check_code(
     let code = ResetCode::parse(&body.value.code).ok_or(ApiError::ResetInvalid)?;
     let found = resets::find(&**pg, &code).await?.ok_or(ApiError::ResetInvalid)?;
     let user = users::get(&**pg, found.user_id).await?.ok_or(ApiError::ResetInvalid)?;
-    Ok(web::Json(ResetAccount { email: user.email, display_name: user.display_name }))
+    Ok(web::Json(ResetAccount {
+        email: user.email,
+        display_name: user.display_name,
+        invited: user.invitation.is_some(),
+    }))
 }

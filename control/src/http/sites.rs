@@ -36,7 +36,7 @@ pub async fn check(
         Err(ApiError::StreamNotFound) => None,
         found => found?.0.allowed_sites,
     };
-    let allowed =
-        sites.is_none_or(|sites| sites.contains(&query.origin)) || query.origin == public::page_origin(&req, &config);
+    let own = [public::page_origin(&req, &config), public::visited_origin(&req, &config)];
+    let allowed = sites.is_none_or(|sites| sites.contains(&query.origin)) || own.contains(&query.origin);
     Ok(web::Json(SiteCheck { allowed }))
 }

@@ -8,6 +8,7 @@ use super::{
     query::Query,
 };
 use crate::{
+    accounts::not_in_audience,
     error::ApiError,
     limits::Limits,
     ports::Ports,
@@ -105,10 +106,14 @@ pub async fn join(
     let id = StreamId::parse(&path).map_err(|_| ApiError::StreamNotFound)?;
     let found = tokens.cache.snapshots.get(&tokens.pg, &id).await?;
     let (snapshot, _) = found.filter(|(it, _)| !it.status.stream.0.owner_disabled).ok_or(ApiError::StreamNotFound)?;
-    let refusal =
-        if snapshot.status.stream.has_audience() { ApiError::NotInAudience } else { ApiError::StreamNotFound };
     let _turn = limits.queue().await?;
-    let token = tokens.join(&id, user.by.user).await?.ok_or(refusal)?;
+    let token = match tokens.join(&id, user.by.user).await? {
+        Some(token) => token,
+        None if snapshot.status.stream.has_audience() => {
+            return Err(not_in_audience(&tokens.pg, &id, user.by.user).await);
+        }
+        None => return Err(ApiError::StreamNotFound),
+    };
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(token))
 }
 

@@ -5,14 +5,15 @@ use super::{
     caller::Admin,
     once::{Idempotency, StoredResponse},
     page::{ByTime, PageQuery, page},
+    public::bases,
     query::Query,
-    recovery::deliver,
+    upload::Upload,
 };
 use crate::{
     accounts::Accounts,
-    domain::account::Email,
+    config::Config,
+    domain::{account::Email, people},
     error::ApiError,
-    mail::Purpose,
     store::pg::{
         Pg,
         audit::{self, Filter},
@@ -27,7 +28,7 @@ use actix_web::{
 use cluster::Invalid;
 use proto::{
     UserId,
-    api::{AuditEntry, CreateUser, NewUser, Page, PasswordReset, UpdateUser, User},
+    api::{AuditEntry, CreateUser, NewUser, Page, PasswordReset, UpdateUser, User, UserImport},
 };
 use serde::Deserialize;
 
@@ -71,13 +72,68 @@ pub async fn create(
     body: Json<CreateUser>,
     accounts: Data<Accounts>,
     idempotency: Data<Idempotency>,
+    config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
     let work = async {
-        let mut created = accounts.create(&body.value, &admin.by).await?;
-        deliver(&req, Purpose::Invitation, &created.user, &mut created.reset).await;
+        let created = accounts.create(&body.value, &bases(&req, &config).page, &admin.by).await?;
         StoredResponse::created(&created, None)
     };
     idempotency.once(&req, admin.by.user, &body.hash, work).await
+}
+
+/// `?dry_run=&watch_only=`.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ImportQuery {
+    /// Only reports what would happen to each row.
+    #[serde(default)]
+    dry_run: bool,
+    /// The new accounts can neither own nor manage streams.
+    #[serde(default)]
+    watch_only: bool,
+}
+
+/// Invite a list of people
+///
+/// Takes up to 1,000 people, as CSV with the columns `email` and `name`, or as lines like `Ann Lee <ann@example.com>`. Existing accounts
+/// are unchanged. If any row is invalid, nobody is invited. With `SMTP_URL`, the links are also mailed.
+#[utoipa::path(post, path = "/v1/users:import", tag = "users", params(ImportQuery), security(("bearer" = [])),
+    request_body(content = String, content_type = "text/csv"),
+    responses((status = 200, body = UserImport), (status = 400, description = "bad-request")))]
+pub async fn import(
+    admin: Admin,
+    req: HttpRequest,
+    query: Query<ImportQuery>,
+    upload: Upload,
+    accounts: Data<Accounts>,
+    config: Data<Config>,
+) -> Result<HttpResponse, ApiError> {
+    let parse = |bytes: Vec<u8>| people::parse(&bytes).map_err(|error| ApiError::bad_request(error.to_string()));
+    let list = upload.file(admin.by.user, people::BYTES_MAX, parse).await?;
+    let report = if query.dry_run {
+        accounts.plan_import(&list.value).await?
+    } else {
+        accounts.import(&list.value, query.watch_only, &bases(&req, &config).page, &admin.by).await?
+    };
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(report))
+}
+
+/// Send an invitation again
+///
+/// The new link works for a week, and replaces the previous one.
+#[utoipa::path(post, path = "/v1/users/{user}:invite", tag = "users", security(("bearer" = [])),
+    params(("user" = String, Path, description = "User id")),
+    responses((status = 200, body = PasswordReset), (status = 404, description = "user-not-found"), (status = 409, description = "not-invited")))]
+pub async fn invite(
+    admin: Admin,
+    req: HttpRequest,
+    path: web::Path<String>,
+    accounts: Data<Accounts>,
+    config: Data<Config>,
+) -> Result<HttpResponse, ApiError> {
+    let made = accounts.invite_again(user_in_path(&path)?, &bases(&req, &config).page, &admin.by).await?;
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(made))
 }
 
 pub(super) fn user_in_path(path: &str) -> Result<UserId, ApiError> {
@@ -112,11 +168,9 @@ pub async fn reset_password(
     req: HttpRequest,
     path: web::Path<String>,
     accounts: Data<Accounts>,
+    config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let id = user_in_path(&path)?;
-    let user = users::get(&accounts.pg, id).await?.ok_or(ApiError::UserNotFound)?;
-    let mut made = accounts.make_reset_code(id, &admin.by).await?;
-    deliver(&req, Purpose::Reset, &user, &mut made).await;
+    let made = accounts.make_reset_code(user_in_path(&path)?, &bases(&req, &config).page, &admin.by).await?;
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(made))
 }
 

@@ -1,7 +1,7 @@
 //! What a caller may see of the stream in the path.
 
 use super::caller::{Anyone, part};
-use crate::{error::ApiError, limits::Limits, ports::Ports, store::snapshots::Snapshot};
+use crate::{accounts::not_in_audience, error::ApiError, limits::Limits, ports::Ports, store::snapshots::Snapshot};
 use actix_web::{HttpRequest, web};
 use cluster::hooks::Hooks;
 use proto::{
@@ -56,8 +56,12 @@ pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Sn
     }
     match stream.decide(Who::with(relation), Action::See) {
         Ok(_) => {}
-        Err(Deny::Private) if stream.has_audience() && identity.is_none() => return Err(ApiError::SignInNeeded),
-        Err(Deny::Private) if stream.has_audience() => return Err(ApiError::NotInAudience),
+        Err(Deny::Private) if stream.has_audience() => {
+            let user = identity.ok_or(ApiError::SignInNeeded)?.user;
+            let limits = part::<Limits>(req);
+            let _turn = limits.queue().await?;
+            return Err(not_in_audience(pg, snapshot.id(), user).await);
+        }
         Err(_) => return Err(ApiError::StreamNotFound),
     }
     if is_shared && identity.is_none() {

@@ -3,7 +3,7 @@
 use crate::{
     config::Config,
     ports::Ports,
-    store::pg::{StoreResult, downloads, kicks, recordings, refresh, resets, retention, users},
+    store::pg::{StoreResult, downloads, kicks, mail, recordings, refresh, resets, retention, users},
 };
 
 /// Runs every step, also after one has failed, and returns the first error.
@@ -13,6 +13,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
         results.push(users::adopt_issuer(pg, oidc.issuer.trim_end_matches('/')).await);
     }
     results.extend([expire_kicks(ports).await, refresh::forget_old(pg).await, resets::forget_old(pg).await]);
+    results.push(mail::forget_old(pg).await);
     for (table, days) in [
         (retention::VIEWS, Some(config.view_days)),
         (retention::ATTENDANCE, Some(config.view_days)),

@@ -62,6 +62,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V61__drills", include_str!("../../migrations/0061_drills.sql")),
     ("V62__captions", include_str!("../../migrations/0062_captions.sql")),
     ("V63__access", include_str!("../../migrations/0063_access.sql")),
+    ("V64__company", include_str!("../../migrations/0064_company.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

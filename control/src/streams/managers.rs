@@ -14,7 +14,7 @@ use crate::{
             Db, access,
             audit::{self, Actor},
             people::{self, MANAGERS, OFFERS},
-            streams as store, users,
+            sso, streams as store, users,
         },
     },
 };
@@ -37,6 +37,13 @@ async fn colleague(db: &impl Db, email: &str, field: &'static str) -> Result<Use
     store::count_of(db, found.id).await?;
     if users::get(db, found.id).await?.is_none_or(|user| user.watch_only || user.disabled_at.is_some()) {
         return Err(Invalid { field, rule: "must be an account that is enabled and not limited to watching" }.into());
+    }
+    if sso::is_distrusted(db, found.id).await? {
+        return Err(Invalid {
+            field,
+            rule: "must be an address that the SSO provider has verified; see OIDC_TRUST_EMAIL",
+        }
+        .into());
     }
     Ok(found.id)
 }

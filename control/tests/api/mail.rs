@@ -1,12 +1,15 @@
 //! Invitations and forgotten passwords, against aiosmtpd.
 
+mod invitations;
+mod queue;
+
 use crate::{
     helpers::{Control, Test, TestResponse},
     postgres::certificate,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
-use std::{process::Stdio, time::Duration};
+use std::{path::PathBuf, process::Stdio, time::Duration};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, Lines},
     process::{Child, ChildStdout, Command},
@@ -16,20 +19,63 @@ const PYTHON: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../.keystone/venv/bin
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/smtp.py");
 const SITE: (&str, &str) = ("SITE_URL", "https://live.example.org");
 const NEW_PASSWORD: &str = "a newly chosen password";
+pub(crate) const LOGIN: &str = "live%40example.org:p%40ss%2Fword@";
 
-struct Server {
+/// A folder with `ca`, `server`, which that has signed, and `self`, as `openssl req -x509` makes it by default.
+pub(crate) struct Certificates(PathBuf);
+
+impl Certificates {
+    pub(crate) fn new() -> Self {
+        let folder = std::env::temp_dir().join(format!("keystone-smtp-{}", uuid::Uuid::new_v4()));
+        std::fs::create_dir(&folder).unwrap();
+        certificate(&folder, "ca", "");
+        certificate(&folder, "self", "");
+        certificate(
+            &folder,
+            "server",
+            "-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1",
+        );
+        Self(folder)
+    }
+
+    pub(crate) fn path(&self, file: &str) -> String {
+        self.0.join(file).display().to_string()
+    }
+}
+
+impl Drop for Certificates {
+    fn drop(&mut self) {
+        drop(std::fs::remove_dir_all(&self.0));
+    }
+}
+
+pub(crate) struct Server {
     lines: Lines<BufReader<ChildStdout>>,
     _child: Child,
 }
 
 impl Server {
     /// Also returns its address.
-    async fn start(args: &[&str]) -> (Self, String) {
+    pub(crate) async fn start(args: &[&str]) -> (Self, String) {
         let child = Command::new(PYTHON).arg(PROGRAM).args(args).stdout(Stdio::piped()).kill_on_drop(true).spawn();
         let mut child = child.expect("`make test-setup` installs aiosmtpd");
         let mut server = Self { lines: BufReader::new(child.stdout.take().unwrap()).lines(), _child: child };
         let address = format!("127.0.0.1:{}", server.next().await);
         (server, address)
+    }
+
+    /// The next message, without the waits between attempts.
+    pub(crate) async fn retried(&mut self, test: &Test, case: &str) -> Value {
+        for _ in 0..600 {
+            // Clearing the error keeps this from ending the lease of the next attempt.
+            test.database
+                .run("UPDATE mail_queue SET due_at = now(), error = NULL WHERE error IS NOT NULL AND code IS NOT NULL")
+                .await;
+            if let Ok(message) = tokio::time::timeout(Duration::from_millis(100), self.next()).await {
+                return message;
+            }
+        }
+        panic!("no mail arrives: {case}");
     }
 
     async fn next(&mut self) -> Value {
@@ -55,15 +101,8 @@ async fn reset(control: &Control, code: &str) -> TestResponse {
 
 #[actix_web::test]
 async fn invitations_arrive_by_tls_and_never_without_it() {
-    let folder = std::env::temp_dir().join(format!("keystone-smtp-{}", uuid::Uuid::new_v4()));
-    std::fs::create_dir(&folder).unwrap();
-    certificate(&folder, "ca", "");
-    certificate(
-        &folder,
-        "server",
-        "-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1",
-    );
-    let ca = folder.join("ca.pem").display().to_string();
+    let certificates = Certificates::new();
+    let ca = certificates.path("ca.pem");
     let test = Test::start().await;
     let root = test.control.admin("root").await;
     for (name, mode, scheme, login, ca, arrives) in [
@@ -73,7 +112,7 @@ async fn invitations_arrive_by_tls_and_never_without_it() {
         ("unknown-ca", "starttls", "smtp", "live%40example.org:p%40ss%2Fword@", "", false),
         ("no-starttls", "off", "smtp", "", &ca, false),
     ] {
-        let (mut server, address) = Server::start(&[mode, folder.to_str().unwrap()]).await;
+        let (mut server, address) = Server::start(&[mode, &certificates.path("")]).await;
         let url = format!("{scheme}://{login}{address}");
         let control =
             test.another(&[SITE, ("SMTP_URL", &url), ("SMTP_CA_FILE", ca), ("SITE_NAME", "Müller <TV>")]).await;
@@ -95,7 +134,6 @@ async fn invitations_arrive_by_tls_and_never_without_it() {
         check().await.is_problem(403, "reset-invalid");
         control.stop().await;
     }
-    std::fs::remove_dir_all(folder).unwrap();
     test.stop().await;
 }
 

@@ -1,97 +1,106 @@
 //! SSO with the token shapes of common providers, and the rules for who gets which account.
 
+mod addresses;
+mod combined;
+mod habits;
+mod provider;
+
 use crate::helpers::{Control, Session, Test, client, send, signed, until};
-use actix_web::{App, HttpRequest, HttpServer, web};
-use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use control::{
     accounts::Client,
     domain::sso::{Policy, Refusal},
     error::ApiError,
 };
-use data_encoding::BASE64URL_NOPAD;
 use proto::api::UserRole;
+use provider::{Provider, SECRET};
 use reqwest::{Method, Response, header, redirect};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 
-fn key() -> Ed25519KeyPair {
-    Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap()
-}
+type Parameters = HashMap<String, String>;
 
-fn encode(value: &Value) -> String {
-    BASE64URL_NOPAD.encode(value.to_string().as_bytes())
-}
-
-fn parameters(text: &str) -> HashMap<String, String> {
+fn parameters(text: &str) -> Parameters {
     url::form_urlencoded::parse(text.as_bytes()).into_owned().collect()
 }
 
-/// A stateless provider: the code contains the token response, and the access token contains the userinfo.
-async fn respond(req: HttpRequest, body: String) -> web::Json<Value> {
-    let decode = |text: &str| serde_json::from_slice(&BASE64URL_NOPAD.decode(text.as_bytes()).unwrap()).unwrap();
-    let url = |path: &str| format!("http://{}/{path}", req.app_config().local_addr());
-    let x = BASE64URL_NOPAD.encode(key().public_key().as_ref());
-    web::Json(match req.path() {
-        "/keys" => json!({ "keys": [{ "kty": "OKP", "crv": "Ed25519", "x": x }] }),
-        "/token" => decode(&parameters(&body)["code"]),
-        "/userinfo" => decode(control::http::caller::bearer(&req).unwrap()),
-        _ => json!({ "issuer": url(""), "authorization_endpoint": url("authorize"), "token_endpoint": url("token"),
-            "userinfo_endpoint": url("userinfo"), "jwks_uri": url("keys") }),
-    })
-}
-
-fn location(response: &Response) -> HashMap<String, String> {
-    parameters(response.headers()[header::LOCATION].to_str().unwrap().split_once('?').unwrap().1)
-}
-
-fn cookies(response: &Response) -> String {
-    let lines = response.headers().get_all(header::SET_COOKIE).iter();
-    lines.map(|line| line.to_str().unwrap().split(';').next().unwrap()).collect::<Vec<_>>().join("; ")
+fn location(response: &Response) -> Parameters {
+    parameters(response.headers()[header::LOCATION].to_str().unwrap().split(['?', '#']).nth(1).unwrap())
 }
 
 /// A control-api with closed registration and its own provider.
 pub(crate) struct Sso {
-    browser: reqwest::Client,
+    http: reqwest::Client,
     pub(crate) control: Control,
-    issuer: String,
+    provider: Provider,
+}
+
+struct Browser<'a> {
+    sso: &'a Sso,
+    /// Oldest first.
+    cookies: Vec<String>,
+    /// What a proxy adds to each request.
+    headers: Vec<(&'static str, &'static str)>,
+}
+
+impl Browser<'_> {
+    async fn request(&mut self, method: Method, path: &str) -> Response {
+        let mut request =
+            self.sso.http.request(method, format!("{}{path}", self.sso.control.url)).header("x-keystone", "1");
+        for (name, value) in &self.headers {
+            request = request.header(*name, *value);
+        }
+        let response = request.header(header::COOKIE, self.cookies.join("; ")).send().await.unwrap();
+        for line in response.headers().get_all(header::SET_COOKIE) {
+            let cookie = line.to_str().unwrap().split(';').next().unwrap();
+            self.cookies.retain(|old| old.split('=').next() != cookie.split('=').next());
+            self.cookies.extend((!cookie.ends_with('=')).then(|| cookie.to_owned()));
+        }
+        response
+    }
+
+    /// Returns the authorization request.
+    async fn begin(&mut self) -> Parameters {
+        location(&self.request(Method::GET, "/v1/auth/oidc?to=/watch/a").await)
+    }
+
+    /// The error is the code that the sign-in page receives.
+    async fn finish(&mut self, flow: &Parameters, claims: Value, userinfo: Value) -> Result<Session, String> {
+        let code = self.sso.provider.authorize(&flow["nonce"], claims, userinfo);
+        let finished =
+            self.request(Method::GET, &format!("/v1/auth/oidc/callback?code={code}&state={}", flow["state"])).await;
+        if let Some(problem) = location(&finished).remove("problem") {
+            return Err(problem);
+        }
+        let refreshed = self.request(Method::POST, "/v1/auth/refresh?session=cookie").await;
+        assert_eq!(refreshed.status(), 200);
+        Ok(Session { email: String::new(), token: refreshed.json().await.unwrap() })
+    }
 }
 
 impl Sso {
     pub(crate) async fn start(test: &Test, more: &[(&str, &str)]) -> Self {
-        let server = HttpServer::new(|| App::new().default_service(web::to(respond)));
-        let server = server.workers(1).disable_signals().bind("127.0.0.1:0").unwrap();
-        let issuer = format!("http://{}", server.addrs()[0]);
-        actix_web::rt::spawn(server.run());
-        let settings = [
-            ("OIDC_ISSUER", &*issuer),
-            ("OIDC_CLIENT_ID", "keystone"),
-            ("OIDC_CLIENT_SECRET", "x"),
-            ("REGISTRATION", "closed"),
-        ];
-        let browser = client().redirect(redirect::Policy::none()).build().unwrap();
-        Self { browser, control: test.another(&[&settings, more].concat()).await, issuer }
+        Self::at(Provider::start(), test, more).await
     }
 
-    /// Runs the code flow. The error is the code that the sign-in page receives.
-    async fn sign_in_with(&self, claims: Value, mut userinfo: Value) -> Result<Session, String> {
-        let browser = &self.browser;
-        let url = format!("{}/v1/auth/oidc", self.control.url);
-        let begun = browser.get(&url).send().await.unwrap();
-        let flow = location(&begun);
-        userinfo["sub"] = claims["sub"].clone();
-        let (issuer, expiry) = (format!("{}/", self.issuer), kit::clock::unix() + 600);
-        let claims = with(claims, json!({ "iss": issuer, "aud": "keystone", "exp": expiry, "nonce": flow["nonce"] }));
-        let message = format!("{}.{}", encode(&json!({ "alg": "EdDSA" })), encode(&claims));
-        let token = format!("{message}.{}", BASE64URL_NOPAD.encode(key().sign(message.as_bytes()).as_ref()));
-        let code = encode(&json!({ "id_token": token, "access_token": encode(&userinfo) }));
-        let callback = browser.get(format!("{url}/callback?code={code}&state={}", flow["state"]));
-        let finished = callback.header(header::COOKIE, cookies(&begun)).send().await.unwrap();
-        if let Some(problem) = location(&finished).remove("problem") {
-            return Err(problem);
-        }
-        let refresh = self.control.request(Method::POST, "/v1/auth/refresh?session=cookie").header("x-keystone", "1");
-        let token = send(refresh.header(header::COOKIE, cookies(&finished))).await.is(200).read();
-        Ok(Session { email: String::new(), token })
+    async fn at(provider: Provider, test: &Test, more: &[(&str, &str)]) -> Self {
+        let settings = [
+            ("OIDC_ISSUER", &*provider.issuer),
+            ("OIDC_CLIENT_ID", "keystone"),
+            ("OIDC_CLIENT_SECRET", SECRET),
+            ("REGISTRATION", "closed"),
+        ];
+        let http = client().redirect(redirect::Policy::none()).build().unwrap();
+        Self { http, control: test.another(&[&settings, more].concat()).await, provider }
+    }
+
+    fn browser(&self) -> Browser<'_> {
+        Browser { sso: self, cookies: Vec::new(), headers: Vec::new() }
+    }
+
+    async fn sign_in_with(&self, claims: Value, userinfo: Value) -> Result<Session, String> {
+        let mut browser = self.browser();
+        let flow = browser.begin().await;
+        browser.finish(&flow, claims, userinfo).await
     }
 
     pub(crate) async fn sign_in(&self, changes: Value) -> Result<Session, String> {
@@ -117,11 +126,16 @@ async fn the_tokens_of_common_providers_sign_in() {
             ("OIDC_ADMIN_GROUP", "admin_group"),
             ("OIDC_GROUPS_CLAIM", "groups_claim"),
             ("OIDC_ALLOWED_DOMAINS", "domains"),
+            ("OIDC_TRUST_EMAIL", "trust_email"),
         ];
         let settings = settings.map(|(setting, field)| (setting, provider[field].as_str().unwrap_or_default()));
         let sso = Sso::start(&test, &settings).await;
-        let user =
-            sso.sign_in_with(provider["id_token"].clone(), provider["userinfo"].clone()).await.expect(&name).token.user;
+        let user = sso
+            .sign_in_with(provider["id_token"].clone(), provider.get("userinfo").cloned().unwrap_or_else(|| json!({})))
+            .await
+            .expect(&name)
+            .token
+            .user;
         assert_eq!((&*user.email, &*user.display_name, user.sso), ("ann@example.org", "Ann Lee", true), "{name}");
         assert_eq!(user.role == UserRole::Admin, provider["admin_group"].is_string(), "{name}");
         test.database.run("DELETE FROM users").await;
@@ -139,7 +153,7 @@ async fn identity_is_issuer_plus_subject() {
     let other = Sso::start(&test, &[]).await;
     assert_ne!(other.sign_in(json!({ "email": "eve@example.org" })).await.unwrap().token.user.id, id);
     test.control.delete(&format!("/v1/users/{id}/sso"), Some(&root)).await.is(204);
-    assert_eq!(sso.sign_in(json!({ "sub": "b" })).await.unwrap().token.user.id, id);
+    assert_eq!(sso.sign_in(json!({ "sub": "b", "email": "renamed@example.org" })).await.unwrap().token.user.id, id);
     test.stop().await;
 }
 
@@ -149,7 +163,7 @@ async fn a_link_without_an_issuer_adopts_the_configured_one() {
     let id = test.control.user("old").await.token.user.id;
     test.database.run("UPDATE users SET company_subject = encode(sha256('a'), 'hex')").await;
     let sso = Sso::start(&test, &[]).await;
-    let bound = format!("users WHERE company_issuer = '{}'", sso.issuer);
+    let bound = format!("users WHERE company_issuer = '{}'", sso.provider.issuer);
     until("the issuer is stored", async || (test.database.count(&bound).await == 1).then_some(())).await;
     assert_eq!(sso.sign_in(json!({})).await.unwrap().token.user.id, id);
     test.stop().await;

@@ -68,6 +68,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["OIDC_ADMIN_GROUP"], Described("roles are set on the page"), "the group whose members are administrators"),
             Setting(&["OIDC_ALLOWED_DOMAINS"], Described("all"), "comma list of email domains that may sign in by SSO"),
             Setting(&["OIDC_REQUIRED_GROUP"], Described("none"), "only members of this group may sign in by SSO"),
+            Setting(&["OIDC_TRUST_EMAIL"], Value("false"), "`true`: every address from the provider [counts as verified](company-login.md#verified-addresses); only if its users cannot choose their own"),
             Setting(&["OIDC_WATCH_ONLY"], Value("false"), "`true`: accounts that SSO creates can only watch"),
             Setting(&["OIDC_GROUPS_CLAIM"], Value("groups"), "the claim that lists groups, or a path like `realm_access.roles`"),
             Setting(&["OIDC_SCOPES"], Value("openid email profile"), "scopes requested from the provider"),
@@ -75,8 +76,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         Topic { title: "Mail", reader: Reader::Control, settings: &[
             Setting(&["SMTP_URL"], Described("none"), "the server that [sends invitations and password reset links](mail.md): `smtp://user:password@host` (STARTTLS, port 587) or `smtps://…` (TLS, port 465)"),
             Setting(&["SMTP_FROM"], Described("`SITE_NAME`, and `noreply@` the host of `SITE_URL`"), "the sender, like `Acme Live <live@example.com>`"),
-            Setting(&["SMTP_CA_FILE"], Described("the system's root certificates"), "PEM file of the private authority that signed the mail server's certificate"),
-            Setting(&["SITE_URL"], Described("`EDGE_BASE_URL`"), "public origin of the web UI, for invitations and reset links; mail needs one of the two"),
+            Setting(&["SMTP_CA_FILE"], Described("the system's root certificates"), "PEM file of the private authority that signed the mail server's certificate, or of that certificate itself"),
+            Setting(&["SITE_URL"], Described("`EDGE_BASE_URL`"), "public origin of the web UI, with its port: for links, the SSO redirect URI and the mail greeting. Mail needs one of the two"),
         ] },
         Topic { title: "Access control", reader: Reader::Edge, settings: &[
             Setting(&["EDGE_AUTH"], Value("token"), "`open` admits everybody, and logs a warning: for clients written for SRS ([srs.md](srs.md#use-an-edge-in-place-of-srs))"),
@@ -179,6 +180,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ("Command line", &[
         Topic { title: "Public server", reader: Reader::Cli, settings: &[
             Setting(&["KEYSTONE_DOMAIN"], Described("HTTP under every name"), "the public name of `keystone up --public` on [one server](server.md)"),
+            Setting(&["KEYSTONE_HTTP_LISTEN"], Described("ports 80 and 443"), "address and port for plain HTTP [behind your reverse proxy](server.md#behind-a-reverse-proxy)"),
+            Setting(&["HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"], Described("none"), "the [proxy for outgoing requests](server.md#outgoing-proxy), and the hosts that bypass it"),
             Setting(&["KEYSTONE_TLS_CERT", "KEYSTONE_TLS_KEY"], Described("Caddy obtains one"), "PEM files with [your own certificate](server.md#your-own-certificate) for `KEYSTONE_DOMAIN`, followed by its intermediates, and with its unencrypted key"),
             Setting(&["PUBLIC_IP"], Described("this machine's own"), "the address at which clients reach port 8000 of `keystone up --public`"),
         ] },

@@ -34,6 +34,7 @@ pub struct Account {
     /// When its email was put on the audience's list.
     pub listed_at: Option<OffsetDateTime>,
     /// When its holder typed that email. `None` if an administrator or the identity provider gave it.
+    /// Later than any listing if the provider does not vouch for it.
     pub email_claimed_at: Option<OffsetDateTime>,
 }
 

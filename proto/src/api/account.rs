@@ -1,5 +1,6 @@
 //! Accounts and their sign-in.
 
+use super::Invitation;
 use crate::ids::UserId;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -126,6 +127,9 @@ pub struct User {
     /// How many streams it owns; absent if none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub streams: Option<u64>,
+    /// Present until an invited person sets a password or signs in by SSO.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invitation: Option<Invitation>,
 }
 
 /// `POST /v1/users`.
@@ -247,6 +251,9 @@ pub struct PasswordReset {
     /// Whether the mail server accepted a message with the link. Absent without `SMTP_URL`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mailed: Option<bool>,
+    /// The mail server has not accepted the message yet, and it will be sent again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub mail_queued: bool,
     /// When the code expires.
     #[serde(with = "time::serde::rfc3339")]
     pub expires_at: OffsetDateTime,

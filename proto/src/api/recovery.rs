@@ -23,6 +23,9 @@ pub struct CheckResetCode {
 pub struct ResetAccount {
     pub email: String,
     pub display_name: String,
+    /// This will be the account's first password.
+    #[serde(default)]
+    pub invited: bool,
 }
 
 hide!(ForgotPassword, CheckResetCode);

@@ -1,7 +1,8 @@
 //! Counts of pending and failing background work.
 
-use super::{Pg, StoreResult};
+use super::{Pg, StoreResult, column};
 use proto::api::{RestreamCounts, WebhookCounts};
+use std::net::IpAddr;
 
 /// The webhooks of accounts are left out: the operator cannot repair their receivers.
 pub async fn webhooks(pg: &Pg) -> StoreResult<WebhookCounts> {
@@ -19,4 +20,11 @@ pub async fn restreams(pg: &Pg) -> StoreResult<RestreamCounts> {
     let sql = "SELECT count(*) AS total, count(*) FILTER (WHERE state = 'failed' AND lease_until > now()) AS failing
                FROM outputs WHERE enabled";
     pg.report(sql, &[]).await?.one(|row| read!(row, RestreamCounts { total, failing }))
+}
+
+/// The only address of the last day's sign-ins, if at least `accounts_min` accounts used it.
+pub async fn shared_address(pg: &Pg, accounts_min: i64) -> StoreResult<Option<IpAddr>> {
+    let sql = "SELECT min(ip) AS ip FROM refresh_families WHERE ip IS NOT NULL AND used_at > now() - interval '1 day'
+               HAVING count(DISTINCT ip) = 1 AND count(DISTINCT user_id) >= $1";
+    pg.report(sql, &[&accounts_min]).await?.first(|row| column(row, "ip"))
 }

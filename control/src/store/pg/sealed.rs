@@ -17,8 +17,9 @@ pub const OUTPUT: SealedColumn = SealedColumn { table: "outputs", column: "strea
 pub const WEBHOOK: SealedColumn = SealedColumn { table: "webhooks", column: "secret", label: "webhook" };
 pub const SRT_PASSPHRASE: SealedColumn = SealedColumn { table: "srt_passphrases", column: "passphrase", label: "srt" };
 pub const SOURCE: SealedColumn = SealedColumn { table: "sources", column: "address", label: "source" };
-pub const ALL: [SealedColumn; 6] =
-    [TOTP, OUTPUT, SOURCE, WEBHOOK, SRT_PASSPHRASE, SealedColumn { column: "previous_secret", ..WEBHOOK }];
+pub const MAIL: SealedColumn = SealedColumn { table: "mail_queue", column: "code", label: "mail" };
+pub const ALL: [SealedColumn; 7] =
+    [TOTP, MAIL, OUTPUT, SOURCE, WEBHOOK, SRT_PASSPHRASE, SealedColumn { column: "previous_secret", ..WEBHOOK }];
 
 impl SealedColumn {
     /// The associated data that binds a sealed value to its row.

@@ -14,12 +14,30 @@ pub const EMAIL_UNIQUE: &str = "users_email";
 const COLUMNS: &str = "id, email, display_name, role, created_at, disabled_at, totp IS NOT NULL AS two_factor,
     company_subject IS NOT NULL AS sso, watch_only AND role <> 'admin' AS watch_only,
     (SELECT nullif(count(*), 0) FROM streams WHERE owner_id = users.id AND deleted_at IS NULL) AS streams,
-    (SELECT p.id FROM pictures p WHERE p.user_id = users.id) AS picture";
+    (SELECT p.id FROM pictures p WHERE p.user_id = users.id) AS picture,
+    CASE WHEN invited_with = password_hash AND company_subject IS NULL THEN coalesce(
+        (SELECT jsonb_build_object('expires_at', r.expires_at, 'mail_queued', m.code IS NOT NULL, 'mail_error', m.error)
+         FROM password_resets r LEFT JOIN mail_queue m ON m.user_id = r.user_id AND m.code_hash = r.hash
+         WHERE r.user_id = users.id AND NOT r.self_service AND r.expires_at > now()),
+        jsonb_build_object('mail_queued', false)) END AS invitation";
 
 fn user(row: &Row) -> StoreResult<User> {
     read!(
         row,
-        User { id, email, display_name, role, created_at, picture, two_factor, sso, disabled_at, watch_only, streams }
+        User {
+            id,
+            email,
+            display_name,
+            role,
+            created_at,
+            picture,
+            two_factor,
+            sso,
+            disabled_at,
+            watch_only,
+            streams,
+            invitation
+        }
     )
 }
 
@@ -43,6 +61,17 @@ pub async fn insert(
 pub async fn provision(db: &impl Db, id: UserId, watch_only: bool) -> StoreResult<User> {
     let sql = format!("UPDATE users SET email_claimed_at = NULL, watch_only = $2 WHERE id = $1 RETURNING {COLUMNS}");
     db.run(&sql, &[&id, &watch_only]).await?.one(user)
+}
+
+/// Marks a new account as invited, until its password changes.
+pub async fn mark_invited(db: &impl Db, id: UserId) -> StoreResult<()> {
+    db.run("UPDATE users SET invited_with = password_hash WHERE id = $1", &[&id]).await.map(drop)
+}
+
+/// Those of `emails` that have an account.
+pub async fn existing(db: &impl Db, emails: Vec<&str>) -> StoreResult<Vec<String>> {
+    let sql = "SELECT given FROM unnest($1) given WHERE EXISTS (SELECT 1 FROM users WHERE lower(email) = lower(given))";
+    db.run(sql, &[&emails]).await?.all(|row| column(row, "given"))
 }
 
 /// Returns whether the groups changed.
@@ -102,7 +131,7 @@ pub async fn unlink_unverified(db: &impl Db, id: UserId) -> StoreResult<bool> {
 
 /// False if there is no such account.
 pub async fn unlink(db: &impl Db, id: UserId) -> StoreResult<bool> {
-    let sql = "UPDATE users SET company_issuer = NULL, company_subject = NULL WHERE id = $1";
+    let sql = "UPDATE users SET company_issuer = NULL, company_subject = NULL, sso_claims = NULL WHERE id = $1";
     Ok(db.run(sql, &[&id]).await?.changed == 1)
 }
 

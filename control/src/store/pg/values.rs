@@ -133,7 +133,7 @@ columns! {
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
-    Value: BTreeMap<String, String> | Audience, |json| serde_json::from_value(json).ok();
+    Value: BTreeMap<String, String> | Audience | proto::api::Invitation, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 

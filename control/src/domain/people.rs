@@ -1,0 +1,203 @@
+//! Lists of people: a table with a header, rows without one, or recipients copied from a mail program.
+
+use super::{
+    account::{Email, display_name},
+    text::is_invisible,
+};
+
+pub const BYTES_MAX: usize = 1024 * 1024;
+const PEOPLE_MAX: usize = 1_000;
+/// A title or Excel's `sep=` line may precede the header.
+const HEADER_SEARCH_ROWS: usize = 5;
+const DELIMITERS: [char; 3] = ['\t', ';', ','];
+
+/// The headings of each column as [`keyword`]s, best first.
+const EMAIL: &[&str] = &[
+    "email",
+    "emailaddress",
+    "mail",
+    "emailadresse",
+    "mailadresse",
+    "primaryemail",
+    "workemail",
+    "primarysmtpaddress",
+    "email1value",
+    "userprincipalname",
+];
+const FULL_NAME: &[&str] = &["displayname", "fullname", "anzeigename"];
+const FIRST_NAME: &[&str] = &["firstname", "givenname", "vorname"];
+/// Without a column of first names, "Name" has the whole name.
+const LAST_NAME: &[&str] = &["lastname", "surname", "familyname", "nachname", "name"];
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ListError {
+    #[error("{0}")]
+    Encoding(String),
+    #[error("this is a workbook; save it as CSV in UTF-8")]
+    Workbook,
+    #[error("the list has no people; write one on each line, like Ann Lee <ann@example.com>")]
+    Empty,
+    #[error("a list may have {PEOPLE_MAX} people; split it")]
+    TooLong,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum RowError {
+    #[error("it has no valid email address")]
+    Email,
+    #[error("the name must have at most 80 characters, and no control characters")]
+    Name,
+    #[error("a quotation mark is not closed")]
+    Quote,
+    #[error(
+        "it is unclear which part is the name; write Ann Lee <ann@example.com>, or add a header with `name` and `email`"
+    )]
+    Ambiguous,
+}
+
+#[derive(Debug)]
+pub struct Person {
+    pub email: Email,
+    pub name: String,
+}
+
+#[derive(Debug)]
+pub struct Row {
+    pub line: u64,
+    pub person: Result<Person, RowError>,
+}
+
+pub fn parse(bytes: &[u8]) -> Result<Vec<Row>, ListError> {
+    if matches!(bytes, [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..]) {
+        return Err(ListError::Workbook);
+    }
+    let text = proto::wire::text::decode(bytes).map_err(|error| ListError::Encoding(error.to_string()))?;
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    let rows = table(&text).unwrap_or_else(|| {
+        let rows = (1..)
+            .zip(text.lines())
+            .flat_map(|(line, text)| people_in(text).into_iter().map(move |person| Row { line, person }));
+        rows.take(PEOPLE_MAX + 1).collect()
+    });
+    match rows.len() {
+        0 => Err(ListError::Empty),
+        1..=PEOPLE_MAX => Ok(rows),
+        _ => Err(ListError::TooLong),
+    }
+}
+
+/// Google Workspace appends `[Required]`.
+fn keyword(heading: &str) -> String {
+    heading.chars().take_while(|c| *c != '[').filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Splits at the delimiters that are not within quotation marks.
+fn split<'a>(text: &'a str, delimiters: &'a [char]) -> impl Iterator<Item = &'a str> {
+    let mut is_quoted = false;
+    text.split(move |c| {
+        is_quoted ^= c == '"';
+        !is_quoted && delimiters.contains(&c)
+    })
+}
+
+fn has_open_quote(text: &str) -> bool {
+    text.matches('"').count() % 2 == 1
+}
+
+fn is_filler(c: char) -> bool {
+    is_invisible(c) || DELIMITERS.contains(&c)
+}
+
+fn unquote(cell: &str) -> String {
+    let cell = cell.trim_matches(is_filler);
+    let inner = ['"', '\''].iter().find_map(|quote| cell.strip_prefix(*quote)?.strip_suffix(*quote));
+    inner.map_or_else(|| cell.to_owned(), |inner| inner.trim().replace("\"\"", "\"").replace("\\\"", "\""))
+}
+
+/// `None` if no header precedes the first address.
+fn table(text: &str) -> Option<Vec<Row>> {
+    let mut next_line = 1;
+    let mut records = split(text, &['\n']).map(|record| {
+        let line = next_line;
+        next_line += record.split('\n').count() as u64;
+        (line, record)
+    });
+    let mut leading = records.by_ref().take(HEADER_SEARCH_ROWS).take_while(|(_, record)| !record.contains('@'));
+    let (delimiter, header) = leading.find_map(|(_, record)| {
+        let delimiter = DELIMITERS.into_iter().max_by_key(|delimiter| split(record, &[*delimiter]).count())?;
+        split(record, &[delimiter]).any(|heading| EMAIL.contains(&&*keyword(heading))).then_some(([delimiter], record))
+    })?;
+    let columns = [EMAIL, FULL_NAME, FIRST_NAME, LAST_NAME].map(|names| {
+        names.iter().find_map(|name| split(header, &delimiter).position(|heading| keyword(heading) == *name))
+    });
+    let width = split(header, &delimiter).count();
+    let read = |record: &str| {
+        if has_open_quote(record) {
+            return Err(RowError::Quote);
+        }
+        if split(record, &delimiter).skip(width).any(|cell| !unquote(cell).is_empty()) {
+            return Err(RowError::Ambiguous);
+        }
+        let [email, full, first, last] =
+            columns.map(|at| at.and_then(|at| split(record, &delimiter).nth(at)).map(unquote).unwrap_or_default());
+        person(&email, &if full.is_empty() { format!("{first} {last}") } else { full })
+    };
+    let filled = records.filter(|(_, record)| !record.chars().all(|c| is_filler(c) || c == '"'));
+    Some(filled.take(PEOPLE_MAX + 1).map(|(line, record)| Row { line, person: read(record) }).collect())
+}
+
+/// A line without a header has recipients, only addresses, or one address with a name.
+fn people_in(line: &str) -> Vec<Result<Person, RowError>> {
+    if has_open_quote(line) {
+        return vec![Err(RowError::Quote)];
+    }
+    if line.contains('<') {
+        return recipients(line);
+    }
+    let mut addresses = Vec::new();
+    let mut names = Vec::new();
+    for cell in split(line, &DELIMITERS).map(unquote).filter(|cell| !cell.is_empty()).take(PEOPLE_MAX + 1) {
+        let words = cell.split_whitespace().take(PEOPLE_MAX + 1).map(str::to_owned);
+        let (found, name): (Vec<_>, Vec<_>) = words.partition(|word| word.contains('@'));
+        addresses.extend(found.into_iter().take(PEOPLE_MAX + 1 - addresses.len()));
+        names.extend((!name.is_empty()).then(|| name.join(" ")));
+    }
+    match (addresses.as_slice(), names.len()) {
+        (_, 0) => addresses.iter().map(|address| person(address, "")).collect(),
+        ([], _) => vec![Err(RowError::Email)],
+        ([address], 1) => vec![person(address, &names.concat())],
+        // First and last name. After a whole name, the other cell could be a department.
+        ([address], 2) if !names.concat().contains(' ') => vec![person(address, &names.join(" "))],
+        _ => vec![Err(RowError::Ambiguous)],
+    }
+}
+
+/// Outlook writes `Lee, Ann <ann@example.com>; …`, so a comma ends a recipient only after its address.
+fn recipients(line: &str) -> Vec<Result<Person, RowError>> {
+    let mut is_quoted = false;
+    let mut has_address = false;
+    let entries = line.split(|c| {
+        is_quoted ^= c == '"';
+        let is_end = !is_quoted && (matches!(c, ';' | '>') || has_address && DELIMITERS.contains(&c));
+        has_address = !is_end && (has_address || !is_quoted && c == '@');
+        is_end
+    });
+    let entries = entries.filter(|entry| !entry.chars().all(is_filler)).take(PEOPLE_MAX + 1);
+    entries
+        .map(|entry| {
+            let (name, address) = entry.rsplit_once('<').unwrap_or(("", entry));
+            person(&unquote(address), &unquote(name))
+        })
+        .collect()
+}
+
+fn person(address: &str, name: &str) -> Result<Person, RowError> {
+    let address = address.trim_start_matches(['<', '(']).trim_end_matches(['>', ')']).trim_start_matches("mailto:");
+    if address.contains(|c| is_filler(c) || "<>()[]:\"".contains(c)) || address.ends_with('.') {
+        return Err(RowError::Email);
+    }
+    let email = Email::parse(address).map_err(|_| RowError::Email)?;
+    // Mail programs repeat the address where they know no name, and names are shown to others.
+    let name = Some(name.trim()).filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(address));
+    Ok(Person { name: display_name(name, &email).map_err(|_| RowError::Name)?, email })
+}
