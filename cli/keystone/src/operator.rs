@@ -12,6 +12,7 @@ mod drill;
 mod edges;
 mod health;
 mod ladder;
+mod list;
 mod login;
 mod nodes;
 mod profile;
@@ -112,6 +113,11 @@ pub async fn users(api: ApiArgs, command: UsersCommand, config: Config) -> anyho
     let shown = match command {
         UsersCommand::List => users::list(&mut client).await?,
         UsersCommand::Add { email, name, role } => users::add(&mut client, &email, name.as_deref(), &role).await?,
+        UsersCommand::Import { file, dry_run, watch_only } => {
+            users::import(&mut client, &file, dry_run, watch_only).await?
+        }
+        UsersCommand::Invitations => users::invitations(&mut client).await?,
+        UsersCommand::Reinvite { email } => users::reinvite(&mut client, &email).await?,
         UsersCommand::ResetPassword { email } => users::reset_password(&mut client, &email).await?,
         UsersCommand::WatchOnly { email, state } => access::watch_only(&mut client, &email, state == "on").await?,
         UsersCommand::Disable { email, transfer_to: Some(to) } => {

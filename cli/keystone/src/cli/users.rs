@@ -1,6 +1,7 @@
 //! `keystone users`.
 
 use clap::{Args, Subcommand};
+use std::path::PathBuf;
 
 /// The API's role names.
 const ROLES: [&str; 2] = ["user", "admin"];
@@ -20,6 +21,24 @@ pub enum UsersCommand {
         /// A `user` manages their own streams, an `admin` manages the cluster.
         #[arg(long, value_parser = ROLES, default_value = "user")]
         role: String,
+    },
+    /// Invite everyone on a list who has no account, and print their links.
+    Import {
+        /// CSV with the columns `email` and `name`, or lines like `Ann Lee <ann@example.com>`. `-` reads standard input.
+        file: PathBuf,
+        /// Only show what would happen.
+        #[arg(long)]
+        dry_run: bool,
+        /// The new accounts can only watch.
+        #[arg(long)]
+        watch_only: bool,
+    },
+    /// List the invitations that have not been accepted.
+    Invitations,
+    /// Send an invitation again. The new code replaces the previous one.
+    Reinvite {
+        /// The user's email.
+        email: String,
     },
     /// Print a code for setting a new password. It works once, within a day.
     ResetPassword {

@@ -1,6 +1,7 @@
 //! The data that the checks evaluate.
 
 use super::srs_conf::HookLines;
+use proto::api::{ClientConnection, Integrations};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -17,6 +18,8 @@ pub struct Facts {
     /// The base of the API that `doctor` is signed in to.
     pub api: Option<String>,
     pub diagnostics: Option<ProbeResult<Diagnostics>>,
+    pub integrations: Option<ProbeResult<Integrations>>,
+    pub visit: Option<ProbeResult<Visit>>,
     pub storage: Option<ProbeResult<Storage>>,
     /// control-api has `RECORDINGS_URL`.
     pub recordings_enabled: bool,
@@ -177,6 +180,15 @@ pub struct Port {
     pub open: bool,
     /// `Ok(true)` if accepted, `Ok(false)` if refused, and an error if inconclusive.
     pub got: ProbeResult<bool>,
+}
+
+/// A request through the site's public address.
+#[derive(Debug, Clone)]
+pub struct Visit {
+    pub origin: String,
+    pub seen: ClientConnection,
+    /// This machine has the address that control-api saw.
+    pub is_own_address: bool,
 }
 
 /// The parts of `GET /v1/diagnostics` that are checked.

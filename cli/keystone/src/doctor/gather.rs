@@ -54,6 +54,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
             facts.services = Some(Err(error.to_string()));
             let why = "control-api could not be queried";
             facts.diagnostics = Some(Err(why.to_owned()));
+            facts.integrations = Some(Err(why.to_owned()));
             facts.storage = Some(Err(why.to_owned()));
             return;
         }
@@ -61,6 +62,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     let http = web::client();
     facts.api = Some(client.base().to_owned());
     facts.diagnostics = Some(report(&mut client, "/v1/diagnostics").await);
+    facts.integrations = Some(report(&mut client, "/v1/diagnostics/integrations").await);
     facts.storage = Some(match report::<Value>(&mut client, "/v1/site").await {
         Ok(site) => {
             facts.recordings_enabled = site["recordings"] == true;
@@ -153,7 +155,8 @@ async fn public(facts: &mut Facts) {
     // An API base without a path is control-api itself, not the public reverse proxy.
     let login = facts.api.as_deref().and_then(|api| Url::parse(api).ok()).filter(|api| api.path() != "/");
     let configured = facts.setting("EDGE_BASE_URL").and_then(|value| Url::parse(value).ok());
-    let Some(edge) = configured.or_else(|| login.clone()) else { return };
+    let site = facts.setting("SITE_URL").and_then(|value| Url::parse(value).ok());
+    let Some(edge) = configured.or_else(|| site.clone()).or_else(|| login.clone()) else { return };
     let origin = edge.origin().ascii_serialization();
     let http = web::client();
     let mut origins = vec![origin.clone()];
@@ -170,6 +173,8 @@ async fn public(facts: &mut Facts) {
     }
     let api = facts.setting("PUBLIC_API_PATH").or(login.as_ref().map(Url::path)).unwrap_or("/api").to_owned();
     facts.paths = web::paths(&http, &origin, &api).await;
+    let site = site.map_or(origin, |site| site.origin().ascii_serialization());
+    facts.visit = Some(web::visit(&http, &site, &api).await);
     let Some(host) = edge.host_str().map(str::to_owned) else { return };
     for (name, default) in [("RTMP_BASE_URL", 1935), ("SRT_BASE_URL", 10080)] {
         let Some(url) = facts.setting(name).and_then(|value| Url::parse(value).ok()) else { continue };

@@ -1,7 +1,8 @@
 //! Probes the public addresses and the services.
 
-use super::facts::{Certificate, Path, Port, ProbeResult, Service};
+use super::facts::{Certificate, Path, Port, ProbeResult, Service, Visit};
 use local::ready::root_cause;
+use proto::api::ClientConnection;
 use std::{net::SocketAddr, time::Duration};
 use tokio::net::{TcpStream, UdpSocket};
 
@@ -24,6 +25,14 @@ pub(super) fn client() -> reqwest::Client {
         .redirect(reqwest::redirect::Policy::none())
         .build()
         .expect("a plain client can be built")
+}
+
+/// Asks control-api how a request through `origin` reaches it.
+pub(super) async fn visit(http: &reqwest::Client, origin: &str, api: &str) -> ProbeResult<Visit> {
+    let url = format!("{origin}{}/v1/site/connection", api.trim_end_matches('/'));
+    let request = async { http.get(&url).send().await?.error_for_status()?.json::<ClientConnection>().await };
+    let seen = request.await.map_err(|error| format!("{url}: {}", root_cause(&error.without_url())))?;
+    Ok(Visit { origin: origin.to_owned(), is_own_address: kit::net::is_own(seen.address), seen })
 }
 
 /// The certificate of an https origin, verified as a browser would.

@@ -2,6 +2,7 @@
 
 use super::{
     client::{ApiClient, ClientError},
+    list::{check_rows, read_list},
     read::{since, size, text},
     shown::CommandOutput,
     table::Table,
@@ -9,6 +10,7 @@ use super::{
 use crate::cli::{Limit, QuotaArgs};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
+use std::path::Path;
 
 /// The maximum number of accounts listed.
 const USERS_MAX: usize = 10_000;
@@ -62,18 +64,70 @@ pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Resul
     Ok(code(client, email, created))
 }
 
-/// The code alone on standard output, for scripts.
-fn code(client: &ApiClient, email: &str, mut created: Value) -> CommandOutput {
-    let (code, until) = (text(&created, &["/code"]), text(&created, &["/expires_at"]));
-    // A server that is reached directly, and has no public address set, knows only its own port.
+pub(crate) async fn reinvite(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
+    let user = find(client, email).await?;
+    let created = client.post(&format!("/v1/users/{user}:invite"), &json!({})).await?;
+    Ok(code(client, email, created))
+}
+
+pub(crate) async fn invitations(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
+    let (mut users, more) = client.all("/v1/users", USERS_MAX).await?;
+    users.retain(|user| user["invitation"].is_object() && user["disabled_at"].is_null());
+    let mut table = Table::new(&["email", "name", "expires", "mail error"]);
+    for user in &users {
+        let of = |field| text(user, &[field]);
+        let expires = user["invitation"]["expires_at"].as_str().unwrap_or("expired").to_owned();
+        table.row(vec![of("/email"), of("/display_name"), expires, of("/invitation/mail_error")]);
+    }
+    let shown = CommandOutput::lines(table.lines(), Value::Array(users));
+    Ok(if more { shown.with_note(format!("Only the newest {USERS_MAX} users were searched.")) } else { shown })
+}
+
+pub(crate) async fn import(
+    client: &mut ApiClient,
+    file: &Path,
+    dry_run: bool,
+    watch_only: bool,
+) -> anyhow::Result<CommandOutput> {
+    let list = read_list(file)?;
+    let mut report = client.upload("/v1/users:import?dry_run=true", &list).await?;
+    check_rows(&report)?;
+    if !dry_run {
+        report = client.upload(&format!("/v1/users:import?watch_only={watch_only}"), &list).await?;
+    }
+    let mut table = Table::new(&["line", "result", "email", "name", "link"]);
+    let mut new = 0;
+    for row in report.get_mut("rows").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some((_, code)) = row["url"].as_str().and_then(|url| url.split_once('#')) {
+            row["url"] = link(client, row["url"].as_str(), code).into();
+        }
+        new += usize::from(row["outcome"] == "new");
+        table.row(["/line", "/outcome", "/email", "/display_name", "/url"].map(|field| text(row, &[field])).into());
+    }
+    let mail = if report["mail_queued"] == true { " Their links are being mailed." } else { "" };
+    let note = format!("{new} {}.{mail}", if dry_run { "to invite" } else { "invited" });
+    Ok(CommandOutput::lines(table.lines(), report).with_note(note))
+}
+
+/// A server that is reached directly, and has no public address set, knows only its own port.
+fn link(client: &ApiClient, theirs: Option<&str>, code: &str) -> String {
     let is_public = |url: &&str| {
         url::Url::parse(url).is_ok_and(|url| !matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]")))
     };
-    let (theirs, ours) = (created["url"].as_str(), client.web_origin().map(|origin| format!("{origin}/reset#{code}")));
-    let link =
-        theirs.filter(is_public).or(ours.as_deref()).or(theirs).map_or_else(|| format!("/reset#{code}"), str::to_owned);
+    let ours = client.web_origin().map(|origin| format!("{origin}/reset#{code}"));
+    theirs.filter(is_public).or(ours.as_deref()).or(theirs).map_or_else(|| format!("/reset#{code}"), str::to_owned)
+}
+
+/// The code alone on standard output, for scripts.
+fn code(client: &ApiClient, email: &str, mut created: Value) -> CommandOutput {
+    let code = text(&created, &["/code"]);
+    let until = text(&created, &["/expires_at"]);
+    let link = link(client, created["url"].as_str(), &code);
     let mail = match created["mailed"].as_bool() {
         Some(true) => " The link was mailed to them.",
+        Some(false) if created["mail_queued"] == true => {
+            " The link could not be mailed yet, and stays queued; `keystone doctor` says why."
+        }
         Some(false) => " The link could not be mailed; see the log of control-api.",
         None => "",
     };

@@ -1,8 +1,9 @@
 use super::*;
 use crate::doctor::{
-    facts::{Certificate, Diagnostics, EdgeStorage, Node, Path, Port, Postgres, Redis, Service, Storage},
+    facts::{Certificate, Diagnostics, EdgeStorage, Node, Path, Port, Postgres, Redis, Service, Storage, Visit},
     hook_lines,
 };
+use proto::api::{ClientConnection, Integrations, MailCheck, SsoCheck};
 
 const STRONG: [&str; 4] = [
     "f3a9c1d5e7b80246f3a9c1d5e7b80246aa",
@@ -24,6 +25,12 @@ fn service(kind: &'static str, id: &str) -> Service {
         has_srt_passphrase: Some(true),
         ..Service::default()
     }
+}
+
+fn direct_visit() -> Visit {
+    let origin = "https://media.example".to_owned();
+    let seen = ClientConnection { address: [10, 0, 0, 7].into(), untrusted_proxy: false, site_url: origin.clone() };
+    Visit { origin, seen, is_own_address: true }
 }
 
 /// A healthy cluster.
@@ -85,6 +92,8 @@ fn well() -> Facts {
         recordings_enabled: true,
         storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2], ..Storage::default() })),
         diagnostics: Some(Ok(Diagnostics::default())),
+        integrations: Some(Ok(Integrations::default())),
+        visit: Some(Ok(direct_visit())),
         ..Facts::default()
     }
 }
@@ -332,5 +341,38 @@ fn a_disk_that_fills_within_a_week_is_a_warning() {
         let found =
             finding_of(&Facts { storage: Some(Ok(Storage { disk, ..Storage::default() })), ..well() }, "retention");
         assert!(found.verdict == verdict && found.reason.contains("has room for 20 days"), "{found:?}");
+    }
+}
+
+#[test]
+fn faults_of_sso_mail_and_proxy_name_their_setting() {
+    fn integrations(facts: &mut Facts) -> &mut Integrations {
+        facts.integrations.as_mut().unwrap().as_mut().unwrap()
+    }
+    fn sso(facts: &mut Facts) -> &mut SsoCheck {
+        integrations(facts).sso.get_or_insert_default()
+    }
+    fn mail(facts: &mut Facts) -> &mut MailCheck {
+        integrations(facts).mail.get_or_insert_default()
+    }
+    fn visit(facts: &mut Facts) -> &mut Visit {
+        facts.visit.as_mut().unwrap().as_mut().unwrap()
+    }
+    let cases: [(&str, Verdict, &str, Damage); 9] = [
+        ("sso", Verdict::Fail, "OIDC_", |f| sso(f).error = Some("refused".to_owned())),
+        ("sso", Verdict::Warn, "OIDC_TRUST_EMAIL", |f| sso(f).unverified_accounts = 1),
+        ("sso", Verdict::Warn, "groups", |f| sso(f).overage_accounts = 1),
+        ("mail", Verdict::Fail, "SMTP_URL", |f| mail(f).error = Some("refused".to_owned())),
+        ("mail", Verdict::Warn, "invitations", |f| mail(f).last_error = Some("550".to_owned())),
+        ("proxy", Verdict::Fail, "SITE_URL", |f| visit(f).origin.push_str(":8443")),
+        ("proxy", Verdict::Warn, "TRUSTED_PROXIES", |f| visit(f).seen.untrusted_proxy = true),
+        ("proxy", Verdict::Warn, "TRUSTED_PROXIES", |f| visit(f).is_own_address = false),
+        ("proxy", Verdict::Warn, "10.0.0.9", |f| integrations(f).shared_address = Some([10, 0, 0, 9].into())),
+    ];
+    for (check, verdict, remedy, damage) in cases {
+        let mut facts = well();
+        damage(&mut facts);
+        let finding = finding_of(&facts, check);
+        assert!(finding.verdict == verdict && finding.remedy.contains(remedy), "{finding:?}");
     }
 }
