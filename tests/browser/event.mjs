@@ -1,6 +1,6 @@
 /** A town hall for staff only, step by step as in docs/events.md, with a real SSO provider and mail server. Needs ffmpeg. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { open, PASSWORD, PATIENCE, plays, revealKeys, signIn } from "./browser.mjs";
 import { startCluster } from "./cluster.mjs";
+import { PROXY_ADDRESS, startNginx } from "./nginx.mjs";
 
 const ENCODER =
   "-v error -nostdin -re -f lavfi -i testsrc2=s=160x90:r=15 -f lavfi -i sine -t 600 -c:v libx264 -preset ultrafast -g 15 -c:a aac -f flv";
@@ -30,10 +31,17 @@ const emailOf = (name) => `${name}@staff.example.org`;
 
 export const event = (run) =>
   withCompany(run, [prepare, invite, rehearse, broadcast, replay, attendance, handOver, openUp, withdraw]);
-export const mail = (run) => withCompany(run, [passwords]);
+export const mail = (run) => withCompany(run, [passwords, inviteMany]);
+export const company = (run) => withCompany(run, [watchAsStaff, shareComputer, checkSetup], { isProxied: true });
+
+async function reservePort() {
+  const server = createServer().listen(0, "127.0.0.1").unref();
+  await once(server, "listening");
+  return server;
+}
 
 /** Runs the steps on a cluster of its own. They share `run`, and add to it. */
-async function withCompany(run, steps) {
+async function withCompany(run, steps, { isProxied = false } = {}) {
   const children = [];
   const start = (program, ...args) => {
     const child = spawn(program, args, { stdio: ["ignore", "pipe", "ignore"] });
@@ -52,8 +60,9 @@ async function withCompany(run, steps) {
       inRepository("control/tests/fixtures/smtp.py"),
       "off",
     );
-    const reserved = createServer().listen(0, "127.0.0.1").unref();
-    await once(reserved, "listening");
+    const front = await reservePort();
+    const site = `http://127.0.0.1:${front.address().port}`;
+    const reserved = await reservePort();
     const { port } = reserved.address();
     cluster = await startCluster([], {
       OIDC_ISSUER: `http://127.0.0.1:${port}`,
@@ -61,16 +70,20 @@ async function withCompany(run, steps) {
       OIDC_CLIENT_SECRET: "a secret: 100%",
       OIDC_WATCH_ONLY: "true",
       SMTP_URL: `smtp://127.0.0.1:${await smtp.nextLine()}?tls=off`,
+      ...(isProxied && { SITE_URL: site, TRUSTED_PROXIES: PROXY_ADDRESS, OIDC_ADMIN_GROUP: "admins" }),
     });
     reserved.close();
+    front.close();
+    if (isProxied) await startNginx(start, cluster, site);
+    const base = isProxied ? site : cluster.base;
     const provider = start(
       "node",
       inRepository("control/tests/fixtures/oidc.mjs"),
       String(port),
-      `${cluster.base}/api/v1/auth/oidc/callback`,
+      `${base}/api/v1/auth/oidc/callback`,
     );
     while ((await provider.nextLine()) !== "ready");
-    Object.assign(run, cluster, { start, smtp, operator: await open(run.browser, run.said) });
+    Object.assign(run, cluster, { base, start, smtp, operator: await open(run.browser, run.said) });
     await signIn(run.operator, run.base, run.admin.email, run.admin.password);
     await link(run.operator, "Admin").waitFor();
     for (const step of steps) {
@@ -407,4 +420,85 @@ async function passwords(run) {
   await page.getByText("a link is on its way").waitFor();
   await look(run, page, "forgot");
   await follow("another long password");
+}
+
+function keystone({ data }, args, input = "") {
+  const program = process.env.KEYSTONE_BIN ?? inRepository("target/debug/keystone");
+  const { stdout, stderr } = spawnSync(program, [...args, "--json", "--data", data], { input, encoding: "utf8" });
+  assert(stdout, stderr);
+  return JSON.parse(stdout);
+}
+
+async function inviteMany(run) {
+  const { operator, smtp } = run;
+  const dialog = operator.getByRole("dialog");
+  const list = "Müller, Jörg <joerg@example.org>; ida@example.org\nNo One\tunknown@example.org";
+  await button(operator, "Invite many").click();
+  await dialog.getByLabel("People").fill(`${list}\nEve`);
+  await button(dialog, "Check list").click();
+  await dialog.getByText("Line 3").waitFor();
+  await dialog.getByLabel("People").fill(list);
+  await button(dialog, "Check list").click();
+  await dialog.getByText("Already there").waitFor();
+  await look(run, operator, "invite-many");
+  await button(dialog, "Invite 2 people").click();
+  await dialog.getByText("Invited 2 people").waitFor();
+  await look(run, operator, "invited");
+  await button(dialog.locator(".actions"), "Close").click();
+  assert.deepEqual(JSON.parse(await smtp.nextLine()).recipients, ["joerg@example.org"]);
+  await operator.getByRole("row", { name: /Müller, Jörg.*Invited/ }).waitFor();
+  await button(operator, "Edit joerg@example.org").click();
+  await button(dialog, "Invite again").click();
+  await dialog.getByText("This link was mailed").waitFor();
+  await look(run, operator, "invite-again");
+  const page = await visit(run, /^http\S+/m.exec(JSON.parse(await smtp.nextLine()).text)[0]);
+  await page.getByRole("heading", { name: "Accept your invitation" }).waitFor();
+  await look(run, page, "accept");
+
+  const { rows } = keystone(run, ["users", "import", "-"], "name;email\nKim Ito;kim@example.org");
+  assert(JSON.parse(await smtp.nextLine()).text.includes(rows[0].url));
+  assert(keystone(run, ["users", "reinvite", "kim@example.org"]).mailed);
+  const pending = keystone(run, ["users", "invitations"]).map((user) => user.display_name);
+  assert.deepEqual(pending.sort(), ["Kim Ito", "Müller, Jörg", "No One"]);
+}
+
+async function watchAsStaff(run) {
+  const { stream, ingest, playback } = keystone(run, ["streams", "create", TITLE, "--visibility", "private"]);
+  keystone(run, ["streams", "audience", stream.id, "--group", "All staff"]);
+  for (const url of Object.values(playback)) assert.equal(new URL(url).origin, run.base);
+  run.start("ffmpeg", ...ENCODER.split(" "), ingest.rtmp);
+  run.kiosk = await visit(run, playback.watch);
+  await bySso(run.kiosk, emailOf("Vera"));
+  await plays(run.kiosk);
+  assert.equal(run.kiosk.url(), playback.watch);
+}
+
+/** The provider still has Vera's session, and must ask who is there. */
+async function shareComputer({ kiosk, base }) {
+  await kiosk.getByRole("button", { name: "Account of" }).click();
+  await Promise.all([kiosk.waitForResponse(/auth\/logout/), kiosk.getByText("Sign out", { exact: true }).click()]);
+  await kiosk.goto(`${base}/signin`);
+  await bySso(kiosk, "boss@example.org");
+}
+
+async function checkSetup(run) {
+  const { kiosk, base, smtp } = run;
+  await link(kiosk, "Admin").click();
+  await tab(kiosk, "Setup");
+  const fact = (name) => kiosk.locator(`dt:text-is("${name}") + dd`).textContent();
+  assert.equal(await fact("Redirect URI"), `${base}/api/v1/auth/oidc/callback`);
+  assert.equal(await fact("Role"), "Administrator");
+  assert.equal(await fact("Groups"), "admins");
+  assert.equal(await fact("sub"), "boss@example.org");
+  assert.equal(await fact("Your IP address"), "127.0.0.1");
+  await kiosk.getByLabel("Recipient").fill("it@example.org");
+  await button(kiosk, "Send test mail").click();
+  await kiosk.getByText("The mail server accepted the message").waitFor();
+  assert.deepEqual(JSON.parse(await smtp.nextLine()).recipients, ["it@example.org"]);
+  await look(run, kiosk, "setup");
+  const { checks } = keystone(run, ["doctor"]);
+  for (const name of ["sso", "mail", "proxy"]) {
+    const { verdict, reason } = checks.find(({ check }) => check === name);
+    assert(verdict === "ok" && reason.includes("127.0.0.1"), `${name}: ${reason}`);
+  }
 }

@@ -25,7 +25,7 @@ import { backup, dropout, resume } from "./dropout.mjs";
 import { element } from "./element.mjs";
 import { embed } from "./embed.mjs";
 import { encoder } from "./encoder.mjs";
-import { event, mail } from "./event.mjs";
+import { company, event, mail } from "./event.mjs";
 import { example } from "./example.mjs";
 import { expiry } from "./expiry.mjs";
 import { https } from "./https.mjs";
@@ -70,6 +70,7 @@ const SCENARIOS = new Map(
     accounts,
     event,
     mail,
+    company,
     devices,
     presenter,
     away,

@@ -159,6 +159,23 @@ test("a member of the audience joins once, polls without the sign-in, and is tol
   expect(requests).toEqual([]);
 });
 
+test.each([
+  ["groups", /too many groups/],
+  ["email", /hasn't verified cy@example.org/],
+])("a refusal because of the provider's %s says so", async (field, reason) => {
+  history.replaceState(null, "", "/watch/hall");
+  localStorage.setItem("keystone.signed-in", "1");
+  const user = { id: "cy", email: "cy@example.org" };
+  routes["auth/refresh"] = () => Response.json({ access_token: "a", expires_in: 40, user });
+  const refuse = () => Response.json({ code: "not-in-audience", field }, { status: 403 });
+  routes[STATUS] = refuse;
+  routes[JOIN] = refuse;
+  await open();
+  await vi.dynamicImportSettled();
+  await pass(1);
+  screen.getByText(reason);
+});
+
 test("refused viewers return at different times, and never early", () => {
   const delays = Array.from({ length: 50 }, () => withJitter(2, new Problem(429, "rate-limited", "")));
   expect(new Set(delays.filter((seconds) => seconds >= 2 && seconds <= 4)).size).toBe(50);

@@ -9,6 +9,8 @@ export class Problem extends Error {
     message: string,
     /** Seconds to wait before asking again, if the service said so. */
     readonly retryAfter?: number,
+    /** What is at fault, if the service said so. */
+    readonly field?: unknown,
   ) {
     super(message);
     this.name = "Problem";
@@ -25,7 +27,7 @@ export async function problemOf(answer: Response): Promise<Problem> {
     if (isRecord(body)) {
       const code = typeof body.code === "string" ? body.code : `http-${answer.status}`;
       const detail = [body.detail, body.title].find((part) => typeof part === "string" && part !== "");
-      return new Problem(answer.status, code, String(detail ?? status), retryAfter);
+      return new Problem(answer.status, code, String(detail ?? status), retryAfter, body.field);
     }
   } catch {
     // Not JSON.

@@ -27,6 +27,7 @@ export function Account({ register }: { register: boolean }): JSX.Element {
     if (who.phase === "in") go(after(location.hash), true);
   }, [who.phase]);
 
+  const fromSso = problem ? undefined : returned(knownProblems());
   const wantsCode = problem instanceof Problem && ["code-needed", "wrong-code"].includes(problem.code);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -77,7 +78,9 @@ export function Account({ register }: { register: boolean }): JSX.Element {
             <input name="code" required inputMode="numeric" autocomplete="one-time-code" maxLength={7} />
           </label>
         )}
-        <Refusal problem={problem ?? returned(knownProblems())} />
+        <Refusal problem={problem ?? fromSso}>
+          {fromSso?.code === "email-unverified" && <p class="soft">{recoveryTexts.trust}</p>}
+        </Refusal>
         <button type="submit" class="primary" disabled={busy}>
           {busy ? common.oneMoment : name}
         </button>

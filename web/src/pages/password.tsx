@@ -84,7 +84,6 @@ export function ChangePassword({ email }: { email: string }): JSX.Element {
 }
 
 export function ResetPassword(): JSX.Element {
-  useTitle(studio.password.new);
   const code = location.hash.slice(1);
   const { mail } = useSite();
   const { data: account, error } = useQuery({
@@ -94,6 +93,8 @@ export function ResetPassword(): JSX.Element {
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
   });
+  const title = account?.invited ? recoveryTexts.welcome : studio.password.new;
+  useTitle(title);
   const { problem, busy, done, submit } = useForm(async (text) => {
     await call("POST /v1/auth/password:reset", { body: { code, password: text("password") } });
     // If this fails, as with two-factor authentication, the page offers the usual sign-in.
@@ -105,7 +106,7 @@ export function ResetPassword(): JSX.Element {
   });
   return (
     <section class="narrow">
-      <h1>{studio.password.new}</h1>
+      <h1>{title}</h1>
       {code === "" && <Note tone="warn">{studio.password.incomplete}</Note>}
       {done ? (
         <>

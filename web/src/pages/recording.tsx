@@ -48,7 +48,7 @@ export function RecordingPage({ stream, id }: { stream: string; id: string }): J
   const me = who.phase === "in" ? who.user.id : "";
   const { data, error, refetch } = useQuery({ ...recordingQuery(stream, id, me), enabled: who.phase !== "starting" });
   useTitle(data?.title);
-  if (needsAudience(error)) return <Gate />;
+  if (needsAudience(error)) return <Gate problem={error} />;
   if (data === undefined)
     return error ? (
       <div class="stack">

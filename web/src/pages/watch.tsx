@@ -41,7 +41,11 @@ export function Watch({ id }: { id: string }): JSX.Element {
     enabled: who.phase !== "starting",
   });
   // Any other refusal stops nothing: another issuer's token plays a stream whose status it cannot read.
-  return needsAudience(status.error) && !currentToken() ? <Gate /> : <Page id={id} status={status} />;
+  return needsAudience(status.error) && !currentToken() ? (
+    <Gate problem={status.error} />
+  ) : (
+    <Page id={id} status={status} />
+  );
 }
 
 function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): JSX.Element {

@@ -5,18 +5,26 @@ import { useState } from "preact/hooks";
 import { audit, users } from "../../api/admin-queries";
 import { call, useWho } from "../../api/keystone";
 import { queries } from "../../api/queries";
-import type { AuditEntry, NewUser, PasswordReset, UpdateUser, User } from "../../api/schema";
+import type { AuditEntry, Invitation, NewUser, PasswordReset, UpdateUser, User } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
 import { Copy } from "../../ui/copy";
 import { Dialog } from "../../ui/dialog";
 import { type Columns, Listing, type Sorts } from "../../ui/listing";
-import { Note, Refusal } from "../../ui/notice";
+import { Note, Refusal, words } from "../../ui/notice";
 import { Empty, State } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { day, moment } from "../../ui/time";
 import { useWork } from "../../ui/work";
+import { InviteMany } from "./invite-many";
 import { EditQuotas } from "./quota";
+
+function statusOf({ expires_at, mail_queued, mail_error }: Invitation): Parameters<typeof State>[0] {
+  const text = admin.invitations;
+  if (!expires_at) return { is: text.expired, tone: "warn" };
+  if (!mail_error) return { is: text.pending, tone: "plain" };
+  return mail_queued ? { is: text.queued, tone: "warn" } : { is: text.failed, tone: "bad" };
+}
 
 const ACCOUNTS = {
   name: ({ display_name }) => display_name,
@@ -27,7 +35,7 @@ const ACCOUNTS = {
     ) : (
       <State is={admin.users.roles[watch_only ? "viewer" : role]} tone={role === "admin" ? "good" : "plain"} />
     ),
-  joined: ({ created_at }) => day(created_at),
+  joined: ({ created_at, invitation }) => (invitation ? <State {...statusOf(invitation)} /> : day(created_at)),
 } satisfies Columns<User>;
 const ID = { id: ({ id }) => <code>{id}</code> } satisfies Columns<User>;
 
@@ -35,7 +43,7 @@ const SORTS: Sorts<User, keyof typeof ACCOUNTS> = {
   name: ({ display_name }) => display_name,
   email: ({ email }) => email,
   role: ({ role, disabled_at }) => (disabled_at ? "" : role),
-  joined: ({ created_at }) => Date.parse(created_at),
+  joined: ({ created_at, invitation }) => (invitation ? Number.MAX_SAFE_INTEGER : Date.parse(created_at)),
 };
 
 export function Users(): JSX.Element {
@@ -69,7 +77,9 @@ export function Users(): JSX.Element {
         text={admin.users}
         query={query}
         columns={{ ...ACCOUNTS, change, ...ID }}
-        textOf={({ id, display_name, email }) => `${display_name} ${email} ${id}`}
+        textOf={({ id, display_name, email, invitation }) =>
+          `${display_name} ${email} ${id} ${invitation ? statusOf(invitation).is : ""}`
+        }
         sorts={SORTS}
       />
       {limiting && <EditQuotas user={limiting} onClose={() => setLimiting(undefined)} />}
@@ -85,7 +95,9 @@ function ResetLink({ label, reset, to }: { label: string; reset: PasswordReset; 
   return (
     <>
       {reset.mailed && <p>{admin.users.mailed(to.email)}</p>}
-      {reset.mailed === false && <p class="bad-text">{admin.users.notMailed}</p>}
+      {reset.mailed === false && (
+        <p class="bad-text">{reset.mail_queued ? admin.invitations.willRetry : admin.users.notMailed}</p>
+      )}
       <Copy label={label} value={reset.url ?? `${location.origin}/reset#${reset.code}`} secret />
     </>
   );
@@ -96,11 +108,17 @@ function Add(): JSX.Element {
   const { busy, problem, run } = useWork();
   const { mail } = useSite();
   const [made, setMade] = useState<NewUser>();
+  const [isListOpen, setListOpen] = useState(false);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
     const data = new FormData(form);
-    const body = { email: String(data.get("email") ?? "").trim(), ...(data.has("watch_only") && { watch_only: true }) };
+    const name = String(data.get("name") ?? "").trim();
+    const body = {
+      email: String(data.get("email") ?? "").trim(),
+      ...(name && { display_name: name }),
+      ...(data.has("watch_only") && { watch_only: true }),
+    };
     setMade(undefined);
     return run(async () => {
       setMade(await call("POST /v1/users", { body }));
@@ -115,6 +133,10 @@ function Add(): JSX.Element {
           {admin.users.invite}
           <input name="email" type="email" required placeholder={admin.users.inviteExample} autocomplete="off" />
         </label>
+        <label class="inline">
+          {admin.users.heads.name}
+          <input name="name" maxLength={80} autocomplete="off" />
+        </label>
         <label class="check">
           <input type="checkbox" name="watch_only" />
           {admin.users.watchOnly}
@@ -122,7 +144,11 @@ function Add(): JSX.Element {
         <button type="submit" disabled={busy}>
           {busy ? common.oneMoment : mail ? admin.users.sendInvite : admin.users.createInvite}
         </button>
+        <button type="button" onClick={() => setListOpen(true)}>
+          {admin.invitations.many}
+        </button>
       </form>
+      {isListOpen && <InviteMany onInvited={renew} onClose={() => setListOpen(false)} />}
       <Refusal problem={problem} />
       {made && (
         <Note tone="good">
@@ -134,33 +160,48 @@ function Add(): JSX.Element {
   );
 }
 
+/** Repeats a pending invitation, or else makes a reset link. */
+function NewLink({ user }: { user: User }): JSX.Element {
+  const { users: text, invitations } = admin;
+  const { busy, problem, run } = useWork();
+  const [link, setLink] = useState<PasswordReset>();
+  const invitation = user.disabled_at ? undefined : user.invitation;
+  const make = async () => {
+    const route = invitation ? "POST /v1/users/{user}:invite" : "POST /v1/users/{user}:reset-password";
+    setLink(await call(route, { path: { user: user.id } }).finally(renew));
+  };
+  return (
+    <div>
+      <h3>{invitation ? text.invitation : text.forgot}</h3>
+      <p class="soft">{invitation ? invitations.againMeans : text.forgotMeans}</p>
+      {invitation?.mail_error && <p class="bad-text">{words(invitation.mail_error)}</p>}
+      {link === undefined ? (
+        <button type="button" disabled={busy} onClick={() => void run(make)}>
+          {invitation ? invitations.again : text.createReset}
+        </button>
+      ) : (
+        <ResetLink label={invitation ? text.invitation : text.resetLink} reset={link} to={user} />
+      )}
+      <Refusal problem={problem} />
+    </div>
+  );
+}
+
 /** An administrator's actions on an account. */
 function Change({ user, onClose }: { user: User; onClose: () => void }): JSX.Element {
   const text = admin.users;
   const { busy, problem, run } = useWork();
-  const [link, setLink] = useState<PasswordReset>();
   const [successor, setSuccessor] = useState("");
   const transfer = user.streams && successor.trim() ? { transfer_to: successor.trim() } : {};
   const path = { user: user.id };
   const act = (work: () => Promise<unknown>) => run(() => work().finally(renew));
   const update = (body: UpdateUser) => act(() => call("PATCH /v1/users/{user}", { path, body }));
-  const makeLink = () => act(async () => setLink(await call("POST /v1/users/{user}:reset-password", { path })));
   const operator = user.role === "admin";
   return (
     <Dialog title={user.display_name} onClose={onClose}>
       <div class="stack">
         <p class="soft">{user.email}</p>
-        <div>
-          <h3>{text.forgot}</h3>
-          <p class="soft">{text.forgotMeans}</p>
-          {link === undefined ? (
-            <button type="button" disabled={busy} onClick={() => void makeLink()}>
-              {text.createReset}
-            </button>
-          ) : (
-            <ResetLink label={text.resetLink} reset={link} to={user} />
-          )}
-        </div>
+        <NewLink user={user} />
         {user.sso && (
           <div>
             <h3>{text.sso}</h3>

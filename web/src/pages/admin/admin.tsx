@@ -9,10 +9,11 @@ import { Audit, Users } from "./accounts";
 import { Events } from "./events";
 import { Fleet } from "./fleet";
 import { Overview } from "./overview";
+import { Setup } from "./setup";
 import { AllStreams } from "./streams";
 import { Webhooks } from "./webhooks";
 
-const TABS: readonly AdminTab[] = ["overview", "users", "streams", "fleet", "events", "webhooks", "audit"];
+const TABS: readonly AdminTab[] = ["overview", "users", "streams", "fleet", "events", "webhooks", "audit", "setup"];
 const pathOf = (tab: AdminTab): string => (tab === "overview" ? "/admin" : `/admin/${tab}`);
 
 export function Admin({ tab }: { tab: AdminTab }): JSX.Element {
@@ -43,6 +44,8 @@ function Tab({ tab }: { tab: AdminTab }): JSX.Element {
       return <Webhooks />;
     case "audit":
       return <Audit />;
+    case "setup":
+      return <Setup />;
     case "users":
       return <Users />;
   }

@@ -1,5 +1,6 @@
 /** The watch page's sign-in prompt, announcement and replay for an event. Loaded after the player. */
 import type { JSX, RefObject } from "preact";
+import { Problem } from "../../../rtc/src/problem";
 import { client, save, useWho } from "../../api/keystone";
 import type { Stream } from "../../api/schema";
 import { API_BASE } from "../../config";
@@ -16,8 +17,14 @@ import { useSite } from "../../ui/site";
 import { useWork } from "../../ui/work";
 import { Presence } from "./presence";
 
+function whyExcluded(problem: unknown, email: string): string {
+  const missing = problem instanceof Problem && problem.field;
+  if (missing === "groups") return text.overage;
+  return missing === "email" ? text.unverified(email) : text.excludedWhy(email);
+}
+
 /** Leads through the sign-in and back to this page. */
-export function Gate(): JSX.Element {
+export function Gate({ problem }: { problem: unknown }): JSX.Element {
   const who = useWho();
   const { company_login } = useSite();
   const title = who.phase === "in" ? text.excluded : text.signIn;
@@ -26,7 +33,7 @@ export function Gate(): JSX.Element {
   return (
     <section class="narrow">
       <h1>{title}</h1>
-      <p class="lead">{who.phase === "in" ? text.excludedWhy(who.user.email) : text.signInWhy}</p>
+      <p class="lead">{who.phase === "in" ? whyExcluded(problem, who.user.email) : text.signInWhy}</p>
       {who.phase === "in" ? (
         <p>
           <button type="button" onClick={() => void client.logout().catch(() => undefined)}>

@@ -1,6 +1,7 @@
 import type { admin as english } from "../en/admin";
 import { counted } from "../language";
 import { audit } from "./audit";
+import { invitations, setup } from "./company";
 
 export const admin: typeof english = {
   addNode: "Node hinzufügen",
@@ -16,6 +17,7 @@ export const admin: typeof english = {
     webhooks: "Webhooks",
     audit: "Audit-Log",
     users: "Benutzer",
+    setup: "Einrichtung",
   },
   hearing: "Live-Updates an",
   notHearing: "Live-Updates pausiert",
@@ -270,6 +272,8 @@ export const admin: typeof english = {
       created: "Erstellt",
     },
   },
+  invitations,
+  setup,
   users: {
     loading: "Benutzer werden geladen …",
     heads: { name: "Name", email: "E-Mail", role: "Rolle", joined: "Dabei seit", change: "Aktionen", id: "ID" },

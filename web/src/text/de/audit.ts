@@ -80,6 +80,8 @@ export const audit: typeof english = {
     "token.revoke": (who, what, { link }) =>
       `${who} hat ${link ? "einen Freigabelink" : "ein Token"} für „${what}“ widerrufen`,
     "user.register": (who) => `${who} hat ein Konto erstellt`,
+    "user.invite": (who, what) => `${who} hat ${what} erneut eingeladen`,
+    "user.test_mail": (who) => `${who} hat eine Testmail gesendet`,
     "user.create": (who, what) => `${who} hat ${what} eingeladen`,
     "user.delete": (who) => `${who} hat das eigene Konto gelöscht`,
     "user.login": (who) => `${who} hat sich angemeldet`,

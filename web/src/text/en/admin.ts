@@ -2,6 +2,7 @@ import type { Delivery, EventType, RouteNode } from "../../api/schema";
 import type { AdminTab } from "../../router";
 import { counted } from "../language";
 import { audit } from "./audit";
+import { invitations, setup } from "./company";
 
 export const admin = {
   addNode: "Add node",
@@ -17,6 +18,7 @@ export const admin = {
     webhooks: "Webhooks",
     audit: "Audit log",
     users: "Users",
+    setup: "Setup",
   } satisfies Record<AdminTab, string>,
   hearing: "Live updates on",
   notHearing: "Live updates paused",
@@ -277,6 +279,8 @@ export const admin = {
       created: "Created",
     },
   },
+  invitations,
+  setup,
   users: {
     loading: "Loading users…",
     heads: { name: "Name", email: "Email", role: "Role", joined: "Joined", change: "Actions", id: "ID" },

@@ -81,6 +81,8 @@ export const audit = {
     "token.revoke": (who: string, what: string, { link }: AuditDetail) =>
       `${who} revoked a ${link ? "share link" : "token"} for “${what}”`,
     "user.register": (who: string) => `${who} signed up`,
+    "user.invite": (who: string, what: string) => `${who} invited ${what} again`,
+    "user.test_mail": (who: string) => `${who} sent a test mail`,
     "user.create": (who: string, what: string) => `${who} invited ${what}`,
     "user.delete": (who: string) => `${who} deleted their account`,
     "user.login": (who: string) => `${who} signed in`,
