@@ -31,10 +31,8 @@ const LAST_NAME: &[&str] = &["lastname", "surname", "familyname", "nachname", "n
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ListError {
-    #[error("{0}")]
-    Encoding(String),
-    #[error("this is a workbook; save it as CSV in UTF-8")]
-    Workbook,
+    #[error(transparent)]
+    Text(#[from] proto::wire::text::Error),
     #[error("the list has no people; write one on each line, like Ann Lee <ann@example.com>")]
     Empty,
     #[error("a list may have {PEOPLE_MAX} people; split it")]
@@ -68,10 +66,7 @@ pub struct Row {
 }
 
 pub fn parse(bytes: &[u8]) -> Result<Vec<Row>, ListError> {
-    if matches!(bytes, [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..]) {
-        return Err(ListError::Workbook);
-    }
-    let text = proto::wire::text::decode(bytes).map_err(|error| ListError::Encoding(error.to_string()))?;
+    let text = proto::wire::text::decode(bytes)?;
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let rows = table(&text).unwrap_or_else(|| {
         let rows = (1..)
