@@ -43,7 +43,8 @@ export async function accounts({ browser, base, said, step, shot, admin }) {
   await other.goto(`${base}/watch/${id}`);
   await other.locator("img.backdrop").waitFor();
   await shot(other, "watch-cover");
-  await other.goto(`${base}/streams`);
+  // An open page would notice the sign-out by itself, and the notice is shown only once.
+  await other.goto("about:blank");
 
   step("change the password, first with a wrong one");
   await page.goto(`${base}/account`);
@@ -53,7 +54,7 @@ export async function accounts({ browser, base, said, step, shot, admin }) {
   await page.getByText("Password changed").waitFor();
   await shot(page, "password-changed");
   step("the other browser is signed out, and the old password is no good");
-  await other.reload();
+  await other.goto(`${base}/streams`);
   await other.getByText("You've been signed out").waitFor();
   await signIn(other, base, email);
   await other.getByText("Wrong email or password").waitFor();
