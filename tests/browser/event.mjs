@@ -15,7 +15,8 @@ const ENCODER =
   "-v error -nostdin -re -f lavfi -i testsrc2=s=160x90:r=15 -f lavfi -i sine -t 600 -c:v libx264 -preset ultrafast -g 15 -c:a aac -f flv";
 const TITLE = "Town hall <b>Q1</b>";
 const SUMMARY = "Results, plans & <i>questions</i>.\nBring coffee.";
-const YEAR = new Date().getFullYear() + 1;
+/** The year of the next 15 January, because a start must be within a year. */
+const YEAR = new Date(Date.now() - 14 * 86_400_000).getUTCFullYear() + 1;
 const PHONE = { width: 390, height: 780 };
 const ATTENDANCE_ERROR_MAX_S = 5;
 /** Longer than the allowed error, so that counting it would fail. */
