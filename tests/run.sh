@@ -20,7 +20,7 @@ slow="(test(/(^|::)all_only::/) | test(=every_broken_rule_is_caught) | ($system 
 smoke="$system & test(/^(path::whip_to_whep|protocols::(rtmp_hls|srt_publishers)|recordings::a_download_right|compat::released_names)/)"
 # The unit and API tests that take longest: they put load on a service, transcode, or wait for leases.
 long='(package(bench) | package(sim) | binary_id(gossip::memory)
-    | (binary_id(control::api) & test(/^(claims_bound::|audience::a_thousand|limits::a_flood|uploads::flood::|webhooks::nothing_is_missing)/))
+    | (binary_id(control::api) & test(/^(claims_bound::|audience::a_thousand|limits::a_flood|uploads::flood::|sso::combined::|webhooks::nothing_is_missing)/))
     | (binary_id(edge::api) & test(/^(recordings::(completeness|continuity|durability|legacy|long|mp4|tracks)|hls_cluster|transcode|\w+::hostile)::/))
     | (binary_id(media::suite) & test(/^(hls::(codecs|decoding|ladders|properties|tracks)|transcode)::/)))'
 clients='test(/^all_only::every_client/)'

@@ -97,7 +97,7 @@ kit::problems! {
         NotInAudience = FORBIDDEN "not-in-audience" "Not in the audience",
         #[error("you are in too many groups for the SSO provider to list (groups overage); an administrator can limit them to those of this application")]
         AudienceNeedsGroups = FORBIDDEN "not-in-audience" "Not in the audience",
-        #[error("your account is not in this stream's audience, and the SSO provider has not verified its email; ask an administrator about OIDC_TRUST_EMAIL")]
+        #[error("your account is not in this stream's audience, and the SSO provider has not verified its email (OIDC_TRUST_EMAIL) or has changed it to another account's; ask an administrator")]
         AudienceNeedsEmail = FORBIDDEN "not-in-audience" "Not in the audience",
         #[error("this account has no pending invitation; create a password reset link instead")]
         NotInvited = CONFLICT "not-invited" "No pending invitation",

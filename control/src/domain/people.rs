@@ -18,6 +18,9 @@ const EMAIL: &[&str] = &[
     "mail",
     "emailadresse",
     "mailadresse",
+    "adresseemail",
+    "courriel",
+    "correoelectrónico",
     "primaryemail",
     "workemail",
     "primarysmtpaddress",
@@ -25,9 +28,11 @@ const EMAIL: &[&str] = &[
     "userprincipalname",
 ];
 const FULL_NAME: &[&str] = &["displayname", "fullname", "anzeigename"];
-const FIRST_NAME: &[&str] = &["firstname", "givenname", "vorname"];
-/// Without a column of first names, "Name" has the whole name.
-const LAST_NAME: &[&str] = &["lastname", "surname", "familyname", "nachname", "name"];
+const FIRST_NAME: &[&str] = &["firstname", "givenname", "vorname", "prénom", "voornaam"];
+const LAST_NAME: &[&str] =
+    &["lastname", "surname", "familyname", "nachname", "apellidos", "apellido", "cognome", "sobrenome", "achternaam"];
+/// These have whichever part of the name has no column of its own.
+const NAME: &[&str] = &["name", "nom", "nombre", "nome", "naam"];
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ListError {
@@ -41,7 +46,7 @@ pub enum ListError {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RowError {
-    #[error("it has no valid email address")]
+    #[error("it has no valid email address; in a header, call that column `email`")]
     Email,
     #[error("the name must have at most 80 characters, and no control characters")]
     Name,
@@ -122,9 +127,14 @@ fn table(text: &str) -> Option<Vec<Row>> {
         let delimiter = DELIMITERS.into_iter().max_by_key(|delimiter| split(record, &[*delimiter]).count())?;
         split(record, &[delimiter]).any(|heading| EMAIL.contains(&&*keyword(heading))).then_some(([delimiter], record))
     })?;
-    let columns = [EMAIL, FULL_NAME, FIRST_NAME, LAST_NAME].map(|names| {
+    let column = |names: &[&str]| {
         names.iter().find_map(|name| split(header, &delimiter).position(|heading| keyword(heading) == *name))
-    });
+    };
+    let [first, last] = match column(FIRST_NAME) {
+        Some(first) => [Some(first), column(LAST_NAME).or(column(NAME))],
+        None => [column(NAME), column(LAST_NAME)],
+    };
+    let columns = [column(EMAIL), column(FULL_NAME), first, last];
     let width = split(header, &delimiter).count();
     let read = |record: &str| {
         if has_open_quote(record) {
@@ -195,4 +205,24 @@ fn person(address: &str, name: &str) -> Result<Person, RowError> {
     // Mail programs repeat the address where they know no name, and names are shown to others.
     let name = Some(name.trim()).filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(address));
     Ok(Person { name: display_name(name, &email).map_err(|_| RowError::Name)?, email })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_column_has_the_part_that_no_other_column_has() {
+        for list in [
+            "Name,Email\nAnn Lee,a@example.com",
+            "Name,Surname,Email\nAnn,Lee,a@example.com",
+            "Name,First name,Last name,Email\nalee,Ann,Lee,a@example.com",
+            "Name;Vorname;E-Mail\nLee;Ann;a@example.com",
+            "Nom;Prénom;E-mail\nLee;Ann;a@example.com",
+            "Nombre;Apellidos;Correo electrónico\nAnn;Lee;a@example.com",
+        ] {
+            let rows = parse(list.as_bytes()).unwrap();
+            assert_eq!(rows[0].person.as_ref().unwrap().name, "Ann Lee", "{list}");
+        }
+    }
 }

@@ -2,19 +2,17 @@
 
 use super::{
     client::{ApiClient, ClientError},
+    list::{check_rows, read_list},
     read::text,
     shown::CommandOutput,
     table::Table,
 };
 use crate::cli::SourceArgs;
-use anyhow::Context as _;
 use serde_json::{Value, json};
-use std::{io::Read as _, path::Path};
+use std::path::Path;
 
 /// The maximum number of streams listed.
 const STREAMS_MAX: usize = 10_000;
-/// The limit of control-api.
-const LIST_BYTES_MAX: u64 = 1024 * 1024;
 /// The labels of a stream's details, and where each is in the response.
 const DETAILS: [(&str, &str); 14] = [
     ("id", "/stream/id"),
@@ -147,21 +145,10 @@ pub(crate) async fn import(
     dry_run: bool,
     rename: bool,
 ) -> anyhow::Result<CommandOutput> {
-    let mut csv = Vec::new();
-    let read = if file.as_os_str() == "-" {
-        std::io::stdin().take(LIST_BYTES_MAX + 1).read_to_end(&mut csv)
-    } else {
-        std::fs::File::open(file).and_then(|file| file.take(LIST_BYTES_MAX + 1).read_to_end(&mut csv))
-    };
-    let length = read.with_context(|| format!("cannot read {}", file.display()))?;
-    anyhow::ensure!(length as u64 <= LIST_BYTES_MAX, "the list is larger than 1 MiB");
+    let csv = read_list(file)?;
     let rows = |report: &Value| report["rows"].as_array().cloned().unwrap_or_default();
     let mut report = client.upload("/v1/sources:import?dry_run=true", &csv).await?;
-    let errors: String = rows(&report)
-        .iter()
-        .filter_map(|row| Some(format!("\n  line {}: {}", row["line"], row["error"].as_str()?)))
-        .collect();
-    anyhow::ensure!(errors.is_empty(), "nothing was imported; correct these rows first:{errors}");
+    check_rows(&report)?;
     if !dry_run {
         report =
             client.upload(if rename { "/v1/sources:import?rename=true" } else { "/v1/sources:import" }, &csv).await?;

@@ -62,7 +62,9 @@ fn mail(check: Option<&MailCheck>) -> Finding {
         (None, Some(error)) => warn(
             "mail",
             format!("{queued} queued, {failed} refused; {error}"),
-            format!("check that {from} may send; `keystone users invitations` names the recipients"),
+            format!(
+                "`keystone users invitations` names the recipients: check their addresses, and that {from} may send"
+            ),
         ),
         (None, None) => ok("mail", format!("connected to {server}; queued messages: {queued}")),
     }
