@@ -4,13 +4,12 @@
 //! publisher pauses. So every sample is traced back to the frame that was sent. Its last bytes identify that frame if they are unique. Converted
 //! and repetitive media is placed by its timestamp, at the offset between the two timelines. Frames that no sample accounts for are lost.
 
-use crate::{
-    MediaTime, PerTrack, TrackKind,
-    codec::{Codec, h264},
-    format::cmaf,
-    hls,
-    time::ms,
-};
+mod packaged;
+
+pub use packaged::Packaged;
+
+use crate::{MediaTime, PerTrack, TrackKind, codec::Codec, time::ms};
+use packaged::fingerprint;
 use std::{collections::VecDeque, time::Duration};
 
 /// Consecutive lost frames are a hole if they last longer than this.
@@ -28,8 +27,6 @@ const SYNC_ERROR_MAX: MediaTime = ms(1_000);
 const SURPLUS_MAX: MediaTime = ms(250);
 /// Opus packets that are further apart are discontinuous transmission (RFC 6716, section 2.1.9).
 const OPUS_PACKET_MAX: MediaTime = ms(120);
-/// The frames of a GOP that is replayed for a still screen are shorter than this.
-const REPLAYED_DURATION_MAX: MediaTime = ms(2);
 /// A track has no output if its frames have not reached a segment for this long. A viewer's first keyframe can take 10 s.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(12);
 /// Segments are being compared if that was done within this time.
@@ -56,49 +53,6 @@ struct Sent {
     fingerprint: u64,
     /// It is its track's first frame after a pause of all tracks.
     resumes: bool,
-}
-
-/// A sample of a segment.
-#[derive(Debug, Clone, Copy)]
-pub struct Packaged {
-    track: TrackKind,
-    time: MediaTime,
-    duration: MediaTime,
-    fingerprint: u64,
-    /// Silence or video as the edge inserts it.
-    is_filler: bool,
-}
-
-impl Packaged {
-    /// The samples of a segment in decoding order. A damaged segment has none.
-    pub fn list(segment: &hls::Segment) -> Vec<Self> {
-        let describe = |cmaf::Sample { format, dts, duration, data, .. }| Self {
-            track: format.kind(),
-            time: dts,
-            duration,
-            fingerprint: fingerprint(&data),
-            is_filler: match format.kind() {
-                TrackKind::Audio => hls::silent_frame(&format, &data).is_some_and(|silent| silent == data),
-                TrackKind::Video | TrackKind::Data => {
-                    duration < REPLAYED_DURATION_MAX || (format.codec == Codec::H264 && h264::is_repeat(&data))
-                }
-            },
-        };
-        let samples = cmaf::Selection::Stored.received(&segment.init, &segment.data).unwrap_or_default();
-        let mut all: Vec<Self> = samples.video.into_iter().chain(samples.audio).map(describe).collect();
-        all.sort_by_key(|sample| sample.time);
-        all
-    }
-
-    /// The segmenter moves such a frame to cover a pause, so its timestamp may be early.
-    fn is_long(&self) -> bool {
-        self.duration > TOLERANCE
-    }
-}
-
-/// The end of a frame is the same in FLV, RTP and MP4.
-fn fingerprint(data: &[u8]) -> u64 {
-    data.iter().rev().take(size_of::<u64>()).fold(0, |value, byte| value << 8 | u64::from(*byte))
 }
 
 #[derive(Debug, Default)]
@@ -204,6 +158,8 @@ pub struct LossDetector {
     compared_at: Option<Duration>,
     /// Earlier samples are of frames that were skipped.
     start: Option<MediaTime>,
+    /// The frames before the next sample are in the segments of the previous publisher.
+    has_overlap: bool,
 }
 
 impl LossDetector {
@@ -252,12 +208,27 @@ impl LossDetector {
         }
     }
 
+    /// For a source that has moved here: the segmenter has left out the frames that its previous edge had packaged.
+    pub const fn skip_overlap(&mut self) {
+        self.has_overlap = true;
+    }
+
+    fn skip_before(&mut self, time: MediaTime) {
+        for kind in TrackKind::ALL {
+            let track = &mut self.tracks[kind];
+            track.settled = track.settled.max(track.frames.partition_point(|frame| frame.time < time));
+        }
+    }
+
     /// Takes the samples of the publisher's next segment.
     pub fn packaged(&mut self, samples: &[Packaged]) {
         for sample in samples {
             if Some(sample.time) >= self.start
                 && let Some(time) = self.locate(sample)
             {
+                if std::mem::take(&mut self.has_overlap) {
+                    self.skip_before(time);
+                }
                 self.tracks[sample.track].advance(sample.track, time);
             }
         }

@@ -113,9 +113,17 @@ impl Check {
         let window = self.window.as_ref().filter(|_| is_twin && is_first && !samples.is_empty());
         let end = window
             .and_then(|it| it.read(|it| it.open_segment().as_ref().or(it.segments().next_back()).map(Segment::end)));
+        // A twin has skipped its overlap on standby, where a source never is.
+        let is_moved_source =
+            session.redundancy.continues.get().is_some() && session.redundancy.stand_in_epoch.get().is_none();
         session.probe.with(|inspector, now| {
             let detector = &mut inspector.loss;
-            end.into_iter().for_each(|end| detector.align(end));
+            if let Some(end) = end {
+                detector.align(end);
+                if is_moved_source {
+                    detector.skip_overlap();
+                }
+            }
             detector.packaged(&samples);
             detector.expire(now);
             let is_over = |at: Instant| detector.pending_since().is_none() || at.elapsed() >= LAST_SEGMENT_TIMEOUT;

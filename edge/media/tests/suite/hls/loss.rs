@@ -186,3 +186,31 @@ fn a_twin_that_takes_over_silence_within_a_segment_has_no_hole() {
     assert_eq!(inspector.loss.take_holes(), []);
     assert!(inspector.loss.packaged_at().audio > Some(Duration::from_secs(9)));
 }
+
+#[test]
+fn the_overlap_of_a_moved_source_is_no_hole_but_a_later_loss_is() {
+    let starts_of_holes = |has_moved: bool| {
+        let mut inspector = Inspector::default();
+        let mut packager = Packager::new(Vec::new());
+        let mut demuxer = Demuxer::default();
+        let mut compared = 0;
+        if has_moved {
+            inspector.loss.skip_overlap();
+        }
+        for (arrival, tag) in merge([video(0..16_000, &[40], 25), audio(0..16_000, 48_000)]) {
+            let now = Duration::from_millis(arrival.cast_unsigned());
+            demuxer.push(tag.clone()).iter().for_each(|frame| inspector.push(now, frame));
+            if tag.is_header() || !matches!(tag.timestamp, 0..2_000 | 8_000..10_000) {
+                packager.push(vec![(arrival, tag)]);
+            }
+            for segment in &packager.recording[compared..] {
+                inspector.loss.align(segment.end());
+                inspector.loss.packaged(&Packaged::list(segment));
+            }
+            compared = packager.recording.len();
+        }
+        Vec::from_iter(inspector.loss.take_holes().iter().map(|hole| (hole.track, hole.from.as_secs())))
+    };
+    assert_eq!(starts_of_holes(false), [(Audio, 0), (Audio, 8), (Video, 0), (Video, 8)]);
+    assert_eq!(starts_of_holes(true), [(Audio, 8), (Video, 8)]);
+}

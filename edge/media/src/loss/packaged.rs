@@ -1,0 +1,56 @@
+//! What the loss detector needs to know about the samples of a segment.
+
+use super::TOLERANCE;
+use crate::{
+    MediaTime, TrackKind,
+    codec::{Codec, h264},
+    format::cmaf,
+    hls,
+    time::ms,
+};
+
+/// The frames of a GOP that is replayed for a still screen are shorter than this.
+const REPLAYED_DURATION_MAX: MediaTime = ms(2);
+
+/// A sample of a segment.
+#[derive(Debug, Clone, Copy)]
+pub struct Packaged {
+    pub(super) track: TrackKind,
+    pub(super) time: MediaTime,
+    pub(super) duration: MediaTime,
+    pub(super) fingerprint: u64,
+    /// Silence or video as the edge inserts it.
+    pub(super) is_filler: bool,
+}
+
+impl Packaged {
+    /// The samples of a segment in decoding order. A damaged segment has none.
+    pub fn list(segment: &hls::Segment) -> Vec<Self> {
+        let describe = |cmaf::Sample { format, dts, duration, data, .. }| Self {
+            track: format.kind(),
+            time: dts,
+            duration,
+            fingerprint: fingerprint(&data),
+            is_filler: match format.kind() {
+                TrackKind::Audio => hls::silent_frame(&format, &data).is_some_and(|silent| silent == data),
+                TrackKind::Video | TrackKind::Data => {
+                    duration < REPLAYED_DURATION_MAX || (format.codec == Codec::H264 && h264::is_repeat(&data))
+                }
+            },
+        };
+        let samples = cmaf::Selection::Stored.received(&segment.init, &segment.data).unwrap_or_default();
+        let mut all: Vec<Self> = samples.video.into_iter().chain(samples.audio).map(describe).collect();
+        all.sort_by_key(|sample| sample.time);
+        all
+    }
+
+    /// The segmenter moves such a frame to cover a pause, so its timestamp may be early.
+    pub(super) fn is_long(&self) -> bool {
+        self.duration > TOLERANCE
+    }
+}
+
+/// The end of a frame is the same in FLV, RTP and MP4.
+pub(super) fn fingerprint(data: &[u8]) -> u64 {
+    data.iter().rev().take(size_of::<u64>()).fold(0, |value, byte| value << 8 | u64::from(*byte))
+}
