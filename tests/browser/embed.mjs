@@ -24,8 +24,8 @@ export async function embed({ browser, base, said, step, shot }) {
     return issued.at(-1);
   });
   await page.addInitScript(hostPage, base);
-  const load = async (query) => {
-    const body = `<iframe src="${base}/embed/${id}${query}" width="640" height="360" allow="autoplay"></iframe>`;
+  const load = async (query, attributes = "") => {
+    const body = `<iframe src="${base}/embed/${id}${query}" width="640" height="360" allow="autoplay" ${attributes}></iframe>`;
     await page.route(SITE, (route) => route.fulfill({ contentType: "text/html", body }));
     await page.goto(SITE);
   };
@@ -75,7 +75,22 @@ export async function embed({ browser, base, said, step, shot }) {
   await load("?controls=0");
   await reports({ state: "playing" });
   assert.equal(await frame.locator("button").count(), 0);
+
+  step("a sandboxed frame that is denied storage");
+  await page.addInitScript(denyStorage);
+  await load("", 'sandbox="allow-scripts allow-same-origin"');
+  await reports({ state: "playing" });
+  await send("volume", 0.5);
+  await reports({ state: "playing", volume: 0.5 });
   await Promise.all([publisher, page].map((each) => each.context().close()));
+}
+
+/** As in a frame of a browser that blocks third-party cookies. */
+function denyStorage() {
+  const get = () => {
+    throw new DOMException("Access is denied for this document.", "SecurityError");
+  };
+  for (const name of ["localStorage", "sessionStorage"]) Object.defineProperty(window, name, { get });
 }
 
 /** Runs in the page around the frame. */
