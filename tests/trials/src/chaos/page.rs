@@ -16,7 +16,7 @@ pub(crate) fn lines(row: &Row) -> Vec<String> {
     let more_head = ["probe responses", "rejected reconnects", "lost again", "201 without media"];
     let head = [&HEAD[..], &more_head, &FEEDS_HEAD[1..]].concat();
     let mut lines = trial::upright(&head, [row.cells(), more.to_vec(), row.feed_cells().split_off(1)].concat());
-    lines.extend(row.broken().into_iter().map(|why| format!("FAILED: {why}")));
+    lines.extend(row.broken().into_iter().map(|why| format!("MISSED: {why}")));
     lines.push(String::new());
     lines
 }
@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn what_is_repeated_has_a_median() {
         let text = sum(&outcome()).join("\n");
-        assert_eq!(lines(&outcome().rows[0]).iter().filter(|line| line.starts_with("FAILED")).count(), 2);
+        assert_eq!(lines(&outcome().rows[0]).iter().filter(|line| line.starts_with("MISSED")).count(), 2);
         assert!(text.contains("2 × kill -9 a node, median / p99: detected 0.90 s / 1.20 s"), "{text}");
     }
 }

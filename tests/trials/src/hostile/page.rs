@@ -18,7 +18,7 @@ const HOW: &str = include_str!("how.txt");
 /// One row for a terminal.
 pub(crate) fn lines(row: &Row) -> Vec<String> {
     let mut lines = trial::upright(&HEAD, row.cells());
-    lines.extend(row.broken().into_iter().map(|why| format!("FAILED: {why}")));
+    lines.extend(row.broken().into_iter().map(|why| format!("MISSED: {why}")));
     lines.push(String::new());
     lines
 }

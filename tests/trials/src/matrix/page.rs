@@ -111,7 +111,7 @@ fn measurements(row: &Row, cell: &Cell) -> String {
 pub(crate) fn lines(row: &Row) -> Vec<String> {
     let passed = row.cells.iter().filter(|cell| cell.passed());
     let passed: Vec<_> = passed.map(|cell| format!("{} {}", cell.subject.title(), measurements(row, cell))).collect();
-    let failures = row.describe_failures().into_iter().map(|line| format!("  FAILED {line}"));
+    let failures = row.describe_failures().into_iter().map(|line| format!("  MISSED {line}"));
     [format!("{}: {}", row.case.name, passed.join(", "))].into_iter().chain(failures).collect()
 }
 

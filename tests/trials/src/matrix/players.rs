@@ -104,7 +104,7 @@ async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str,
                 format!("{label}: {percent}% of the frames, and the right audio and captions")
             }
             Some(percent) => format!("{label}: {percent}% of the frames, and the right audio"),
-            None => format!("{label}: FAILED {}", faults.join(", ")),
+            None => format!("{label}: MISSED {}", faults.join(", ")),
         });
         let violations: Vec<_> = verdict.faults.iter().map(in_real_time).collect();
         results.add(&label, &violations, &[], interference.finish());
