@@ -89,6 +89,9 @@ pub struct Reservation {
     pub epoch: u64,
 }
 
+/// The epoch of a [`ReleaseRequest`] from an edge that got no response to its reservation. Real epochs start at 1.
+pub const UNKNOWN_EPOCH: u64 = 0;
+
 /// `POST /internal/v1/claims:release`: the edge could not open the session at SRS after all. The response is 204, even
 /// if nothing was held.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +99,7 @@ pub struct ReleaseRequest {
     pub stream: StreamId,
     /// The session that held it.
     pub session: SessionId,
-    /// The epoch of its reservation; another epoch is left alone.
+    /// The epoch of its reservation, or [`UNKNOWN_EPOCH`]; another epoch is left alone.
     pub epoch: u64,
     /// The node instance that dropped the WHIP request. If the hook was lost, SRS keeps the publisher, and with it the
     /// stream name, until the session times out.

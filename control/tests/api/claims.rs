@@ -9,7 +9,7 @@ use super::{
 use futures_util::future::join_all;
 use proto::{
     StreamId,
-    internal::Credential,
+    internal::{Credential, UNKNOWN_EPOCH},
     node::{Membership, NodeState},
 };
 use serde_json::json;
@@ -49,6 +49,26 @@ async fn a_released_or_expired_reservation_frees_the_stream() {
     scene.test.database.run("UPDATE claims SET reserved_until = now() - interval '1 second'").await;
     let third = edge.admit(control, &scene.stream, &scene.node, &scene.key).await;
     assert_eq!(third.epoch, 3);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_release_without_an_epoch_frees_only_its_own_unconfirmed_reservation() {
+    let scene = Scene::start("public").await;
+    let release = async |session| {
+        let body = json!({ "stream": scene.stream, "session": session, "epoch": UNKNOWN_EPOCH });
+        scene.edge.post(scene.control(), "/internal/v1/claims:release", &body).await.is(204);
+    };
+    let reserve = async || scene.edge.reserve(scene.control(), &scene.stream, &scene.node, &scene.key).await;
+    let first = scene.edge.admit(scene.control(), &scene.stream, &scene.node, &scene.key).await;
+    release(new_session()).await;
+    reserve().await.is_problem(409, "stream-busy");
+    release(first.session).await;
+    let second = scene.edge.admit(scene.control(), &scene.stream, &scene.node, &scene.key).await;
+    scene.node.connect("c1", scene.stream.as_str(), true, 1);
+    assert_eq!(scene.node.hook(scene.control(), &scene.node.publish(&second, "c1")).await, 0);
+    release(second.session).await;
+    reserve().await.is_problem(409, "stream-busy");
     scene.stop().await;
 }
 

@@ -118,7 +118,8 @@ impl Run<'_> {
     async fn give_up(&mut self) {
         let (before, _) = self.present().await;
         let session = self.sessions[usize::try_from(self.rng.roll(3)).unwrap()];
-        let epoch = before.as_ref().map_or(0, |claim| claim.epoch);
+        let known = before.as_ref().filter(|_| self.rng.roll(2) == 0);
+        let epoch = known.map_or(proto::internal::UNKNOWN_EPOCH, |claim| claim.epoch);
         let done = claims::give_up(self.pg, &self.stream, session, epoch).await.unwrap();
         assert_eq!(done, before.as_ref().is_some_and(|claim| rules::gives_up(claim, session, epoch)), "{before:?}");
     }

@@ -111,7 +111,11 @@ impl Client<'_> {
             replaces,
             srt,
         };
-        let claim = Claim::reserve(&self.broker.cluster, request, failed).await?;
+        let reserved = Claim::reserve(&self.broker.cluster, request, failed).await;
+        if matches!(reserved, Err(ApiError::Unavailable { .. })) {
+            Claim::abandon(&self.broker.cluster, self.request.stream.clone(), self.session);
+        }
+        let claim = reserved?;
         Ok((self.record(location(&claim.placement)), Place::Reserved(claim, turn)))
     }
 

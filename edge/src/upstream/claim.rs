@@ -8,10 +8,10 @@ use crate::{
 };
 use media::source::Instance;
 use proto::{
-    NodeId, StreamId,
+    NodeId, SessionId, StreamId,
     event::Event,
     fleet::Placement,
-    internal::{PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest},
+    internal::{PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, UNKNOWN_EPOCH},
     session::Protocol,
 };
 use std::sync::Arc;
@@ -64,6 +64,12 @@ impl Claim {
         Ok(Self { cluster: cluster.clone(), placement, pending })
     }
 
+    /// Releases what control-api may have reserved without responding in time. The session must not reserve again.
+    pub(crate) fn abandon(cluster: &Arc<Cluster>, stream: StreamId, session: SessionId) {
+        let request = ReleaseRequest { stream, session, epoch: UNKNOWN_EPOCH, refused_by: None };
+        cluster.clean_up(send_release(cluster.clone(), request));
+    }
+
     /// control-api was down, and knows nothing of it.
     pub(super) const fn is_provisional(&self) -> bool {
         !self.pending
@@ -99,12 +105,13 @@ impl Claim {
     fn take_release(&mut self, needs_kick: bool) -> Option<impl Future<Output = ()> + use<>> {
         let Placement { stream, session, epoch, node, service, .. } = self.placement.clone();
         let request = ReleaseRequest { stream, session, epoch, refused_by: needs_kick.then_some((node, service)) };
-        let cluster = self.cluster.clone();
-        std::mem::take(&mut self.pending).then_some(async move {
-            if let Err(error) = cluster.control.release(&request).await {
-                tracing::warn!(stream.id = %request.stream, %error, "cannot release a reservation; it will expire");
-            }
-        })
+        std::mem::take(&mut self.pending).then(|| send_release(self.cluster.clone(), request))
+    }
+}
+
+async fn send_release(cluster: Arc<Cluster>, request: ReleaseRequest) {
+    if let Err(error) = cluster.control.release(&request).await {
+        tracing::warn!(stream.id = %request.stream, %error, "cannot release a reservation; it will expire");
     }
 }
 

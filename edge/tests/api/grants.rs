@@ -40,6 +40,16 @@ async fn a_publisher_s_grant_holds_the_stream_until_it_is_dropped() {
 }
 
 #[actix_web::test]
+async fn a_reservation_whose_response_is_lost_does_not_block_the_next_attempt() {
+    let world = World::start().await;
+    let broker = world.broker(0);
+    world.truth.lose_reservation_response();
+    assert!(matches!(broker.grant(publish(&world)).await, Err(ApiError::Unavailable { .. })));
+    until("its reservation is released", || async { !world.truth.claimed(&cam()) }).await;
+    assert!(broker.grant(publish(&world)).await.is_ok());
+}
+
+#[actix_web::test]
 async fn credentials_decide_as_they_do_for_webrtc() {
     let world = World::start().await;
     let broker = world.broker(0);

@@ -5,7 +5,10 @@
 //! claim; a test runs both side by side.
 
 use crate::connection::ConnectionId;
-use proto::{NodeId, ServiceId, SessionId, internal::Credential};
+use proto::{
+    NodeId, ServiceId, SessionId,
+    internal::{Credential, UNKNOWN_EPOCH},
+};
 
 /// The `Retry-After` value while another publisher is live.
 pub const RETRY_AFTER_SECONDS: u64 = 2;
@@ -186,9 +189,10 @@ pub fn ends(present: &Claim, from: &ConnectionId) -> bool {
     matches!(&present.state, State::Live { owner, .. } if owner == from)
 }
 
-/// Whether an edge's release frees the stream. It must match the reservation's session and epoch.
+/// Whether an edge's release frees the stream. It must match the reservation's session, and its epoch if the edge knows that.
 pub fn gives_up(present: &Claim, session: SessionId, epoch: u64) -> bool {
-    present.epoch == epoch && matches!(&present.state, State::Reserved { session: s, .. } if *s == session)
+    [present.epoch, UNKNOWN_EPOCH].contains(&epoch)
+        && matches!(&present.state, State::Reserved { session: s, .. } if *s == session)
 }
 
 pub const fn expired(present: &Claim, now_ms: u64) -> bool {

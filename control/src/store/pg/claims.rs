@@ -71,7 +71,9 @@ use cluster::{
     connection::ConnectionId,
 };
 use proto::{
-    BroadcastId, ClientId, NodeId, SessionId, StreamId, UserId, internal::RESERVATION_SECONDS, session::EndReason,
+    BroadcastId, ClientId, NodeId, SessionId, StreamId, UserId,
+    internal::{RESERVATION_SECONDS, UNKNOWN_EPOCH},
+    session::EndReason,
 };
 use rows::{asked, claim, credential_columns, ended, held};
 use std::collections::BTreeMap;
@@ -360,8 +362,8 @@ async fn take(
 pub async fn give_up(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64) -> StoreResult<bool> {
     let sql =
         "UPDATE claims SET state = 'free', session_id = NULL, client_id = NULL, reserved_until = NULL, since = now()
-               WHERE stream_id = $1 AND state = 'reserved' AND session_id = $2 AND epoch = $3";
-    Ok(pg.urgent(sql, &[stream, &session, &epoch]).await?.changed > 0)
+               WHERE stream_id = $1 AND state = 'reserved' AND session_id = $2 AND (epoch = $3 OR $4)";
+    Ok(pg.urgent(sql, &[stream, &session, &epoch, &(epoch == UNKNOWN_EPOCH)]).await?.changed > 0)
 }
 
 /// Records why a broadcast ends whose node confirmed the reservation after its edge had given up. That edge has no session to report.

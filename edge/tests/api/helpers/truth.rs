@@ -48,6 +48,7 @@ struct Known {
     version: u64,
     forwards: bool,
     undecided: bool,
+    loses_reservation_response: bool,
     health: Vec<proto::api::HealthReport>,
     latency: Option<proto::stream::Latency>,
     video: Option<proto::api::VideoMode>,
@@ -264,6 +265,11 @@ impl Truth {
     /// From now on control-api is there and cannot reserve, as without Postgres.
     pub(crate) fn undecided(&self, undecided: bool) {
         self.known.lock().unwrap().undecided = undecided;
+    }
+
+    /// The next reservation is made, but its response does not arrive.
+    pub(crate) fn lose_reservation_response(&self) {
+        self.known.lock().unwrap().loses_reservation_response = true;
     }
 
     /// While control-api is unavailable, an edge's forwarder accepts hooks by their tickets.
@@ -529,6 +535,9 @@ fn reserve(known: &mut Known, body: &[u8]) -> Reply {
     *epoch += 1;
     let epoch = *epoch;
     known.claims.insert(asked.stream.clone(), Claim { session: asked.session, epoch });
+    if std::mem::take(&mut known.loses_reservation_response) {
+        return Reply::Close;
+    }
     let first = &asked.nodes[0];
     Reply::json(200, &json!({"node": first.node, "service": first.service, "epoch": epoch}))
 }
