@@ -82,13 +82,25 @@ async fn a_leftover_publisher_is_kicked_before_its_reservation_is_released() {
         let by = (node.id(), node.service());
         json!({ "stream": scene.stream, "session": first.session, "epoch": epoch, "refused_by": by })
     };
-    node.connect_for(60.0, "before", scene.stream.as_str(), true, 0);
+    node.connect_for(60.0, "before", scene.stream.as_str(), true, 1);
     edge.post(control, "/internal/v1/claims:release", &refused(first.epoch + 1)).await.is(204);
     node.connect_for(0.1, "kept", scene.stream.as_str(), true, 0);
     edge.post(control, "/internal/v1/claims:release", &refused(first.epoch + 1)).await.is(204);
     assert_eq!(node.kicked(), [""; 0], "the reservation belongs to another session");
     edge.post(control, "/internal/v1/claims:release", &refused(first.epoch)).await.is(204);
     assert_eq!(node.kicked(), ["kept"]);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn an_old_leftover_that_never_sent_anything_is_kicked_when_it_blocks_a_publisher() {
+    let scene = Scene::start("public").await;
+    scene.node.connect_for(8.0, "mute", scene.stream.as_str(), true, 0);
+    let blocked = scene.edge.admit(scene.control(), &scene.stream, &scene.node, &scene.key).await;
+    let by = (scene.node.id(), scene.node.service());
+    let body = json!({ "stream": scene.stream, "session": blocked.session, "epoch": blocked.epoch, "refused_by": by });
+    scene.edge.post(scene.control(), "/internal/v1/claims:release", &body).await.is(204);
+    assert_eq!(scene.node.kicked(), ["mute"]);
     scene.stop().await;
 }
 

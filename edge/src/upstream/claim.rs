@@ -88,9 +88,8 @@ impl Claim {
     /// The node has not accepted.
     pub(crate) async fn release(mut self, error: SrsError) {
         // SRS keeps a WHIP session whose hook was lost. Other protocols end with their connection.
-        if let Some(release) =
-            self.take_release(error == SrsError::HungUp && self.placement.protocol == Protocol::Webrtc)
-        {
+        let has_hung_up = matches!(error, SrsError::HungUp | SrsError::NoHook);
+        if let Some(release) = self.take_release(has_hung_up && self.placement.protocol == Protocol::Webrtc) {
             release.await;
         }
     }

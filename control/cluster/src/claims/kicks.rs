@@ -133,14 +133,16 @@ impl<P: Ports> Kicks<P> {
         }
     }
 
-    /// Finds a publisher that the node has kept although it just dropped that publisher's request.
+    /// Finds a publisher that the node has kept although it dropped that publisher's request: a new one, or an
+    /// older one that has never sent anything.
     pub async fn find_leftover(&self, stream: &StreamId, node: &NodeId, service: &ServiceId) -> Option<ConnectionId> {
         let clients = self.ports.clients(node, service).await;
         let clients =
             clients.inspect_err(|error| tracing::debug!(%node, %error, "cannot list a node's clients")).ok()?;
         let url = format!("/live/{stream}");
-        let is_new = |client: &Client| client.publish && client.url == url && client.alive <= LEFTOVER_SECONDS_MAX;
-        let client = ClientId::parse(&clients.into_iter().find(is_new)?.id).ok()?;
+        let mut publishers = clients.into_iter().filter(|client| client.publish && client.url == url);
+        let is_leftover = |client: &Client| client.alive <= LEFTOVER_SECONDS_MAX || client.recv_bytes == 0;
+        let client = ClientId::parse(&publishers.find(is_leftover)?.id).ok()?;
         Some(ConnectionId { node: node.clone(), service: service.clone(), client })
     }
 
