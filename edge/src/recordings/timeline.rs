@@ -153,6 +153,7 @@ impl Recordings {
     ) -> Result<Range, ApiError> {
         let mut search = Search { picker: Picker::new(from_ms, end), visited: Vec::new(), growing: None };
         let mut page_ms = first_page_ms(from_ms);
+        let mut is_in_hole = false;
         for _ in 0..PAGES_MAX {
             let page = self.pages.get(control, TimelineRequest { stream: stream.clone(), from_ms: page_ms }).await?;
             for entry in page.iter().filter(|entry| entry.until_ms.is_none_or(|until_ms| until_ms >= from_ms)) {
@@ -161,8 +162,14 @@ impl Recordings {
                     End::At(_) => entry.started_ms.saturating_sub(from_ms),
                     End::After(_) => 0,
                 };
+                // A store can lack weeks of files, and each admission is a request to control-api.
+                if is_in_hole && self.has_no_files(stream, entry).await {
+                    continue;
+                }
+                is_in_hole = false;
                 let Some(playable) = admit(entry.id, Duration::from_millis(distance_ms)).await? else { continue };
                 let listing = self.listing_of(entry, &playable).await?;
+                is_in_hole = listing.is_none() && entry.until_ms.is_some();
                 if !search.visit(*entry, playable, listing.as_ref()) {
                     return self.join(search, end);
                 }
@@ -173,6 +180,12 @@ impl Recordings {
             }
         }
         Err(ApiError::RangeTooLong { limit: (PAGES_MAX * TIMELINE_PAGE_LEN) as u64, unit: "recordings" })
+    }
+
+    /// Whether the recording is finished, and the store has no segment of it.
+    async fn has_no_files(&self, stream: &StreamId, entry: &TimelineEntry) -> bool {
+        let folder = self.store.recording(stream, entry.id);
+        entry.until_ms.is_some() && matches!(self.lists.get(&folder).await, Err(ApiError::RecordingNotFound))
     }
 
     /// `None` if the store has no segment of the recording.

@@ -21,6 +21,7 @@ pub(crate) struct Recorded {
     pub(crate) finished: Option<FinishedRecording>,
     /// The recordings of the stream `cam`.
     pub(crate) rows: BTreeMap<RecordingId, RecordingAccess>,
+    pub(crate) access_requests: usize,
     pub(crate) batches: BTreeMap<u32, BatchReport>,
     pub(crate) status: RecorderStatus,
     /// The newest report about each publisher.
@@ -42,6 +43,7 @@ impl Recorded {
             Some((_, "captions")) => json!(self.captions),
             Some((_, "timeline")) => json!(self.timeline),
             Some((_, "access")) => {
+                self.access_requests += 1;
                 let RecordingAccessRequest { stream, recording, token, .. } =
                     serde_json::from_slice(&request.body).unwrap();
                 let row = self.rows.get(&recording).filter(|_| stream.as_str() == "cam").copied().unwrap_or_default();

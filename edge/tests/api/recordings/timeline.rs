@@ -128,6 +128,25 @@ async fn a_private_recording_needs_a_token_and_has_the_same_uris_at_every_edge()
 }
 
 #[actix_web::test]
+async fn consecutive_recordings_without_files_cost_one_access_request() {
+    let folder = Folder::new();
+    let private = RecordingAccess { private: true, ..Default::default() };
+    let (world, frames, ids) = three_recordings(&folder, private).await;
+    world.truth.recordings(|all| {
+        for _ in 0..20 {
+            let id = RecordingId::from_bytes(kit::random::bytes());
+            all.rows.insert(id, RecordingAccess { exists: true, ..Default::default() });
+            all.timeline.insert(1, TimelineEntry { id, ..all.timeline[0] });
+        }
+        all.access_requests = 0;
+    });
+    let file = "timeline.m3u8?from=2025-01-01&limit=60";
+    assert!(world.list_of(file).await.is_ended());
+    assert_eq!(world.truth.recordings(|all| all.access_requests), ids.len() + 1);
+    assert_eq!(world.frames(file).await, [&frames[..40], &frames[80..]].concat());
+}
+
+#[actix_web::test]
 async fn what_is_trimmed_off_is_served_nowhere() {
     let folder = Folder::new();
     let trim = Some(Trim { from_ms: 2_000, to_ms: None });
