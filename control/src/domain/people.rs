@@ -210,6 +210,26 @@ fn person(address: &str, name: &str) -> Result<Person, RowError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::{prelude::*, test_runner::RngSeed};
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(2_000) })]
+
+        #[test]
+        fn any_list_gives_only_its_own_addresses_in_the_order_of_its_lines(
+            list in r#"(Name,Email\n)?([\t\n ,;"'<>()\\@]|Zoë|email|mailto:|[a-c]@example\.com){0,24}"#,
+        ) {
+            let rows = parse(list.as_bytes()).unwrap_or_default();
+            prop_assert!(rows.is_sorted_by_key(|row| row.line));
+            for Row { line, person } in rows {
+                let rest: String = list.split_inclusive('\n').skip(usize::try_from(line).unwrap() - 1).collect();
+                prop_assert!(!rest.is_empty());
+                if let Ok(person) = person {
+                    prop_assert!(rest.contains(person.email.as_str()), "{person:?}");
+                }
+            }
+        }
+    }
 
     #[test]
     fn a_name_column_has_the_part_that_no_other_column_has() {
