@@ -130,10 +130,10 @@ describe("recipes", () => {
     ]);
   });
   test.each([
-    [{ srt: "" }, undefined, ["Larix (RTMP)", "Moblin (RTMP)"]],
-    [{ rtmp_server: "" }, undefined, ["Larix (SRT)", "Moblin (SRT)"]],
-    [{ srt_passphrase_set: true }, undefined, ["Larix (RTMP)", "Moblin (RTMP)"]],
-    [{ srt_passphrase_set: true }, "letters-and-123", ["Larix (SRT)", "Larix (RTMP)", "Moblin (RTMP)"]],
+    [{ srt: "" }, undefined, ["Moblin (RTMP)", "Larix (RTMP)"]],
+    [{ rtmp_server: "" }, undefined, ["Moblin (SRT)", "Larix (SRT)"]],
+    [{ srt_passphrase_set: true }, undefined, ["Moblin (RTMP)", "Larix (RTMP)"]],
+    [{ srt_passphrase_set: true }, "letters-and-123", ["Moblin (RTMP)", "Larix (SRT)", "Larix (RTMP)"]],
   ])("with %j and the passphrase %j, only codes that can connect are offered", (change, passphrase, labels) => {
     expect(Object.keys(links(change, passphrase))).toEqual(labels);
   });

@@ -60,6 +60,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
               <li key={step}>{step}</li>
             ))}
           </ol>
+          {recipe.warning && <Note tone="warn">{recipe.warning}</Note>}
           {recipe.fields.map((field) => (
             <Copy key={`${recipe.id} ${field.label}`} {...field} mask={[key, passphrase]} />
           ))}

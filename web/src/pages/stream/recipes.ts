@@ -14,6 +14,8 @@ export interface Recipe {
   id: string;
   name: string;
   steps: string[];
+  /** What can cut a broadcast short. */
+  warning?: string;
   fields: Field[];
   /** What a backup encoder uses instead. */
   backup: Field[];
@@ -82,6 +84,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       id: "obs-whip",
       name: "OBS (WHIP)",
       steps: text.whip,
+      warning: text.whipWarning,
       backup: [{ ...whipBackup, label: text.backupServer }],
       fields: [
         { label: text.server, value: ingest.whip },
@@ -151,6 +154,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       id: "phone",
       name: text.phone,
       steps: text.phoneSteps,
+      warning: text.larixWarning,
       backup: [rtmpBackup],
       fields: [
         { label: text.rtmpAddress, value: rtmp, secret },
@@ -170,7 +174,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
 /** In characters. A long title would make the QR code too dense to scan. */
 const APP_NAME_MAX = 40;
 
-/** SRT comes first, because it copes better with mobile networks. It is left out where the app could not connect with it. */
+/** The free app comes first, and SRT, which copes better with mobile networks. SRT is left out where the app could not connect with it. */
 function appLinks(ingest: Ingest, title: string, key: string, passphrase: string | undefined): AppLink[] {
   const name = [...title].slice(0, APP_NAME_MAX).join("");
   const rtmp = `${ingest.rtmp_server}/${key}`;
@@ -178,14 +182,14 @@ function appLinks(ingest: Ingest, title: string, key: string, passphrase: string
   const encrypted = ingest.srt_passphrase_set;
   const encryption = encrypted && passphrase ? { srtpass: passphrase, srtpbkl: "16" } : undefined;
   const links: AppLink[] = [];
+  // Moblin's own SRT implementation has no encryption.
+  if (srt && !encrypted) links.push({ label: "Moblin (SRT)", url: moblin(`${srt}?streamid=${key}`, name) });
+  if (ingest.rtmp_server) links.push({ label: "Moblin (RTMP)", url: moblin(rtmp, name) });
   if (srt && (!encrypted || encryption)) {
     const options = { srtmode: "c", srtstreamid: key, srtlatency: "2000", ...encryption };
     links.push({ label: "Larix (SRT)", url: larix(srt, name, options) });
   }
   if (ingest.rtmp_server) links.push({ label: "Larix (RTMP)", url: larix(rtmp, name) });
-  // Moblin's own SRT implementation has no encryption.
-  if (srt && !encrypted) links.push({ label: "Moblin (SRT)", url: moblin(`${srt}?streamid=${key}`, name) });
-  if (ingest.rtmp_server) links.push({ label: "Moblin (RTMP)", url: moblin(rtmp, name) });
   return links;
 }
 

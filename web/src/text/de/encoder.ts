@@ -21,6 +21,8 @@ export const encoder: typeof english = {
     "Fülle beide Felder aus. Wähle dann unter Ausgabe → Encoder x264 oder einen H.264-Hardware-Encoder, ohne B-Frames und mit einem Keyframe alle 2 Sekunden.",
     "Starte den Stream. Deine Zuschauer sehen ihn mit deutlich weniger als einer Sekunde Verzögerung.",
   ],
+  whipWarning:
+    "Nimm für Veranstaltungen RTMP oder SRT. Laut seinem Quellcode verbindet sich OBS mit WHIP nach einem Serverausfall oder einem langen Netzausfall nicht neu.",
   rtmp: [
     "Jedes OBS: Einstellungen → Stream, Plattform „Benutzerdefiniert …“.",
     "Fülle beide Felder aus. Für die geringste Latenz: Schalte B-Frames aus und stell das Keyframeintervall auf 2 s.",
@@ -63,9 +65,12 @@ export const encoder: typeof english = {
   gstreamer: ["WHIP braucht gst-plugins-rs (ab 1.22), RTMP ist in gst-plugins-bad enthalten."],
   phone: "Handy-App",
   phoneSteps: [
-    "Installiere Larix Broadcaster (Android oder iPhone) oder Moblin (iPhone), wähle die App hier aus und scanne den Code mit der Handykamera. Starte dann den Stream in der App.",
-    "Jede andere App, die mit RTMP streamt, nimmt die Adresse unten: am Stück oder in zwei Teilen.",
+    "Das Studio braucht keine App: Öffne diesen Stream auf dem Handy und wähle „Studio“.",
+    "Moblin (iPhone, kostenlos) oder Larix Broadcaster: Wähle die App hier aus und scanne den Code mit der Handykamera. Starte dann den Stream in der App.",
+    "IRL Pro (Android, kostenlos) und andere RTMP-Apps nehmen die Adresse unten: am Stück oder in zwei Teilen.",
   ],
+  larixWarning:
+    "Die kostenlose Version von Larix zeigt Berichten zufolge ein Wasserzeichen und stoppt nach 30 Minuten.",
   rtmpAddress: "RTMP-Adresse",
   app: "App und Protokoll",
   codeFor: (app) => `QR-Code für ${app}`,

@@ -22,6 +22,8 @@ export const encoder = {
     "Fill in both fields, then set Output → Encoder to x264 or a hardware H.264 with no B-frames and a keyframe every 2 s.",
     "Start streaming. Viewers see it well under a second later.",
   ],
+  whipWarning:
+    "For events, use RTMP or SRT. Going by its source code, OBS does not reconnect by WHIP after a server failure or a long network outage.",
   rtmp: [
     "Any OBS: Settings → Stream, service “Custom…”.",
     "Fill in both fields. For the lowest latency, turn off B-frames and set the keyframe interval to 2 s.",
@@ -61,9 +63,11 @@ export const encoder = {
   gstreamer: ["WHIP needs gst-plugins-rs (1.22 or later); RTMP comes with gst-plugins-bad."],
   phone: "Phone app",
   phoneSteps: [
-    "Install Larix Broadcaster (Android or iPhone) or Moblin (iPhone), choose it here, and scan the code with the phone's camera. Then start streaming in the app.",
-    "In other RTMP apps, enter the RTMP address, or the server and stream key separately.",
+    "The studio needs no app: open this stream on the phone and choose “Studio”.",
+    "Moblin (iPhone, free) or Larix Broadcaster: choose the app here, and scan the code with the phone's camera. Then start streaming in the app.",
+    "IRL Pro (Android, free) and other RTMP apps: enter the RTMP address, or the server and stream key separately.",
   ],
+  larixWarning: "The free version of Larix reportedly adds a watermark and stops after 30 minutes.",
   rtmpAddress: "RTMP address",
   app: "App and protocol",
   codeFor: (app: string) => `QR code for ${app}`,
