@@ -1,7 +1,7 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { Problem } from "../rtc/src/problem";
 import { read } from "../rtc/src/stats";
-import { send, videoEncodings } from "../rtc/src/whip";
+import { applyContentHint, send, videoEncodings } from "../rtc/src/whip";
 
 vi.mock("../rtc/src/signal", () => ({
   open: async () => {
@@ -48,4 +48,17 @@ test("simulcast adds two smaller layers", () => {
 test("simulcast layers add up in bytes, but not in frames", () => {
   const layer = (bytesSent: number) => ({ type: "outbound-rtp", kind: "video", framesSent: 30, bytesSent });
   expect(read([layer(900), layer(100)], "outbound-rtp", 0)).toMatchObject({ frames: 30, bytes: 1_000 });
+});
+
+const SHARP = { degradationPreference: "maintain-resolution" };
+
+test.each([
+  ["detail", {}, [SHARP]],
+  ["detail", SHARP, []],
+  ["", SHARP, [{}]],
+  ["", {}, []],
+])("the content hint %j with the parameters %j sets %j", async (contentHint, parameters, expected) => {
+  const sender = { track: { contentHint }, getParameters: () => parameters, setParameters: vi.fn() };
+  await applyContentHint(sender as unknown as RTCRtpSender);
+  expect(sender.setParameters.mock.calls.flat()).toEqual(expected);
 });

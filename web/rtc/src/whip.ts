@@ -65,6 +65,7 @@ export async function send(
         const track = tracks(next).find((each) => each?.kind === receiver.track.kind) ?? null;
         // A session that is over takes nothing; the one after it begins with what is on then.
         await sender.replaceTrack(track).catch(() => undefined);
+        if (pc.signalingState !== "closed") await applyContentHint(sender);
       }
     };
     return { pc, url: session.url, replace, stop };
@@ -72,6 +73,20 @@ export async function send(
     pc.close();
     silence.end();
     throw problem instanceof Problem && problem.code === "sdp-unsupported" && !canSendH264() ? noH264() : problem;
+  }
+}
+
+/** Keeps the resolution of a track whose `contentHint` is `detail`. Chromium infers that; Firefox has to be told. */
+export async function applyContentHint(sender: RTCRtpSender): Promise<void> {
+  const { degradationPreference, ...parameters } = sender.getParameters();
+  const isDetailed = sender.track?.contentHint === "detail";
+  if (isDetailed === (degradationPreference === "maintain-resolution")) return;
+  try {
+    await sender.setParameters(
+      isDetailed ? { ...parameters, degradationPreference: "maintain-resolution" } : parameters,
+    );
+  } catch (cause) {
+    console.warn("Keystone: the browser refused the video's degradation preference", cause);
   }
 }
 
