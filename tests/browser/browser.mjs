@@ -11,9 +11,9 @@ const FLAGS = [
 ];
 
 /** Chromium with a fake camera and microphone; what the camera sees may be a file (`KEYSTONE_E2E_CAMERA`, .mjpeg or .y4m). */
-export function launch(flags = []) {
+export function launch(flags = [], options = {}) {
   const camera = process.env.KEYSTONE_E2E_CAMERA;
-  return launchChromium([...FLAGS, ...flags, ...(camera ? [`--use-file-for-fake-video-capture=${camera}`] : [])]);
+  return launchChromium([...FLAGS, ...flags, ...(camera ? [`--use-file-for-fake-video-capture=${camera}`] : [])], options);
 }
 
 /** A page of its own context; what it complains of goes into `said`. */
@@ -113,6 +113,12 @@ export async function startBroadcast(page) {
   await page.getByRole("button", { name: "Go live" }).click();
   await page.locator('[data-phase="live"]').waitFor();
   await listedAsLive(page).waitFor({ state: "attached" });
+}
+
+/** Stops the studio, which asks first. */
+export async function stopBroadcast(page) {
+  await page.getByRole("button", { name: "Stop", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "End broadcast" }).click();
 }
 
 /** From a stream's page: camera on, then live. */

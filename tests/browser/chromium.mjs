@@ -17,11 +17,12 @@ const FLAGS = [
 
 /**
  * @param {string[]} flags further ones
- * @param {{light?: boolean}} [options] `light` prefers the headless shell, which needs much less CPU
+ * @param {{light?: boolean, without?: string[]}} [options] `light` prefers the headless shell, which needs much less CPU. `without` removes flags, also Playwright's own
  * @returns {Promise<import("playwright-core").Browser>}
  */
-export function launchChromium(flags, { light = false } = {}) {
+export function launchChromium(flags, { light = false, without = [] } = {}) {
   const shell = "/usr/bin/chromium-headless-shell";
   const installed = light && existsSync(shell) ? shell : "/usr/bin/chromium";
-  return chromium.launch({ executablePath: process.env.CHROMIUM ?? installed, args: [...FLAGS, ...flags] });
+  const args = [...FLAGS, ...flags].filter((flag) => !without.includes(flag));
+  return chromium.launch({ executablePath: process.env.CHROMIUM ?? installed, args, ignoreDefaultArgs: without });
 }

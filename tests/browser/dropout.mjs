@@ -1,7 +1,7 @@
 /** Encoders that drop out, return and fail over, as viewers and the owner see it. Needs ffmpeg. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { createStream, goLive, open, plays, register, revealKeys } from "./browser.mjs";
+import { createStream, goLive, open, plays, register, revealKeys, stopBroadcast } from "./browser.mjs";
 import { look } from "./pictures.mjs";
 
 const INPUT = "-v error -nostdin -re -f lavfi -i testsrc2=s=320x180:r=15 -f lavfi -i sine -t 600";
@@ -222,7 +222,7 @@ export async function resume(run) {
   assert.equal(sessions(), 0, "new sessions");
 
   step("stop");
-  await studio.getByRole("button", { name: "Stop", exact: true }).click();
+  await stopBroadcast(studio);
   const stoppedAt = Date.now();
   await viewer.getByText(ENDED).waitFor();
   const result = { ended_after_ms: Date.now() - stoppedAt };

@@ -86,6 +86,8 @@ export async function phone({ browser, base, said, step, folder }) {
   await plays(viewer);
 
   await tap("Stop");
+  await shot(studio, "stop");
+  await tap("End broadcast");
   await viewer.getByText("The stream has ended").waitFor();
   await Promise.all([studio, viewer].map((page) => page.context().close()));
 }

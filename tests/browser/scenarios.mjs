@@ -1,6 +1,6 @@
 /** What is done in real browsers, each a function of one running cluster. `step` names where it stands, for whoever reads a failure. */
 import { readFileSync } from "node:fs";
-import { createStream, figures, goLive, newKey, open, PASSWORD, plays, register, rises, signIn, revealKeys } from "./browser.mjs";
+import { createStream, figures, goLive, newKey, open, PASSWORD, plays, register, rises, signIn, revealKeys, stopBroadcast } from "./browser.mjs";
 import { open_pages, operator_pages, own_pages, pictures, violations } from "./pictures.mjs";
 
 /** Fewest frames a second that count as a picture that moves: a loaded two-core machine decodes 30 in good times. */
@@ -316,7 +316,7 @@ export async function hls({ browser, blocked, base, said, step, shot }) {
 }
 
 /** Chooses in the player's settings, which are open afterwards. */
-async function playBy(page, name) {
+export async function playBy(page, name) {
   const choice = page.getByRole("radio", { name: new RegExp(`^${name}`) });
   if ((await choice.count()) === 0) {
     // The bar fades while the mouse rests.
@@ -355,14 +355,14 @@ export async function devices({ browser, base, said, step, shot }) {
   await publisher.evaluate(() => {
     window.keeps.refused = true;
   });
-  await publisher.getByRole("button", { name: "Share a screen instead" }).click();
+  await publisher.getByRole("button", { name: "Screen", exact: true }).click();
   await publisher.getByText("No screen was shared").waitFor();
   await sends(publisher, "video", "fake_device_2");
   await shot(publisher, "screen-refused");
 
   step("a screen without sound, with the microphone that was chosen");
-  await publisher.getByRole("button", { name: "Share a screen instead" }).click();
-  await sends(publisher, "video", "screen");
+  await publisher.getByRole("button", { name: "Screen", exact: true }).click();
+  await sendsScreen(publisher);
   await sends(publisher, "audio", "Fake Audio Input 2");
   await publisher.getByText("No screen was shared").waitFor({ state: "detached" });
   await plays(viewer);
@@ -370,20 +370,22 @@ export async function devices({ browser, base, said, step, shot }) {
   step("another microphone does not ask for the screen again");
   await publisher.getByLabel("Microphone").selectOption({ label: "Fake Audio Input 1" });
   await sends(publisher, "audio", "Fake Audio Input 1");
-  await sends(publisher, "video", "screen");
+  await sendsScreen(publisher);
   const asked = await publisher.evaluate(() => window.keeps.asked);
   if (asked !== 2) throw new Error(`the browser was asked for a screen ${asked} times`);
   step("the camera again");
-  await publisher.getByRole("button", { name: "Use the camera instead" }).click();
+  await publisher.getByRole("button", { name: "Camera", exact: true }).click();
   await sends(publisher, "video", "fake_device_2");
   await plays(viewer);
   if (sessions.length !== 2) throw new Error(`${sessions.length} sessions, where one was published and one played`);
 
-  step("a screen that the browser ends, ends the broadcast");
-  await publisher.getByRole("button", { name: "Share a screen instead" }).click();
-  await sends(publisher, "video", "screen");
+  step("a screen that the browser ends returns to the camera");
+  await publisher.getByRole("button", { name: "Screen", exact: true }).click();
+  await sendsScreen(publisher);
   await publisher.evaluate(() => window.keeps.screen.dispatchEvent(new Event("ended")));
-  await publisher.getByText("was turned off, so the broadcast has ended").waitFor();
+  await sends(publisher, "video", "fake_device_2");
+  await stopBroadcast(publisher);
+  await publisher.getByRole("button", { name: "Turn off" }).click();
   await viewer.getByText("The stream has ended").waitFor();
 
   step("begun without sound");
@@ -402,7 +404,7 @@ export async function devices({ browser, base, said, step, shot }) {
   await publisher.evaluate(() => {
     window.keeps.silent = false;
   });
-  await publisher.getByRole("button", { name: "Use the camera instead" }).click();
+  await publisher.getByRole("button", { name: "Camera", exact: true }).click();
   await sends(publisher, "audio", "Fake Default Audio Input");
   step("which the viewer gets in the session that it has");
   // Silence comes as packets too; figures are there with the first reading.
@@ -440,6 +442,11 @@ function keepsDevices() {
     if (keeps.silent) throw new DOMException("Requested device not found", "NotFoundError");
     return user.call(mediaDevices, constraints);
   };
+}
+
+/** A screen is sent through a canvas, whose track has no device's name. */
+function sendsScreen(page) {
+  return page.waitForFunction(() => window.keeps.connections.at(-1).getSenders().some(({ track }) => track?.contentHint === "detail"));
 }
 
 /** Waits until the page's connection sends from a device of this name, or mutely. */

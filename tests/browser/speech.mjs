@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { goLive, launch, open, plays, signIn } from "./browser.mjs";
+import { goLive, launch, open, plays, signIn, stopBroadcast } from "./browser.mjs";
 import { until } from "./element.mjs";
 import { shows } from "./player.mjs";
 import { account } from "./site.mjs";
@@ -67,7 +67,7 @@ export async function speech({ browser, base, said, step, shot, folder }) {
     const path = `streams/${stream.id}/recordings`;
     const recording = async () => (await api("GET", path)).items[0];
     await plays(page, 60);
-    await studio.getByRole("button", { name: "Stop", exact: true }).click();
+    await stopBroadcast(studio);
 
     step("and in the replay");
     const { id } = await until("the recording", recording, ({ state }) => state === "ready");

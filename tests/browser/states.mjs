@@ -1,5 +1,5 @@
 /** What people see of the player and the studio while something is not there yet, or not as it should be: pictures of each state, and axe's verdict. */
-import { cameraOn, createStream, goLive, open, plays, register } from "./browser.mjs";
+import { cameraOn, createStream, goLive, open, plays, register, stopBroadcast } from "./browser.mjs";
 import { look } from "./pictures.mjs";
 
 const CAMERA = { permissions: ["camera", "microphone"] };
@@ -126,7 +126,7 @@ export async function states({ browser, base, said, step, folder }) {
   step("the stream ends: viewers reconnect until they learn that it was stopped");
   await held(viewer);
   await viewer.route(`**/api/v1/streams/${id}`, (route) => gate.promise.then(() => route.continue()));
-  await publisher.getByRole("button", { name: "Stop", exact: true }).click();
+  await stopBroadcast(publisher);
   await viewer.getByText("Reconnecting…").first().waitFor();
   await see(viewer, "player-reconnecting");
   await publisher.getByText("Your stream has ended.").waitFor();

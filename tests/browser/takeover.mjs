@@ -1,5 +1,5 @@
 /** A camera that another window took the stream from stays off until somebody clicks. */
-import { cameraOn, createStream, goLive, listedAsLive, open, register, signIn, startBroadcast } from "./browser.mjs";
+import { cameraOn, createStream, goLive, listedAsLive, open, register, signIn, startBroadcast, stopBroadcast } from "./browser.mjs";
 
 const CAMERA = { permissions: ["camera", "microphone"] };
 /** Longer than all tries to reconnect, in the page's own time. */
@@ -30,7 +30,7 @@ export async function takeover({ browser, base, said, step, shot }) {
   step("the first window notices");
   await first.locator('[data-phase="live"]').waitFor({ state: "detached" });
   step("stop in the other window");
-  await second.getByRole("button", { name: "Stop", exact: true }).click();
+  await stopBroadcast(second);
   await second.locator('[data-phase="idle"]').waitFor();
   step("the first window says so, and its camera is off");
   await first.getByText("You are now live from another window or device").waitFor();
@@ -43,7 +43,7 @@ export async function takeover({ browser, base, said, step, shot }) {
   await first.clock.fastForward(LATER);
   await listedAsLive(second).waitFor({ state: "detached" });
   await startBroadcast(second);
-  await second.getByRole("button", { name: "Stop", exact: true }).click();
+  await stopBroadcast(second);
   await second.locator('[data-phase="idle"]').waitFor();
   await second.getByRole("link", { name: "History" }).click();
   // Newest first: the two of the other window, and before them the one that it took over.

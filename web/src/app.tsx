@@ -9,8 +9,8 @@ import { useLanguage } from "./text/language";
 import { Icon } from "./ui/icons";
 import { lazy } from "./ui/lazy";
 import { Menu } from "./ui/menu";
-import { useAwake, useOnAir } from "./ui/onair";
-import { Lamp, Waiting } from "./ui/parts";
+import { useOnAir } from "./ui/onair";
+import { Waiting } from "./ui/parts";
 import { useSite } from "./ui/site";
 
 const Directory = lazy(() => import("./pages/directory").then((module) => module.Directory));
@@ -26,6 +26,7 @@ const Streams = lazy(() => import("./pages/streams").then((module) => module.Str
 const Wall = lazy(() => import("./pages/cameras/wall").then((module) => module.Wall));
 const StreamPage = lazy(() => import("./pages/stream/page").then((module) => module.StreamPage));
 const Listener = lazy(() => import("./api/news").then((module) => module.Listener), null);
+const LiveBar = lazy(() => import("./pages/live/on-air").then((module) => module.LiveBar), null);
 const admin = () => import("./pages/admin/pages");
 const Admin = lazy(() => admin().then((module) => module.Admin));
 const NodePage = lazy(() => admin().then((module) => module.NodePage));
@@ -42,6 +43,7 @@ export function App(): JSX.Element {
   const site = useSite();
   const path = usePath();
   const route = parse(path);
+  const onAir = useOnAir();
   // An audience opens no event streams. The watch page opens one for the stream's owner.
   const who = useWho();
   const listens =
@@ -74,7 +76,7 @@ export function App(): JSX.Element {
       </header>
       {listens && <Listener />}
       <Away />
-      <LiveBar path={path} />
+      {onAir && <LiveBar onAir={onAir} path={path} />}
       <main
         id="main"
         ref={main}
@@ -122,26 +124,6 @@ function Away(): JSX.Element | null {
       <Icon name="alert" />
       <span>{common.frame.disconnected}</span>
     </div>
-  );
-}
-
-/** Reminds users that they are live while they browse other pages. */
-function LiveBar({ path }: { path: string }): JSX.Element | null {
-  const onAir = useOnAir();
-  useAwake(onAir !== undefined);
-  const home = `/streams/${onAir?.stream}/live`;
-  if (onAir === undefined || path === home) return null;
-  return (
-    <aside class="live-bar" aria-label={common.live}>
-      <Lamp on={onAir.phase === "live"} label={onAir.phase === "live" ? common.live : common.reconnecting} />
-      <span>{common.frame.onAir}</span>
-      <a class="button small" href={home}>
-        {common.frame.goBack}
-      </a>
-      <button type="button" class="small danger" onClick={onAir.stop}>
-        {common.stop}
-      </button>
-    </aside>
   );
 }
 

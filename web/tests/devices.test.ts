@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Problem } from "../rtc/src/problem";
 import { type CaptureSettings, capture, type On, stopAll } from "../src/pages/live/devices";
+import { sceneFor } from "../src/pages/live/layout";
 
 /** As much of a browser's devices as `capture` asks for. */
 class Track {
@@ -18,11 +19,10 @@ class Media {
   getTracks = () => this.tracks;
   getAudioTracks = () => this.tracks.filter(({ kind }) => kind === "audio");
   getVideoTracks = () => this.tracks.filter(({ kind }) => kind === "video");
-  addTrack = (track: Track) => this.tracks.push(track);
 }
 
 const SETTINGS: CaptureSettings = {
-  source: "camera",
+  ...sceneFor("camera"),
   quality: { label: "360p", height: 360, bitrate: 1 },
   camera: "",
   microphone: "",
@@ -80,33 +80,33 @@ test("only what changes is asked for again", async () => {
 
 test("another microphone keeps the screen and its sound", async () => {
   screenSound = true;
-  const shared = await turn(undefined, { source: "screen" });
+  const shared = await turn(undefined, sceneFor("screen"));
   expect(shared.is).toEqual(["screen", "screen's own", "microphone any"]);
   const spoken = await turn(shared, { microphone: "desk" });
-  expect(spoken.is).toEqual(["screen", "microphone desk", "screen's own"]);
-  expect((await turn(spoken, { microphone: "" })).is).toEqual(["screen", "microphone any", "screen's own"]);
+  expect(spoken.is).toEqual(["screen", "screen's own", "microphone desk"]);
+  expect((await turn(spoken, { microphone: "" })).is).toEqual(["screen", "screen's own", "microphone any"]);
   expect(asked).toEqual(["screen", "microphone any", "microphone desk", "microphone any"]);
 });
 
 test.each(["", "desk"])("the microphone %j stays on from the camera to a screen and back", async (microphone) => {
   screenSound = true;
   const label = `microphone ${microphone || "any"}`;
-  const shared = await turn(await turn(undefined, { microphone }), { source: "screen" });
+  const shared = await turn(await turn(undefined, { microphone }), sceneFor("screen"));
   expect(shared.is).toEqual(["screen", "screen's own", label]);
-  expect((await turn(shared, { source: "camera" })).is).toEqual(["camera any", label]);
+  expect((await turn(shared, sceneFor("camera"))).is).toEqual(["camera any", label]);
   expect(asked).toEqual([`camera any, ${label}`, "screen", "camera any"]);
 });
 
 test("a screen keeps its sound without a microphone", async () => {
   screenSound = true;
   microphones = false;
-  expect((await turn(undefined, { source: "screen" })).is).toEqual(["screen", "screen's own"]);
+  expect((await turn(undefined, sceneFor("screen"))).is).toEqual(["screen", "screen's own"]);
 });
 
 test("a screen without sound comes with a microphone, if there is one", async () => {
-  expect((await turn(undefined, { source: "screen" })).is).toEqual(["screen", "microphone any"]);
+  expect((await turn(undefined, sceneFor("screen"))).is).toEqual(["screen", "microphone any"]);
   microphones = false;
-  expect((await turn(undefined, { source: "screen" })).is).toEqual(["screen"]);
+  expect((await turn(undefined, sceneFor("screen"))).is).toEqual(["screen"]);
 });
 
 test("a camera without a microphone has a picture all the same", async () => {
@@ -117,7 +117,7 @@ test("a camera without a microphone has a picture all the same", async () => {
 test("a chosen microphone that is gone is said, and the screen is let go", async () => {
   microphones = false;
   const shared = vi.spyOn(Track.prototype, "stop");
-  await expect(capture({ ...SETTINGS, source: "screen", microphone: "desk" })).rejects.toThrow(
+  await expect(capture({ ...SETTINGS, ...sceneFor("screen"), microphone: "desk" })).rejects.toThrow(
     /No camera or microphone/,
   );
   expect(shared).toHaveBeenCalledOnce();
@@ -127,6 +127,6 @@ test("a closed dialog is no blocked camera", async () => {
   navigator.mediaDevices.getDisplayMedia = async () => {
     throw new DOMException("denied", "NotAllowedError");
   };
-  const refused = await capture({ ...SETTINGS, source: "screen" }).catch((problem: Problem) => problem);
+  const refused = await capture({ ...SETTINGS, ...sceneFor("screen") }).catch((problem: Problem) => problem);
   expect((refused as Problem).code).toBe("no-screen");
 });

@@ -1,6 +1,7 @@
-/** The studio with a phone's devices. Only `getUserMedia` and the WHIP client are replaced. */
+/** The studio with a phone's or a presenter's devices. Only those, the canvas and the WHIP client are replaced. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { PublishOptions } from "../rtc/src/publisher";
+import { type Layout, sceneFor } from "../src/pages/live/layout";
 import { Publisher } from "../src/pages/live/publisher";
 
 const broadcast = vi.hoisted(() => ({ media: undefined as MediaStream | undefined, starts: 0, stops: 0 }));
@@ -11,6 +12,13 @@ vi.mock("../rtc/src/publisher", () => ({
     broadcast.starts++;
     onState?.({ state: "live" });
     return { stop: () => broadcast.stops++, replace: async (next: MediaStream) => (broadcast.media = next) };
+  },
+}));
+vi.mock("../src/pages/live/compositor", () => ({
+  Compositor: class {
+    track = new Track("video", "canvas");
+    show = vi.fn();
+    close = () => this.track.stop();
   },
 }));
 
@@ -103,7 +111,8 @@ beforeEach(() => {
   Object.assign(broadcast, { media: undefined, starts: 0, stops: 0 });
   vi.stubGlobal("MediaStream", Media);
   const enumerateDevices = async () => cameras.map((deviceId) => ({ kind: "videoinput", deviceId }));
-  vi.stubGlobal("navigator", { mediaDevices: { getUserMedia, enumerateDevices } });
+  const getDisplayMedia = async () => new Media([await openDevice("video", "screen")]);
+  vi.stubGlobal("navigator", { mediaDevices: { getUserMedia, getDisplayMedia, enumerateDevices } });
   publisher = new Publisher("cam");
 });
 afterEach(() => {
@@ -239,5 +248,65 @@ describe("an interruption", () => {
     void publisher.flip();
     await pass(60_000);
     expectLiveWith("back");
+  });
+});
+
+describe("a presenter", () => {
+  const labels = (tracks: Track[]) => tracks.map(({ label }) => label);
+  const end = (name: string) =>
+    running()
+      .find(({ label }) => label === name)
+      ?.end();
+  const choose = async (layout: Layout) => {
+    void publisher.open(sceneFor(layout, publisher.shown.settings));
+    await pass(1_000);
+  };
+  beforeEach(async () => {
+    await goLive("desktop");
+    await choose("corner");
+  });
+
+  test("switches layouts without opening anything again", async () => {
+    await choose("camera");
+    expect(sent()).toEqual(["front live", "mic live"]);
+    await choose("screen");
+    expect(sent()).toEqual(["canvas live", "mic live"]);
+    expect(labels(opened)).toEqual(["front", "mic", "screen"]);
+  });
+
+  test("returns to the camera when the share ends, and a hidden camera stays hidden", async () => {
+    const camera = opened[0] as Track;
+    camera.enabled = false;
+    end("screen");
+    await pass(0);
+    expectLiveWith("front");
+    expect(camera.enabled).toBe(false);
+  });
+
+  test("can stop sharing while another microphone is opening", async () => {
+    void publisher.open({ microphone: "headset" });
+    await pass(50);
+    publisher.stopSharing();
+    await pass(1_000);
+    expectLiveWith("front");
+  });
+
+  test("gets a lost microphone back while the studio is hidden", async () => {
+    vi.spyOn(document, "hidden", "get").mockReturnValue(true);
+    end("mic");
+    await pass(2_000);
+    expect(sent()).toEqual(["canvas live", "mic live"]);
+  });
+
+  test("continues without a camera that is gone, and no other turns on when the share ends", async () => {
+    cameras = ["back"];
+    end("front");
+    await pass(32_000);
+    expect(publisher.shown).toMatchObject({ settings: { layout: "screen" }, problem: { code: "source-ended" } });
+    end("screen");
+    await pass(60_000);
+    expect(publisher.shown).toMatchObject({ phase: "live", interrupted: false });
+    expect(sent()).toEqual(["canvas live", "mic live"]);
+    expect(labels(running())).toEqual(["mic"]);
   });
 });

@@ -14,7 +14,7 @@ import { day, span } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { changed } from "../stream/changed";
 
-async function setRehearsal({ id }: Stream, rehearsal: boolean): Promise<void> {
+export async function setRehearsal({ id }: Stream, rehearsal: boolean): Promise<void> {
   await call("PATCH /v1/streams/{stream}", { path: { stream: id }, body: { rehearsal } });
   await changed(id);
 }

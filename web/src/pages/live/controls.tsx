@@ -1,28 +1,31 @@
 /** The studio's buttons: in a row below the preview, or over it on a phone. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { queries } from "../../api/queries";
 import type { Stream } from "../../api/schema";
 import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
-import { Dialog } from "../../ui/dialog";
+import { Confirm, Dialog } from "../../ui/dialog";
 import { Icon, type IconName } from "../../ui/icons";
+import { setRehearsal } from "../event/rehearsal";
+import { Stop } from "./on-air";
 import type { Publisher, Shown } from "./publisher";
-import { mainSoundOf } from "./sound";
+import { cameraOf, mainSoundOf } from "./tracks";
 
 interface Props {
+  stream: Stream;
   publisher: Publisher;
   shown: Shown;
   canFlip: boolean;
 }
 
-export function Buttons({ publisher, shown, canFlip }: Props): JSX.Element | null {
+export function Buttons({ stream, publisher, shown, canFlip }: Props): JSX.Element | null {
   const { phase, media } = shown;
   if (!media) return null;
   return (
     <div class="actions">
-      <StartStop publisher={publisher} shown={shown} />
+      <StartStop stream={stream} publisher={publisher} shown={shown} />
+      <OpenToAudience stream={stream} publisher={publisher} shown={shown} />
       {phase === "idle" && (
         <button type="button" onClick={() => publisher.close()}>
           {studio.live.turnOff}
@@ -36,7 +39,7 @@ export function Buttons({ publisher, shown, canFlip }: Props): JSX.Element | nul
 
 /** `share` and `settings` are shown in dialogs. */
 export function PhoneButtons(props: Props & Record<"share" | "settings", ComponentChildren>): JSX.Element {
-  const { publisher, shown, canFlip } = props;
+  const { stream, publisher, shown, canFlip } = props;
   const [dialog, setDialog] = useState<"share" | "settings">();
   const close = () => setDialog(undefined);
   return (
@@ -51,6 +54,7 @@ export function PhoneButtons(props: Props & Record<"share" | "settings", Compone
             <Label icon="close" text={studio.live.turnOff} />
           </button>
         )}
+        <OpenToAudience stream={stream} publisher={publisher} shown={shown} />
         <button type="button" onClick={() => setDialog("share")}>
           <Label icon="share" text={common.share} />
         </button>
@@ -60,7 +64,7 @@ export function PhoneButtons(props: Props & Record<"share" | "settings", Compone
       </div>
       <div class="studio-bottom">
         {shown.media && <Toggles media={shown.media} />}
-        <StartStop publisher={publisher} shown={shown} />
+        <StartStop stream={stream} publisher={publisher} shown={shown} />
         {canFlip && <Flip publisher={publisher} shown={shown} />}
       </div>
       {dialog && (
@@ -86,19 +90,47 @@ function Label({ icon, text }: { icon: IconName; text: string }): JSX.Element {
   );
 }
 
-function StartStop({ publisher, shown: { phase } }: Omit<Props, "canFlip">): JSX.Element {
-  return publisher.onAir ? (
-    <button type="button" class="danger big" onClick={() => publisher.stop()}>
-      {common.stop}
-    </button>
-  ) : (
+function StartStop({ stream, publisher, shown: { phase } }: Omit<Props, "canFlip">): JSX.Element {
+  const rehearsal = Boolean(stream.rehearsal);
+  if (publisher.onAir) return <Stop size="big" rehearsal={rehearsal} onStop={() => publisher.stop()} />;
+  return (
     <button type="button" class="primary big" disabled={phase !== "idle"} onClick={() => publisher.start(false)}>
-      <Icon name="live" /> {isRehearsal(publisher.stream) ? eventTexts.rehearsal.send : common.goLive}
+      {!rehearsal && <Icon name="live" />} {rehearsal ? eventTexts.rehearsal.send : common.goLive}
     </button>
   );
 }
 
-function Flip({ publisher, shown }: Omit<Props, "canFlip">): JSX.Element {
+/** "Go live" for a stream in rehearsal. It ends the rehearsal, and starts sending if the studio is not doing so yet. */
+function OpenToAudience({ stream, publisher, shown: { phase } }: Omit<Props, "canFlip">): JSX.Element | null {
+  const [asking, setAsking] = useState(false);
+  const text = eventTexts.rehearsal;
+  // If somebody else is rehearsing, the audience would get their picture instead of this preview.
+  const ready = phase === "live" || (phase === "idle" && !stream.live);
+  const goLive = async () => {
+    await setRehearsal(stream, false);
+    if (publisher.shown.phase === "idle") publisher.start(false);
+  };
+  if (!stream.rehearsal) return null;
+  return (
+    <>
+      <button
+        type="button"
+        class={publisher.onAir ? "primary big" : "big"}
+        disabled={!ready}
+        onClick={() => setAsking(true)}
+      >
+        <Icon name="live" /> {common.goLive}
+      </button>
+      {asking && (
+        <Confirm title={text.ask} verb={common.goLive} act={goLive} onClose={() => setAsking(false)}>
+          <p>{text.askMeans}</p>
+        </Confirm>
+      )}
+    </>
+  );
+}
+
+function Flip({ publisher, shown }: Pick<Props, "publisher" | "shown">): JSX.Element {
   return (
     <button type="button" aria-disabled={shown.switching} onClick={() => void publisher.flip()}>
       <svg class="icon" viewBox="0 0 24 24" width="20" height="20" aria-hidden="true">
@@ -109,11 +141,11 @@ function Flip({ publisher, shown }: Omit<Props, "canFlip">): JSX.Element {
   );
 }
 
-/** Turns audio and video off and on within the session. */
+/** Turns the microphone and the camera off and on within the session. */
 function Toggles({ media }: { media: MediaStream }): JSX.Element {
   const [, turn] = useState(0);
   const sound = mainSoundOf(media);
-  const [video] = media.getVideoTracks();
+  const video = cameraOf(media);
   const toggle = (track: MediaStreamTrack) => {
     track.enabled = !track.enabled;
     turn((n) => n + 1);
@@ -127,13 +159,9 @@ function Toggles({ media }: { media: MediaStream }): JSX.Element {
       )}
       {video && (
         <button type="button" aria-pressed={!video.enabled} onClick={() => toggle(video)}>
-          <Label icon="camera" text={video.enabled ? studio.live.hidePicture : studio.live.showPicture} />
+          <Label icon="camera" text={video.enabled ? studio.live.hideCamera : studio.live.showCamera} />
         </button>
       )}
     </>
   );
 }
-
-/** As the stream's page, which renders the studio, last read it. */
-const isRehearsal = (id: string): boolean =>
-  queries.getQueriesData<Stream>({ queryKey: ["stream", id], type: "active" }).some(([, stream]) => stream?.rehearsal);

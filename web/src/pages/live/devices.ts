@@ -1,7 +1,8 @@
 /** Cameras, microphones and screens of this machine. */
 import { Problem } from "../../../rtc/src/problem";
 import { studio } from "../../text/studio";
-import { markScreenSound, microphoneOf, screenSoundOf } from "./sound";
+import { ASPECT_RATIO, FRAME_RATE, frameSize, type Scene } from "./layout";
+import { cameraOf, isDevice, isScreen, markAsScreen, microphoneOf } from "./tracks";
 
 export interface Quality {
   label: string;
@@ -16,10 +17,7 @@ export const QUALITIES: readonly Quality[] = [
   { label: "1080p", height: 1080, bitrate: 5_000_000 },
 ];
 
-export type Source = "camera" | "screen";
-
-export interface CaptureSettings {
-  source: Source;
+export interface CaptureSettings extends Scene {
   quality: Quality;
   /** Device ids; empty for whatever the browser prefers. */
   camera: string;
@@ -43,14 +41,15 @@ export interface On {
 }
 
 const SOUND = { echoCancellation: true, channelCount: { ideal: 2 } };
+/** Filters for speech would damage music. */
+const SCREEN_SOUND = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
 
-/** The video constraints. */
-export function size({ source, quality }: CaptureSettings): MediaTrackConstraints {
-  return {
-    height: { ideal: quality.height },
-    frameRate: { ideal: 30, max: 30 },
-    ...(source === "camera" ? { aspectRatio: { ideal: 16 / 9 } } : {}),
-  };
+/** The video constraints. A screen is captured to fit the frame, so that its text is scaled only once. */
+export function size(source: "camera" | "screen", quality: Quality): MediaTrackConstraints {
+  const { width, height } = frameSize(quality.height);
+  const frameRate = { ideal: FRAME_RATE, max: FRAME_RATE };
+  if (source === "screen") return { width: { max: width }, height: { max: height }, frameRate };
+  return { height: { ideal: height }, aspectRatio: { ideal: ASPECT_RATIO }, frameRate };
 }
 
 /** The problem's code when the user or the browser has denied access. */
@@ -67,24 +66,36 @@ export async function capture(settings: CaptureSettings, on?: On): Promise<Media
   if (!navigator.mediaDevices?.getUserMedia) {
     throw new Problem(0, "insecure", studio.problems.insecure);
   }
-  const video = on && sameVideo(settings, on.settings) ? ifLive(on.media.getVideoTracks()[0]) : undefined;
-  const audio = on && settings.microphone === on.settings.microphone ? ifLive(microphoneOf(on.media)) : undefined;
-  const screenSound = on && ifLive(screenSoundOf(on.media));
-  const open = async (): Promise<MediaStream> => {
-    if (video)
-      return new MediaStream([video, ...(await voice(settings, audio)), ...(screenSound ? [screenSound] : [])]);
-    return settings.source === "screen" ? screen(settings, audio) : camera(settings, audio);
+  // The screen comes first, because browsers offer it only right after a click.
+  const shared = settings.screenOn ? await screen(settings, on) : [];
+  try {
+    return new MediaStream([...shared, ...(await cameraAndMicrophone(settings, on))]);
+  } catch (cause) {
+    stopAll(new MediaStream(shared), on?.media);
+    throw problemOf(cause);
+  }
+}
+
+async function cameraAndMicrophone(settings: CaptureSettings, on: On | undefined): Promise<MediaStreamTrack[]> {
+  const video = on && sameCamera(settings, on.settings) ? ifLive(cameraOf(on.media)) : undefined;
+  const sameMicrophone = settings.microphone === on?.settings.microphone;
+  const audio = sameMicrophone ? ifLive(microphoneOf(on?.media)) : undefined;
+  const open = async (): Promise<MediaStreamTrack[]> => {
+    if (settings.cameraOn && !video) return (await camera(settings, audio)).getTracks();
+    const staysWithoutMicrophone = sameMicrophone && !microphoneOf(on?.media);
+    const sound = staysWithoutMicrophone ? [] : await voice(settings, audio);
+    return video ? [video, ...sound] : sound;
   };
   try {
-    return await open().catch((cause) => {
-      const cameras = settings.source === "camera" && on?.settings.source === "camera" ? on.media.getTracks() : [];
-      const replaced = cameras.filter((each) => each.readyState === "live" && each !== video && each !== audio);
-      if (replaced.length === 0 || !BUSY.includes(nameOf(cause))) throw cause;
-      for (const each of replaced) each.stop();
-      return open();
-    });
+    return await open();
   } catch (cause) {
-    throw problemOf(cause, settings.source);
+    // A screen can be shared without a microphone, unless one was selected.
+    if (!on && !settings.cameraOn && settings.microphone === "") return [];
+    const previous = on?.media.getTracks().filter(isDevice) ?? [];
+    const replaced = previous.filter((each) => each.readyState === "live" && each !== video && each !== audio);
+    if (replaced.length === 0 || !BUSY.includes(nameOf(cause))) throw cause;
+    for (const each of replaced) each.stop();
+    return open();
   }
 }
 
@@ -95,10 +106,8 @@ export async function flipped({ facingMode, deviceId }: MediaTrackSettings): Pro
   return { camera: cameras[(cameras.findIndex(({ id }) => id === deviceId) + 1) % cameras.length]?.id ?? "" };
 }
 
-function sameVideo(settings: CaptureSettings, on: CaptureSettings): boolean {
-  if (settings.source !== on.source) return false;
-  if (settings.source === "screen") return true;
-  return settings.camera === on.camera && settings.facing === on.facing;
+function sameCamera(settings: CaptureSettings, on: CaptureSettings): boolean {
+  return settings.cameraOn && settings.camera === on.camera && settings.facing === on.facing;
 }
 
 function ifLive(track: MediaStreamTrack | undefined): MediaStreamTrack | undefined {
@@ -115,7 +124,7 @@ function soundOf(microphone: string): MediaTrackConstraints {
 }
 
 async function camera(settings: CaptureSettings, sound: MediaStreamTrack | undefined): Promise<MediaStream> {
-  const video = size(settings);
+  const video = size("camera", settings.quality);
   if (settings.camera !== "") video.deviceId = { exact: settings.camera };
   else if (settings.facing) video.facingMode = { exact: settings.facing };
   const get = (audio: MediaTrackConstraints | false) => navigator.mediaDevices.getUserMedia({ video, audio });
@@ -129,28 +138,23 @@ async function camera(settings: CaptureSettings, sound: MediaStreamTrack | undef
   }
 }
 
-/** Captures a screen. It comes with its own audio, if it has any, and with the microphone. */
-async function screen(settings: CaptureSettings, sound: MediaStreamTrack | undefined): Promise<MediaStream> {
+/** The screen that is being shared, or else a new one. It comes with its own audio, if it has any. */
+async function screen({ quality }: CaptureSettings, on: On | undefined): Promise<MediaStreamTrack[]> {
+  if (on?.settings.screenOn) return on.media.getTracks().filter(isScreen);
   if (!canShareScreen()) throw new Problem(0, "no-screen", studio.problems.cannotShare);
-  const media = await navigator.mediaDevices.getDisplayMedia({ video: size(settings), audio: true });
-  markScreenSound(media);
   try {
-    for (const each of await voice(settings, sound)) media.addTrack(each);
+    const media = await navigator.mediaDevices.getDisplayMedia({ video: size("screen", quality), audio: SCREEN_SOUND });
+    markAsScreen(media);
+    return media.getTracks();
   } catch (cause) {
-    // A screen can be shared without a microphone, unless one was selected.
-    if (settings.microphone !== "") {
-      stopAll(media);
-      throw cause;
-    }
+    // Browsers also report this when the user dismisses the picker.
+    const dismissed = nameOf(cause) === "NotAllowedError";
+    throw new Problem(0, "no-screen", dismissed ? studio.problems.noScreen : studio.problems.notShared(String(cause)));
   }
-  return media;
 }
 
-function problemOf(cause: unknown, source: Source): Problem {
-  if (cause instanceof Problem) return cause;
+function problemOf(cause: unknown): Problem {
   const name = nameOf(cause);
-  // Browsers also report this when the user dismisses the picker.
-  if (source === "screen" && name === "NotAllowedError") return new Problem(0, "no-screen", studio.problems.noScreen);
   const known: Record<string, string> = studio.problems.devices;
   return new Problem(
     0,

@@ -1,4 +1,4 @@
-/** `/streams/{stream}/live`: camera, microphone or screen, published by WHIP. */
+/** `/streams/{stream}/live`: camera, microphone and screen, published by WHIP. */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
@@ -16,19 +16,14 @@ import { bitrate, delay } from "../../ui/time";
 import { WatchLink } from "../stream/share";
 import { Connection, useLimitation } from "./connection";
 import { Buttons, PhoneButtons } from "./controls";
-import {
-  type CaptureSettings,
-  canShareScreen,
-  type Device,
-  devices,
-  QUALITIES,
-  type Quality,
-  type Source,
-} from "./devices";
+import { type CaptureSettings, canShareScreen, type Device, devices, QUALITIES, type Quality } from "./devices";
 import { Elsewhere } from "./elsewhere";
+import { type Layout, sceneFor } from "./layout";
+import { Layouts } from "./layouts";
 import { Meter } from "./meter";
+import { Badge } from "./on-air";
 import { type Phase, type Publisher, type Shown, usePublisher } from "./publisher";
-import { microphoneOf, screenSoundOf } from "./sound";
+import { microphoneOf, screenSoundOf } from "./tracks";
 import "../../styles/studio.css";
 
 export function GoLive({ stream }: { stream: Stream }): JSX.Element {
@@ -88,46 +83,52 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
   if (elsewhere) return <Elsewhere stream={stream} onHere={() => setChosen(true)} />;
   if (!canSendVideo()) return <NoH264 stream={stream} />;
   const choose = (change: Partial<CaptureSettings>) => (media ? void publisher.open(change) : publisher.prefer(change));
-  const canFlip = (full || touch) && settings.source === "camera" && known.cameras.length > 1;
+  const canFlip = (full || touch) && settings.cameraOn && known.cameras.length > 1;
   const share = <WatchLink stream={stream} />;
   const sent = phase === "live" && <Sent rates={rates} limitation={limitation} quality={settings.quality} />;
   const choices = <Choices shown={shown} known={known} onChange={choose} publisher={publisher} />;
+  const layouts = <Layouts publisher={publisher} shown={shown} />;
+  const controls = { stream, publisher, shown, canFlip };
   return (
     <div class={full ? "golive full" : "golive"}>
       <div class="stack">
-        <div class="stage" data-phase={phase}>
-          <Preview shown={shown} />
-          <div class="status">
-            <span class={`lamp on-video ${phase === "live" ? "live" : ""}`} role="status">
-              {studio.live.phases[phase]}
-            </span>
-            <Connection phase={phase} rates={rates} limitation={limitation} />
+        <div class="desk">
+          <div class="stage" data-phase={phase}>
+            <Preview shown={shown} />
+            {!media && <Sources phase={phase} onChoose={(layout) => void publisher.open(sceneFor(layout))} />}
+            <div class="status">
+              <Badge phase={phase} rehearsal={Boolean(stream.rehearsal)} />
+              {stream.rehearsal && <span class="audience-hint">{studio.live.closed}</span>}
+              <Connection phase={phase} rates={rates} limitation={limitation} />
+            </div>
           </div>
-          {!media && <Sources phase={phase} onChoose={(source) => void publisher.open({ source })} />}
+          <Notes publisher={publisher} shown={shown} />
+          {media && (
+            <div class="inputs">
+              {!full && layouts}
+              <Meter media={media} />
+            </div>
+          )}
+          {full ? (
+            <PhoneButtons {...controls} share={share} settings={[layouts, choices, sent]} />
+          ) : (
+            <Buttons {...controls} />
+          )}
         </div>
-        <Notes publisher={publisher} shown={shown} />
-        {media && <Meter media={media} />}
-        {full ? (
-          <PhoneButtons {...{ publisher, shown, canFlip, share }} settings={[choices, sent]} />
-        ) : (
-          <>
-            <Buttons publisher={publisher} shown={shown} canFlip={canFlip} />
-            {phase === "live" && (
-              <section class="stack">
-                <h2>{common.share}</h2>
-                {share}
-              </section>
-            )}
-            {sent}
-          </>
+        {!full && phase === "live" && (
+          <section class="stack">
+            <h2>{common.share}</h2>
+            {share}
+          </section>
         )}
+        {!full && sent}
       </div>
       {!full && choices}
     </div>
   );
 }
 
-function Preview({ shown: { media, settings } }: { shown: Shown }): JSX.Element {
+function Preview({ shown: { output: media, settings } }: { shown: Shown }): JSX.Element {
   const video = useRef<HTMLVideoElement>(null);
   useEffect(() => {
     const element = video.current;
@@ -140,12 +141,12 @@ function Preview({ shown: { media, settings } }: { shown: Shown }): JSX.Element 
   }, [media]);
   // People expect a mirror of themselves, but not of what the back camera sees.
   const facing = useMemo(() => media?.getVideoTracks()[0]?.getSettings().facingMode, [media]);
-  const mirrored = settings.source === "camera" && facing !== "environment";
+  const mirrored = settings.layout === "camera" && facing !== "environment";
   return <video ref={video} autoplay muted playsInline class={mirrored ? "mirror" : undefined} />;
 }
 
 function Notes({ publisher, shown }: { publisher: Publisher; shown: Shown }): JSX.Element {
-  const { phase, problem } = shown;
+  const { phase, problem, media, settings } = shown;
   const wasLive = useRef(false);
   wasLive.current ||= phase === "live";
   const busy = problem instanceof Problem && problem.code === "stream-busy";
@@ -167,6 +168,7 @@ function Notes({ publisher, shown }: { publisher: Publisher; shown: Shown }): JS
           </button>
         )}
       </Refusal>
+      {media && !settings.cameraOn && !settings.screenOn && <Note tone="warn">{studio.live.blank}</Note>}
       {shown.interrupted && <Note tone="warn">{studio.live.interrupted}</Note>}
       {phase === "reconnecting" && <Note tone="warn">{studio.live.lost}</Note>}
       {phase === "idle" && wasLive.current && problem === undefined && <Note tone="good">{studio.live.stopped}</Note>}
@@ -185,7 +187,7 @@ function NoH264({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-function Sources({ phase, onChoose }: { phase: Phase; onChoose: (source: Source) => void }): JSX.Element {
+function Sources({ phase, onChoose }: { phase: Phase; onChoose: (layout: Layout) => void }): JSX.Element {
   if (phase === "opening") {
     return (
       <div class="curtain" role="status">
@@ -251,27 +253,14 @@ function Choices({
   onChange: (change: Partial<CaptureSettings>) => void;
   publisher: Publisher;
 }): JSX.Element {
-  const on = phase !== "off" && phase !== "opening";
   return (
     <aside class="panel choices">
       <h2>{studio.live.source}</h2>
-      {on && canShareScreen() && (
-        <div class="actions">
-          <button
-            type="button"
-            class="small"
-            onClick={() => onChange({ source: settings.source === "camera" ? "screen" : "camera" })}
-          >
-            <Icon name={settings.source === "camera" ? "screen" : "camera"} />
-            {settings.source === "camera" ? studio.live.screenInstead : studio.live.cameraInstead}
-          </button>
-        </div>
-      )}
       <Choice
         label={studio.live.camera}
         devices={known.cameras}
         value={settings.camera}
-        disabled={phase === "opening" || (on && settings.source !== "camera")}
+        disabled={phase === "opening"}
         onChoose={(camera) => onChange({ camera })}
       />
       <Choice

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { studio } from "../../text/studio";
-import { mainSoundOf } from "./sound";
+import { mainSoundOf } from "./tracks";
 
 /** Loudness of samples from -1 to 1, as 0 (silence, -60 dB or less) to 1 (full). */
 export function loudness(samples: Float32Array): number {

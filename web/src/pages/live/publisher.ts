@@ -12,9 +12,11 @@ import { studio } from "../../text/studio";
 import { setOnAir } from "../../ui/onair";
 import { useStore } from "../../ui/store";
 import { BLOCKED, type CaptureSettings, capture, flipped, QUALITIES, type Quality, size, stopAll } from "./devices";
+import { remainingScene, sceneFor } from "./layout";
+import { Mixer } from "./mixer";
 import { Recovery } from "./recovery";
 import { assertMayResume } from "./resume";
-import { type Mix, mainSoundOf, mix } from "./sound";
+import { cameraOf, hasEnded, isDevice, isScreen, keepMuted, screenOf } from "./tracks";
 
 export type Phase = "off" | "opening" | "idle" | "starting" | "live" | "reconnecting";
 
@@ -24,6 +26,8 @@ export interface Shown {
   settings: CaptureSettings;
   simulcast: boolean;
   media: MediaStream | undefined;
+  /** What viewers get of `media`. */
+  output: MediaStream | undefined;
   rates: Rates | undefined;
   problem: unknown;
   /** The problem ended a broadcast, and the devices are off. */
@@ -34,12 +38,18 @@ export interface Shown {
   interrupted: boolean;
 }
 
-const SETTINGS: CaptureSettings = { source: "camera", quality: QUALITIES[1] as Quality, camera: "", microphone: "" };
+const SETTINGS: CaptureSettings = {
+  ...sceneFor("camera"),
+  quality: QUALITIES[1] as Quality,
+  camera: "",
+  microphone: "",
+};
 const OFF: Shown = {
   phase: "off",
   settings: SETTINGS,
   simulcast: false,
   media: undefined,
+  output: undefined,
   rates: undefined,
   problem: undefined,
   dropped: false,
@@ -54,12 +64,11 @@ export class Publisher {
   #wanted: CaptureSettings | undefined;
   #listeners = new Set<() => void>();
   #broadcast: Broadcast | undefined;
-  /** What is published of `shown.media`. */
-  #mix: Mix | undefined;
+  #mixer = new Mixer(() => this.#onMixerFailure());
   /** Generation counters, so that a cancelled start or capture cannot go live later. */
   #turn = 0;
   #opening = 0;
-  /** Of the video track when it was opened. An ended track may report nothing. */
+  /** Of the camera when it was opened. An ended track may report nothing. */
   #camera: MediaTrackSettings = {};
   #recovery: Recovery | undefined;
 
@@ -102,6 +111,12 @@ export class Publisher {
     if (this.shown.media && !this.shown.switching) await this.open(change);
   }
 
+  /** Returns to the camera. If that is off, a broadcast continues with a black picture. */
+  stopSharing(): void {
+    if (this.onAir || this.shown.settings.cameraOn) this.#continueWithout(isScreen);
+    else this.close();
+  }
+
   /** Changes the settings for the next capture. */
   prefer(change: Partial<CaptureSettings>): void {
     this.#show({ settings: { ...this.shown.settings, ...change } });
@@ -110,9 +125,11 @@ export class Publisher {
   /** Applies a quality to the active capture. A device that does not support it is sent unchanged. */
   choose(quality: Quality): void {
     const settings = { ...this.shown.settings, quality };
-    this.#show({ settings });
-    for (const track of this.shown.media?.getVideoTracks() ?? [])
-      void track.applyConstraints(size(settings)).catch(() => undefined);
+    const { media } = this.shown;
+    const output = media && this.#mixer.update(media, settings);
+    this.#show({ settings, output });
+    for (const track of media?.getVideoTracks() ?? [])
+      void track.applyConstraints(size(isScreen(track) ? "screen" : "camera", quality)).catch(() => undefined);
   }
 
   /** Applies to the next broadcast. */
@@ -121,9 +138,8 @@ export class Publisher {
   }
 
   start(takeover: boolean): void {
-    const { settings, simulcast } = this.shown;
-    const media = this.#mix?.media;
-    if (!media) {
+    const { settings, simulcast, output } = this.shown;
+    if (!output) {
       this.#show({ problem: new Problem(0, "no-source", studio.problems.noSource) });
       return;
     }
@@ -133,7 +149,7 @@ export class Publisher {
     let own: string[] = [];
     let interrupted: string | undefined;
     this.#show({ problem: undefined, rates: undefined });
-    this.#broadcast = publish(media, `${RTC_BASE}/v1/whip/${this.stream}?defer=1`, {
+    this.#broadcast = publish(output, `${RTC_BASE}/v1/whip/${this.stream}?defer=1`, {
       takeover,
       bitrate: settings.quality.bitrate,
       simulcast,
@@ -184,9 +200,8 @@ export class Publisher {
     this.#wanted = undefined;
     this.#stopRecovery();
     stopAll(this.shown.media);
-    this.#mix?.close();
-    this.#mix = undefined;
-    this.#show({ media: undefined, switching: false, interrupted: false });
+    this.#mixer.close();
+    this.#show({ media: undefined, output: undefined, switching: false, interrupted: false });
     this.stop();
   }
 
@@ -195,38 +210,66 @@ export class Publisher {
     keepMuted(before, next);
     for (const track of next.getTracks()) {
       if (before?.getTracks().includes(track)) continue;
-      if (track.kind === "video") this.#camera = track.getSettings();
+      if (track === cameraOf(next)) this.#camera = track.getSettings();
       track.addEventListener("ended", () => this.#onEnded(track));
       for (const event of ["mute", "unmute"]) track.addEventListener(event, () => this.#checkDevices());
     }
     this.#stopRecovery();
-    const mixBefore = this.#mix;
-    const mixed = mix(next);
-    this.#mix = mixed;
-    this.#show({ ...change, media: next });
-    await this.#broadcast?.replace(mixed.media);
-    mixBefore?.close();
+    const output = this.#mixer.update(next, change.settings ?? this.shown.settings);
+    this.#show({ ...change, media: next, output });
+    await this.#broadcast?.replace(output);
     stopAll(before, next);
+  }
+
+  /** Opens nothing, so it also works in a hidden tab. It cancels a pending capture, which may hold the removed tracks. */
+  #continueWithout(isRemoved: (track: MediaStreamTrack) => boolean): void {
+    const { media, settings, phase } = this.shown;
+    if (!media) return;
+    this.#opening++;
+    this.#wanted = undefined;
+    const next = new MediaStream(media.getTracks().filter((track) => !isRemoved(track)));
+    const scene = remainingScene(settings.layout, {
+      cameraOn: Boolean(cameraOf(next)),
+      screenOn: Boolean(screenOf(next)),
+    });
+    void this.#adopt(next, {
+      settings: { ...settings, ...scene },
+      switching: false,
+      phase: this.onAir ? phase : "idle",
+    });
+    this.#checkDevices();
+  }
+
+  #onMixerFailure(): void {
+    if (this.shown.settings.cameraOn) this.stopSharing();
+    else this.close();
+    this.#show({ problem: new Problem(0, "cannot-draw", studio.problems.cannotDraw) });
   }
 
   #onEnded(track: MediaStreamTrack): void {
     if (!this.shown.media?.getTracks().includes(track)) return;
-    // The browser's own "Stop sharing" is deliberate, and a screen cannot be reopened without the user.
-    if (this.shown.settings.source === "screen") this.#endWithoutSource();
+    if (track === screenOf(this.shown.media)) this.stopSharing();
     else this.#checkDevices();
   }
 
   /** Starts the recovery of devices that have ended, other than those being replaced. */
   #checkDevices(): void {
-    const { media, settings, switching } = this.shown;
+    const { media, switching } = this.shown;
     if (!media || switching) return;
-    const tracks = settings.source === "camera" ? media.getTracks() : [];
-    const ended = tracks.some(({ readyState }) => readyState === "ended");
+    const screen = screenOf(media);
+    // The share can end while the browser is still asking for the camera.
+    if (screen && hasEnded(screen)) {
+      this.stopSharing();
+      return;
+    }
+    const tracks = media.getTracks().filter(isDevice);
+    const ended = tracks.some(hasEnded);
     this.#show({ interrupted: ended || tracks.some(({ muted }) => muted) });
     if (!ended) return;
     this.#recovery ??= new Recovery(
       () => this.#reopen(),
-      () => this.#endWithoutSource(),
+      () => this.#giveUpDevices(),
+      screen !== undefined,
     );
     this.#recovery.retry();
   }
@@ -245,7 +288,7 @@ export class Publisher {
     } catch (problem) {
       // Any other failure is retried.
       const blocked = problem instanceof Problem && problem.code === BLOCKED && !document.hidden;
-      if (blocked && this.#opening === mine) this.#endWithoutSource();
+      if (blocked && this.#opening === mine) this.#giveUpDevices();
     }
   }
 
@@ -254,12 +297,17 @@ export class Publisher {
     this.#recovery = undefined;
   }
 
-  #endWithoutSource(): void {
+  #giveUpDevices(): void {
+    if (this.shown.settings.screenOn) {
+      this.#continueWithout(hasEnded);
+      this.#show({ problem: new Problem(0, "source-ended", studio.problems.sourceEnded) });
+      return;
+    }
     const { onAir } = this;
     this.close();
     const { sourceEnded, sourceEndedLive } = studio.problems;
     const problem = new Problem(0, "source-ended", onAir ? sourceEndedLive : sourceEnded);
-    this.#show({ problem, dropped: onAir && this.shown.settings.source === "camera" });
+    this.#show({ problem, dropped: onAir });
   }
 
   #show(change: Partial<Shown>): void {
@@ -268,15 +316,6 @@ export class Publisher {
     if (present === this) setOnAir(this.onAir ? { stream: this.stream, phase, stop: () => this.close() } : undefined);
     for (const listener of this.#listeners) listener();
   }
-}
-
-/** Muted audio and hidden video stay that way when their device is replaced. */
-function keepMuted(before: MediaStream | undefined, next: MediaStream): void {
-  if (!before) return;
-  const isHidden = before.getVideoTracks()[0]?.enabled === false;
-  for (const track of next.getVideoTracks()) track.enabled = !isHidden;
-  const isMuted = mainSoundOf(before)?.enabled === false;
-  for (const track of next.getAudioTracks()) track.enabled = !(isMuted && track === mainSoundOf(next));
 }
 
 let present: Publisher | undefined;

@@ -14,6 +14,7 @@ export class Recovery {
   constructor(
     private readonly attempt: () => Promise<void>,
     private readonly giveUp: () => void,
+    private readonly presenting: boolean,
   ) {}
 
   get expired(): boolean {
@@ -22,8 +23,8 @@ export class Recovery {
 
   retry(): void {
     if (this.expired) this.giveUp();
-    // Phones give no camera to a hidden page.
-    else if (!this.#pending && !document.hidden) {
+    // Phones give no camera to a hidden page. A presenter's tab is hidden for the whole talk, so it has to try.
+    else if (!this.#pending && (this.presenting || !document.hidden)) {
       this.#pending = true;
       void this.attempt().finally(() => {
         this.#pending = false;

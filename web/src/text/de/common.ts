@@ -40,8 +40,6 @@ export const common: typeof english = {
     main: "Hauptmenü",
     admin: "Verwaltung",
     disconnected: "Keine Verbindung zum Server. Sie wird wiederhergestellt … Laufende Streams spielen weiter.",
-    onAir: "Du bist in diesem Fenster live.",
-    goBack: "Zurück zum Stream",
     signingIn: "Anmeldung läuft …",
     adminsOnly: "Diese Seite ist nur für Administratoren.",
     lost: "Seite nicht gefunden",

@@ -41,8 +41,6 @@ export const common = {
     main: "Main",
     admin: "Admin",
     disconnected: "Connection to the server lost. Reconnecting… Live streams keep playing.",
-    onAir: "You're live from this window.",
-    goBack: "Go back",
     signingIn: "Signing in…",
     adminsOnly: "Only administrators can see this page.",
     lost: "Page not found",
