@@ -11,7 +11,7 @@ const AXE = await readFile(
   "utf8",
 );
 
-const SIZES = [
+export const SIZES = [
   ["390", { width: 390, height: 844 }],
   ["844", { width: 844, height: 390 }],
   ["1280", { width: 1280, height: 800 }],

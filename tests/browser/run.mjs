@@ -34,6 +34,7 @@ import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
 import { presenter } from "./presenter.mjs";
 import { recording } from "./recording.mjs";
+import { rehearsal } from "./rehearsal.mjs";
 import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
 import { sites } from "./sites.mjs";
@@ -73,6 +74,7 @@ const SCENARIOS = new Map(
     company,
     devices,
     presenter,
+    rehearsal,
     away,
     nodes,
     upgrade,
