@@ -79,6 +79,8 @@ async function present({ studio, slides, viewer, base, id, step, folder }) {
   step("add the slides");
   await click(studio, "Screen and camera");
   await sees(viewer, "blue", "green");
+  // Chromium switches to the tab that was shared.
+  await studio.bringToFront();
   const visibleFps = await frameRate(viewer);
   // The manual has a copy, docs/ui/golive.png.
   await studio.screenshot({ path: `${folder}/golive-presenting.png` });
