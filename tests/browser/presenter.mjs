@@ -22,8 +22,8 @@ import {
 const MEASURED_FRAMES = 150;
 /** Of the frame rate while the studio is visible, which depends on the machine. */
 const HIDDEN_SHARE_MIN = 0.75;
-/** A throttled timer gives 1. */
-const HIDDEN_FPS_MIN = 10;
+/** The studio draws 30, and a throttled timer gives 1. */
+const HIDDEN_FPS_MIN = 20;
 
 const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
 
