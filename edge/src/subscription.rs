@@ -6,7 +6,6 @@
 
 pub(crate) mod link;
 mod messages;
-pub(crate) mod previous;
 mod relay;
 mod subscriber;
 
@@ -48,8 +47,6 @@ pub(crate) enum Track {
     Renditions,
     /// The audio tracks, and the main video or its H.264 copy, from the newest keyframe on.
     H264,
-    /// Version 1 of the frames or the renditions.
-    Previous { renditions: bool },
     /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
     Hls { recorded: bool },
     /// The original transport stream of this SRT publisher.
@@ -75,9 +72,8 @@ impl Track {
     /// `None` for a track or version that this edge does not know.
     pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
         let Query { version, recorded, publisher, from_ms, .. } = query;
-        let frames =
-            [Self::Frames, Self::Renditions, Self::H264].into_iter().flat_map(|track| [track, track.previous()]);
-        let mut all = frames
+        let mut all = [Self::Frames, Self::Renditions, Self::H264]
+            .into_iter()
             .chain([Self::Hls { recorded }, Self::Keyframe { from_ms }])
             .chain(publisher.map(Self::Mpegts))
             .chain(publisher.map(Self::Heartbeat));
@@ -90,10 +86,10 @@ impl Track {
 
     const fn name(self) -> &'static str {
         match self {
-            Self::Frames | Self::Previous { renditions: false } => "frames",
+            Self::Frames => "frames",
             Self::H264 => "h264",
             Self::Hls { .. } => "hls",
-            Self::Renditions | Self::Previous { renditions: true } => "renditions",
+            Self::Renditions => "renditions",
             Self::Mpegts(_) => "mpegts",
             Self::Heartbeat(_) => "heartbeat",
             Self::Keyframe { .. } => "keyframe",
@@ -185,12 +181,12 @@ impl Subscription {
         stream: &StreamId,
         track: Track,
     ) -> io::Result<Self> {
-        let asked = if peer.is_previous_release() { track.previous() } else { track };
-        let (peers, query) = (&cluster.peers, Query { relay, ..asked.query() });
+        let peers = &cluster.peers;
+        let query = Query { relay, ..track.query() };
         let result = if peers.is_far(peer) {
-            link::open(cluster, peer, (stream, asked.name(), query)).await
+            link::open(cluster, peer, (stream, track.name(), query)).await
         } else {
-            let path = format!("{PATH}/{stream}/{}", asked.name());
+            let path = format!("{PATH}/{stream}/{}", track.name());
             let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
             // The end of heartbeats would tell a standby that the publisher has failed.
             let avoids_loss = !peers.is_lossy(peer) && !matches!(track, Track::Heartbeat(_));
@@ -201,7 +197,7 @@ impl Subscription {
         if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
             peers.suspect(&peer.id);
         }
-        result.map(|subscription| if asked == track { subscription } else { previous::upgrade(subscription) })
+        result
     }
 
     /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
@@ -269,14 +265,9 @@ mod tests {
     #[test]
     fn a_track_survives_its_url_and_another_version_is_refused() {
         let publisher = SessionId::from_bytes([7; 16]);
-        for track in [
-            Track::Frames,
-            Track::H264,
-            Track::Renditions.previous(),
-            Track::Hls { recorded: true },
-            Track::Renditions,
-            Track::Mpegts(publisher),
-        ] {
+        for track in
+            [Track::Frames, Track::H264, Track::Hls { recorded: true }, Track::Renditions, Track::Mpegts(publisher)]
+        {
             assert_eq!(Track::parse(track.name(), track.query()), Some(track));
             assert_eq!(Track::parse(track.name(), Query { version: 3, ..track.query() }), None);
         }

@@ -54,7 +54,6 @@ const TICKET_SECONDS: u64 = 60;
 pub(crate) struct Peer {
     pub(crate) id: EdgeId,
     pub(crate) url: String,
-    pub(crate) version: String,
     pub(crate) region: Option<String>,
     pub(crate) region_port: Option<u16>,
     pub(crate) draining: bool,
@@ -69,11 +68,6 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    /// An edge of 0.3 knows only one H.264 and one audio track.
-    pub(crate) fn is_previous_release(&self) -> bool {
-        self.version.starts_with("0.3.")
-    }
-
     /// Its name in [`LossyLinks`].
     pub(crate) fn link_name(&self) -> String {
         format!("the edge at {}", self.url)
@@ -162,11 +156,6 @@ impl Peers {
             .collect()
     }
 
-    /// Whether another edge is of the previous release.
-    pub(crate) fn has_previous_release(&self) -> bool {
-        self.known.read().values().any(Peer::is_previous_release)
-    }
-
     /// Whether a placement names another edge, and that is reachable.
     pub(crate) fn reaches_publisher(&self, at: &Placement) -> bool {
         at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(Peer::has_route))
@@ -219,7 +208,7 @@ impl Peers {
         let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
-        for EdgeInfo { id, url, version, region, region_port, state, transcoding, transcoding_jobs, .. } in listed {
+        for EdgeInfo { id, url, region, region_port, state, transcoding, transcoding_jobs, .. } in listed {
             let (failed_probes, has_detour, connected_probes) = known
                 .get(&id)
                 .map_or((0, false, 0), |peer| (peer.failed_probes, peer.has_detour, peer.connected_probes));
@@ -229,7 +218,6 @@ impl Peers {
                 Peer {
                     id,
                     url,
-                    version,
                     region,
                     region_port,
                     draining,

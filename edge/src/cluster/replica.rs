@@ -18,7 +18,6 @@ use proto::{
     keys::CLOSED_SESSION_TTL_SECONDS,
     secret::{ClusterSecret, Keyring, PublishedSecrets},
     session::EndReason,
-    ticket,
 };
 use std::{
     collections::HashMap,
@@ -136,14 +135,6 @@ impl Replica {
         if !alive.is_empty() {
             self.write(|state| state.controls = alive);
         }
-    }
-
-    /// Whether every control-api supports tickets that name the client's credential. False while none is known, because
-    /// an older version may be running.
-    pub fn tickets_name_credentials(&self) -> bool {
-        self.read(|state| {
-            !state.controls.is_empty() && state.controls.iter().all(|c| c.newest_ticket >= ticket::NEWEST)
-        })
     }
 
     /// Whether a token is known to be revoked.
@@ -285,7 +276,7 @@ pub(crate) mod tests {
             url: format!("http://{id}:1"),
             version: String::new(),
             seen_at_ms,
-            newest_ticket: ticket::NEWEST,
+            newest_ticket: proto::ticket::NEWEST,
         }
     }
 
@@ -297,17 +288,6 @@ pub(crate) mod tests {
         assert_eq!(hosts(&replica), ["a", "b"]);
         replica.learn_controls([].into_iter(), 90_000);
         assert_eq!(hosts(&replica), ["a", "b"]);
-    }
-
-    #[test]
-    fn tickets_name_credentials_once_every_control_api_reads_that() {
-        let replica = Replica::new(None);
-        assert!(!replica.tickets_name_credentials(), "nobody was heard yet");
-        let old = ControlInfo { newest_ticket: 0, ..control("a", 1) };
-        replica.learn_controls([old, control("b", 1)].into_iter(), 1);
-        assert!(!replica.tickets_name_credentials());
-        replica.learn_controls([control("a", 1), control("b", 1)].into_iter(), 1);
-        assert!(replica.tickets_name_credentials());
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use crate::error::ApiError;
 use media::{
-    format::cmaf::{Init, Selection},
+    format::cmaf::Init,
     hls::{AudioRequest, CaptionRequest, Choice, Container, Layout, Presentation, Variant, Window},
 };
 use proto::{api::VideoMode, stream::Latency};
@@ -28,12 +28,8 @@ pub(crate) struct Format {
 }
 
 impl Format {
-    /// `None` while the request has to wait. The player's next request may reach an edge of the previous release, which has only stored files.
-    pub(super) fn choose(
-        self,
-        window: &Window,
-        has_previous_release: bool,
-    ) -> Option<Result<(Layout, Choice), ApiError>> {
+    /// `None` while the request has to wait.
+    pub(super) fn choose(self, window: &Window) -> Option<Result<(Layout, Choice), ApiError>> {
         let init = window.init()?;
         let (container, video) = self.container_and_video(window, init);
         let mut layout = window.layout(container, self.latency);
@@ -44,9 +40,8 @@ impl Format {
         if !window.is_playable(layout) || window.is_ended() || window.awaits_renditions(layout) || awaits_offer {
             return None;
         }
-        let tracks =
-            if has_previous_release { Selection::Stored } else { Presentation::new([init]).select(self.audio) };
-        let captions = if has_previous_release { CaptionRequest::default() } else { self.caption_request() };
+        let tracks = Presentation::new([init]).select(self.audio);
+        let captions = self.caption_request();
         Some(match (window.offered(layout, video).is_empty(), self.video) {
             (false, _) => Ok((layout, Choice { video, tracks, captions })),
             (true, Some(VideoMode::Original)) => Err(Self::unfit_for_mpegts()),

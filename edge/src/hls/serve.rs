@@ -127,9 +127,8 @@ impl Hls {
         format: Format,
         value: Option<&str>,
     ) -> Result<String, ApiError> {
-        let has_previous_release = self.cluster.peers.has_previous_release();
         let render = |_: &State, window: &Window| {
-            Some(format.choose(window, has_previous_release)?.map(|(layout, choice)| {
+            Some(format.choose(window)?.map(|(layout, choice)| {
                 window.multivariant_playlist(
                     |variant| playlist::uri(&channel.stream, (variant, layout), value),
                     layout,

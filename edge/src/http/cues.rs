@@ -138,9 +138,6 @@ async fn send(
     publisher: SessionId,
     cue: &Cue,
 ) -> Result<Option<HttpResponse>, ApiError> {
-    if peer.is_previous_release() {
-        return Err(ApiError::CuesUnsupported { reason: "its publisher's edge has not been upgraded" });
-    }
     let mut record = Vec::new();
     cue.write(&mut record);
     let sealed = cluster.secrets()?.keyring.current.seal(Purpose::Peer, kit::random::bytes(), record);

@@ -7,7 +7,7 @@ use crate::{
     renditions::Renditions,
     srt,
     stream::StandIn,
-    subscription::{BACKLOG_HEADER, Feed, Query, Track, previous},
+    subscription::{BACKLOG_HEADER, Feed, Query, Track},
     upstream::{heartbeat, node},
 };
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
@@ -39,10 +39,6 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay
         Track::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
         Track::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
         Track::Renditions | Track::H264 => Renditions::serve(&stream, track),
-        Track::Previous { renditions: true } => Renditions::serve(&stream, Track::Renditions).map(previous::downgrade),
-        Track::Previous { renditions: false } => {
-            node::serve_frames(&services.broker.upstream, &stream, relay).map(previous::downgrade)
-        }
         Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
         Track::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),
         Track::Keyframe { from_ms } => {

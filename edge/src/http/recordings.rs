@@ -79,7 +79,7 @@ async fn playlist_response(
 
 /// `{recording}.m3u8`, which grows while the stream is recorded.
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let tracks = track_request(&req, &services)?;
+    let tracks = track_request(&req)?;
     let (recordings, playable) = admit(&req, &services).await?;
     let uri = |variant| media_uri(&req, playable.value.as_deref(), variant);
     let render = async |request, form| {

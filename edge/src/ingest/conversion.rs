@@ -55,8 +55,7 @@ impl Conversion {
     }
 
     pub(super) fn decide(&mut self) {
-        self.keeps_original = self.policy.borrow().video == Some(VideoMode::Original)
-            && !self.transcoder.cluster.peers.has_previous_release();
+        self.keeps_original = self.policy.borrow().video == Some(VideoMode::Original);
     }
 
     /// Returns false if the frame is not converted. `channels` are those that audio gets.

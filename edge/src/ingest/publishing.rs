@@ -70,8 +70,6 @@ pub(crate) struct Publishing {
     commands: mpsc::Receiver<PushCommand>,
     /// Since when the encoder has not been read, during backpressure or a failover.
     blocked_at: Option<Instant>,
-    /// No edge is of the previous release, which would play envelopes as H.264.
-    may_wrap: bool,
     /// It is requested while the push opens, so that ingest seldom waits for it.
     policy: Policy,
 }
@@ -107,7 +105,6 @@ impl Publishing {
             readmission,
             commands,
             blocked_at: None,
-            may_wrap: !upstream.cluster.peers.has_previous_release(),
             policy,
         })
     }
@@ -211,7 +208,6 @@ impl Publishing {
                 }
                 () = &mut probe => None,
                 _ = ticks.tick() => {
-                    self.may_wrap = !upstream.cluster.peers.has_previous_release();
                     // After this edge was suspended, timers fire before sockets become readable.
                     let is_idle = !blocked && encoder.idle() >= CLIENT_TIMEOUT;
                     (std::mem::replace(&mut was_idle, is_idle) && is_idle).then_some(Ended::Slow)
@@ -230,7 +226,7 @@ impl Publishing {
 
     fn send(&mut self, frame: Frame) {
         if let Some(push) = &mut self.push {
-            push.opened.send(&frame, self.may_wrap);
+            push.opened.send(&frame);
         } else if let Some(mark) = self.buffer.mark(&frame) {
             self.lease.session.redundancy.with_monitor(|monitor| monitor.push(mark));
         }
@@ -313,7 +309,7 @@ impl Publishing {
                 (None, Some(from)) => self.buffer.replay_from(from.max(self.buffer.end() - REPLAY_MAX)),
                 (None, None) => self.buffer.newest_gop(),
             };
-            frames.iter().for_each(|frame| opened.send(frame, self.may_wrap));
+            frames.iter().for_each(|frame| opened.send(frame));
             self.local.begin(publish(&target));
             if let Some(alive_at) = acknowledged {
                 self.local.change_node(self.buffer.end() - alive_at);

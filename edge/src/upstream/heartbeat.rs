@@ -121,10 +121,6 @@ async fn listen(upstream: &Arc<Upstream>, stream: &Stream, standby: &Session, at
                     while let Some(heartbeat) = Heartbeat::split_from(&mut input) {
                         standby.redundancy.with_monitor(|monitor| monitor.receive(heartbeat));
                     }
-                    // An edge of 0.3 cannot serve or record the segments with which a twin resumes.
-                    if cluster.peers.has_previous_release() {
-                        standby.redundancy.with_monitor(Monitor::forget_frames);
-                    }
                     backoff = Monitor::INTERVAL;
                 }
             }

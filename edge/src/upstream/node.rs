@@ -86,9 +86,9 @@ pub(crate) struct Opened {
 }
 
 impl Opened {
-    /// Queues a frame of a push. `may_wrap`: all edges can open envelopes.
-    pub(crate) fn send(&mut self, frame: &Frame, may_wrap: bool) {
-        let Some(frame) = self.wrapper.wrap(frame, may_wrap) else { return };
+    /// Queues a frame of a push.
+    pub(crate) fn send(&mut self, frame: &Frame) {
+        let Some(frame) = self.wrapper.wrap(frame) else { return };
         let mut tags = Vec::new();
         self.muxer.push(&frame, &mut tags);
         tags.iter().for_each(|tag| self.peer.send_tag(tag));

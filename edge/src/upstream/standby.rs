@@ -164,7 +164,7 @@ impl Task {
         let started = stand_in.subscribe().wait_for(Option::is_some).await.ok().and_then(|started| started.clone());
         while let Some(stand_in) = started.as_ref().filter(|_| !self.session.ended.is_cancelled()) {
             self.stream.stand_in(stand_in.clone());
-            for peer in cluster.peers.filter(|peer| !peer.is_previous_release()) {
+            for peer in cluster.peers.filter(|_| true) {
                 let request = cluster.peers.post(&peer, STAND_IN_PATH).json(&**stand_in).timeout(ANNOUNCE_INTERVAL);
                 tokio::spawn(async move {
                     if let Err(error) = request.send().await.and_then(reqwest::Response::error_for_status) {

@@ -47,7 +47,7 @@ impl Target {
             pull: false,
             epoch: record.epoch,
             client: Some(record.client),
-            credential: credential.filter(|_| cluster.replica.tickets_name_credentials()).cloned(),
+            credential: credential.cloned(),
             ..pull_ticket(cluster, record.id, record.protocol)
         };
         let instance = Instance { node: record.node.clone(), service: record.service.clone() };

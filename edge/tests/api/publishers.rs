@@ -47,19 +47,17 @@ async fn backup_reaches_the_node_only_after_the_takeover_and_from_a_recent_keyfr
 }
 
 #[actix_web::test]
-async fn a_twin_is_a_separate_backup_while_an_edge_of_the_previous_release_runs() {
-    let ((world, _nodes), tags) = (World::with_rtmp(1, &[]).await, clip(40, "-an"));
-    let (mut feeds, mut tags) = ([world.publish_rtmp().await, backup(&world).await], tags.chunks(1));
+async fn a_standby_with_the_same_frames_is_a_twin() {
+    let (world, _nodes) = World::with_rtmp(1, &[]).await;
+    let tags = clip(40, "-an");
+    let mut tags = tags.chunks(1);
+    let mut feeds = [world.publish_rtmp().await, backup(&world).await];
     let mut pace = tokio::time::interval(Duration::from_millis(50));
-    for (version, is_twin) in [("0.4.0", true), ("0.3.0", false), ("0.4.0", true)] {
-        while world.truth.publishers(|all| all.is_twin) != is_twin {
-            let edge = serde_json::json!({ "id": "other", "listen": "", "version": version, "sessions": 0, "seen_at_ms": kit::clock::unix_ms() });
-            world.truth.redis(&["HSET", keys::EDGES, "other", &edge.to_string()]);
-            pace.tick().await;
-            let tag = tags.next().expect(version);
-            for feed in &mut feeds {
-                feed.send_tags(tag).await;
-            }
+    while !world.truth.publishers(|all| all.is_twin) {
+        pace.tick().await;
+        let tag = tags.next().expect("it is recognized before the clip ends");
+        for feed in &mut feeds {
+            feed.send_tags(tag).await;
         }
     }
 }

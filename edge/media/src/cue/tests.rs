@@ -22,12 +22,9 @@ fn pull(codec: Codec, pushed: Range<i64>, from: i64, id_offset: u64) -> Vec<(i64
     let (mut wrapper, mut unwrapper, mut pulled) = (Wrapper::default(), Unwrapper::default(), Vec::new());
     for at in pushed.step_by(40) {
         if at % 200 == 0 {
-            assert_eq!(
-                wrapper.wrap(&Cue { id: caption(at).id + id_offset, ..caption(at) }.to_frame(ms(at)), true),
-                None
-            );
+            assert_eq!(wrapper.wrap(&Cue { id: caption(at).id + id_offset, ..caption(at) }.to_frame(ms(at))), None);
         }
-        let (wrapped, mut items) = (wrapper.wrap(&video(codec, at), true).unwrap(), Vec::new());
+        let (wrapped, mut items) = (wrapper.wrap(&video(codec, at)).unwrap(), Vec::new());
         if at >= from {
             unwrapper.push(Demuxed::Frame(wrapped), &mut items);
         }

@@ -34,27 +34,24 @@ const fn is_native(track: &Track) -> bool {
 pub struct Wrapper {
     /// The publisher's catalog, and the node's.
     catalogs: [Arc<Catalog>; 2],
-    is_enabled: bool,
     writer: Writer,
     cues: Embedder,
     repeated_at: MediaTime,
 }
 
 impl Wrapper {
-    /// The frame as the node gets it. Unless `is_enabled`, those that need an envelope are left out.
-    pub fn wrap(&mut self, frame: &Frame, is_enabled: bool) -> Option<Frame> {
+    /// The frame as the node gets it.
+    pub fn wrap(&mut self, frame: &Frame) -> Option<Frame> {
         if frame.track == TrackId::CUES {
             self.cues.push(frame);
             return None;
         }
         let [source, own] = &mut self.catalogs;
-        if std::mem::replace(&mut self.is_enabled, is_enabled) != is_enabled
-            || !Arc::ptr_eq(source, &frame.payload.catalog)
-        {
+        if !Arc::ptr_eq(source, &frame.payload.catalog) {
             (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
             let own = Arc::make_mut(own);
             own.retain(is_native);
-            if is_enabled && own.get(TrackId::VIDEO).is_none() && !source.tracks().all(is_native) {
+            if own.get(TrackId::VIDEO).is_none() && !source.tracks().all(is_native) {
                 own.insert(Track::new(TrackId::VIDEO, Codec::H264, PLACEHOLDER));
             }
         }
@@ -66,15 +63,14 @@ impl Wrapper {
         let mut wrapped = if is_native(frame.format()?) {
             frame.clone()
         } else {
-            let mut data = is_enabled.then(|| [&PREFIX[..], &[0, 0, 0, 0, UNIT_TYPE]].concat())?;
+            let mut data = [&PREFIX[..], &[0, 0, 0, 0, UNIT_TYPE]].concat();
             self.writer.write(&frame.clone().into(), &mut data);
             let len = u32::try_from(data.len() - HEADER_LEN + 1).ok()?;
             *data.get_mut(PREFIX.len()..)?.first_chunk_mut()? = len.to_be_bytes();
             Frame { track: TrackId::VIDEO, pts: frame.dts, keyframe, ..frame.with_data(data) }
         };
-        // An edge of the previous release would pass the repeated cues of a rehearsal on to its viewers.
         if frame.track == TrackId::VIDEO
-            && let Some(unit) = self.cues.unit(frame, || if is_enabled { 0 } else { u64::MAX })
+            && let Some(unit) = self.cues.unit(frame, || 0)
         {
             wrapped.payload.data = sei::insert(wrapped.data(), &unit).into();
         }
@@ -162,19 +158,16 @@ mod tests {
         frames.map(|frame| cataloger.attach(frame)).collect()
     }
 
-    fn push(frames: &[Frame], is_enabled: bool) -> Vec<Tag> {
+    fn push(frames: &[Frame]) -> Vec<Tag> {
         let (mut wrapper, mut muxer, mut tags) = (Wrapper::default(), Muxer::absolute(), Vec::new());
-        frames
-            .iter()
-            .filter_map(|frame| wrapper.wrap(frame, is_enabled))
-            .for_each(|frame| assert!(muxer.push(&frame, &mut tags)));
+        frames.iter().filter_map(|frame| wrapper.wrap(frame)).for_each(|frame| assert!(muxer.push(&frame, &mut tags)));
         tags.into_iter().map(Into::into).collect()
     }
 
     #[test]
     fn a_pull_that_starts_at_the_cached_gop_gets_every_track_unchanged() {
         for sent in [Codec::H264, Codec::Hevc, Codec::Av1, Codec::Vp9].map(stream) {
-            let tags = push(&sent, true);
+            let tags = push(&sent);
             assert!(tags.iter().all(|tag| tag.packet().unwrap().codec.is_universal()));
             let (mut parser, mut unwrapper, mut items) = (Parser::default(), Unwrapper::default(), Vec::new());
             let cached = &tags[tags.iter().rposition(Tag::is_keyframe).unwrap()..];
@@ -189,10 +182,9 @@ mod tests {
     }
 
     #[test]
-    fn a_node_sees_well_formed_h264_or_none() {
+    fn a_node_sees_well_formed_h264() {
         assert_eq!(DecoderConfig::parse(PLACEHOLDER).unwrap().dimensions(), Some((640, 360)));
-        let wrapped = Wrapper::default().wrap(&stream(Codec::Hevc)[0], true).unwrap();
+        let wrapped = Wrapper::default().wrap(&stream(Codec::Hevc)[0]).unwrap();
         assert_eq!(length_prefixed(wrapped.data(), 4).map(|unit| 4 + unit.len()).sum::<usize>(), wrapped.data().len());
-        assert!(push(&stream(Codec::Hevc), false).iter().all(|tag| tag.packet().unwrap().codec == Codec::Aac));
     }
 }

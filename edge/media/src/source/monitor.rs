@@ -141,12 +141,6 @@ impl Monitor {
         }
     }
 
-    /// Makes it a separate backup until new frames match.
-    pub fn forget_frames(&mut self) {
-        self.active.clear();
-        self.offset = None;
-    }
-
     /// Call it each [`Self::INTERVAL`], with the time since its creation.
     pub fn tick(&mut self, now: Duration) {
         let is_late = now.saturating_sub(std::mem::replace(&mut self.ticked_at, now)) >= LATE_TICK;

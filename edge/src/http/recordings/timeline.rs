@@ -62,7 +62,7 @@ async fn open_within<'a>(
 
 /// `timeline.m3u8?from={time}&to={time}`, or `&limit={seconds}` in place of `to`.
 pub(crate) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let tracks = track_request(&req, &services)?;
+    let tracks = track_request(&req)?;
     let from_ms = unix_ms(time(&req, "from")?);
     let end = match (request::value(req.query_string(), "to"), position_ms(&req, "limit")?) {
         (Some(_), None) => end_at(from_ms, time(&req, "to")?)?,

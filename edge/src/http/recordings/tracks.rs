@@ -2,24 +2,22 @@
 
 use crate::{
     error::ApiError,
-    http::{Services, hls, request},
+    http::{hls, request},
     recordings::TrackRequest,
 };
 use actix_web::HttpRequest;
-use media::{format::cmaf::Selection, hls::Variant};
+use media::hls::Variant;
 use proto::viewer;
 use url::form_urlencoded::{Serializer, parse};
 
 const TRACKS: &str = "tracks";
 
-pub(super) fn track_request(req: &HttpRequest, services: &Services) -> Result<TrackRequest, ApiError> {
+pub(super) fn track_request(req: &HttpRequest) -> Result<TrackRequest, ApiError> {
     let tracks = request::value(req.query_string(), TRACKS).map(|label| match Variant::split(&format!("{label}.")) {
         (Variant { rendition: None, tracks }, "") => Ok(tracks),
         _ => Err(ApiError::BadRequest("`tracks` must be as in the multivariant playlist".into())),
     });
-    // The player's next request may reach an edge that has only the stored files.
-    let stored = services.cluster.peers.has_previous_release().then_some(Selection::Stored);
-    Ok(TrackRequest { format: hls::format(req)?, tracks: tracks.transpose()?.or(stored) })
+    Ok(TrackRequest { format: hls::format(req)?, tracks: tracks.transpose()? })
 }
 
 /// The request's own URI, for the media playlist of a variant. A viewer `value` replaces the token, which may be single-use.

@@ -180,9 +180,8 @@ pub(crate) fn transcode(data: &[u8]) {
 
 /// A normalized frame comes back from a node as it went in.
 fn check_envelope(frame: &Frame) {
-    let Some(wrapped) = envelope::Wrapper::default()
-        .wrap(frame, true)
-        .filter(|_| frame.codec().is_carried() && !frame.config().is_empty())
+    let Some(wrapped) =
+        envelope::Wrapper::default().wrap(frame).filter(|_| frame.codec().is_carried() && !frame.config().is_empty())
     else {
         return;
     };
