@@ -225,13 +225,19 @@ impl Keeper {
     /// Records a refused connection or a timeout. Returns true if that takes the node out of use until it responds
     /// again. Its streams then look up their placement again.
     pub(crate) fn failed(&self, node: &NodeId, service: &ServiceId, outcome: ProbeOutcome) -> bool {
+        let went_down = self.take_out_of_use(node, outcome);
+        self.nodes.sign(Input::Observation { node: node.clone(), service: service.clone(), outcome });
+        went_down
+    }
+
+    /// Returns whether the node was in use. Only the first failure wakes its pushes and pulls, so every failure must come through here.
+    fn take_out_of_use(&self, node: &NodeId, outcome: ProbeOutcome) -> bool {
         let went_down = self.nodes.change(|table| table.fails(node, outcome));
         if went_down {
             self.nodes.changed.send_replace(());
             self.streams.node_doubted(node);
             self.count();
         }
-        self.nodes.sign(Input::Observation { node: node.clone(), service: service.clone(), outcome });
         went_down
     }
 

@@ -157,9 +157,7 @@ async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> Input {
         }
         Err(error) => outcome(error),
     };
-    if keeper.nodes.change(|table| table.fails(node, outcome)) {
-        keeper.streams.node_doubted(node);
-        keeper.count();
+    if keeper.take_out_of_use(node, outcome) {
         tracing::warn!(node = %node, ?outcome, "media node does not answer; it is not used until it does");
     }
     probed(outcome)
