@@ -27,7 +27,7 @@ mod supervisor;
 mod thumbnail;
 mod viewer;
 
-pub(crate) use channel::Recorded;
+pub(crate) use channel::{HeldWindow, Purpose};
 pub(crate) use channels::Channels;
 pub(crate) use choice::Format;
 pub(crate) use gzip::gzip;
@@ -121,8 +121,8 @@ impl Hls {
     }
 
     /// Keeps the stream's window at this edge current.
-    pub(crate) fn subscribe(&self, stream: &StreamId) -> Result<Recorded, ApiError> {
-        self.channels.open(stream).map(Recorded::new)
+    pub(crate) fn subscribe(&self, stream: &StreamId, purpose: Purpose) -> Result<HeldWindow, ApiError> {
+        Ok(HeldWindow::new(self.channels.open(stream)?, purpose))
     }
 
     /// What a conversion of the stream's recordings needs.

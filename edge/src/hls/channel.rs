@@ -233,20 +233,36 @@ impl Drop for Channel {
     }
 }
 
-/// Keeps a window current for a recording, for as long as it is held.
-#[derive(Debug)]
-pub(crate) struct Recorded {
-    channel: Held<Channel>,
+/// Why a window is held.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The window must keep enough for another edge to take the recording over, even if memory is short.
+    Recording,
+    LossCheck,
 }
 
-impl Recorded {
-    pub(super) fn new(channel: Held<Channel>) -> Self {
-        channel.mark_recorded();
-        Self { channel }
+/// Keeps a window current for as long as it is held.
+#[derive(Debug)]
+pub(crate) struct HeldWindow {
+    channel: Held<Channel>,
+    purpose: Purpose,
+}
+
+impl HeldWindow {
+    pub(super) fn new(channel: Held<Channel>, purpose: Purpose) -> Self {
+        let held = Self { channel, purpose };
+        held.renew();
+        held
+    }
+
+    fn renew(&self) {
+        if self.purpose == Purpose::Recording {
+            self.channel.mark_recorded();
+        }
     }
 
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Window) -> T) -> T {
-        self.channel.mark_recorded();
+        self.renew();
         self.channel.read(|state| read(&state.window))
     }
 

@@ -8,7 +8,10 @@ use super::{
     segments::{Details, Entry},
     spool,
 };
-use crate::{error::ApiError, hls::Recorded};
+use crate::{
+    error::ApiError,
+    hls::{HeldWindow, Purpose},
+};
 use media::{MediaTime, TrackKind, codec::Codec, format::cmaf, hls::Segment};
 use proto::internal::{EndedPublish, RecordingBounds, RecordingTask, RecordingWork};
 use std::{
@@ -31,7 +34,7 @@ const CUT_RETRY_INTERVAL: Duration = Duration::from_secs(20);
 pub(super) struct Capture {
     shared: Arc<Recordings>,
     pub(super) batch: Arc<Batch>,
-    subscription: Option<Recorded>,
+    subscription: Option<HeldWindow>,
     cursor: Cursor,
     /// The last publish that ended during the recording.
     ended: Option<EndedPublish>,
@@ -82,7 +85,7 @@ impl Capture {
         self.is_complete = is_overdue;
         let subscription = match &mut self.subscription {
             Some(subscription) => subscription,
-            none => none.insert(self.shared.hls.subscribe(&work.stream).map_err(io::Error::other)?),
+            none => none.insert(self.shared.hls.subscribe(&work.stream, Purpose::Recording).map_err(io::Error::other)?),
         };
         if let Some(at) = placement.is_none().then(|| subscription.placement()).flatten() {
             self.cursor.observe_publish(at.epoch, at.since_ms);

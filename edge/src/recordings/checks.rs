@@ -4,7 +4,7 @@
 
 use crate::{
     cluster::Cluster,
-    hls::{Hls, Recorded},
+    hls::{HeldWindow, Hls, Purpose},
     sessions::Session,
 };
 use kit::clock::unix_ms;
@@ -41,7 +41,7 @@ struct Check {
     /// The date at which the inspector's clock started.
     opened_ms: u64,
     /// `None` on standby and after the last segment.
-    window: Option<Recorded>,
+    window: Option<HeldWindow>,
     /// The epochs of its segments. The last is final once the publisher has left.
     epochs: (u64, u64),
     was_standby: bool,
@@ -137,7 +137,7 @@ impl Check {
 
     fn new_segments(&mut self, hls: &Hls) -> Vec<Segment> {
         if self.window.is_none() {
-            self.window = hls.subscribe(&self.report.stream).ok();
+            self.window = hls.subscribe(&self.report.stream, Purpose::LossCheck).ok();
         }
         let Some(window) = &self.window else { return Vec::new() };
         let order = |segment: &Segment| (segment.epoch, segment.unix_ms, segment.sequence);

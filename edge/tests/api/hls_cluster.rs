@@ -103,9 +103,31 @@ async fn next_broadcast_lists_nothing_of_the_previous_one() {
     }
 }
 
+const LARGE_FRAMES: &str = "-r 5 -g 10 -vf scale=736:414,noise=alls=100:allf=t -preset ultrafast -qp 1";
+
+#[actix_web::test]
+async fn a_packager_that_is_short_of_memory_keeps_less_of_a_stream_that_is_not_recorded() {
+    let tags = clip(16, LARGE_FRAMES);
+    let folder = std::env::temp_dir().join(format!("edge-unrecorded-{}", kit::random::letters(8)));
+    let url = format!("file://{}", folder.display());
+    let spool = folder.join("spool").display().to_string();
+    let settings = [("EDGE_HLS_CACHE", "32"), ("RECORDINGS_URL", &url), ("RECORDINGS_SPOOL", &spool)];
+    let (world, _nodes) = World::with_media(1, &settings).await;
+    let mut publisher = world.publish_rtmp().await;
+    let (first, rest) = split(&tags, 4_000);
+    publisher.send_tags(first).await;
+    let own = world.viewer(0, "").await;
+    // The last segment is complete only after a pause, in which the loss check reads the window.
+    let start = world.reload_until(0, &own, |list| list.seconds() > 3.5).await.next_sequence();
+    publisher.send_tags(rest).await;
+    let list = world.reload_until(0, &own, |list| list.next_sequence() >= start + 6).await;
+    std::fs::remove_dir_all(folder).unwrap();
+    assert!((6.0..=10.0).contains(&list.seconds()), "{}", list.text);
+}
+
 #[actix_web::test]
 async fn a_packager_that_is_short_of_memory_keeps_enough_for_a_recordings_takeover() {
-    let tags = clip(16, "-r 5 -g 10 -vf scale=736:414,noise=alls=100:allf=t -preset ultrafast -qp 1");
+    let tags = clip(16, LARGE_FRAMES);
     assert!(tags.iter().map(|tag| tag.body.len()).sum::<usize>() > 48 << 20, "8 s must exceed the memory for windows");
     let folder = std::env::temp_dir().join(format!("edge-takeover-{}", kit::random::letters(8)));
     let (url, spool) = (format!("file://{}", folder.display()), folder.join("spool").display().to_string());
