@@ -54,7 +54,7 @@ impl Ready {
                 Self::Running => Ok(()),
                 Self::Postgres { url } => connect(url).await.map(|_| ()).map_err(|error| error.to_string()),
                 Self::Redis { address, password } => redis(*address, password).await,
-                Self::Http { url } => http(client(), url).await.map(|_| ()),
+                Self::Http { url } => http(client_for(url)?, url).await.map(|_| ()),
                 Self::Https { url, root } => http(client_trusting(root)?, url).await.map(|_| ()),
                 Self::Srs { url } => srs(url).await,
             }
@@ -108,7 +108,7 @@ async fn srs(url: &str) -> Result<(), String> {
 }
 
 /// Nothing is pooled: SRS holds a connection open and then serves two sessions as one client.
-/// It speaks plain HTTP, so no probe needs to parse the system's root certificates.
+/// It speaks plain HTTP, so it need not parse the system's root certificates.
 fn client() -> reqwest::Client {
     reqwest::Client::builder()
         .tls_certs_only([])
@@ -116,6 +116,14 @@ fn client() -> reqwest::Client {
         .pool_max_idle_per_host(0)
         .build()
         .expect("a client without certificates of its own can always be built")
+}
+
+/// Anything but a local service may use TLS, or redirect to it.
+fn client_for(url: &str) -> Result<reqwest::Client, String> {
+    if url.starts_with("http://127.0.0.1:") {
+        return Ok(client());
+    }
+    reqwest::Client::builder().no_proxy().build().map_err(|error| root_cause(&error))
 }
 
 fn client_trusting(root: &Path) -> Result<reqwest::Client, String> {
