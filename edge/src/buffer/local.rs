@@ -171,6 +171,32 @@ mod tests {
     }
 
     #[test]
+    fn a_backups_takeover_shows_nothing_of_a_rehearsal() {
+        const REHEARSAL_FRAMES: u8 = 20;
+        let metrics = Metrics::default();
+        let budget = Budget::new(1 << 30);
+        let frame =
+            |number: u8| video(MediaTime::from_millis(i64::from(number) * 100), number.is_multiple_of(80), &[number]);
+        // The backup's GOP began 6 s ago, and the rehearsal ended 4 s ago.
+        let mut history = media::History::new(budget.share(1 << 30));
+        (0..60).for_each(|number| history.push(frame(number)));
+        let source = LocalSource::empty(&budget, metrics.media.clone());
+        let mut viewer = Reader::new(source.buffer.clone(), media::Selection::Published, &metrics);
+        viewer.set_not_before(kit::clock::unix_ms() - 2_000);
+
+        let session = SessionId::from_bytes([1; 16]);
+        source.begin(Publish { session, epoch: 2, since_ms: 0 });
+        let mut shown = Vec::new();
+        for frame in history.newest_gop().into_iter().chain((60..82).map(frame)) {
+            source.write(session, &frame);
+            shown.extend(viewer.frames().iter().map(|frame| frame.data()[0]));
+        }
+        assert!(shown.ends_with(&[80, 81]), "{shown:?}");
+        assert!(shown[0] < REHEARSAL_FRAMES, "the defect is gone: require that, and remove the expected failure");
+        kit::testing::expected_failure("a_backups_takeover_shows_nothing_of_a_rehearsal", "it shows the last GOP");
+    }
+
+    #[test]
     fn a_file_that_is_published_twice_is_written_twice_at_once() {
         let source = LocalSource::empty(&Budget::new(1 << 30), Metrics::default().media);
         let mut frames = source.buffer.tap();
