@@ -82,6 +82,7 @@ CREATE TABLE broadcasts (
     reconnect_until timestamp with time zone,
     ended_epoch bigint,
     backup boolean NOT NULL DEFAULT false,
+    rehearsal boolean NOT NULL DEFAULT false,
     CONSTRAINT broadcasts_pkey PRIMARY KEY (id),
     CONSTRAINT broadcasts_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id)
 );
@@ -241,18 +242,22 @@ CREATE TABLE installation (
 
 CREATE TABLE mail_queue (
     id uuid NOT NULL,
-    user_id uuid NOT NULL,
+    user_id uuid,
     invitation boolean NOT NULL,
-    code_hash text NOT NULL,
+    code_hash text,
     code bytea,
     created_at timestamp with time zone NOT NULL DEFAULT now(),
     due_at timestamp with time zone NOT NULL,
     tries integer NOT NULL DEFAULT 0,
     error text,
+    notice_id uuid,
+    recipient text,
     CONSTRAINT mail_queue_pkey PRIMARY KEY (id),
+    CONSTRAINT mail_queue_notice_id_fkey FOREIGN KEY (notice_id) REFERENCES notices(id) ON DELETE CASCADE,
     CONSTRAINT mail_queue_user_id_fkey FOREIGN KEY (user_id) REFERENCES users(id) ON DELETE CASCADE
 );
-CREATE INDEX mail_queue_due ON mail_queue USING btree (invitation, due_at) WHERE code IS NOT NULL;
+CREATE INDEX mail_queue_due ON mail_queue USING btree (invitation, due_at) WHERE code IS NOT NULL OR recipient IS NOT NULL;
+CREATE INDEX mail_queue_notice ON mail_queue USING btree (notice_id);
 CREATE INDEX mail_queue_user ON mail_queue USING btree (user_id);
 
 CREATE TABLE manager_offers (
@@ -326,6 +331,21 @@ CREATE TABLE nodes (
     CONSTRAINT nodes_zone_check CHECK (length(zone) >= 1 AND length(zone) <= 64)
 );
 
+CREATE TABLE notices (
+    id uuid NOT NULL,
+    stream_id text,
+    kind text,
+    subject text NOT NULL,
+    body text NOT NULL,
+    calendar text,
+    recipients bigint NOT NULL,
+    sent bigint NOT NULL DEFAULT 0,
+    created_at timestamp with time zone NOT NULL DEFAULT now(),
+    CONSTRAINT notices_pkey PRIMARY KEY (id),
+    CONSTRAINT notices_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id) ON DELETE CASCADE
+);
+CREATE INDEX notices_of ON notices USING btree (stream_id);
+
 CREATE TABLE outputs (
     id uuid NOT NULL DEFAULT gen_random_uuid(),
     stream_id text NOT NULL,
@@ -392,6 +412,15 @@ CREATE TABLE pictures (
     CONSTRAINT pictures_bytes_check CHECK (length(bytes) <= 262144),
     CONSTRAINT pictures_check CHECK (num_nonnulls(user_id, stream_id) = 1),
     CONSTRAINT pictures_type_check CHECK (type = ANY (ARRAY['image/jpeg'::text, 'image/png'::text, 'image/webp'::text]))
+);
+
+CREATE TABLE problems (
+    key text NOT NULL,
+    data jsonb NOT NULL,
+    started_at timestamp with time zone NOT NULL DEFAULT now(),
+    seen_at timestamp with time zone NOT NULL DEFAULT now(),
+    is_reported boolean NOT NULL DEFAULT false,
+    CONSTRAINT problems_pkey PRIMARY KEY (key)
 );
 
 CREATE TABLE reconnects (
@@ -571,6 +600,7 @@ CREATE TABLE recordings (
     expired_at timestamp with time zone,
     expired_draft boolean,
     expired_trim_to_ms bigint,
+    part_of uuid,
     CONSTRAINT recordings_pkey PRIMARY KEY (id),
     CONSTRAINT recordings_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id),
     CONSTRAINT recordings_missing_track_check CHECK (missing_track = ANY (ARRAY['video_missing'::text, 'audio_missing'::text])),
@@ -583,6 +613,7 @@ CREATE INDEX recordings_expired ON recordings USING btree (expired_at) WHERE exp
 CREATE INDEX recordings_expiry ON recordings USING btree (stream_id, finished_at) WHERE deleted_at IS NULL AND NOT keep;
 CREATE INDEX recordings_leased ON recordings USING btree (edge) WHERE edge IS NOT NULL;
 CREATE INDEX recordings_of ON recordings USING btree (stream_id, started_at DESC, id DESC);
+CREATE INDEX recordings_parts ON recordings USING btree (part_of) WHERE part_of IS NOT NULL;
 CREATE INDEX recordings_recent ON recordings USING btree (COALESCE(stopped_at, 'infinity'::timestamp with time zone)) WHERE deleted_at IS NULL;
 CREATE UNIQUE INDEX recordings_running ON recordings USING btree (stream_id) WHERE stopped_at IS NULL;
 CREATE INDEX recordings_timeline ON recordings USING btree (stream_id, COALESCE(stopped_at, 'infinity'::timestamp with time zone)) WHERE deleted_at IS NULL;
@@ -707,6 +738,13 @@ CREATE TABLE srt_passphrases (
     CONSTRAINT srt_passphrases_pkey PRIMARY KEY (id),
     CONSTRAINT srt_passphrases_stream_id_key UNIQUE (stream_id),
     CONSTRAINT srt_passphrases_stream_id_fkey FOREIGN KEY (stream_id) REFERENCES streams(id) ON DELETE CASCADE
+);
+
+CREATE TABLE standby_sightings (
+    broadcast_id uuid NOT NULL,
+    seen_at timestamp with time zone NOT NULL DEFAULT now(),
+    CONSTRAINT standby_sightings_pkey PRIMARY KEY (broadcast_id),
+    CONSTRAINT standby_sightings_broadcast_id_fkey FOREIGN KEY (broadcast_id) REFERENCES broadcasts(id) ON DELETE CASCADE
 );
 
 CREATE TABLE standbys (
@@ -1200,6 +1238,27 @@ BEGIN
         RETURN NULL;
     END IF;
     RETURN NEW;
+END $function$;
+
+CREATE FUNCTION event_start(stream text)
+ RETURNS timestamp with time zone
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+DECLARE
+    opened_at timestamptz;
+    first_at  timestamptz;
+    earlier   record;
+BEGIN
+    SELECT least(starts_at, (SELECT rehearsal_media_at FROM broadcasts
+                             WHERE stream_id = stream AND started_at < rehearsal_media_at AND ended_at > rehearsal_media_at LIMIT 1))
+    INTO opened_at FROM streams WHERE id = stream;
+    FOR earlier IN SELECT started_at, ended_at, reason FROM broadcasts WHERE stream_id = stream ORDER BY started_at DESC LIMIT 50 LOOP
+        EXIT WHEN first_at IS NOT NULL AND (earlier.ended_at > greatest(opened_at, first_at - interval '30 minutes')
+                                            AND earlier.reason NOT IN ('kicked', 'revoked')) IS NOT TRUE;
+        first_at := earlier.started_at;
+    END LOOP;
+    RETURN first_at;
 END $function$;
 
 CREATE FUNCTION events_drill()

@@ -131,6 +131,8 @@ pub struct Config {
     pub site_url: Option<Url>,
     /// `SMTP_URL`, `SMTP_FROM`, `SMTP_CA_FILE`; default none.
     pub mail: Option<Mailer>,
+    /// `PROBLEM_MAIL_TO`; default nobody.
+    pub problem_mail_to: Vec<String>,
     /// The log format. `LOG_FORMAT` (`json`, `text`), default `json`.
     pub log_format: LogFormat,
     /// Log filter. `RUST_LOG`, default `info` for our own crates.
@@ -154,6 +156,7 @@ impl Config {
         let site_url = env.read("SITE_URL", origin);
         let config = Self {
             mail: mail::read(&mut env, &site.site.name, site_url.as_ref().or(urls.edge.as_ref())),
+            problem_mail_to: mail::problem_recipients(&mut env),
             database_url_direct: env.secret("DATABASE_URL_DIRECT").unwrap_or_else(|| database_url.clone()),
             database_url,
             pool_size: env.read("DATABASE_POOL_SIZE", positive).unwrap_or(NonZeroUsize::MIN.saturating_add(15)),

@@ -117,6 +117,10 @@ kit::problems! {
         ClocksDisagree = CONFLICT "clocks-disagree" "Clocks disagree",
         #[error("the stream has no start time")]
         NotScheduled = CONFLICT "not-scheduled" "Stream not scheduled",
+        #[error("this installation sends no mail; an administrator can set SMTP_URL")]
+        MailOff = CONFLICT "mail-off" "Mail is off",
+        #[error("while anyone can register, only administrators can send mail to an audience")]
+        MailRestricted = FORBIDDEN "mail-restricted" "Mail is restricted",
         #[error("there is no such account")]
         UserNotFound = NOT_FOUND "user-not-found" "Account not found",
         #[error("there is no such sign-in; it may have ended")]

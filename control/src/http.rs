@@ -1,6 +1,7 @@
 //! Handlers, one file per resource, and their shared parts: authentication ([`caller`]), bodies ([`body`]) and pagination ([`page`]).
 
 pub mod account;
+pub mod announcements;
 pub mod api_keys;
 pub mod attendance;
 pub mod auth;

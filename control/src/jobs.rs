@@ -89,6 +89,12 @@ pub struct Jobs {
     pub(crate) edges: Mutex<Leases>,
 }
 
+impl Jobs {
+    pub async fn report_problems(&self) -> Result<(), Failure> {
+        Ok(crate::problems::report(&self.ports, &self.config).await?)
+    }
+}
+
 type Turn = for<'a> fn(&'a Jobs) -> BoxFuture<'a, Result<(), Failure>>;
 
 pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
@@ -118,6 +124,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(2_000, "node events", |jobs| Box::pin(node_events(&jobs.ports)));
     every(2_000, "quotas", |jobs| Box::pin(enforce_quotas(jobs)));
     every(10_000, "reseal", |jobs| Box::pin(renew_seals(&jobs.ports)));
+    every(10_000, "problems", |jobs| Box::pin(jobs.report_problems()));
     every(15_000, "backlogs", |jobs| Box::pin(measure_backlogs(&jobs.ports)));
     every(3_600_000, "prune", |jobs| Box::pin(prune::run_once(&jobs.ports, &jobs.config).err_into()));
     every(5_000, "erase", |jobs| Box::pin(retention::erase_deleted_streams(&jobs.ports.pg).err_into()));

@@ -26,6 +26,7 @@ pub mod outbox;
 pub mod outputs;
 pub mod password;
 pub mod ports;
+pub mod problems;
 pub mod quotas;
 pub mod routes;
 mod scheduler;

@@ -2,9 +2,10 @@
 
 pub mod smtp;
 
+use crate::domain::notice::Notice;
 use lettre::{
     Address, Message,
-    message::{Mailbox, SinglePart},
+    message::{Attachment, Mailbox, MessageBuilder, MultiPart, SinglePart, header::ContentType},
     transport::smtp::extension::ClientId,
 };
 use smtp::{CONNECT_TIMEOUT, Connection, MailError, Server};
@@ -24,8 +25,8 @@ pub struct Mailer {
     pub(crate) from: Mailbox,
     /// Our name in EHLO.
     greeting: ClientId,
-    site_name: String,
-    origin: String,
+    pub(crate) site_name: String,
+    pub(crate) origin: String,
 }
 
 proto::debug_fields!(Mailer { origin });
@@ -97,11 +98,24 @@ impl Mailer {
         self.message(id, to, subject, format!("{opening}\n\n{link}\n\n{closing}\n"))
     }
 
-    /// Every attempt has the same `id`, so that a mailbox can drop a duplicate.
+    pub(crate) fn compose_notice(&self, id: Uuid, to: &str, notice: &Notice) -> Result<Message, MailError> {
+        let Some(calendar) = &notice.calendar else {
+            return self.message(id, to, notice.subject.clone(), notice.body.clone());
+        };
+        let kind = ContentType::parse("text/calendar; charset=utf-8").map_err(MailError::permanent)?;
+        let file = Attachment::new("event.ics".to_owned()).body(calendar.clone(), kind);
+        let parts = MultiPart::mixed().singlepart(SinglePart::plain(notice.body.clone())).singlepart(file);
+        self.head(id, to)?.subject(notice.subject.clone()).multipart(parts).map_err(MailError::permanent)
+    }
+
     fn message(&self, id: Uuid, to: &str, subject: String, text: String) -> Result<Message, MailError> {
+        self.head(id, to)?.subject(subject).singlepart(SinglePart::plain(text)).map_err(MailError::permanent)
+    }
+
+    /// Every attempt has the same `id`, so that a mailbox can drop a duplicate.
+    fn head(&self, id: Uuid, to: &str) -> Result<MessageBuilder, MailError> {
         let to = address(to).ok_or_else(|| MailError::permanent("the recipient is not a valid mail address"))?;
         let id = format!("<{id}@{}>", self.from.email.domain());
-        let head = Message::builder().message_id(Some(id)).from(self.from.clone()).to(Mailbox::new(None, to));
-        head.subject(subject).singlepart(SinglePart::plain(text)).map_err(MailError::permanent)
+        Ok(Message::builder().message_id(Some(id)).from(self.from.clone()).to(Mailbox::new(None, to)))
     }
 }

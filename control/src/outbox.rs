@@ -1,4 +1,4 @@
-//! Queues invitations and reset links in the transaction that makes them, and sends them. Every control-api with `SMTP_URL` sends.
+//! Queues invitations and reset links in the transaction that makes them, and sends them and notices. Every control-api with `SMTP_URL` sends.
 
 use crate::{
     domain::account::ResetCode,
@@ -59,7 +59,8 @@ impl Outbox {
         let sealed =
             self.secrets.sealer.seal(&MAIL.purpose(id), code.expose().as_bytes()).map_err(ApiError::internal)?;
         let invitation = purpose == Purpose::Invitation;
-        let message = Queued { id, user_id: to.id, email: to.email.clone(), invitation, code: sealed };
+        let message =
+            Queued { id, user_id: Some(to.id), email: to.email.clone(), invitation, code: Some(sealed), notice: None };
         store::insert(db, &message, &code.hash(), dispatch == Dispatch::Caller).await?;
         Ok(message)
     }
@@ -115,7 +116,7 @@ impl Outbox {
                 store::delete(&self.pg, message.id).await.map(|()| Outcome::Sent)
             }
             Err(error) if error.is_permanent => {
-                tracing::error!(%error, user = %message.user_id, "cannot send mail");
+                tracing::error!(%error, user = message.user_id.map(tracing::field::display), "cannot send mail");
                 store::give_up(&self.pg, message.id, &error.reason).await.map(|()| Outcome::Refused)
             }
             Err(error) => self.postpone(message, &error, Delay::Message).await,
@@ -123,9 +124,12 @@ impl Outbox {
     }
 
     async fn send(&self, message: &Queued, connection: &mut Connection) -> Result<(), MailError> {
+        if let Some(notice) = &message.notice {
+            return connection.send(&self.mailer.compose_notice(message.id, &message.email, notice)?).await;
+        }
+        let sealed = message.code.as_ref().ok_or_else(|| MailError::permanent("the message has no content"))?;
         // While `JWT_SECRET` is rotated, another control-api may be able to open it.
-        let opened =
-            self.secrets.sealer.open(&MAIL.purpose(message.id), &message.code).map_err(MailError::temporary)?;
+        let opened = self.secrets.sealer.open(&MAIL.purpose(message.id), sealed).map_err(MailError::temporary)?;
         let code = String::from_utf8(opened.plain).map_err(MailError::permanent)?;
         let purpose = if message.invitation { Purpose::Invitation } else { Purpose::Reset };
         let sent = connection.send(&self.mailer.compose(message.id, purpose, &message.email, &code)?).await;
@@ -134,7 +138,7 @@ impl Outbox {
     }
 
     async fn postpone(&self, message: &Queued, error: &MailError, delay: Delay) -> StoreResult<Outcome> {
-        tracing::warn!(%error, user = %message.user_id, "cannot send mail yet; it stays queued");
+        tracing::warn!(%error, user = message.user_id.map(tracing::field::display), "cannot send mail yet; it stays queued");
         store::postpone(&self.pg, message.id, &error.reason, delay).await.map(|()| Outcome::Queued)
     }
 }

@@ -1,5 +1,6 @@
 //! Streams and their keys. Changes are stored in PostgreSQL, then applied to Redis and live sessions.
 
+mod announcements;
 mod directory;
 pub mod keys;
 pub mod managers;
@@ -13,6 +14,7 @@ use crate::{
     domain::{
         account::Email,
         listing::Listing,
+        recordings::check_retention,
         settings::{self, Settings},
         stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, title},
     },
@@ -25,7 +27,9 @@ use crate::{
         pg::{
             Db, Pg, StoreResult, Transaction,
             audit::{self, Actor},
-            clips, replays, srt_passphrases,
+            broadcasts, clips,
+            recordings::retention,
+            replays, srt_passphrases,
             stream_keys::{self, Which},
             streams::{self as store, StreamRow},
             tokens, transcoding, users,
@@ -113,6 +117,10 @@ impl Streams {
         }
         let id = insert(db, by.user, &title, body).await?;
         store::update(db, &id, &settings).await?;
+        if let Some(limits) = body.retention {
+            check_retention(limits)?;
+            retention::set(db, &id, limits).await?;
+        }
         let key = self.generate_key(&id)?;
         stream_keys::insert(db, &id, &key.hash(), None, Some(by.user)).await?;
         let detail = json!({ "title": title, "visibility": body.visibility });
@@ -271,6 +279,9 @@ async fn apply(db: &impl Db, was: &StreamRow, settings: &Settings) -> Result<Str
     let changed = store::get(db, id).await?.ok_or(ApiError::StreamNotFound)?;
     if changed.0.rehearsal && !was.0.rehearsal {
         replays::mark_rehearsal_start(db, id).await?;
+    }
+    if was.0.rehearsal && !changed.0.rehearsal {
+        broadcasts::went_live(db, id).await?;
     }
     if was.0.review_recordings && !changed.0.review_recordings {
         replays::open_drafts(db, id).await?;

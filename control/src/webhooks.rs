@@ -163,12 +163,12 @@ fn events(wanted: &[EventType], owner: Option<UserId>) -> Result<Vec<EventType>,
     if !wanted.iter().all(|event| is_available(*event, owner)) {
         return Err(Invalid {
             field: "events",
-            rule: "must not include node.up or node.down, which are for administrators",
+            rule: "must not include node.up, node.down, problem.started or problem.ended, which are for administrators",
         });
     }
     let found: Vec<_> = EventType::ALL.into_iter().filter(|of| wanted.contains(of)).collect();
     if found.is_empty() || wanted.contains(&EventType::WebhookTest) {
-        let rule = "must be one or more of stream.live, stream.ended, stream.health, stream.encoder_changed, stream.crash_suspected, session.started, session.ended, recording.ready, recording.failed, node.up, node.down";
+        let rule = "must be one or more of stream.live, stream.ended, stream.health, stream.encoder_changed, stream.crash_suspected, session.started, session.ended, recording.ready, recording.failed, node.up, node.down, problem.started, problem.ended";
         return Err(Invalid { field: "events", rule });
     }
     Ok(found)

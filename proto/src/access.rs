@@ -95,7 +95,7 @@ pub struct RecordingFacts {
     pub stopped_ms: Option<u64>,
     /// It has no media that was received earlier.
     pub not_before_ms: u64,
-    /// When its stream's running broadcast began. This and the following matter only for a draft.
+    /// When its stream's running broadcast began, or the first broadcast of its running event. This and the following matter only for a draft.
     pub broadcast_ms: Option<u64>,
     /// When its stream last had media before review began.
     pub review_media_ms: Option<u64>,

@@ -13,6 +13,7 @@ macro_rules! hide {
 
 mod access;
 mod account;
+mod announcements;
 mod api_keys;
 mod attendance;
 mod clips;
@@ -25,6 +26,7 @@ mod invitations;
 mod keys;
 mod outputs;
 mod patch;
+mod problems;
 mod quotas;
 mod recordings;
 mod recovery;
@@ -46,12 +48,13 @@ pub use account::{
     AccessToken, ChangePassword, CreateUser, DeleteMe, EnableTotp, Login, NewTotp, NewUser, PasswordReset, Refresh,
     Register, Registration, ResetPassword, SignIn, UpdateMe, UpdateUser, User, UserRole,
 };
+pub use announcements::{Announce, Announcement, AnnouncementKind, Announcements};
 pub use api_keys::{ApiKey, CreateApiKey, NewApiKey, Scope};
 pub use attendance::{Attendee, PlayedSpan, ReportAttendance};
 pub use clips::{Clip, CreateClip, NewClip, OpenedClip};
 pub use cluster::{
-    AuditEntry, ClusterProblem, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining,
-    RotateNodeSecret, RotatedNodeSecret, UpdateNode,
+    AuditEntry, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining, RotateNodeSecret,
+    RotatedNodeSecret, UpdateNode,
 };
 pub use diagnostics::{Diagnostics, RestreamCounts, SealCounts, WebhookCounts};
 pub use encoders::{EncoderRole, Reconnecting, Standby, StandbyStatus};
@@ -63,6 +66,7 @@ pub use integrations::{ClientConnection, Integrations, MailCheck, MailTest, SsoC
 pub use invitations::{Invitation, InviteOutcome, InvitedRow, UserImport};
 pub use keys::{CreateKey, KeyInfo, NewKey, RotateKey, RotatedKey};
 pub use outputs::{CreateOutput, Output, OutputState, UpdateOutput};
+pub use problems::{ClusterProblem, StorageAdvice};
 pub use quotas::{AccountQuota, Quota, QuotaExceeded, QuotaOverrides, QuotaUsage, Quotas};
 pub use recordings::*;
 pub use recovery::{CheckResetCode, ForgotPassword, ResetAccount};

@@ -21,7 +21,6 @@ mod recordings;
 mod route;
 mod shown;
 mod status;
-pub(crate) mod storage;
 mod streams;
 mod table;
 mod tokens;
@@ -143,8 +142,8 @@ pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> a
         StreamsCommand::Create { title, visibility, record } => {
             streams::create(&mut client, &title, &visibility, record).await?
         }
-        StreamsCommand::Import { file, dry_run, rename } => {
-            streams::import(&mut client, &file, dry_run, rename).await?
+        StreamsCommand::Import { file, dry_run, rename, retention_days } => {
+            streams::import(&mut client, &file, dry_run, rename, retention_days).await?
         }
         StreamsCommand::Delete { stream } => streams::delete(&mut client, &stream).await?,
         StreamsCommand::Show { stream } => streams::show(&mut client, &stream).await?,

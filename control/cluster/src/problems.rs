@@ -16,7 +16,7 @@ pub const fn is_alive(edge: &EdgeInfo, now_ms: u64) -> bool {
 /// The problem of a control-api that corrects its clock.
 pub fn wrong_control_clock(url: &str, correction_ms: i64) -> Option<ClusterProblem> {
     let detail = wrong_clock_detail(&format!("the control-api at {url}"), correction_ms);
-    (correction_ms != 0).then(|| ClusterProblem { code: CLOCK_WRONG.to_owned(), detail })
+    (correction_ms != 0).then(|| ClusterProblem::new(CLOCK_WRONG, url, detail))
 }
 
 /// The control-apis that have recently stopped reporting and were not replaced. Each is lost, unless it has signed off.
@@ -29,15 +29,15 @@ pub fn silent_controls(controls: &[ControlInfo], now_ms: u64) -> Vec<(&ControlIn
         let detail =
             format!("the control-api at {url} has not reported for {seconds} s: it has failed, or cannot reach Redis");
         let is_listed = (FLEET_ALIVE_MS..LOST_LISTED_MS).contains(&age_ms) && !is_replaced(control);
-        is_listed.then(|| (control, ClusterProblem { code: "control_lost".to_owned(), detail }))
+        is_listed.then(|| (control, ClusterProblem::new("control_lost", url, detail)))
     });
     silent.collect()
 }
 
 /// `service` has measured the loss on its links to `targets`.
 pub fn packet_loss(service: &str, targets: &[String]) -> impl Iterator<Item = ClusterProblem> {
-    let detail = move |target| format!("many packets are lost between {service} and {target}");
-    targets.iter().map(move |target| ClusterProblem { code: "packet_loss".to_owned(), detail: detail(target) })
+    let links = targets.iter().map(move |target| format!("{service} and {target}"));
+    links.map(|link| ClusterProblem::new("packet_loss", &link, format!("many packets are lost between {link}")))
 }
 
 fn wrong_clock_detail(service: &str, correction_ms: i64) -> String {
@@ -48,26 +48,39 @@ fn wrong_clock_detail(service: &str, correction_ms: i64) -> String {
 /// `edges` includes the entries that are no longer renewed.
 pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
     let mut found = Vec::new();
-    let mut add = |code: &str, detail| found.push(ClusterProblem { code: code.to_owned(), detail });
+    let mut add = |code: &str, subject: &str, detail| found.push(ClusterProblem::new(code, subject, detail));
     for edge in edges {
         let (url, age_ms) = (&edge.url, now_ms.saturating_sub(edge.seen_at_ms));
         if is_alive(edge, now_ms) {
             for peer in edges.iter().filter(|peer| is_alive(peer, now_ms) && edge.unreachable_edges.contains(&peer.id))
             {
-                add("edge_unreachable", format!("the edge at {url} cannot reach the edge at {}", peer.url));
+                add(
+                    "edge_unreachable",
+                    &format!("{url} to {}", peer.url),
+                    format!("the edge at {url} cannot reach the edge at {}", peer.url),
+                );
             }
             for node in &edge.unreachable_nodes {
-                add("node_unreachable", format!("the edge at {url} cannot reach node {node}"));
+                add(
+                    "node_unreachable",
+                    &format!("{url} to {node}"),
+                    format!("the edge at {url} cannot reach node {node}"),
+                );
             }
             if edge.load.link_full {
-                add("link_full", format!("the network link of the edge at {url} is full, so it refuses new viewers"));
+                add(
+                    "link_full",
+                    url,
+                    format!("the network link of the edge at {url} is full, so it refuses new viewers"),
+                );
             }
             if edge.control_unreachable {
-                add("control_unreachable", format!("the edge at {url} cannot reach any control-api"));
+                add("control_unreachable", url, format!("the edge at {url} cannot reach any control-api"));
             }
-            packet_loss(&format!("the edge at {url}"), &edge.lossy_links).for_each(|lost| add(&lost.code, lost.detail));
+            packet_loss(&format!("the edge at {url}"), &edge.lossy_links)
+                .for_each(|lost| add(&lost.code, &lost.subject, lost.detail));
             if let Some(correction_ms) = edge.clock_correction_ms {
-                add(CLOCK_WRONG, wrong_clock_detail(&format!("the edge at {url}"), correction_ms));
+                add(CLOCK_WRONG, url, wrong_clock_detail(&format!("the edge at {url}"), correction_ms));
             }
         } else if age_ms < LOST_LISTED_MS
             && !edges.iter().any(|next| next.url == *url && next.seen_at_ms > edge.seen_at_ms)
@@ -75,6 +88,7 @@ pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
             let seconds = age_ms / 1_000;
             add(
                 "edge_lost",
+                url,
                 format!("the edge at {url} has not reported for {seconds} s: it has failed, or cannot reach Redis"),
             );
         }
@@ -145,7 +159,7 @@ mod tests {
     fn a_lossy_link_names_both_ends() {
         let found = problems(&[EdgeInfo { lossy_links: vec!["node n".to_owned()], ..edge("e1", "a", 0) }], NOW_MS);
         let detail = "many packets are lost between the edge at a and node n".to_owned();
-        assert_eq!(found, [ClusterProblem { code: "packet_loss".to_owned(), detail }]);
+        assert_eq!(found, [ClusterProblem::new("packet_loss", "the edge at a and node n", detail)]);
     }
 
     #[test]

@@ -16,6 +16,22 @@ use lettre::{
 use percent_encoding::percent_decode_str;
 use url::Url;
 
+const PROBLEM_RECIPIENTS_MAX: usize = 20;
+
+pub(super) fn problem_recipients(env: &mut Env) -> Vec<String> {
+    let has_server = env.text("SMTP_URL").is_some();
+    let recipients = env.read("PROBLEM_MAIL_TO", |raw| {
+        if !has_server {
+            return Err("needs SMTP_URL".to_owned());
+        }
+        let listed = unquoted(raw).split([',', ';', ' ']).filter(|text| !text.is_empty());
+        let all: Option<Vec<String>> = listed.map(|text| Some(address(text)?.to_string())).collect();
+        all.filter(|all| all.len() <= PROBLEM_RECIPIENTS_MAX)
+            .ok_or_else(|| format!("must be up to {PROBLEM_RECIPIENTS_MAX} mail addresses, separated by commas"))
+    });
+    recipients.unwrap_or_default()
+}
+
 /// Links in mail need `site_url`, because the `Host` header of a password reset request is untrusted.
 pub(super) fn read(env: &mut Env, site_name: &str, site_url: Option<&Url>) -> Option<Mailer> {
     env.text("SMTP_URL")?;

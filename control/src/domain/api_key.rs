@@ -39,7 +39,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
         ("recordings", _) if route == "/v1/recordings" => Some((Scope::StreamsRead, Scope::StreamsWrite)),
         ("events", _) => Some((Scope::EventsRead, Scope::EventsRead)),
         ("webhooks", _) => Some((Scope::WebhooksRead, Scope::WebhooksWrite)),
-        ("cluster" | "nodes" | "edges" | "controls" | "diagnostics" | "recordings", _) => {
+        ("cluster" | "problems" | "nodes" | "edges" | "controls" | "diagnostics" | "recordings", _) => {
             Some((Scope::NodesRead, Scope::NodesWrite))
         }
         _ => None,

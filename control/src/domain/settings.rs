@@ -20,7 +20,7 @@ pub struct Settings(Map<String, Value>);
 
 /// The change that gives a new stream its settings.
 pub fn initial(body: &CreateStream) -> serde_json::Result<UpdateStream> {
-    serde_json::from_value(serde_json::to_value(body)?)
+    serde_json::from_value(serde_json::to_value(CreateStream { retention: None, ..body.clone() })?)
 }
 
 impl Settings {

@@ -1,13 +1,19 @@
-//! `GET /v1/cluster`, for admins.
+//! `GET /v1/cluster` and `/v1/problems`, for admins.
 
-use super::{caller::Admin, nodes::entries};
-use crate::{ports::Ports, store::pg::sources};
+use super::caller::Admin;
+use crate::{
+    config::Config,
+    domain::problems::source_failed,
+    error::ApiError,
+    ports::Ports,
+    problems,
+    store::{cache::entries, pg::sources},
+};
 use actix_web::web::{self, Data};
-use cluster::problems::{is_alive, packet_loss, problems, silent_controls, wrong_control_clock};
-use kit::kv::Cmd;
+use cluster::problems::is_alive;
 use proto::{
-    api::{ClusterProblem, ClusterTotals},
-    fleet::{ControlInfo, EdgeInfo},
+    api::{ClusterProblem, ClusterTotals, Page},
+    fleet::EdgeInfo,
     keys,
     session::Role,
 };
@@ -26,24 +32,13 @@ pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
     let (edges, now_ms) = (entries::<EdgeInfo>(&ports.kv, keys::EDGES).await.ok(), kit::clock::unix_ms());
     let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
     let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
-    let mut problems = problems(edges.as_deref().unwrap_or_default(), now_ms);
-    let controls = entries::<ControlInfo>(&ports.kv, keys::CONTROLS).await.unwrap_or_default();
-    for (control, problem) in silent_controls(&controls, now_ms) {
-        let stopped =
-            ports.kv.one(Cmd::get(&keys::control_stopped(&control.id))).await.and_then(|reply| reply.json::<bool>());
-        problems.extend(matches!(stopped, Ok(None)).then_some(problem));
-    }
-    let url = ports.health.controls.own_url();
-    problems.extend(wrong_control_clock(&url, kit::clock::correction_ms()));
-    problems.extend(packet_loss(&format!("the control-api at {url}"), &ports.lossy.names()));
+    let mut problems = problems::of_services(&ports, edges.as_deref().unwrap_or_default()).await;
     if let Ok(Ok((named, count))) =
         tokio::time::timeout(SOURCES_TIMEOUT, sources::failing(&ports.pg, NAMED_SOURCES_MAX)).await
     {
-        let named = named.into_iter().map(|it| {
-            format!("the source of {:?} ({}) is failing: {}", it.title, it.stream, it.error.unwrap_or_default())
-        });
+        problems.extend(named.into_iter().map(source_failed));
         let more = (count > NAMED_SOURCES_MAX).then(|| format!("{count} sources are failing in all"));
-        problems.extend(named.chain(more).map(|detail| ClusterProblem { code: "source_failed".to_owned(), detail }));
+        problems.extend(more.map(|detail| ClusterProblem::new("source_failed", "sources", detail)));
     }
     web::Json(ClusterTotals {
         live_streams: live_streams as u64,
@@ -53,4 +48,17 @@ pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
         kbps_out: edges
             .and_then(|edges| edges.iter().filter(|edge| is_alive(edge, now_ms)).map(|edge| edge.load.kbps_out).sum()),
     })
+}
+
+/// List the current problems
+///
+/// Everything that needs an administrator: faults of nodes, edges, storage, encoders and cameras.
+#[utoipa::path(get, path = "/v1/problems", tag = "cluster", security(("bearer" = [])),
+    responses((status = 200, body = Page<ClusterProblem>), (status = 403, description = "forbidden")))]
+pub async fn list_problems(
+    _: Admin,
+    ports: Data<Ports>,
+    config: Data<Config>,
+) -> Result<web::Json<Page<ClusterProblem>>, ApiError> {
+    Ok(web::Json(Page { items: problems::all(&ports, &config).await?, next_cursor: None }))
 }

@@ -42,7 +42,7 @@ pub async fn create(
 ) -> Result<HttpResponse, ApiError> {
     delete_abandoned(&streams, &admin.by).await?;
     let body = CreateStream {
-        title: "keystone drill".to_owned(),
+        title: drills::DRILL_TITLE.to_owned(),
         visibility: Visibility::Private,
         ladder: Some(Vec::new()),
         ..CreateStream::default()

@@ -5,7 +5,7 @@ use super::{
     caller::Admin,
     once::{Idempotency, StoredResponse},
 };
-use crate::{config::Config, error::ApiError, monitor::drain::Drains, ports::Ports};
+use crate::{config::Config, error::ApiError, monitor::drain::Drains, ports::Ports, store::cache::entries};
 use actix_web::{
     HttpRequest, HttpResponse,
     web::{self, Data},
@@ -135,11 +135,6 @@ pub(super) async fn alive<T: DeserializeOwned>(
     let (mut all, now_ms) = (entries(kv, hash).await?, clock::unix_ms());
     all.retain(|entry| now_ms.saturating_sub(seen_at_ms(entry)) < FLEET_ALIVE_MS);
     Ok(all)
-}
-
-pub(super) async fn entries<T: DeserializeOwned>(kv: &Kv, hash: &str) -> Result<Vec<T>, ApiError> {
-    let map = kv.one(Cmd::hgetall(hash)).await?.map()?;
-    Ok(map.values().filter_map(|value| serde_json::from_slice(value).ok()).collect())
 }
 
 /// List running control-apis

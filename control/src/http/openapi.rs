@@ -82,6 +82,7 @@ pub struct ProblemBody {
         http::nodes::list, http::nodes::get, http::cluster::totals, http::edges::edges, http::edges::drain, http::drills::create, http::drills::move_stream, http::nodes::controls,
         http::users::list, http::users::create, http::users::update, http::users::reset_password, http::users::audit_log,
         http::users::unlink_sso, http::users::import, http::users::invite,
+        http::announcements::announcements, http::announcements::announce, http::recordings::parts::parts, http::cluster::list_problems,
         http::quotas::own,
         http::quotas::get,
         http::quotas::set,

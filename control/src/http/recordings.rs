@@ -2,6 +2,7 @@
 
 pub mod captions;
 pub mod clips;
+pub mod parts;
 pub mod retention;
 pub mod timeline;
 
@@ -331,9 +332,7 @@ pub async fn delete(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> R
 #[utoipa::path(get, path = "/v1/recordings/storage", tag = "recordings", security(("bearer" = [])),
     responses((status = 200, body = RecordingStorage)))]
 pub async fn storage(_: Admin, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<RecordingStorage>, ApiError> {
-    let disk = store::retention::disk(&pg, config.recording_days).await?;
-    let expiry_paused = store::retention::expiry_pause(&**pg, &config).await?;
-    Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await?, disk, expiry_paused }))
+    Ok(web::Json(store::retention::storage(&pg, &config).await?))
 }
 
 /// Adopt an edge's recording store

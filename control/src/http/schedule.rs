@@ -82,7 +82,7 @@ pub async fn calendar_file(
 
 /// Publish a replay
 ///
-/// Those for whom it is published can then play this part of the recording, and the watch page offers it. Nothing is deleted.
+/// Those for whom it is published can then play this part of one or several recordings, and the watch page offers it. Nothing is deleted.
 #[utoipa::path(put, path = "/v1/streams/{stream}/replay", tag = "recordings", request_body = PublishReplay, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Stream),
@@ -98,7 +98,7 @@ pub async fn publish_replay(
 
 /// Withdraw a replay
 ///
-/// Its recording becomes a draft again, and its age starts anew. Idempotent.
+/// Its recordings become drafts again, and their age starts anew. Idempotent.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/replay", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204),

@@ -120,6 +120,9 @@ pub struct ImportQuery {
     /// Gives streams that already have a row's address its name.
     #[serde(default)]
     rename: bool,
+    /// How long the recordings of new cameras are kept, unless their row has `retention_days`.
+    #[param(minimum = 1, maximum = 36_500)]
+    retention_days: Option<u32>,
 }
 
 /// Import cameras
@@ -139,7 +142,10 @@ pub async fn import(
     config: Data<Config>,
 ) -> Result<web::Json<SourceImport>, ApiError> {
     let parse = |bytes: Vec<u8>| list::parse(&bytes).map_err(|error| ApiError::bad_request(error.to_string()));
-    let list = upload.file(by.user, list::BYTES_MAX, parse).await?;
+    let mut list = upload.file(by.user, list::BYTES_MAX, parse).await?;
+    if let Some(days) = query.retention_days {
+        list.value.default_retention(days)?;
+    }
     sources
         .import(&streams, list.value, query.dry_run, query.rename, &by, config.sources_for_users)
         .await

@@ -14,6 +14,7 @@ use proto::{
     fleet::{KeyCache, Placement},
     keys,
 };
+use serde::de::DeserializeOwned;
 use std::{
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
@@ -258,4 +259,10 @@ fn revoked_until(token: &Token) -> u64 {
 
 pub fn unix(at: time::OffsetDateTime) -> u64 {
     u64::try_from(at.unix_timestamp()).unwrap_or_default()
+}
+
+/// The readable values of a Redis hash.
+pub async fn entries<T: DeserializeOwned>(kv: &Kv, hash: &str) -> Result<Vec<T>, KvError> {
+    let map = kv.one(Cmd::hgetall(hash)).await?.map()?;
+    Ok(map.values().filter_map(|value| serde_json::from_slice(value).ok()).collect())
 }

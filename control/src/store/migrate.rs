@@ -63,6 +63,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V62__captions", include_str!("../../migrations/0062_captions.sql")),
     ("V63__access", include_str!("../../migrations/0063_access.sql")),
     ("V64__company", include_str!("../../migrations/0064_company.sql")),
+    ("V65__events_problems", include_str!("../../migrations/0065_events_problems.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

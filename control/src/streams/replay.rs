@@ -2,10 +2,10 @@
 
 use super::Streams;
 use crate::{
+    domain::event,
     error::ApiError,
     store::pg::{audit::Actor, recordings::expiry, replays},
 };
-use cluster::Invalid;
 use proto::{
     StreamId,
     api::{PublishReplay, PublishedFor, Stream},
@@ -19,8 +19,15 @@ impl Streams {
         let is_private = stream.0.visibility == Visibility::Private;
         let by_default = if is_private { PublishedFor::Audience } else { PublishedFor::Everyone };
         let published_for = replay.published_for.unwrap_or(by_default);
-        let duration_ms = replays::publish(&transaction, id, replay, published_for).await?;
-        check(replay, duration_ms.ok_or(ApiError::RecordingNotFound)?)?;
+        let recordings = replays::neighbours(&transaction, id, replay.recording).await?;
+        if recordings.is_empty() {
+            return Err(ApiError::RecordingNotFound);
+        }
+        let excerpts = event::excerpts(&recordings, replay)?;
+        let withdrawn = replays::publish(&transaction, id, &excerpts, published_for).await?;
+        if withdrawn > 0 {
+            expiry::spare(&transaction, Some(id)).await?;
+        }
         let detail = json!(PublishReplay { published_for: Some(published_for), ..*replay });
         self.commit(transaction, id, by, ("stream.publish_replay", detail)).await
     }
@@ -32,17 +39,5 @@ impl Streams {
         replays::withdraw(&transaction, id, recording).await?;
         expiry::spare(&transaction, Some(id)).await?;
         self.commit(transaction, id, by, ("stream.withdraw_replay", json!({ "recording": recording }))).await.map(drop)
-    }
-}
-
-fn check(replay: &PublishReplay, duration_ms: u64) -> Result<(), Invalid> {
-    if duration_ms == 0 {
-        Err(Invalid { field: "recording", rule: "must be ready" })
-    } else if replay.from_ms >= duration_ms {
-        Err(Invalid { field: "from_ms", rule: "must be before the end of the recording" })
-    } else if replay.to_ms.is_some_and(|to_ms| to_ms <= replay.from_ms || to_ms > duration_ms) {
-        Err(Invalid { field: "to_ms", rule: "must be after from_ms, and within the recording" })
-    } else {
-        Ok(())
     }
 }

@@ -28,5 +28,10 @@ async fn only_drills_are_moved_muted_and_cleaned_up() {
     for (created, status) in [(idle, 404), (running, 200), (ordinary, 200)] {
         control.get(&format!("/v1/streams/{}", created.stream.id), Some(&admin)).await.is(status);
     }
+    control::store::pg::retention::erase_deleted_streams(&control.parts.ports.pg).await.unwrap();
+    assert_eq!(database.count("streams WHERE title = 'Deleted stream'").await, 1);
+    let log = control.get("/v1/audit", Some(&admin)).await.is(200).body;
+    let deletion = log["items"].as_array().unwrap().iter().find(|entry| entry["action"] == "stream.delete").unwrap();
+    assert_eq!(deletion["target_name"], "keystone drill");
     scene.stop().await;
 }

@@ -1,6 +1,7 @@
 //! Invitations and forgotten passwords, against aiosmtpd.
 
 mod invitations;
+mod notices;
 mod queue;
 
 use crate::{

@@ -5,6 +5,7 @@ mod audiences;
 mod captions;
 mod checks;
 mod clips;
+mod events;
 mod expiry;
 mod leases;
 mod migration;

@@ -76,6 +76,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         Topic { title: "Mail", reader: Reader::Control, settings: &[
             Setting(&["SMTP_URL"], Described("none"), "the server that [sends invitations and password reset links](mail.md): `smtp://user:password@host` (STARTTLS, port 587) or `smtps://…` (TLS, port 465)"),
             Setting(&["SMTP_FROM"], Described("`SITE_NAME`, and `noreply@` the host of `SITE_URL`"), "the sender, like `Acme Live <live@example.com>`"),
+            Setting(&["PROBLEM_MAIL_TO"], Described("nobody"), "up to 20 addresses, separated by commas, that are told when a problem starts or ends; needs `SMTP_URL`"),
             Setting(&["SMTP_CA_FILE"], Described("the system's root certificates"), "PEM file of the private authority that signed the mail server's certificate, or of that certificate itself"),
             Setting(&["SITE_URL"], Described("`EDGE_BASE_URL`"), "public origin of the web UI, with its port: for links, the SSO redirect URI and the mail greeting. Mail needs one of the two"),
         ] },

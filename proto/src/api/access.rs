@@ -61,10 +61,13 @@ pub struct RevokedTokens {
 pub struct PublishReplay {
     /// A recording of this stream that is ready.
     pub recording: RecordingId,
+    /// A later recording in which the replay ends. Those in between are published whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_recording: Option<RecordingId>,
     /// Where the replay starts in the recording.
     #[serde(default)]
     pub from_ms: u64,
-    /// Where it ends. Default: at the recording's end.
+    /// Where it ends in its last recording. Default: at that recording's end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_ms: Option<u64>,
     /// Default: `audience` if the stream is private, and otherwise `everyone`.

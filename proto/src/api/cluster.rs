@@ -1,5 +1,6 @@
 //! Cluster administration.
 
+use super::ClusterProblem;
 use crate::{
     fleet::NodeInfo,
     ids::{NodeId, UserId},
@@ -20,17 +21,9 @@ pub struct ClusterTotals {
     /// What the edges send to viewers of live streams, in kbit/s over the last 10 s. Absent while Redis is unavailable or an edge runs version 0.2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kbps_out: Option<u64>,
-    /// Faults of edges and of their links. Those of media nodes are their `state`.
+    /// Faults of edges, links and sources. `GET /v1/problems` has these and all others.
     #[serde(default)]
     pub problems: Vec<ClusterProblem>,
-}
-
-/// A fault in the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct ClusterProblem {
-    /// `edge_lost`, `control_lost`, `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong` or `source_failed`. Later versions may add codes.
-    pub code: String,
-    pub detail: String,
 }
 
 /// A media node, `GET /v1/nodes`.

@@ -69,6 +69,12 @@ pub struct Recording {
     /// The date of its first stored segment. Absent for recordings of versions before 0.4.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub media_from: Option<OffsetDateTime>,
+    /// The end of its last stored segment.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub media_to: Option<OffsetDateTime>,
+    /// If it is part of a replay of several recordings, the first of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub part_of: Option<RecordingId>,
     /// The recording that continues it after a rollover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<RecordingId>,

@@ -1,7 +1,8 @@
 //! Streams and their history.
 
 use super::{
-    Audience, BroadcastEnd, HealthStatus, Ingest, IssuedToken, LiveMedia, Playback, Reconnecting, Rendition, VideoMode,
+    Audience, BroadcastEnd, HealthStatus, Ingest, IssuedToken, LiveMedia, Playback, PutRetention, Reconnecting,
+    Rendition, VideoMode,
 };
 use crate::{
     ids::{BroadcastId, NodeId, RecordingId, SessionId, StreamId, UserId},
@@ -68,6 +69,9 @@ pub struct CreateStream {
     /// New recordings are drafts until a manager publishes them. Default: true with `audience` or `rehearsal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub review_recordings: Option<bool>,
+    /// The limits of its recordings, as in `PUT /v1/streams/{stream}/retention`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<PutRetention>,
 }
 
 /// `PATCH /v1/streams/{id}`. Omitted fields are unchanged.
@@ -204,6 +208,9 @@ pub struct Stream {
     /// How the last broadcast ended; present for 5 minutes after it, while the stream is offline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<BroadcastEnd>,
+    /// When its event ended: the last broadcast, if that lasted past `starts_at`, or if the stream has none and reviews its recordings.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub event_ended_at: Option<OffsetDateTime>,
     /// The video codec of its recordings. Absent if it uses `default_video` of `GET /v1/site`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub video: Option<VideoMode>,
@@ -222,7 +229,7 @@ pub struct Stream {
     /// New recordings are drafts until a manager publishes them. For its managers only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub review_recordings: bool,
-    /// The recording that is published as its replay.
+    /// The recording that is published as its replay, or the first of several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay: Option<RecordingId>,
     /// The caller is its owner, one of its managers, or an administrator.
@@ -301,6 +308,9 @@ pub struct Broadcast {
     /// When it began.
     #[serde(with = "time::serde::rfc3339")]
     pub started_at: OffsetDateTime,
+    /// It is a rehearsal now, or ended without ever going live.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rehearsal: bool,
     /// When it ended; absent while it runs.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub ended_at: Option<OffsetDateTime>,

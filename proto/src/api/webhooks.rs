@@ -41,6 +41,12 @@ pub enum EventType {
     /// A media node failed.
     #[serde(rename = "node.down")]
     NodeDown,
+    /// Something needs an administrator.
+    #[serde(rename = "problem.started")]
+    ProblemStarted,
+    /// A reported problem is over.
+    #[serde(rename = "problem.ended")]
+    ProblemEnded,
     /// The event that `:test` sends.
     #[serde(rename = "webhook.test")]
     WebhookTest,
@@ -48,7 +54,7 @@ pub enum EventType {
 
 impl EventType {
     /// The types that a webhook can subscribe to.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::StreamLive,
         Self::StreamEnded,
         Self::StreamHealth,
@@ -60,6 +66,8 @@ impl EventType {
         Self::RecordingFailed,
         Self::NodeUp,
         Self::NodeDown,
+        Self::ProblemStarted,
+        Self::ProblemEnded,
     ];
 
     /// Whether a webhook gets it only by naming it.
@@ -71,12 +79,14 @@ impl EventType {
                 | Self::StreamHealth
                 | Self::StreamEncoderChanged
                 | Self::StreamCrashSuspected
+                | Self::ProblemStarted
+                | Self::ProblemEnded
         )
     }
 
     /// Whether only the installation's webhooks can get it.
     pub const fn is_admin_only(self) -> bool {
-        matches!(self, Self::NodeUp | Self::NodeDown)
+        matches!(self, Self::NodeUp | Self::NodeDown | Self::ProblemStarted | Self::ProblemEnded)
     }
 
     pub const fn as_str(self) -> &'static str {
@@ -92,6 +102,8 @@ impl EventType {
             Self::RecordingFailed => "recording.failed",
             Self::NodeUp => "node.up",
             Self::NodeDown => "node.down",
+            Self::ProblemStarted => "problem.started",
+            Self::ProblemEnded => "problem.ended",
             Self::WebhookTest => "webhook.test",
         }
     }

@@ -81,6 +81,15 @@ pub enum AccessCommand {
         #[arg(value_parser = ids::stream)]
         stream: String,
     },
+    /// Mail the invitation, or the news of the replay, to a stream's audience.
+    Announce {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// What to send.
+        #[arg(value_parser = ["invitation", "replay"])]
+        kind: String,
+    },
     /// Publish a recording as a stream's replay, or withdraw it.
     Replay {
         /// The stream's id or watch URL.
@@ -89,6 +98,9 @@ pub enum AccessCommand {
         /// The recording's id.
         #[arg(value_parser = ids::id, required_unless_present = "withdraw")]
         recording: Option<String>,
+        /// A later recording in which the replay ends. `--to` then counts from its start.
+        #[arg(long, value_name = "RECORDING", value_parser = ids::id)]
+        through: Option<String>,
         /// Where the replay starts in the recording, e.g. `90s`.
         #[arg(long, value_name = "TIME", value_parser = position)]
         from: Option<Duration>,
@@ -99,7 +111,7 @@ pub enum AccessCommand {
         #[arg(long = "for", value_name = "WHOM", value_parser = ["audience", "everyone"])]
         published_for: Option<String>,
         /// Make the replay a draft again.
-        #[arg(long, conflicts_with_all = ["recording", "from", "to", "published_for"])]
+        #[arg(long, conflicts_with_all = ["recording", "through", "from", "to", "published_for"])]
         withdraw: bool,
     },
 }

@@ -36,6 +36,9 @@ pub enum StreamsCommand {
         /// Give the streams of known addresses the names in the file.
         #[arg(long)]
         rename: bool,
+        /// How long the recordings of new cameras are kept, unless their row has `retention_days`.
+        #[arg(long, value_name = "DAYS")]
+        retention_days: Option<u32>,
     },
     /// Delete a stream with its source, keys and recordings. This cannot be undone.
     Delete {

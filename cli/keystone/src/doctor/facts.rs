@@ -1,7 +1,7 @@
 //! The data that the checks evaluate.
 
 use super::srs_conf::HookLines;
-use proto::api::{ClientConnection, Integrations};
+use proto::api::{ClientConnection, ClusterProblem, Integrations};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -19,6 +19,7 @@ pub struct Facts {
     pub api: Option<String>,
     pub diagnostics: Option<ProbeResult<Diagnostics>>,
     pub integrations: Option<ProbeResult<Integrations>>,
+    pub problems: Option<ProbeResult<Vec<ClusterProblem>>>,
     pub visit: Option<ProbeResult<Visit>>,
     pub storage: Option<ProbeResult<Storage>>,
     /// control-api has `RECORDINGS_URL`.

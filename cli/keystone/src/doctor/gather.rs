@@ -9,6 +9,7 @@ use crate::{
     operator::client::{ApiClient, ClientError, folder, uses_profile},
 };
 use local::config::Config;
+use proto::api::{ClusterProblem, Page};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::path::Path;
@@ -55,6 +56,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
             let why = "control-api could not be queried";
             facts.diagnostics = Some(Err(why.to_owned()));
             facts.integrations = Some(Err(why.to_owned()));
+            facts.problems = Some(Err(why.to_owned()));
             facts.storage = Some(Err(why.to_owned()));
             return;
         }
@@ -63,6 +65,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     facts.api = Some(client.base().to_owned());
     facts.diagnostics = Some(report(&mut client, "/v1/diagnostics").await);
     facts.integrations = Some(report(&mut client, "/v1/diagnostics/integrations").await);
+    facts.problems = Some(report::<Page<ClusterProblem>>(&mut client, "/v1/problems").await.map(|page| page.items));
     facts.storage = Some(match report::<Value>(&mut client, "/v1/site").await {
         Ok(site) => {
             facts.recordings_enabled = site["recordings"] == true;

@@ -5,6 +5,7 @@ mod edges;
 mod features;
 mod integrations;
 mod parts;
+mod problems;
 mod secrets;
 mod storage;
 mod turn;
@@ -13,7 +14,7 @@ use super::facts::{Facts, ProbeResult};
 use crate::operator::client::{UNKNOWN_ISSUER_REMEDY, is_unknown_issuer};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
-pub const MIGRATION: i32 = 64;
+pub const MIGRATION: i32 = 65;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Warn this many days before a certificate expires.
 const CERTIFICATE_DAYS: i64 = 14;
@@ -94,6 +95,7 @@ pub fn judge(facts: &Facts) -> Vec<Finding> {
     all.extend(features::judge(facts));
     all.extend(integrations::judge(facts));
     all.extend(storage::judge(facts));
+    all.extend(problems::judge(facts));
     all.extend(clocks(facts));
     all.extend(disks(facts));
     all

@@ -54,14 +54,18 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
             let changed = client.patch(&path(&stream, ""), &json!({ "rehearsal": false })).await?;
             (format!("{stream} is open to its viewers."), changed)
         }
+        AccessCommand::Announce { stream, kind } => {
+            let queued = client.post(&path(&stream, "/announcements"), &json!({ "kind": kind })).await?;
+            (format!("The mail is queued. Recipients: {}.", queued["recipients"]), queued)
+        }
         AccessCommand::Replay { stream, recording: None, .. } => {
             client.delete(&path(&stream, "/replay")).await?;
             (format!("{stream} has no replay."), json!({}))
         }
-        AccessCommand::Replay { stream, recording: Some(recording), from, to, published_for, .. } => {
+        AccessCommand::Replay { stream, recording: Some(recording), through, from, to, published_for, .. } => {
             let [from_ms, to_ms] = [from, to].map(|at| at.map(|at| u64::try_from(at.as_millis()).unwrap_or(u64::MAX)));
             let trim = (from.is_some() || to.is_some()).then(|| Trim { from_ms: from_ms.unwrap_or(0), to_ms });
-            return publish(client, &stream, &recording, trim, published_for).await;
+            return publish(client, &stream, &recording, through, trim, published_for).await;
         }
     };
     Ok(CommandOutput::line(line, response))
@@ -71,6 +75,7 @@ async fn publish(
     client: &mut ApiClient,
     stream: &str,
     recording: &str,
+    mut through: Option<String>,
     trim: Option<Trim>,
     published_for: Option<String>,
 ) -> Result<CommandOutput> {
@@ -79,7 +84,17 @@ async fn publish(
         // Changing only who may play a replay must not publish what was trimmed off.
         None if published_for.is_some() => {
             let stored = client.get(&path(stream, &format!("/recordings/{recording}"))).await?;
-            serde_json::from_value::<Option<Trim>>(stored["trim"].clone())?.unwrap_or_default()
+            let mut trim = serde_json::from_value::<Option<Trim>>(stored["trim"].clone())?.unwrap_or_default();
+            if through.is_some() || stored["part_of"].is_string() {
+                let parts = client.get(&path(stream, &format!("/recordings/{recording}/parts"))).await?;
+                let may_be_last = |part: &&Value| {
+                    through.as_ref().map_or(part["part_of"] == stored["part_of"], |id| part["id"] == *id)
+                };
+                let last = parts["items"].as_array().and_then(|parts| parts.iter().rfind(may_be_last));
+                trim.to_ms = last.and_then(|last| last["trim"]["to_ms"].as_u64());
+                through = last.map(|last| text(last, &["/id"])).or(through);
+            }
+            trim
         }
         None => Trim::default(),
     };
@@ -87,6 +102,9 @@ async fn publish(
     // An older control-api rejects fields that it does not know, even null ones.
     if let Some(published_for) = published_for {
         body["published_for"] = published_for.into();
+    }
+    if let Some(last) = through {
+        body["last_recording"] = last.into();
     }
     let published = client.put(&path(stream, "/replay"), &body).await.map_err(with_trim_flags)?;
     let position = |ms: u64| format!("{} s", Duration::from_millis(ms).as_secs_f64());
@@ -98,7 +116,7 @@ async fn publish(
 /// Names the command's flags in place of the request's fields.
 fn with_trim_flags(mut error: ClientError) -> ClientError {
     if let ClientError::Refused { detail, .. } = &mut error {
-        *detail = detail.replace("from_ms", "--from").replace("to_ms", "--to");
+        *detail = detail.replace("from_ms", "--from").replace("to_ms", "--to").replace("last_recording", "--through");
     }
     error
 }

@@ -24,6 +24,8 @@ pub enum ClientError {
         "no cluster configured: sign in to one with `keystone login URL`, set KEYSTONE_API and KEYSTONE_TOKEN, or start one with `keystone up` and use the same --data"
     )]
     NoCluster,
+    #[error("the cluster in {} has not started yet: start it with `keystone up` and the same --data", folder.display())]
+    NotStarted { folder: PathBuf },
     /// Two clusters are configured, and neither was selected.
     #[error(
         "found both a local cluster in {} and a login to {api}: choose one with --data {} or --profile {}",
@@ -119,6 +121,7 @@ impl ApiClient {
                         let api = find_api(base).await?;
                         (api.clone(), Renewal::Admin(Admin { api, ..admin }))
                     }
+                    None if admin.api == Admin::before_start("").api => return Err(ClientError::NotStarted { folder }),
                     None => (admin.api.clone(), Renewal::Admin(admin)),
                 },
                 Renewal::Profile(profile) => (profile.api.clone(), Renewal::Profile(profile)),

@@ -5,7 +5,6 @@ use super::{
     download,
     read::{number, since, size, span, text},
     shown::CommandOutput,
-    storage::forecast,
     table::Table,
 };
 use crate::cli::{ClipArgs, RecordingArgs};
@@ -129,7 +128,10 @@ pub(crate) async fn retention(
         format!("stored      {}, of which {} is kept", bytes("/stored_bytes"), bytes("/kept_bytes")),
         format!("per day     {}", bytes("/bytes_per_day")),
     ];
-    lines.extend(serde_json::from_value(found["disk"].clone()).map(|disk| format!("disk        {}", forecast(disk))));
+    lines.extend(
+        serde_json::from_value(found["disk"].clone())
+            .map(|disk| format!("disk        {}", proto::api::DiskForecast::outlook(disk))),
+    );
     lines.extend(found["paused"]["reason"].as_str().map(|reason| format!("paused      {reason}")));
     lines.extend(number(&found, &["/grace_hours"]).map(|hours| format!("grace       {hours} hours")));
     lines.extend(found["expiry_paused"]["reason"].as_str().map(|reason| format!("expiry      paused: {reason}")));

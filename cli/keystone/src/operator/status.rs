@@ -5,10 +5,9 @@ use super::{
     health,
     nodes::node_table,
     read::{age, bitrate, number, since, span, text},
-    storage,
     table::Table,
 };
-use proto::api::{ClusterTotals, ExpiryPause};
+use proto::api::{ClusterProblem, ClusterTotals, ExpiryPause, StorageAdvice};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +24,10 @@ type Part = Result<Vec<Value>, ClientError>;
 pub(crate) struct Snapshot {
     /// `None` if control-api is too old for them, or did not respond.
     totals: Option<ClusterTotals>,
+    /// The server's list of problems. `None` from version 0.4, and while a store is unavailable.
+    listed: Option<Vec<ClusterProblem>>,
+    /// By stream id, as far as the caller may read them.
+    titles: BTreeMap<String, String>,
     nodes: Part,
     edges: Part,
     controls: Part,
@@ -55,7 +58,10 @@ impl Snapshot {
         let expiry_pause =
             report.as_ref().ok().and_then(|report| serde_json::from_value(report["expiry_paused"].clone()).ok());
         let storage = report.map(|report| report["edges"].as_array().cloned().unwrap_or_default());
-        Self { totals, nodes, edges, controls, sessions, storage, expiry_pause, more, health }
+        let listed =
+            client.get("/v1/problems").await.ok().and_then(|page| serde_json::from_value(page["items"].clone()).ok());
+        let titles = titles(client, sessions.as_deref().unwrap_or_default()).await;
+        Self { totals, listed, titles, nodes, edges, controls, sessions, storage, expiry_pause, more, health }
     }
 
     /// Whether every part answered.
@@ -88,7 +94,13 @@ impl Snapshot {
 
     /// Everything in one line, such as `OK: 2 of 2 nodes up, 4 live, 9 sessions, 5 viewers, 11.6 Mbit/s outgoing`.
     fn summary(&self) -> String {
-        let nodes = self.nodes.as_deref().unwrap_or_default();
+        let nodes = match &self.nodes {
+            Ok(nodes) => nodes,
+            Err(error) if is_forbidden(error) => {
+                return "UNKNOWN: the cluster's state needs an administrator, or their key with nodes:read".to_owned();
+            }
+            Err(_) => return "PROBLEM: the nodes cannot be listed".to_owned(),
+        };
         let up = nodes.iter().filter(|node| node["state"] == "up").count();
         let sessions = self.sessions.as_deref().unwrap_or_default();
         let has_edge = self.edges.as_ref().is_ok_and(|edges| !edges.is_empty());
@@ -108,14 +120,24 @@ impl Snapshot {
     }
 
     fn problems(&self) -> Vec<String> {
+        let mut problems = match &self.listed {
+            Some(listed) => listed.iter().map(ClusterProblem::line).collect(),
+            None => self.problems_of_parts(),
+        };
+        let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions, &self.storage];
+        let errors: BTreeSet<_> = parts.iter().filter_map(|part| Some(part.as_ref().err()?.to_string())).collect();
+        problems.extend(errors);
+        problems
+    }
+
+    /// What can be told without the server's list.
+    fn problems_of_parts(&self) -> Vec<String> {
         let nodes = self.nodes.iter().flatten().filter(|node| node["state"] != "up");
         let nodes = nodes.map(|node| format!("node {} is {}", text(node, &["/id"]), text(node, &["/state"])));
         let edges = self.totals.iter().flat_map(|totals| &totals.problems).map(|problem| problem.detail.clone());
         let storage = self.storage.iter().flatten().filter_map(storage_problem);
-        let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions, &self.storage];
-        let errors: BTreeSet<_> = parts.iter().filter_map(|part| Some(part.as_ref().err()?.to_string())).collect();
         let expiry = self.expiry_pause.map(|pause| format!("{}: {}", pause.reason.cause(), pause.reason.remedy()));
-        nodes.chain(edges).chain(storage).chain(expiry).chain(errors).collect()
+        nodes.chain(edges).chain(storage).chain(expiry).collect()
     }
 
     /// The summary and the tables, with at most `shown` sessions.
@@ -130,10 +152,11 @@ impl Snapshot {
             let streams = streams(sessions);
             let count = streams.len();
             lines.extend([format!("streams: {count}"), String::new()]);
-            let mut table = Table::new(&["stream", "node", "protocol", "epoch", "viewers", "health"]);
+            let mut table = Table::new(&["stream", "node", "protocol", "epoch", "viewers", "health", "title"]);
             for (id, stream) in streams.into_iter().take(STREAMS_SHOWN) {
                 let health = self.health.get(&id).map(health::summary);
-                table.row(stream.cells(id, health));
+                let title = self.titles.get(&id).cloned().unwrap_or_default();
+                table.row(stream.cells(id, health).into_iter().chain([title]).collect());
             }
             indent(&mut lines, &table, count.saturating_sub(STREAMS_SHOWN));
             if let Some((id, _)) = self.health.iter().find(|(_, health)| health::needs_attention(health)) {
@@ -150,8 +173,25 @@ impl Snapshot {
 
 fn storage_problem(report: &Value) -> Option<String> {
     let waiting = number(report, &["/segments_waiting"]).unwrap_or(0);
-    let problem = storage::explain(&text(report, &["/edge"]), report["problem"].as_str(), waiting)?;
+    let problem = StorageAdvice::of(&text(report, &["/edge"]), report["problem"].as_str(), waiting)?;
     Some(format!("recordings at {}: {}", problem.reason, problem.remedy))
+}
+
+fn is_forbidden(error: &ClientError) -> bool {
+    matches!(error, ClientError::NotAdmin | ClientError::Refused { status: reqwest::StatusCode::FORBIDDEN, .. })
+}
+
+async fn titles(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, String> {
+    let mut titles = BTreeMap::new();
+    for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
+        match client.get(&format!("/v1/streams/{id}")).await {
+            Ok(stream) => drop(titles.insert(id, text(&stream, &["/title"]))),
+            Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
+            // The column of health names the cause.
+            Err(_) => break,
+        }
+    }
+    titles
 }
 
 async fn stream_health(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, Value> {
@@ -337,6 +377,8 @@ mod tests {
         ];
         Snapshot {
             totals: None,
+            listed: None,
+            titles: [("cam1".to_owned(), "Front door".to_owned())].into(),
             nodes: Ok(vec![json!({"id": "node-0", "state": "up", "streams": 1, "sessions": 2})]),
             edges: Err(ClientError::UnexpectedResponse("dependency-unavailable: not now".into())),
             controls: Ok(Vec::new()),
@@ -382,6 +424,14 @@ mod tests {
     }
 
     #[test]
+    fn the_servers_list_is_shown_and_a_missing_right_is_no_fault() {
+        let problem = ClusterProblem::new("not_recording", "cam1", "it is off".to_owned()).with_remedy("turn it on");
+        let listed = Snapshot { listed: Some(vec![problem]), edges: Ok(vec![json!({})]), ..snapshot() };
+        assert_eq!(listed.problems(), ["it is off: turn it on"]);
+        assert!(Snapshot { nodes: Err(ClientError::NotAdmin), ..snapshot() }.summary().starts_with("UNKNOWN: "));
+    }
+
+    #[test]
     fn every_storage_problem_is_reported() {
         let codes =
             ["store_unavailable", "store_not_shared", "delete_denied", "spool_unwritable", "disk_full", "newer"];
@@ -422,6 +472,7 @@ mod tests {
             "edges: dependency-unavailable: not now",
             "streams: 2",
             "1  warning (b_frames)",
+            "Front door",
             "keystone health cam1",
             "sessions: 3",
             "… and 2 more (--sessions",

@@ -144,14 +144,16 @@ pub(crate) async fn import(
     file: &Path,
     dry_run: bool,
     rename: bool,
+    retention_days: Option<u32>,
 ) -> anyhow::Result<CommandOutput> {
     let csv = read_list(file)?;
     let rows = |report: &Value| report["rows"].as_array().cloned().unwrap_or_default();
-    let mut report = client.upload("/v1/sources:import?dry_run=true", &csv).await?;
+    let retention = retention_days.map(|days| format!("&retention_days={days}")).unwrap_or_default();
+    let mut report = client.upload(&format!("/v1/sources:import?dry_run=true{retention}"), &csv).await?;
     check_rows(&report)?;
     if !dry_run {
-        report =
-            client.upload(if rename { "/v1/sources:import?rename=true" } else { "/v1/sources:import" }, &csv).await?;
+        let renaming = if rename { "&rename=true" } else { "" };
+        report = client.upload(&format!("/v1/sources:import?dry_run=false{renaming}{retention}"), &csv).await?;
     }
     let (rows, mut table) = (rows(&report), Table::new(&["line", "result", "stream", "server", "title"]));
     for row in &rows {

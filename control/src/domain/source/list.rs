@@ -1,10 +1,10 @@
 //! Reads a list of cameras: CSV, as spreadsheets save it.
 
 use super::{address, pinned, zone};
-use crate::domain::{metadata, stream::title};
+use crate::domain::{metadata, recordings::check_retention, stream::title};
 use cluster::Invalid;
 use proto::{
-    api::{CreateStream, SourceMode},
+    api::{CreateStream, PutRetention, SourceMode},
     internal::SourceAddress,
     stream::Visibility,
     wire::text,
@@ -15,10 +15,11 @@ pub const BYTES_MAX: usize = 1024 * 1024;
 const ROWS_MAX: usize = 1_000;
 /// As many as a spreadsheet has. Empty cells at the end of a row do not count.
 const COLUMNS_MAX: usize = 16_384;
+const INVALID_RETENTION: Invalid = Invalid { field: "retention_days", rule: "must be a number from 1 to 36500" };
 const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// The headers of each column, as [`keyword`]s. If a file has several of them, the first here wins.
-const COLUMNS: [(&str, &[&str]); 10] = [
+const COLUMNS: [(&str, &[&str]); 11] = [
     ("name", &["title", "cameraname", "camera", "kameraname", "kamera", "titel"]),
     ("url", &["rtspurl", "streamurl", "cameraurl", "uri", "rtsp", "source", "address", "adresse"]),
     ("user", &["username", "login", "benutzer", "benutzername"]),
@@ -28,6 +29,7 @@ const COLUMNS: [(&str, &[&str]); 10] = [
     ("mode", &[]),
     ("visibility", &[]),
     ("record", &["recording"]),
+    ("retentiondays", &["retention", "aufbewahrung"]),
     ("description", &["beschreibung"]),
 ];
 
@@ -52,6 +54,17 @@ pub enum ListError {
 pub struct List {
     pub rows: Vec<Row>,
     pub ignored_columns: Vec<String>,
+}
+
+impl List {
+    /// Gives this limit to the cameras whose row has none.
+    pub fn default_retention(&mut self, days: u32) -> Result<(), Invalid> {
+        let limits = retention(days)?;
+        for camera in self.rows.iter_mut().filter_map(|row| row.camera.as_mut().ok()) {
+            camera.stream.retention.get_or_insert(limits);
+        }
+        Ok(())
+    }
 }
 
 #[derive(Debug)]
@@ -167,6 +180,11 @@ fn name(text: &str) -> Result<String, Invalid> {
         .map_err(|invalid| Invalid { field: "name", ..invalid })
 }
 
+fn retention(days: u32) -> Result<PutRetention, Invalid> {
+    let limits = PutRetention { days: Some(days), max_bytes: None };
+    check_retention(limits).map(|()| limits).map_err(|_| INVALID_RETENTION)
+}
+
 fn camera<'a>(cell: impl Fn(&str) -> &'a str) -> Result<Camera, Invalid> {
     let invalid = |field, rule| Err(Invalid { field, rule });
     let title = name(cell("name"))?;
@@ -194,7 +212,11 @@ fn camera<'a>(cell: impl Fn(&str) -> &'a str) -> Result<Camera, Invalid> {
         _ => return invalid("mode", "must be always or on_demand"),
     };
     let description = Some(metadata::description(cell("description"))?);
-    let stream = CreateStream { title, description, visibility, record, ..CreateStream::default() };
+    let retention = match cell("retentiondays") {
+        "" => None,
+        days => Some(retention(days.parse().map_err(|_| INVALID_RETENTION)?)?),
+    };
+    let stream = CreateStream { title, retention, description, visibility, record, ..CreateStream::default() };
     Ok(Camera { stream, address: pinned(address, cell("fingerprint"))?, server, mode, zone: zone(Some(cell("zone")))? })
 }
 

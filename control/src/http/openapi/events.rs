@@ -7,6 +7,8 @@ const BROADCAST: [&str; 4] = ["stream", "title", "owner", "broadcast"];
 const SESSION: [&str; 4] = ["session", "stream", "protocol", "started_at"];
 const RECORDING: [&str; 6] = ["recording", "stream", "started_at", "duration_ms", "bytes", "gaps"];
 const QUALITY: [&str; 5] = ["rendition", "first_picture_ms", "round_trip_ms", "loss_percent", "stalled_ms"];
+const PROBLEM: [&str; 3] = ["code", "subject", "started_at"];
+const PROBLEM_DATA: [&str; 5] = ["detail", "remedy", "stream", "title", "metadata"];
 const STREAM_DATA: [&str; 2] = ["description", "metadata"];
 const VIEWER_DATA: [&str; 2] = ["viewer_id", "metadata"];
 
@@ -41,6 +43,8 @@ fn shape(event: EventType) -> (&'static str, Vec<&'static str>, Vec<&'static str
         }
         EventType::NodeUp => ("A media node joined or returned", vec!["node"], Vec::new()),
         EventType::NodeDown => ("A media node failed", vec!["node"], Vec::new()),
+        EventType::ProblemStarted => ("Something needs an administrator", PROBLEM.into(), PROBLEM_DATA.into()),
+        EventType::ProblemEnded => ("A problem is over", [&PROBLEM[..], &["ended_at"]].concat(), PROBLEM_DATA.into()),
         EventType::WebhookTest => ("A test was requested", vec!["webhook"], Vec::new()),
     }
 }

@@ -34,10 +34,11 @@ macro_rules! account_columns {
     };
 }
 
-/// When the running broadcast of the recording's stream began.
+/// When the running broadcast of the recording's stream began, or the scheduled event that it continues. A withdrawn replay belongs to no event.
 macro_rules! broadcast_start {
     () => {
-        "(SELECT CASE WHEN ended_at IS NULL OR interrupted THEN started_at END FROM broadcasts
+        "(SELECT CASE WHEN ended_at IS NULL OR interrupted THEN
+              CASE WHEN s.starts_at IS NULL OR r.trim_from_ms IS NOT NULL THEN started_at ELSE event_start(s.id) END END FROM broadcasts
           WHERE stream_id = s.id ORDER BY started_at DESC LIMIT 1)"
     };
 }

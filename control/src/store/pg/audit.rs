@@ -1,6 +1,6 @@
 //! The audit log. Each entry is written in the transaction of its change.
 
-use super::{Db, Param, Pg, StoreResult, Transaction, column};
+use super::{Db, Param, Pg, StoreResult, Transaction, column, drills::DRILL_TITLE};
 use proto::{UserId, api::AuditEntry};
 use serde_json::Value;
 use std::{fmt::Display, net::IpAddr};
@@ -105,7 +105,9 @@ async fn select(
                WHERE ($1::int8 IS NULL OR id < $1) AND ($2::uuid IS NULL OR actor = $2) AND ($3::text IS NULL OR target = $3) {by_terms}
                ORDER BY rank DESC LIMIT $6) l,
          LATERAL (SELECT (SELECT display_name FROM users WHERE id = l.actor) AS actor_name, CASE
-             WHEN l.target LIKE 'stream/%' THEN (SELECT title FROM streams WHERE id = substr(l.target, 8))
+             WHEN l.target LIKE 'stream/%' THEN (
+                 SELECT CASE WHEN d.stream_id IS NOT NULL THEN '{DRILL_TITLE}' WHEN deleted_at IS NULL OR title <> 'Deleted stream' THEN title END
+                 FROM streams s LEFT JOIN drills d ON d.stream_id = s.id WHERE s.id = substr(l.target, 8))
              WHEN l.target LIKE 'user/%' THEN (SELECT display_name FROM users WHERE id = substr(l.target, 6)::uuid)
          END AS target_name) names
          WHERE (SELECT bool_and(strpos(lower(concat_ws(' ', l.action, l.target, host(l.ip), l.detail ->> 'host', actor_name, target_name)),

@@ -120,9 +120,9 @@ const TAKE: &str = concat!(
     FROM put_out WHERE broadcasts.id = put_out.broadcast_id AND broadcasts.ended_at IS NULL
     RETURNING reconnect_until
 ), begun AS (
-    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key)
+    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key, rehearsal)
     SELECT broadcast_id, stream_id, node, epoch, protocol, session_id,
-           CASE WHEN credential_kind = 'stream_key' THEN credential END FROM taken
+           CASE WHEN credential_kind = 'stream_key' THEN credential END, (SELECT rehearsal FROM streams WHERE id = taken.stream_id) FROM taken
     -- Reading it has the former broadcast end first, so that the events of both are in order.
     WHERE state = 'live' AND (SELECT count(*) FROM ended) >= 0
 )
@@ -155,9 +155,9 @@ const CONFIRM: &str = concat!(
             AND ((c.state = 'reserved' AND c.epoch = $6 AND NOT $8) OR (c.state = 'free' AND c.client_id = $5))))
     RETURNING c.*
 ), begun AS (
-    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key)
+    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key, rehearsal)
     SELECT broadcast_id, stream_id, node, epoch, protocol, session_id,
-           CASE WHEN credential_kind = 'stream_key' THEN credential END FROM taken WHERE broadcast_id = $7
+           CASE WHEN credential_kind = 'stream_key' THEN credential END, (SELECT rehearsal FROM streams WHERE id = taken.stream_id) FROM taken WHERE broadcast_id = $7
 ), owed AS (
     INSERT INTO owed_kicks (node, service, client_id, reason)
     SELECT b.node, b.service, b.client_id, 'stream_moved' FROM before b, taken WHERE b.state = 'live'

@@ -3,6 +3,7 @@
 use super::{Db, StoreResult, column};
 use proto::StreamId;
 
+pub const DRILL_TITLE: &str = "keystone drill";
 /// Abandoned streams that one new drill deletes.
 const ABANDONED_MAX: u64 = 20;
 

@@ -34,6 +34,7 @@ const SELECT: &str = concat!(
     "SELECT r.id, r.stream_id AS stream, r.title, r.duration_ms, r.bytes, r.gaps, r.keep, r.next, r.expired_draft, r.expired_trim_to_ms,
     coalesce(r.series_started_at, r.started_at) AS series_started_at, coalesce(r.problem, r.missing_track) AS problem,
     (SELECT ms_to_time(min(from_ms)) FROM recording_spans WHERE recording_id = r.id) AS media_from,
+    (SELECT ms_to_time(max(until_ms)) FROM recording_spans WHERE recording_id = r.id) AS media_to, r.part_of,
     CASE WHEN r.stopped_at IS NULL AND r.finished_at IS NULL THEN 'recording' WHEN r.finished_at IS NULL THEN 'saving'
          WHEN r.duration_ms = 0 THEN 'failed' ELSE 'ready' END AS state, ",
     is_replay!(),
@@ -50,6 +51,7 @@ fn recording(row: &Row, Subject { periods, facts }: &Subject) -> StoreResult<Rec
     let stream_private = periods.visibility == Visibility::Private;
     let by_default = if stream_private { PublishedFor::Audience } else { PublishedFor::Everyone };
     let published_for = column::<Option<PublishedFor>>(row, "published_for")?.unwrap_or(by_default);
+    let part_of: Option<RecordingId> = column(row, "part_of")?;
     let is_replay: bool = column(row, "is_replay")?;
     read!(
         row,
@@ -61,6 +63,7 @@ fn recording(row: &Row, Subject { periods, facts }: &Subject) -> StoreResult<Rec
             private: facts.is_private,
             stream_private: stream_private,
             trim: facts.trim,
+            part_of: part_of.filter(|_| is_replay),
             published_for: is_replay.then_some(published_for),
             id,
             stream,
@@ -70,6 +73,7 @@ fn recording(row: &Row, Subject { periods, facts }: &Subject) -> StoreResult<Rec
             started_at,
             series_started_at,
             media_from,
+            media_to,
             next,
             keep,
             draft,
@@ -151,6 +155,18 @@ pub async fn get(
 ) -> StoreResult<Option<Recording>> {
     let sql = format!("{SELECT} WHERE s.id = $1 AND r.id = $2 AND r.deleted_at IS NULL");
     Ok(db.run(&sql, &[stream, &id]).await?.first(|row| visible(row, relation))?.flatten())
+}
+
+/// Those of `ids` that this relation may see, oldest first.
+pub async fn several(
+    db: &impl Db,
+    stream: &StreamId,
+    relation: Relation,
+    ids: &[RecordingId],
+) -> StoreResult<Vec<Recording>> {
+    let sql =
+        format!("{SELECT} WHERE s.id = $1 AND r.id = ANY ($2) AND r.deleted_at IS NULL ORDER BY r.started_at, r.id");
+    Ok(db.run(&sql, &[stream, &ids]).await?.all(|row| visible(row, relation))?.into_iter().flatten().collect())
 }
 
 /// Starts recording a live stream, unless it is already being recorded. `None` if it is not live.

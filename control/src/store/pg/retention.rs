@@ -73,7 +73,7 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
         return Ok(());
     }
     let ids = ids.as_slice();
-    for table in ["outputs", "sources", "broadcasts", "samples", "views", "attendance"] {
+    for table in ["outputs", "sources", "broadcasts", "samples", "views", "attendance", "notices"] {
         delete_in_batches(pg, table, "stream_id = ANY ($1)", &[&ids]).await?;
     }
     for sql in [
@@ -94,7 +94,7 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
 ///
 /// An undelivered event keeps it for the day of its retries, because receivers match `stream.ended` to their own records by its metadata.
 pub async fn erase_events(pg: &Pg, streams: Option<&[StreamId]>) -> StoreResult<()> {
-    let sql = "UPDATE events SET data = jsonb_set(data - '{description,metadata,viewer_id}'::text[], '{title}', to_jsonb('Deleted stream'::text), false)
+    let sql = "UPDATE events SET data = jsonb_set(data - '{description,metadata,viewer_id,detail}'::text[], '{title}', to_jsonb('Deleted stream'::text), false)
                WHERE seq = ANY (ARRAY(
                    SELECT seq FROM streams s JOIN events e ON data ->> 'stream' = s.id
                    WHERE s.deleted_at IS NOT NULL AND ($1::text[] IS NULL OR s.id = ANY ($1))

@@ -30,7 +30,7 @@ impl Status {
 pub async fn get(db: &impl Db, id: &StreamId) -> StoreResult<Option<Status>> {
     let [public, private] = [Relation::Public, Relation::Token].map(|relation| {
         format!(
-            "ARRAY(SELECT concat(r.id, r.private, r.draft, r.published_for, r.trim_from_ms, '-', r.trim_to_ms, r.stopped_at IS NULL, r.finished_at IS NULL, r.title)
+            "ARRAY(SELECT concat(r.id, r.private, r.draft, r.published_for, r.part_of, r.trim_from_ms, '-', r.trim_to_ms, r.stopped_at IS NULL, r.finished_at IS NULL, r.title)
                    FROM recordings r WHERE r.stream_id = $1 AND {} ORDER BY r.started_at DESC, r.id DESC LIMIT {NEWEST_RECORDINGS})::text",
             access::candidates(relation)
         )

@@ -115,7 +115,11 @@ macro_rules! columns {
             h.media, h.health -> 'status' AS health, u.disabled_at IS NOT NULL AS owner_disabled,
             (SELECT jsonb_build_object('at', time_text(b.ended_at), 'reason', b.reason)
              FROM (SELECT ended_at, reason, interrupted FROM broadcasts WHERE stream_id = s.id ORDER BY started_at DESC, id DESC LIMIT 1) b
-             WHERE c.epoch IS NULL AND NOT b.interrupted AND b.reason IS NOT NULL AND b.ended_at > now() - interval '5 minutes') AS ended"
+             WHERE c.epoch IS NULL AND NOT b.interrupted AND b.reason IS NOT NULL AND b.ended_at > now() - interval '5 minutes') AS ended,
+            (SELECT CASE WHEN NOT (b.interrupted OR b.rehearsal) AND b.ended_at > coalesce(greatest(s.starts_at, s.rehearsal_media_at), '-infinity')
+                         THEN b.ended_at END
+             FROM broadcasts b WHERE stream_id = s.id AND NOT s.rehearsal AND (s.starts_at IS NOT NULL OR s.review_recordings)
+             ORDER BY b.started_at DESC, b.id DESC LIMIT 1) AS event_ended_at"
         )
     };
 }
@@ -166,6 +170,7 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             replay,
             reconnecting,
             ended,
+            event_ended_at,
             id,
             title,
             description,

@@ -133,7 +133,7 @@ columns! {
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
-    Value: BTreeMap<String, String> | Audience | proto::api::Invitation, |json| serde_json::from_value(json).ok();
+    Value: BTreeMap<String, String> | Audience | proto::api::Invitation | proto::api::ClusterProblem, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 
@@ -151,7 +151,7 @@ macro_rules! texts {
 texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency VideoMode);
 texts!(proto::api::GapReason proto::api::PublishedFor proto::api::ExpiryPauseReason);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
-texts!(proto::api::SourceMode proto::api::SourceState proto::api::SkipReason);
+texts!(proto::api::SourceMode proto::api::SourceState proto::api::SkipReason proto::api::AnnouncementKind);
 
 impl<T: Column> Column for Option<T> {
     type Raw<'a> = Option<T::Raw<'a>>;

@@ -185,3 +185,22 @@ async fn a_stalled_byte_count_replaces_no_publisher_whose_edge_is_running() {
     }
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn a_lost_standby_is_a_problem_until_one_returns() {
+    let scene = Scene::start("public").await;
+    let root = scene.control().admin("root").await;
+    let is_listed = async || {
+        scene.control().parts.jobs.report_problems().await.unwrap();
+        scene.control().get("/v1/problems", Some(&root)).await.is(200).body.to_string().contains("standby_lost")
+    };
+    scene.live("c1").await;
+    assert!(!is_listed().await, "most broadcasts never have one");
+    scene.ready_standby(true).await;
+    assert!(!is_listed().await);
+    scene.test.database.run("DELETE FROM standbys").await;
+    assert!(is_listed().await);
+    scene.ready_standby(true).await;
+    assert!(!is_listed().await);
+    scene.stop().await;
+}

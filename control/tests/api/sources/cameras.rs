@@ -157,3 +157,46 @@ async fn one_exchange_has_all_parts_and_survives_the_failure_of_one() {
     }
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn new_cameras_get_their_retention() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let root = control.admin("root").await;
+    for (days, cell, status) in [(0, "7", 422), (30, "soon", 400), (30, "7", 200)] {
+        let csv = format!("name,url,Retention days\nDoor,{URL}1,{cell}\nRoof,{URL}2,");
+        let request = control.request(Method::POST, &format!("/v1/sources:import?retention_days={days}"));
+        send(signed(request, Some(&root)).header("content-type", "text/csv").body(csv)).await.is(status);
+    }
+    for (days, status) in [(0, 422), (3, 201)] {
+        control
+            .post("/v1/streams", Some(&root), json!({ "title": "Yard", "retention": { "days": days } }))
+            .await
+            .is(status);
+    }
+    let limits = "recording_retention JOIN streams ON id = stream_id WHERE (title, days) IN (('Door', 7), ('Roof', 30), ('Yard', 3))";
+    assert_eq!(scene.test.database.count(limits).await, 3);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_camera_that_does_not_record_and_a_filling_disk_are_problems() {
+    let (scene, _) = Scene::recorded("public").await;
+    let root = scene.control().admin("root").await;
+    let database = &scene.test.database;
+    let lists = async |text: &str| {
+        scene.control().get("/v1/problems", Some(&root)).await.is(200).body.to_string().contains(text)
+    };
+    scene.control().put(&scene.path("/source"), Some(&root), json!({ "url": URL })).await.is(200);
+    assert!(!lists("not_recording").await && !lists("disk_filling").await);
+    database.run("UPDATE claims SET since = now() - interval '1 minute'").await;
+    database.run("UPDATE recordings SET started_at = now() - interval '1 minute', bytes = 1000000").await;
+    assert!(lists("no edge has taken its recording").await);
+    database.run("UPDATE recordings SET lease_until = now() + interval '1 minute'").await;
+    assert!(!lists("not_recording").await);
+    let status = json!({ "capacity": 4, "delete_room": 4, "store_room_bytes": 3_600_000_000_u64 });
+    let report = json!({ "edge": scene.edge.id(), "room": 4, "status": status });
+    scene.edge.post(scene.control(), "/internal/v1/recordings", &report).await.is(200);
+    assert!(lists("disk_filling").await);
+    scene.stop().await;
+}

@@ -1,14 +1,10 @@
 //! The recording store and the spools, as the edges report them.
 
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
-use crate::{
-    doctor::facts::{EdgeStorage, Facts, Storage},
-    operator::storage::{Problem, explain, forecast},
-};
+use crate::doctor::facts::{EdgeStorage, Facts, Storage};
+use proto::api::{DiskForecast, StorageAdvice};
 
 const CHECK: &str = "recordings";
-/// As the alert `KeystoneRecordingDiskFilling`.
-const WARN_DAYS: u64 = 7;
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let Storage { edges, disk, expiry_paused } = match &facts.storage {
@@ -29,20 +25,16 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     if findings.is_empty() {
         findings.push(ok(CHECK, format!("store and spool work on {coverage}")));
     }
-    findings.extend(disk.map(|disk| match disk.days_until_full {
-        Some(..WARN_DAYS) => warn(
-            "retention",
-            format!("the disk {}", forecast(disk)),
-            "set limits with `keystone recordings retention STREAM --days N`, or enlarge the disk",
-        ),
-        Some(_) | None => ok("retention", format!("the disk {}", forecast(disk))),
+    findings.extend(disk.map(|disk| {
+        let reason = format!("the disk {}", disk.outlook());
+        if disk.fills_soon() { warn("retention", reason, DiskForecast::REMEDY) } else { ok("retention", reason) }
     }));
     findings.extend(expiry_paused.map(|pause| warn("expiry", pause.reason.cause(), pause.reason.remedy())));
     findings
 }
 
 fn problem(report: &EdgeStorage) -> Option<Finding> {
-    let Problem { reason, remedy, is_failure } =
-        explain(&report.edge, report.problem.as_deref(), report.segments_waiting)?;
+    let StorageAdvice { reason, remedy, is_failure } =
+        StorageAdvice::of(&report.edge, report.problem.as_deref(), report.segments_waiting)?;
     Some(if is_failure { fail(CHECK, reason, remedy) } else { warn(CHECK, reason, remedy) })
 }

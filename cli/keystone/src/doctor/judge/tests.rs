@@ -59,6 +59,7 @@ fn well() -> Facts {
         .concat();
     Facts {
         settings: settings.map(|(name, value)| (name.to_owned(), value)).into(),
+        problems: Some(Ok(Vec::new())),
         postgres: Some(Ok(Postgres { migration: Some(MIGRATION), tls: false, local: true })),
         redis: Some(Ok(Redis {
             aof: true,
@@ -136,6 +137,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         ("seals", Verdict::Fail, |f| report(f).seals.unreadable = 1),
         ("webhooks", Verdict::Warn, |f| (report(f).webhooks.total, report(f).webhooks.failing) = (2, 1)),
         ("webhooks", Verdict::Warn, |f| (report(f).webhooks.total, report(f).webhooks.disabled) = (2, 1)),
+        ("problems", Verdict::Warn, |f| f.problems = Some(Ok(vec![proto::api::ClusterProblem::default()]))),
         ("sources", Verdict::Warn, |f| report(f).sources_failing = Some(2)),
         ("restreams", Verdict::Warn, |f| (report(f).restreams.total, report(f).restreams.failing) = (2, 1)),
         ("migrations", Verdict::Warn, |f| f.postgres.as_mut().unwrap().as_mut().unwrap().migration = Some(i32::MAX)),

@@ -62,9 +62,9 @@ pub(super) const REPLAY: &str = concat!(
     SELECT b.node, b.service, b.client_id, 'stream_moved' FROM before b, taken WHERE b.state = 'live' AND b.session_id = $2
     ON CONFLICT (node, service, client_id) DO NOTHING
 ), begun AS (
-    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, started_at, stream_key)
+    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, started_at, stream_key, rehearsal)
     SELECT broadcast_id, stream_id, node, epoch, protocol, session_id, since,
-           CASE WHEN credential_kind = 'stream_key' THEN credential END FROM taken
+           CASE WHEN credential_kind = 'stream_key' THEN credential END, (SELECT rehearsal FROM streams WHERE id = taken.stream_id) FROM taken
     WHERE broadcast_id = $11 AND (SELECT count(*) FROM ended) >= 0
 )
 SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.node AS taken_node, t.service AS taken_service,

@@ -1,6 +1,10 @@
 //! A stream's limits by age and size, and how fast its recordings grow.
 
-use super::{expiry, reports::REPORT_TIMEOUT_SECONDS, series};
+use super::{
+    expiry,
+    reports::{self, REPORT_TIMEOUT_SECONDS},
+    series,
+};
 use crate::{
     config::Config,
     domain::recordings::{Usage, forecast},
@@ -8,7 +12,7 @@ use crate::{
 };
 use proto::{
     StreamId,
-    api::{DiskForecast, ExpiryPause, PutRetention, Retention},
+    api::{DiskForecast, ExpiryPause, PutRetention, RecordingStorage, Retention},
 };
 use std::num::NonZeroU32;
 
@@ -31,6 +35,14 @@ pub async fn get(db: &Pg, stream: &StreamId, config: &Config) -> StoreResult<Ret
         bytes_per_day: usage.bytes_per_day,
         paused: series::pause(db, stream).await?,
         disk: disk(db, config.recording_days).await?,
+    })
+}
+
+pub async fn storage(db: &Pg, config: &Config) -> StoreResult<RecordingStorage> {
+    Ok(RecordingStorage {
+        edges: reports::edges(db).await?,
+        disk: disk(db, config.recording_days).await?,
+        expiry_paused: expiry_pause(db, config).await?,
     })
 }
 

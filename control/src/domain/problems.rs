@@ -1,0 +1,62 @@
+//! Describes the faults of streams and of the recording store.
+
+use proto::{
+    StreamId,
+    api::{ClusterProblem, DiskForecast, GapReason, RecordingStorage, SourceSummary, StorageAdvice},
+};
+
+/// A camera that should record, and does not.
+#[derive(Debug)]
+pub struct Unrecorded {
+    pub stream: StreamId,
+    pub title: String,
+    pub rehearsal: bool,
+    pub pause: Option<GapReason>,
+}
+
+fn of_stream(code: &str, stream: StreamId, title: String, detail: String) -> ClusterProblem {
+    let problem = ClusterProblem::new(code, stream.as_str(), detail);
+    ClusterProblem { stream: Some(stream), title: Some(title), ..problem }
+}
+
+pub fn source_failed(SourceSummary { stream, title, error, .. }: SourceSummary) -> ClusterProblem {
+    let detail = format!("the source of {title:?} ({stream}) is failing: {}", error.unwrap_or_default());
+    of_stream("source_failed", stream, title, detail)
+}
+
+pub fn not_recording(Unrecorded { stream, title, rehearsal, pause }: Unrecorded) -> ClusterProblem {
+    let (cause, remedy) = match pause {
+        _ if rehearsal => ("it is in rehearsal", "end the rehearsal"),
+        Some(GapReason::Stopped) => ("its recording was stopped", "start a recording, or turn recording off"),
+        Some(GapReason::DiskFull) => ("the disk is full", "free up space or enlarge the disk"),
+        Some(GapReason::QuotaExceeded) => ("its owner's storage is used up", "delete recordings or raise the quota"),
+        Some(GapReason::Offline | GapReason::Missing) | None => {
+            ("no edge has taken its recording", "check the edges' store with `keystone doctor`")
+        }
+    };
+    let detail = format!("the camera {title:?} ({stream}) is not recording, because {cause}");
+    of_stream("not_recording", stream, title, detail).with_remedy(remedy)
+}
+
+pub fn standby_lost(stream: StreamId, title: String) -> ClusterProblem {
+    let detail = format!("{title:?} ({stream}) has lost one of its two encoders, so none can take over");
+    of_stream("standby_lost", stream, title, detail).with_remedy("reconnect the other encoder")
+}
+
+pub fn of_storage(storage: &RecordingStorage) -> Vec<ClusterProblem> {
+    let edges = storage.edges.iter().filter_map(|report| {
+        let edge = report.edge.as_str();
+        let advice = StorageAdvice::of(edge, report.problem.map(|code| code.as_str()), report.segments_waiting)?;
+        let detail = format!("recordings at {}", advice.reason);
+        Some(ClusterProblem::new("storage_failed", edge, detail).with_remedy(&advice.remedy))
+    });
+    let disk = storage.disk.filter(|disk| disk.fills_soon()).map(|disk| {
+        let detail = format!("the disk {}", disk.outlook());
+        ClusterProblem::new("disk_filling", "recordings", detail).with_remedy(DiskForecast::REMEDY)
+    });
+    let expiry = storage.expiry_paused.map(|pause| {
+        let detail = pause.reason.cause().to_owned();
+        ClusterProblem::new("expiry_paused", "recordings", detail).with_remedy(pause.reason.remedy())
+    });
+    edges.chain(disk).chain(expiry).collect()
+}
