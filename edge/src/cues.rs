@@ -89,7 +89,7 @@ impl Horizon {
 async fn refresh(cluster: Arc<Cluster>, stream: StreamId) {
     let (replica, mut events) = (&cluster.replica, cluster.replica.stream_events.subscribe());
     loop {
-        let asked_at = replica.changes();
+        let asked_at = replica.changes(&stream);
         if replica.visibility(&stream).is_none() {
             match cluster.control.stream(&stream).await {
                 Ok(Some(access)) => replica.learn_visibility(&stream, &access, asked_at),

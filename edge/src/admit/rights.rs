@@ -242,7 +242,7 @@ impl Admission {
     /// Like [`Self::play`], for live media or for recordings.
     pub(crate) async fn viewer(&self, ask: Ask<'_>, want_placement: bool, is_live: bool) -> Result<Admitted, ApiError> {
         let open = self.mode == AuthMode::Open;
-        let asked_at = self.replica.changes();
+        let asked_at = self.replica.changes(ask.stream);
         let claimed = if open { Err(ApiError::TokenMissing) } else { self.claimed(Role::Play, ask).await };
         let mut commands = Vec::with_capacity(3);
         if !open {
@@ -340,7 +340,7 @@ impl Admission {
         if public {
             commands.push(Cmd::get(&keys::stream(stream)));
         }
-        let asked_at = self.replica.changes();
+        let asked_at = self.replica.changes(stream);
         let replies = self.kv.run(commands).await.ok();
         let (session, right) = replies.as_ref().map_or((None, None), |all| (all.first(), all.get(1)));
         if public && !is_public(&self.visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?) {
@@ -364,7 +364,7 @@ impl Admission {
         if self.mode == AuthMode::Open {
             return Ok(Gate::Known(Periods::always(Visibility::Public)));
         }
-        let asked_at = self.replica.changes();
+        let asked_at = self.replica.changes(stream);
         let reply = self.kv.one(Cmd::get(&keys::stream(stream))).await.ok();
         Ok(Gate::of(self.visible(stream, reply.as_ref(), asked_at).await?.as_ref()))
     }

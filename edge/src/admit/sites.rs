@@ -28,7 +28,7 @@ impl Admission {
         if self.is_open() {
             return Ok(());
         }
-        let changes = self.replica.changes();
+        let changes = self.replica.changes(stream);
         let sites = if let Some((sites, _)) = self.sites.0.get(stream).filter(|(_, at)| *at == changes) {
             sites
         } else {

@@ -184,7 +184,7 @@ async fn a_redis_that_fell_back_in_time_revives_neither_revoked_tokens_nor_those
 #[tokio::test]
 async fn who_shows_a_good_token_is_known_by_it_on_a_public_stream_too() {
     let world = world("off");
-    world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes());
+    world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes(&cam()));
     let let_in = async |token: Option<&str>| world.play(token).await.unwrap().credential;
     let by_token = Credential::Token { jti: TokenId::from_bytes([1; 16]) };
     assert_eq!(let_in(Some(&world.token(Role::Play, false))).await, by_token);
@@ -209,7 +209,7 @@ async fn a_stream_stays_as_visible_as_it_was_and_an_unknown_one_needs_a_token_or
     let unknown = ApiError::Unavailable { dependency: "control-api" };
     assert_eq!(world.play(None).await.unwrap_err(), unknown);
     assert!(world.play(Some(&world.token(Role::Play, false))).await.is_ok());
-    world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes());
+    world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes(&cam()));
     assert!(world.play(None).await.is_ok());
     world.replica.forget_stream(&cam());
     assert_eq!(world.play(None).await.unwrap_err(), unknown);
@@ -255,7 +255,7 @@ async fn a_trusted_issuers_token_is_good_though_no_store_lists_it() {
 #[tokio::test]
 async fn limits_are_kept_in_memory() {
     let world = world("1:2");
-    world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes());
+    world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes(&cam()));
     assert!(world.play(None).await.is_ok() && world.play(None).await.is_ok());
     assert!(matches!(world.play(None).await, Err(ApiError::RateLimited { .. })));
     assert!(world.admission.limit("patch", [192, 0, 2, 1].into()).await.is_ok(), "each kind has its own");

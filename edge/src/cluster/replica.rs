@@ -3,12 +3,14 @@
 //!
 //! [`feed`] loads it at startup, after every reconnect and periodically, and applies events in between.
 
+mod changes;
 pub mod feed;
 mod placements;
 
 pub use placements::Placements;
 
 use crate::sessions::Sessions;
+use changes::Changes;
 use data_encoding::BASE64URL_NOPAD;
 use kit::token::MediaKeys;
 use proto::{
@@ -21,10 +23,7 @@ use proto::{
 };
 use std::{
     collections::HashMap,
-    sync::{
-        Arc, PoisonError, RwLock,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, PoisonError, RwLock},
     time::Duration,
 };
 use url::Url;
@@ -66,7 +65,7 @@ pub struct Replica {
     fixed: Option<Keyring>,
     closed: moka::sync::Cache<SessionId, Option<EndReason>>,
     visibility: moka::sync::Cache<StreamId, StreamAccess>,
-    changes: Arc<AtomicU64>,
+    changes: Arc<Changes>,
     /// Signals that a stream has started, ended or changed.
     pub(crate) stream_events: tokio::sync::watch::Sender<()>,
     /// Sessions whose media passes this edge.
@@ -178,9 +177,9 @@ impl Replica {
         self.write(|state| state.events_healthy = healthy);
     }
 
-    /// Counts actual and possible stream changes. A lookup that started at another count may be stale.
-    pub fn changes(&self) -> u64 {
-        self.changes.load(Ordering::Acquire)
+    /// Counts a stream's actual and possible changes. A lookup that started at another count may be stale.
+    pub fn changes(&self, stream: &StreamId) -> u64 {
+        self.changes.of(stream)
     }
 
     /// Caches who may play a stream, for use during an outage. `asked_at` is [`Replica::changes`] before the lookup.
@@ -188,7 +187,7 @@ impl Replica {
         if self.visibility.get(stream).as_ref() != Some(access) {
             self.visibility.insert(stream.clone(), access.clone());
         }
-        if self.changes() != asked_at {
+        if self.changes(stream) != asked_at {
             self.visibility.invalidate(stream);
         }
     }
@@ -200,13 +199,13 @@ impl Replica {
 
     /// Invalidates a stream's cached access rules.
     pub fn forget_stream(&self, stream: &StreamId) {
-        self.changes.fetch_add(1, Ordering::AcqRel);
+        self.changes.count(stream);
         self.visibility.invalidate(stream);
     }
 
     /// Invalidates the access rules of all streams, after change events may have been missed.
     pub fn forget_streams(&self) {
-        self.changes.fetch_add(1, Ordering::AcqRel);
+        self.changes.count_all();
         self.visibility.invalidate_all();
     }
 
@@ -309,11 +308,11 @@ pub(crate) mod tests {
     #[test]
     fn a_lookup_that_races_a_stream_change_is_not_cached() {
         let (replica, cam) = (Replica::new(None), StreamId::parse("cam").unwrap());
-        let asked_at = replica.changes();
+        let asked_at = replica.changes(&cam);
         replica.forget_stream(&cam);
         replica.learn_visibility(&cam, &access(Visibility::Public), asked_at);
         assert_eq!(replica.visibility(&cam), None);
-        replica.learn_visibility(&cam, &access(Visibility::Private), replica.changes());
+        replica.learn_visibility(&cam, &access(Visibility::Private), replica.changes(&cam));
         assert_eq!(replica.visibility(&cam), Some(access(Visibility::Private)));
     }
 

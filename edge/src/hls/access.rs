@@ -85,28 +85,27 @@ impl Right {
 #[derive(Debug)]
 struct CachedGate {
     gate: Gate,
-    changes: u64,
     checked_at: Instant,
     is_refreshing: AtomicBool,
 }
 
 impl CachedGate {
-    fn new(gate: Gate, changes: u64) -> Arc<Self> {
-        Arc::new(Self { gate, changes, checked_at: Instant::now(), is_refreshing: AtomicBool::new(false) })
+    fn new(gate: Gate) -> Arc<Self> {
+        Arc::new(Self { gate, checked_at: Instant::now(), is_refreshing: AtomicBool::new(false) })
     }
 }
 
 /// Recent answers, each with the [`crate::cluster::replica::Replica::changes`] under which it is valid.
 #[derive(Debug)]
 pub(super) struct Lookups {
-    streams: Cache<StreamId, Arc<CachedGate>>,
+    streams: moka::future::Cache<(StreamId, u64), Arc<CachedGate>>,
     recordings: Cache<RecordingAccessRequest, (RecordingAccess, u64, Instant)>,
 }
 
 impl Default for Lookups {
     fn default() -> Self {
         Self {
-            streams: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(RECHECK_INTERVAL).build(),
+            streams: moka::future::Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(RECHECK_INTERVAL).build(),
             recordings: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(STALE_TIMEOUT).build(),
         }
     }
@@ -198,32 +197,32 @@ impl Hls {
         is_live: bool,
         limited: Option<IpAddr>,
     ) -> Result<u64, ApiError> {
-        let changes = self.cluster.replica.changes();
-        let gate = match self.lookups.streams.get(stream) {
-            Some(cached) if cached.changes == changes && (token.is_some() || cached.gate != Gate::Unknown) => {
+        let key = (stream.clone(), self.cluster.replica.changes(stream));
+        if let Some(cached) = self.lookups.streams.get(&key).await {
+            if token.is_some() || cached.gate != Gate::Unknown {
                 if cached.checked_at.elapsed() >= REFRESH_AGE && !cached.is_refreshing.swap(true, Ordering::Relaxed) {
-                    self.refresh_gate(stream.clone(), changes);
+                    self.refresh_gate(key);
                 }
-                cached.gate
+                return cached.gate.not_before_ms(token, is_live);
             }
-            Some(_) | None => {
-                if let Some(client) = limited {
-                    self.admission.limit_viewer(RATE_LIMIT, client, self.admission.was_public(stream)).await?;
-                }
-                let gate = self.admission.gate(stream).await?;
-                self.lookups.streams.insert(stream.clone(), CachedGate::new(gate, changes));
-                gate
-            }
-        };
-        gate.not_before_ms(token, is_live)
+            self.lookups.streams.invalidate(&key).await;
+        }
+        if let Some(client) = limited {
+            self.admission.limit_viewer(RATE_LIMIT, client, self.admission.was_public(stream)).await?;
+        }
+        // After a change, all waiting players get here at once, and share one lookup.
+        let look_up = async { self.admission.gate(stream).await.map(CachedGate::new) };
+        let cached = Box::pin(self.lookups.streams.try_get_with(key, look_up)).await.map_err(Arc::unwrap_or_clone)?;
+        cached.gate.not_before_ms(token, is_live)
     }
 
-    fn refresh_gate(&self, stream: StreamId, changes: u64) {
-        let (admission, streams) = (self.admission.clone(), self.lookups.streams.clone());
+    fn refresh_gate(&self, key: (StreamId, u64)) {
+        let admission = self.admission.clone();
+        let streams = self.lookups.streams.clone();
         tokio::spawn(async move {
-            match admission.gate(&stream).await {
-                Ok(gate) => streams.insert(stream, CachedGate::new(gate, changes)),
-                Err(_) => streams.invalidate(&stream),
+            match admission.gate(&key.0).await {
+                Ok(gate) => streams.insert(key, CachedGate::new(gate)).await,
+                Err(_) => streams.invalidate(&key).await,
             }
         });
     }

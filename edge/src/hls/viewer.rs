@@ -64,7 +64,8 @@ impl Hls {
         let (pass, right) = self.authorize(stream, Media::Live, ask).await?;
         self.release(&pass).await;
         let Pass::Value(value) = pass else { return Ok((right, None)) };
-        let (now_ms, changes) = (self.cluster.replica.sessions.now_ms(), self.cluster.replica.changes());
+        let now_ms = self.cluster.replica.sessions.now_ms();
+        let changes = self.cluster.replica.changes(stream);
         let known = self.cluster.replica.sessions.get(&value.session).filter(|known| !known.ended.is_cancelled());
         if let Some(known) = &known
             && known.polling.checked_at.load(Ordering::Relaxed) == changes

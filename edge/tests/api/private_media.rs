@@ -53,10 +53,13 @@ fn colors(file: Vec<u8>) -> (usize, usize) {
 
 impl World {
     async fn set_visibility(&self, visibility: Visibility) {
-        let before = self.broker(0).cluster.replica.changes();
+        let before = self.broker(0).cluster.replica.changes(&"cam".parse().unwrap());
         let stream = self.truth.add_stream("cam", visibility);
         self.truth.tell(&Event::StreamChanged { stream, owner: None, deleted: false });
-        until("the edge has the event", || async { self.broker(0).cluster.replica.changes() > before }).await;
+        until("the edge has the event", || async {
+            self.broker(0).cluster.replica.changes(&"cam".parse().unwrap()) > before
+        })
+        .await;
     }
 
     /// The first response that is not a refusal.

@@ -104,7 +104,7 @@ impl Playback<'_> {
             token: self.pass.token(),
             applies_interval: true,
         };
-        let changes = cluster.replica.changes();
+        let changes = cluster.replica.changes(self.stream);
         let cached = lookups.recordings.get(&request).filter(|(_, at, _)| *at == changes);
         match cached {
             Some((access, _, checked)) if checked.elapsed() < RECHECK_INTERVAL => return Ok(access),

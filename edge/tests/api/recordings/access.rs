@@ -52,9 +52,12 @@ async fn playback_value(world: &World, id: RecordingId, token: &str) -> String {
 }
 
 async fn announce_change(world: &World) {
-    let before = world.broker(0).cluster.replica.changes();
+    let before = world.broker(0).cluster.replica.changes(&"cam".parse().unwrap());
     world.truth.tell(&Event::StreamChanged { stream: "cam".parse().unwrap(), owner: None, deleted: false });
-    until("the edge has the event", || async { world.broker(0).cluster.replica.changes() > before }).await;
+    until("the edge has the event", || async {
+        world.broker(0).cluster.replica.changes(&"cam".parse().unwrap()) > before
+    })
+    .await;
 }
 
 async fn apply(world: &World, id: RecordingId, change: Change) {
