@@ -19,7 +19,7 @@ from wire import Database, Server, Unexpected, until
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "compat"))
 
-from harness import Cluster, process, run  # noqa: E402
+from harness import Cluster, run  # noqa: E402
 
 SETTINGS = {
     "EDGE_RATE_LIMIT": "off",
@@ -52,7 +52,7 @@ class Stage:
         self.token = ""
         self.canary_stream = ""
         self.expiry_paused = False
-        # Any change empties an edge's cache of rights, so sequences that take turns cost far fewer lookups.
+        # An edge caches rights only for seconds, so sequences that take turns cost fewer lookups.
         self.turn = asyncio.Lock()
         self.active = 0
         self.waiting: list[tuple[str, asyncio.Future[None]]] = []
@@ -66,20 +66,14 @@ class Stage:
         return str(FIRST_CLIENT + next(self.addresses) % CLIENTS)
 
     async def start(self) -> None:
-        data = self.cluster.data
-        inherited = {name: os.environ[name] for name in ("PATH", "HOME", "SRS_BIN", "KEYSTONE_MEDIA") if name in os.environ}
-        settings = [f"{name}={value}" for name, value in (inherited | SETTINGS).items()]
-        flags = ["--control", "1", "--edge", "1", "--nodes", "1", "--port-base", "free"]
-        up = process(self.cluster.home, "env", "-i", *settings, self.cluster.programs / "keystone", "up", *flags, "--data", data)
-        banner = "".join(itertools.takewhile(lambda line: "Ctrl-C" not in line, self.processes.enter_context(up)))
-        ports = dict(re.findall(r"^(control|edge)-0 +http://127.0.0.1:(\d+)", banner, re.MULTILINE))
-        assert len(ports) == 2, f"the cluster did not start: {banner}"
+        self.cluster.overrides = SETTINGS
+        self.processes.enter_context(self.cluster.up())
+        ports = dict(re.findall(r"^(control|edge)-0 +http://127.0.0.1:(\d+)", self.cluster.banner, re.MULTILINE))
         self.api.port = int(ports["control"])
         self.edge.port = int(ports["edge"])
-        found = dict(re.findall(r"^(\w+)='?(.*?)'?$", (data / "doctor.env").read_text(), re.MULTILINE))
-        self.database.url = found["DATABASE_URL"]
-        self.rtmp = found["RTMP_BASE_URL"]
-        self.token = json.loads((data / "admin.json").read_text())["token"]
+        self.database.url = self.cluster.settings["DATABASE_URL"]
+        self.rtmp = self.cluster.settings["RTMP_BASE_URL"]
+        self.token = json.loads((self.cluster.data / "admin.json").read_text())["token"]
         if not self.canary_stream:
             self.canary_stream = (await self.administer("POST", "/streams", {"title": "Canary"}))["stream"]["id"]
             await self.administer("PUT", f"/streams/{self.canary_stream}/retention", {"days": 1})

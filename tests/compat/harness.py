@@ -3,24 +3,26 @@
 import base64
 import errno
 import hmac
+import itertools
 import json
 import os
-import subprocess
+import sys
 import threading
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from socketserver import TCPServer
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlencode
 
-T = TypeVar("T")
-WAIT_TIMEOUT = 120
-POLL_INTERVAL = 0.3
+sys.path.append(str(Path(__file__).resolve().parent.parent))
+
+from processes import WAIT_TIMEOUT, process, run, until  # noqa: E402
+
 PASSWORD = "a password for fixtures"
 # A source's address is sealed in the fixtures, so its port cannot be chosen per run.
 CAMERA_ADDRESS = ("127.83.0.1", 18554)
@@ -30,34 +32,6 @@ CAMERA_SOURCE = {"url": f"http://{CAMERA_LOGIN}@{CAMERA_ADDRESS[0]}:{CAMERA_ADDR
 H264 = ["-c:v", "libx264"]
 HEVC = ["-c:v", "libx265", "-x265-params", "log-level=error:info=0"]
 CONTENT_TYPES: dict[type, str] = {bytes: "image/png", str: "text/plain"}
-
-
-def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None, cwd: str | None = None) -> str:
-    environment = {**os.environ, **(env or {})}
-    done = subprocess.run(command, input=stdin, env=environment, cwd=cwd, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False)
-    assert done.returncode == 0, f"{command[0]} failed: {done.stdout}{done.stderr}"
-    return done.stdout
-
-
-def until(what: str, probe: Callable[[], T | None], timeout: float = WAIT_TIMEOUT) -> T:
-    deadline = time.monotonic() + timeout
-    while time.monotonic() < deadline:
-        if found := probe():
-            return found
-        time.sleep(POLL_INTERVAL)
-    raise AssertionError(f"timed out waiting until {what}")
-
-
-@contextmanager
-def process(folder: Path, *command: str | Path) -> Iterator[Iterable[str]]:
-    """Runs a program in the background and yields its output. It also ends if this script is killed."""
-    guarded: list[str | Path] = ["setpriv", "--pdeathsig", "TERM", *command]
-    with subprocess.Popen(guarded, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as child:
-        try:
-            yield child.stdout or []
-        finally:
-            child.terminate()
-            child.communicate()
 
 
 def request(method: str, url: str, body: bytes | None = None, headers: dict[str, str] | None = None) -> tuple[int, bytes]:
@@ -151,6 +125,7 @@ class Cluster:
         self.data = home / "data"
         self.spool = self.data / "recordings-waiting"
         self.profile = home / "keystone" / "default.json"
+        self.banner = ""
         self.settings: dict[str, str] = {}
         # Settings for the next start.
         self.overrides: dict[str, str] = {}
@@ -165,7 +140,9 @@ class Cluster:
         settings = [*inherited, "WEBHOOK_NETWORKS_FOR_USERS=127.0.0.0/8", f"SOURCE_NETWORKS={CAMERA_ADDRESS[0]}/32"]
         settings += [f"{name}={value}" for name, value in self.overrides.items()]
         with process(self.home, "env", "-i", *settings, self.programs / "keystone", "up", *flags, "--data", self.data) as output:
-            assert any("Ctrl-C" in line for line in output), "the cluster did not start"
+            # Older releases have no `--json`.
+            self.banner = "".join(itertools.takewhile(lambda line: "Ctrl-C" not in line, output))
+            assert "\nlogs " in self.banner, f"the cluster did not start: {self.banner}"
             lines = (self.home / ".env" if stores_only else self.data / "doctor.env").read_text().splitlines()
             self.settings = {name: value.strip("'") for name, _, value in (line.partition("=") for line in lines) if value}
             yield

@@ -1,16 +1,14 @@
 """Runs commands with timeouts that suit an emulated machine."""
 
 import contextlib
+import functools
 import os
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import TypeVar
 
+import processes
 from manual.pages import REPOSITORY
-
-T = TypeVar("T")
 
 # Set inside the guest's namespaces, to the run's temporary folder.
 WORK_VARIABLE = "KEYSTONE_GUEST"
@@ -24,23 +22,11 @@ COMMAND_TIMEOUT_SECONDS = 3600
 READY_TIMEOUT_SECONDS = 600 if IS_GUEST else 60
 POLL_INTERVAL_SECONDS = 2
 
+eventually = functools.partial(processes.eventually, timeout=READY_TIMEOUT_SECONDS, interval=POLL_INTERVAL_SECONDS)
+
 
 def shell(script: str, input: str = "") -> str:
-    result = subprocess.run(["bash", "-euo", "pipefail", "-c", script], input=input, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_SECONDS)
-    assert result.returncode == 0, f"{script}\n{result.stdout[-6000:]}{result.stderr[-6000:]}"
-    return result.stdout
-
-
-def eventually(attempt: Callable[[], T]) -> T:
-    """Repeats a check until it raises no AssertionError."""
-    deadline = time.monotonic() + READY_TIMEOUT_SECONDS
-    while True:
-        try:
-            return attempt()
-        except AssertionError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(POLL_INTERVAL_SECONDS)
+    return processes.run("bash", "-euo", "pipefail", "-c", script, stdin=input, timeout=COMMAND_TIMEOUT_SECONDS)
 
 
 def log_file(name: str) -> Path:

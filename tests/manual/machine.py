@@ -1,6 +1,7 @@
 """An empty Debian 12 server with systemd, in a container whose only link leads to the test."""
 
 import contextlib
+import functools
 import os
 import pty
 import re
@@ -8,16 +9,17 @@ import select
 import shutil
 import signal
 import subprocess
+import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import TypeVar
 
-T = TypeVar("T")
+sys.path.append(str(Path(__file__).resolve().parent.parent))
+
+import processes  # noqa: E402
 
 COMMAND_TIMEOUT_SECONDS = 600
 READY_TIMEOUT_SECONDS = 90
-POLL_INTERVAL_SECONDS = 0.2
 MIRROR = "http://deb.debian.org"
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 PUBLIC_ADDRESS = "203.0.113.7"
@@ -25,23 +27,8 @@ PRIVATE_ADDRESS = "10.0.0.5"
 CLIENT_ADDRESS = "203.0.113.1"
 BRIDGE = "internet"
 
-
-def run(*command: str | Path, input: str | None = None) -> str:
-    result = subprocess.run(command, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_SECONDS, input=input)
-    assert result.returncode == 0, f"{command}: {result.stdout[-3000:]}{result.stderr[-3000:]}"
-    return result.stdout
-
-
-def eventually(attempt: Callable[[], T]) -> T:
-    """Repeats a check of something that is starting, until it raises no AssertionError."""
-    deadline = time.monotonic() + READY_TIMEOUT_SECONDS
-    while True:
-        try:
-            return attempt()
-        except AssertionError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(POLL_INTERVAL_SECONDS)
+run = functools.partial(processes.run, timeout=COMMAND_TIMEOUT_SECONDS)
+eventually = functools.partial(processes.eventually, timeout=READY_TIMEOUT_SECONDS)
 
 
 def prepare_image(image: Path, packages: list[str]) -> None:
@@ -96,7 +83,7 @@ class Machine:
         try:
             machine = eventually(started)
             links = f"addr add {PUBLIC_ADDRESS}/24 dev host0\naddr add {PRIVATE_ADDRESS}/24 dev host0\nlink set host0 up\nroute add default via {CLIENT_ADDRESS}"
-            run("nsenter", "--target", machine.init, "--net", "ip", "-batch", "-", input=links)
+            run("nsenter", "--target", machine.init, "--net", "ip", "-batch", "-", stdin=links)
             yield machine
         finally:
             nspawn.terminate()

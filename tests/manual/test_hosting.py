@@ -64,7 +64,7 @@ def setUpModule():
     run("mount", "-t", "tmpfs", "tmpfs", "/run")
     run("mount", "-t", "sysfs", "sysfs", "/sys")
     run("mount", "-t", "cgroup2", "cgroup2", "/sys/fs/cgroup")
-    run("ip", "-batch", "-", input=f"link set lo up\nlink add {BRIDGE} type bridge\naddr add {CLIENT_ADDRESS}/24 dev {BRIDGE}\nlink set {BRIDGE} up")
+    run("ip", "-batch", "-", stdin=f"link set lo up\nlink add {BRIDGE} type bridge\naddr add {CLIENT_ADDRESS}/24 dev {BRIDGE}\nlink set {BRIDGE} up")
     with (WORK / "authority.log").open("w") as log:
         authority = subprocess.Popen(["caddy", "run"], cwd=WORK, stdout=log, stderr=log, env={"PATH": os.environ["PATH"], "HOME": WORK})
     unittest.addModuleCleanup(authority.wait)
