@@ -29,7 +29,7 @@ function viewer(silenceTimeoutMs: number, ...responses: ([number, number] | unde
   const open = vi.fn((options) => options.post("/whep", { method: "POST" }).then(() => session));
   const adopt = vi.fn(() => failover.stop());
   const failover: Failover = new Failover(session, { srcObject: media } as unknown as HTMLVideoElement, open, adopt);
-  return { failover, requests, open, adopt };
+  return { failover, requests, open, adopt, session };
 }
 
 test("requests slow down with the round trip, and the last follows the balancer's ejection", () => {
@@ -89,4 +89,28 @@ test("while the encoder pauses, two lost keepalives are no alarm", () => {
   const { failover } = viewer(170);
   for (const packets of [9, 9]) failover.alive(packets);
   expect([failover.silent(360), failover.silent(480)]).toEqual([false, true]);
+});
+
+test("a replacement that has reached its edge may take seconds for its first frame", async () => {
+  const { failover, adopt, session } = viewer(170, [201, 20]);
+  const { getStats } = session.pc;
+  Object.assign(session.pc, { iceConnectionState: "connected", getStats: async () => [] });
+  failover.silent(180);
+  await pass(3_000);
+  expect(failover.silent(3_180)).toBe(true);
+  session.pc.getStats = getStats;
+  await pass(50);
+  expect(adopt).toHaveBeenCalledOnce();
+});
+
+test.each([
+  ["checking", 2_100],
+  ["connected", 7_100],
+])("a replacement that stays %s without a frame is given up", async (iceConnectionState, afterMs) => {
+  const { failover, session } = viewer(170, [201, 20]);
+  Object.assign(session.pc, { iceConnectionState, getStats: async () => [] });
+  session.stop = async () => void Object.assign(session.pc, { iceConnectionState: "closed" });
+  failover.silent(180);
+  await pass(afterMs);
+  expect(failover.silent(180 + afterMs)).toBe(false);
 });

@@ -22,6 +22,8 @@ export class Failover {
   readonly #unpoll: () => void;
   readonly #stopped = new AbortController();
   #rescue: Rescue | undefined;
+  /** The connection that is about to replace the silent one. */
+  #candidate: RTCPeerConnection | undefined;
   #silenceMs = 0;
   #packets = 0;
   #isIdle = false;
@@ -63,7 +65,8 @@ export class Failover {
     const timeoutMs = Math.max(this.#timeoutMs, 2 * this.rttMs, raisedMs) + (this.#isIdle ? IDLE_MARGIN_MS : 0);
     if (durationMs < Math.min(TIMEOUT_MAX_MS, timeoutMs)) return false;
     this.#rescue ??= new Rescue((signal, onAnswer) => this.#replace(signal, onAnswer));
-    return this.#rescue.isPending;
+    // A busy device needs a while to decode a long GOP. Starting over would only repeat that.
+    return this.#rescue.isPending || ["connected", "completed"].includes(this.#candidate?.iceConnectionState ?? "");
   }
 
   stop(): void {
@@ -80,6 +83,7 @@ export class Failover {
       race(times, (signal) => send(endpoint, { ...init, signal }), [init.signal, cancelled]);
     const next = await this.open({ replaces: url, post });
     onAnswer();
+    this.#candidate = next.pc;
     if (!(await this.#switchTo(next, cancelled, 0)) || !url) return;
     // The viewer counts twice until a DELETE reaches a working edge. The first request is the one that `adopt` has sent.
     const sent: Promise<unknown>[] = [this.session.stop()];
