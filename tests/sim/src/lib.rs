@@ -17,6 +17,7 @@ mod edge;
 mod exec;
 mod faults;
 mod forward;
+mod lost_hook;
 mod net;
 mod pg;
 mod redis;
@@ -26,7 +27,7 @@ mod world;
 
 use clap::ValueEnum;
 
-pub use run::{Failed, Outcome, run, run_many};
+pub use run::{Failed, Outcome, run, run_lost_hook, run_many};
 
 /// A rule that is broken on purpose, to see that the checks see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]

@@ -5,7 +5,7 @@ use crate::{
     clients::{self, Publisher},
     control, edge,
     exec::{Sim, runtime},
-    faults, forward,
+    faults, forward, lost_hook,
     net::Proc,
     srs::{self, Node},
     world::{KEYRING, World},
@@ -46,7 +46,8 @@ pub fn run(seed: u64, broken: Broken, traced: bool) -> Outcome {
 
 async fn seeded(seed: u64, broken: Broken, traced: bool) -> Outcome {
     let sim = Sim::new(World::new(seed, broken, traced));
-    build(&sim);
+    let streams = build(&sim);
+    people(&sim, streams);
     faults::start(&sim, seed, READY_MS, READY_MS + BUSY_MS - 5_000);
     sim.run(READY_MS + BUSY_MS).await;
     if sim.w().failure.is_none() {
@@ -54,6 +55,21 @@ async fn seeded(seed: u64, broken: Broken, traced: bool) -> Outcome {
         faults::heal(&sim);
         sim.run(READY_MS + BUSY_MS + QUIET_MS).await;
     }
+    finish(&sim).await
+}
+
+/// Runs the schedule of a lost hook, without other clients or faults.
+pub fn run_lost_hook(seed: u64) -> Outcome {
+    runtime().block_on(async {
+        let sim = Sim::new(World::new(seed, Broken::Nothing, true));
+        build(&sim);
+        sim.run(READY_MS).await;
+        lost_hook::play(&sim).await;
+        finish(&sim).await
+    })
+}
+
+async fn finish(sim: &Sim) -> Outcome {
     let mut outcome = Outcome { steps: sim.steps(), ..Outcome::default() };
     {
         let mut w = sim.w();
@@ -71,16 +87,16 @@ async fn seeded(seed: u64, broken: Broken, traced: bool) -> Outcome {
     outcome
 }
 
-fn build(sim: &Sim) {
+/// Starts the servers, and returns how many streams the seed has.
+fn build(sim: &Sim) -> u64 {
     let (controls, edges, nodes, streams) = {
         let mut w = sim.w();
         (w.dice.between(2, 4), w.dice.between(1, 3), w.dice.between(2, 4), w.dice.between(2, 6))
     };
     for n in 0..usize::try_from(nodes).unwrap_or(2) {
         let mut w = sim.w();
-        let (Ok(id), Ok(service)) = (NodeId::parse(&format!("n{n}")), ServiceId::parse(&format!("n{n}run1"))) else {
-            return;
-        };
+        let id = NodeId::parse(&format!("n{n}")).expect("it is a valid id");
+        let service = ServiceId::parse(&format!("n{n}run1")).expect("it is a valid id");
         w.begin(Proc::N(n));
         let weight = u8::try_from(w.dice.between(1, 3)).unwrap_or(1);
         w.weights.insert(id.clone(), weight);
@@ -102,7 +118,7 @@ fn build(sim: &Sim) {
         srs::start(sim, n);
         forward::start(sim, n);
     }
-    people(sim, streams);
+    streams
 }
 
 fn people(sim: &Sim, streams: u64) {

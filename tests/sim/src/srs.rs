@@ -37,6 +37,7 @@ pub(crate) struct Client {
     /// What it brought: an edge's ticket, or its own stream key or token.
     pub(crate) param: String,
     pub(crate) accepted: bool,
+    pub(crate) has_lost_hook: bool,
     pub(crate) since: u64,
     /// It sends nothing any more: who carried it is gone.
     pub(crate) silent_since: Option<u64>,
@@ -118,6 +119,7 @@ fn enter(w: &mut World, n: usize, stream: &StreamId, role: Role, param: &str, no
             role,
             param,
             accepted: false,
+            has_lost_hook: false,
             since: now,
             silent_since: None,
             stalled_at: None,
@@ -152,6 +154,9 @@ pub(crate) async fn come(
     let Some(hook) = hook(&sim, n, id, if role == Role::Publish { Action::OnPublish } else { Action::OnPlay }) else {
         return Err(No::Gone);
     };
+    if role == Role::Publish && loses_hook(&mut sim.w(), n, id) {
+        return std::future::pending().await;
+    }
     let yes = Box::pin(forward::ask(&sim, n, hook)).await;
     let mut w = sim.w();
     let Some(client) = w.nodes[n].clients.get_mut(&id) else { return Err(No::Gone) };
@@ -167,6 +172,21 @@ pub(crate) async fn come(
         leave(&sim, n, id);
     }
     Err(No::Refused)
+}
+
+fn loses_hook(w: &mut World, n: usize, id: u32) -> bool {
+    let is_lost = std::mem::take(&mut w.loses_next_hook);
+    if is_lost && let Some(client) = w.nodes[n].clients.get_mut(&id) {
+        client.has_lost_hook = true;
+        client.silent_since = Some(client.since);
+    }
+    is_lost
+}
+
+/// Whether a session whose hook was lost holds the stream's name, so that the node hangs up on the next publisher.
+pub(crate) fn has_leftover(w: &World, node: &NodeId, stream: &StreamId) -> bool {
+    let Some(n) = w.node_index(node) else { return false };
+    w.nodes[n].clients.values().any(|client| client.has_lost_hook && client.stream == *stream)
 }
 
 fn stray(sim: &Sim, n: usize, stream: &StreamId, param: &str) {

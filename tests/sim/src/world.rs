@@ -70,6 +70,8 @@ pub(crate) struct World {
     pub(crate) cut_ms: BTreeMap<Proc, u64>,
     /// When hooks of the degraded mode were lost with whoever kept them.
     pub(crate) hooks_lost_ms: Option<u64>,
+    /// The next `on_publish` reaches nobody.
+    pub(crate) loses_next_hook: bool,
     /// The last moment at which a control-api was down.
     pub(crate) control_down_ms: Option<u64>,
     /// The last moment at which anything was cut.

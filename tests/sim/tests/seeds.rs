@@ -1,6 +1,6 @@
 //! The short form of `make sim`, and whether the simulation can fail at all.
 
-use sim::{Broken, run, run_many};
+use sim::{Broken, run, run_lost_hook, run_many};
 
 /// Seeds of the short form.
 const SHORT: u64 = 60;
@@ -58,6 +58,15 @@ fn a_late_event_does_not_revive_an_ended_stream() {
 #[test]
 fn a_takeover_may_complete_after_the_stalled_publisher_has_failed_over() {
     assert_eq!(run_many(8933, 1, Broken::Nothing, false).0, []);
+}
+
+#[test]
+fn a_lost_hook_leaves_no_second_publisher() {
+    for seed in 0..10 {
+        let outcome = run_lost_hook(seed);
+        assert_eq!(outcome.failure, None, "seed {seed}: {:#?}", outcome.trace);
+        assert_eq!(outcome.seen.get("leftover kicked"), Some(&1), "seed {seed}: {:#?}", outcome.trace);
+    }
 }
 
 #[test]

@@ -6,7 +6,11 @@ use crate::{
     net::{Fail, Proc},
 };
 use cluster::claims::{records::GrantedClaim, service::ReserveError};
-use proto::{EdgeId, NodeId, ServiceId, SessionId, StreamId, internal::ReserveRequest, node::NodeReport};
+use proto::{
+    EdgeId, NodeId, ServiceId, StreamId,
+    internal::{ReleaseRequest, ReserveRequest},
+    node::NodeReport,
+};
 
 pub(crate) async fn reserve(sim: Sim, c: usize, request: ReserveRequest) -> Result<GrantedClaim, ReserveError> {
     if request.takeover {
@@ -16,8 +20,18 @@ pub(crate) async fn reserve(sim: Sim, c: usize, request: ReserveRequest) -> Resu
 }
 
 /// An edge could not open the session after all.
-pub(crate) async fn give_up(sim: Sim, c: usize, stream: StreamId, session: SessionId, epoch: u64) -> bool {
-    sim.pg(Proc::C(c), |pg, _| pg.give_up(&stream, session, epoch)).await.is_ok()
+pub(crate) async fn release(sim: Sim, c: usize, request: ReleaseRequest) -> Option<()> {
+    let ReleaseRequest { stream, session, epoch, refused_by } = request;
+    let leftover = match &refused_by {
+        Some((node, service)) => claims(&sim, c).kicks.find_leftover(&stream, node, service).await,
+        None => None,
+    };
+    sim.pg(Proc::C(c), |pg, _| pg.give_up(&stream, session, epoch)).await.ok()?;
+    if let Some(client) = leftover {
+        sim.w().seen("leftover kicked");
+        claims(&sim, c).kicks.kick_leftover(&client).await.ok()?;
+    }
+    Some(())
 }
 
 /// Where a stream is. `Err`: Postgres is away.

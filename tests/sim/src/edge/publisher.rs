@@ -12,7 +12,9 @@ use cluster::claims::{records::GrantedClaim, service::ReserveError};
 use media::source::{Action, Instance, Monitor, Route, Silence, SilenceChange, Source};
 use proto::{
     SessionId, StreamId,
-    internal::{ReserveRequest, STANDBY_INTERVAL, SilenceReport, StandbyAnswer, StandbyRequest, StandbyState},
+    internal::{
+        ReleaseRequest, ReserveRequest, STANDBY_INTERVAL, SilenceReport, StandbyAnswer, StandbyRequest, StandbyState,
+    },
     node::NodeState,
     session::{EndReason, Role},
 };
@@ -151,13 +153,13 @@ impl Publisher {
             });
         let GrantedClaim { node, service, epoch } = reserved.await.ok_or(Rejected::Failed)??;
         let instance = Instance { node, service };
+        let hangs_up = srs::has_leftover(&self.sim.w(), &instance.node, &request.stream);
         if self.connect(&instance, epoch).await {
             return Ok((instance, epoch));
         }
-        ask_control(&self.sim, self.e, (request, epoch), async |sim, c, (request, epoch)| {
-            routes::give_up(sim, c, request.stream, request.session, epoch).await.then_some(())
-        })
-        .await;
+        let refused_by = hangs_up.then_some((instance.node, instance.service));
+        let release = ReleaseRequest { stream: request.stream, session: request.session, epoch, refused_by };
+        ask_control(&self.sim, self.e, release, routes::release).await;
         Err(Rejected::Failed)
     }
 
