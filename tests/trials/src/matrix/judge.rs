@@ -240,7 +240,9 @@ fn sync(shown: &[Shown], beeps: &[(f64, u32)], skews: &[(f64, f64)], span: &Rang
         let offset = position - f64::from(second) * 1_000.0 - skew.clamp(-RECEIVER_SKEW_MAX_MS, RECEIVER_SKEW_MAX_MS);
         Some((offset + cycle_ms / 2.0).rem_euclid(cycle_ms) - cycle_ms / 2.0)
     };
-    let offsets: Vec<f64> = beeps.iter().filter(|(at_ms, _)| span.contains(at_ms)).filter_map(offset).collect();
+    // Chromium reports its own audio lag only 3 s after joining. Before that, it cannot be told from the server's.
+    let known = skews.first().map_or(span.start, |(at_ms, _)| span.start.max(*at_ms))..span.end;
+    let offsets: Vec<f64> = beeps.iter().filter(|(at_ms, _)| known.contains(at_ms)).filter_map(offset).collect();
     let lasting = offsets.windows(2).map(|pair| if pair[0].abs() < pair[1].abs() { pair[0] } else { pair[1] });
     lasting.max_by(|a, b| a.abs().total_cmp(&b.abs()))
 }

@@ -43,21 +43,19 @@ pub(crate) enum Server {
 
 pub(super) fn cases() -> Vec<Case> {
     let case = |name, title, server| Case::new(Protocol::Rtmp, name, title).publisher(Publisher::Pulled(server));
-    // MediaMTX serves RTSP from 3 or 4 s into the clip, and Chromium reports its own audio lag only 3 s after joining.
-    let late = |name, title, server| case(name, title, server).window(10..16);
     vec![
-        late("source-rtsp", "pulled from MediaMTX by RTSP, with a password", Server::MediaMtxRtsp),
+        case("source-rtsp", "pulled from MediaMTX by RTSP, with a password", Server::MediaMtxRtsp),
         case("source-camera", "pulled from GStreamer by RTSP: HEVC, G.711, digest", Server::GstreamerCamera)
             .clip(Clip { layout: Layout::Mono, ..Clip::CLEAN })
             .video("-c:v libx265 -preset ultrafast -tune zerolatency -g 30 -tag:v hvc1 -x265-params log-level=error")
             .audio("-c:a pcm_alaw -ar 8000")
             .converted()
             .warns(&["unsupported_video_codec", "unsupported_audio_codec"]),
-        late("source-rtsp-udp", "pulled from MediaMTX by RTSP over UDP", Server::MediaMtxUdp),
-        late("source-rtsps", "pulled from MediaMTX by RTSPS, with a fingerprint", Server::MediaMtxRtsps),
+        case("source-rtsp-udp", "pulled from MediaMTX by RTSP over UDP", Server::MediaMtxUdp),
+        case("source-rtsps", "pulled from MediaMTX by RTSPS, with a fingerprint", Server::MediaMtxRtsps),
         case("source-rtmps", "pulled from MediaMTX by RTMPS, with the login in the query", Server::MediaMtxRtmps),
         case("source-https", "pulled from MediaMTX by HLS over HTTPS", Server::MediaMtxHttps),
-        late("source-bridge", "pulled from the documented RTSP bridge", Server::MediaMtxBridge),
+        case("source-bridge", "pulled from the documented RTSP bridge", Server::MediaMtxBridge),
         case("source-srt", "pulled from MediaMTX by SRT", Server::MediaMtxSrt),
         case("source-rtmp", "pulled from nginx-rtmp by RTMP", Server::NginxRtmp),
         case("source-hls-ts", "pulled from nginx-rtmp by HLS with MPEG-TS", Server::NginxHls),
