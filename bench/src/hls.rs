@@ -1,13 +1,10 @@
 //! LL-HLS beside MediaMTX and nginx. `bench/README.md` describes each method.
 
 mod cdn;
-mod failover;
 mod front;
 mod latency;
 mod packaging;
 mod requests;
-
-pub use failover::soak;
 
 use crate::{
     browser::with_browser,
@@ -38,8 +35,6 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(300);
 pub enum Part {
     /// Encoder to screen, and the first frame, beside MediaMTX.
     Latency,
-    /// The packaging edge is killed.
-    EdgeLoss,
     /// Requests per CPU second, beside nginx.
     Requests,
     /// CPU per part with TLS, through the shipped nginx configuration and through Caddy; and the edges that a stream reaches.
@@ -53,7 +48,6 @@ pub enum Part {
 pub async fn run(part: Part) -> anyhow::Result<Report> {
     match part {
         Part::Latency => Box::pin(latency::run()).await,
-        Part::EdgeLoss => Box::pin(failover::edge_loss()).await,
         Part::Requests => Box::pin(requests::run()).await,
         Part::Front => Box::pin(front::run()).await,
         Part::Cdn => Box::pin(cdn::run()).await,
@@ -80,15 +74,16 @@ async fn until_frame(
 /// A public stream, published and therefore packaged at the first edge.
 struct Broadcast {
     created: NewStream,
-    encoder: Child,
+    _encoder: Child,
 }
 
 impl Broadcast {
     async fn start(cluster: &Cluster, api: &Api, programme: &Programme) -> anyhow::Result<Self> {
         let created = public_stream(api).await?;
-        let encoder = programme.publish(&ingest_url(cluster, 0, &created))?;
+        let encoder =
+            programme.publish(&format!("rtmp://{}/live/{}", edge_address(cluster, 0).rtmp, created.stream_key))?;
         until_live(api, &created.stream.id).await?;
-        Ok(Self { created, encoder })
+        Ok(Self { created, _encoder: encoder })
     }
 
     fn playlist(&self) -> String {
@@ -104,8 +99,4 @@ impl Broadcast {
         let edges = (0..cluster.plan().options.shape.edges).map(|edge| edge_address(cluster, edge).http);
         Follower::open(edges.collect(), &self.playlist()).await
     }
-}
-
-fn ingest_url(cluster: &Cluster, edge: u16, created: &NewStream) -> String {
-    format!("rtmp://{}/live/{}", edge_address(cluster, edge).rtmp, created.stream_key)
 }

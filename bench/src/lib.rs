@@ -3,7 +3,6 @@
 //!
 //! Everything is on loopback or in network namespaces of its own, and every run is bounded in requests and time.
 
-pub mod backup;
 mod browser;
 pub mod cameras;
 mod cluster;
@@ -17,7 +16,6 @@ mod metrics;
 mod nginx;
 mod process;
 mod random;
-pub mod replace;
 pub mod report;
 mod serve;
 pub mod sessions;

@@ -1,8 +1,6 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{
-    backup, cameras, fanout, hls, installed, replace, report::Report, sessions, soak, sources, srt, startup, transcode,
-};
+use bench::{cameras, fanout, hls, installed, report::Report, sessions, soak, sources, srt, startup, transcode};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
@@ -25,7 +23,7 @@ struct Cli {
     /// Only these parts of `cameras`, `fanout`, `hls`, `installed` or `transcode`.
     #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
     only: Vec<String>,
-    /// The length of `soak` (default 60), of `hls-soak` (default 10) and of the part `adapt` of `transcode` (default 5).
+    /// The length of `soak` (default 60) and of the part `adapt` of `transcode` (default 5).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_440))]
     minutes: Option<u32>,
     /// The runs of `srt` on a lossy link.
@@ -51,16 +49,10 @@ struct Cli {
 enum What {
     /// LL-HLS beside MediaMTX and nginx.
     Hls,
-    /// HLS viewers while a media node is killed every minute.
-    HlsSoak,
-    /// Media nodes that are killed, frozen, restarted and drained: the gap in video.
-    Replace,
     /// SRT ingest on a lossy link beside `srt-live-transmit`, and its cost beside MediaMTX.
     Srt,
     /// Time to the first keyframe for the first and later WHEP viewers of an RTMP stream.
     Startup,
-    /// Time from a failure of the primary encoder to the backup's video.
-    Backup,
     /// RTSP sources: failover, start on demand beside MediaMTX, and cost.
     Sources,
     /// Conversion and adaptive bitrate in Chromium.
@@ -128,14 +120,8 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
         within_bounds &= report.is_within_bounds();
         report.print()
     };
-    if wants(What::Replace) {
-        tell(Box::pin(replace::run()).await?)?;
-    }
     if wants(What::Startup) {
         tell(Box::pin(startup::run()).await?)?;
-    }
-    if wants(What::Backup) {
-        tell(Box::pin(backup::run()).await?)?;
     }
     if wants(What::Sources) {
         tell(Box::pin(sources::run()).await?)?;
@@ -176,9 +162,6 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
     }
     for part in cli.parts(What::Transcode)? {
         tell_part(&format!("Transcoding, {part:?}"), transcode::run(part, cli.minutes.unwrap_or(5)).await)?;
-    }
-    if wants(What::HlsSoak) {
-        tell(Box::pin(hls::soak(cli.minutes.unwrap_or(10))).await?)?;
     }
     Ok(complete && (within_bounds || !cli.strict))
 }

@@ -1,9 +1,12 @@
 /** A cluster for one run: `keystone up` with its data in a folder of its own, ended and removed after. */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
+export const PROGRAM = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
 const READY_MS = 90_000;
 const STOP_MS = 30_000;
 
@@ -12,13 +15,14 @@ const STOP_MS = 30_000;
  * @param {Record<string, string>} settings further environment variables
  */
 export async function startCluster(flags = [], settings = {}) {
-  const program = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
   const data = mkdtempSync(`${tmpdir()}/ks-web-`);
-  const args = ["up", "--data", data, "--port-base", process.env.KEYSTONE_PORT_BASE ?? "free", ...flags];
-  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...settings } });
+  const args = ["up", "--json", "--data", data, "--port-base", process.env.KEYSTONE_PORT_BASE ?? "free", ...flags];
+  const child = spawn(PROGRAM, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...settings } });
   const ended = new Promise((done) => child.once("close", done));
-  const said = [];
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => said.push(String(bytes)));
+  let report = "";
+  child.stderr.on("data", (bytes) => {
+    report += bytes;
+  });
   const stop = async () => {
     child.kill("SIGTERM");
     const timer = setTimeout(() => child.kill("SIGKILL"), STOP_MS);
@@ -26,34 +30,22 @@ export async function startCluster(flags = [], settings = {}) {
     clearTimeout(timer);
     rmSync(data, { recursive: true, force: true });
   };
-  const ready = await Promise.race([heard(said, child), ended.then(() => false)]);
-  if (!ready) {
+  const printed = once(createInterface(child.stdout), "line", { signal: AbortSignal.timeout(READY_MS) });
+  const [line] = await Promise.race([printed, ended.then(() => [])]).catch(() => []);
+  if (!line) {
     await stop();
-    throw new Error(`keystone up did not come up:\n${said.join("")}`);
+    throw new Error(`keystone up did not come up:\n${report}`);
   }
+  const addresses = JSON.parse(line);
   return {
-    base: /^web +(\S+)$/m.exec(said.join(""))?.[1],
+    base: addresses.web,
     data,
-    report: said.join(""),
+    report: () => report,
     admin: JSON.parse(readFileSync(`${data}/admin.json`, "utf8")),
     killNode: (node) => kill(child.pid, data, node),
-    edges: () => edges(child.pid, data, said.join("")),
+    edges: () => edges(child.pid, data, addresses.edges),
     stop,
   };
-}
-
-/** Whether it said that it is up, in time. */
-function heard(said, child) {
-  return new Promise((done) => {
-    const timer = setTimeout(() => done(false), READY_MS);
-    const look = () => {
-      if (!said.join("").includes("Ctrl-C stops everything")) return;
-      clearTimeout(timer);
-      done(true);
-    };
-    child.stdout.on("data", look);
-    child.stderr.on("data", look);
-  });
 }
 
 /** What `inspect` returns for each child process of `parent`, unless that is undefined. */
@@ -76,12 +68,12 @@ function kill(parent, data, node) {
   process.kill(found[0], "SIGKILL");
 }
 
-/** The running edges, with their RTMP and WebRTC ports. Only root may inspect an edge's process, so its log names the PID. */
-function edges(parent, data, report) {
+/** The running edges, with their ports. Only root may inspect an edge's process, so its log names the PID. */
+function edges(parent, data, planned) {
   const running = children(parent, (pid) => pid);
-  return [...report.matchAll(/^(edge-\d+) .* webrtc \S+:(\d+), rtmp (\d+)/gm)].flatMap(([, name, rtc, rtmp]) => {
+  return planned.flatMap(({ name, http_port, webrtc_port, rtmp_port }) => {
     const starts = readFileSync(`${data}/log/${name}.log`, "utf8").matchAll(/edge-gateway serves.*\bpid\W+(\d+)/g);
     const pid = Number([...starts].at(-1)?.[1]);
-    return running.includes(pid) ? [{ pid, rtmp, rtc }] : [];
+    return running.includes(pid) ? [{ pid, http: http_port, rtmp: rtmp_port, rtc: webrtc_port }] : [];
   });
 }

@@ -11,10 +11,10 @@ export async function https({ said, step }) {
   let browser;
   try {
     step("the downloaded CA has the printed fingerprint, and certifies the server");
-    const secure = new URL(/^HTTPS +(\S+)$/m.exec(report)[1]);
-    const ca = await (await fetch(/^CA certificate: (\S+)$/m.exec(report)[1])).text();
+    const secure = new URL(/^HTTPS +(\S+)$/m.exec(report())[1]);
+    const ca = await (await fetch(/^CA certificate: (\S+)$/m.exec(report())[1])).text();
     assert.ok(!ca.includes("PRIVATE KEY"));
-    assert.ok(report.includes(`SHA-256: ${new X509Certificate(ca).fingerprint256}`));
+    assert.ok(report().includes(`SHA-256: ${new X509Certificate(ca).fingerprint256}`));
     const socket = connect({ host: secure.hostname, port: Number(secure.port), ca });
     await once(socket, "secureConnect");
     const key = socket.getPeerX509Certificate().publicKey.export({ type: "spki", format: "der" });

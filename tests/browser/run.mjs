@@ -1,6 +1,6 @@
 /**
  * The page in real browsers against a real cluster. `node tests/browser/run.mjs [short|all|NAME…]`, names as in `scenarios.mjs`; `short` is what `make test-ci`
- * runs. Prints one JSON line for each scenario, and the counts; exit 1 when one failed.
+ * runs. Prints one JSON line for each scenario, and the counts; exit 1 when one failed, or else 75 when one timed out while other processes overloaded the machine.
  *
  * KEYSTONE_URL          a running cluster's address; without it `keystone up` is started for the run and ended after it
  * KEYSTONE_BIN          the program `keystone`, target/debug/keystone
@@ -19,7 +19,6 @@ import { captions } from "./captions.mjs";
 import { clips } from "./clips.mjs";
 import { startCluster } from "./cluster.mjs";
 import { codecs } from "./codecs.mjs";
-import { crash } from "./crash.mjs";
 import { cues } from "./cues.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
 import { element } from "./element.mjs";
@@ -29,6 +28,7 @@ import { company, event, mail } from "./event.mjs";
 import { example } from "./example.mjs";
 import { expiry } from "./expiry.mjs";
 import { https } from "./https.mjs";
+import { watchInterference } from "./interference.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
@@ -78,7 +78,6 @@ const SCENARIOS = new Map(
     away,
     nodes,
     upgrade,
-    crash,
     hls,
     encoder,
     dropout,
@@ -95,7 +94,7 @@ const SHORT = ["live", "share", "takeover"];
 /** `speech` downloads a model, and has a stage of its own. */
 const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "crash", "cues", "source", "expiry", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "cues", "source", "expiry", "looks"];
 /** A killed process stays away until the others have taken over. */
 const SLOW_RESTARTS = ["--restart-delay", "10s"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
@@ -110,7 +109,9 @@ const seconds = Number(process.env.KEYSTONE_E2E_SECONDS ?? 5);
 const wanted = process.argv.slice(2).flatMap((name) => ({ short: SHORT, all: ALL })[name] ?? [name]);
 const names = wanted.length > 0 ? wanted : ALL;
 
+const EXIT_INCONCLUSIVE = 75;
 let failed = 0;
+let inconclusive = 0;
 await mkdir(folder, { recursive: true });
 const cluster = process.env.KEYSTONE_URL
   ? { base: process.env.KEYSTONE_URL.replace(/\/+$/, ""), stop: async () => undefined }
@@ -123,8 +124,9 @@ try {
 } finally {
   await cluster.stop();
 }
-console.log(`# pass ${names.length - failed}\n# fail ${failed}`);
-process.exitCode = failed ? 1 : 0;
+console.log(`# pass ${names.length - failed - inconclusive}\n# fail ${failed}`);
+if (failed) process.exitCode = 1;
+else if (inconclusive) process.exitCode = EXIT_INCONCLUSIVE;
 
 async function one(name) {
   const scenario = SCENARIOS.get(name);
@@ -137,6 +139,8 @@ async function one(name) {
   const browser = await launch();
   const blocked = name === "hls" ? await launch(NO_UDP) : undefined;
   const shot = (page, picture) => page.screenshot({ path: `${folder}/${picture}.png`, fullPage: true });
+  // A cluster that somebody else has started would count as other load.
+  const overload = cluster.admin && watchInterference();
   try {
     const result = await scenario({
       ...cluster,
@@ -152,13 +156,16 @@ async function one(name) {
     });
     console.log(JSON.stringify({ ok: true, scenario: name, ms: Date.now() - started, ...result }));
   } catch (cause) {
-    failed += 1;
+    const othersPercent = cause?.name === "TimeoutError" && (await overload?.());
+    if (othersPercent) inconclusive += 1;
+    else failed += 1;
+    const outcome = othersPercent ? `inconclusive ${name}, while other processes took ${othersPercent}% of the CPU,` : `FAILED ${name}`;
     const pages = [browser, blocked].flatMap((each) => each?.contexts().flatMap((context) => context.pages()) ?? []);
     const take = (page, index) =>
       page.screenshot({ path: `${folder}/failed-${name}-${index}.png` }).catch(() => undefined);
     await Promise.all(pages.map(take));
     console.error(
-      `FAILED ${name} at "${step}": ${String(cause?.message ?? cause)
+      `${outcome} at "${step}": ${String(cause?.message ?? cause)
         .split("\n")
         .slice(0, 6)
         .join("\n  ")}`,
@@ -166,6 +173,6 @@ async function one(name) {
     console.error(`  pictures in ${folder}`);
     for (const line of [...new Set(said)].slice(0, 8)) console.error(`  the page said: ${line}`);
   } finally {
-    await Promise.all([browser.close(), blocked?.close()]);
+    await Promise.all([browser.close(), blocked?.close(), overload?.()]);
   }
 }

@@ -230,14 +230,25 @@ export async function away({ browser, base, said, step, shot }) {
 }
 
 /** A node is killed, then another drained from the page; the viewer plays again by itself each time. */
-export async function nodes({ browser, base, said, step, shot, admin, killNode }) {
+export async function nodes({ browser, base, said, step, shot, admin, killNode, edges }) {
   const publisher = await open(browser, said, CAMERA);
   await register(publisher, base);
   const id = await createStream(publisher, "Moves about");
   await goLive(publisher);
-  const viewer = await open(browser, said);
-  await viewer.goto(`${base}/watch/${id}`);
-  await plays(viewer);
+  const viewers = [];
+  let offers = 0;
+  for (const edge of edges()) {
+    const viewer = await open(browser, said);
+    await viewer.route("**/rtc/**", (route) => {
+      const { pathname, search } = new URL(route.request().url());
+      if (route.request().method() === "POST") offers++;
+      return route.continue({ url: `http://127.0.0.1:${edge.http}${pathname}${search}` });
+    });
+    await viewer.goto(`${base}/watch/${id}`);
+    viewers.push(viewer);
+  }
+  const allPlay = () => Promise.all(viewers.map((viewer) => plays(viewer)));
+  await allPlay();
   const operator = await open(browser, said);
   await signIn(operator, base, admin.email, admin.password);
   await operator.getByRole("heading", { name: "My streams" }).waitFor();
@@ -249,9 +260,10 @@ export async function nodes({ browser, base, said, step, shot, admin, killNode }
   step("kill the stream's node");
   const first = await home();
   const killed = Date.now();
+  offers = 0;
   killNode(first);
   await operator.locator(".ring li", { hasText: "Current node" }).locator("a", { hasNotText: first }).waitFor();
-  await plays(viewer);
+  await allPlay();
   const againMs = Date.now() - killed;
   await publisher.locator('[data-phase="live"]').waitFor();
 
@@ -271,12 +283,13 @@ export async function nodes({ browser, base, said, step, shot, admin, killNode }
   await shot(operator, "admin-draining");
   await drain.getByText("This node is empty").waitFor({ timeout: 60_000 });
   step("play again on the node that is left");
-  await plays(viewer);
+  await allPlay();
+  if (offers > 0) throw new Error("a viewer did not keep its session");
   if ((await home()) !== first) throw new Error("the stream is not on the node that was left");
   await operator.goto(`${base}/admin/nodes/${second}`);
   await operator.getByRole("button", { name: "Resume" }).click();
   await operator.locator(".head .tag", { hasText: "Up" }).waitFor();
-  await Promise.all([publisher, viewer, operator].map((page) => page.context().close()));
+  await Promise.all([publisher, ...viewers, operator].map((page) => page.context().close()));
   return { again_after_kill_ms: againMs };
 }
 

@@ -30,7 +30,16 @@ pub fn table(cluster: &Cluster) -> Vec<String> {
 pub fn json(cluster: &Cluster) -> serde_json::Value {
     let plan = cluster.plan();
     let settings = Vars::from_iter(with_settings(plan, control(plan, &plan.origin())));
+    let edges = (0..plan.options.shape.edges).map(|index| {
+        serde_json::json!({
+            "name": format!("edge-{index}"),
+            "http_port": plan.ports.edge_http(index),
+            "webrtc_port": plan.ports.edge_rtc(index),
+            "rtmp_port": (!is_off(plan, "EDGE_RTMP_LISTEN")).then(|| plan.ports.edge_rtmp(index)),
+        })
+    });
     serde_json::json!({
+        "edges": edges.collect::<Vec<_>>(),
         "web": plan.origin(),
         "https": plan.options.https_origin(plan.ports),
         "api": cluster.admin().api,

@@ -130,6 +130,16 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
     if (!window.videoOnly) void observeSkew(this);
   }
 };
+
+const counts = { restarts: 0, deletions: 0 };
+document.addEventListener("emptied", () => counts.restarts++, true);
+const originalFetch = window.fetch;
+window.fetch = async (resource, options) => {
+  const response = await originalFetch(resource, options);
+  if (options?.method === "DELETE" && response.ok) counts.deletions++;
+  return response;
+};
+
 if (location.hash === "#without-webrtc") Reflect.deleteProperty(window, "RTCPeerConnection");
 if (location.hash === "#choose-webrtc") {
   // As a viewer does in the player's settings. What played before does not count.
@@ -168,6 +178,7 @@ window.takeSamples = () => {
     time_origin: performance.timeOrigin,
     ...window.clients?.report,
     player: {
+      ...counts,
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
       answer: connections.findLast((pc) => pc.connectionState === "connected")?.remoteDescription.sdp,
       phase: document.querySelector(".stage[data-phase]")?.dataset.phase,

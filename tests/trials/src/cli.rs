@@ -31,6 +31,8 @@ pub enum Command {
     Hostile(Hostile),
     /// Run `keystone drill` repeatedly, with its default limits.
     Drill(Drill),
+    /// Measure other load for the calling test until standard input ends. Prints its percentage of the CPU after an overload, and else `null`.
+    Interference,
     /// Run an RTSP camera on loopback, and print its address. It serves every path.
     Camera {
         /// Send HEVC instead of H.264.
@@ -144,6 +146,20 @@ pub enum HostsCase {
     TwinKilled,
     /// The same with a frozen edge.
     TwinFrozen,
+    /// The primary encoder is killed, and a backup encoder is connected.
+    EncoderKilled,
+    /// The same with an encoder that freezes, and keeps its connection.
+    EncoderFrozen,
+    /// The node of about ten WHIP publishers is killed.
+    NodeKilled,
+    /// The same with a frozen node.
+    NodeFrozen,
+    /// The same with a node that is stopped and started.
+    NodeRestarted,
+    /// The same with a drained node.
+    NodeDrained,
+    /// hls.js plays without the watch page, while the node and then the packaging edge are killed.
+    BareHls,
     /// The two edges cannot reach each other for 25 s.
     EdgesCut,
     /// The encoder pauses for 5 s.

@@ -58,6 +58,22 @@ pub(crate) fn check(name: &str, holds: bool, otherwise: &str) -> Check {
     Check { name: name.to_owned(), failure: (!holds).then(|| Violation::Wrong(otherwise.to_owned())), figure: None }
 }
 
+/// An error that means only that something was too slow for a case to go on.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct TooSlow(String);
+
+pub(crate) fn too_slow(message: impl Into<String>) -> TooSlow {
+    TooSlow(message.into())
+}
+
+/// The check that stands for a case that could not be carried out.
+pub(crate) fn incomplete(name: &str, error: &anyhow::Error) -> Check {
+    let message = format!("{error:#}");
+    let violation = if error.is::<TooSlow>() { Violation::Late(message) } else { Violation::Wrong(message) };
+    Check { name: name.to_owned(), failure: Some(violation), figure: None }
+}
+
 /// A check that fails today.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExpectedFailure {
@@ -159,6 +175,13 @@ mod tests {
             assert_eq!(results.lines()[0], first_line);
             assert_eq!(results.passed, usize::from(violations.is_empty()));
         }
+    }
+
+    #[test]
+    fn a_case_that_cannot_go_on_is_late_only_if_something_was_too_slow() {
+        let slow = anyhow::Context::context(None::<()>, too_slow("no video")).unwrap_err().context("first page");
+        assert_eq!(incomplete("it", &slow).failure, Some(Violation::Late("first page: no video".into())));
+        assert_eq!(incomplete("it", &anyhow::anyhow!("403")).failure, Some(Violation::Wrong("403".into())));
     }
 
     #[test]

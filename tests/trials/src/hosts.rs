@@ -13,7 +13,7 @@ mod wan;
 
 use crate::{
     cli::{self, HostsCase},
-    expected::{Check, Results},
+    expected::{Check, Results, incomplete},
     trial::{self, Interference, Place, namespaces},
 };
 use anyhow::{Context as _, ensure};
@@ -49,7 +49,8 @@ const TOOLS: [(&str, &str); 7] = [
 pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCode> {
     let programs = Programs::find(&config)?;
     if let Some((case, logs)) = args.inside.as_deref().zip(args.data.as_deref()) {
-        let checks = Box::pin(play(case, programs, logs, &config)).await?;
+        let played = Box::pin(play(case, programs, logs, &config)).await;
+        let checks = played.unwrap_or_else(|error| vec![incomplete(&format!("{case}: not carried out"), &error)]);
         say::out(&serde_json::to_string(&checks)?);
         return Ok(ExitCode::SUCCESS);
     }

@@ -22,7 +22,7 @@ pub use whep::Viewer;
 
 use crate::{
     cli::{self, Scenario},
-    expected::{Check, Machine, Results, check},
+    expected::{Check, Machine, Results, incomplete},
     hosts,
     trial::{self, Interference},
 };
@@ -42,7 +42,7 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
     if let Some(logs) = &args.inside {
         let mut checks = Vec::new();
         if let Err(error) = Box::pin(play(&args, logs, &mut checks)).await {
-            checks.push(check("completes", false, &format!("{error:#}")));
+            checks.push(incomplete("completes", &error));
         }
         say::out(&serde_json::to_string(&checks)?);
         return Ok(ExitCode::SUCCESS);
@@ -54,8 +54,8 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
             let interference = Interference::watch();
             let checks = place.cancel.run_until_cancelled(isolated(&place.data.join(scenario))).await;
             let machine = if args.full_load { Machine::Saturated } else { interference.finish() };
-            let incomplete = |error| vec![check("completes", false, &format!("{error:#}"))];
-            for Check { name, failure, figure } in checks.ok_or(ClusterError::Cancelled)?.unwrap_or_else(incomplete) {
+            let aborted = |error| vec![incomplete("completes", &error)];
+            for Check { name, failure, figure } in checks.ok_or(ClusterError::Cancelled)?.unwrap_or_else(aborted) {
                 results.add(&format!("{scenario}.{name}"), failure.as_slice(), &[], machine);
                 if let (None, Some(figure)) = (failure, figure) {
                     say::note(&format!("{scenario}.{name}: {figure}"));

@@ -1,6 +1,6 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
-mod interference;
+pub mod interference;
 pub(crate) mod limits;
 pub(crate) mod namespaces;
 pub(crate) mod usage;

@@ -63,7 +63,13 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             say::note(&format!("broadcast: {fault} at {}", time::OffsetDateTime::now_utc().time()));
             let shown =
                 pages.during(fail_and_recover(&mut lab, &stream, service, failure)).await.context(fault.clone())?;
-            ensure!(shown[1].edge.is_none(), "{fault}: the page that played by HLS has changed to WebRTC");
+            // "Automatic" gives up HLS if that is slow to start.
+            let protocol = if shown[1].edge.is_some() { "WebRTC" } else { "HLS" };
+            checks.push(timed(
+                &format!("{fault}: the page stays on HLS"),
+                protocol == "HLS",
+                &format!("it uses {protocol}"),
+            ));
             checks.extend(play_on(&fault, &shown, [STOP_MAX; 2]));
             for (protocol, silence) in PROTOCOLS.iter().zip(shown.map(|shown| shown.longest_silence)) {
                 checks.push(timed(

@@ -4,7 +4,9 @@
 //! an error, which no expected failure excuses.
 
 mod access;
+mod bare_hls;
 mod failover;
+mod nodes;
 mod regions;
 mod servers;
 pub(super) mod table;
@@ -12,8 +14,9 @@ pub(super) mod table;
 use super::{clients::Lab, deployment::Failure, redundancy::Standby};
 use crate::{
     cli::HostsCase,
-    expected::{Check, ExpectedFailure, Violation, check, measure, timed},
+    expected::{Check, ExpectedFailure, Violation, check, measure, timed, too_slow},
 };
+use nodes::NodeFault;
 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
@@ -27,6 +30,13 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::BackupFrozen => Box::pin(failover::publishers_edge(lab, Standby::Backup, Failure::Frozen)).await,
         HostsCase::TwinKilled => Box::pin(failover::publishers_edge(lab, Standby::Twin, Failure::Killed)).await,
         HostsCase::TwinFrozen => Box::pin(failover::publishers_edge(lab, Standby::Twin, Failure::Frozen)).await,
+        HostsCase::EncoderKilled => Box::pin(failover::primary_encoder(lab, Failure::Killed)).await,
+        HostsCase::EncoderFrozen => Box::pin(failover::primary_encoder(lab, Failure::Frozen)).await,
+        HostsCase::NodeKilled => Box::pin(nodes::play(lab, NodeFault::Failed(Failure::Killed))).await,
+        HostsCase::NodeFrozen => Box::pin(nodes::play(lab, NodeFault::Failed(Failure::Frozen))).await,
+        HostsCase::NodeRestarted => Box::pin(nodes::play(lab, NodeFault::Restarted)).await,
+        HostsCase::NodeDrained => Box::pin(nodes::play(lab, NodeFault::Drained)).await,
+        HostsCase::BareHls => Box::pin(bare_hls::play(lab)).await,
         HostsCase::EdgesCut => Box::pin(failover::edges_cut(lab)).await,
         HostsCase::EncoderPause => Box::pin(failover::encoder_pause(lab)).await,
         HostsCase::OneAddress => Box::pin(access::one_address(lab)).await,

@@ -5,6 +5,7 @@ use super::{
     network::{CORE_PUBLIC, Host, Network},
 };
 use crate::{
+    expected::too_slow,
     matrix::{
         Browser, Programme, Tab, ffmpeg, poll,
         signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
@@ -89,8 +90,9 @@ impl Lab {
 
     async fn go_live(&self, created: NewStream, edge: Host, video: &'static str) -> anyhow::Result<Broadcast> {
         let encoder = self.publish(&created, edge, video).await?;
-        let live =
-            poll(HEALTHY_TIMEOUT, async || self.live(&created).await).await.context("the stream does not go live")?;
+        let live = poll(HEALTHY_TIMEOUT, async || self.live(&created).await)
+            .await
+            .context(too_slow("the stream does not go live"))?;
         let node = Host::NODES.into_iter().find(|node| live.node.as_ref().is_some_and(|id| id.as_str() == node.name()));
         Ok(Broadcast {
             id: created.stream.id.to_string(),
@@ -181,6 +183,12 @@ pub(super) struct Progress {
     pub(super) ended: bool,
 }
 
+/// Plays at `edge` from the core.
+pub(super) async fn whep_session(edge: Host, stream: &str) -> anyhow::Result<SessionHandle> {
+    let url = format!("{}/rtc/v1/whep/{stream}", edge_url(edge));
+    Ok(media::play(PlayOptions { url, local_ip: Some(CORE_PUBLIC.into()), ..PlayOptions::default() }).await?)
+}
+
 /// A viewer without a browser.
 pub(super) enum Player {
     Ffmpeg { progress: Notes<Progress>, _child: Box<Child> },
@@ -188,12 +196,8 @@ pub(super) enum Player {
 }
 
 impl Player {
-    /// Plays at `edge` from the core.
     pub(super) async fn whep(edge: Host, stream: &str) -> anyhow::Result<Self> {
-        let url = format!("{}/rtc/v1/whep/{stream}", edge_url(edge));
-        let session =
-            media::play(PlayOptions { url, local_ip: Some(CORE_PUBLIC.into()), ..PlayOptions::default() }).await?;
-        Ok(Self::Whep(Box::new(session)))
+        Ok(Self::Whep(Box::new(whep_session(edge, stream).await?)))
     }
 
     pub(super) fn progress(&self) -> Progress {
@@ -229,7 +233,10 @@ impl Player {
 
     /// The precondition of most cases.
     pub(super) async fn playing(self, name: &str) -> anyhow::Result<Self> {
-        ensure!(self.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
+        ensure!(
+            self.advances(HEALTHY_TIMEOUT).await,
+            too_slow(format!("{name} does not play, even without the fault"))
+        );
         Ok(self)
     }
 }

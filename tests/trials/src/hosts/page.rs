@@ -6,7 +6,7 @@ use super::{
     network::Host,
 };
 use crate::{
-    expected::{Check, timed},
+    expected::{Check, timed, too_slow},
     link::Conditions,
     matrix::{
         Browser, Playback, Samples, Tab, poll,
@@ -34,6 +34,10 @@ pub(super) struct Page<'a> {
 /// What the page showed during some time.
 pub(super) struct Shown {
     pub(super) frames_percent: f64,
+    /// The same without the two longest freezes, which a fault and its end may cause.
+    steady_percent: f64,
+    pub(super) restarts: u32,
+    pub(super) deletions: u32,
     /// The longest time without a frame that is newer than all before it.
     pub(super) longest_freeze: Duration,
     pub(super) longest_silence: Duration,
@@ -57,10 +61,15 @@ impl Shown {
         let count: u32 = playback.frames.iter().map(|frame| 1 + frame.uninspected).sum();
         let has_answered =
             |edge: &Host| end.player.answer.as_ref().is_some_and(|sdp| sdp.contains(&format!(" {} ", edge.public())));
+        let times_ms = playback.frames.iter().map(|frame| frame.at_ms);
+        let frozen_ms: f64 = gaps_ms(start.now, times_ms.clone(), end.now).iter().take(2).sum();
+        let percent_in = |ms: f64| (100.0 * 1_000.0 * f64::from(count) / (ms * f64::from(FRAME_RATE))).floor();
         Ok(Self {
-            frames_percent: (100.0 * 1_000.0 * f64::from(count) / ((end.now - start.now) * f64::from(FRAME_RATE)))
-                .floor(),
-            longest_freeze: longest_gap(start.now, playback.frames.iter().map(|frame| frame.at_ms), end.now)?,
+            frames_percent: percent_in(end.now - start.now),
+            steady_percent: percent_in(end.now - start.now - frozen_ms),
+            restarts: end.player.restarts.saturating_sub(start.player.restarts),
+            deletions: end.player.deletions.saturating_sub(start.player.deletions),
+            longest_freeze: longest_gap(start.now, times_ms, end.now)?,
             longest_silence: longest_silence(start.now, &playback, end.now)?,
             concealed_percent: 100.0 * (end.concealment.0 - start.concealment.0)
                 / (end.concealment.1 - start.concealment.1),
@@ -70,10 +79,17 @@ impl Shown {
     }
 }
 
-fn longest_gap(from_ms: f64, times_ms: impl Iterator<Item = f64>, to_ms: f64) -> anyhow::Result<Duration> {
+/// The intervals into which these times divide a period, longest first.
+fn gaps_ms(from_ms: f64, times_ms: impl Iterator<Item = f64>, to_ms: f64) -> Vec<f64> {
     let mut times: Vec<_> = times_ms.filter(|at| (from_ms..to_ms).contains(at)).chain([from_ms, to_ms]).collect();
     times.sort_by(f64::total_cmp);
-    Ok(Duration::try_from_secs_f64(times.array_windows().map(|[a, b]| b - a).fold(0.0, f64::max) / 1_000.0)?)
+    let mut gaps: Vec<_> = times.array_windows().map(|[a, b]| b - a).collect();
+    gaps.sort_by(|a, b| b.total_cmp(a));
+    gaps
+}
+
+pub(super) fn longest_gap(from_ms: f64, times_ms: impl Iterator<Item = f64>, to_ms: f64) -> anyhow::Result<Duration> {
+    Ok(Duration::try_from_secs_f64(gaps_ms(from_ms, times_ms, to_ms)[0] / 1_000.0)?)
 }
 
 /// The longest time without the right tones.
@@ -96,7 +112,8 @@ impl<'a> Page<'a> {
             let samples = tab.take().await.ok()?;
             Some((samples.intact_frames().ok()?.first()?.at_ms, samples.player.hls))
         };
-        let (first_ms, uses_hls) = poll(HEALTHY_TIMEOUT, first).await.context("the watch page shows no video")?;
+        let (first_ms, uses_hls) =
+            poll(HEALTHY_TIMEOUT, first).await.context(too_slow("the watch page shows no video"))?;
         Ok(Self { tab, startup: Duration::try_from_secs_f64(first_ms / 1_000.0)?, uses_hls })
     }
 
@@ -114,7 +131,7 @@ impl<'a> Page<'a> {
                 reqwest::get(format!("https://{SITE}/rtc/v1/whep/any")).await?;
             }
         }
-        bail!("the watch page does not use WebRTC at {edge:?}, even without the fault")
+        bail!(too_slow(format!("the watch page does not use WebRTC at {edge:?}, even without the fault")))
     }
 
     pub(super) async fn watch(&self, duration: Duration) -> anyhow::Result<Shown> {
@@ -160,7 +177,7 @@ impl<'a> Pages<'a> {
         let by_webrtc = format!("{stream}#choose-webrtc");
         let (webrtc, hls) =
             tokio::try_join!(Page::open_at(browser, &by_webrtc, Some(edge), false), Page::open(browser, stream))?;
-        ensure!(hls.uses_hls, "the watch page does not choose HLS");
+        ensure!(hls.uses_hls, too_slow("the watch page does not choose HLS"));
         Ok(Self([webrtc, hls]))
     }
 
@@ -207,15 +224,27 @@ impl<'a> Pages<'a> {
 
 /// Checks each page's longest freeze against its limit, and that it does not stutter the rest of the time.
 pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) -> Vec<Check> {
-    const FRAMES_PERCENT_MIN: f64 = 70.0;
+    const STEADY_PERCENT_MIN: f64 = 97.0;
     let pages = PROTOCOLS.iter().zip(shown).zip(limits);
     pages
-        .map(|((protocol, Shown { longest_freeze, frames_percent, .. }), limit)| {
+        .map(|((protocol, Shown { longest_freeze, steady_percent, .. }), limit)| {
             let figure = format!(
-                "it freezes for {longest_freeze:.2?} of at most {limit:?}, and shows {frames_percent}% of the frames"
+                "it freezes for {longest_freeze:.2?} of at most {limit:?}, and shows {steady_percent}% of the other frames"
             );
-            let holds = *longest_freeze <= limit && *frames_percent >= FRAMES_PERCENT_MIN;
+            let holds = *longest_freeze <= limit && *steady_percent >= STEADY_PERCENT_MIN;
             timed(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_player_that_never_resumes_is_frozen_until_the_end() {
+        let gaps = |end_ms| gaps_ms(0.0, [30.0, 500.0].into_iter(), end_ms);
+        assert_eq!(gaps(520.0), [470.0, 30.0, 20.0]);
+        assert_eq!(gaps(9_000.0), [8_500.0, 470.0, 30.0]);
+    }
 }

@@ -37,10 +37,11 @@ pub(super) struct Redundant {
     pub(super) created: NewStream,
     /// The end of its share link.
     pub(super) link: String,
-    token: String,
+    pub(super) token: String,
     standby: Standby,
     programme: Programme,
-    _encoders: Vec<Child>,
+    /// The primary comes first.
+    pub(super) encoders: Vec<Child>,
 }
 
 impl Redundant {
@@ -72,7 +73,7 @@ impl Redundant {
                 encode(&Programme::start(&lab.root, BACKUP_VIDEO).await?, format!("-f flv {backup}"))?,
             ],
         };
-        Ok(Self { created, link, token: issued.token, standby, programme, _encoders: encoders })
+        Ok(Self { created, link, token: issued.token, standby, programme, encoders })
     }
 
     async fn call(&self, lab: &Lab, method: Method, path: &str) -> anyhow::Result<Value> {

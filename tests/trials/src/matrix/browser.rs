@@ -159,6 +159,12 @@ pub(crate) struct Player {
     /// Only the studio has one.
     pub(crate) phase: Option<String>,
     pub(crate) limitation: Option<String>,
+    /// How often its media element has been emptied.
+    #[serde(default)]
+    pub(crate) restarts: u32,
+    /// How many of its DELETE requests have succeeded.
+    #[serde(default)]
+    pub(crate) deletions: u32,
 }
 
 impl Samples {

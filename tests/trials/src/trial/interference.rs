@@ -4,7 +4,7 @@
 
 use super::{Notes, locked, usage::Stat};
 use crate::expected::Machine;
-use std::{collections::HashMap, fs, time::Duration};
+use std::{collections::HashMap, fs, io, process::ExitCode, time::Duration};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The load is averaged over three intervals, so that a program that starts and ends at once is no overload.
@@ -27,8 +27,12 @@ pub(crate) struct Interference(Notes<Vec<Sample>>);
 
 impl Interference {
     pub(crate) fn watch() -> Self {
-        Self(Notes::start(async |samples| {
-            while let Ok(Some(sample)) = tokio::task::spawn_blocking(read_sample).await {
+        Self::watch_beside(std::process::id())
+    }
+
+    fn watch_beside(own_pid: u32) -> Self {
+        Self(Notes::start(async move |samples| {
+            while let Ok(Some(sample)) = tokio::task::spawn_blocking(move || read_sample(own_pid)).await {
                 locked::<Vec<Sample>>(&samples).push(sample);
                 tokio::time::sleep(SAMPLE_INTERVAL).await;
             }
@@ -40,14 +44,25 @@ impl Interference {
     }
 }
 
-fn read_sample() -> Option<Sample> {
+/// `keystone-trials interference`, for tests in other languages.
+pub async fn command() -> anyhow::Result<ExitCode> {
+    let interference = Interference::watch_beside(std::os::unix::process::parent_id());
+    tokio::task::spawn_blocking(|| io::copy(&mut io::stdin(), &mut io::sink())).await??;
+    match interference.finish() {
+        Machine::Overloaded { others_percent } => local::say::out(&others_percent.to_string()),
+        Machine::Quiet | Machine::Saturated => local::say::out("null"),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn read_sample(own_pid: u32) -> Option<Sample> {
     let read_process = |entry: fs::DirEntry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
         let stat = Stat::parse(&fs::read_to_string(entry.path().join("stat")).ok()?)?;
         Some((pid, stat))
     };
     let processes = fs::read_dir("/proc").ok()?.flatten().filter_map(read_process).collect();
-    sample(fs::read_to_string("/proc/stat").ok()?.lines().next()?, &processes, std::process::id())
+    sample(fs::read_to_string("/proc/stat").ok()?.lines().next()?, &processes, own_pid)
 }
 
 fn sample(cpu_line: &str, processes: &HashMap<u32, Stat>, own_pid: u32) -> Option<Sample> {
@@ -111,6 +126,6 @@ mod tests {
 
     #[test]
     fn this_machine_can_be_sampled() {
-        assert!(read_sample().unwrap().total > 0);
+        assert!(read_sample(std::process::id()).unwrap().total > 0);
     }
 }

@@ -1,6 +1,6 @@
 //! Faults of the client's network.
 
-use super::{Check, check, measure, timed};
+use super::{Check, check, measure, timed, too_slow};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, Player, VIDEO},
@@ -30,9 +30,12 @@ const RESUME_MAX: Duration = Duration::from_millis(1_500);
 /// Opens the watch page, and sees it play smoothly by WebRTC.
 async fn smooth_page<'a>(browser: &'a Browser, stream: &str) -> anyhow::Result<Page<'a>> {
     let page = Page::open(browser, stream).await?;
-    ensure!(!page.uses_hls, "the watch page does not use WebRTC, even without the fault");
+    ensure!(!page.uses_hls, too_slow("the watch page does not use WebRTC, even without the fault"));
     let percent = page.watch(SAMPLE_DURATION).await?.frames_percent;
-    ensure!(percent >= FRAMES_PERCENT_MIN, "the watch page shows {percent}% of the frames, even without the fault");
+    ensure!(
+        percent >= FRAMES_PERCENT_MIN,
+        too_slow(format!("the watch page shows {percent}% of the frames, even without the fault"))
+    );
     Ok(page)
 }
 
@@ -190,12 +193,12 @@ pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
     let open = Page::open(&browser, &broadcast.id).await?;
     let usual_startup = open.startup;
-    ensure!(!open.uses_hls, "the watch page does not use WebRTC, even without the fault");
+    ensure!(!open.uses_hls, too_slow("the watch page does not use WebRTC, even without the fault"));
     open.close().await?;
     let (studio, _) = lab.studio(&browser).await?;
     let live =
         poll(HEALTHY_TIMEOUT, async || studio.take().await.ok()?.player.phase.filter(|phase| phase == "live")).await;
-    live.context("the studio does not go live, even without the fault")?;
+    live.context(too_slow("the studio does not go live, even without the fault"))?;
     studio.close().await?;
 
     lab.network.allow_only_https().await?;

@@ -1,6 +1,6 @@
-//! How long the watch page stops when an edge fails, at a round trip of 20 ms.
+//! How long the watch page stops when an edge or an encoder fails, at a round trip of 20 ms.
 
-use super::{Check, check, measure, timed};
+use super::{Check, check, measure, timed, too_slow};
 use crate::hosts::{
     clients::{DEFAULT_VIDEO, Lab, Player, VIDEO},
     deployment::{Failure, SITE},
@@ -32,9 +32,46 @@ pub(super) async fn viewers_edge(lab: &mut Lab, failure: Failure) -> anyhow::Res
     let pages = Pages::open(&browser, &broadcast.id, Some(Host::EdgeB), false).await?;
     let mut checks = vec![pages.settle("before the fault").await];
     let [before, _] = pages.during(wait(Duration::ZERO)).await?;
-    ensure!(before.edge == Some(Host::EdgeB), "the watch page has left its edge, even without the fault");
+    ensure!(before.edge == Some(Host::EdgeB), too_slow("the watch page has left its edge, even without the fault"));
     let shown = pages.during(fail_and_recover(lab, Host::EdgeB, failure)).await?;
-    checks.extend(play_on(&format!("the viewers' edge is {}", failure.name()), &shown, FREEZES_MAX));
+    let fault = format!("the viewers' edge is {}", failure.name());
+    checks.extend(play_on(&fault, &shown, FREEZES_MAX));
+    let [webrtc, hls] = &shown;
+    checks.extend([
+        check(&format!("{fault}: WebRTC moves to the other"), webrtc.edge == Some(Host::EdgeA), "it plays elsewhere"),
+        timed(
+            &format!("{fault}: no player starts over, and the old session is deleted"),
+            webrtc.restarts + hls.restarts == 0 && webrtc.deletions > 0,
+            &format!("{} restarts by WebRTC, {} by HLS, {} deletions", webrtc.restarts, hls.restarts, webrtc.deletions),
+        ),
+    ]);
+    Ok(checks)
+}
+
+pub(super) async fn primary_encoder(lab: &mut Lab, failure: Failure) -> anyhow::Result<Vec<Check>> {
+    const TAKEOVER_MAX: Duration = Duration::from_secs(2);
+    let fault = format!("the primary encoder is {}", failure.name());
+    lab.network.set_access(NEARBY).await?;
+    let (stream, browser) =
+        tokio::try_join!(Redundant::start(lab, Standby::Backup, VIDEO), lab.viewers_browser("video"))?;
+    let [active, standby] = stream.edges(lab).await?;
+    let url = format!("rtmp://{}/live/{}?token={}", active.public(), stream.created.stream.id, stream.token);
+    let rtmp = lab.player(None, &url)?.playing("RTMP").await?;
+    let pages = Pages::open(&browser, &stream.link, Some(active), false).await?;
+    let mut checks = vec![pages.settle("before the fault").await];
+    ensure!(
+        stream.edges(lab).await? == [active, standby],
+        too_slow("the standby has taken over, even without the fault")
+    );
+    // The backup is on air if it has connected first.
+    let on_air = stream.encoders[usize::from(active == Host::EdgeB)].id().context("the encoder has exited")?;
+    let events = async {
+        failure.inflict(&[on_air]);
+        wait(FAULT_DURATION).await
+    };
+    let (shown, gap) = tokio::join!(pages.during(events), rtmp.longest_gap(FAULT_DURATION));
+    checks.extend(play_on(&fault, &shown?, [TAKEOVER_MAX; 2]));
+    checks.push(timed(&format!("{fault}: RTMP plays on"), gap <= TAKEOVER_MAX, &format!("it waits {gap:.1?}")));
     Ok(checks)
 }
 
@@ -50,7 +87,10 @@ pub(super) async fn publishers_edge(lab: &mut Lab, standby: Standby, failure: Fa
     let [active, other] = stream.edges(lab).await?;
     let pages = Pages::open(&browser, &stream.link, Some(other), false).await?;
     let mut checks = vec![pages.settle("before the fault").await];
-    ensure!(stream.edges(lab).await? == [active, other], "the standby has taken over, even without the fault");
+    ensure!(
+        stream.edges(lab).await? == [active, other],
+        too_slow("the standby has taken over, even without the fault")
+    );
     checks.extend(play_on(&fault, &pages.during(fail_and_recover(lab, active, failure)).await?, [freeze_max; 2]));
     if standby == Standby::Twin {
         checks.push(check(&format!("{fault}: it becomes the twin"), stream.edges(lab).await.is_ok(), "there is none"));

@@ -1,7 +1,7 @@
 //! The cluster's promise, for every fault of one host or one link: a healthy publisher stays connected, viewers have video again within 5 s,
 //! and `keystone status` names the fault within 15 s. The viewers are light clients at each edge, and the watch page through the balancer.
 
-use super::{Check, Violation, check, servers::flv, timed};
+use super::{Check, Violation, check, servers::flv, timed, too_slow};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, Player},
@@ -135,7 +135,10 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
         broadcasts.iter().find(|(edge, _)| Some(*edge) != fault.victim()).context("no edge is healthy")?;
     let failing_edge = fault.victim().filter(|host| Host::EDGES.contains(host));
     let playing = try_join_all(viewers.iter().map(async |(name, viewer)| {
-        anyhow::ensure!(viewer.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
+        anyhow::ensure!(
+            viewer.advances(HEALTHY_TIMEOUT).await,
+            too_slow(format!("{name} does not play, even without the fault"))
+        );
         Ok(())
     }));
     let (pages, ..) =

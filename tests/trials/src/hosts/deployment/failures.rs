@@ -18,15 +18,22 @@ impl Failure {
             Self::Killed => "killed",
         }
     }
+
+    pub(in crate::hosts) fn inflict(self, processes: &[u32]) {
+        // None of them must react to the death of another.
+        send(processes, Signal::STOP);
+        if self == Self::Killed {
+            send(processes, Signal::KILL);
+        }
+    }
 }
 
 impl Deployment {
     pub(in crate::hosts) async fn fail(&mut self, service: &str, failure: Failure) -> anyhow::Result<()> {
         let processes = self.processes(service);
         anyhow::ensure!(!processes.is_empty(), "{service} is not running");
-        send(&processes, Signal::STOP);
+        failure.inflict(&processes);
         if failure == Failure::Killed {
-            send(&processes, Signal::KILL);
             self.supervisor.kill(service).await?;
         }
         Ok(())
@@ -38,6 +45,11 @@ impl Deployment {
             Failure::Killed => self.supervisor.start_again(service).await?,
         }
         Ok(())
+    }
+
+    pub(in crate::hosts) async fn stop_and_start(&mut self, service: &str) -> anyhow::Result<()> {
+        self.supervisor.stop_one(service).await?;
+        Ok(self.supervisor.start_again(service).await?)
     }
 
     /// Kills the host's services. Unless it is isolated, its kernel then refuses connections.
