@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { open, PASSWORD, PATIENCE, plays, revealKeys, signIn } from "./browser.mjs";
 import { startCluster } from "./cluster.mjs";
+import { changeOfPresenter, problems } from "./handover.mjs";
 import { PROXY_ADDRESS, startNginx } from "./nginx.mjs";
 
 const ENCODER =
@@ -31,7 +32,19 @@ const hasFocus = (locator) => locator.and(locator.page().locator(":focus")).wait
 const emailOf = (name) => `${name}@staff.example.org`;
 
 export const event = (run) =>
-  withCompany(run, [prepare, invite, rehearse, broadcast, replay, attendance, handOver, openUp, withdraw]);
+  withCompany(run, [
+    prepare,
+    invite,
+    rehearse,
+    broadcast,
+    replay,
+    attendance,
+    handOver,
+    openUp,
+    withdraw,
+    changeOfPresenter,
+    problems,
+  ]);
 export const mail = (run) => withCompany(run, [passwords, inviteMany]);
 export const company = (run) => withCompany(run, [watchAsStaff, shareComputer, checkSetup], { isProxied: true });
 

@@ -31,6 +31,8 @@ export async function rehearsal({ browser, base, said, step, folder }) {
   step("other pages say so too, and their Stop asks");
   await studio.getByRole("link", { name: "History" }).click();
   await studio.getByText("You're rehearsing from this window").waitFor();
+  await studio.locator(".broadcast .tag", { hasText: "Rehearsal" }).waitFor();
+  assert.equal(await studio.locator(".broadcast .tag").count(), 1);
   await click(studio, "Stop");
   await see("stop");
   await click(studio, "Cancel");

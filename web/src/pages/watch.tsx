@@ -32,6 +32,8 @@ const PastRecordings = lazy(() => import("../ui/recordings").then((module) => mo
 const event = () => import("./event/viewer");
 const Gate = lazy(() => event().then((module) => module.Gate));
 const Announcement = lazy(() => event().then((module) => module.Announcement), null);
+const Replay = lazy(() => event().then((module) => module.WholeEvent));
+const SidePanel = lazy(() => event().then((module) => module.SidePanel), null);
 const ReplayOffer = lazy(() => event().then((module) => module.ReplayOffer), null);
 
 export function Watch({ id }: { id: string }): JSX.Element {
@@ -40,9 +42,12 @@ export function Watch({ id }: { id: string }): JSX.Element {
     ...streamQuery(id, who.phase === "in" ? who.user.id : "", statusInterval),
     enabled: who.phase !== "starting",
   });
+  const replay = new URLSearchParams(location.search).get("replay");
   // Any other refusal stops nothing: another issuer's token plays a stream whose status it cannot read.
   return needsAudience(status.error) && !currentToken() ? (
     <Gate problem={status.error} />
+  ) : replay ? (
+    <Replay stream={id} id={replay} />
   ) : (
     <Page id={id} status={status} />
   );
@@ -50,7 +55,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
 
 function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): JSX.Element {
   const who = useWho();
-  const { recordings } = useSite();
+  const { recordings, panel } = useSite();
   const me = who.phase === "in" ? who.user.id : undefined;
   const { data: stream, dataUpdatedAt: readAt, refetch } = status;
   const video = useRef<HTMLVideoElement>(null);
@@ -138,7 +143,7 @@ function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): J
       {stream && <Announcement stream={stream} video={video} playing={playing} />}
       {recordings && stream && <PastRecordings stream={stream} seeking={playing.seeking} onRunning={setRunning} />}
       {manages(stream) && <Listener />}
-      <SidePanel id={id} />
+      {panel && <SidePanel id={id} />}
       {sharing && (
         <Share
           id={id}
@@ -149,20 +154,6 @@ function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): J
       )}
     </article>
   );
-}
-
-/** A page that the operator has configured, such as a chat. It receives the viewer and the stream. */
-function SidePanel({ id }: { id: string }): JSX.Element | null {
-  const { panel } = useSite();
-  const who = useWho();
-  if (!panel || who.phase === "starting") return null;
-  const address = new URL(panel, location.origin);
-  address.searchParams.set("stream", id);
-  if (who.phase === "in") {
-    address.searchParams.set("viewer", who.user.id);
-    address.searchParams.set("name", who.user.display_name);
-  }
-  return <iframe class="side" src={address.href} title={common.watch.panel} />;
 }
 
 function isRefused({ state }: Playing, ...statuses: number[]): boolean {

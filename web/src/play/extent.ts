@@ -1,7 +1,7 @@
 /** What the seek bar spans: one recording, the live broadcast, or an hour of the stream's timeline. Times are in seconds. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { clipThumbnail } from "./clip-urls";
-import { gapsIn, getRecorded, type Range, type Recorded, seriesOf } from "./recorded";
+import { BREAK_MAX_S, gapsIn, getRecorded, type Range, type Recorded, seriesOf } from "./recorded";
 import { renewalDelay } from "./remote";
 import { recordingAt, timelineAt, timestamp } from "./urls";
 import type { Playing, Seeking } from "./use-player";
@@ -60,7 +60,7 @@ function useRecorded(seeking: Seeking, key: unknown, range?: Range): Listed | un
   return listed;
 }
 
-/** The broadcast that is being recorded. It outlasts rollovers, and for a rewound viewer also its end. */
+/** The broadcast or scheduled event that is being recorded. It outlasts rollovers, and for a rewound viewer also its end. */
 function useBroadcast({ seeking, frozen }: Playing, visible: boolean): Extent | undefined {
   const { running, replay, ready } = seeking;
   const known = useRef<{ series?: ReturnType<typeof seriesOf>; refreshedAt: number }>({
@@ -70,7 +70,7 @@ function useBroadcast({ seeking, frozen }: Playing, visible: boolean): Extent | 
   if (replay && visible && Date.now() - known.refreshedAt > REFRESH_INTERVAL_MS) known.refreshedAt = Date.now();
   const wanted = ready && Boolean(running || known.series);
   const listed = useRecorded(seeking, wanted && [!running, frozen, known.refreshedAt].join());
-  known.series ??= listed && seriesOf(listed, running);
+  known.series ??= listed && seriesOf(listed, running, seeking.startsAt ? BREAK_MAX_S : undefined);
   if (!listed || !known.series) return undefined;
   const to = running ? listed.now() : Math.min(listed.now(), listed.spans.at(-1)?.to ?? 0);
   const from = Math.max(known.series.start, to - LIVE_WINDOW_MAX_S);
@@ -108,5 +108,5 @@ export function useExtent(playing: Playing, visible: boolean): Extent | undefine
   if (!id || !length) return undefined;
   const thumbnail = (position: number) =>
     clip ? clipThumbnail(clip(), position) : recordingAt({ ...seeking, id }, "jpg", token, position);
-  return { start: 0, end: length, gaps: [], growing: id === running, thumbnail };
+  return { start: 0, end: length, gaps: [], growing: id === running, thumbnail: replay.thumbnail ?? thumbnail };
 }

@@ -7,6 +7,8 @@ import { timestamp, withToken } from "./urls";
 const REQUEST_TIMEOUT_MS = 15_000;
 /** Spans that are closer than this are continuous, as at a rollover. */
 const GAP_MIN_S = 1;
+/** After a longer break, a new event begins. It is the server's limit. */
+export const BREAK_MAX_S = 1_800;
 
 export interface Range {
   from: number;
@@ -74,13 +76,14 @@ export function gapsIn(spans: readonly Range[], range: Range): Range[] {
 export function seriesOf(
   { spans }: Recorded,
   recording: string | undefined,
+  gapMax = GAP_MIN_S,
 ): { origin: number; start: number } | undefined {
   const index = spans.findIndex((span) => span.recording === recording);
   let first = spans[index];
   if (!first) return undefined;
   const origin = first.from;
   for (const span of spans.slice(0, index).reverse()) {
-    if (span.recording !== first.recording && first.from - span.to > GAP_MIN_S) break;
+    if (span.recording !== first.recording && first.from - span.to > gapMax) break;
     first = span;
   }
   return { origin, start: first.from };

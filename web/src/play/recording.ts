@@ -2,9 +2,9 @@
 import type Hls from "hls.js/light";
 import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
-import type { AudioChoice, OpenedClip } from "../api/schema";
+import type { AudioChoice } from "../api/schema";
 import { common } from "../text/common";
-import { clipCaptions, clipPlaylist } from "./clip-urls";
+import { type ClipUrls, clipCaptions, clipPlaylist } from "./clip-urls";
 import { Cursor, PIECE_S } from "./cursor";
 import { type HlsRates, meter } from "./hls";
 import { followCues } from "./hls-cues";
@@ -40,8 +40,10 @@ export interface Replay {
   readonly id?: string | undefined;
   /** Plays the stream's timeline, across recordings. `position` then counts clock time from `origin`. */
   readonly byClock?: boolean;
-  /** Plays a clip link instead of the recording `id`. Returns its current URLs. */
-  readonly clip?: () => OpenedClip;
+  /** Plays a time range, as of a clip link, instead of the recording `id`. Returns its current URLs. */
+  readonly clip?: () => ClipUrls;
+  /** Replaces the thumbnails of `id` or `clip`. */
+  readonly thumbnail?: (position: number) => string;
   /** A Unix time; by default the start of the recording `id`. */
   origin?: number | undefined;
   /** Without `byClock`, a negative position counts from the end. */
@@ -158,7 +160,7 @@ export class RecordingPlayer implements Player {
     };
   }
 
-  #clipCaptionSource(clip: () => OpenedClip): CaptionSource {
+  #clipCaptionSource(clip: () => ClipUrls): CaptionSource {
     const range = { from: unixTime(clip().from), to: unixTime(clip().to) };
     return {
       byClock: true,

@@ -2,7 +2,10 @@
 import type { PlayerState } from "../../rtc/src/player";
 import type { EndReason, Live, Stream } from "../api/schema";
 
-export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended" | "on_demand" | "real_time">;
+export type StreamStatus = Pick<
+  Stream,
+  "live" | "reconnecting" | "ended" | "event_ended_at" | "starts_at" | "on_demand" | "real_time"
+>;
 
 /** Why nothing is playing. `reconnecting` is about the viewer's connection, `interrupted` about the encoder's. `starting`: an on-demand source. */
 export type Phase = "loading" | "starting" | "reconnecting" | "interrupted" | "offline" | "ended" | "unplayable";
@@ -56,7 +59,7 @@ export function phaseOf(
   if (stream?.on_demand) return "starting";
   if (stream?.ended && (dropout || FINAL_ENDS.includes(stream.ended.reason))) return "ended";
   if (state.state !== "waiting" || state.problem.code !== "stream-not-live") return pending;
-  if (!played) return "offline";
+  if (!played) return stream?.event_ended_at ? "ended" : "offline";
   return timedOut ? "ended" : pending;
 }
 

@@ -67,6 +67,8 @@ export interface Seeking {
   running: string | undefined;
   /** `undefined` while the live stream plays. */
   replay: Replay | undefined;
+  /** Set for a scheduled event, in which viewers rewind across breaks. */
+  startsAt?: string | null | undefined;
   /** The player was opened for a recording. */
   standalone: boolean;
   /** `token` may be called. */
@@ -145,6 +147,7 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
       server,
       running,
       replay,
+      startsAt: stream?.starts_at,
       standalone: Boolean(start?.id),
       ready,
       token: () => token("hls"),

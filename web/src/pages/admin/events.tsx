@@ -7,6 +7,7 @@ import { type News, useHearing, useNews } from "../../api/news";
 import { stream as streamQuery } from "../../api/queries";
 import type { Broadcast } from "../../api/schema";
 import { admin } from "../../text/admin";
+import { common } from "../../text/common";
 import { number } from "../../text/language";
 import { type Columns, Listing } from "../../ui/listing";
 import { Note } from "../../ui/notice";
@@ -30,7 +31,10 @@ const BROADCASTS = {
   duration: ({ started_at, ended_at }) => span(between(started_at, ended_at)),
   peak: ({ peak_viewers }) => number(peak_viewers),
   node: ({ node }) => <a href={`/admin/nodes/${node}`}>{node}</a>,
-  ended: ({ ended_at, reason }) => (ended_at ? reason ? reasonName(reason) : "" : <Lamp on />),
+  ended: ({ ended_at, reason, rehearsal }) => {
+    if (ended_at) return [rehearsal && common.rehearsal, reason && reasonName(reason)].filter(Boolean).join(" · ");
+    return rehearsal ? <State is={common.rehearsal} tone="warn" /> : <Lamp on />;
+  },
 } satisfies Columns<Broadcast>;
 
 /** The event stream has no backlog, so earlier starts and ends are taken from the recent broadcasts. Newest first. */

@@ -16,6 +16,7 @@ import { Bar, Empty, Figure, State, Ticking, Waiting } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { ago, bitrate, percent, span } from "../../ui/time";
 import { ExpiryPaused } from "../expiry-pause";
+import { Problems } from "./problems";
 import { shares, standing } from "./shares";
 
 /** Samples further apart than this are drawn with a gap. */
@@ -34,6 +35,7 @@ export function Overview(): JSX.Element {
   });
   return (
     <div class="stack">
+      <Problems />
       {storage?.expiry_paused && <ExpiryPaused pause={storage.expiry_paused} />}
       <Nodes />
     </div>

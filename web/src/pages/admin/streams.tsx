@@ -1,14 +1,16 @@
 /** Every stream of the cluster, live ones first. */
-import { useInfiniteQuery } from "@tanstack/preact-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { allStreams } from "../../api/queries";
-import type { Stream } from "../../api/schema";
+import type { ClusterProblem, Stream } from "../../api/schema";
 import { admin } from "../../text/admin";
+import { common } from "../../text/common";
 import { number } from "../../text/language";
 import { type Columns, Listing, type Sorts } from "../../ui/listing";
 import { Empty, State, StreamLamp, Ticking, VisibilityTag } from "../../ui/parts";
 import { ago } from "../../ui/time";
 import { protocolName } from "../../ui/words";
+import { ProblemTag, problemsQuery } from "./problems";
 
 const COLUMNS = {
   stream: ({ id, title, visibility }) => (
@@ -16,12 +18,12 @@ const COLUMNS = {
       <a href={`/admin/streams/${id}`}>{title}</a> <VisibilityTag of={visibility} />
     </>
   ),
+  now: (stream) => <Now stream={stream} />,
   owner: ({ owner_name, owner_disabled }) => (
     <>
       {owner_name} {owner_disabled && <State is={admin.users.disabled} tone="bad" />}
     </>
   ),
-  now: (stream) => <StreamLamp of={stream} />,
   viewers: ({ live }) => (live ? number(live.viewers) : "–"),
   node: ({ live }) => (live ? <a href={`/admin/nodes/${live.node}`}>{live.node}</a> : "–"),
   protocol: ({ live }) => (live ? protocolName(live.protocol) : "–"),
@@ -37,13 +39,25 @@ const SORTS: Sorts<Stream, keyof typeof COLUMNS> = {
   created: ({ created_at }) => Date.parse(created_at),
 };
 
+/** Red means a fault here, so a healthy broadcast is green. */
+function Now({ stream, problems = [] }: { stream: Stream; problems?: ClusterProblem[] | undefined }): JSX.Element {
+  const isOnAir = stream.live && !stream.live.stalled && !stream.rehearsal;
+  return (
+    <span class="inline">
+      {isOnAir ? <State is={common.live} tone="good" /> : <StreamLamp of={stream} />}
+      {problems.map((problem) => problem.stream === stream.id && <ProblemTag key={problem.code} code={problem.code} />)}
+    </span>
+  );
+}
+
 export function AllStreams(): JSX.Element {
+  const problems = useQuery(problemsQuery).data?.items;
   return (
     <Listing
       label={admin.tabs.streams}
       text={admin.streamList}
       query={useInfiniteQuery(allStreams)}
-      columns={COLUMNS}
+      columns={{ ...COLUMNS, now: (stream: Stream) => <Now stream={stream} problems={problems} /> }}
       textOf={({ id, title, owner_name }) => `${id} ${title} ${owner_name}`}
       sorts={SORTS}
       sortedBy="now"

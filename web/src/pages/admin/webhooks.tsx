@@ -25,6 +25,8 @@ const OPT_IN: readonly EventType[] = [
   "stream.health",
   "stream.encoder_changed",
   "stream.crash_suspected",
+  "problem.started",
+  "problem.ended",
 ];
 const TONES: Record<Delivery["state"], Tone> = { pending: "warn", delivered: "good", failed: "bad" };
 const DAY_MS = 86_400_000;

@@ -1,16 +1,17 @@
 /** Who watched a stream and for how long, and whose access was revoked. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call, save } from "../../api/keystone";
 import { paged } from "../../api/queries";
 import type { Attendee, Person, Stream } from "../../api/schema";
 import { eventTexts } from "../../text/event";
+import { number } from "../../text/language";
 import { studio } from "../../text/studio";
 import { Confirm } from "../../ui/dialog";
-import { type Columns, Listing, type Sorts } from "../../ui/listing";
+import { type Columns, Listing, type Pages, type Sorts } from "../../ui/listing";
 import { Note, Refusal } from "../../ui/notice";
-import { Empty, State } from "../../ui/parts";
+import { Empty, Figure, State } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { day, span } from "../../ui/time";
 import { useWork } from "../../ui/work";
@@ -20,7 +21,13 @@ import { PersonName } from "./managers";
 const REFRESH_INTERVAL_MS = 20_000;
 
 const nameOf = ({ name, viewer_id }: Attendee): string => name ?? viewer_id;
-const watched = (seconds: number): string => (seconds > 0 ? span(seconds) : "–");
+
+/** Below an hour, the seconds count too. */
+export function watched(seconds: number): string {
+  if (seconds <= 0) return "–";
+  const rest = seconds > 60 && seconds < 3600 ? Math.floor(seconds % 60) : 0;
+  return rest > 0 ? `${span(seconds)} ${span(rest)}` : span(seconds);
+}
 
 const COLUMNS = {
   name: nameOf,
@@ -100,6 +107,7 @@ export function Attendance({ stream: { id } }: { stream: Stream }): JSX.Element 
         </button>
       </div>
       <Refusal problem={file.problem ?? blocked.error} />
+      <Totals query={query} />
       <Listing<Attendee & { id: string }, keyof typeof text.heads>
         label={text.title}
         text={text}
@@ -125,6 +133,25 @@ export function Attendance({ stream: { id } }: { stream: Stream }): JSX.Element 
         </Confirm>
       )}
     </div>
+  );
+}
+
+/** Reads all pages, because it counts everybody. */
+function Totals({ query }: { query: Pages<Attendee> }): JSX.Element | null {
+  const text = eventTexts.attendance.totals;
+  useEffect(() => {
+    if (query.hasNextPage && !query.isFetchingNextPage && !query.error) query.fetchNextPage();
+  }, [query.hasNextPage, query.isFetchingNextPage, query.error, query.data]);
+  const people = query.data?.pages.flatMap((page) => page.items) ?? [];
+  if (people.length === 0 || query.hasNextPage) return null;
+  const seconds = people.reduce((sum, person) => sum + person.live_seconds + person.replay_seconds, 0);
+  return (
+    <dl class="figures">
+      <Figure id="people" label={text.people} value={number(people.length)} />
+      <Figure label={text.live} value={number(people.filter((person) => person.live_seconds > 0).length)} />
+      <Figure label={text.replay} value={number(people.filter((person) => person.replay_seconds > 0).length)} />
+      <Figure label={text.average} value={watched(seconds / people.length)} />
+    </dl>
   );
 }
 

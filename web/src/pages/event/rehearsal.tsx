@@ -10,9 +10,13 @@ import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
 import { Confirm } from "../../ui/dialog";
 import { Refusal } from "../../ui/notice";
+import { useSite } from "../../ui/site";
 import { day, span } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { changed } from "../stream/changed";
+import { watchWith } from "./link";
+import { AudienceMail } from "./mail";
+import { isUnfinished, lengthOf, partsQuery } from "./parts";
 
 export async function setRehearsal({ id }: Stream, rehearsal: boolean): Promise<void> {
   await call("PATCH /v1/streams/{stream}", { path: { stream: id }, body: { rehearsal } });
@@ -58,24 +62,38 @@ export function RehearsalBar({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** The published replay, or else the latest draft. */
-export function ReplayCard({ stream }: { stream: Stream }): JSX.Element | null {
-  const text = eventTexts.replay;
+/** What managers do before and after an event: publish the replay, and mail the audience. */
+export function ReplayCard({ stream }: { stream: Stream }): JSX.Element {
   const who = useWho();
-  const { data } = useInfiniteQuery(recordings(stream.id, who.phase === "in" ? who.user.id : ""));
-  const recording = data?.pages[0]?.items.find(({ id, draft, state }) =>
-    stream.replay ? id === stream.replay : draft && state === "ready",
+  const me = who.phase === "in" ? who.user.id : "";
+  const { mail } = useSite();
+  const { data } = useInfiniteQuery(recordings(stream.id, me));
+  const id = stream.replay ?? data?.pages[0]?.items.find(({ draft, state }) => draft && state === "ready")?.id;
+  return (
+    <>
+      {id && <Replay stream={stream} id={id} me={me} />}
+      {mail && stream.audience && <AudienceMail stream={stream} />}
+    </>
   );
-  if (!recording) return null;
+}
+
+/** The published replay, or else the latest event's drafts. */
+function Replay({ stream, id, me }: { stream: Stream; id: string; me: string }): JSX.Element | null {
+  const text = eventTexts.replay;
+  const { data: parts = [], error, refetch } = useQuery({ ...partsQuery(stream.id, id, me), staleTime: 0 });
+  const [first] = parts;
+  if (!first) return <Refusal problem={error} again={() => void refetch()} />;
+  const href = parts.length > 1 ? watchWith(stream.id, { replay: id }) : `/watch/${stream.id}/${id}`;
   return (
     <div class="panel">
       <h2>{text.title}</h2>
       <p>
-        {day(recording.started_at)} · {span(recording.duration_ms / 1000)}
+        {day(first.started_at)} · {parts.some(isUnfinished) ? common.recordings.saving : span(lengthOf(parts) / 1000)}
+        {parts.length > 1 && ` · ${text.parts(parts.length)}`}
       </p>
       <p class="soft">{stream.replay ? text.published : text.draftMeans}</p>
       <div class="actions">
-        <a class={stream.replay ? "button" : "button primary"} href={`/watch/${stream.id}/${recording.id}`}>
+        <a class={stream.replay ? "button" : "button primary"} href={href}>
           {stream.replay ? text.edit : text.trim}
         </a>
       </div>

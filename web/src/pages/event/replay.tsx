@@ -1,4 +1,4 @@
-/** Trims a recording and publishes it as its stream's replay. */
+/** Trims the recordings of an event and publishes them as its stream's replay. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
@@ -10,11 +10,12 @@ import { useWork } from "../../ui/work";
 import { parsePosition } from "../clip";
 import { type Cut, CutRefusal, getCut, precisePosition, RealCut } from "../clips/cut";
 import { changed } from "../stream/changed";
+import { lengthOf, locate, offsetOf, type Parts, type Place } from "./parts";
 import { Withdraw } from "./withdraw";
 
 interface Props {
   stream: Stream;
-  recording: Recording;
+  parts: Parts;
   /** In seconds. */
   playhead: () => number;
 }
@@ -28,36 +29,68 @@ function statusOf(stream: Stream, recording: Recording): string {
   return recording.draft ? text.draftMeans : text.offer;
 }
 
-export function PublishReplay({ stream, recording, playhead }: Props): JSX.Element {
+/** In milliseconds. A withdrawn replay keeps its trim. */
+function publishedRange(parts: Parts): { from: number; to: number } {
+  const first = parts.find((part) => part.published_for) ?? parts.findLast((part) => part.trim?.from_ms) ?? parts[0];
+  const last =
+    parts.findLast((part) => part.published_for) ?? parts.find((part) => part.trim?.to_ms) ?? parts.at(-1) ?? first;
+  return {
+    from: offsetOf(parts, first) + (first.trim?.from_ms ?? 0),
+    to: offsetOf(parts, last) + (last.trim?.to_ms ?? last.duration_ms),
+  };
+}
+
+async function cutOf(part: Recording, from_ms: number, to_ms: number): Promise<Cut> {
+  const endsEarly = to_ms < part.duration_ms;
+  if (from_ms === 0 && !endsEarly) return { from_ms, to_ms, exact: true };
+  return getCut(part.stream, part.id, { from: String(from_ms / 1000), ...(endsEarly && { to: String(to_ms / 1000) }) });
+}
+
+/** What viewers would get, as positions in the whole event. */
+async function realCut(parts: Parts, start: Place, end: Place): Promise<Cut> {
+  const isOne = start.part === end.part;
+  const head = await cutOf(start.part, start.ms, isOne ? end.ms : start.part.duration_ms);
+  const tail = isOne ? head : await cutOf(end.part, 0, end.ms);
+  return {
+    from_ms: offsetOf(parts, start.part) + head.from_ms,
+    to_ms: offsetOf(parts, end.part) + tail.to_ms,
+    exact: head.exact && tail.exact,
+  };
+}
+
+export function PublishReplay({ stream, parts, playhead }: Props): JSX.Element {
   const text = eventTexts.replay;
-  const { id, trim, duration_ms } = recording;
+  const recording = parts.find((part) => part.published_for) ?? parts[0];
   const { busy, problem, run } = useWork();
-  const [ends, setEnds] = useState<Ends>({
-    from: position((trim?.from_ms ?? 0) / 1000),
-    to: position(Math.ceil((trim?.to_ms ?? duration_ms) / 1000)),
-  });
+  const stored = publishedRange(parts);
+  const shown = { from: position(stored.from / 1000), to: position(Math.ceil(stored.to / 1000)) };
+  const [ends, setEnds] = useState<Ends>(shown);
   const [chosen, setChosen] = useState<PublishedFor>();
   const [inexact, setInexact] = useState<Cut>();
   const [withdrawing, setWithdrawing] = useState(false);
   const published_for =
     chosen ?? recording.published_for ?? (stream.visibility === "private" ? "audience" : "everyone");
-  const from_ms = 1000 * parsePosition(ends.from);
-  const to_ms = 1000 * parsePosition(ends.to);
-  const isValid = from_ms < Math.min(to_ms, duration_ms);
-  const endsEarly = to_ms < duration_ms;
-  const isOffered = stream.replay === id;
+  // The fields show whole seconds, which must not widen a trim that nobody has touched.
+  const from_ms = ends.from === shown.from ? stored.from : 1000 * parsePosition(ends.from);
+  const to_ms = ends.to === shown.to ? stored.to : 1000 * parsePosition(ends.to);
+  const isValid = from_ms < Math.min(to_ms, lengthOf(parts));
+  const isOffered = stream.replay === recording.id;
   const verb = isOffered ? text.update : text.publish;
+  const start = locate(parts, from_ms);
+  const end = locate(parts, to_ms, "end");
   const publish = async (): Promise<void> => {
-    const body = { recording: id, from_ms, ...(endsEarly && { to_ms }), published_for };
+    const body = {
+      recording: start.part.id,
+      from_ms: start.ms,
+      ...(end.part !== start.part && { last_recording: end.part.id }),
+      ...(end.ms < end.part.duration_ms && { to_ms: end.ms }),
+      published_for,
+    };
     await call("PUT /v1/streams/{stream}/replay", { path: { stream: stream.id }, body });
     await changed(stream.id);
   };
   const publishIfExact = async (): Promise<void> => {
-    if (from_ms === 0 && !endsEarly) return publish();
-    const cut = await getCut(stream.id, id, {
-      from: String(from_ms / 1000),
-      ...(endsEarly && { to: String(to_ms / 1000) }),
-    });
+    const cut = await realCut(parts, start, end);
     if (cut.exact) return publish();
     setInexact(cut);
   };

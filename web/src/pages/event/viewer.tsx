@@ -1,7 +1,9 @@
 /** The watch page's sign-in prompt, announcement and replay for an event. Loaded after the player. */
+import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX, RefObject } from "preact";
 import { Problem } from "../../../rtc/src/problem";
 import { client, save, useWho } from "../../api/keystone";
+import { recordings } from "../../api/recordings";
 import type { Stream } from "../../api/schema";
 import { API_BASE } from "../../config";
 import { behind, statusToken } from "../../play/given";
@@ -11,11 +13,16 @@ import { audienceTexts as text } from "../../text/audience";
 import { common } from "../../text/common";
 import { locale } from "../../text/language";
 import { Icon } from "../../ui/icons";
+import { lazy } from "../../ui/lazy";
 import { Note, Refusal } from "../../ui/notice";
 import { pictureAt } from "../../ui/picture";
 import { useSite } from "../../ui/site";
 import { useWork } from "../../ui/work";
+import { watchWith } from "./link";
 import { Presence } from "./presence";
+
+export { SidePanel } from "./side-panel";
+export const WholeEvent = lazy(() => import("./whole").then((module) => module.WholeEvent));
 
 function whyExcluded(problem: unknown, email: string): string {
   const missing = problem instanceof Problem && problem.field;
@@ -58,11 +65,19 @@ export function Gate({ problem }: { problem: unknown }): JSX.Element {
 
 /** Takes the place of the idle player. */
 export function ReplayOffer({ stream }: { stream: Stream }): JSX.Element {
+  const who = useWho();
+  // The page reads this list anyway. Without it, the first recording's page leads on to the whole replay.
+  const { data } = useInfiniteQuery({
+    ...recordings(stream.id, who.phase === "in" ? who.user.id : ""),
+    enabled: false,
+  });
+  const replay = data?.pages[0]?.items.find(({ id }) => id === stream.replay)?.part_of;
+  const href = replay ? watchWith(stream.id, { replay }) : `/watch/${stream.id}/${stream.replay}${behind()}`;
   return (
     <div class="stage replay-offer">
       {stream.picture && <img class="backdrop" src={pictureAt(stream.picture)} alt="" />}
       <div class="curtain">
-        <a class="button primary" href={`/watch/${stream.id}/${stream.replay}${behind()}`}>
+        <a class="button primary" href={href}>
           <Icon name="play" /> {text.watchReplay}
         </a>
       </div>

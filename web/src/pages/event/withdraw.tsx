@@ -14,7 +14,7 @@ interface Props {
 /** Withdraws a replay. One that the watch page no longer offers becomes a draft only if recordings are reviewed. */
 export function Withdraw({ stream, recording, onClose }: Props): JSX.Element {
   const text = eventTexts.replay;
-  const isOffered = stream.replay === recording.id;
+  const isOffered = stream.replay === (recording.part_of ?? recording.id);
   const withdraw = async (): Promise<void> => {
     const path = { stream: stream.id };
     if (isOffered) await call("DELETE /v1/streams/{stream}/replay", { path });

@@ -61,7 +61,7 @@ export function Last({ stream }: { stream: Stream }): JSX.Element | null {
 
 function One({ broadcast, unfolded = false }: { broadcast: Broadcast; unfolded?: boolean }): JSX.Element {
   const [open, setOpen] = useState(unfolded);
-  const { started_at, ended_at, reason, protocol, node, peak_viewers } = broadcast;
+  const { started_at, ended_at, reason, protocol, node, peak_viewers, rehearsal } = broadcast;
   return (
     <details
       class="panel broadcast"
@@ -78,10 +78,11 @@ function One({ broadcast, unfolded = false }: { broadcast: Broadcast; unfolded?:
         <span class="peak">
           <span class="soft">{studio.history.peak}</span> <strong>{number(peak_viewers)}</strong>
         </span>
+        {rehearsal && <State is={common.rehearsal} tone={ended_at ? "plain" : "warn"} />}
         {ended_at ? (
           <State is={reason ? reasonName(reason) : studio.history.ended} tone={toneOf(reason)} />
         ) : (
-          <State is={common.live} tone="good" />
+          !rehearsal && <State is={common.live} tone="good" />
         )}
       </summary>
       <div class="stack">
@@ -101,7 +102,7 @@ export function reasonName(reason: string): string {
 
 function toneOf(reason: Broadcast["reason"]): "plain" | "warn" | "bad" {
   if (reason === "node_lost" || reason === "reconciled") return "bad";
-  return reason === "client_left" || reason === undefined ? "plain" : "warn";
+  return reason === "client_left" || reason === "kicked" || reason === undefined ? "plain" : "warn";
 }
 
 function Chart({ broadcast }: { broadcast: Broadcast }): JSX.Element | null {

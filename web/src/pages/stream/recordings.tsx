@@ -18,6 +18,7 @@ import { Length, RecordingPicture, usePlayToken } from "../../ui/recordings";
 import { day, size } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { ClipLinks } from "../clips/links";
+import { watchWith } from "../event/link";
 import { Withdraw } from "../event/withdraw";
 import { Expired, useExpired } from "./expired";
 import { KeepMark, Storage } from "./retention";
@@ -166,7 +167,12 @@ function AccessActions({ stream, recording, onAsk }: Omit<RowProps, "token">): J
     );
   return (
     <>
-      <a class="button small" href={`/watch/${stream.id}/${recording.id}`}>
+      <a
+        class="button small"
+        href={
+          recording.part_of ? watchWith(stream.id, { replay: recording.id }) : `/watch/${stream.id}/${recording.id}`
+        }
+      >
         {recording.published_for ? text.edit : text.trim}
       </a>
       {recording.published_for && (

@@ -19,18 +19,24 @@ const FOLLOW_DELAY_MS = 10_000;
 
 interface Props {
   recording: Recording;
+  /** The recordings that continue it. */
+  later?: Recording[];
   /** In seconds. */
   playhead: number;
   onSeek: (position: number) => void;
 }
 
-export function Transcript({ recording, playhead, onSeek }: Props): JSX.Element | null {
+export function Transcript({ recording, later, playhead, onSeek }: Props): JSX.Element | null {
   const [chosen, choose] = useState<string>();
   const [query, setQuery] = useState("");
-  const first = useCaptionList(recording).data;
+  const first = useCaptionList(recording, undefined, later).data;
   const languages = first?.languages.map(({ language }) => language) ?? [];
   const language = preferredLanguage(languages, chosen);
-  const { data, error, refetch } = useCaptionList(recording, language === first?.language ? undefined : language);
+  const { data, error, refetch } = useCaptionList(
+    recording,
+    language === first?.language ? undefined : language,
+    later,
+  );
   const { lines, matches } = useMemo(() => search(data?.captions ?? [], query), [data, query]);
   if (!language && !error) return null;
   const current = data?.captions.findLast(({ start_ms }) => start_ms <= Math.round(1000 * playhead));

@@ -44,6 +44,7 @@ export const audit: typeof english = {
     "stream.remove_manager": (who, what) => `${who} hat einen Manager von „${what}“ entfernt`,
     "stream.transfer": (who, what) => `${who} hat „${what}“ an einen neuen Besitzer übergeben`,
     "stream.publish_replay": (who, what) => `${who} hat die Wiederholung von „${what}“ veröffentlicht`,
+    "stream.announce": (who, what) => `${who} hat dem Publikum von „${what}“ eine E-Mail gesendet`,
     "stream.withdraw_replay": (who, what) => `${who} hat die Wiederholung von „${what}“ zurückgezogen`,
     "stream.revoke_viewer": (who, what) => `${who} hat einem Zuschauer den Zugriff auf „${what}“ entzogen`,
     "stream.unblock_viewer": (who, what) => `${who} hat einem Zuschauer den Zugriff auf „${what}“ zurückgegeben`,

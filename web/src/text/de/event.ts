@@ -1,4 +1,7 @@
 import type { event as english } from "../en/event";
+import { counted, number } from "../language";
+
+const people = counted("Person", "Personen");
 
 export const event: typeof english = {
   summary: "Zusammenfassung",
@@ -47,7 +50,28 @@ export const event: typeof english = {
     askOffline:
       "Sobald die Quelle verbunden ist, laufen Aufzeichnung und Weiterleitung weiter, falls sie eingeschaltet sind. Alle mit Zugriff können wieder zusehen.",
   },
+  mail: {
+    title: "E-Mail an das Publikum",
+    reaches: (count) => `Sie erreicht ${people(count)}.`,
+    groups: "Mitglieder einer Gruppe erhalten sie nur, wenn sie sich hier schon einmal angemeldet haben.",
+    ask: (count) => `E-Mail an ${people(count)} senden?`,
+    sent: (sent, all) => `${number(sent)} von ${number(all)} gesendet`,
+    failed: (count) => `${number(count)} fehlgeschlagen`,
+    publishFirst: "Sobald du die Wiederholung veröffentlichst, kannst du sie hier ankündigen.",
+    invitation: {
+      name: "Einladung",
+      send: "Einladung senden",
+      means:
+        "Sie ist auf Englisch und enthält Titel, Zusammenfassung und Link, bei geplantem Beginn auch eine Kalenderdatei.",
+    },
+    replay: {
+      name: "Wiederholung",
+      send: "Wiederholung ankündigen",
+      means: "Sie meldet auf Englisch, dass die Wiederholung bereitsteht, mit Zusammenfassung und Link.",
+    },
+  },
   replay: {
+    parts: counted("Teil", "Teile"),
     title: "Wiederholung",
     draft: "Entwurf",
     draftMeans: "Bis du sie veröffentlichst, sehen nur Manager diese Aufzeichnung.",
@@ -125,6 +149,7 @@ export const event: typeof english = {
     disabled: "Diese Website speichert nicht, wer zugeschaut hat.",
     from: "Von",
     to: "Bis",
+    totals: { people: "Personen", live: "Live gesehen", replay: "Wiederholung gesehen", average: "Mittlere Dauer" },
     heads: {
       name: "Name",
       email: "E-Mail",

@@ -46,6 +46,7 @@ export const audit = {
     "stream.remove_manager": (who: string, what: string) => `${who} removed a manager from “${what}”`,
     "stream.transfer": (who: string, what: string) => `${who} handed “${what}” over to a new owner`,
     "stream.publish_replay": (who: string, what: string) => `${who} published the replay of “${what}”`,
+    "stream.announce": (who: string, what: string) => `${who} mailed the audience of “${what}”`,
     "stream.withdraw_replay": (who: string, what: string) => `${who} withdrew the replay of “${what}”`,
     "stream.revoke_viewer": (who: string, what: string) => `${who} revoked a viewer’s access to “${what}”`,
     "stream.unblock_viewer": (who: string, what: string) => `${who} restored a viewer’s access to “${what}”`,

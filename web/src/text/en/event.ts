@@ -1,3 +1,7 @@
+import { counted, number } from "../language";
+
+const people = counted("person", "people");
+
 export const event = {
   summary: "Summary",
   summaryMeans: "optional, shown to viewers and in calendars",
@@ -44,7 +48,27 @@ export const event = {
     askOffline:
       "Once the source connects, recording and restreaming resume, if they are turned on. Everyone with access can watch again.",
   },
+  mail: {
+    title: "Mail to the audience",
+    reaches: (count: number) => `It reaches ${people(count)}.`,
+    groups: "Members of a group get it only if they have signed in here before.",
+    ask: (count: number) => `Send mail to ${people(count)}?`,
+    sent: (sent: number, all: number) => `${number(sent)} of ${number(all)} sent`,
+    failed: (count: number) => `${number(count)} failed`,
+    publishFirst: "Once you publish the replay, you can announce it here.",
+    invitation: {
+      name: "Invitation",
+      send: "Send invitation",
+      means: "It has the title, the summary and the link. With a scheduled start, it also has a calendar file.",
+    },
+    replay: {
+      name: "Replay",
+      send: "Announce replay",
+      means: "It says that the replay is ready, with the summary and the link.",
+    },
+  },
   replay: {
+    parts: counted("part", "parts"),
     title: "Replay",
     draft: "Draft",
     draftMeans: "Only managers can see this recording until you publish it.",
@@ -121,6 +145,7 @@ export const event = {
     disabled: "This site does not store who watched.",
     from: "From",
     to: "Until",
+    totals: { people: "People", live: "Watched live", replay: "Watched the replay", average: "Average time" },
     heads: {
       name: "Name",
       email: "Email",
