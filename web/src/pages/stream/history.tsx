@@ -61,7 +61,7 @@ export function Last({ stream }: { stream: Stream }): JSX.Element | null {
 
 function One({ broadcast, unfolded = false }: { broadcast: Broadcast; unfolded?: boolean }): JSX.Element {
   const [open, setOpen] = useState(unfolded);
-  const { started_at, ended_at, reason, protocol, node, peak_viewers, rehearsal } = broadcast;
+  const { started_at, ended_at, reason, protocol, node, peak_viewers } = broadcast;
   return (
     <details
       class="panel broadcast"
@@ -78,12 +78,7 @@ function One({ broadcast, unfolded = false }: { broadcast: Broadcast; unfolded?:
         <span class="peak">
           <span class="soft">{studio.history.peak}</span> <strong>{number(peak_viewers)}</strong>
         </span>
-        {rehearsal && <State is={common.rehearsal} tone={ended_at ? "plain" : "warn"} />}
-        {ended_at ? (
-          <State is={reason ? reasonName(reason) : studio.history.ended} tone={toneOf(reason)} />
-        ) : (
-          !rehearsal && <State is={common.live} tone="good" />
-        )}
+        <Outcome {...broadcast} />
       </summary>
       <div class="stack">
         {reason && <p>{studio.history.why[reason]}</p>}
@@ -92,6 +87,12 @@ function One({ broadcast, unfolded = false }: { broadcast: Broadcast; unfolded?:
       </div>
     </details>
   );
+}
+
+function Outcome({ rehearsal, ended_at, reason }: Broadcast): JSX.Element {
+  if (rehearsal) return <State is={common.rehearsal} tone={ended_at ? "plain" : "warn"} />;
+  if (!ended_at) return <State is={common.live} tone="good" />;
+  return <State is={reason ? reasonName(reason) : studio.history.ended} tone={toneOf(reason)} />;
 }
 
 /** A newer server may know more reasons than this page. */
