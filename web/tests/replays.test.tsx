@@ -15,6 +15,7 @@ const PUBLIC = { ...STREAM, owner: "ann", can_manage: false, visibility: "public
 
 async function trim(exact: boolean): Promise<void> {
   answer(`${LIST}/${RECORDING.id}`, { ...RECORDING, draft: true });
+  answer(`${LIST}/${RECORDING.id}/parts`, { items: [{ ...RECORDING, draft: true }] });
   answer(CUT, { from_ms: 8_333, to_ms: 60_000, exact });
   answer(PUBLISH, {});
   await visit(`/watch/hall/${RECORDING.id}`);
