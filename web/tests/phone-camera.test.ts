@@ -15,6 +15,7 @@ vi.mock("../rtc/src/publisher", () => ({
   },
 }));
 vi.mock("../src/pages/live/compositor", () => ({
+  preload: async () => undefined,
   Compositor: class {
     track = new Track("video", "canvas");
     show = vi.fn();

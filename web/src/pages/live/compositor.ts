@@ -13,9 +13,29 @@ interface Composition {
   screen: MediaStreamTrack | undefined;
 }
 
+/** A minimised window delivers no frame, and must not hold up the switch. */
+const FIRST_FRAME_TIMEOUT_MS = 2_000;
+
+const videos = new WeakMap<MediaStreamTrack, HTMLVideoElement>();
+
+function videoOf(track: MediaStreamTrack): HTMLVideoElement {
+  const video = videos.get(track) ?? Object.assign(document.createElement("video"), { muted: true, playsInline: true });
+  video.srcObject ??= new MediaStream([track]);
+  videos.set(track, video);
+  return video;
+}
+
+/** Waits for the first frame of each track, so that a composition of them does not start black. */
+export async function preload(tracks: MediaStreamTrack[]): Promise<void> {
+  await Promise.race([
+    // A video that cannot play is reported when it is drawn.
+    Promise.allSettled(tracks.map((track) => videoOf(track).play())),
+    new Promise((resolve) => setTimeout(resolve, FIRST_FRAME_TIMEOUT_MS)),
+  ]);
+}
+
 /** One source of the picture. */
 class Layer {
-  #video = Object.assign(document.createElement("video"), { muted: true, playsInline: true });
   #track: MediaStreamTrack | undefined;
 
   constructor(
@@ -25,22 +45,22 @@ class Layer {
 
   attach(track: MediaStreamTrack | undefined): void {
     if (track === this.#track) return;
+    if (this.#track) videoOf(this.#track).srcObject = null;
     this.#track = track;
-    this.#video.srcObject = track ? new MediaStream([track]) : null;
   }
 
   draw(context: CanvasRenderingContext2D): void {
-    const video = this.#video;
     if (!this.#track?.enabled || hasEnded(this.#track)) return;
+    const video = videoOf(this.#track);
     // Checked for each frame, because Safari can pause the videos of a hidden page.
-    if (video.paused) this.#play();
+    if (video.paused) this.#play(video);
     if (video.readyState < video.HAVE_CURRENT_DATA) return;
     const box = this.place({ width: video.videoWidth, height: video.videoHeight }, context.canvas);
     context.drawImage(video, box.x, box.y, box.width, box.height);
   }
 
-  #play(): void {
-    this.#video.play().catch((cause: DOMException) => {
+  #play(video: HTMLVideoElement): void {
+    video.play().catch((cause: DOMException) => {
       // Attaching another track aborts the request.
       if (cause.name !== "AbortError") this.onFailure();
     });

@@ -128,11 +128,24 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
+/** Covers a video with its current frame, because it is black until its next source delivers one. */
+function holdFrame(video: HTMLVideoElement, cover: HTMLCanvasElement): void {
+  cover.width = video.videoWidth;
+  cover.height = video.videoHeight;
+  cover.getContext("2d")?.drawImage(video, 0, 0);
+}
+
 function Preview({ shown: { output: media, settings } }: { shown: Shown }): JSX.Element {
   const video = useRef<HTMLVideoElement>(null);
+  const cover = useRef<HTMLCanvasElement>(null);
+  const uncover = (): void => {
+    if (cover.current) Object.assign(cover.current, { width: 0, className: video.current?.className });
+  };
   useEffect(() => {
     const element = video.current;
     if (!element) return;
+    if (!media) uncover();
+    else if (cover.current && element.videoWidth > 0) holdFrame(element, cover.current);
     element.srcObject = media ?? null;
     // Phones pause videos in the background. A refusal affects only the preview.
     const resume = () => media && !document.hidden && element.play().catch(() => undefined);
@@ -142,7 +155,12 @@ function Preview({ shown: { output: media, settings } }: { shown: Shown }): JSX.
   // People expect a mirror of themselves, but not of what the back camera sees.
   const facing = useMemo(() => media?.getVideoTracks()[0]?.getSettings().facingMode, [media]);
   const mirrored = settings.layout === "camera" && facing !== "environment";
-  return <video ref={video} autoplay muted playsInline class={mirrored ? "mirror" : undefined} />;
+  return (
+    <>
+      <video ref={video} autoplay muted playsInline class={mirrored ? "mirror" : undefined} onLoadedData={uncover} />
+      <canvas ref={cover} />
+    </>
+  );
 }
 
 function Notes({ publisher, shown }: { publisher: Publisher; shown: Shown }): JSX.Element {

@@ -11,6 +11,7 @@ import { RTC_BASE } from "../../config";
 import { studio } from "../../text/studio";
 import { setOnAir } from "../../ui/onair";
 import { useStore } from "../../ui/store";
+import { preload } from "./compositor";
 import { BLOCKED, type CaptureSettings, capture, flipped, QUALITIES, type Quality, size, stopAll } from "./devices";
 import { remainingScene, sceneFor } from "./layout";
 import { Mixer } from "./mixer";
@@ -93,6 +94,7 @@ export class Publisher {
     try {
       const { media, settings: current } = this.shown;
       const next = await capture(settings, media && { settings: current, media });
+      if (this.#opening === mine && screenOf(next)) await preload(next.getVideoTracks());
       if (this.#opening !== mine) return stopAll(next, this.shown.media);
       this.#wanted = undefined;
       await this.#adopt(next, { settings, switching: false, ...(this.onAir ? {} : { phase: "idle" }) });
