@@ -86,7 +86,7 @@ async function settings(run) {
   const { id, owner } = await prepare(run);
   await owner.goto(`${base}/streams/${id}/settings`);
   await owner.getByLabel("HEVC, AV1 and VP9 video").selectOption("h264");
-  await owner.locator("form:has([name=video])").getByRole("button", { name: "Save" }).click();
+  await owner.getByRole("button", { name: "Save" }).click();
   await owner.getByText("Saved.").waitFor();
   await owner.reload();
   assert.equal(await owner.getByLabel("HEVC, AV1 and VP9 video").inputValue(), "h264");

@@ -191,7 +191,7 @@ export async function backup(run) {
   await owner.getByRole("button", { name: "End broadcast" }).click();
   await owner.getByRole("dialog").getByRole("button", { name: "End broadcast" }).click();
   await viewer.getByText(ENDED).waitFor();
-  await owner.getByText("Ended by a manager or an administrator").waitFor();
+  await owner.getByText("The broadcast has ended").waitFor();
   await assertOneBroadcast(owner);
 }
 

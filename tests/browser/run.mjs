@@ -29,6 +29,7 @@ import { example } from "./example.mjs";
 import { expiry } from "./expiry.mjs";
 import { https } from "./https.mjs";
 import { watchInterference } from "./interference.mjs";
+import { layout } from "./layout.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
@@ -86,6 +87,7 @@ const SCENARIOS = new Map(
     source,
     cameras,
     rtc,
+    layout,
     looks,
     states,
   }),
@@ -94,7 +96,7 @@ const SHORT = ["live", "share", "takeover"];
 /** `speech` downloads a model, and has a stage of its own. */
 const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "cues", "source", "expiry", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "cues", "source", "expiry", "layout", "looks"];
 /** A killed process stays away until the others have taken over. */
 const SLOW_RESTARTS = ["--restart-delay", "10s"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */

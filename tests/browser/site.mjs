@@ -5,19 +5,24 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { PASSWORD } from "./browser.mjs";
 
-/** Registers an account, and returns a function that calls the API as that account. */
-export async function account(base) {
-  const headers = { "Content-Type": "application/json" };
-  const api = async (method, path, body) => {
+/** Returns a function that calls the API, with this token if there is one. */
+export function apiAs(base, token) {
+  const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
+  return async (method, path, body) => {
     const response = await fetch(`${base}/api/v1/${path}`, { method, headers, body: JSON.stringify(body) });
     const text = await response.text();
     assert.ok(response.ok, `${path}: ${response.status} ${text}`);
     return text && JSON.parse(text);
   };
+}
+
+/** Registers an account, and returns a function that calls the API as that account. */
+export async function account(base) {
+  const api = apiAs(base);
   const login = { email: `${randomUUID()}@example.com`, password: PASSWORD };
   await api("POST", "auth/register", login);
-  headers.Authorization = `Bearer ${(await api("POST", "auth/login", login)).access_token}`;
-  return Object.assign(api, { email: login.email });
+  const { access_token } = await api("POST", "auth/login", login);
+  return Object.assign(apiAs(base, access_token), { email: login.email });
 }
 
 /** Serves one page until the browser closes, and returns its URL. Playwright's routes would bypass CORS preflights. */

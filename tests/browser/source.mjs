@@ -36,12 +36,12 @@ async function scenario(run, encoders) {
   encoders.push(ffmpeg);
   await owner.locator(".lamp.live").waitFor();
 
-  step("an owner who is no administrator is told whom to ask");
+  step("an owner who is no administrator is offered no source");
   await owner.goto(`${base}/streams`);
   const id = await createStream(owner, "Front door");
   await owner.getByRole("link", { name: "Settings", exact: true }).click();
-  await setSource(owner, `${server}/live/${camera}`);
-  await owner.getByText("Only administrators can set a source").waitFor();
+  await owner.getByRole("heading", { name: "Stream keys" }).waitFor();
+  if ((await owner.getByTestId("source").count()) > 0) throw new Error("the owner is offered a source");
   await inspect(run, owner, "source-restricted");
 
   step("an administrator sets an on-demand source");
@@ -65,14 +65,14 @@ async function scenario(run, encoders) {
   const viewer = await open(browser, said);
   await watchStart(run, viewer, id);
   await card.getByText(/Assigned to/).waitFor();
-  await card.getByText("Live", { exact: true }).waitFor();
+  await card.getByText("Connected", { exact: true }).waitFor();
   await owner.getByRole("button", { name: "Show preview" }).waitFor();
   if (requests.length > 0) throw new Error(`the stream's page asked for ${requests[0]}`);
   await inspect(run, owner, "source-live");
 
   step("removing it ends the broadcast");
-  await card.getByRole("button", { name: "Remove source" }).click();
-  await operator.getByRole("dialog").getByRole("button", { name: "Remove source" }).click();
+  await card.getByRole("button", { name: "Disconnect camera" }).click();
+  await operator.getByRole("dialog").getByRole("button", { name: "Disconnect camera" }).click();
   await card.getByRole("button", { name: "Add source" }).waitFor();
   await viewer.getByText("The stream has ended").waitFor();
 
@@ -153,15 +153,21 @@ async function watchStart(run, viewer, id) {
   await plays(viewer);
 }
 
-/** Takes screenshots at desktop and phone width, and fails on accessibility violations or horizontal overflow. */
-export async function inspect({ shot }, page, name) {
+/** Takes screenshots at desktop and phone width in both themes, and fails on accessibility violations or horizontal overflow. */
+export async function inspect({ folder }, page, name) {
+  const found = [];
   const desktop = page.viewportSize();
-  for (const size of [PHONE, desktop]) {
+  for (const size of desktop.width === PHONE.width ? [PHONE] : [PHONE, desktop]) {
     await page.setViewportSize(size);
-    await shot(page, `${name}-${size.width}`);
+    for (const colorScheme of ["dark", "light"]) {
+      await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+      const fullPage = (await page.getByRole("dialog").count()) === 0;
+      await page.screenshot({ path: `${folder}/${name}-${size.width}-${colorScheme}.png`, fullPage });
+      // Colours differ by scheme and targets by size, so two of the four cover both.
+      if ((size === PHONE) === (colorScheme === "dark")) found.push(...(await violations(page)));
+    }
     if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
       throw new Error(`${name} is wider than ${size.width} px`);
   }
-  const found = await violations(page);
   if (found.length > 0) throw new Error(`${name}: ${found.join("; ")}`);
 }

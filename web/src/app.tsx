@@ -22,9 +22,9 @@ const Account = lazy(() => import("./pages/account").then((module) => module.Acc
 const Profile = lazy(() => import("./pages/profile").then((module) => module.Profile));
 const ResetPassword = lazy(() => import("./pages/password").then((module) => module.ResetPassword));
 const ForgotPassword = lazy(() => import("./pages/password").then((module) => module.ForgotPassword));
-const Streams = lazy(() => import("./pages/streams").then((module) => module.Streams));
-const Wall = lazy(() => import("./pages/cameras/wall").then((module) => module.Wall));
-const StreamPage = lazy(() => import("./pages/stream/page").then((module) => module.StreamPage));
+const ownPages = () => import("./pages/own");
+const OwnPage = lazy(() => ownPages().then((module) => module.OwnPage));
+const OwnLinks = lazy(() => ownPages().then((module) => module.OwnLinks), null);
 const Listener = lazy(() => import("./api/news").then((module) => module.Listener), null);
 const LiveBar = lazy(() => import("./pages/live/on-air").then((module) => module.LiveBar), null);
 const admin = () => import("./pages/admin/pages");
@@ -34,7 +34,7 @@ const Enrol = lazy(() => admin().then((module) => module.Enrol));
 const Placement = lazy(() => admin().then((module) => module.Placement));
 
 /** Pages that need an account, and pages for administrators. */
-const OWN: readonly Route["page"][] = ["account", "streams", "wall", "stream"];
+const OWN: readonly Route["page"][] = ["account", "streams", "wall", "cameras", "stream"];
 const OPERATORS: readonly Route["page"][] = ["admin", "admin-node", "admin-enrol", "admin-stream"];
 
 export function App(): JSX.Element {
@@ -70,7 +70,7 @@ export function App(): JSX.Element {
           <a class="brand" href="/">
             <img src={site.logo ?? "/icon.svg"} alt="" height="26" /> <span>{site.name}</span>
           </a>
-          <Nav path={path} />
+          <Nav route={route} />
           <Menu />
         </div>
       </header>
@@ -89,18 +89,14 @@ export function App(): JSX.Element {
   );
 }
 
-function Nav({ path }: { path: string }): JSX.Element {
+function Nav({ route }: { route: Route }): JSX.Element {
   const who = useWho();
-  const link = (href: string, label: string, exact = false) => (
-    <a href={href} aria-current={(exact ? path === href : path.startsWith(href)) ? "page" : undefined}>
-      {label}
-    </a>
-  );
   return (
     <nav aria-label={common.frame.main} class="main-nav">
-      {link("/", common.live, true)}
-      {who.phase === "in" && !who.user.watch_only && link("/streams", common.myStreams)}
-      {who.phase === "in" && who.user.role === "admin" && link("/admin", common.frame.admin)}
+      <a href="/" aria-current={route.page === "directory" ? "page" : undefined}>
+        {common.live}
+      </a>
+      {who.phase === "in" && <OwnLinks route={route} user={who.user} />}
     </nav>
   );
 }
@@ -157,11 +153,10 @@ function Chosen({ route }: { route: Route }): JSX.Element {
     case "reset":
       return <ResetPassword />;
     case "streams":
-      return <Streams />;
     case "wall":
-      return <Wall />;
+    case "cameras":
     case "stream":
-      return <StreamPage key={route.id} id={route.id} tab={route.tab} />;
+      return <OwnPage route={route} />;
     case "watch":
       return clip === null ? <Watch key={route.id} id={route.id} /> : <ClipPage stream={route.id} code={clip} />;
     case "recording":

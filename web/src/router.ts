@@ -16,6 +16,7 @@ export type Route =
   | { page: "forgot" }
   | { page: "streams" }
   | { page: "wall" }
+  | { page: "cameras" }
   | { page: "stream"; id: string; tab: StreamTab }
   | { page: "watch"; id: string }
   | { page: "recording"; stream: string; id: string }
@@ -56,6 +57,8 @@ export function parse(path: string): Route {
   const [head = "", id = "", tail] = parts;
   if (parts.length === 0) return { page: "directory" };
   if (head === "admin") return admin(parts.slice(1));
+  if (parts.length === 1 && head === "cameras") return { page: "wall" };
+  if (parts.length === 2 && head === "cameras" && id === "list") return { page: "cameras" };
   if (parts.length === 1 && isPlain(head)) return { page: head };
   if (parts.length === 1 && HANDLE.test(head)) return { page: "streamer", handle: head.slice(1).toLowerCase() };
   if (!ID.test(id)) return LOST;

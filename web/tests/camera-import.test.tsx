@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import { ImportCameras } from "../src/pages/cameras/import";
 
 const importCameras = vi.hoisted(() => vi.fn());
-vi.mock("../src/api/sources", () => ({ importCameras }));
+vi.mock("../src/api/sources", async (original) => ({ ...(await original<object>()), importCameras }));
 
 test("a second import renames cameras only when asked to", async () => {
   const row = { line: 2, title: "Küche", previous_title: "KÃ¼che", outcome: "exists" };

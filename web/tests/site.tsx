@@ -48,7 +48,10 @@ async function serve(input: Request | string): Promise<Response> {
   const seen = {
     route: `${request.method} ${url.pathname.replace("/api", "")}`,
     query: url.searchParams,
-    body: JSON.parse((await request.text()) || "null"),
+    body:
+      request.headers.get("content-type") === "text/csv"
+        ? await request.text()
+        : JSON.parse((await request.text()) || "null"),
     signedIn: request.headers.has("authorization"),
   };
   requests.push(seen);

@@ -335,8 +335,8 @@ test("a failed source says why, and editing keeps its address", async () => {
   responses[`GET ${SOURCE}`] = { ...CAMERA, state: "failed", error, zone: "hall", edge: "edge-2" };
   await visit("/streams/cam1/settings");
   await screen.findByText(error);
-  screen.getByText("Always · Primary · Zone hall · Assigned to edge-2");
-  const dialog = await openDialog("Edit source");
+  screen.getByText("Always · Zone hall · Assigned to edge-2");
+  const dialog = await openDialog("Edit connection");
   choose(dialog.getByLabelText(/^When to run/), "on_demand");
   submit();
   await sent(`PUT ${SOURCE}`, { mode: "on_demand", role: "primary", zone: "hall" });
@@ -376,7 +376,7 @@ test("the slate is saved with the settings", async () => {
   await visit("/streams/cam1/settings");
   const slate = await screen.findByLabelText(/^Show a slate/);
   fireEvent.click(slate);
-  fireEvent.submit(slate.closest("form") as HTMLFormElement);
+  fireEvent.submit((slate as HTMLInputElement).form as HTMLFormElement);
   await sent("PATCH /v1/streams/cam1", expect.objectContaining({ slate: true }));
 });
 

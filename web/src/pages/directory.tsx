@@ -9,9 +9,12 @@ import { common } from "../text/common";
 import { directoryTexts } from "../text/directory";
 import { Cards } from "../ui/card";
 import { Icon } from "../ui/icons";
+import { lazy } from "../ui/lazy";
 import { Refusal } from "../ui/notice";
 import { Empty, Head, Waiting } from "../ui/parts";
 import { Section, useSchedule } from "./event/schedule";
+
+const CameraSummary = lazy(() => import("./cameras/summary").then((module) => module.CameraSummary), null);
 
 /** The pause in typing after which a search starts. */
 const DEBOUNCE_MS = 300;
@@ -28,6 +31,13 @@ export function Directory(): JSX.Element {
   const { data, error, refetch, isPlaceholderData: older } = useQuery(directory(search, sort));
   const streams = data?.items ?? [];
   const hasEvents = search === "" && live.length + upcoming.length + replays.length > 0;
+  const isEmpty = data && !older && streams.length === 0 && !hasEvents;
+  const nothingLive = (
+    <>
+      {isEmpty && (search === "" ? <Nobody own={own} /> : <NoMatch search={search} />)}
+      {hasEvents && data && streams.length + live.length === 0 && <p class="soft">{directoryTexts.none}</p>}
+    </>
+  );
   const ask = (q: string, order: Sort) => setQueryString({ q, sort: order === "newest" ? order : "" });
   return (
     <section>
@@ -53,12 +63,7 @@ export function Directory(): JSX.Element {
       )}
       {data === undefined && <Refusal problem={error} again={() => void refetch()} />}
       {data === undefined && error === null && <Waiting rows={6} what={directoryTexts.looking} />}
-      {data &&
-        !older &&
-        streams.length === 0 &&
-        !hasEvents &&
-        (search === "" ? <Nobody own={own} /> : <NoMatch search={search} />)}
-      {hasEvents && data && streams.length + live.length === 0 && <p class="soft">{directoryTexts.none}</p>}
+      {who.phase === "in" && own && search === "" ? <CameraSummary otherwise={nothingLive} /> : nothingLive}
       <Cards streams={hasEvents ? [...live, ...streams] : streams} />
       {hasEvents && <Section title={directoryTexts.upcoming} streams={upcoming} />}
       {hasEvents && <Section title={directoryTexts.replays} streams={replays} />}

@@ -1,4 +1,4 @@
-/** `/streams`: the user's streams, and dialogs to add more. */
+/** `/streams`: the user's streams other than cameras, and the form for a new one. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../api/keystone";
@@ -14,9 +14,9 @@ import { Refusal, words } from "../ui/notice";
 import { Head, VisibilityTag, Waiting } from "../ui/parts";
 import { useVisible } from "../ui/visible";
 import { useWork } from "../ui/work";
-import { AddCamera } from "./cameras/add";
-import { ImportCameras } from "./cameras/import";
-import { type Entry, EntryState, Filter, Thumbnail, useOverview } from "./cameras/overview";
+import { isCamera } from "./cameras/kind";
+import { type Entry, EntryState, Filter, narrowed, Thumbnail, useOverview } from "./cameras/overview";
+import { CameraSummary } from "./cameras/summary";
 import { Offers } from "./offers";
 import { fieldsOf, StreamFields } from "./stream/fields";
 import { keepKey } from "./stream/keys";
@@ -24,12 +24,13 @@ import { keepKey } from "./stream/keys";
 export function Streams(): JSX.Element {
   useTitle(common.myStreams);
   // Failing sources, streams without a source (newest first), and then the other sources by name.
-  const overview = useOverview(({ stream, source }) => (source ? `${source.error ? 0 : 2} ${stream.title}` : "1"));
-  const { query, all: streams, found } = overview;
+  const everything = useOverview(({ stream, source }) => (source ? `${source.error ? 0 : 2} ${stream.title}` : "1"));
+  const overview = narrowed(everything, (entry) => !isCamera(entry));
+  const { query, isLoaded, all: streams, found } = overview;
   const search = useQueryString();
-  const [dialog, setDialog] = useState<"stream" | "camera" | "import">();
-  const close = (): void => setDialog(undefined);
-  const none = query.data !== undefined && streams.length === 0;
+  const [isCreating, setCreating] = useState(false);
+  const close = (): void => setCreating(false);
+  const none = isLoaded && streams.length === 0;
   const made = async ({ stream, stream_key }: NewStream) => {
     keepKey(stream.id, stream_key);
     // The list must include the stream if the user navigates straight back.
@@ -39,26 +40,21 @@ export function Streams(): JSX.Element {
   return (
     <section>
       <Head title={common.myStreams}>
-        {streams.length > 1 && (
+        {streams.filter(({ stream }) => stream.live).length > 1 && (
           <a class="button" href={`/wall${search}`}>
             <Icon name="screen" /> {cameraTexts.wall}
           </a>
         )}
-        <button type="button" onClick={() => setDialog("import")}>
-          {cameraTexts.import}
-        </button>
-        <button type="button" onClick={() => setDialog("camera")}>
-          <Icon name="camera" /> {cameraTexts.add}
-        </button>
         {streams.length > 0 && (
-          <button type="button" class="primary" onClick={() => setDialog("stream")}>
+          <button type="button" class="primary" onClick={() => setCreating(true)}>
             <Icon name="plus" /> {studio.streams.new}
           </button>
         )}
       </Head>
       <Offers />
+      <CameraSummary />
       {query.data === undefined && <Refusal problem={query.error} again={() => void query.refetch()} />}
-      {query.data === undefined && query.error === null && <Waiting rows={3} what={studio.streams.loading} />}
+      {!isLoaded && query.error === null && <Waiting rows={3} what={studio.streams.loading} />}
       {none && (
         <section class="panel reading stack">
           <h2>{studio.streams.first}</h2>
@@ -72,9 +68,7 @@ export function Streams(): JSX.Element {
           <Row key={entry.stream.id} {...entry} />
         ))}
       </ul>
-      {dialog === "camera" && <AddCamera onClose={close} />}
-      {dialog === "import" && <ImportCameras onClose={close} />}
-      {dialog === "stream" && (
+      {isCreating && (
         <Dialog title={studio.streams.new} onClose={close}>
           <Create onMade={made} onClose={close} />
         </Dialog>
@@ -133,7 +127,7 @@ function Create({
   };
   return (
     <form onSubmit={(event) => void submit(event)}>
-      <StreamFields visibility="public" placeholder={studio.streams.example} />
+      <StreamFields placeholder={studio.streams.example} />
       <FormEnd work={work} verb={studio.streams.create} onClose={onClose} />
     </form>
   );

@@ -1,4 +1,4 @@
-/** Texts of adding cameras and of the wall. */
+/** Texts of the cameras' pages. */
 import { cameras as de } from "./de/cameras";
 import { cameras as en } from "./en/cameras";
 import { bundled } from "./language";

@@ -49,19 +49,17 @@ export function FormEnd({
   onClose?: (() => void) | undefined;
 }): JSX.Element {
   return (
-    <>
+    <div class="actions end">
       <Refusal problem={problem} />
-      <div class="actions end">
-        {onClose && (
-          <button type="button" onClick={onClose}>
-            {common.cancel}
-          </button>
-        )}
-        <button type="submit" class="primary" disabled={busy}>
-          {busy ? common.oneMoment : verb}
+      {onClose && (
+        <button type="button" onClick={onClose}>
+          {common.cancel}
         </button>
-      </div>
-    </>
+      )}
+      <button type="submit" class="primary" disabled={busy}>
+        {busy ? common.oneMoment : verb}
+      </button>
+    </div>
   );
 }
 

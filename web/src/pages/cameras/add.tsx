@@ -2,13 +2,14 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../../api/keystone";
-import { queries } from "../../api/queries";
 import { cameraTexts as text } from "../../text/cameras";
 import { sourceTexts } from "../../text/source";
 import { Dialog, FormEnd } from "../../ui/dialog";
 import { Icon } from "../../ui/icons";
 import { useSite } from "../../ui/site";
 import { useWork } from "../../ui/work";
+import { changed } from "../stream/changed";
+import { LimitFields, limitsOf, setRetention } from "../stream/retention";
 import { AddressFields, TestButton, TestResult, useConnection } from "./connection";
 
 /** Without `stream`, it creates a private one. */
@@ -22,12 +23,14 @@ export function AddCamera({ stream, onClose }: { stream?: string; onClose: () =>
   const save = async (form: FormData): Promise<void> => {
     const field = (name: string): string => String(form.get(name) ?? "").trim();
     const body = { title: field("title"), visibility: "private", record: form.has("record") } as const;
+    if (target.current && !stream) await call("PATCH /v1/streams/{stream}", { path: { stream: target.current }, body });
     target.current ??= (await call("POST /v1/streams", { body })).stream.id;
+    if (body.record) await setRetention(target.current, limitsOf(form));
     await call("PUT /v1/streams/{stream}/source", {
       path: { stream: target.current },
       body: { ...connection.body, zone: field("zone") },
     });
-    void queries.invalidateQueries({ queryKey: stream ? ["stream", stream] : ["streams"] });
+    void changed(target.current);
     onClose();
   };
   const submit = (event: SubmitEvent): void => {
@@ -46,11 +49,7 @@ export function AddCamera({ stream, onClose }: { stream?: string; onClose: () =>
           </label>
         )}
         <AddressFields connection={connection} />
-        {!stream && recordings && (
-          <label class="check">
-            <input type="checkbox" name="record" /> {text.record}
-          </label>
-        )}
+        {!stream && recordings && <RecordingFields />}
         <details>
           <summary>{text.more}</summary>
           <label>
@@ -58,8 +57,8 @@ export function AddCamera({ stream, onClose }: { stream?: string; onClose: () =>
             <input name="zone" maxLength={64} autocomplete="off" />
           </label>
         </details>
-        <TestResult connection={connection} />
         {result?.failure && <TestButton connection={connection} />}
+        <TestResult connection={connection} />
         <FormEnd
           work={{ ...work, busy: work.busy || connection.work.busy }}
           verb={result ? (result.failure ? text.addAnyway : text.add) : text.test}
@@ -67,6 +66,18 @@ export function AddCamera({ stream, onClose }: { stream?: string; onClose: () =>
         />
       </form>
     </Dialog>
+  );
+}
+
+function RecordingFields(): JSX.Element {
+  const [records, setRecords] = useState(false);
+  return (
+    <>
+      <label class="check">
+        <input type="checkbox" name="record" checked={records} onChange={() => setRecords(!records)} /> {text.record}
+      </label>
+      {records && <LimitFields />}
+    </>
   );
 }
 

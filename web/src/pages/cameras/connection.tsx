@@ -7,6 +7,7 @@ import { cameraTexts as text } from "../../text/cameras";
 import { Note, Refusal, words } from "../../ui/notice";
 import { useWork, type Work } from "../../ui/work";
 import { type Address, join, split } from "./address";
+import { AllowNetwork, refusedHost } from "./network";
 import "../../styles/cameras.css";
 
 export interface Connection {
@@ -98,7 +99,21 @@ export function TestButton({ connection: { body, work, test } }: { connection: C
   );
 }
 
-export function TestResult({ connection: { result, work, test } }: { connection: Connection }): JSX.Element {
+/** Scrolls into view, because it appears at the end of a long dialog. */
+export function TestResult({ connection }: { connection: Connection }): JSX.Element {
+  const box = useRef<HTMLDivElement>(null);
+  const { result, work } = connection;
+  useEffect(() => {
+    if (result || work.busy || work.problem) box.current?.scrollIntoView({ block: "nearest" });
+  }, [result, work.busy]);
+  return (
+    <div ref={box} class="camera-result">
+      <Outcome connection={connection} />
+    </div>
+  );
+}
+
+function Outcome({ connection: { result, work, test } }: { connection: Connection }): JSX.Element {
   if (work.busy) return <Note>{text.testing}</Note>;
   if (!result) return <Refusal problem={work.problem} />;
   const { failure, jpeg, video_codec } = result;
@@ -110,6 +125,14 @@ export function TestResult({ connection: { result, work, test } }: { connection:
       </Note>
     );
   const { step, detail, fingerprint } = failure;
+  const host = refusedHost(detail);
+  if (host)
+    return (
+      <Note tone="warn">
+        <strong>{text.network.title}</strong>
+        <AllowNetwork host={host} />
+      </Note>
+    );
   return (
     <Note tone="bad">
       <strong>{text.steps[step].title}</strong>

@@ -1,10 +1,10 @@
-/** What the list of streams and the wall share: search, state and thumbnails. */
+/** What the lists of streams and cameras and the wall share: search, state and thumbnails. */
 
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { ownStreams } from "../../api/queries";
-import type { SourceSummary, Stream } from "../../api/schema";
+import type { Source, SourceSummary, Stream } from "../../api/schema";
 import { ownSources, previewToken } from "../../api/sources";
 import { setQueryString, useQueryString } from "../../router";
 import { cameraTexts as text } from "../../text/cameras";
@@ -15,6 +15,7 @@ import { arrange, type Pages } from "../../ui/listing";
 import { Refusal } from "../../ui/notice";
 import { State, StreamLamp } from "../../ui/parts";
 import { Picture } from "../../ui/picture";
+import { isCamera } from "./kind";
 import "../../styles/cameras.css";
 
 export interface Entry {
@@ -25,6 +26,8 @@ export interface Entry {
 export interface Overview {
   query: Pages<Stream>;
   sourcesError: unknown;
+  /** Cameras can be told from other streams. Until then there are no entries. */
+  isLoaded: boolean;
   all: Entry[];
   /** Those that match the filter, which is in the page's address. */
   found: Entry[];
@@ -38,19 +41,32 @@ function useAllPages<T>({ data, error, hasNextPage, isFetchingNextPage, fetchNex
   return data?.pages.flatMap(({ items }) => items) ?? [];
 }
 
-export function useOverview(order: (entry: Entry) => string | number): Overview {
+export function useOverview(order: (entry: Entry) => string | number = () => 0): Overview {
   const query = useInfiniteQuery(ownStreams);
   const sourcesQuery = useInfiniteQuery(ownSources);
   const sources = new Map(useAllPages(sourcesQuery).map((source) => [source.stream, source]));
-  const all = useAllPages(query).map((stream) => ({ stream, source: sources.get(stream.id) }));
+  const streams = useAllPages(query);
+  const hasSources = sourcesQuery.failureCount > 0 || (sourcesQuery.isFetched && !sourcesQuery.hasNextPage);
+  const isLoaded = query.data !== undefined && hasSources;
+  const all = isLoaded ? streams.map((stream) => ({ stream, source: sources.get(stream.id) })) : [];
   const parameters = new URLSearchParams(useQueryString());
   const filter = { q: parameters.get("q") ?? "", failing: parameters.get("failing") ?? "" };
   const textOf = ({ stream, source }: Entry): string => [stream.title, stream.description, source?.server].join(" ");
   const found = arrange(all, filter.q, textOf, order, false).filter(({ source }) => !filter.failing || source?.error);
-  return { query, sourcesError: query.error ? undefined : sourcesQuery.error, all, found, filter };
+  return { query, sourcesError: query.error ? undefined : sourcesQuery.error, isLoaded, all, found, filter };
 }
 
-export function Filter({ all, found, filter, sourcesError }: Overview): JSX.Element | null {
+export function narrowed(overview: Overview, keep: (entry: Entry) => boolean): Overview {
+  return { ...overview, all: overview.all.filter(keep), found: overview.found.filter(keep) };
+}
+
+export function Filter({
+  all,
+  found,
+  filter,
+  sourcesError,
+  children,
+}: Overview & { children?: ComponentChildren }): JSX.Element | null {
   if (all.length === 0) return null;
   const failing = all.filter(({ source }) => source?.error).length;
   return (
@@ -77,12 +93,15 @@ export function Filter({ all, found, filter, sourcesError }: Overview): JSX.Elem
           {common.noMatch}
         </p>
       )}
+      {children && <div class="actions">{children}</div>}
       <Refusal problem={sourcesError} />
     </div>
   );
 }
 
-export function EntryState({ stream, source }: Entry): JSX.Element {
+export function EntryState({ stream, source }: { stream: Stream; source: Source | Entry["source"] }): JSX.Element {
+  if (stream.live && !stream.live.stalled && isCamera({ stream, source }))
+    return <State is={text.online} tone="good" />;
   if (stream.live || !source) return <StreamLamp of={stream} />;
   if (source.error) return <State is={sourceTexts.states.failed} tone="bad" />;
   if (source.state !== "idle") return <State is={sourceTexts.states.connecting} tone="warn" />;

@@ -1,4 +1,4 @@
-/** `/wall`: the user's sources and live streams side by side. Only visible tiles play. */
+/** The user's sources and live streams side by side. Only visible tiles play. */
 import type { JSX } from "preact";
 import { useEffect, useReducer, useRef, useState } from "preact/hooks";
 import { ownStreams, queries } from "../../api/queries";
@@ -6,18 +6,19 @@ import type { Stream } from "../../api/schema";
 import { previewToken } from "../../api/sources";
 import { canDecode, supportsWebrtcVideo } from "../../play/status";
 import { usePlayer, type Way } from "../../play/use-player";
-import { useQueryString, useTitle } from "../../router";
 import { cameraTexts as text } from "../../text/cameras";
-import { common } from "../../text/common";
 import { Icon } from "../../ui/icons";
-import { Refusal, words } from "../../ui/notice";
-import { Empty, Head, Waiting, watchPath } from "../../ui/parts";
+import { words } from "../../ui/notice";
+import { watchPath } from "../../ui/parts";
 import { recall, remember } from "../../ui/storage";
 import { useVisible } from "../../ui/visible";
-import { type Entry, EntryState, Filter, Thumbnail, useOverview } from "./overview";
+import { fitTiles, useSpace } from "./fit";
+import { isCamera } from "./kind";
+import { type Entry, EntryState, Filter, type Overview, Thumbnail } from "./overview";
+import { RecordingTag } from "./recording";
 import { tileMode } from "./tile-mode";
 
-const SIZES = ["small", "medium", "large"] as const;
+const SIZES = ["fit", "small", "medium", "large"] as const;
 const SIZE_KEY = "keystone.wall";
 /** A preview ends with its token, so a tile starts a new session before that. */
 const RENEW_INTERVAL_MS = 3 * 3_600_000;
@@ -30,17 +31,18 @@ const BUSY_INTERVAL_MS = 1_000;
 /** Called with 1 when a tile starts to play by WebRTC, and with -1 when it stops. */
 type CountWebrtc = (change: number) => void;
 
-export function Wall(): JSX.Element {
-  useTitle(text.wall);
-  const overview = useOverview(({ stream }) => stream.title);
-  const { query, all, found } = overview;
-  const [size, setSize] = useState(() => SIZES.find((each) => each === recall(SIZE_KEY)) ?? "medium");
+/** Live streams have a tile too, because some cameras publish by themselves. */
+export const hasTile = ({ stream, source }: Entry): boolean => Boolean(source || stream.live || stream.reconnecting);
+
+export function Wall({ overview }: { overview: Overview }): JSX.Element {
+  const { found } = overview;
+  const [size, setSize] = useState(() => SIZES.find((each) => each === recall(SIZE_KEY)) ?? "fit");
   const grid = useRef<HTMLUListElement>(null);
   const [webrtcTiles, countWebrtc] = useReducer((count: number, change: number) => count + change, 0);
-  const hasTile = ({ stream, source }: Entry): boolean => Boolean(source || stream.live || stream.reconnecting);
+  const { columns, rowHeight } = fitTiles(found.length, useSpace(grid));
   return (
-    <section class="wall-page">
-      <Head title={text.wall} back={{ href: `/streams${useQueryString()}`, label: common.myStreams }}>
+    <>
+      <Filter {...overview}>
         <fieldset class="segments">
           <legend class="sr">{text.size}</legend>
           {SIZES.map((each) => (
@@ -63,17 +65,13 @@ export function Wall(): JSX.Element {
             <Icon name="full" /> {text.fullscreen}
           </button>
         )}
-      </Head>
-      {!query.data &&
-        (query.error ? <Refusal problem={query.error} again={() => void query.refetch()} /> : <Waiting rows={3} />)}
-      <Filter {...overview} all={all.filter(hasTile)} found={found.filter(hasTile)} />
-      {query.data && !all.some(hasTile) && <Empty icon="camera" title={text.emptyWall} />}
-      <ul class="wall" data-size={size} ref={grid}>
-        {found.filter(hasTile).map((entry) => (
+      </Filter>
+      <ul class="wall" data-size={size} ref={grid} style={{ "--columns": columns, "--row": `${rowHeight}px` }}>
+        {found.map((entry) => (
           <Tile key={entry.stream.id} entry={entry} webrtcWorks={webrtcTiles > 0} countWebrtc={countWebrtc} />
         ))}
       </ul>
-    </section>
+    </>
   );
 }
 
@@ -102,7 +100,7 @@ function Tile(props: { entry: Entry; webrtcWorks: boolean; countWebrtc: CountWeb
   const error = stream.live ? undefined : source?.error;
   return (
     <li ref={tile} class={error ? "tile failing" : "tile"} data-mode={mode}>
-      <a href={error ? `/streams/${stream.id}` : watchPath(stream)}>
+      <a href={error || isCamera(entry) ? `/streams/${stream.id}` : watchPath(stream)}>
         <span class="tile-picture">
           {error ? (
             <span class="tile-error" title={error}>
@@ -125,6 +123,9 @@ function Tile(props: { entry: Entry; webrtcWorks: boolean; countWebrtc: CountWeb
             {stream.title}
           </span>
           {!error && (!stream.live || stream.live.stalled) && <EntryState {...entry} />}
+          {stream.live && stream.record && isCamera(entry) && (
+            <RecordingTag stream={stream} wanted={isVisible} only="stopped" />
+          )}
         </span>
       </a>
     </li>

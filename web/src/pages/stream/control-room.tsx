@@ -85,11 +85,14 @@ function Dropout({ since, until }: Reconnecting): JSX.Element {
 /** A player keeps an on-demand source running and restarts it, so an open page must not have one by itself. */
 function PreviewOnRequest({ stream }: { stream: Stream }): JSX.Element {
   const [requested, setRequested] = useState(false);
-  if (requested) return <Preview stream={stream} />;
+  return requested ? <Preview stream={stream} /> : <PreviewOffer onAccept={() => setRequested(true)} />;
+}
+
+export function PreviewOffer({ onAccept }: { onAccept: () => void }): JSX.Element {
   return (
     <div class="stage">
       <div class="curtain">
-        <button type="button" class="primary" onClick={() => setRequested(true)}>
+        <button type="button" class="primary" onClick={onAccept}>
           {sourceTexts.preview}
         </button>
         <p>{sourceTexts.previewMeans}</p>

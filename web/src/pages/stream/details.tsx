@@ -5,19 +5,10 @@ import type { Stream, UpdateStream } from "../../api/schema";
 import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
 import { Note } from "../../ui/notice";
-import { useSite } from "../../ui/site";
 
 type Details = Pick<Stream, "description" | "allowed_sites" | "summary" | "duration_minutes" | "review_recordings">;
 
-export function DetailFields({
-  description,
-  allowed_sites,
-  summary,
-  duration_minutes,
-  review_recordings,
-}: Details): JSX.Element {
-  const text = studio.settings;
-  const { recordings } = useSite();
+export function AnnouncementFields({ summary, duration_minutes }: Details): JSX.Element {
   return (
     <>
       <label>
@@ -28,20 +19,31 @@ export function DetailFields({
         {eventTexts.summary} <span class="hint">{eventTexts.summaryMeans}</span>
         <textarea name="summary" rows={4} maxLength={2000} defaultValue={summary ?? ""} />
       </label>
-      <label>
-        {text.description} <span class="hint">{text.descriptionMeans}</span>
-        <textarea name="description" rows={3} maxLength={1000} defaultValue={description ?? ""} />
-      </label>
-      <label>
-        {text.sites} <span class="hint">{text.sitesMeans}</span>
-        <input name="sites" defaultValue={allowed_sites?.join(" ")} />
-      </label>
-      {recordings && <ReviewField saved={Boolean(review_recordings)} />}
     </>
   );
 }
 
-function ReviewField({ saved }: { saved: boolean }): JSX.Element {
+export function DescriptionField({ description }: Details): JSX.Element {
+  const text = studio.settings;
+  return (
+    <label>
+      {text.description} <span class="hint">{text.descriptionMeans}</span>
+      <textarea name="description" rows={3} maxLength={1000} defaultValue={description ?? ""} />
+    </label>
+  );
+}
+
+export function SitesField({ allowed_sites }: Details): JSX.Element {
+  const text = studio.settings;
+  return (
+    <label>
+      {text.sites} <span class="hint">{text.sitesMeans}</span>
+      <input name="sites" defaultValue={allowed_sites?.join(" ")} />
+    </label>
+  );
+}
+
+export function ReviewField({ saved }: { saved: boolean }): JSX.Element {
   const [edited, setEdited] = useState<boolean>();
   return (
     <>

@@ -6,44 +6,63 @@ import { useSite } from "../../ui/site";
 import { local } from "../../ui/time";
 import { AccessFields, accessOf } from "./access";
 
-/** The form fields, with their initial values. */
-export function StreamFields({
-  title,
-  starts_at,
-  record,
-  placeholder,
-  ...saved
-}: Partial<Stream> & { placeholder?: string }): JSX.Element {
+/** The id of the settings' form. The playback fields name it, because they stand outside of its element. */
+export const SETTINGS_FORM = "stream-settings";
+
+/** The fields of a new stream. */
+export function StreamFields({ placeholder }: { placeholder: string }): JSX.Element {
   const { recordings } = useSite();
   return (
     <>
-      <label>
-        {studio.streams.title}
-        <input
-          name="title"
-          required
-          maxLength={120}
-          pattern=".*\S.*"
-          title={studio.streams.enterTitle}
-          placeholder={placeholder}
-          defaultValue={title}
-        />
-      </label>
-      <AccessFields {...saved} />
-      {recordings && (
-        <label class="choice">
-          <input type="checkbox" name="record" defaultChecked={record} />
-          <span>
-            <strong>{studio.recordings.record}</strong>
-            <span class="soft">{studio.recordings.recordMeans}</span>
-          </span>
-        </label>
-      )}
-      <label>
-        {studio.settings.start} <span class="hint">{studio.settings.startMeans}</span>
-        <input name="start" type="datetime-local" min={local(Date.now())} defaultValue={upcoming(starts_at)} />
-      </label>
+      <TitleField placeholder={placeholder} />
+      <AccessFields visibility="private" />
+      {recordings && <RecordField text={studio.recordings} />}
+      <StartField />
     </>
+  );
+}
+
+export function TitleField({ title, placeholder }: { title?: string; placeholder?: string }): JSX.Element {
+  return (
+    <label>
+      {studio.streams.title}
+      <input
+        name="title"
+        required
+        maxLength={120}
+        pattern=".*\S.*"
+        title={studio.streams.enterTitle}
+        placeholder={placeholder}
+        defaultValue={title}
+      />
+    </label>
+  );
+}
+
+export function RecordField({
+  record,
+  text,
+}: {
+  record?: boolean | undefined;
+  text: { record: string; recordMeans: string };
+}): JSX.Element {
+  return (
+    <label class="choice">
+      <input type="checkbox" name="record" defaultChecked={record} />
+      <span>
+        <strong>{text.record}</strong>
+        <span class="soft">{text.recordMeans}</span>
+      </span>
+    </label>
+  );
+}
+
+export function StartField({ starts_at }: Pick<Stream, "starts_at">): JSX.Element {
+  return (
+    <label>
+      {studio.settings.start} <span class="hint">{studio.settings.startMeans}</span>
+      <input name="start" type="datetime-local" min={local(Date.now())} defaultValue={upcoming(starts_at)} />
+    </label>
   );
 }
 

@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import type { SrtConnection, Stream, StreamHealth } from "../../api/schema";
 import { health } from "../../api/studio-queries";
+import { cameraTexts } from "../../text/cameras";
 import { number, useLanguage } from "../../text/language";
 import { studio } from "../../text/studio";
 import { explain } from "../../text/warnings";
@@ -10,36 +11,40 @@ import { Note, Refusal } from "../../ui/notice";
 import { State } from "../../ui/parts";
 import { bitrate, delay, percent } from "../../ui/time";
 import { protocolName } from "../../ui/words";
+import { forCamera } from "../cameras/advice";
+import type { StreamKind } from "../cameras/kind";
 
 const STATUS_TONES = { offline: "plain", pending: "plain", good: "good", warning: "warn", error: "bad" } as const;
 const SEVERITY_TONES = { info: "info", warning: "warn", error: "bad" } as const;
 
-export function Health({ stream }: { stream: Stream }): JSX.Element {
+export function Health({ stream, kind }: { stream: Stream; kind?: StreamKind }): JSX.Element {
   const text = studio.health;
-  const { data, error } = useQuery(health(stream));
+  const { data: reported, error } = useQuery(health(stream));
   const language = useLanguage();
+  const translated = reported && {
+    ...reported,
+    warnings: reported.warnings.map((warning) => ({ ...warning, ...explain(warning, reported.transcoding, language) })),
+  };
+  const data = translated && kind === "camera" ? forCamera(translated) : translated;
   const status = data?.status ?? "pending";
   const noSignal = stream.reconnecting || stream.live?.stalled;
   return (
     <div class="panel health" data-health={status}>
       <div class="head-row">
-        <h2>{text.title}</h2>
+        <h2>{kind === "camera" ? cameraTexts.signal : text.title}</h2>
         {noSignal && <State is={text.noSignal} tone="warn" />}
         {!error && !noSignal && <State is={text.statuses[status]} tone={STATUS_TONES[status]} />}
       </div>
       <Refusal problem={error} />
-      {data?.warnings.map((warning) => {
-        const { message, remedy } = explain(warning, data.transcoding, language);
-        return (
-          <Note key={warning.code} tone={SEVERITY_TONES[warning.severity]}>
-            <p>{message}</p>
-            <p>
-              <strong>{remedy}</strong>
-            </p>
-          </Note>
-        );
-      })}
-      {data && <Encoders stream={stream} health={data} />}
+      {data?.warnings.map(({ code, severity, message, remedy }) => (
+        <Note key={code} tone={SEVERITY_TONES[severity]}>
+          <p>{message}</p>
+          <p>
+            <strong>{remedy}</strong>
+          </p>
+        </Note>
+      ))}
+      {data && (kind !== "camera" || data.standby) && <Encoders stream={stream} health={data} />}
       {(data?.video || data?.audio) && <Tracks health={data} />}
       {data?.srt && <Srt link={data.srt} />}
     </div>

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { Rendition, Stream, UpdateStream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { useSite } from "../../ui/site";
+import { SETTINGS_FORM } from "./fields";
 
 const PRESETS: readonly Rendition[] = ["1080p", "720p", "480p", "360p", "240p", "144p"];
 
@@ -21,7 +22,13 @@ export function LadderField({ ladder }: Pick<Stream, "ladder">): JSX.Element | n
       <legend>{text.title}</legend>
       <p class="soft">{text.means}</p>
       <label class="check">
-        <input type="checkbox" name="default_ladder" checked={!own} onInput={() => setOwn(own ? null : chosen)} />
+        <input
+          type="checkbox"
+          form={SETTINGS_FORM}
+          name="default_ladder"
+          checked={!own}
+          onInput={() => setOwn(own ? null : chosen)}
+        />
         {text.useDefault(default_ladder.join(", ") || text.none)}
       </label>
       <div class="checks">
@@ -29,6 +36,7 @@ export function LadderField({ ladder }: Pick<Stream, "ladder">): JSX.Element | n
           <label key={name} class="check">
             <input
               type="checkbox"
+              form={SETTINGS_FORM}
               name="rendition"
               value={name}
               checked={chosen.includes(name)}

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { Latency, Stream, UpdateStream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { useSite } from "../../ui/site";
+import { SETTINGS_FORM } from "./fields";
 
 const CHOICES: readonly Latency[] = ["low", "mobile", "standard"];
 
@@ -16,7 +17,12 @@ export function LatencyField({ latency }: Pick<Stream, "latency">): JSX.Element 
   return (
     <label>
       {text.title}
-      <select name="latency" value={chosen} onChange={(event) => setChosen(event.currentTarget.value)}>
+      <select
+        form={SETTINGS_FORM}
+        name="latency"
+        value={chosen}
+        onChange={(event) => setChosen(event.currentTarget.value)}
+      >
         <option value="">{text.useDefault(text[default_latency])}</option>
         {CHOICES.map((name) => (
           <option key={name} value={name}>

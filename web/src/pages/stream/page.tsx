@@ -5,8 +5,10 @@ import { useEffect } from "preact/hooks";
 import { manages, useWho } from "../../api/keystone";
 import { leave } from "../../api/membership";
 import { isDenied, queries, stream as streamQuery } from "../../api/queries";
-import type { Stream } from "../../api/schema";
+import type { Source, Stream } from "../../api/schema";
+import { source as sourceQuery } from "../../api/sources";
 import { type StreamTab, useTitle } from "../../router";
+import { cameraLinks } from "../../text/camera-links";
 import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
@@ -16,6 +18,10 @@ import { lazy } from "../../ui/lazy";
 import { Note, Refusal } from "../../ui/notice";
 import { Countdown, Head, Since, StreamLamp, Tabs, VisibilityTag, Waiting, watchPath } from "../../ui/parts";
 import { useSite } from "../../ui/site";
+import { CameraHistory, CameraOverview } from "../cameras/camera";
+import { isCamera } from "../cameras/kind";
+import { EntryState } from "../cameras/overview";
+import { RecordingTag } from "../cameras/recording";
 import { Attendance } from "../event/attendance";
 import { RehearsalBar } from "../event/rehearsal";
 import { Encoder } from "./encoder";
@@ -38,19 +44,22 @@ const tabNames = (): Record<StreamTab, string> => ({
   settings: common.settings,
 });
 
+/** A camera does not offer these. Their addresses still work, for example to set up a backup encoder. */
+const BROADCAST_TABS: readonly string[] = ["live", "encoder", "attendance"];
+
 export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Element {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : "";
-  const { recordings } = useSite();
   const { data: stream, error, refetch } = useQuery(streamQuery(id, me));
+  const pulled = useQuery({ ...sourceQuery(id), enabled: stream ? manages(stream) : !error });
+  const awaitsSource = pulled.isLoading && !pulled.isFetched && pulled.failureCount === 0;
   // The user may have become a manager since the watch page read the stream as a viewer.
   useEffect(() => {
     leave(id);
     if (stream && !manages(stream)) void queries.resetQueries({ queryKey: ["stream", id, me] });
   }, [id]);
-  const names = tabNames();
-  useTitle(stream && `${names[tab]} · ${stream.title}`);
-  if (stream === undefined || isDenied(error)) {
+  useTitle(stream && `${tabNames()[tab]} · ${stream.title}`);
+  if (stream === undefined || awaitsSource || isDenied(error)) {
     return error === null ? (
       <Waiting what={studio.page.loading} />
     ) : (
@@ -60,28 +69,44 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
       </>
     );
   }
-  const base = `/streams/${id}`;
+  return <Page stream={stream} source={pulled.data ?? undefined} tab={tab} draftKey={`${me}.${id}`} />;
+}
+
+interface Props {
+  stream: Stream;
+  source: Source | undefined;
+  tab: StreamTab;
+  draftKey: string;
+}
+
+function Page(props: Props): JSX.Element {
+  const { stream, source, tab, draftKey } = props;
+  const { recordings } = useSite();
+  const camera = isCamera(props);
+  const back = camera ? { href: "/cameras", label: cameraLinks.title } : { href: "/streams", label: common.myStreams };
+  const base = `/streams/${stream.id}`;
   const pathOf = (name: string) => (name === "overview" ? base : `${base}/${name}`);
-  const tabs = Object.entries(names)
+  const tabs = Object.entries(tabNames())
+    .filter(([name]) => !camera || name === tab || !BROADCAST_TABS.includes(name))
     .filter(([name]) => recordings || name !== "recordings")
     .map(([name, label]): [string, string] => [pathOf(name), label]);
-  const draftKey = `${me}.${id}`;
   return (
     <section>
-      <Head title={stream.title} back={{ href: "/streams", label: common.myStreams }}>
+      <Head title={stream.title} back={back}>
         <a class="button" href={watchPath(stream)}>
           <Icon name="live" /> {studio.watch}
         </a>
       </Head>
       <p class="meta under">
-        <StreamLamp of={stream} />
+        {camera ? <EntryState stream={stream} source={source} /> : <StreamLamp of={stream} />}
+        {camera && recordings && <RecordingTag stream={stream} wanted />}
         <VisibilityTag of={stream.visibility} audience={stream.audience} />
         {!stream.live && !stream.reconnecting && Date.parse(stream.starts_at ?? "") > Date.now() && (
           <span class="soft">
             <Countdown to={stream.starts_at ?? ""} />
           </span>
         )}
-        {stream.live && (
+        {stream.live && !camera && (
           <span class="soft">
             <a href={`${base}/viewers`}>{common.viewers(stream.live.viewers)}</a> · <Since of={stream.live} />
           </span>
@@ -98,7 +123,7 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
             </Note>
           )}
           <Tabs label={studio.page.tabs} tabs={tabs} now={pathOf(tab)} />
-          <Tab stream={stream} tab={tab} draftKey={draftKey} />
+          <Tab {...props} />
         </>
       ) : (
         <Note>{eventTexts.notManager}</Note>
@@ -107,10 +132,11 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
   );
 }
 
-function Tab({ stream, tab, draftKey }: { stream: Stream; tab: StreamTab; draftKey: string }): JSX.Element {
+function Tab({ stream, source, tab, draftKey }: Props): JSX.Element {
+  const camera = isCamera({ stream, source });
   switch (tab) {
     case "overview":
-      return <Overview stream={stream} />;
+      return camera ? <CameraOverview stream={stream} /> : <Overview stream={stream} />;
     case "live":
       return <GoLive stream={stream} />;
     case "encoder":
@@ -122,8 +148,8 @@ function Tab({ stream, tab, draftKey }: { stream: Stream; tab: StreamTab; draftK
     case "recordings":
       return <Recordings stream={stream} />;
     case "history":
-      return <Broadcasts stream={stream} />;
+      return camera ? <CameraHistory stream={stream} /> : <Broadcasts stream={stream} />;
     case "settings":
-      return <Settings stream={stream} draftKey={draftKey} />;
+      return <Settings stream={stream} source={source} draftKey={draftKey} />;
   }
 }

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
 import { queries } from "../../api/queries";
-import type { Recording, Retention } from "../../api/schema";
+import type { PutRetention, Recording, Retention } from "../../api/schema";
 import { retention as text } from "../../text/retention";
 import { studio } from "../../text/studio";
 import { timeline } from "../../text/timeline";
@@ -35,7 +35,8 @@ export const retentionOf = (stream: string) =>
 const graceOf = ({ grace_hours }: Retention): string =>
   grace_hours ? text.grace(period(grace_hours * HOUR)) : text.noGrace;
 
-export function Storage({ stream }: { stream: string }): JSX.Element {
+/** `timelineShown`: the page has the timeline, and needs no link to it. */
+export function Storage({ stream, timelineShown }: { stream: string; timelineShown?: boolean }): JSX.Element {
   const { data, error, refetch } = useQuery(retentionOf(stream));
   const [openedAt] = useState(Date.now() / 1000);
   const week = useListing(stream, { from: openedAt - 7 * DAY, to: openedAt + DAY });
@@ -66,7 +67,7 @@ export function Storage({ stream }: { stream: string }): JSX.Element {
       </p>
       {Boolean(days || max_bytes) && <p class="soft">{graceOf(data)}</p>}
       <div class="actions">
-        {week.data?.oldest && (
+        {!timelineShown && week.data?.oldest && (
           <a class="button primary" href={`/watch/${stream}?t`}>
             {timeline.title}
           </a>
@@ -82,42 +83,58 @@ export function Storage({ stream }: { stream: string }): JSX.Element {
   );
 }
 
+export function LimitFields({ saved }: { saved?: Retention }): JSX.Element {
+  const unset = saved ? text.noLimit : text.siteDefault;
+  return (
+    <div class="columns">
+      <label>
+        {text.maxDays}
+        <input
+          name="days"
+          type="number"
+          min={1}
+          max={DAYS_MAX}
+          defaultValue={String(saved?.days ?? "")}
+          placeholder={saved?.default_days ? text.byDefault(saved.default_days) : unset}
+        />
+      </label>
+      <label>
+        {text.maxSize}
+        <input
+          name="size"
+          type="number"
+          min={0.001}
+          step="any"
+          defaultValue={saved?.max_bytes ? String(saved.max_bytes / GB) : ""}
+          placeholder={text.noLimit}
+        />
+      </label>
+    </div>
+  );
+}
+
+export function limitsOf(form: FormData): PutRetention {
+  const days = Number(form.get("days"));
+  const max_bytes = Math.round(Number(form.get("size")) * GB);
+  return { ...(days > 0 && { days }), ...(max_bytes > 0 && { max_bytes }) };
+}
+
+export async function setRetention(stream: string, body: PutRetention): Promise<void> {
+  await call("PUT /v1/streams/{stream}/retention", { path: { stream }, body });
+  await changed(stream);
+}
+
 function Limits({ stream, saved, onClose }: { stream: string; saved: Retention; onClose: () => void }): JSX.Element {
   const work = useWork();
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
-    const form = new FormData(event.currentTarget as HTMLFormElement);
-    const [days, max_bytes] = [Number(form.get("days")), Math.round(Number(form.get("size")) * GB)];
-    const body = { ...(days > 0 && { days }), ...(max_bytes > 0 && { max_bytes }) };
-    const save = () =>
-      call("PUT /v1/streams/{stream}/retention", { path: { stream }, body }).then(() => changed(stream));
-    if (await work.run(save)) onClose();
+    const limits = limitsOf(new FormData(event.currentTarget as HTMLFormElement));
+    if (await work.run(() => setRetention(stream, limits))) onClose();
   };
   return (
     <Dialog title={text.change} onClose={onClose}>
       <form onSubmit={(event) => void submit(event)}>
-        <label>
-          {text.maxDays}
-          <input
-            name="days"
-            type="number"
-            min={1}
-            max={DAYS_MAX}
-            defaultValue={String(saved.days ?? "")}
-            placeholder={saved.default_days ? text.byDefault(saved.default_days) : text.noLimit}
-          />
-        </label>
-        <label>
-          {text.maxSize}
-          <input
-            name="size"
-            type="number"
-            min={0.001}
-            step="any"
-            defaultValue={saved.max_bytes ? String(saved.max_bytes / GB) : ""}
-            placeholder={text.noLimit}
-          />
-        </label>
+        <LimitFields saved={saved} />
         <Note tone="warn">
           {text.expires} {graceOf(saved)}
         </Note>

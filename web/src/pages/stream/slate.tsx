@@ -2,11 +2,12 @@
 import type { JSX } from "preact";
 import type { Stream, UpdateStream } from "../../api/schema";
 import { sourceTexts } from "../../text/source";
+import { SETTINGS_FORM } from "./fields";
 
 export function SlateField({ slate }: Pick<Stream, "slate">): JSX.Element {
   return (
     <label class="choice">
-      <input type="checkbox" name="slate" defaultChecked={slate} />
+      <input type="checkbox" form={SETTINGS_FORM} name="slate" defaultChecked={slate} />
       <span>
         <strong>{sourceTexts.slate}</strong>
         <span class="soft">{sourceTexts.slateMeans}</span>

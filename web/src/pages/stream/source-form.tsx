@@ -7,6 +7,7 @@ import { call, useWho } from "../../api/keystone";
 import { recordings as recordingsOf } from "../../api/recordings";
 import type { PutSource, Recording, Source, Stream } from "../../api/schema";
 import { ownRecordings } from "../../api/sources";
+import { cameraTexts } from "../../text/cameras";
 import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
 import { sourceTexts as text } from "../../text/source";
@@ -18,6 +19,7 @@ import { useSite } from "../../ui/site";
 import { day, local, position } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { AddressFields, TestButton, TestResult, useConnection } from "../cameras/connection";
+import { isCamera } from "../cameras/kind";
 
 /** The limits of control-api. */
 const RECORDINGS_MAX = 100;
@@ -37,6 +39,7 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
   const site = useSite();
   const [selected, setSelected] = useState(saved?.recordings ?? []);
   const [kind, setKind] = useState<(typeof KINDS)[number]>(saved?.start_at ? "recordings" : "address");
+  const editTitle = isCamera({ stream, source: saved }) ? cameraTexts.connection.edit : text.edit;
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -49,7 +52,7 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
     if (await work.run(save)) onClose();
   };
   return (
-    <Dialog title={saved ? text.edit : text.add} onClose={onClose}>
+    <Dialog title={saved ? editTitle : text.add} onClose={onClose}>
       <form onSubmit={(event) => void submit(event)}>
         {(site.recordings || kind === "recordings") && (
           <fieldset class="segments">

@@ -6,11 +6,14 @@ import { call } from "../../api/keystone";
 import { queries } from "../../api/queries";
 import type { Source, SourceState, Stream } from "../../api/schema";
 import { source as sourceQuery } from "../../api/sources";
+import { cameraTexts } from "../../text/cameras";
 import { sourceTexts as text } from "../../text/source";
 import { Confirm } from "../../ui/dialog";
 import { Refusal, words } from "../../ui/notice";
 import { State, Waiting } from "../../ui/parts";
 import { day } from "../../ui/time";
+import { isCamera, type StreamKind, useMaySetSources } from "../cameras/kind";
+import { AllowNetwork, refusedHost } from "../cameras/network";
 import { SourceForm } from "./source-form";
 
 const TONES: Record<SourceState, "good" | "warn" | "bad" | "plain"> = {
@@ -22,29 +25,36 @@ const TONES: Record<SourceState, "good" | "warn" | "bad" | "plain"> = {
   failed: "bad",
 };
 
-export function SourceCard({ stream }: { stream: Stream }): JSX.Element {
+/** A `brief` card does not offer to remove the source. */
+export function SourceCard({ stream, brief }: { stream: Stream; brief?: boolean }): JSX.Element {
   const { data: source, error, refetch } = useQuery(sourceQuery(stream.id));
   const [dialog, setDialog] = useState<"set" | "remove">();
+  const maySet = useMaySetSources();
+  const kind = isCamera({ stream, source }) ? "camera" : "broadcast";
+  const labels = kind === "camera" ? cameraTexts.connection : text;
   const close = () => {
     setDialog(undefined);
     // Covers the source and the stream's `on_demand`.
     void queries.invalidateQueries({ queryKey: ["stream", stream.id] });
+    void queries.invalidateQueries({ queryKey: ["streams"] });
   };
   return (
     <div class="panel" data-testid="source">
-      <h2>{text.title}</h2>
+      <h2>{labels.title}</h2>
       {source === undefined &&
         (error ? <Refusal problem={error} again={() => void refetch()} /> : <Waiting rows={1} />)}
       {source === null && <p class="soft">{text.means}</p>}
-      {source && <Status source={source} />}
-      {source !== undefined && (
+      {source && <Status source={source} kind={kind} />}
+      {source !== undefined && (maySet || !brief) && (
         <div class="actions">
-          <button type="button" onClick={() => setDialog("set")}>
-            {source ? text.edit : text.add}
-          </button>
-          {source && (
+          {maySet && (
+            <button type="button" onClick={() => setDialog("set")}>
+              {source ? labels.edit : text.add}
+            </button>
+          )}
+          {source && !brief && (
             <button type="button" onClick={() => setDialog("remove")}>
-              {text.remove}
+              {labels.remove}
             </button>
           )}
         </div>
@@ -52,19 +62,19 @@ export function SourceCard({ stream }: { stream: Stream }): JSX.Element {
       {dialog === "set" && <SourceForm stream={stream} saved={source ?? undefined} onClose={close} />}
       {dialog === "remove" && (
         <Confirm
-          title={text.removeAsk}
-          verb={text.remove}
+          title={labels.removeAsk}
+          verb={labels.remove}
           act={() => call("DELETE /v1/streams/{stream}/source", { path: { stream: stream.id } })}
           onClose={close}
         >
-          <p>{text.removeMeans}</p>
+          <p>{labels.removeMeans}</p>
         </Confirm>
       )}
     </div>
   );
 }
 
-function Status({ source }: { source: Source }): JSX.Element {
+function Status({ source, kind }: { source: Source; kind: StreamKind }): JSX.Element {
   const {
     server,
     recordings = [],
@@ -79,9 +89,10 @@ function Status({ source }: { source: Source }): JSX.Element {
     edge,
   } = source;
   const deleted = skipped.filter(({ reason }) => reason === "deleted").length;
+  const host = refusedHost(error ?? "");
   const facts = [
     text.modes[mode],
-    text.roles[role],
+    kind !== "camera" && text.roles[role],
     loop && text.loop,
     zone && text.inZone(zone),
     edge && text.assignedTo(edge),
@@ -90,7 +101,10 @@ function Status({ source }: { source: Source }): JSX.Element {
     <div>
       <p class="meta">
         <strong>{server ?? text.count(recordings.length)}</strong>
-        <State is={text.states[state]} tone={TONES[state]} />
+        <State
+          is={kind === "camera" && state === "live" ? cameraTexts.online : text.states[state]}
+          tone={TONES[state]}
+        />
         {private_recordings.length > 0 && <span class="tag warn">{text.privateCount(private_recordings.length)}</span>}
       </p>
       <p class="soft">{facts.filter(Boolean).join(" · ")}</p>
@@ -99,6 +113,7 @@ function Status({ source }: { source: Source }): JSX.Element {
       ) : (
         state === "idle" && (server || recordings.length > 0) && <p>{whyIdle(source)}</p>
       )}
+      {host && <AllowNetwork host={host} />}
       {skipped.map(
         ({ recording, title, reason }) =>
           reason !== "deleted" && <p key={recording}>{text.skipped[reason](title ?? recording)}</p>,

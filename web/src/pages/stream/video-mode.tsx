@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { Stream, UpdateStream, VideoMode } from "../../api/schema";
 import { tracks as text } from "../../text/tracks";
 import { useSite } from "../../ui/site";
+import { SETTINGS_FORM } from "./fields";
 
 export function VideoField({ video }: Pick<Stream, "video">): JSX.Element | null {
   const { default_video } = useSite();
@@ -14,7 +15,12 @@ export function VideoField({ video }: Pick<Stream, "video">): JSX.Element | null
     <>
       <label>
         {text.video}
-        <select name="video" value={chosen} onInput={({ currentTarget }) => setChosen(currentTarget.value)}>
+        <select
+          form={SETTINGS_FORM}
+          name="video"
+          value={chosen}
+          onInput={({ currentTarget }) => setChosen(currentTarget.value)}
+        >
           <option value="">{text.byDefault(text.modes[default_video])}</option>
           <option value="original">{text.modes.original}</option>
           <option value="h264">{text.modes.h264}</option>

@@ -41,6 +41,9 @@ const SORTS: Sorts<View, keyof typeof COLUMNS> = {
   stalled: ({ stalled_ms }) => stalled_ms ?? 0,
 };
 
+/** A view is listed shortly after its end, so an empty list this soon was not deleted. */
+const LISTED_WITHIN_MS = 5 * 60_000;
+
 export function Views({ broadcast }: { broadcast: Broadcast }): JSX.Element {
   const text = studio.views;
   const { stream, started_at: from, ended_at: to } = broadcast;
@@ -50,7 +53,8 @@ export function Views({ broadcast }: { broadcast: Broadcast }): JSX.Element {
   const file = useWork();
   if (data === undefined) return error ? <Refusal problem={error} /> : <Waiting rows={2} what={text.loading} />;
   if (data.views === 0) {
-    const none = broadcast.peak_viewers > 0 ? text.deleted : text.none;
+    const missing = Date.now() - Date.parse(to ?? "") < LISTED_WITHIN_MS ? text.noneYet : text.deleted;
+    const none = broadcast.peak_viewers > 0 ? missing : text.none;
     return <p class="soft">{to ? none : text.noneYet}</p>;
   }
   // The median and the 95th percentile.

@@ -15,8 +15,12 @@ export const retention: typeof english = {
   byAge: (days) => `Aufzeichnungen bleiben ${days} erhalten.`,
   bySize: (size) => `Ab ${size} laufen die ältesten Aufzeichnungen ab.`,
   change: "Aufbewahrung ändern",
+  replaces: (count) => `Das ersetzt beide Limits von ${counted("Kamera", "Kameras")(count)}.`,
+  stoppedAt: (title, done, all) =>
+    `Die Aufbewahrung ist für ${done} von ${all} Kameras gespeichert. Bei „${title}“ schlug sie fehl:`,
   maxDays: "Aufbewahrung in Tagen",
   maxSize: "Größenlimit in GB",
+  siteDefault: "Standard, falls festgelegt",
   noLimit: "Kein Limit",
   byDefault: (days) => `Standard: ${days}`,
   expires:

@@ -241,7 +241,7 @@ export const studio: typeof english = {
   recordings: {
     none: "Noch keine Aufzeichnungen",
     noneYet: "Deine nächste Übertragung wird aufgezeichnet und erscheint hier, noch während du live bist.",
-    off: "Schalte in den Einstellungen „Übertragungen aufzeichnen“ ein, um sie zu behalten.",
+    off: "Schalte die Aufzeichnung in den Einstellungen ein.",
     start: "Jetzt aufzeichnen",
     stop: "Aufzeichnung beenden",
     recording: "Wird aufgezeichnet",
@@ -358,7 +358,7 @@ export const studio: typeof english = {
     },
     why: {
       client_left: "Der Stream wurde auf dem Gerät des Streamers beendet.",
-      kicked: "Ein Manager oder Administrator hat den Streamer getrennt, oder ein Limit war überschritten.",
+      kicked: "Sie wurde bewusst beendet. War ein Limit der Grund, sieht der Besitzer das in der Übersicht.",
       taken_over: "Der Stream ging auf einem anderen Gerät oder in einem anderen Fenster live und löste diesen ab.",
       revoked: "Der Streamschlüssel wurde widerrufen oder ersetzt, oder das Konto wurde deaktiviert.",
       node_lost:

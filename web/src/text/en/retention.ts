@@ -14,8 +14,12 @@ export const retention = {
   byAge: (days: string) => `Recordings are kept for ${days}.`,
   bySize: (size: string) => `Above ${size}, the oldest recordings expire.`,
   change: "Change retention",
+  replaces: (count: number) => `This replaces both limits of ${counted("camera", "cameras")(count)}.`,
+  stoppedAt: (title: string, done: number, all: number) =>
+    `The retention is saved for ${done} of ${all} cameras. It failed for “${title}”:`,
   maxDays: "Days to keep",
   maxSize: "Size limit in GB",
+  siteDefault: "The site's default, if any",
   noLimit: "No limit",
   byDefault: (days: number) => `Default: ${days}`,
   expires:

@@ -244,7 +244,7 @@ export const studio = {
   recordings: {
     none: "No recordings yet",
     noneYet: "Your next broadcast is recorded and appears here while it's still live.",
-    off: "Turn on “Record broadcasts” in Settings to keep your broadcasts.",
+    off: "Turn on recording in Settings.",
     start: "Record now",
     stop: "Stop recording",
     recording: "Recording",
@@ -360,7 +360,7 @@ export const studio = {
     } satisfies Record<EndReason, string>,
     why: {
       client_left: "The stream was ended on the streaming device.",
-      kicked: "A manager or an administrator disconnected the streamer, or a quota was exceeded.",
+      kicked: "It was ended on purpose. If a quota ended it, the owner sees that under Overview.",
       taken_over: "The stream went live on another device or in another window, which replaced this one.",
       revoked: "The stream key was revoked or replaced, or the account was disabled.",
       node_lost: "A server failed. Browsers and most encoders reconnect automatically and continue as a new broadcast.",

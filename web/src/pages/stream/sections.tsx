@@ -1,0 +1,77 @@
+/** The sections of a stream's settings that "Save" applies to. */
+import type { JSX } from "preact";
+import type { Stream } from "../../api/schema";
+import { cameraTexts } from "../../text/cameras";
+import { streamPage as text } from "../../text/stream-page";
+import { studio } from "../../text/studio";
+import { Cover } from "../../ui/picture";
+import { useSite } from "../../ui/site";
+import { PictureField } from "../../ui/upload";
+import type { StreamKind } from "../cameras/kind";
+import { AccessFields } from "./access";
+import { changed } from "./changed";
+import { AnnouncementFields, DescriptionField, ReviewField, SitesField } from "./details";
+import { RecordField, StartField, TitleField } from "./fields";
+import { LadderField } from "./ladder";
+import { LatencyField } from "./latency";
+import { RealTimeField } from "./real-time";
+import { SlateField } from "./slate";
+import { VideoField } from "./video-mode";
+
+const COVER = { width: 960, height: 540 };
+
+export function GeneralSections({ stream, kind }: { stream: Stream; kind: StreamKind }): JSX.Element {
+  const { recordings } = useSite();
+  const isCamera = kind === "camera";
+  return (
+    <>
+      <div class="panel" id="details">
+        <h2>{studio.settings.details}</h2>
+        <TitleField title={stream.title} />
+        <DescriptionField {...stream} />
+        <PictureField
+          label={studio.settings.cover}
+          path={`streams/${stream.id}`}
+          shape={COVER}
+          has={Boolean(stream.picture)}
+          onChanged={() => changed(stream.id)}
+        >
+          <Cover {...stream} />
+        </PictureField>
+      </div>
+      <details class="panel" id="announcement" open={!isCamera}>
+        <summary>{isCamera ? cameraTexts.forEvent : text.schedule}</summary>
+        <div class="stack">
+          {isCamera && <p class="soft">{cameraTexts.forEventMeans}</p>}
+          <StartField {...stream} />
+          <AnnouncementFields {...stream} />
+        </div>
+      </details>
+      {recordings && (
+        <div class="panel" id="recording">
+          <h2>{text.recording}</h2>
+          <RecordField record={stream.record} text={isCamera ? cameraTexts : studio.recordings} />
+          {(!isCamera || stream.review_recordings) && <ReviewField saved={Boolean(stream.review_recordings)} />}
+        </div>
+      )}
+      <div class="panel" id="access">
+        <h2>{text.access}</h2>
+        <AccessFields {...stream} />
+        <SitesField {...stream} />
+      </div>
+    </>
+  );
+}
+
+export function PlaybackSection({ stream, onInput }: { stream: Stream; onInput: (event: Event) => void }): JSX.Element {
+  return (
+    <div class="panel" id="playback" onInput={onInput}>
+      <h2>{text.playback}</h2>
+      <SlateField {...stream} />
+      <RealTimeField {...stream} />
+      <LatencyField {...stream} />
+      <VideoField {...stream} />
+      <LadderField {...stream} />
+    </div>
+  );
+}
