@@ -100,7 +100,7 @@ async function cameraPage(run, page) {
   await decodes(page.locator(".stage"));
   await page.getByText("Recordings are kept for 30 days.").waitFor();
   await page.getByTestId("source").getByText("Connected").waitFor();
-  await page.locator(".ruler .recorded").waitFor();
+  await page.locator(".ruler .recorded").first().waitFor();
   await assertInView(page.locator(".ruler"));
   assert.doesNotMatch(
     await page.locator("main").innerText(),
@@ -114,7 +114,7 @@ async function cameraPage(run, page) {
 
   run.step("the timeline plays on that page");
   await follow(page, "Overview");
-  await page.locator(".ruler .recorded").click({ position: { x: 1, y: 10 }, force: true });
+  await page.locator(".ruler .recorded").first().click({ position: { x: 1, y: 10 }, force: true });
   await page.locator('.stage[data-way="recording"][data-flowing="true"]').waitFor();
   await follow(page, "Cameras");
   await follow(page, "List");
