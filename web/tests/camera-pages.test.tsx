@@ -141,7 +141,10 @@ test("an import names a failed retention, and a second attempt sets it for the n
 });
 
 test("a camera's page has no broadcast's tabs, and says that it should record", async () => {
+  // On demand, so that no player starts: there is no WebRTC here.
+  answer("GET /v1/streams/gate", { ...GATE, on_demand: true });
   await visit("/streams/gate");
+  await screen.findByRole("button", { name: "Show preview" });
   await screen.findByText("This camera should be recording, but it is not.");
   const tabs = within(screen.getByRole("navigation", { name: "This stream" })).getAllByRole("link");
   expect(tabs.map(({ textContent }) => textContent)).toEqual([
