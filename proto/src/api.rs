@@ -148,6 +148,9 @@ pub struct Site {
     /// The `video` of streams that have none of their own. It can be absent while the database is unavailable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default_video: Option<VideoMode>,
+    /// Accounts other than administrators may set sources (`SOURCES_FOR_USERS`).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sources_for_users: bool,
 }
 
 /// A session and its traffic statistics, `GET /v1/sessions`.

@@ -30,6 +30,7 @@ pub(super) fn read(env: &mut Env) -> SiteConfig {
         name: env.read("SITE_NAME", name).unwrap_or_else(|| "Keystone".to_owned()),
         color: env.read("SITE_COLOR", color),
         panel: env.read("SITE_PANEL_URL", panel),
+        sources_for_users: false,
         company_login: env.text("OIDC_ISSUER").is_some(),
         recordings: env.read("RECORDINGS_URL", recordings).unwrap_or(false),
         default_ladder: env.read("DEFAULT_LADDER", ladder).unwrap_or_default(),

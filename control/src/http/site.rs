@@ -18,6 +18,7 @@ pub async fn site(_: Anyone, config: Data<Config>, streams: Data<Streams>) -> we
     let logo = config.site.logo.as_ref().map(|_| format!("{}/v1/site/logo", config.public_path));
     web::Json(Site {
         logo,
+        sources_for_users: config.sources_for_users,
         default_video: streams.default_video().await,
         views_disabled: config.view_days == 0,
         ..config.site.site.clone()

@@ -132,6 +132,9 @@ pub struct SourceSummary {
     /// Why it is failing. Present if it has failed, or if no edge takes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// It stands by for an encoder.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub backup: bool,
 }
 
 /// `POST /v1/sources:test`. The fields are those of a source.

@@ -303,7 +303,7 @@ pub async fn of_edge(db: &impl Db, edge: &EdgeId, is_draining: bool) -> StoreRes
 /// The columns of [`SourceSummary`], and `owner_id`.
 fn summaries() -> String {
     format!(
-        "(SELECT s.stream_id AS stream, t.title, t.owner_id, s.server,
+        "(SELECT s.stream_id AS stream, t.title, t.owner_id, s.server, s.backup,
               CASE WHEN NOT wanted THEN 'idle' WHEN lease_until > now() THEN s.state ELSE 'waiting' END AS state,
               CASE WHEN NOT wanted THEN NULL WHEN lease_until > now() THEN s.error
                    WHEN greatest(lease_until, start_at) < now() - interval '{UNTAKEN_SECONDS} seconds'
@@ -320,7 +320,7 @@ pub async fn list(db: &impl Db, owner: UserId, after: Option<StreamId>, limit: i
     );
     db.run(&sql, &[&owner, &after, &limit])
         .await?
-        .all(|row| read!(row, SourceSummary { stream, title, server, state, error }))
+        .all(|row| read!(row, SourceSummary { stream, title, server, state, error, backup }))
 }
 
 /// The first of all failing sources by title, and how many there are.
@@ -330,7 +330,7 @@ pub async fn failing(db: &impl Db, limit: i64) -> StoreResult<(Vec<SourceSummary
         summaries()
     );
     let rows = db.run(&sql, &[&limit]).await?;
-    let first = rows.all(|row| read!(row, SourceSummary { stream, title, server, state, error }))?;
+    let first = rows.all(|row| read!(row, SourceSummary { stream, title, server, state, error, backup }))?;
     Ok((first, rows.first(|row| column(row, "count"))?.unwrap_or(0)))
 }
 
