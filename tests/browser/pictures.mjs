@@ -45,7 +45,7 @@ async function unreached(page) {
     addEventListener("focusin", ({ target }) => window.unreached.delete(target));
     document.activeElement?.blur();
     // Each part of a time and each of a video's controls is a stop of its own.
-    return wanted.length + 7 * document.querySelectorAll("[type=datetime-local], video[controls]").length;
+    return wanted.length + 7 * document.querySelectorAll("[type=date], [type=datetime-local], video[controls]").length;
   });
   // The browser's own frame takes a turn or two.
   for (let press = 0; press < count + 5; press++) await page.keyboard.press("Tab");

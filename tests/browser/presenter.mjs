@@ -82,8 +82,6 @@ async function present({ studio, slides, viewer, base, id, step, folder }) {
   // Chromium switches to the tab that was shared.
   await studio.bringToFront();
   const visibleFps = await frameRate(viewer);
-  // The manual has a copy, docs/ui/golive.png.
-  await studio.screenshot({ path: `${folder}/golive-presenting.png` });
 
   step("hide the studio");
   const hiddenFps = await whileHidden(studio, slides, async () => {

@@ -6,11 +6,13 @@ import { manages, useWho } from "../../api/keystone";
 import { stream as streamQuery } from "../../api/queries";
 import { recordings } from "../../api/recordings";
 import type { Recording, Stream } from "../../api/schema";
+import { source } from "../../api/sources";
 import type { Playing } from "../../play/use-player";
 import { go } from "../../router";
 import { partTexts as text } from "../../text/parts";
 import { lazy } from "../../ui/lazy";
 import { Note, Refusal } from "../../ui/notice";
+import { isCamera } from "../cameras/kind";
 import { watchWith } from "./link";
 import { firstPart, partsQuery, startOf } from "./parts";
 import { Presence } from "./presence";
@@ -54,6 +56,8 @@ export function EventDetails({ recording, video, playing, playhead }: Props): JS
   const isReady = recording.state === "ready";
   const parts = useQuery({ ...partsQuery(recording.stream, recording.id, me), enabled: manages(stream) && isReady });
   const isPart = Boolean(recording.part_of) || (parts.data?.length ?? 0) > 1;
+  const pulled = useQuery({ ...source(recording.stream), enabled: manages(stream) && isReady, refetchInterval: false });
+  const isFootage = stream && !recording.draft && isCamera({ stream, source: pulled.data });
   useEventStart(stream, recording, me);
   return (
     <div class="announcement">
@@ -74,7 +78,9 @@ export function EventDetails({ recording, video, playing, playhead }: Props): JS
       {stream && manages(stream) && isReady && (
         <>
           <Refusal problem={parts.error} again={() => void parts.refetch()} />
-          {parts.data && !isPart && <PublishReplay stream={stream} parts={[recording]} playhead={playhead} />}
+          {parts.data && !isPart && !isFootage && (
+            <PublishReplay stream={stream} parts={[recording]} playhead={playhead} />
+          )}
           <CaptionFiles recording={recording} video={video} />
         </>
       )}
