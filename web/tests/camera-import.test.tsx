@@ -15,5 +15,7 @@ test("a second import renames cameras only when asked to", async () => {
   expect(button.disabled).toBe(true);
   fireEvent.click(screen.getByLabelText("Rename 1 camera as in the file"));
   fireEvent.click(button);
-  await waitFor(() => expect(importCameras).toHaveBeenLastCalledWith(expect.anything(), false, true));
+  await waitFor(() =>
+    expect(importCameras).toHaveBeenLastCalledWith(expect.anything(), { dry_run: false, rename: true }),
+  );
 });

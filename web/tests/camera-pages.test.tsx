@@ -119,24 +119,30 @@ test("retention skips cameras that the search hides", async () => {
   expect(retentions("gate")).toEqual([]);
 });
 
-test("an import names a failed retention, and a second attempt sets it for the new cameras only", async () => {
+test("a retention that cannot be saved names its camera", async () => {
+  answer("PUT /v1/streams/gate/retention", () => refuse(500, "internal"));
+  await visit("/cameras/list", "admin");
+  fireEvent.click(await screen.findByRole("checkbox", { name: /Gate/i }));
+  await press("Change retention");
+  await fill("Days to keep", "14");
+  await press("Save");
+  await screen.findByText(/saved for 0 of 1 cameras. It failed for “Gate”/i);
+});
+
+test("an import takes its retention along, and overwrites none afterwards", async () => {
   const rows = [
     { line: 2, title: "Gate", stream: "gate", outcome: "exists" },
     { line: 3, title: "Yard", stream: "yard", outcome: "new" },
   ];
   answer("POST /v1/sources:import", { rows, ignored_columns: [] });
-  answer("PUT /v1/streams/yard/retention", () => refuse(500, "internal"));
   await visit("/cameras/list", "admin");
   await press("Import cameras");
   fireEvent.change(await screen.findByLabelText("CSV file"), { target: { files: [new File(["name,url"], "a.csv")] } });
   await fill("Days to keep", "14");
   await press("Add 1 camera");
-  await screen.findByText(/saved for 0 of 1 cameras. It failed for “Yard”/);
-  answer("POST /v1/sources:import", { rows: rows.map((row) => ({ ...row, outcome: "exists" })), ignored_columns: [] });
-  answer("PUT /v1/streams/yard/retention", {});
-  await press("Add 1 camera");
   await waitFor(() => expect(screen.queryByRole("dialog")).toBeNull());
-  expect(retentions("yard")).toEqual([{ days: 14 }, { days: 14 }]);
+  expect(sent("POST /v1/sources:import").at(-1)?.query.get("retention_days")).toBe("14");
+  expect(retentions("yard")).toEqual([]);
   expect(retentions("gate")).toEqual([]);
 });
 

@@ -48,8 +48,12 @@ export const previewToken = (stream: string) =>
   });
 
 /** The file is sent unchanged, because control-api detects its encoding. */
-export async function importCameras(body: ArrayBuffer, dryRun: boolean, rename = false): Promise<SourceImport> {
-  const url = new URL(`${API_BASE}/v1/sources:import?dry_run=${dryRun}${rename ? "&rename=true" : ""}`, location.href);
+export async function importCameras(
+  body: ArrayBuffer,
+  query: { dry_run: boolean; rename?: boolean; retention_days?: number },
+): Promise<SourceImport> {
+  const url = new URL(`${API_BASE}/v1/sources:import`, location.href);
+  for (const [name, value] of Object.entries(query)) if (value) url.searchParams.set(name, String(value));
   return (
     await client.fetch(new Request(url, { method: "POST", headers: { "Content-Type": "text/csv" }, body }))
   ).json();

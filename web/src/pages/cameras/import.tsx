@@ -1,8 +1,8 @@
 /** Imports a list of cameras, after showing what will happen to each row. */
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { queries } from "../../api/queries";
-import type { PutRetention, SourceImport } from "../../api/schema";
+import type { SourceImport } from "../../api/schema";
 import { importCameras } from "../../api/sources";
 import { cameraTexts as text } from "../../text/cameras";
 import { common } from "../../text/common";
@@ -11,16 +11,13 @@ import { Note, Refusal } from "../../ui/notice";
 import { State } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { useWork } from "../../ui/work";
-import { LimitFields, limitsOf } from "../stream/retention";
-import { type Named, setRetentionOfAll } from "./retention";
+import { DaysField, limitsOf } from "../stream/retention";
 
 export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element {
   const work = useWork();
   const [checked, setChecked] = useState<{ csv: ArrayBuffer; plan: SourceImport }>();
   const [rename, setRename] = useState(false);
   const { recordings } = useSite();
-  // If their retention fails, a second attempt no longer reports these cameras as new.
-  const added = useRef<Named[]>([]);
   const rows = checked?.plan.rows ?? [];
   const valid = rows.some(({ error }) => error) ? [] : rows;
   const count = valid.filter(({ outcome }) => outcome === "new").length;
@@ -29,18 +26,17 @@ export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element
     setChecked(undefined);
     setRename(false);
     const csv = await file?.arrayBuffer();
-    if (csv) setChecked({ csv, plan: await importCameras(csv, true) });
+    if (csv) setChecked({ csv, plan: await importCameras(csv, { dry_run: true }) });
   };
-  const apply = async (csv: ArrayBuffer, limits: PutRetention): Promise<void> => {
-    added.current.push(...newCameras(await importCameras(csv, false, rename)));
+  const apply = async (csv: ArrayBuffer, days: number | undefined): Promise<void> => {
+    await importCameras(csv, { dry_run: false, rename, ...(days && { retention_days: days }) });
     void queries.invalidateQueries({ queryKey: ["streams"] });
-    if (limits.days || limits.max_bytes) await setRetentionOfAll(added.current, limits);
     onClose();
   };
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const limits = limitsOf(new FormData(event.currentTarget as HTMLFormElement));
-    if (checked) void work.run(() => apply(checked.csv, limits));
+    const { days } = limitsOf(new FormData(event.currentTarget as HTMLFormElement));
+    if (checked) void work.run(() => apply(checked.csv, days ?? undefined));
   };
   return (
     <Dialog title={text.import} onClose={onClose}>
@@ -49,7 +45,7 @@ export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element
         <FileField onChoose={(file) => void work.run(() => check(file))} />
         {recordings && count > 0 && (
           <>
-            <LimitFields />
+            <DaysField />
             <p class="hint">{text.importDays}</p>
           </>
         )}
@@ -73,9 +69,6 @@ export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element
     </Dialog>
   );
 }
-
-const newCameras = ({ rows }: SourceImport): Named[] =>
-  rows.flatMap(({ outcome, stream, title }) => (outcome === "new" && stream ? [{ id: stream, title }] : []));
 
 function FileField({ onChoose }: { onChoose: (file: File | undefined) => void }): JSX.Element {
   return (

@@ -10,10 +10,10 @@ import { Note, words } from "../../ui/notice";
 import { useWork } from "../../ui/work";
 import { LimitFields, limitsOf, setRetention } from "../stream/retention";
 
-export type Named = Pick<Stream, "id" | "title">;
+type Named = Pick<Stream, "id" | "title">;
 
 /** One request at a time. It stops at the first failure, says how far it came, and is safe to repeat. */
-export async function setRetentionOfAll(cameras: Named[], limits: PutRetention): Promise<void> {
+async function setRetentionOfAll(cameras: Named[], limits: PutRetention): Promise<void> {
   for (const [done, { id, title }] of cameras.entries()) {
     try {
       await setRetention(id, limits);

@@ -83,21 +83,27 @@ export function Storage({ stream, timelineShown }: { stream: string; timelineSho
   );
 }
 
-export function LimitFields({ saved }: { saved?: Retention }): JSX.Element {
+export function DaysField({ saved }: { saved?: Retention | undefined }): JSX.Element {
   const unset = saved ? text.noLimit : text.siteDefault;
   return (
+    <label>
+      {text.maxDays}
+      <input
+        name="days"
+        type="number"
+        min={1}
+        max={DAYS_MAX}
+        defaultValue={String(saved?.days ?? "")}
+        placeholder={saved?.default_days ? text.byDefault(saved.default_days) : unset}
+      />
+    </label>
+  );
+}
+
+export function LimitFields({ saved }: { saved?: Retention }): JSX.Element {
+  return (
     <div class="columns">
-      <label>
-        {text.maxDays}
-        <input
-          name="days"
-          type="number"
-          min={1}
-          max={DAYS_MAX}
-          defaultValue={String(saved?.days ?? "")}
-          placeholder={saved?.default_days ? text.byDefault(saved.default_days) : unset}
-        />
-      </label>
+      <DaysField saved={saved} />
       <label>
         {text.maxSize}
         <input

@@ -74,7 +74,7 @@ export const cameras: typeof en = {
   select: (name) => `${name} auswählen`,
   selected: (count) => `${count} ausgewählt`,
   inFile: (all, added) => `${counted("Kamera", "Kameras")(all)} in der Datei, davon ${added} neu`,
-  importDays: "Diese Limits gelten für jede neue Kamera. Die Spalte „record“ bestimmt, welche aufzeichnen.",
+  importDays: "Das gilt für jede neue Kamera ohne „retention_days“. Die Spalte „record“ bestimmt, welche aufzeichnen.",
   recording: {
     on: "Zeichnet auf",
     off: "Aufzeichnung aus",

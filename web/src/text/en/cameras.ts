@@ -72,7 +72,8 @@ export const cameras = {
   select: (name: string) => `Select ${name}`,
   selected: (count: number) => `${count} selected`,
   inFile: (all: number, added: number) => `${counted("camera", "cameras")(all)} in the file, ${added} new`,
-  importDays: "These limits apply to each new camera. The column “record” says which of them record.",
+  importDays:
+    "This applies to each new camera without “retention_days”. The column “record” says which of them record.",
   recording: {
     on: "Recording",
     off: "Recording off",
