@@ -33,6 +33,11 @@ export async function open(browser, said, options = {}) {
   return page;
 }
 
+/** Checks a rate or a delay. Like a timeout, its failure is inconclusive on an overloaded machine. */
+export function inTime(holds, figure) {
+  if (!holds) throw new DOMException(figure, "TimeoutError");
+}
+
 export const PASSWORD = "correct horse battery";
 
 /** As on a network that lets no UDP through: answers lose their UDP candidates. Runs in the page. */

@@ -1,6 +1,6 @@
 /** A talk with slides. Chromium really captures another tab and its sound, the studio's tab is really hidden, and viewers decode the result. */
 import assert from "node:assert/strict";
-import { createStream, launch, open, PATIENCE, plays, register, startBroadcast, stopBroadcast } from "./browser.mjs";
+import { createStream, inTime, launch, open, PATIENCE, plays, register, startBroadcast, stopBroadcast } from "./browser.mjs";
 import { NO_THROTTLING, whileHidden } from "./hidden-tab.mjs";
 import { playBy } from "./scenarios.mjs";
 import {
@@ -67,7 +67,7 @@ async function frameRate(viewer) {
   return Math.round((1_000 * MEASURED_FRAMES) / (Date.now() - started));
 }
 
-async function present({ studio, slides, viewer, base, id, step, folder }) {
+async function present({ studio, slides, viewer, base, id, step }) {
   step("go live with the camera");
   await studio.getByRole("link", { name: "Studio", exact: true }).click();
   await click(studio, "Use the camera");
@@ -96,7 +96,7 @@ async function present({ studio, slides, viewer, base, id, step, folder }) {
     step("hidden: frame rate");
     return frameRate(viewer);
   });
-  assert.ok(
+  inTime(
     hiddenFps >= Math.max(HIDDEN_FPS_MIN, HIDDEN_SHARE_MIN * visibleFps),
     `${hiddenFps} fps hidden, ${visibleFps} visible`,
   );

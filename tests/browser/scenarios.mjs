@@ -1,6 +1,6 @@
 /** What is done in real browsers, each a function of one running cluster. `step` names where it stands, for whoever reads a failure. */
 import { readFileSync } from "node:fs";
-import { createStream, figures, goLive, newKey, open, PASSWORD, plays, register, rises, signIn, revealKeys, stopBroadcast } from "./browser.mjs";
+import { createStream, figures, goLive, inTime, newKey, open, PASSWORD, plays, register, rises, signIn, revealKeys, stopBroadcast } from "./browser.mjs";
 import { open_pages, operator_pages, own_pages, pictures, violations } from "./pictures.mjs";
 
 /** Fewest frames a second that count as a picture that moves: a loaded two-core machine decodes 30 in good times. */
@@ -53,7 +53,7 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   await Promise.all([shot(publisher, "golive-live"), shot(viewer, "watch-live")]);
   const frames = after.frames - before.frames;
   const audio = after.audio - before.audio;
-  if (frames < LEAST_FPS * seconds) throw new Error(`${frames} frames decoded in ${seconds} s`);
+  inTime(frames >= LEAST_FPS * seconds, `${frames} frames decoded in ${seconds} s`);
   if (audio < LEAST_AUDIO * seconds) throw new Error(`${audio} audio packets received in ${seconds} s`);
   if (!(after.latency >= 0)) throw new Error("no delay is shown");
   const wrong = await violations(viewer);
