@@ -116,7 +116,9 @@ impl Outbox {
                 store::delete(&self.pg, message.id).await.map(|()| Outcome::Sent)
             }
             Err(error) if error.is_permanent => {
-                tracing::error!(%error, user = message.user_id.map(tracing::field::display), "cannot send mail");
+                // The recipient of a notice may have no account.
+                let recipient = message.notice.is_some().then_some(message.email.as_str());
+                tracing::error!(%error, user = message.user_id.map(tracing::field::display), recipient, "cannot send mail");
                 store::give_up(&self.pg, message.id, &error.reason).await.map(|()| Outcome::Refused)
             }
             Err(error) => self.postpone(message, &error, Delay::Message).await,

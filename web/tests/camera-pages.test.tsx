@@ -126,7 +126,7 @@ test("a retention that cannot be saved names its camera", async () => {
   await press("Change retention");
   await fill("Days to keep", "14");
   await press("Save");
-  await screen.findByText(/saved for 0 of 1 cameras. It failed for “Gate”/i);
+  await screen.findByText(/saved for 0 of 1 cameras. It failed for “Gate <b>”/);
 });
 
 test("an import takes its retention along, and overwrites none afterwards", async () => {

@@ -26,7 +26,10 @@ pub fn announcement(kind: AnnouncementKind, stream: &Stream, origin: &str) -> No
     let Stream { id, title, owner_name, .. } = stream;
     let link = format!("{origin}/watch/{id}");
     let summary = stream.summary.as_ref().map(|summary| format!("{summary}\n\n")).unwrap_or_default();
-    let closing = format!("{summary}You get this message because you are in the audience of this event at {origin}.\n");
+    let closing = format!(
+        "{summary}You get this message because you are in the audience of this event at {origin}.\n\
+         If you cannot sign in there, ask {owner_name} for an account instead of signing up.\n"
+    );
     match kind {
         AnnouncementKind::Invitation => {
             let start = stream
@@ -68,6 +71,6 @@ pub fn problems(started: &[ClusterProblem], ended: &[ClusterProblem], site: &str
         (new, over) => format!("{site}: {} started, {over} ended", counted(new)),
     };
     let started = section("Started", started, ClusterProblem::line);
-    let ended = section("Ended", ended, |problem| problem.detail.clone());
+    let ended = section("Ended, and no longer true", ended, |problem| problem.detail.clone());
     Some(Notice { subject, body: format!("{started}{ended}All current problems: {origin}/admin\n"), calendar: None })
 }

@@ -68,12 +68,14 @@ export function Confirm({
   title,
   children,
   verb,
+  tone = "danger",
   act,
   onClose,
 }: {
   title: string;
   children: ComponentChildren;
   verb: string;
+  tone?: "danger" | "primary";
   act: () => Promise<unknown>;
   onClose: () => void;
 }): JSX.Element {
@@ -89,7 +91,7 @@ export function Confirm({
         <button type="button" onClick={onClose} disabled={busy}>
           {common.cancel}
         </button>
-        <button type="button" class="danger" onClick={() => void go()} disabled={busy}>
+        <button type="button" class={tone} onClick={() => void go()} disabled={busy}>
           {busy ? common.oneMoment : verb}
         </button>
       </div>

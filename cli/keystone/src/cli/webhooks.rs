@@ -15,7 +15,7 @@ pub enum WebhooksCommand {
     Create {
         /// Where to send events, such as `https://example.com/events`.
         url: String,
-        /// Type of events to send; can be repeated [default: all except session events, `stream.health`, `stream.encoder_changed` and `stream.crash_suspected`].
+        /// Type of events to send; can be repeated [default: all except session and problem events, `stream.health`, `stream.encoder_changed` and `stream.crash_suspected`].
         #[arg(long = "event", value_name = "TYPE", value_parser = EventType::ALL.map(EventType::as_str))]
         events: Vec<String>,
     },

@@ -49,10 +49,12 @@ export function AudienceMail({ stream }: { stream: Stream }): JSX.Element | null
         <Confirm
           title={text.ask(data.recipients)}
           verb={text[asking].send}
+          tone="primary"
           act={() => send(asking)}
           onClose={() => setAsking(undefined)}
         >
           <p>{text[asking].means}</p>
+          {Boolean(stream.audience?.users?.length) && <p class="soft">{text.newcomers}</p>}
           {data.latest.map((sent) => sent.kind === asking && <Sent key={sent.kind} {...sent} />)}
         </Confirm>
       )}

@@ -48,7 +48,7 @@ function AudienceFields({ audience }: Partial<Stream>): JSX.Element {
   const list = (name: "groups" | "users") => (
     <label>
       {text[name]} <span class="hint">{text[`${name}Means`]}</span>
-      <textarea name={name} rows={2} autocapitalize="off" defaultValue={audience?.[name]?.join("\n") ?? ""} />
+      <textarea name={name} rows={4} autocapitalize="off" defaultValue={audience?.[name]?.join("\n") ?? ""} />
     </label>
   );
   return (

@@ -61,7 +61,7 @@ export function StartField({ starts_at }: Pick<Stream, "starts_at">): JSX.Elemen
   return (
     <label>
       {studio.settings.start} <span class="hint">{studio.settings.startMeans}</span>
-      <input name="start" type="datetime-local" min={local(Date.now())} defaultValue={upcoming(starts_at)} />
+      <input name="start" type="datetime-local" min={local(Date.now() + 60_000)} defaultValue={upcoming(starts_at)} />
     </label>
   );
 }

@@ -50,7 +50,7 @@ export const cameras: typeof en = {
   },
   import: "Kameras importieren",
   importMeans:
-    "Eine Tabelle mit den Spalten „name“ und „url“ als CSV in UTF-8 speichern. Optionale Spalten: user, password, record, visibility, description, mode, zone und fingerprint.",
+    "Eine Tabelle mit den Spalten „name“ und „url“ als CSV in UTF-8 speichern. Optionale Spalten: user, password, record, retention_days, visibility, description, mode, zone und fingerprint.",
   file: "CSV-Datei",
   rows: "Zeilen",
   line: (line) => `Zeile ${line}`,

@@ -38,7 +38,7 @@ export const common: typeof english = {
   frame: {
     skip: "Zum Inhalt springen",
     main: "Hauptmenü",
-    admin: "Verwaltung",
+    admin: "Admin",
     disconnected: "Keine Verbindung zum Server. Sie wird wiederhergestellt … Laufende Streams spielen weiter.",
     signingIn: "Anmeldung läuft …",
     adminsOnly: "Diese Seite ist nur für Administratoren.",

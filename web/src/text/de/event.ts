@@ -57,6 +57,7 @@ export const event: typeof english = {
     ask: (count) => `E-Mail an ${people(count)} senden?`,
     sent: (sent, all) => `${number(sent)} von ${number(all)} gesendet`,
     failed: (count) => `${number(count)} fehlgeschlagen`,
+    newcomers: "Wer kein Konto hat, braucht SSO oder die Einladung eines Admins. Eine Registrierung genügt nicht.",
     publishFirst: "Sobald du die Wiederholung veröffentlichst, kannst du sie hier ankündigen.",
     invitation: {
       name: "Einladung",

@@ -49,7 +49,7 @@ export const cameras = {
   },
   import: "Import cameras",
   importMeans:
-    "Save a spreadsheet with the columns “name” and “url” as CSV in UTF-8. Optional columns: user, password, record, visibility, description, mode, zone and fingerprint.",
+    "Save a spreadsheet with the columns “name” and “url” as CSV in UTF-8. Optional columns: user, password, record, retention_days, visibility, description, mode, zone and fingerprint.",
   file: "CSV file",
   rows: "Rows",
   line: (line: number) => `Line ${line}`,

@@ -55,6 +55,7 @@ export const event = {
     ask: (count: number) => `Send mail to ${people(count)}?`,
     sent: (sent: number, all: number) => `${number(sent)} of ${number(all)} sent`,
     failed: (count: number) => `${number(count)} failed`,
+    newcomers: "People without an account need SSO or an administrator’s invitation. Signing up does not admit them.",
     publishFirst: "Once you publish the replay, you can announce it here.",
     invitation: {
       name: "Invitation",

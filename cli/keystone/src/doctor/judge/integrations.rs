@@ -63,7 +63,7 @@ fn mail(check: Option<&MailCheck>) -> Finding {
             "mail",
             format!("{queued} queued, {failed} refused; {error}"),
             format!(
-                "`keystone users invitations` names the recipients: check their addresses, and that {from} may send"
+                "`keystone users invitations` names invited people, and control-api's log other recipients: check their addresses, and that {from} may send"
             ),
         ),
         (None, None) => ok("mail", format!("connected to {server}; queued messages: {queued}")),
