@@ -44,6 +44,8 @@ nav:
       - Recordings: recordings.md
       - Cuts: cuts.md
       - Viewer analytics: views.md
+      - Viewer limits: limits.md
+      - Admission by callback: callback.md
   - Host:
       - Choose a deployment: hosting.md
       - One server: server.md
@@ -60,6 +62,8 @@ nav:
       - Security: security.md
   - Operate:
       - Operations: operations.md
+      - Usage: usage.md
+      - Scaling: scaling.md
       - Upgrading: upgrade.md
       - Drill: drill.md
       - How the cluster works: cluster.md

@@ -23,6 +23,7 @@ DEPLOY = REPOSITORY / "deploy"
 CHART = DEPLOY / "helm/keystone"
 START_TIMEOUT_SECONDS = 120
 CUSTOM_RESOURCES = {
+    "ScaledObject": "keda.sh/v1alpha1",
     "ServiceMonitor": "monitoring.coreos.com/v1",
     "PrometheusRule": "monitoring.coreos.com/v1",
     "ManagedCertificate": "networking.gke.io/v1",
@@ -72,7 +73,7 @@ def start(work, *command):
 
 
 def custom_resource(kind):
-    """Stands in for a definition of the Prometheus operator or of GKE. It accepts any fields."""
+    """Stands in for a definition of the Prometheus operator, KEDA or GKE. It accepts any fields."""
     plural, (group, version) = kind.lower() + "s", CUSTOM_RESOURCES[kind].split("/")
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     versions = [{"name": version, "served": True, "storage": True, "schema": schema}]
@@ -207,6 +208,18 @@ class Chart(unittest.TestCase):
 
         run("helm", "-n", self.namespace, "uninstall", "keystone")
         self.assertNotIn("deletionTimestamp", self.get("pvc", "recording-spool")["metadata"])
+
+    def test_scaling_ahead_replaces_the_autoscaler_of_the_edges(self) -> None:
+        self.install(REQUIRED)
+        self.install(REQUIRED | {"edge": {"maxReplicas": 70, "scaleAhead": {"enabled": True, "prometheusUrl": "http://prometheus:9090"}}})
+        self.assertNotIn("edge-gateway", [item["metadata"]["name"] for item in self.get("hpa")["items"]])
+        self.assertEqual(self.get("configmap", "keystone")["data"]["SCALE_EDGES_MAX"], "70")
+        spec = self.get("scaledobject", "edge-gateway")["spec"]
+        self.assertEqual(spec["triggers"][0]["metadata"]["query"], f'max(keystone_edges_wanted{{namespace="{self.namespace}",region="default"}})')
+        # KEDA copies these parts into an autoscaler, which the API server validates.
+        copied = spec["advanced"]["horizontalPodAutoscalerConfig"] | {"scaleTargetRef": spec["scaleTargetRef"], "maxReplicas": spec["maxReplicaCount"]}
+        autoscaler = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "keda"}, "spec": copied}
+        run("kubectl", "-n", self.namespace, "apply", "-f", "-", stdin=json.dumps(autoscaler))
 
     def test_aws_has_two_addresses_and_the_ca_of_the_database(self):
         values = example("aws") | {"podNetworks": ["100.64.0.0/16"]}

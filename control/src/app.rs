@@ -241,7 +241,14 @@ fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest
         client: webhooks::Client::for_installation(config.webhook_networks.clone())?,
         account_client: webhooks::Client::for_accounts(config.webhook_networks_for_users.clone())?,
     });
-    let quotas = Arc::new(AccountQuotas { pg: ports.pg.clone(), claims: Arc::clone(&claims), defaults: config.quotas });
+    let quotas = Arc::new(AccountQuotas {
+        pg: ports.pg.clone(),
+        claims: Arc::clone(&claims),
+        defaults: config.quotas,
+        cache: Arc::clone(&ports.cache),
+        sessions: Arc::clone(&ports.sessions),
+        mailer: config.mail.clone(),
+    });
     let outputs =
         Arc::new(Outputs { quotas: Arc::clone(&quotas), pg: ports.pg.clone(), secrets: Arc::clone(&ports.secrets) });
     let outbox = |mailer| Arc::new(Outbox { pg: ports.pg.clone(), secrets: Arc::clone(&ports.secrets), mailer });

@@ -118,6 +118,7 @@ pub struct Config {
     pub local_token: Option<SecretString>,
     /// Default limits per account. `QUOTA_*`, default unlimited.
     pub quotas: Quotas,
+    pub scaling: cluster::scaling::Settings,
     pub oidc: Option<OidcConfig>,
     pub urls: BaseUrls,
     /// The path at which a proxy serves this API. `PUBLIC_API_PATH`, default `/api`; cookies and the OpenAPI server carry it.
@@ -173,6 +174,7 @@ impl Config {
             webhook_networks: env.or("WEBHOOK_NETWORKS", Networks::default()),
             oidc: oidc::read(&mut env),
             quotas: quotas(&mut env),
+            scaling: scaling(&mut env),
             reconnect_window: env
                 .read("RECONNECT_WINDOW_SECONDS", reconnect_window)
                 .unwrap_or(RECONNECT_WINDOW_DEFAULT),
@@ -225,6 +227,19 @@ fn quotas(env: &mut Env) -> Quotas {
         ingest_kbps: env.read("QUOTA_INGEST_KBPS", count),
         restreams: env.read("QUOTA_RESTREAMS", count),
         transcoded_streams: env.read("QUOTA_TRANSCODED_STREAMS", count),
+        max_viewers: env.read("QUOTA_MAX_VIEWERS", count),
+        monthly_sent_bytes: env.read("QUOTA_MONTHLY_SENT_GB", count::<u64>).map(|gb| gb.saturating_mul(1_000_000_000)),
+    }
+}
+
+fn scaling(env: &mut Env) -> cluster::scaling::Settings {
+    let default = cluster::scaling::Settings::default();
+    let positive = |raw: &str| positive(raw).map(|count| count.get() as u64);
+    cluster::scaling::Settings {
+        edges_max: env.read("SCALE_EDGES_MAX", positive).unwrap_or(default.edges_max),
+        lead_seconds: env.read("SCALE_LEAD_SECONDS", count::<u32>).map_or(default.lead_seconds, u64::from),
+        viewers_per_edge: env.read("SCALE_VIEWERS_PER_EDGE", positive).unwrap_or(default.viewers_per_edge),
+        waiting_max: env.read("SCALE_WAITING_MAX", count).unwrap_or(default.waiting_max),
     }
 }
 

@@ -25,4 +25,5 @@ pub mod stream;
 pub mod text;
 pub mod token;
 pub mod totp;
+pub mod usage;
 pub mod user_agent;

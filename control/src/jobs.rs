@@ -5,6 +5,7 @@ pub mod events;
 pub mod prune;
 pub mod recordings;
 pub mod samples;
+mod usage;
 
 use crate::{
     config::Config,
@@ -123,6 +124,9 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(60_000, "disk forecast", |jobs| Box::pin(recordings::forecast(jobs).err_into()));
     every(2_000, "node events", |jobs| Box::pin(node_events(&jobs.ports)));
     every(2_000, "quotas", |jobs| Box::pin(enforce_quotas(jobs)));
+    every(5_000, "account limits", |jobs| Box::pin(usage::update_limits(jobs)));
+    every(60_000, "stored bytes", |jobs| Box::pin(usage::note_storage(&jobs.ports)));
+    every(5_000, "scaling", |jobs| Box::pin(crate::scaling::update(&jobs.ports, &jobs.config.scaling).err_into()));
     every(10_000, "reseal", |jobs| Box::pin(renew_seals(&jobs.ports)));
     every(10_000, "problems", |jobs| Box::pin(jobs.report_problems()));
     every(15_000, "backlogs", |jobs| Box::pin(measure_backlogs(&jobs.ports)));

@@ -29,6 +29,7 @@ pub mod ports;
 pub mod problems;
 pub mod quotas;
 pub mod routes;
+pub mod scaling;
 mod scheduler;
 pub mod secrets;
 pub mod sessions;

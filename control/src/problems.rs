@@ -4,13 +4,13 @@ use crate::{
     config::Config,
     domain::{
         notice,
-        problems::{not_recording, of_storage, source_failed},
+        problems::{not_recording, of_storage, source_failed, traffic_short},
     },
     error::ApiError,
     ports::Ports,
     store::{
         cache::entries,
-        pg::{notices, problems as store, recordings::retention, sources},
+        pg::{account_limits, notices, problems as store, recordings::retention, sources},
     },
 };
 use cluster::problems::{packet_loss, problems, silent_controls, wrong_control_clock};
@@ -51,6 +51,8 @@ pub async fn all(ports: &Ports, config: &Config) -> Result<Vec<ClusterProblem>, 
     found.extend(store::lost_standbys(pg, STREAMS_MAX).await?);
     found.extend(store::unrecorded(pg, STREAMS_MAX).await?.into_iter().map(not_recording));
     found.extend(sources::failing(pg, STREAMS_MAX).await?.0.into_iter().map(source_failed));
+    let shortages = account_limits::shortages(pg, STREAMS_MAX).await?;
+    found.extend(shortages.iter().map(|short| traffic_short(short.id, &short.handle, short.traffic)));
     Ok(found)
 }
 

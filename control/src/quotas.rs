@@ -1,9 +1,14 @@
 //! Enforces quotas: requests are checked up front, and a job stops what grows beyond a limit while live.
 
+mod audience;
+
 use crate::{
     domain::quota::{Exceeded, check, excess, limits, validate},
     error::ApiError,
+    mail::Mailer,
     ports::Ports,
+    sessions::SessionTable,
+    store::cache::Cache,
     store::pg::{
         Db, Pg, StoreResult,
         audit::{self, Actor},
@@ -25,6 +30,9 @@ pub struct AccountQuotas {
     pub(crate) pg: Pg,
     pub(crate) claims: Arc<Claims<Ports>>,
     pub(crate) defaults: Quotas,
+    pub(crate) cache: Arc<Cache>,
+    pub(crate) sessions: Arc<SessionTable>,
+    pub(crate) mailer: Option<Mailer>,
 }
 
 impl AccountQuotas {
@@ -34,7 +42,7 @@ impl AccountQuotas {
             limits: limits(&self.defaults, &overrides),
             defaults: self.defaults,
             overrides,
-            usage: store::usage(&self.pg, user).await?,
+            usage: QuotaUsage { max_viewers: self.viewers(user).await?, ..store::usage(&self.pg, user).await? },
             exceeded: store::last_exceeded(&self.pg, user).await?,
         })
     }
@@ -46,6 +54,7 @@ impl AccountQuotas {
             return Err(ApiError::UserNotFound);
         }
         audit::commit(transaction, by, "user.set_quota", ("user", user), json!(overrides)).await?;
+        self.update_limits(Some(user)).await?;
         self.get(user).await
     }
 

@@ -7,7 +7,9 @@ use crate::{
     domain::{
         metadata::viewer_id,
         stream::key_name,
-        token::{CODE_LEN, OPENED_SECONDS, TOKENS_PER_STREAM_MAX, code_hash, has_code, lifetime, token_id},
+        token::{
+            CODE_LEN, OPENED_SECONDS, TOKENS_PER_STREAM_MAX, code_hash, has_code, lifetime, max_viewers, token_id,
+        },
     },
     error::ApiError,
     metrics::Metrics,
@@ -59,6 +61,7 @@ impl Tokens {
             link: code.is_some(),
             name: body.name.as_deref().map(key_name).transpose()?,
             viewer_id: viewer_id(body)?,
+            max_viewers: max_viewers(body)?,
             ip: body.ip.map(|ip| ip.to_canonical()),
             created_at: at(now)?,
             expires_at: at(now + ttl)?,
@@ -147,6 +150,7 @@ fn claims(stream: &StreamId, token: &Token) -> MediaClaims {
         exp: cache::unix(token.expires_at),
         single_use: token.single_use,
         ip: token.ip,
+        max_viewers: token.max_viewers,
         viewer_id: None,
     }
 }

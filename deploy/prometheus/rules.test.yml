@@ -674,3 +674,17 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "drill", "instance": "d0"}
             exp_annotations: {"summary": "The test stream of keystone drill does not reach viewers intact.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneDrillFailing.html"}
+  - name: KeystoneEdgesMissing unless they start within minutes
+    interval: 15s
+    input_series:
+      - series: 'keystone_edges_wanted{job="control-api",instance="c0",region="eu"}'
+        values: '5x40 9x40'
+      - series: 'keystone_edges_ready{job="control-api",instance="c0",region="eu"}'
+        values: '2x8 5x72'
+    alert_rule_test:
+      - { alertname: KeystoneEdgesMissing, eval_time: 4m }
+      - alertname: KeystoneEdgesMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "region": "eu"}
+            exp_annotations: {"summary": "A region has fewer edges than its present and expected viewers need.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneEdgesMissing.html"}

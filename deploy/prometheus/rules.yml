@@ -228,6 +228,14 @@ groups:
         annotations:
           summary: "An edge's network link is full, so it refuses new viewers."
           runbook_url: https://keystone.example.com/docs/runbooks/KeystoneLinkFull.html
+      - alert: KeystoneEdgesMissing
+        expr: >-
+          max by (region) (keystone_edges_wanted) > max by (region) (keystone_edges_ready)
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "A region has fewer edges than its present and expected viewers need."
+          runbook_url: https://keystone.example.com/docs/runbooks/KeystoneEdgesMissing.html
       - alert: KeystoneSendErrors
         expr: >-
           rate(keystone_edge_webrtc_send_errors_total[5m]) / ignoring (direction) rate(keystone_edge_webrtc_packets_total{direction="sent"}[5m]) > 0.01

@@ -16,16 +16,20 @@
 //! visibility are asked of control-api (a stream stays as visible as it was while that is unavailable too), limits are kept in memory, and every
 //! such admission is counted.
 
+mod callback;
 mod gate;
 mod issuers;
 mod limiter;
 mod rights;
+mod seats;
 mod sites;
 
+pub(crate) use callback::{Applicant, Callback};
 pub(crate) use gate::Gate;
 pub use issuers::Issuers;
 pub use limiter::Limiter;
 pub use rights::Standing;
+pub(crate) use seats::{Arrival, Occupant, player_of};
 
 use crate::{
     cluster::{control::Control, replica::Replica},
@@ -87,6 +91,7 @@ pub struct Admission {
     /// Single-use tokens that sessions of this edge took.
     used: moka::sync::Cache<TokenId, SessionId>,
     sites: sites::Lookups,
+    pub(crate) callback: Callback,
 }
 
 impl Admission {
@@ -110,7 +115,12 @@ impl Admission {
             no_such_stream,
             used,
             sites: sites::Lookups::default(),
+            callback: Callback::default(),
         }
+    }
+
+    pub(crate) fn with_callback(self, callback: Callback) -> Self {
+        Self { callback, ..self }
     }
 
     /// Whether `EDGE_AUTH=open` lets anybody play anything.

@@ -1,7 +1,7 @@
 //! Wires the parts together and runs them.
 
 use crate::{
-    admit::Admission,
+    admit::{Admission, Callback},
     broker::Broker,
     cluster::{
         Cluster,
@@ -238,7 +238,8 @@ impl Background {
         let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
         let streams = Arc::new(Streams::new(threads, lookup, metrics.clone()));
-        let admission = Admission::new(&config, kv.clone(), replica.clone(), control.clone(), metrics.clone());
+        let admission = Admission::new(&config, kv.clone(), replica.clone(), control.clone(), metrics.clone())
+            .with_callback(Callback::new(&config, &edge)?);
         let keeper = Keeper {
             nodes: nodes.clone(),
             streams: streams.clone(),
@@ -321,7 +322,9 @@ impl Background {
                 .await;
         });
         tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.metrics().clone(), stop.clone()));
-        tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
+        tasks.spawn("viewers", reports::viewers(cluster.clone(), broker.admission.clone(), stop.clone()));
+        tasks.spawn("seats", broker.admission.clone().renew_seats(stop.clone()));
+        tasks.spawn("usage", reports::usage(cluster.clone(), stop.clone()));
         tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, progress, stop.clone()));
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.clone(), stop.clone()));
         tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));

@@ -53,6 +53,12 @@ pub struct SessionRequest {
     pub audio: AudioChoice,
     /// `video=original`: an RTMP or HTTP-FLV viewer takes other codecs than H.264.
     pub original: bool,
+    /// The client's parameters, joined by `&`. They may include its credential.
+    pub query: String,
+    /// The page that made the request, by its own account.
+    pub page: Option<String>,
+    /// The callback has already approved this connection.
+    pub is_approved: bool,
 }
 
 proto::debug_fields!(SessionRequest { role, protocol, stream });
@@ -79,6 +85,9 @@ impl SessionRequest {
             rendition: None,
             audio: AudioChoice::MAIN,
             original: false,
+            query: String::new(),
+            page: None,
+            is_approved: false,
         }
     }
 
@@ -179,6 +188,11 @@ impl Broker {
         let EdgeSession { id, stream, protocol, epoch, .. } = &session.record;
         if !session.is_publisher() {
             replica.sessions.report_departure(session);
+            // The viewers of an edge that stops need longer to return.
+            if let Some(seat) = self.admission.seat_of(session.into()).filter(|_| !drain.over.is_cancelled()) {
+                let admission = self.admission.clone();
+                self.cluster.clean_up(async move { admission.vacate([seat]).await });
+            }
         } else if session.ended.is_cancelled() {
             let failover_failed = !session.is_relayed() && replica.end_of(id) == Some(EndReason::NodeLost);
             metrics.nodes.sessions_lost.inc_by(failover_failed.into());

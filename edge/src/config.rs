@@ -1,5 +1,6 @@
 //! Settings, read once at start. The only place of this crate that sees the environment.
 
+mod callback;
 pub(crate) mod cpu;
 mod ffmpeg;
 mod issuers;
@@ -12,6 +13,7 @@ mod transcode;
 mod turn;
 mod upstream;
 
+pub use callback::CallbackUrls;
 pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
 pub use lifecycle::{CpuLimit, DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
@@ -96,6 +98,7 @@ pub struct Config {
     pub media: MediaSettings,
     pub srt: SrtSettings,
     pub turn: Option<TurnSettings>,
+    pub callbacks: CallbackUrls,
     /// `EDGE_HLS_CACHE`: MiB of memory for live HLS segments, [`HLS_CACHE_MIB`]; default 256.
     pub hls_cache_bytes: u64,
     /// `EDGE_HLS_CDN`: anonymous viewers share playlists and have no sessions; default false.
@@ -311,6 +314,7 @@ impl Config {
             media,
             srt: SrtSettings::read(env_mut),
             turn: TurnSettings::read(env_mut),
+            callbacks: CallbackUrls::read(env_mut),
             hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", |text| mebibytes(text, HLS_CACHE_MIB)).unwrap_or(256 << 20),
             hls_cdn: env_mut.or("EDGE_HLS_CDN", false),
             hls_blocked_max: env_mut

@@ -12,6 +12,7 @@ use kit::problem::Problem;
 const RETRY_SECONDS: u64 = 2;
 const LEAVING_RETRY_SECONDS: u64 = 1;
 const CUE_RETRY_SECONDS: u64 = 1;
+const FULL_RETRY_SECONDS: u64 = 5;
 /// Seconds after which to try again when a publisher holds the stream and control-api did not say.
 pub const BUSY_RETRY_SECONDS: u64 = 3;
 
@@ -43,6 +44,17 @@ pub enum ScopeFault {
     /// It is bound to another address.
     #[error("the token is bound to another address")]
     Address,
+}
+
+/// Whose viewer limit is reached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum LimitScope {
+    #[error("this token or link")]
+    Token,
+    #[error("this stream")]
+    Stream,
+    #[error("the stream's account")]
+    Account,
 }
 
 kit::problems! {
@@ -85,6 +97,10 @@ kit::problems! {
         Refused = FORBIDDEN "session-refused" "Session refused",
         #[error("the stream's account has reached its limit of {limit}")]
         QuotaExceeded { limit: &'static str } = FORBIDDEN "quota-exceeded" "Quota exceeded",
+        #[error("{0} has reached its limit of viewers")]
+        StreamFull(LimitScope) = TOO_MANY_REQUESTS "stream-full" "Stream is full",
+        #[error("the operator's admission callback refused this client")]
+        CallbackRefused = FORBIDDEN "callback-refused" "Refused by the callback",
         #[error("no stream has this id")]
         StreamNotFound = NOT_FOUND "stream-not-found" "No such stream",
         #[error("this stream is not live")]
@@ -147,6 +163,7 @@ impl ApiError {
         match self {
             Self::StreamBusy { retry_after } | Self::RateLimited { retry_after } => Some(*retry_after),
             Self::CueRateLimited { .. } | Self::CueTimeout => Some(CUE_RETRY_SECONDS),
+            Self::StreamFull(_) => Some(FULL_RETRY_SECONDS),
             Self::Leaving => Some(LEAVING_RETRY_SECONDS),
             Self::StreamNotLive | Self::NodeUnavailable | Self::UpstreamRefused | Self::Unavailable { .. } => {
                 Some(RETRY_SECONDS)
@@ -205,6 +222,8 @@ mod tests {
             vec![
                 Self::RouteNotFound,
                 Self::RangeEmpty,
+                Self::StreamFull(LimitScope::Stream),
+                Self::CallbackRefused,
                 Self::RangeTooLong { limit: 1, unit: "hours" },
                 Self::MethodNotAllowed { allow: "GET" },
                 Self::BadRequest(text()),

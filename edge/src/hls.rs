@@ -8,7 +8,7 @@
 //! | [`channel`], [`channels`] | one stream's window at this edge, and what all share |
 //! | [`supervisor`] | whether this edge packages a stream or follows another, by [`media::hls::election`] |
 //! | [`packager`], [`peers`] | the two ways to fill a window |
-//! | [`access`], [`viewer`] | authorization and sessions |
+//! | [`access`], [`viewer`], [`sharing`] | authorization and sessions |
 //! | [`choice`], [`copy`] | which variants a player gets, and the demand for the H.264 copy |
 //! | [`playlist`], [`serve`], [`blocked`], [`thumbnail`] | responses |
 
@@ -23,6 +23,7 @@ mod packager;
 mod peers;
 mod playlist;
 mod serve;
+mod sharing;
 mod supervisor;
 mod thumbnail;
 mod viewer;
@@ -33,7 +34,7 @@ pub(crate) use choice::Format;
 pub(crate) use gzip::gzip;
 pub(crate) use peers::{KeyframeQuery, PEER_PATH};
 pub(crate) use playlist::parse_layout;
-pub(crate) use serve::{Directives, Freshness};
+pub(crate) use serve::{Directives, Freshness, Opening};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
 
 use crate::{

@@ -96,7 +96,10 @@ fn table(config: &mut ServiceConfig) {
     // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
     for folder in FOLDERS {
         let recordings = web::scope("").guard(guard::fn_guard(|request| is_nested(request.head().uri.path())));
-        let recordings = recordings.configure(recording_routes).default_service(to(nothing_here));
+        let recordings = recordings
+            .configure(recording_routes)
+            .default_service(to(nothing_here))
+            .wrap(from_fn(recordings::metering::count));
         config.service(
             web::scope(folder).wrap(from_fn(sites::guard)).service(recordings).default_service(to(files::serve)),
         );

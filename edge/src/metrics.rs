@@ -35,6 +35,8 @@ proto::labels! {
         Visibility = "visibility",
         /// A single-use token could not be given back.
         GiveBack = "give_back",
+        /// A viewer limit was not checked.
+        Seat = "seat",
         /// A session was taken to run because its node still has the same run, or its end was not reported to other edges at once.
         Session = "session",
         /// A publisher was let in without a claim, because no control-api was there.

@@ -11,12 +11,13 @@ use crate::{
     metrics::gauge,
     outbound::{self, Outbound},
     playback::Playback,
+    sessions::Amount,
     workers::Workers,
 };
 use media::AudioChoice;
 use progress::Progress;
 use proto::{
-    api::OutputState,
+    api::{OutputState, UsageKind},
     internal::{OutputReport, OutputWork, OutputsRequest, WORK_EVERY_SECONDS},
 };
 use std::{
@@ -102,10 +103,10 @@ impl Shared {
     /// Reports the state of an output from the bytes that its sender adds to `sent`. Returns when it has stalled.
     async fn monitor(&self, item: &OutputWork, sent: &AtomicU64) -> OutputError {
         let (started, mut progress) = (Instant::now(), Progress::default());
+        let meter = Meter { cluster: &self.cluster, item, sent };
         loop {
             tokio::time::sleep(PROGRESS_INTERVAL).await;
-            let bytes = sent.swap(0, Ordering::Relaxed);
-            self.cluster.metrics.outputs.bytes.inc_by(bytes);
+            let bytes = meter.take();
             let now = started.elapsed();
             let status =
                 if self.awaits_publisher(item) { Some(progress.pause(now)) } else { progress.update(now, bytes) };
@@ -114,6 +115,28 @@ impl Shared {
                 None => return OutputError::Stalled,
             }
         }
+    }
+}
+
+/// Counts what an output has sent. Dropping it counts the rest.
+struct Meter<'a> {
+    cluster: &'a Cluster,
+    item: &'a OutputWork,
+    sent: &'a AtomicU64,
+}
+
+impl Meter<'_> {
+    fn take(&self) -> u64 {
+        let bytes = self.sent.swap(0, Ordering::Relaxed);
+        self.cluster.metrics.outputs.bytes.inc_by(bytes);
+        self.cluster.replica.sessions.meter(&self.item.stream, UsageKind::Restream, Amount::bytes(bytes));
+        bytes
+    }
+}
+
+impl Drop for Meter<'_> {
+    fn drop(&mut self) {
+        self.take();
     }
 }
 

@@ -191,6 +191,12 @@ impl Recordings {
         Ok(self.entry(of, name).await?.name.is_piece())
     }
 
+    /// `None` for an init section, and for a segment that the playlist lacks.
+    pub(crate) async fn duration(&self, of: &Playable, file: &str) -> Option<std::time::Duration> {
+        let entry = self.entry(of, FileName::parse(file)?.segment()?).await.ok()?;
+        Some(std::time::Duration::from_millis(entry.duration_ms))
+    }
+
     /// A segment or init section, by the name in the playlist.
     pub(crate) async fn segment(&self, of: &Playable, file: &str) -> Result<Bytes, ApiError> {
         self.check_limits(of, file).await?;

@@ -2,14 +2,17 @@
 
 pub(crate) mod health;
 mod traffic;
+mod usage;
 mod viewers;
 
 pub(crate) use traffic::traffic;
+pub(crate) use usage::usage;
 pub(crate) use viewers::viewers;
 
-use crate::{cluster::peers::Peer, config::Config, transcode::Transcoder};
+use crate::{cluster::peers::Peer, config::Config, sessions::Amount, transcode::Transcoder};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
+    api::UsageKind,
     fleet::{EdgeInfo, EdgeLoad, EdgeState, FLEET_ALIVE_MS},
     keys,
 };
@@ -49,6 +52,10 @@ pub(crate) async fn registration(
         }
         let (before, now) = (counted, (Instant::now(), cluster.metrics.answered()));
         counted = now;
+        for job in transcoder.jobs() {
+            let Some(stream) = &job.stream else { continue };
+            cluster.replica.sessions.meter(stream, UsageKind::Transcoding, Amount::time(now.0 - before.0));
+        }
         sign(
             &transcoder,
             &config,
@@ -72,6 +79,7 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         requests_per_second,
         publishers,
         viewers: sessions.saturating_sub(publishers),
+        hls_viewers: Some(hls as u64),
         kbps_out: Some(egress.values().sum()),
         utilization_percent: cluster.load.utilization_percent(),
         link_full: cluster.load.is_link_full(),

@@ -11,8 +11,10 @@ mod probe;
 mod redundancy;
 mod session;
 mod traffic;
+mod usage;
 
 pub use session::{Bounds, Lease, Session};
+pub(crate) use usage::Amount;
 
 use parking_lot::Mutex;
 use proto::{SessionId, StreamId};
@@ -39,6 +41,7 @@ struct Table {
     /// Bytes sent since [`Sessions::take_egress`] that no row has: to sessions that have ended, and to anonymous HLS clients.
     egress: HashMap<StreamId, u64>,
     outbox: outbox::Outbox,
+    usage: usage::Sums,
 }
 
 impl Table {
@@ -54,6 +57,7 @@ impl Table {
 
     fn remove(&mut self, id: SessionId) {
         let Some(session) = self.rows.remove(&id) else { return };
+        self.usage.settle(&session);
         let stream = &session.record.stream;
         if !session.is_publisher() {
             add_bytes(&mut self.egress, stream, session.traffic.take_sent());

@@ -181,6 +181,7 @@ mod tests {
             single_use: true,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         }
     }
 

@@ -16,6 +16,10 @@ proto::labels! {
         QueuedRows = "queued_rows",
         /// The streams of an account whose sessions it can list.
         OwnStreams = "own_streams",
+        /// The usage that an edge keeps until control-api accepts it.
+        Usage = "usage",
+        /// The scheduled events that are considered for scaling.
+        Events = "events",
     }
 }
 

@@ -11,7 +11,7 @@ mod who;
 pub use rule::{Action, Allow, Decision, Deny, Programme, What, decide};
 pub use who::{Account, ClipGrant, CredentialKind, Issuer, Relation, Who};
 
-use crate::{api::Trim, fleet::StreamCache, stream::Visibility};
+use crate::{api::Trim, fleet::StreamCache, limits::ViewerLimits, stream::Visibility};
 use serde::{Deserialize, Serialize};
 
 /// Who may play a stream, and which of its media. This is the whole value at [`crate::keys::stream`].
@@ -30,6 +30,8 @@ pub struct StreamAccess {
     pub allowed_sites: Option<Vec<String>>,
     #[serde(flatten)]
     pub rehearsal: Rehearsal,
+    #[serde(default, skip_serializing_if = "ViewerLimits::is_empty")]
+    pub limits: ViewerLimits,
 }
 
 impl StreamAccess {

@@ -16,6 +16,7 @@ mod account;
 mod announcements;
 mod api_keys;
 mod attendance;
+mod capacity;
 mod clips;
 mod cluster;
 mod diagnostics;
@@ -38,6 +39,7 @@ pub mod timestamp;
 mod tokens;
 mod transcoding;
 mod urls;
+mod usage;
 mod views;
 mod webhooks;
 
@@ -51,6 +53,7 @@ pub use account::{
 pub use announcements::{Announce, Announcement, AnnouncementKind, Announcements};
 pub use api_keys::{ApiKey, CreateApiKey, NewApiKey, Scope};
 pub use attendance::{Attendee, PlayedSpan, ReportAttendance};
+pub use capacity::{Capacity, CapacityVerdict};
 pub use clips::{Clip, CreateClip, NewClip, OpenedClip};
 pub use cluster::{
     AuditEntry, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining, RotateNodeSecret,
@@ -80,6 +83,7 @@ pub use streams::{Broadcast, CreateStream, Live, NewStream, Sample, Stream, Upda
 pub use tokens::{CreateToken, IssuedToken, OpenLink, Token};
 pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingProblem};
 pub use urls::{Embed, Ingest, Playback};
+pub use usage::{Usage, UsageKind};
 pub use views::{Percentiles, View, ViewSummary};
 pub use webhooks::{
     CreateWebhook, Delivery, DeliveryState, EventType, NewWebhook, ReplayEvents, Replayed, UpdateWebhook, Webhook,

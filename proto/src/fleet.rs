@@ -97,6 +97,9 @@ pub struct EdgeLoad {
     /// The receive buffer size of its public UDP sockets. Edges before 0.4 do not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub receive_buffer_bytes: Option<u64>,
+    /// Those of `viewers` who watch by HLS. Edges before 0.5 do not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hls_viewers: Option<u64>,
 }
 
 /// An edge's transcoding budget, in thousandths of a core.

@@ -5,6 +5,7 @@ mod publishers;
 mod recordings;
 mod sources;
 mod transcoding;
+mod usage;
 mod work;
 
 pub use crate::session::Credential;
@@ -16,6 +17,7 @@ pub use sources::{
     SourceWork, SourcesRequest, source_credential, source_hash,
 };
 pub use transcoding::*;
+pub use usage::*;
 pub use work::*;
 
 use crate::{

@@ -2,7 +2,7 @@
 //!
 //! One command touches one key, so Redis Cluster works; where a script touches two, they share a hash tag (`{..}`).
 
-use crate::ids::{ControlId, EdgeId, NodeId, SessionId, StreamId, TokenId};
+use crate::ids::{ControlId, EdgeId, NodeId, SessionId, StreamId, TokenId, UserId};
 use std::net::IpAddr;
 
 /// [`crate::secret::PublishedSecrets`] as JSON; no expiry. Written by control-api at start and every 10 s.
@@ -204,6 +204,32 @@ pub fn egress(edge: &EdgeId) -> String {
 
 /// How long an edge's [`traffic`] is kept after its last write, in seconds.
 pub const TRAFFIC_TTL_SECONDS: u64 = 120;
+
+/// What the sessions in a set of [`seats`] have in common.
+#[derive(Debug, Clone, Copy)]
+pub enum SeatGroup<'a> {
+    Account,
+    Stream(&'a StreamId),
+    Token(TokenId),
+    /// A hash of a stream and a player's id, or of a stream, a token and an address.
+    Client(u64),
+    /// Another session has taken over their seats.
+    Displaced,
+}
+
+/// Sorted set of sessions under a viewer limit, score = Unix milliseconds at which the entry lapses. An account's sets share a hash tag.
+pub fn seats(owner: &UserId, group: SeatGroup<'_>) -> String {
+    match group {
+        SeatGroup::Account => format!("ks:seats:{{{owner}}}"),
+        SeatGroup::Stream(stream) => format!("ks:seats:{{{owner}}}:stream:{stream}"),
+        SeatGroup::Token(token) => format!("ks:seats:{{{owner}}}:token:{token}"),
+        SeatGroup::Client(hash) => format!("ks:seats:{{{owner}}}:client:{hash:x}"),
+        SeatGroup::Displaced => format!("ks:seats:{{{owner}}}:displaced"),
+    }
+}
+
+/// JSON with each region's measured cost per viewer and its recent demand for edges; no expiry.
+pub const SCALING: &str = "ks:scaling";
 
 /// Marks an HLS session as served by another edge, so that the edge that opened it does not expire it.
 pub fn hls_seen(session: &SessionId) -> String {

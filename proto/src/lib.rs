@@ -18,6 +18,7 @@ pub mod journal;
 pub mod keys;
 mod labels;
 mod language;
+pub mod limits;
 pub mod node;
 pub mod secret;
 pub mod session;

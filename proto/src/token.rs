@@ -41,6 +41,9 @@ pub struct MediaClaims {
     /// Only in the tokens of other issuers. control-api stores that of its own tokens.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub viewer_id: Option<String>,
+    /// How many may watch with it at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_viewers: Option<u32>,
 }
 
 /// The length limit of a viewer id.

@@ -7,10 +7,11 @@
 //!
 //! Layout (big-endian), then base64url without padding, at most [`VIEWER_LEN_MAX`] characters: `version u8 | generation
 //! u8 | minted u32 | expires u32 | session [16] | token tag u8 (0, 1) + 0/16 bytes | address tag u8 (0, 4, 6) + 0/4/16
-//! bytes | edge length u8 + bytes | mac [16]`.
+//! bytes | edge length u8 + bytes | optionally player u64 and token limit u32, each 0 for none | mac [16]`.
 
 use crate::{
     ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
+    limits::SeatClaim,
     secret::{ClusterSecret, Keyring, MAC_BYTES, Purpose, same, short_mac},
     ticket::{Reader, origin_of, put_origin},
 };
@@ -20,7 +21,7 @@ use std::net::IpAddr;
 /// The query parameter that carries a viewer value.
 pub const PARAM: &str = "v";
 /// Maximum length of a viewer value, in characters.
-pub const VIEWER_LEN_MAX: usize = 160;
+pub const VIEWER_LEN_MAX: usize = 176;
 /// How long the value of a viewer without a token can reopen its session.
 pub const LIFE_SECONDS: u64 = 24 * 3_600;
 
@@ -50,6 +51,8 @@ pub struct Viewer {
     pub minted_at: u64,
     /// The token's expiry in Unix seconds, after which the session cannot be reopened.
     pub expires_at: u64,
+    /// Present only under a viewer limit. Version 0.4 refuses such a value.
+    pub seat: Option<SeatClaim>,
 }
 
 /// The viewer value is invalid for this cluster or stream.
@@ -69,6 +72,10 @@ impl Viewer {
         out.push(u8::from(self.token.is_some()));
         out.extend(self.token.iter().flat_map(TokenId::as_bytes));
         put_origin(&mut out, self.client, &self.edge);
+        if let Some(seat) = self.seat {
+            out.extend(seat.player.unwrap_or(0).to_be_bytes());
+            out.extend(seat.token_limit.unwrap_or(0).to_be_bytes());
+        }
         let tag = tag_of(&out, secret, stream);
         out.extend(tag);
         BASE64URL_NOPAD.encode(&out)
@@ -101,7 +108,14 @@ impl Viewer {
             _ => return None,
         };
         let (client, edge) = origin_of(&mut at)?;
-        at.0.is_empty().then_some((Self { session, token, client, edge, minted_at, expires_at }, generation))
+        let seat = if at.0.is_empty() {
+            None
+        } else {
+            let player = Some(u64::from_be_bytes(at.take()?)).filter(|player| *player != 0);
+            let token_limit = Some(u32::from_be_bytes(at.take()?)).filter(|limit| *limit != 0);
+            Some(SeatClaim { player, token_limit })
+        };
+        at.0.is_empty().then_some((Self { session, token, client, edge, minted_at, expires_at, seat }, generation))
     }
 }
 
@@ -120,6 +134,7 @@ mod tests {
             token: Some(TokenId::from_bytes([2; 16])),
             client: Some("2001:db8::1".parse().unwrap()),
             edge: EdgeId::parse("edge-0123456789abcdefghi").unwrap(),
+            seat: Some(SeatClaim { player: Some(7), token_limit: None }),
             minted_at: 1_000,
             expires_at: 2_000,
         }

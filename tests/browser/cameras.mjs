@@ -230,7 +230,7 @@ async function wall(run, page, { base, admin }) {
     const response = await route.fetch();
     await route.fulfill({ response, body: (await response.text()).replace(/^a=candidate:.*\r\n/gm, "") });
   };
-  await page.route(`**/whep/${id}`, withoutCandidates, { times: 1 });
+  await page.route(`**/whep/${id}*`, withoutCandidates, { times: 1 });
   await door.scrollIntoViewIfNeeded();
   await door.and(page.locator('[data-mode="still"]')).waitFor();
   await door.locator('video[data-flowing="true"]').waitFor();

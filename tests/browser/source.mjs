@@ -144,7 +144,7 @@ async function setSource(page, address) {
 /** The request to play is delayed until the notice has been seen, because the source may start faster than the page renders. */
 async function watchStart(run, viewer, id) {
   const noticed = Promise.withResolvers();
-  await viewer.route(`**/whep/${id}`, (route) => noticed.promise.then(() => route.continue()), { times: 1 });
+  await viewer.route(`**/whep/${id}*`, (route) => noticed.promise.then(() => route.continue()), { times: 1 });
   await viewer.goto(`${run.base}/watch/${id}`);
   await viewer.getByText("Starting the stream…").waitFor();
   await inspect(run, viewer, "source-starting");

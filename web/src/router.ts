@@ -5,7 +5,7 @@ import { useStore } from "./ui/store";
 
 export type StreamTab =
   "overview" | "live" | "encoder" | "viewers" | "attendance" | "recordings" | "history" | "settings";
-export type AdminTab = "overview" | "streams" | "fleet" | "events" | "webhooks" | "audit" | "users" | "setup";
+export type AdminTab = "overview" | "streams" | "fleet" | "events" | "webhooks" | "audit" | "users" | "usage" | "setup";
 
 export type Route =
   | { page: "directory" }
@@ -42,7 +42,7 @@ const STREAM_TABS: readonly string[] = [
   "history",
   "settings",
 ];
-const ADMIN_TABS: readonly string[] = ["streams", "fleet", "events", "webhooks", "audit", "users", "setup"];
+const ADMIN_TABS: readonly string[] = ["streams", "fleet", "events", "webhooks", "audit", "users", "usage", "setup"];
 const LOST: Route = { page: "lost" };
 
 /** Streamers' pages are at their handles. */

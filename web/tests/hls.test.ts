@@ -49,7 +49,11 @@ async function dropout(seconds: number): Promise<void> {
 /** Starts with all 10 s of the playlist played. */
 beforeEach(async () => {
   vi.useFakeTimers();
-  vi.stubGlobal("fetch", async () => ({ ok: true, arrayBuffer: async () => new ArrayBuffer(0) }));
+  vi.stubGlobal("fetch", async () => ({
+    ok: true,
+    headers: new Headers(),
+    arrayBuffer: async () => new ArrayBuffer(0),
+  }));
   [sessions, states, stalls] = [[], [], []];
   const played = { length: 1, start: () => 0, end: () => video.currentTime };
   video = Object.assign(new EventTarget(), {

@@ -190,10 +190,10 @@ test("the quality menu pins a WebRTC rendition for as long as it exists", async 
   const menu = screen.getByRole("combobox", { name: /Quality/ });
   expect([...menu.children].map(({ textContent }) => textContent)).toEqual(["Auto", "Original, 720p", "240p"]);
   fireEvent.input(menu, { target: { value: "240p" } });
-  await waitFor(() => expect(sessions.at(-1)?.url).toMatch(/cam1\?rendition=240p$/));
+  await waitFor(() => expect(sessions.at(-1)?.url).toMatch(/cam1\?player_id=[^&]+&rendition=240p$/));
   expect(menu.isConnected).toBe(true);
   rerender(<Player stream={live({})} />);
-  await waitFor(() => expect(sessions.at(-1)?.url).toMatch(/cam1$/));
+  await waitFor(() => expect(sessions.at(-1)?.url).toMatch(/cam1\?player_id=[^&]+$/));
   await uses("webrtc");
   expect(screen.queryByRole("combobox")).toBeNull();
 });

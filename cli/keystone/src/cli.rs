@@ -10,6 +10,7 @@ mod ladder;
 mod recordings;
 mod streams;
 mod tokens;
+mod usage;
 mod users;
 mod webhooks;
 
@@ -22,6 +23,7 @@ pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
 pub use streams::{SourceArgs, StreamsCommand};
 pub use tokens::{CreateToken, TokensCommand};
+pub use usage::UsageArgs;
 pub use users::{Limit, QuotaArgs, UsersCommand};
 pub use webhooks::WebhooksCommand;
 
@@ -90,6 +92,8 @@ pub enum Command {
         #[command(subcommand)]
         command: TokensCommand,
     },
+    /// Show time live, time watched, traffic, storage and transcoding for each day.
+    Usage(UsageArgs),
     /// List, start, stop, download and delete recordings of a stream.
     Recordings {
         #[command(flatten)]
@@ -354,6 +358,7 @@ mod tests {
                 "users",
                 "streams",
                 "tokens",
+                "usage",
                 "recordings",
                 "clips",
                 "webhooks",

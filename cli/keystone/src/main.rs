@@ -28,6 +28,7 @@ async fn main() -> ExitCode {
         Command::Users { api, command } => operator::users(api, command, config).await,
         Command::Streams { api, command } => operator::streams(api, command, config).await,
         Command::Clips { api, command } => operator::clips(api, command, config).await,
+        Command::Usage(args) => operator::usage(args, config).await,
         Command::Tokens { api, command } => operator::tokens(api, command, config).await,
         Command::Recordings { api, command } => operator::recordings(api, command, config).await,
         Command::Webhooks { api, command } => operator::webhooks(api, command, config).await,

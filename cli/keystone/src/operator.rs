@@ -24,6 +24,7 @@ mod status;
 mod streams;
 mod table;
 mod tokens;
+mod usage;
 mod users;
 mod webhooks;
 
@@ -38,6 +39,7 @@ use local::{config::Config, say};
 use serde_json::json;
 use shown::CommandOutput;
 use std::{process::ExitCode, time::Duration};
+pub use usage::usage;
 
 /// The refresh interval of `keystone status --watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 37] = [
+pub(crate) const INHERITED: [&str; 39] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "CUDA_VISIBLE_DEVICES",
@@ -34,6 +34,8 @@ pub(crate) const INHERITED: [&str; 37] = [
     "RECORDING_SOURCE_ROLLOVER_SECONDS",
     "RECONNECT_WINDOW_SECONDS",
     "EDGE_BANDWIDTH_LIMIT",
+    "EDGE_ON_PUBLISH",
+    "EDGE_ON_PLAY",
     "EDGE_CPU_LIMIT",
     "EDGE_SOCKET_BUFFER",
     "EDGE_HLS_CACHE",

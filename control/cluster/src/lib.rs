@@ -7,6 +7,7 @@ pub mod monitor;
 pub mod nodes;
 pub mod problems;
 pub mod recovery;
+pub mod scaling;
 pub mod scheduler;
 pub mod sessions;
 

@@ -37,6 +37,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
             Some((Scope::StreamsRead, Scope::StreamsWrite))
         }
         ("recordings", _) if route == "/v1/recordings" => Some((Scope::StreamsRead, Scope::StreamsWrite)),
+        ("usage" | "usage.csv", _) => Some((Scope::StreamsRead, Scope::StreamsRead)),
         ("events", _) => Some((Scope::EventsRead, Scope::EventsRead)),
         ("webhooks", _) => Some((Scope::WebhooksRead, Scope::WebhooksWrite)),
         ("cluster" | "problems" | "nodes" | "edges" | "controls" | "diagnostics" | "recordings", _) => {

@@ -1,6 +1,9 @@
-//! The texts of mail to an audience, and to administrators about problems.
+//! The texts of mail to an audience, to owners about their traffic, and to administrators about problems.
 
-use super::calendar;
+use super::{
+    calendar,
+    quota::{TRAFFIC_WARNING_PERCENT, Traffic},
+};
 use proto::api::{AnnouncementKind, ClusterProblem, Stream};
 use time::{OffsetDateTime, UtcOffset};
 
@@ -73,4 +76,14 @@ pub fn problems(started: &[ClusterProblem], ended: &[ClusterProblem], site: &str
     let started = section("Started", started, ClusterProblem::line);
     let ended = section("Ended, and no longer true", ended, |problem| problem.detail.clone());
     Some(Notice { subject, body: format!("{started}{ended}All current problems: {origin}/admin\n"), calendar: None })
+}
+
+pub fn traffic(traffic: Traffic, site: &str, origin: &str) -> Notice {
+    let share = if traffic == Traffic::UsedUp { "all".to_owned() } else { format!("{TRAFFIC_WARNING_PERCENT}%") };
+    let subject = format!("{site}: you have used {share} of this month's traffic");
+    let body = format!(
+        "Your streams have used {share} of this month's traffic. With none left, new viewers and replays are refused \
+         until the next month begins, or an administrator raises your quota.\n\nYour usage: {origin}/account\n"
+    );
+    Notice { subject, body, calendar: None }
 }

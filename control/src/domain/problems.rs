@@ -1,7 +1,8 @@
 //! Describes the faults of streams and of the recording store.
 
+use super::quota::{TRAFFIC_WARNING_PERCENT, Traffic};
 use proto::{
-    StreamId,
+    StreamId, UserId,
     api::{ClusterProblem, DiskForecast, GapReason, RecordingStorage, SourceSummary, StorageAdvice},
 };
 
@@ -41,6 +42,24 @@ pub fn not_recording(Unrecorded { stream, title, rehearsal, pause }: Unrecorded)
 pub fn standby_lost(stream: StreamId, title: String) -> ClusterProblem {
     let detail = format!("{title:?} ({stream}) has lost one of its two encoders, so none can take over");
     of_stream("standby_lost", stream, title, detail).with_remedy("reconnect the other encoder")
+}
+
+pub fn traffic_short(account: UserId, handle: &str, traffic: Traffic) -> ClusterProblem {
+    let subject = account.to_string();
+    let problem = if traffic == Traffic::UsedUp {
+        ClusterProblem::new(
+            "traffic_used_up",
+            &subject,
+            format!("@{handle} has used up its monthly traffic, so new viewers are refused"),
+        )
+    } else {
+        ClusterProblem::new(
+            "traffic_low",
+            &subject,
+            format!("@{handle} has used {TRAFFIC_WARNING_PERCENT}% of its monthly traffic"),
+        )
+    };
+    problem.with_remedy("raise its quota with `keystone users quota EMAIL --monthly-sent-gb N`")
 }
 
 pub fn of_storage(storage: &RecordingStorage) -> Vec<ClusterProblem> {

@@ -6,6 +6,46 @@ use proto::api::{Quota, QuotaOverrides, Quotas};
 /// Encoders overshoot their target bitrate, and measurements include container overhead.
 const INGEST_TOLERANCE_PERCENT: u64 = 10;
 
+/// The share of its monthly traffic from which an account is warned.
+pub const TRAFFIC_WARNING_PERCENT: u64 = 80;
+
+proto::labels! {
+    /// What is left of an account's monthly traffic.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Traffic {
+        Available = "available",
+        Low = "low",
+        UsedUp = "used_up",
+    }
+}
+
+/// The limits of an account that edges enforce.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Enforced {
+    pub viewers: Option<u64>,
+    pub traffic: Traffic,
+}
+
+impl Enforced {
+    pub fn of(limits: &Quotas, sent_bytes: u64) -> Self {
+        let traffic = match limits.monthly_sent_bytes {
+            Some(limit) if sent_bytes >= limit => Traffic::UsedUp,
+            Some(limit) if sent_bytes >= limit / 100 * TRAFFIC_WARNING_PERCENT => Traffic::Low,
+            Some(_) | None => Traffic::Available,
+        };
+        Self { viewers: limits.max_viewers, traffic }
+    }
+}
+
+/// Checks `max_viewers` or `expected_viewers`.
+pub fn viewers(field: &'static str, count: Option<u32>) -> Result<(), Invalid> {
+    if count.is_some_and(|count| !(1..=proto::limits::VIEWERS_MAX).contains(&count)) {
+        return Err(Invalid { field, rule: "must be 1 to 10000000" });
+    }
+    Ok(())
+}
+
 /// A limit that was reached. Its text names the limit and the remedy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Exceeded {
@@ -43,9 +83,12 @@ pub fn validate(overrides: &QuotaOverrides) -> Result<(), Invalid> {
         overrides.ingest_kbps,
         overrides.restreams,
         overrides.transcoded_streams,
+        overrides.max_viewers,
+        overrides.monthly_sent_bytes,
     ];
-    match Quota::ALL.into_iter().zip(values).find(|(_, value)| value.is_some_and(|value| value < -1)) {
-        Some((quota, _)) => Err(Invalid { field: quota.as_str(), rule: "must be 0 or more, or -1 for unlimited" }),
+    let fields = Quota::ALL.map(Quota::as_str).into_iter().chain(["max_viewers", "monthly_sent_bytes"]);
+    match fields.zip(values).find(|(_, value)| value.is_some_and(|value| value < -1)) {
+        Some((field, _)) => Err(Invalid { field, rule: "must be 0 or more, or -1 for unlimited" }),
         None => Ok(()),
     }
 }
@@ -58,6 +101,8 @@ pub fn limits(defaults: &Quotas, overrides: &QuotaOverrides) -> Quotas {
         ingest_kbps: apply(defaults.ingest_kbps, overrides.ingest_kbps),
         restreams: apply(defaults.restreams, overrides.restreams),
         transcoded_streams: apply(defaults.transcoded_streams, overrides.transcoded_streams),
+        max_viewers: apply(defaults.max_viewers, overrides.max_viewers),
+        monthly_sent_bytes: apply(defaults.monthly_sent_bytes, overrides.monthly_sent_bytes),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The settings of a stream. A new one needs a column, a field of that name in the API's bodies, and a check here if it has limits.
 
-use super::{account::Email, metadata, stream, text};
+use super::{account::Email, metadata, quota, stream, text};
 use cluster::Invalid;
 use proto::api::{Audience, CreateStream, UpdateStream};
 use serde_json::{Map, Value, json};
@@ -42,6 +42,8 @@ impl Settings {
         if change.duration_minutes.flatten().is_some_and(|minutes| !(1..=DURATION_MINUTES_MAX).contains(&minutes)) {
             return Err(Invalid { field: "duration_minutes", rule: "must be 1 to 10080 (7 days)" });
         }
+        quota::viewers("max_viewers", change.max_viewers.flatten())?;
+        quota::viewers("expected_viewers", change.expected_viewers.flatten())?;
         let mut values = json!(change).as_object_mut().map(std::mem::take).unwrap_or_default();
         for name in REMOVED_IF_EMPTY {
             if let Some(value) = values.get_mut(name).filter(|value| **value == "" || **value == json!([])) {

@@ -7,6 +7,7 @@ use proto::{
     access::{Periods, StreamAccess},
     api::{Rendition, UserRole},
     fleet::StreamCache,
+    limits::ViewerLimits,
 };
 use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};
@@ -74,11 +75,18 @@ pub struct Facts {
     pub owner: UserId,
     pub periods: Periods,
     pub allowed_sites: Option<Vec<String>>,
+    pub limits: ViewerLimits,
 }
 
 impl Facts {
     pub fn present(id: StreamId, present: &StreamWithClaim) -> Self {
-        Self { id, owner: present.owner, periods: present.periods, allowed_sites: present.allowed_sites.clone() }
+        Self {
+            id,
+            owner: present.owner,
+            periods: present.periods,
+            limits: present.limits,
+            allowed_sites: present.allowed_sites.clone(),
+        }
     }
 
     /// What edges need for admission.
@@ -89,6 +97,7 @@ impl Facts {
             audience_media_ms: self.periods.audience_media_ms,
             allowed_sites: self.allowed_sites.clone(),
             rehearsal: self.periods.rehearsal,
+            limits: self.limits,
         }
     }
 }

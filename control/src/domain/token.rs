@@ -44,6 +44,13 @@ pub fn has_code(asked: &CreateToken) -> Result<bool, Invalid> {
     Ok(is_link)
 }
 
+pub fn max_viewers(asked: &CreateToken) -> Result<Option<u32>, Invalid> {
+    if asked.max_viewers.is_some() && (asked.action != Role::Play || asked.preview) {
+        return Err(Invalid { field: "max_viewers", rule: "needs a play token that is not a preview" });
+    }
+    super::quota::viewers("max_viewers", asked.max_viewers).map(|()| asked.max_viewers)
+}
+
 /// The id of a new token.
 pub fn token_id(asked: &CreateToken, random: [u8; 16]) -> Result<TokenId, Invalid> {
     if asked.preview && (asked.action != Role::Play || asked.link || asked.invitation) {

@@ -86,6 +86,7 @@ pub struct ProblemBody {
         http::quotas::own,
         http::quotas::get,
         http::quotas::set,
+        http::usage::list, http::usage::csv, http::capacity::capacity,
         http::diagnostics::get,
         http::integrations::check_integrations, http::integrations::test_mail, http::integrations::claims, http::integrations::connection,
         http::webhooks::list, http::webhooks::create, http::webhooks::update, http::webhooks::delete,

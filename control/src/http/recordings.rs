@@ -188,6 +188,7 @@ fn playback_query(
         token: Some(token),
         client: None,
         edge: EdgeId::parse("control-api").map_err(ApiError::internal)?,
+        seat: None,
         minted_at: kit::clock::unix(),
         expires_at,
     };

@@ -19,7 +19,7 @@ use actix_web::{
     web::{self, Data},
 };
 use proto::{
-    SessionId, StreamId,
+    SessionId,
     api::{Page, View, ViewSummary},
 };
 use serde::Deserialize;
@@ -127,7 +127,7 @@ pub async fn csv(
 /// A download of `{list}.csv`, which links to its next part if it has one.
 pub(super) fn csv_response(
     req: &HttpRequest,
-    stream: &StreamId,
+    subject: impl std::fmt::Display,
     list: &str,
     next_cursor: Option<&str>,
     file: String,
@@ -142,8 +142,10 @@ pub(super) fn csv_response(
         response.insert_header((header::LINK, format!("<{list}.csv?{next}>; rel=\"next\"")));
     }
     let partial = if next_cursor.is_some() || !cursors.is_empty() { "-partial" } else { "" };
-    response
-        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-{list}{partial}.csv\"")));
+    response.insert_header((
+        header::CONTENT_DISPOSITION,
+        format!("attachment; filename=\"{subject}-{list}{partial}.csv\""),
+    ));
     response.content_type("text/csv; charset=utf-8").body(file)
 }
 

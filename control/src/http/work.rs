@@ -7,7 +7,12 @@ use super::{
     upload::Upload,
 };
 use crate::{
-    config::Config, error::ApiError, outputs::Outputs, ports::Ports, sources::Sources, store::pg::transcoding,
+    config::Config,
+    error::ApiError,
+    outputs::Outputs,
+    ports::Ports,
+    sources::Sources,
+    store::pg::{transcoding, usage},
 };
 use actix_web::{HttpRequest, web};
 use cluster::Invalid;
@@ -55,6 +60,10 @@ async fn run(req: &HttpRequest, edge: &EdgeId, name: &str, request: Value) -> Re
         "sources" => json!(part::<Sources>(req).work(edge, &read(request)?).await?),
         "outputs" => json!(part::<Outputs>(req).work(&ports, edge, &read(request)?).await?),
         "recordings" => json!(recordings_internal::exchange(&ports, config.rollover, edge, read(request)?).await?),
+        "usage" => {
+            usage::add(&ports.pg, edge, &read(request)?).await?;
+            json!({})
+        }
         "transcoding" => {
             let TranscodingRequest { streams } = read(request)?;
             if streams.len() > TranscodingRequest::STREAMS_MAX {

@@ -3,7 +3,7 @@
 use crate::{
     config::Config,
     ports::Ports,
-    store::pg::{StoreResult, downloads, kicks, mail, recordings, refresh, resets, retention, users},
+    store::pg::{StoreResult, downloads, kicks, mail, recordings, refresh, resets, retention, usage, users},
 };
 
 /// Runs every step, also after one has failed, and returns the first error.
@@ -14,6 +14,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
     }
     results.extend([expire_kicks(ports).await, refresh::forget_old(pg).await, resets::forget_old(pg).await]);
     results.push(mail::forget_old(pg).await);
+    results.push(usage::forget_old_edges(pg).await);
     for (table, days) in [
         (retention::VIEWS, Some(config.view_days)),
         (retention::ATTENDANCE, Some(config.view_days)),

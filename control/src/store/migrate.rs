@@ -64,6 +64,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V63__access", include_str!("../../migrations/0063_access.sql")),
     ("V64__company", include_str!("../../migrations/0064_company.sql")),
     ("V65__events_problems", include_str!("../../migrations/0065_events_problems.sql")),
+    ("V66__usage_limits", include_str!("../../migrations/0066_usage_limits.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

@@ -16,6 +16,7 @@ macro_rules! read {
 }
 
 pub mod access;
+pub mod account_limits;
 pub mod api_keys;
 pub mod attendance;
 pub mod audit;
@@ -44,6 +45,7 @@ pub mod replays;
 pub mod resets;
 pub mod retention;
 pub mod samples;
+pub mod scaling;
 pub mod sealed;
 pub mod secrets;
 pub mod sources;
@@ -56,6 +58,7 @@ pub mod streamers;
 pub mod streams;
 pub mod tokens;
 pub mod transcoding;
+pub mod usage;
 pub mod users;
 mod values;
 pub mod view_summary;

@@ -199,6 +199,13 @@ impl Snapshots {
         self.streams.get(id).map_or(0, |slot| slot.lock().waiting.players(self.now_ms()))
     }
 
+    /// The same for each stream that has any.
+    pub fn all_waiting(&self) -> std::collections::HashMap<StreamId, u64> {
+        let counts =
+            self.streams.iter().map(|(id, slot)| (StreamId::clone(&id), slot.lock().waiting.players(self.now_ms())));
+        counts.filter(|(_, players)| *players > 0).collect()
+    }
+
     fn now_ms(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }

@@ -97,6 +97,7 @@ async fn foreign_tokens(ports: &Ports, stream: &StreamId, viewer_id: &str) -> Re
         link: false,
         name: None,
         viewer_id: None,
+        max_viewers: None,
         ip: None,
         created_at,
         expires_at,

@@ -1,6 +1,7 @@
 //! Tests the real control-api over HTTP, on port 0. Each test has its own database and Redis.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on says so by its panic")]
 
+mod capacity;
 mod disclosure;
 mod helpers;
 mod input;
@@ -10,6 +11,7 @@ mod quotas;
 mod retention;
 mod sso;
 mod statistics;
+mod usage;
 
 mod accounts;
 mod admin;

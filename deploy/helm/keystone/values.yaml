@@ -117,6 +117,12 @@ edge:
     annotations: {}
   # Also scales on keystone_edge_utilization_ratio, which includes bandwidth. Needs a custom metrics API, such as prometheus-adapter.
   scaleOnUtilization: false
+  # Scales on keystone_edges_wanted instead, before an audience arrives (docs/scaling.md). Needs KEDA, and a Prometheus that scrapes control-api.
+  scaleAhead:
+    enabled: false
+    prometheusUrl: ""
+    # Replaces the query, which selects by the labels `namespace` and `region`.
+    query: ""
   resources:
     requests: { cpu: 500m, memory: 256Mi }
     # 1 GiB for the edge, and 512 MiB for each of EDGE_TRANSCODE_CORES.

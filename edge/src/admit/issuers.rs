@@ -124,6 +124,12 @@ impl Issuers {
     }
 }
 
+/// A limit that cannot be read must not count as none.
+fn max_viewers(claim: &Value) -> Result<u32, ApiError> {
+    let limit = claim.as_u64().and_then(|limit| u32::try_from(limit).ok());
+    limit.filter(|limit| *limit > 0).ok_or(ApiError::TokenInvalid(Fault::Unknown))
+}
+
 impl Issuer {
     fn verify(&self, token: &str, stream: &StreamId, now: u64) -> Result<MediaClaims, ApiError> {
         let TokenIssuer { issuer, audience, stream_claim, .. } = &self.config;
@@ -156,6 +162,12 @@ impl Issuer {
             single_use: false,
             ip: None,
             viewer_id: claims.others.get("viewer_id").and_then(viewer_id),
+            max_viewers: claims
+                .others
+                .get("max_viewers")
+                .filter(|limit| !limit.is_null())
+                .map(max_viewers)
+                .transpose()?,
         })
     }
 
@@ -232,6 +244,7 @@ mod tests {
             single_use: false,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         };
         let signer = MediaSigner::new(kid.into(), pair.to_pkcs8v1().unwrap().as_ref());
         let key = serde_json::json!({ "kty": "OKP", "crv": "Ed25519", "x": x, "kid": kid });

@@ -17,6 +17,7 @@ use proto::{
     fleet::{KeyCache, Placement},
     internal::Credential,
     keys,
+    limits::SeatClaim,
     session::{EndReason, Known, Role},
     stream::Visibility,
     stream_key::StreamKey,
@@ -267,7 +268,8 @@ impl Admission {
         }
         let gate = Gate::of(self.visible(ask.stream, stream.as_ref(), asked_at).await?.as_ref());
         match self.by_token(claimed, token.as_ref(), ask).await {
-            Ok((MediaClaims { jti, exp, ip, .. }, taken)) => {
+            Ok((MediaClaims { jti, exp, ip, max_viewers, .. }, taken)) => {
+                let seat = SeatClaim { player: None, token_limit: max_viewers };
                 let from_ms = gate.not_before_ms(Some(jti), is_live);
                 if taken.is_some() && from_ms.is_err() {
                     self.give_back(jti, ask.session).await;
@@ -275,7 +277,7 @@ impl Admission {
                 by(
                     Credential::Token { jti },
                     taken,
-                    Bounds { expires_at: Some(exp), client: ip, not_before_ms: from_ms? },
+                    Bounds { expires_at: Some(exp), client: ip, not_before_ms: from_ms?, seat },
                 )
             }
             Err(refusal) => match gate.not_before_ms(None, is_live) {
@@ -411,6 +413,7 @@ mod tests {
             single_use: false,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         }
     }
 

@@ -113,6 +113,7 @@ impl World {
             single_use,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         };
         self.signer.sign(&claims).unwrap()
     }
@@ -133,6 +134,7 @@ impl World {
             single_use: false,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         };
         self.signer.sign(&claims).unwrap()
     }
@@ -242,7 +244,7 @@ async fn a_trusted_issuers_token_is_good_though_no_store_lists_it() {
     let admitted = world.play(Some(&token)).await.unwrap();
     let (jti, expires_at) = (admitted.credential.token(), admitted.bounds.expires_at.unwrap());
     let (session, edge) = (SessionId::from_bytes([9; 16]), EdgeId::parse("e").unwrap());
-    let value = proto::viewer::Viewer { session, token: jti, client: None, edge, minted_at: 0, expires_at };
+    let value = proto::viewer::Viewer { session, token: jti, client: None, edge, seat: None, minted_at: 0, expires_at };
     assert_eq!(world.admission.standing(&cam(), &value).await, Ok(Standing::Unknown), "it is not taken for revoked");
     assert_eq!(world.publish(&token).await.unwrap_err(), ApiError::TokenScope(ScopeFault::Action));
     let refused = async |token: String| world.play(Some(&token)).await.unwrap_err();

@@ -5,7 +5,7 @@ use super::{
     place::{Client, Place},
 };
 use crate::{
-    admit::{Admitted, Ask},
+    admit::{Admitted, Applicant, Ask, player_of},
     cluster::{nodes::NodeAddress, srs::SrsError},
     error::ApiError,
     sessions::{Bounds, Lease, new_session_id},
@@ -71,11 +71,25 @@ impl Permit {
         }
         let ask =
             Ask { stream: &request.stream, credential: request.credential.as_deref(), client: request.client, session };
-        let admitted = match request.role {
+        let mut admitted = match request.role {
             Role::Publish => broker.admission.publish(ask).await?,
             Role::Play => broker.admission.play(ask, !broker.streams.is_cached(&request.stream)).await?,
         };
-        let token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };
+        admitted.bounds.seat.player = player_of(&request.query);
+        let mut token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };
+        if request.role == Role::Play {
+            token.refund_on_error(broker.admission.check_traffic(&request.stream, admitted.credential.token())).await?;
+        }
+        if !request.is_approved {
+            let applicant = Applicant {
+                ask,
+                role: request.role,
+                protocol: request.protocol,
+                query: &request.query,
+                page: request.page.as_deref(),
+            };
+            token.refund_on_error(broker.admission.approve(applicant).await).await?;
+        }
         Ok(Self { broker, request, session, admitted, token, opened_ms, deadline })
     }
 
@@ -95,7 +109,7 @@ impl Permit {
             Client { broker: &broker, request: &request, session, credential: &admitted.credential, opened_ms };
         let placed = match request.role {
             Role::Publish => client.place_publisher(&stream).await,
-            Role::Play => client.place_viewer(&stream, admitted.placement).await,
+            Role::Play => client.place_viewer(&stream, admitted.placement, admitted.bounds.seat).await,
         };
         let (record, place) = token.refund_on_error(placed).await?;
         let target = target(&broker, &record, request.role, deadline)?;

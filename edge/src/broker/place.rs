@@ -2,6 +2,7 @@
 
 use super::{Broker, SessionRequest};
 use crate::{
+    admit::{Arrival, Occupant},
     cluster::nodes::NodeTable,
     error::ApiError,
     metrics::Degraded,
@@ -12,6 +13,7 @@ use proto::{
     NodeId, SessionId,
     fleet::Placement,
     internal::{Credential, EdgeSession, Reservation, ReserveRequest, StandbyAnswer, StandbyState},
+    limits::SeatClaim,
     session::Protocol,
 };
 use std::{sync::Arc, time::Duration};
@@ -41,7 +43,7 @@ type Placed = Result<(EdgeSession, Place), ApiError>;
 
 impl Client<'_> {
     /// `known` is a placement that admission has read along with the credential.
-    pub(super) async fn place_viewer(&self, actor: &Stream, known: Option<Placement>) -> Placed {
+    pub(super) async fn place_viewer(&self, actor: &Stream, known: Option<Placement>, claim: SeatClaim) -> Placed {
         let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
         let placement = match actor.locate(known).await {
             Err(offline @ ApiError::StreamNotLive) => {
@@ -63,15 +65,28 @@ impl Client<'_> {
                 Err(ApiError::NodeUnavailable) if cluster.is_relayed(&placement) => {}
                 home => drop(home?),
             }
-            cluster.load.admit_viewer()?;
+            self.make_room(claim).await?;
             return Ok((self.record(location(&placement)), Place::Viewer(Some(placement))));
         }
         // A publisher that arrived during the outage is at the node that every edge chooses then.
         let home = cluster.nodes.provisional(stream, &cluster.replica);
         let home = home.map_err(|_| ApiError::Unavailable { dependency: "control-api" })?;
-        cluster.load.admit_viewer()?;
+        self.make_room(claim).await?;
         cluster.metrics.degraded(Degraded::Ring);
         Ok((self.record(home), Place::Viewer(None)))
+    }
+
+    /// The seat comes first, so that those who wait for one do not count as load.
+    async fn make_room(&self, claim: SeatClaim) -> Result<(), ApiError> {
+        let Broker { admission, cluster, .. } = self.broker;
+        let SessionRequest { stream, client, .. } = self.request;
+        let occupant =
+            Occupant { session: self.session, stream, token: self.credential.token(), client: *client, claim };
+        let seat =
+            admission.take_seat(occupant, self.request.replaces.map_or(Arrival::New, Arrival::Replacing)).await?;
+        let room = cluster.load.admit_viewer();
+        admission.vacate(seat.filter(|_| room.is_err())).await;
+        room
     }
 
     pub(super) async fn place_publisher(&self, stream: &Stream) -> Placed {

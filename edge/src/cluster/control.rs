@@ -182,6 +182,10 @@ impl Control {
         self.post("/internal/v1/sessions", request, SESSIONS_MAX).await?.ok_or(ControlError::Unavailable)
     }
 
+    pub(crate) async fn usage(&self, report: &proto::internal::UsageReport) -> Result<(), ControlError> {
+        self.tell("/internal/v1/usage", report, SESSIONS_MAX).await
+    }
+
     /// Reports the health of publishers.
     pub async fn health(&self, reports: &[&HealthReport]) -> Result<(), ControlError> {
         self.tell("/internal/v1/health", &reports, SESSIONS_MAX).await

@@ -266,6 +266,7 @@ pub(crate) mod tests {
             audience_media_ms: None,
             rehearsal: proto::access::Rehearsal::default(),
             allowed_sites: None,
+            limits: proto::limits::ViewerLimits::default(),
         }
     }
 

@@ -7,8 +7,10 @@ use super::{
     choice::{Format, NO_COPY},
     copy::COPY_IDLE_TIMEOUT,
     playlist::{self, Playlist},
+    sharing::Fetches,
 };
 use crate::{
+    admit::{Applicant, Arrival, Occupant, player_of},
     error::ApiError,
     sessions::{Session, new_session_id},
     stream::Held,
@@ -16,7 +18,12 @@ use crate::{
 use bytes::Bytes;
 use media::hls::{Assembly, Container, Found, Layout, Name, Reload, Variant, Window, webvtt};
 use moka::{policy::EvictionPolicy, sync::Cache};
-use proto::{StreamId, api::Rendition, session::Role};
+use proto::{
+    StreamId,
+    api::Rendition,
+    limits::SeatClaim,
+    session::{Protocol, Role},
+};
 use std::{sync::Arc, time::Duration};
 
 /// How long a request waits for a stream's first media.
@@ -58,6 +65,14 @@ pub(crate) enum Freshness {
     Versioned,
 }
 
+/// A request for the multivariant playlist.
+pub(crate) struct Opening {
+    pub(crate) format: Format,
+    pub(crate) head: bool,
+    pub(crate) query: String,
+    pub(crate) page: Option<String>,
+}
+
 /// A response, and the session that its bytes count for.
 pub(crate) struct Served<T> {
     pub(crate) content: T,
@@ -70,32 +85,46 @@ impl Hls {
         &self,
         stream: &StreamId,
         ask: &Ask,
-        format: Format,
-        head: bool,
+        opening: &Opening,
     ) -> Result<(String, Freshness), ApiError> {
         if self.cdn && ask.credential.is_none() {
             let (right, _) = self.live_viewer(stream, ask).await?;
-            let channel = self.live_channel(stream).await?;
-            return Ok((
-                self.describe(&channel, right, Format { preferred: None, is_chromium: false, ..format }, None).await?,
-                Freshness::Latest,
-            ));
+            self.admission.check_traffic(stream, None)?;
+            if !self.admission.needs_sessions(stream) {
+                let channel = self.live_channel(stream).await?;
+                let format = Format { preferred: None, is_chromium: false, ..opening.format };
+                return Ok((self.describe(&channel, right, format, None).await?, Freshness::Latest));
+            }
         }
-        let result = self.admit(stream, ask, format, head).await;
+        let result = self.admit(stream, ask, opening).await;
         self.cluster.metrics.admission(Role::Play, result.as_ref().map_or_else(|error| error.row().code, |_| "ok"));
         Ok((result?, Freshness::Private))
     }
 
     /// A single-use token is spent only if a session opens.
-    async fn admit(&self, stream: &StreamId, ask: &Ask, format: Format, head: bool) -> Result<String, ApiError> {
+    async fn admit(&self, stream: &StreamId, ask: &Ask, opening: &Opening) -> Result<String, ApiError> {
+        let Opening { format, head, ref query, ref page } = *opening;
         let session = new_session_id();
-        let admitted = self.admission.play(ask.right_to(stream, session), false).await?;
+        let ask = ask.right_to(stream, session);
+        let admitted = self.admission.play(ask, false).await?;
+        let claim = SeatClaim { player: player_of(query), ..admitted.bounds.seat };
+        let occupant = Occupant { session, stream, token: admitted.credential.token(), client: ask.client, claim };
         let open = async {
-            let (channel, value) = (self.live_channel(stream).await?, self.mint(stream, session, &admitted)?);
-            let text = self.describe(&channel, Right::admitted(&admitted, ask.client), format, Some(&value)).await?;
+            self.admission.check_traffic(stream, occupant.token)?;
             if !head {
-                self.cluster.load.admit_viewer()?;
-                self.insert_session(stream, session, admitted.credential.clone(), ask.client, true).await?;
+                self.admission
+                    .approve(Applicant { ask, role: Role::Play, protocol: Protocol::Hls, query, page: page.as_deref() })
+                    .await?;
+            }
+            let channel = self.live_channel(stream).await?;
+            let value = self.mint(occupant, &admitted)?;
+            let text = self.describe(&channel, Right::admitted(&admitted, ask.client), format, Some(&value)).await?;
+            let seat = self.admission.take_seat(occupant, if head { Arrival::Asking } else { Arrival::New }).await?;
+            if !head {
+                let room = self.cluster.load.admit_viewer();
+                self.admission.vacate(seat.filter(|_| room.is_err())).await;
+                room?;
+                self.insert_session(occupant, true).await?;
             }
             Ok(text)
         };
@@ -154,7 +183,7 @@ impl Hls {
         directives: Directives,
     ) -> Result<Served<(Playlist, Freshness)>, ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
-        if viewer.is_none() && !self.cdn {
+        if viewer.is_none() && (!self.cdn || self.admission.needs_sessions(stream)) {
             return Err(ApiError::SessionNotFound);
         }
         let channel = self.channels.open(stream)?;
@@ -186,7 +215,11 @@ impl Hls {
         if has_ladder && variant.tracks.has_video() {
             viewer.traffic.watching(variant.rendition.unwrap_or(Rendition::Source));
         }
-        let playlist = template.fill(ask.viewer.as_deref(), right.token.is_some(), directives.compressed);
+        // A CDN keeps caching the segments of a public stream that has a limit.
+        let names_viewer = right.token.is_some()
+            || self.admission.callback.decides_play()
+            || (!self.cdn && Fetches::of(&viewer).is_some());
+        let playlist = template.fill(ask.viewer.as_deref(), names_viewer, directives.compressed);
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
     }
 
@@ -237,6 +270,9 @@ impl Hls {
         ask: &Ask,
     ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
+        if viewer.is_none() && self.admission.callback.decides_play() {
+            return Err(ApiError::SessionNotFound);
+        }
         let (variant, name) = Variant::split(file);
         let is_captions = variant.tracks.is_captions();
         let name = if is_captions { name.strip_suffix(webvtt::EXTENSION) } else { Some(name) };

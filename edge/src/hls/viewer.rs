@@ -5,14 +5,15 @@ use super::{
     access::{Media, Pass, Right},
     channel::State,
     serve::START_TIMEOUT,
+    sharing::Fetches,
 };
 use crate::{
-    admit::{Admitted, Standing},
+    admit::{Admitted, Arrival, Occupant, Standing},
     error::{ApiError, Fault},
     sessions::Session,
 };
 use proto::{
-    SessionId, StreamId,
+    StreamId,
     fleet::Placement,
     internal::{Credential, EdgeSession},
     session::{EndReason, Protocol},
@@ -41,7 +42,9 @@ impl Hls {
     }
 
     /// The viewer value of an admitted client.
-    pub(super) fn mint(&self, stream: &StreamId, session: SessionId, admitted: &Admitted) -> Result<String, ApiError> {
+    pub(super) fn mint(&self, occupant: Occupant<'_>, admitted: &Admitted) -> Result<String, ApiError> {
+        let Occupant { session, stream, claim, .. } = occupant;
+        let is_limited = claim.token_limit.is_some() || self.admission.seat_of(occupant).is_some();
         let secrets = self.cluster.secrets()?;
         let now = kit::clock::unix();
         let value = viewer::Viewer {
@@ -50,6 +53,7 @@ impl Hls {
             client: admitted.bounds.client,
             edge: self.cluster.edge.clone(),
             minted_at: now,
+            seat: is_limited.then_some(claim),
             expires_at: admitted.bounds.expires_at.unwrap_or_else(|| now.saturating_add(LIFE_SECONDS)),
         };
         Ok(value.seal(&secrets.keyring.current, stream))
@@ -129,27 +133,29 @@ impl Hls {
             Standing::Ended(_) | Standing::Unknown if now < value.expires_at => true,
             Standing::Ended(_) | Standing::Unknown => return Err(ApiError::TokenInvalid(Fault::Expired)),
         };
-        let credential = value.token.map_or(Credential::Open, |jti| Credential::Token { jti });
+        let claim = value.seat.or(known.as_ref().map(|known| known.bounds.seat)).unwrap_or_default();
+        let occupant = Occupant { session: value.session, stream, token: value.token, client, claim };
+        if known.is_none() {
+            if owned && standing != Standing::Ended(EndReason::NodeLost) {
+                self.admission.check_traffic(stream, value.token)?;
+            }
+            self.admission.take_seat(occupant, Arrival::Continuing).await?;
+        }
         if owned {
             self.cluster.replica.learn_opened(&value.session);
         }
         let session = match known.filter(|_| !owned) {
             Some(known) => known,
-            None => self.insert_session(stream, value.session, credential, client, owned).await?,
+            None => self.insert_session(occupant, owned).await?,
         };
         session.polling.was_listed.fetch_or(standing == Standing::Open, Ordering::Relaxed);
         Ok(session)
     }
 
     /// `owned`: this edge reports the session to control-api. A viewer who is only finishing an ended stream is not reported again.
-    pub(super) async fn insert_session(
-        &self,
-        stream: &StreamId,
-        id: SessionId,
-        credential: Credential,
-        client: IpAddr,
-        owned: bool,
-    ) -> Result<Arc<Session>, ApiError> {
+    pub(super) async fn insert_session(&self, occupant: Occupant<'_>, owned: bool) -> Result<Arc<Session>, ApiError> {
+        let Occupant { session: id, stream, token, client, claim } = occupant;
+        let credential = token.map_or(Credential::Open, |jti| Credential::Token { jti });
         let channel = self.channels.open(stream)?;
         let current = self.cluster.replica.placements(|all| all.get(stream).cloned());
         let known = |state: &State| {
@@ -164,6 +170,11 @@ impl Hls {
                 || channel.read(|state| state.window.is_ended()));
         let record =
             EdgeSession { id, stream, protocol: Protocol::Hls, node, service, epoch, client, credential, opened_ms };
-        self.cluster.replica.sessions.insert_hls(record, owned && !is_over).ok_or(ApiError::EdgeFull)
+        let session =
+            self.cluster.replica.sessions.insert_hls(record, claim, owned && !is_over).ok_or(ApiError::EdgeFull)?;
+        if self.admission.seat_of(occupant).is_some() {
+            session.transport.get_or_init(|| Box::new(Fetches::default()));
+        }
+        Ok(session)
     }
 }

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    hls::{Ask, Directives, Format, Freshness, parse_layout},
+    hls::{Ask, Directives, Format, Freshness, Opening, parse_layout},
     sessions::Session,
 };
 use actix_web::{
@@ -150,7 +150,9 @@ async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId)
         return Err(ApiError::Leaving);
     }
     let (ask, head) = (ask(req, services)?, req.method() == Method::HEAD);
-    let (text, freshness) = services.hls.multivariant(stream, &ask, format(req)?, head).await?;
+    let opening =
+        Opening { format: format(req)?, head, query: req.query_string().to_owned(), page: request::page(req) };
+    let (text, freshness) = services.hls.multivariant(stream, &ask, &opening).await?;
     Ok(HttpResponse::Ok()
         .content_type(PLAYLIST)
         .insert_header((header::CACHE_CONTROL, cache_control(freshness)))
@@ -164,7 +166,11 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
         if ask.viewer.is_some() { "private, max-age=3600, immutable" } else { "public, max-age=3600, immutable" };
     // A name always has the same content, so it serves as the entity tag.
     let (body, content_type) = served.content;
+    let len = body.len() as u64;
     let (response, sent) = file::answer(&req, body, &format!("\"{name}\""), content_type, cache.into());
+    if let Some(viewer) = &served.viewer {
+        services.hls.seat_sharer(viewer, name, sent, len).await?;
+    }
     count_sent(&services, served.viewer, (&stream, &ask), sent);
     Ok(response)
 }

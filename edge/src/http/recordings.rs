@@ -2,6 +2,7 @@
 
 pub(super) mod captions;
 pub(super) mod cut;
+pub(super) mod metering;
 pub(super) mod timeline;
 mod tracks;
 
@@ -10,6 +11,7 @@ use crate::{
     error::ApiError,
     hls,
     recordings::{Clip, Download, Form, Offer, PADDED, Playable, PlaylistRequest, Recordings, content_type},
+    sessions::Amount,
 };
 use ::media::{
     format::cmaf::Selection,
@@ -23,7 +25,7 @@ use actix_web::{
 };
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
-use proto::{RecordingId, StreamId};
+use proto::{RecordingId, StreamId, api::UsageKind};
 use std::{sync::Arc, time::Duration};
 use tracks::{media_uri, track_request};
 
@@ -110,7 +112,17 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     } else {
         format!("\"{}-{name}\"", playable.id)
     };
-    Ok(file::answer(&req, body, &etag, content_type(name), cache_control(&playable)).0)
+    let len = body.len();
+    let (response, sent) = file::answer(&req, body, &etag, content_type(name), cache_control(&playable));
+    // Separate audio is played together with its video.
+    if sent > 0
+        && variant.tracks.has_video()
+        && let Some(duration) = Box::pin(recordings.duration(&playable, stored)).await
+    {
+        let watched = Amount::time(duration.mul_f64(sent as f64 / len as f64));
+        services.cluster.replica.sessions.meter(&playable.stream, UsageKind::Replay, watched);
+    }
+    Ok(response)
 }
 
 /// `{recording}.jpg?at={seconds}`: a thumbnail.

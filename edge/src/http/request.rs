@@ -43,6 +43,11 @@ pub(super) fn credential(req: &HttpRequest) -> Result<Option<String>, ApiError> 
     Ok(bearer(req)?.or_else(|| value(req.query_string(), "token")))
 }
 
+/// The `Referer`.
+pub(super) fn page(req: &HttpRequest) -> Option<String> {
+    req.headers().get(header::REFERER)?.to_str().ok().map(str::to_owned)
+}
+
 /// Whether a query value says yes: `1` or `true`.
 pub(super) fn flag(req: &HttpRequest, name: &str) -> bool {
     value(req.query_string(), name).is_some_and(|value| matches!(value.as_str(), "1" | "true"))

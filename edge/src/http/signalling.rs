@@ -101,7 +101,8 @@ fn wanted(
     token: Option<String>,
 ) -> Result<SessionRequest, ApiError> {
     let credential = request::bearer(req)?.or(token);
-    Ok(SessionRequest::new(role, Protocol::Webrtc, stream, credential, request::client(req, services)?))
+    let wanted = SessionRequest::new(role, Protocol::Webrtc, stream, credential, request::client(req, services)?);
+    Ok(SessionRequest { query: req.query_string().to_owned(), page: request::page(req), ..wanted })
 }
 
 /// A stream's allowed sites apply to viewers only.
@@ -214,6 +215,7 @@ async fn srs_json(req: &HttpRequest, body: web::Payload, services: &Services, ro
         ApiError::BadRequest("`streamurl` must be like webrtc://host/live/stream?token=..".to_owned())
     })?;
     let wanted = srs_wanted(req, services, role, (url.app, url.stream), &SrsQuery::parse(url.query)?)?;
+    let wanted = SessionRequest { query: url.query.to_owned(), ..wanted };
     check_site(req, services, &wanted).await?;
     services.signaling.open(wanted, sdp.into_bytes()).await
 }

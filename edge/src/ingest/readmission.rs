@@ -25,7 +25,7 @@ pub(super) struct Readmission {
 impl Readmission {
     /// `None` for a source, which its worker starts again.
     pub(super) fn new(grant: &Grant) -> Option<Self> {
-        let request = SessionRequest { takeover: false, replaces: None, ..grant.request.clone() };
+        let request = SessionRequest { takeover: false, replaces: None, is_approved: true, ..grant.request.clone() };
         (grant.record.credential != source_credential(&request.stream)).then(|| Self {
             broker: grant.broker.clone(),
             request,

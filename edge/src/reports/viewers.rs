@@ -2,6 +2,7 @@
 
 use super::ticks;
 use crate::{
+    admit::{Admission, Occupant},
     cluster::{Cluster, control::ControlError},
     sessions::Session,
 };
@@ -31,7 +32,7 @@ const KEYS_PER_REQUEST: usize = 500;
 const BATCHES_PER_REPORT: usize = 64;
 
 /// Runs until `stop`. HLS sessions do not end with this edge, because another one adopts them.
-pub(crate) async fn viewers(cluster: Arc<Cluster>, stop: CancellationToken) {
+pub(crate) async fn viewers(cluster: Arc<Cluster>, admission: Admission, stop: CancellationToken) {
     let forever = async {
         let (mut ticks, mut swept_at, mut confirmed_at) = (ticks(REPORT_INTERVAL), Instant::now(), Instant::now());
         loop {
@@ -41,7 +42,7 @@ pub(crate) async fn viewers(cluster: Arc<Cluster>, stop: CancellationToken) {
             }
             if swept_at.elapsed() >= SWEEP_INTERVAL {
                 swept_at = Instant::now();
-                sweep_hls(&cluster).await;
+                sweep_hls(&cluster, &admission).await;
             }
             if confirmed_at.elapsed() >= CONFIRM_INTERVAL {
                 confirmed_at = Instant::now();
@@ -87,7 +88,7 @@ async fn send(Cluster { control, replica, .. }: &Cluster, request: &SessionsRequ
     Ok(())
 }
 
-async fn sweep_hls(cluster: &Cluster) {
+async fn sweep_hls(cluster: &Cluster, admission: &Admission) {
     let sessions = &cluster.replica.sessions;
     let (now_ms, unix_ms) = (sessions.now_ms(), kit::clock::unix_ms());
     let announcement = |id: &SessionId| {
@@ -102,6 +103,7 @@ async fn sweep_hls(cluster: &Cluster) {
     }
     let expired = sessions.expired_hls(now_ms);
     let elsewhere = served_elsewhere(cluster, &expired).await;
+    let mut vacated = Vec::new();
     for session in expired {
         let is_active = elsewhere.get(&session.id()).is_some_and(|seen_at| {
             let idle_ms = unix_ms.saturating_sub(*seen_at);
@@ -109,10 +111,12 @@ async fn sweep_hls(cluster: &Cluster) {
             idle_ms < REMOTE_TIMEOUT_MS || !session.polling.is_expired(now_ms)
         });
         if !is_active || session.ended.is_cancelled() {
+            vacated.extend(admission.seat_of(Occupant::from(&*session)).filter(|_| session.is_owned()));
             sessions.report_departure(&session);
             sessions.remove(&session);
         }
     }
+    admission.vacate(vacated).await;
 }
 
 /// The owned sessions that another edge has announced, with the Unix milliseconds of their last request there; none while Redis is unavailable.

@@ -1,7 +1,7 @@
 //! HLS sessions. They last while requests arrive, at this edge or any other. Times are [`Sessions::now_ms`].
 
-use super::{Session, Sessions, add_bytes};
-use proto::{SessionId, StreamId, internal::EdgeSession, session::Role};
+use super::{Amount, Session, Sessions, add_bytes};
+use proto::{SessionId, StreamId, api::UsageKind, internal::EdgeSession, limits::SeatClaim, session::Role};
 use std::{
     net::IpAddr,
     sync::{
@@ -22,6 +22,7 @@ const ANNOUNCE_INTERVAL_MS: u64 = 3_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct Polling {
+    pub(super) opened_ms: u64,
     /// The latest request.
     pub(crate) seen_ms: AtomicU64,
     /// The latest check of the viewer's rights, and [`crate::cluster::replica::Replica::changes`] at that time.
@@ -73,11 +74,13 @@ impl Sessions {
     }
 
     /// Adds an HLS session; `None` at the limit. `owned`: this edge reports it to control-api.
-    pub(crate) fn insert_hls(&self, record: EdgeSession, owned: bool) -> Option<Arc<Session>> {
+    pub(crate) fn insert_hls(&self, record: EdgeSession, seat: SeatClaim, owned: bool) -> Option<Arc<Session>> {
         if self.hls_count() >= HLS_SESSIONS_MAX {
             return None;
         }
-        let session = Session::new(record, Role::Play);
+        let mut session = Session::new(record, Role::Play);
+        session.bounds.seat = seat;
+        session.polling.opened_ms = self.now_ms();
         session.polling.seen_ms.store(self.now_ms(), Relaxed);
         session.polling.checked_ms.store(self.now_ms(), Relaxed);
         let session = self.insert(session);
@@ -96,7 +99,10 @@ impl Sessions {
                 session.traffic.sent(bytes);
                 ids.rotate_left(1);
             }
-            None => add_bytes(&mut table.egress, stream, bytes),
+            None => {
+                add_bytes(&mut table.egress, stream, bytes);
+                table.usage.add(stream, UsageKind::Hls, Amount::bytes(bytes));
+            }
         }
     }
 

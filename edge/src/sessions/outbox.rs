@@ -67,6 +67,7 @@ impl Sessions {
 
     /// Queues a viewer's departure, once, if control-api knows the viewer and has not ended the session itself.
     pub(crate) fn report_departure(&self, session: &Session) {
+        self.table.lock().usage.settle(session);
         let Reporting { owned, accepted } = &session.reporting;
         if owned.swap(false, Relaxed) && accepted.load(Relaxed) && !session.ended.is_cancelled() {
             // The sample's time ends the view. An HLS viewer left with the last request, not with the timeout.

@@ -8,12 +8,14 @@ use super::{
     probe::Probe,
     redundancy::Redundancy,
     traffic::{Activity, Traffic},
+    usage::Metered,
 };
 use media::{health::Vantage, source::Instance};
 use proto::{
     SessionId,
     api::HealthReport,
     internal::EdgeSession,
+    limits::SeatClaim,
     session::{EndReason, Protocol, Role},
     traffic::Sample,
 };
@@ -38,6 +40,8 @@ pub struct Bounds {
     pub client: Option<IpAddr>,
     /// The viewer gets no media that was received earlier, in Unix milliseconds.
     pub not_before_ms: u64,
+    #[serde(default)]
+    pub seat: SeatClaim,
 }
 
 pub struct Session {
@@ -64,6 +68,7 @@ pub struct Session {
     pub(crate) move_requested: Notify,
     pub(crate) polling: Polling,
     pub(super) reporting: Reporting,
+    pub(super) metered: Metered,
     /// State that only the session's protocol understands, such as the thread that has its ICE connection.
     pub(crate) transport: OnceLock<Box<dyn Any + Send + Sync>>,
 }
@@ -89,6 +94,7 @@ impl Session {
             move_requested: Notify::new(),
             polling: Polling::default(),
             reporting: Reporting::default(),
+            metered: Metered::default(),
             transport: OnceLock::new(),
         }
     }
@@ -103,6 +109,13 @@ impl Session {
 
     pub(crate) fn is_publisher(&self) -> bool {
         self.role == Role::Publish
+    }
+
+    /// A running viewer. One by WebRTC counts once it has connected to this edge.
+    pub(crate) fn is_watching(&self) -> bool {
+        !self.is_publisher()
+            && !self.ended.is_cancelled()
+            && (self.record.protocol != Protocol::Webrtc || self.is_owned())
     }
 
     pub(crate) fn is_on_air(&self) -> bool {

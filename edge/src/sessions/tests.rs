@@ -26,7 +26,7 @@ pub(crate) fn record(number: u8, protocol: Protocol) -> EdgeSession {
 }
 
 fn hls(sessions: &Sessions, number: u8, owned: bool) -> Arc<Session> {
-    sessions.insert_hls(record(number, Protocol::Hls), owned).unwrap()
+    sessions.insert_hls(record(number, Protocol::Hls), Default::default(), owned).unwrap()
 }
 
 fn ids(records: &[EdgeSession]) -> Vec<SessionId> {

@@ -28,6 +28,10 @@ impl Traffic {
         self.sent.fetch_add(bytes, Ordering::Relaxed);
     }
 
+    pub(super) fn total_sent(&self) -> u64 {
+        self.sent.load(Ordering::Relaxed)
+    }
+
     /// The bytes sent since the previous call.
     pub(crate) fn take_sent(&self) -> u64 {
         let sent = self.sent.load(Ordering::Relaxed);

@@ -52,9 +52,9 @@ pub(super) async fn run(
     encrypted: bool,
     conclusion: Vec<u8>,
 ) {
-    let StreamRequest { role, stream, credential, takeover, backup, tracks } = request;
+    let StreamRequest { role, stream, credential, takeover, backup, tracks, query } = request;
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
-    let (wanted, shared) = (SessionRequest { takeover, backup, ..wanted }, shard.shared.clone());
+    let (wanted, shared) = (SessionRequest { takeover, backup, query, ..wanted }, shard.shared.clone());
     let mut conn = Conn {
         shard,
         callers,

@@ -7,10 +7,10 @@ use proto::wire::srt::reject;
 pub(super) fn reason(error: &ApiError) -> u32 {
     match error.row().code {
         "token-missing" | "token-invalid" => reject::UNAUTHORIZED,
-        "token-scope" | "session-refused" | "quota-exceeded" => reject::FORBIDDEN,
+        "token-scope" | "session-refused" | "quota-exceeded" | "callback-refused" => reject::FORBIDDEN,
         "stream-not-found" | "stream-not-live" | "session-not-found" | "route-not-found" => reject::NOT_FOUND,
         "stream-busy" => reject::CONFLICT,
-        "rate-limited" | "edge-full" => reject::OVERLOAD,
+        "rate-limited" | "edge-full" | "stream-full" => reject::OVERLOAD,
         "node-unavailable" | "media-late" | "edge-leaving" | "dependency-unavailable" => reject::DOWN,
         "upstream-refused" => reject::GATEWAY,
         "bad-request" => reject::BAD_REQUEST,

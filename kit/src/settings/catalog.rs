@@ -97,6 +97,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["QUOTA_INGEST_KBPS"], Described("unlimited"), "kbit/s of an account's live streams together"),
             Setting(&["QUOTA_RESTREAMS"], Described("unlimited"), "enabled restreams per account"),
             Setting(&["QUOTA_TRANSCODED_STREAMS"], Described("unlimited"), "streams of an account whose video is transcoded at once"),
+            Setting(&["QUOTA_MAX_VIEWERS"], Described("unlimited"), "[viewers](limits.md) of an account's live streams together"),
+            Setting(&["QUOTA_MONTHLY_SENT_GB"], Described("unlimited"), "[traffic](usage.md#monthly-quota) of an account per calendar month, in whole GB"),
         ] },
         Topic { title: "Branding", reader: Reader::Control, settings: &[
             Setting(&["SITE_NAME"], Value("Keystone"), "the page's name"),
@@ -115,6 +117,10 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["WEBHOOK_NETWORKS"], Described("none"), "comma list of private networks that administrators' [webhooks](webhooks.md#private-networks) may be sent to"),
             Setting(&["WEBHOOK_NETWORKS_FOR_USERS"], Described("none"), "the same for ordinary accounts, which also need it for the server's own public addresses"),
             Setting(&["OPEN_STREAMS_OWNER"], Described("none"), "email of the account that owns streams created by publishers of an edge with `EDGE_AUTH=open`; without it, those can publish existing streams only"),
+            Setting(&["SCALE_EDGES_MAX"], Value("20"), "the most edges that [scaling](scaling.md) asks for in a region"),
+            Setting(&["SCALE_LEAD_SECONDS"], Value("300"), "how long before an event its edges are wanted"),
+            Setting(&["SCALE_VIEWERS_PER_EDGE"], Value("1000"), "the viewers that an edge is assumed to carry, until that is measured"),
+            Setting(&["SCALE_WAITING_MAX"], Value("5000"), "the most waiting pages, beyond expected audiences, for which edges are wanted"),
         ] },
         Topic { title: "WebRTC", reader: Reader::Edge, settings: &[
             Setting(&["EDGE_RTC_LISTEN"], Value("0.0.0.0:8000"), "WebRTC, UDP and TCP ([webrtc.md](webrtc.md)); a wildcard address accepts IPv4 and IPv6"),
@@ -167,6 +173,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_DRAIN_DEADLINE_SECONDS"], Value("0"), "how long after SIGTERM an edge may wait for its sessions to leave, while another edge is ready; at most 604800"),
             Setting(&["EDGE_CPU_LIMIT"], Value("85"), "percent of the edge's cores or CPU quota at which it [turns new viewers away](operations.md#edge-capacity); a number of cores, such as `1.5cores`; or `off`"),
             Setting(&["EDGE_BANDWIDTH_LIMIT"], Value("off"), "Mbit/s to viewers at which it turns new ones away"),
+            Setting(&["EDGE_ON_PUBLISH"], Described("none"), "URL of a [handler](callback.md) that must approve each publisher, as SRS's `on_publish`"),
+            Setting(&["EDGE_ON_PLAY"], Described("none"), "the same for each live viewer, as SRS's `on_play`"),
             Setting(&["EDGE_SOCKET_BUFFER"], Value("off"), "Limit on each buffer of a UDP media socket, 65536 to 16777216 bytes. `212992` reproduces the kernel defaults of Debian 12"),
             Setting(&["EDGE_BUFFER_MEMORY"], Value("512"), "MiB of memory for the media buffers of all streams, 16 to 65536 ([buffer memory](rtmp.md#buffer-memory))"),
         ] },

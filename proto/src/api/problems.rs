@@ -13,7 +13,8 @@ const DISK_WARN_DAYS: u64 = 7;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ClusterProblem {
     /// `source_failed`, `not_recording`, `standby_lost`, `disk_filling`, `storage_failed`, `expiry_paused`, `node_not_up`, `edge_lost`, `control_lost`,
-    /// `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss` or `clock_wrong`. Later versions may add codes.
+    /// `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong`, `traffic_low` or `traffic_used_up`.
+    /// Later versions may add codes.
     pub code: String,
     /// What is affected. With `code`, it identifies the problem for as long as that lasts.
     #[serde(default)]

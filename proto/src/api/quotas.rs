@@ -34,6 +34,12 @@ pub struct Quotas {
     /// Streams whose video is transcoded at the same time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transcoded_streams: Option<u64>,
+    /// Viewers of all live streams at the same time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_viewers: Option<u64>,
+    /// Bytes sent in the current calendar month (UTC).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub monthly_sent_bytes: Option<u64>,
 }
 
 /// `PUT /v1/users/{user}/quota`. Absent means the default, and -1 unlimited.
@@ -60,6 +66,14 @@ pub struct QuotaOverrides {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = -1)]
     pub transcoded_streams: Option<i64>,
+    /// Viewers of all live streams at the same time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = -1)]
+    pub max_viewers: Option<i64>,
+    /// Bytes sent in the current calendar month (UTC).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = -1)]
+    pub monthly_sent_bytes: Option<i64>,
 }
 
 /// What an account uses now.
@@ -77,6 +91,14 @@ pub struct QuotaUsage {
     #[serde(default)]
     #[schema(required)]
     pub transcoded_streams: u64,
+    /// Viewers of all live streams at the same time.
+    #[serde(default)]
+    #[schema(required)]
+    pub max_viewers: u64,
+    /// Bytes sent in the current calendar month (UTC).
+    #[serde(default)]
+    #[schema(required)]
+    pub monthly_sent_bytes: u64,
 }
 
 /// A broadcast or recording that a quota stopped.

@@ -72,6 +72,14 @@ pub struct CreateStream {
     /// The limits of its recordings, as in `PUT /v1/streams/{stream}/retention`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<PutRetention>,
+    /// How many may watch it live at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 10_000_000)]
+    pub max_viewers: Option<u32>,
+    /// The audience for which edges are wanted before `starts_at`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 10_000_000)]
+    pub expected_viewers: Option<u32>,
 }
 
 /// `PATCH /v1/streams/{id}`. Omitted fields are unchanged.
@@ -136,6 +144,14 @@ pub struct UpdateStream {
     /// New recordings are drafts until a manager publishes them. Adding an audience or starting a rehearsal turns it on by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub review_recordings: Option<bool>,
+    /// How many may watch it live at once. Null removes it.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u32>, minimum = 1, maximum = 10_000_000)]
+    pub max_viewers: Option<Option<u32>>,
+    /// The audience for which edges are wanted before `starts_at`. Null removes it.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u32>, minimum = 1, maximum = 10_000_000)]
+    pub expected_viewers: Option<Option<u32>>,
 }
 
 /// A stream.
@@ -235,6 +251,12 @@ pub struct Stream {
     /// The caller is its owner, one of its managers, or an administrator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub can_manage: bool,
+    /// How many may watch it live at once. For its managers only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_viewers: Option<u32>,
+    /// The audience for which edges are wanted before `starts_at`. For its managers only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_viewers: Option<u32>,
 }
 
 /// A stream being published.

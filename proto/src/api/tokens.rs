@@ -38,6 +38,10 @@ pub struct CreateToken {
     /// Creates a share link that lasts through the event and its replay: until a year after the stream's `starts_at`. Excludes `ttl_seconds`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub invitation: bool,
+    /// How many may watch live with this play token or link at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 10_000_000)]
+    pub max_viewers: Option<u32>,
 }
 
 impl CreateToken {
@@ -53,6 +57,7 @@ impl CreateToken {
             preview: false,
             name: None,
             viewer_id: None,
+            max_viewers: None,
         }
     }
 }
@@ -96,6 +101,9 @@ pub struct Token {
     /// When it was revoked.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub revoked_at: Option<OffsetDateTime>,
+    /// How many may watch live with it at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_viewers: Option<u32>,
 }
 
 /// A new token. The token itself is returned only once.

@@ -22,6 +22,7 @@ import { ChangePassword, CurrentPassword } from "./password";
 import { Usage } from "./quota";
 import { SignIns } from "./sign-ins";
 import { TwoFactor } from "./totp";
+import { UsageCharts } from "./usage/charts";
 
 const FACE = { width: 256, height: 256 };
 
@@ -35,6 +36,7 @@ export function Profile(): JSX.Element | null {
       <div class="stack">
         <Details user={who.user} />
         {!who.user.watch_only && <Usage owner={who.user.id} />}
+        {!who.user.watch_only && <UsageCharts account="me" />}
         {!who.user.watch_only && <ChangeHandle />}
         <ChangePassword email={who.user.email} />
         <TwoFactor user={who.user} />

@@ -4,6 +4,7 @@ import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
 import { type Rates, type Reading, rates } from "../../rtc/src/stats";
 import type { RenditionInfo } from "../api/schema";
 import { type Feed, loadFeed } from "./hls-feed";
+import { PLAYER_ID } from "./player-id";
 import { withToken } from "./urls";
 import { type Selection, Variants } from "./variants";
 
@@ -68,8 +69,8 @@ export function playHls(
     if (!waiting) onState({ state: "connecting" });
     timer = undefined;
     try {
-      const url = withToken(playlist, await token());
-      const [attach] = await Promise.all([loadFeed(), checkPlaylist(url)]);
+      const shared = withToken(playlist, await token());
+      const [attach, url] = await Promise.all([loadFeed(), checkPlaylist(shared)]);
       if (stopped) return;
       variants.start();
       const feed = attach(video, url, audioOnly, lost);
@@ -120,16 +121,24 @@ export function asWhep(problem: Problem): Problem {
   return new Problem(409, problem.code, problem.message, problem.retryAfter);
 }
 
-/** Throws the server's error, which hls.js does not report. It uses HEAD, because each GET counts as a new viewer. */
-async function checkPlaylist(url: string): Promise<void> {
-  const request = (method: string): Promise<Response> =>
+/**
+ * Throws the server's error, which hls.js does not report. It uses HEAD, because each GET counts as a new viewer.
+ * Returns the URL to play. That names this player, unless a CDN shares the playlist.
+ */
+async function checkPlaylist(shared: string): Promise<string> {
+  const own = `${shared}${shared.includes("?") ? "&" : "?"}${PLAYER_ID}`;
+  const request = (method: string, url: string): Promise<Response> =>
     fetch(url, { method, cache: "no-store" }).catch(() => {
       throw networkProblem();
     });
-  if ((await request("HEAD")).ok) return;
+  const head = await request("HEAD", shared);
+  if (head.ok) return head.headers.get("cache-control")?.includes("public") ? shared : own;
+  // A full stream may still have this player's seat.
+  if (head.status === 429 && (await request("HEAD", own)).ok) return own;
   // A response to HEAD has no error body.
-  const response = await request("GET");
+  const response = await request("GET", own);
   if (!response.ok) throw await problemOf(response);
+  return own;
 }
 
 function seconds(ranges: TimeRanges): number {

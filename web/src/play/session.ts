@@ -9,6 +9,7 @@ import { LIVE_BASE, onServer, RTC_BASE } from "../config";
 import { common } from "../text/common";
 import type { HlsRates } from "./hls";
 import { autoplay } from "./pause";
+import { PLAYER_ID } from "./player-id";
 import { isOffline } from "./polling";
 import type { Replay } from "./recording";
 import type { StreamStatus } from "./status";
@@ -101,17 +102,21 @@ export function useSession(
     const hlsToken = () => tokenIfDue.current("hls");
     const player: Session =
       way === "webrtc"
-        ? play(element, onServer(`${RTC_BASE}/v1/whep/${id}${rendition ? `?rendition=${rendition}` : ""}`, server), {
-            token: () => tokenIfDue.current(way),
-            audio,
-            audioOnly,
-            dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
-            ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
-            onState,
-            onRates: setRates,
-            onStall,
-            tap: loadCues().then(({ webrtcTap }) => webrtcTap(element, signal)),
-          })
+        ? play(
+            element,
+            onServer(`${RTC_BASE}/v1/whep/${id}?${PLAYER_ID}${rendition ? `&rendition=${rendition}` : ""}`, server),
+            {
+              token: () => tokenIfDue.current(way),
+              audio,
+              audioOnly,
+              dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
+              ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
+              onState,
+              onRates: setRates,
+              onStall,
+              tap: loadCues().then(({ webrtcTap }) => webrtcTap(element, signal)),
+            },
+          )
         : replay
           ? lazySession(
               import("./recording"),

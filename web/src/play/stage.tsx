@@ -151,7 +151,8 @@ function Overlay({ playing: { state, phase }, onRefused, startsAt, again, onChoo
   }
   if (state.state === "refused") {
     const { status, code } = state.problem;
-    const isDenied = (status === 401 || status === 403) && code !== "link-invalid" && code !== "site-not-allowed";
+    const isDenied =
+      (status === 401 || status === 403) && !["link-invalid", "site-not-allowed", "quota-exceeded"].includes(code);
     const gone = code === "stream-not-found";
     return (
       <div class="curtain" role="alert" data-code={code}>
@@ -173,7 +174,7 @@ function Overlay({ playing: { state, phase }, onRefused, startsAt, again, onChoo
     return (
       <div class="curtain" role="status" data-code={state.problem.code}>
         <span class="spinner" />
-        <p>{state.problem.code === NO_COPY ? words(state.problem) : player.busy}</p>
+        <p>{["stream-full", NO_COPY].includes(state.problem.code) ? words(state.problem) : player.busy}</p>
       </div>
     );
   }

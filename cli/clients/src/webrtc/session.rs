@@ -210,6 +210,7 @@ impl Session {
         let now = i32::try_from(self.started.elapsed().as_millis()).unwrap_or(i32::MAX);
         self.stats.send_modify(|stats| {
             stats.datagrams += 1;
+            stats.datagram_bytes += packet.len() as u64;
             stats.late_ms[1] = now - ticks / TICKS_PER_MS;
             stats.gaps = stats.gaps.saturating_add_signed(missing);
         });
@@ -228,7 +229,10 @@ impl Session {
     }
 
     fn packet(&mut self, data: &[u8], source: SocketAddr) -> Result<(), RtcError> {
-        self.stats.send_modify(|stats| stats.datagrams += 1);
+        self.stats.send_modify(|stats| {
+            stats.datagrams += 1;
+            stats.datagram_bytes += data.len() as u64;
+        });
         let Ok(contents) = data.try_into() else { return Ok(()) };
         let receive = Receive { proto: Protocol::Udp, source, destination: self.local, contents };
         let input = Input::Receive(Instant::now(), receive);

@@ -51,6 +51,8 @@ pub struct Stats {
     pub frames_bad: u64,
     /// Received datagrams of any kind. Even a publisher gets one from its node every second.
     pub datagrams: u64,
+    /// Their size together.
+    pub datagram_bytes: u64,
     /// Discontinuities in a viewer's RTP, or missing packets for a light viewer; 0 for a publisher.
     pub gaps: u64,
     /// Payload bytes of all counted frames, without RTP, SRTP and UDP headers.

@@ -137,6 +137,12 @@ pub struct StreamSettings {
     /// Keep new recordings as drafts until they are published. Turning it off opens the drafts to viewers.
     #[arg(long, value_name = "BOOL")]
     pub review_recordings: Option<bool>,
+    /// How many may watch it at once. 0 removes it.
+    #[arg(long, value_name = "COUNT")]
+    pub max_viewers: Option<u32>,
+    /// The audience for which edges are wanted before its start. 0 removes it.
+    #[arg(long, value_name = "COUNT")]
+    pub expected_viewers: Option<u32>,
 }
 
 #[derive(Debug, Args)]

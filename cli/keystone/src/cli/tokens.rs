@@ -48,4 +48,7 @@ pub struct CreateToken {
     /// Your own id of the viewer, for sessions, views and webhooks.
     #[arg(long, value_name = "ID", conflicts_with = "publish")]
     pub viewer_id: Option<String>,
+    /// How many may watch with it at once.
+    #[arg(long, value_name = "COUNT", conflicts_with = "publish")]
+    pub max_viewers: Option<u32>,
 }

@@ -103,6 +103,12 @@ pub struct QuotaArgs {
     /// Concurrently transcoded streams.
     #[arg(long, value_name = "LIMIT", value_parser = limit)]
     pub transcoded_streams: Option<Limit>,
+    /// Concurrent viewers of all streams.
+    #[arg(long, value_name = "LIMIT", value_parser = limit)]
+    pub max_viewers: Option<Limit>,
+    /// Traffic per calendar month, in GB.
+    #[arg(long, value_name = "LIMIT", value_parser = limit)]
+    pub monthly_sent_gb: Option<Limit>,
 }
 
 /// A user's override of one quota.

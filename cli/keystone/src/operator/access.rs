@@ -127,6 +127,8 @@ fn changes(settings: StreamSettings) -> Value {
         ("summary", settings.summary.map(Value::from)),
         ("starts_at", settings.starts_at.map(Value::from)),
         ("duration_minutes", settings.duration_minutes.map(Value::from)),
+        ("max_viewers", settings.max_viewers.map(|count| json!(std::num::NonZeroU32::new(count)))),
+        ("expected_viewers", settings.expected_viewers.map(|count| json!(std::num::NonZeroU32::new(count)))),
         ("record", settings.record.map(Value::from)),
         ("review_recordings", settings.review_recordings.map(Value::from)),
     ];

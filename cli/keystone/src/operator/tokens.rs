@@ -26,7 +26,7 @@ pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Command
 }
 
 pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<CommandOutput, ClientError> {
-    let CreateToken { stream, publish, ttl, single_use, name, viewer_id } = args;
+    let CreateToken { stream, publish, ttl, single_use, name, viewer_id, max_viewers } = args;
     let action = if publish { "publish" } else { "play" };
     let mut body = serde_json::Map::from_iter([
         ("action".to_owned(), json!(action)),
@@ -34,6 +34,7 @@ pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<
         ("single_use".to_owned(), json!(single_use)),
         ("name".to_owned(), json!(name)),
         ("viewer_id".to_owned(), json!(viewer_id)),
+        ("max_viewers".to_owned(), json!(max_viewers)),
     ]);
     // An older control-api rejects fields that it does not know, even null ones.
     body.retain(|_, value| !value.is_null());

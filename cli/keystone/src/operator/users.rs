@@ -170,12 +170,14 @@ pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<Co
         ("ingest kbit/s", "ingest_kbps"),
         ("restreams", "restreams"),
         ("transcoded streams", "transcoded_streams"),
+        ("viewers", "max_viewers"),
+        ("sent this month", "monthly_sent_bytes"),
     ] {
         if quota["usage"][field].is_null() {
             continue;
         }
         let amount = |part: &str| match quota[part][field].as_u64() {
-            Some(bytes) if field == "stored_bytes" => size(bytes),
+            Some(bytes) if field.ends_with("_bytes") => size(bytes),
             Some(count) => count.to_string(),
             None => "unlimited".to_owned(),
         };
@@ -193,6 +195,8 @@ fn changed_overrides(current: &Value, args: &QuotaArgs) -> Option<Value> {
         ("ingest_kbps", args.ingest_kbps, 1),
         ("restreams", args.restreams, 1),
         ("transcoded_streams", args.transcoded_streams, 1),
+        ("max_viewers", args.max_viewers, 1),
+        ("monthly_sent_bytes", args.monthly_sent_gb, 1_000_000_000),
     ];
     // An older control-api rejects the fields that it does not know, even if they are null.
     let named = flags.into_iter().filter(|(field, limit, _)| limit.is_some() || !current[field].is_null());

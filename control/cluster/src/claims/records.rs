@@ -245,4 +245,5 @@ pub struct StreamWithClaim {
     pub periods: proto::access::Periods,
     pub allowed_sites: Option<Vec<String>>,
     pub live: Option<LiveClaim>,
+    pub limits: proto::limits::ViewerLimits,
 }

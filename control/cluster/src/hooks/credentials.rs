@@ -243,6 +243,7 @@ mod tests {
             single_use: false,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         };
         let here = "192.0.2.1".parse().ok();
         assert_eq!(validate_token(&claims, &cam, Role::Play, None), Ok(()));

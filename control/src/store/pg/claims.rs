@@ -291,6 +291,7 @@ impl ClaimStore for Pg {
     async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<StreamWithClaim>> {
         let sql = concat!(
             "SELECT s.owner_id AS owner, s.id AS stream, s.allowed_sites, ",
+            super::account_limits::limit_columns!(),
             super::access::period_columns!(),
             ",",
             columns!(),
@@ -300,7 +301,13 @@ impl ClaimStore for Pg {
         self.urgent(sql, &[stream]).await?.first(|row| {
             read!(
                 row,
-                StreamWithClaim { owner, allowed_sites, periods: super::access::periods(row)?, live: held(row)? }
+                StreamWithClaim {
+                    owner,
+                    allowed_sites,
+                    limits: super::account_limits::limits(row)?,
+                    periods: super::access::periods(row)?,
+                    live: held(row)?
+                }
             )
         })
     }

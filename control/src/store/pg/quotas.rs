@@ -7,12 +7,23 @@ use proto::{
     api::{QuotaExceeded, QuotaOverrides, QuotaUsage},
 };
 
-const OVERRIDES: &str = "q.stored_bytes, q.live_streams, q.ingest_kbps, q.restreams, q.transcoded_streams";
+pub(super) const OVERRIDES: &str = "q.stored_bytes, q.live_streams, q.ingest_kbps, q.restreams, q.transcoded_streams, q.max_viewers, q.monthly_sent_bytes";
 /// The bitrate of claim `c` in its latest sample.
 const KBPS: &str = "greatest(0, (SELECT kbps_in FROM samples WHERE stream_id = c.stream_id AND at > c.since ORDER BY at DESC LIMIT 1))";
 
-fn read_overrides(row: &Row) -> StoreResult<QuotaOverrides> {
-    read!(row, QuotaOverrides { stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams })
+pub(super) fn read_overrides(row: &Row) -> StoreResult<QuotaOverrides> {
+    read!(
+        row,
+        QuotaOverrides {
+            stored_bytes,
+            live_streams,
+            ingest_kbps,
+            restreams,
+            transcoded_streams,
+            max_viewers,
+            monthly_sent_bytes
+        }
+    )
 }
 
 /// `None` if there is no such account.
@@ -23,12 +34,35 @@ pub async fn overrides(db: &impl Db, user: UserId) -> StoreResult<Option<QuotaOv
 
 /// Replaces an account's overrides and clears its last enforcement. False if there is no such account.
 pub async fn set_overrides(db: &impl Db, user: UserId, values: &QuotaOverrides) -> StoreResult<bool> {
-    let QuotaOverrides { stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams } = values;
-    let sql = "INSERT INTO user_quotas (user_id, stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams)
-               SELECT id, $2, $3, $4, $5, $6 FROM users WHERE id = $1
+    let QuotaOverrides {
+        stored_bytes,
+        live_streams,
+        ingest_kbps,
+        restreams,
+        transcoded_streams,
+        max_viewers,
+        monthly_sent_bytes,
+    } = values;
+    let sql = "INSERT INTO user_quotas (user_id, stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams, max_viewers, monthly_sent_bytes)
+               SELECT id, $2, $3, $4, $5, $6, $7, $8 FROM users WHERE id = $1
                ON CONFLICT (user_id) DO UPDATE SET stored_bytes = $2, live_streams = $3, ingest_kbps = $4, restreams = $5,
-                   transcoded_streams = $6, exceeded_at = NULL";
-    Ok(db.run(sql, &[&user, stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams]).await?.changed
+                   transcoded_streams = $6, max_viewers = $7, monthly_sent_bytes = $8, exceeded_at = NULL";
+    Ok(db
+        .run(
+            sql,
+            &[
+                &user,
+                stored_bytes,
+                live_streams,
+                ingest_kbps,
+                restreams,
+                transcoded_streams,
+                max_viewers,
+                monthly_sent_bytes,
+            ],
+        )
+        .await?
+        .changed
         == 1)
 }
 
@@ -37,8 +71,9 @@ pub async fn lock(db: &impl Db, user: UserId) -> StoreResult<()> {
     db.run("SELECT pg_advisory_xact_lock(hashtext('keystone quotas'), uuid_hash($1))", &[&user]).await.map(drop)
 }
 
-/// Captions count as stored, after compression: `pg_column_size` knows that size without reading them.
+/// Captions count as stored, after compression: `pg_column_size` knows that size without reading them. Viewers are not stored, and read as 0.
 pub async fn usage(db: &impl Db, user: UserId) -> StoreResult<QuotaUsage> {
+    let sent = super::usage::sent_this_month("$1");
     let sql = format!(
         "WITH own AS (SELECT id AS stream_id FROM streams WHERE owner_id = $1 AND deleted_at IS NULL), stored AS (
              SELECT bytes FROM recordings JOIN own USING (stream_id) WHERE deleted_at IS NULL AND expired_at IS NULL
@@ -50,12 +85,23 @@ pub async fn usage(db: &impl Db, user: UserId) -> StoreResult<QuotaUsage> {
          SELECT (SELECT coalesce(sum(bytes), 0) FROM stored)::int8 AS stored_bytes,
                 (SELECT count(*) FROM outputs JOIN own USING (stream_id) WHERE enabled) AS restreams,
                 count(*) AS live_streams, coalesce(sum({KBPS}), 0)::int8 AS ingest_kbps,
-                count(*) FILTER (WHERE {ACTIVE}) AS transcoded_streams
+                count(*) FILTER (WHERE {ACTIVE}) AS transcoded_streams, {sent} AS monthly_sent_bytes
          FROM claims c JOIN own USING (stream_id) LEFT JOIN stream_health h USING (stream_id) WHERE c.state = 'live'"
     );
-    db.run(&sql, &[&user])
-        .await?
-        .one(|row| read!(row, QuotaUsage { stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams }))
+    db.run(&sql, &[&user]).await?.one(|row| {
+        read!(
+            row,
+            QuotaUsage {
+                stored_bytes,
+                live_streams,
+                ingest_kbps,
+                restreams,
+                transcoded_streams,
+                max_viewers: 0,
+                monthly_sent_bytes
+            }
+        )
+    })
 }
 
 pub async fn last_exceeded(db: &impl Db, user: UserId) -> StoreResult<Option<QuotaExceeded>> {

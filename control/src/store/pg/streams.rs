@@ -3,6 +3,7 @@
 use super::{
     Db, Row, StoreResult,
     access::{self, account_columns, is_private, is_replay, period_columns},
+    account_limits::{limit_columns, limits},
     column,
 };
 use crate::domain::{settings::Settings, stream::Facts};
@@ -10,13 +11,14 @@ use proto::{
     StreamId, UserId,
     access::{Account, Action, Decision, Periods, RecordingFacts, Relation, What, Who, decide},
     api::{Audience, Live, Stream, UserRole},
+    limits::ViewerLimits,
     stream::Visibility,
 };
 use std::{collections::BTreeMap, sync::Arc};
 use time::OffsetDateTime;
 
 /// The columns of [`Facts`].
-const FACTS: &str = concat!("s.id, s.owner_id AS owner, s.allowed_sites, ", period_columns!());
+const FACTS: &str = concat!("s.id, s.owner_id AS owner, s.allowed_sites, ", limit_columns!(), period_columns!());
 
 /// A stream as stored. Viewers are not stored, so `live` has 0 of them.
 #[derive(Debug, Clone)]
@@ -31,6 +33,7 @@ struct Rights {
     managers: Vec<UserId>,
     audience: Option<Audience>,
     replay_is_private: bool,
+    limits: ViewerLimits,
 }
 
 impl StreamRow {
@@ -39,6 +42,7 @@ impl StreamRow {
             id: self.0.id.clone(),
             owner: self.0.owner,
             periods: self.1.periods,
+            limits: self.1.limits,
             allowed_sites: self.0.allowed_sites.clone(),
         }
     }
@@ -82,6 +86,8 @@ impl StreamRow {
         let rehearsed_until = self.1.rehearsal_media_at;
         (stream.description, stream.metadata, stream.allowed_sites) = (None, None, None);
         (stream.can_manage, stream.review_recordings) = (false, false);
+        stream.max_viewers = None;
+        stream.expected_viewers = None;
         if std::mem::take(&mut stream.rehearsal) {
             (stream.live, stream.reconnecting, stream.ended, stream.on_demand) = (None, None, None, false);
         }
@@ -97,11 +103,12 @@ impl StreamRow {
 macro_rules! columns {
     () => {
         concat!(
+            limit_columns!(),
             period_columns!(),
             ", s.id, s.title, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
             s.slate, s.real_time, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
             s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
-            s.video, s.summary, s.duration_minutes, s.audience, s.review_recordings, r.id AS replay, ",
+            s.video, s.summary, s.duration_minutes, s.expected_viewers, s.audience, s.review_recordings, r.id AS replay, ",
             is_private!(),
             " IS TRUE AS replay_is_private,
             ARRAY(SELECT m.id FROM (SELECT user_id FROM stream_managers WHERE stream_id = s.id
@@ -165,6 +172,8 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             video,
             summary,
             duration_minutes,
+            max_viewers,
+            expected_viewers,
             rehearsal,
             review_recordings,
             replay,
@@ -194,12 +203,15 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
         }
     );
     let periods = Periods { is_suspended: column(row, "owner_disabled")?, ..access::periods(row)? };
-    let rights = read!(row, Rights { periods: periods, rehearsal_media_at, managers, audience, replay_is_private });
+    let rights = read!(
+        row,
+        Rights { periods: periods, limits: limits(row)?, rehearsal_media_at, managers, audience, replay_is_private }
+    );
     Ok(StreamRow(stream?, Arc::new(rights?)))
 }
 
 fn facts(row: &Row) -> StoreResult<Facts> {
-    read!(row, Facts { periods: access::periods(row)?, id, owner, allowed_sites })
+    read!(row, Facts { periods: access::periods(row)?, limits: limits(row)?, id, owner, allowed_sites })
 }
 
 pub async fn facts_of(db: &impl Db, ids: &[StreamId]) -> StoreResult<Vec<Facts>> {

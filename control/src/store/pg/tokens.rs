@@ -17,11 +17,13 @@ use time::OffsetDateTime;
 /// Own tokens that one statement reads for a check.
 const CHECKED_MAX: u64 = 10_000;
 
-const COLUMNS: &str =
-    "id, action, single_use, code_hash IS NOT NULL AS link, name, viewer_id, ip, created_at, expires_at, revoked_at";
+const COLUMNS: &str = "id, action, single_use, code_hash IS NOT NULL AS link, name, viewer_id, max_viewers, ip, created_at, expires_at, revoked_at";
 
 fn token(row: &Row) -> StoreResult<Token> {
-    read!(row, Token { id, action, single_use, link, name, viewer_id, ip, created_at, expires_at, revoked_at })
+    read!(
+        row,
+        Token { id, action, single_use, link, name, viewer_id, max_viewers, ip, created_at, expires_at, revoked_at }
+    )
 }
 
 /// Stores a token, with the hash of its code if it has one.
@@ -32,13 +34,29 @@ pub async fn insert(
     token: &Token,
     code_hash: Option<&str>,
 ) -> StoreResult<()> {
-    let Token { id, action, single_use, name, viewer_id, ip, created_at, expires_at, .. } = token;
+    let Token { id, action, single_use, name, viewer_id, max_viewers, ip, created_at, expires_at, .. } = token;
     let sql =
-        "INSERT INTO tokens (id, stream_id, made_by, action, single_use, ip, created_at, expires_at, code_hash, name, viewer_id)
-               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
-    db.run(sql, &[id, stream, &made_by, action, single_use, ip, created_at, expires_at, &code_hash, name, viewer_id])
-        .await
-        .map(drop)
+        "INSERT INTO tokens (id, stream_id, made_by, action, single_use, ip, created_at, expires_at, code_hash, name, viewer_id, max_viewers)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)";
+    db.run(
+        sql,
+        &[
+            id,
+            stream,
+            &made_by,
+            action,
+            single_use,
+            ip,
+            created_at,
+            expires_at,
+            &code_hash,
+            name,
+            viewer_id,
+            max_viewers,
+        ],
+    )
+    .await
+    .map(drop)
 }
 
 /// Counts the valid tokens that a stream's managers issued.
@@ -73,7 +91,7 @@ pub async fn join(db: &impl Db, stream: &StreamId, user: UserId, seconds: u64) -
         ", ",
         account_columns!(),
         " FROM streams s JOIN users a ON a.id = $2 LEFT JOIN (
-             SELECT id, action, single_use, false AS link, name, viewer_id, ip, created_at, expires_at, revoked_at FROM tokens
+             SELECT id, action, single_use, false AS link, name, viewer_id, max_viewers, ip, created_at, expires_at, revoked_at FROM tokens
              WHERE user_id = $2 AND stream_id = $1 AND revoked_at IS NULL AND expires_at > now() + $3 * interval '1 second') known ON true
           WHERE s.id = $1 AND s.deleted_at IS NULL"
     );

@@ -149,6 +149,7 @@ macro_rules! texts {
     )+};
 }
 texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency VideoMode);
+texts!(proto::api::UsageKind crate::domain::quota::Traffic);
 texts!(proto::api::GapReason proto::api::PublishedFor proto::api::ExpiryPauseReason);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
 texts!(proto::api::SourceMode proto::api::SourceState proto::api::SkipReason proto::api::AnnouncementKind);

@@ -78,3 +78,28 @@ async fn a_problem_is_reported_once_and_again_when_it_ends() {
     second.stop().await;
     test.stop().await;
 }
+
+#[actix_web::test]
+async fn an_owner_is_told_once_that_the_monthly_traffic_is_low() {
+    let scene = Scene::start("public").await;
+    let (mut server, address) = Server::start(&["off"]).await;
+    let control = scene.test.another(&[SITE, ("SMTP_URL", &format!("smtp://{address}?tls=off"))]).await;
+    let root = control.admin("root").await;
+    crate::usage::report(&scene, 1, 0, 900).await;
+    for limit in [1_000, 1_100] {
+        control
+            .put(
+                &format!("/v1/users/{}/quota", scene.owner.token.user.id),
+                Some(&root),
+                json!({ "monthly_sent_bytes": limit }),
+            )
+            .await
+            .is(200);
+    }
+    assert_eq!(scene.test.database.count("notices").await, 1);
+    let message = server.next().await;
+    assert_eq!(message["subject"], "Keystone: you have used 80% of this month's traffic");
+    assert_eq!(message["recipients"], json!([scene.owner.email]));
+    control.stop().await;
+    scene.stop().await;
+}

@@ -29,6 +29,9 @@
 {{- $derived := dict "EDGE_BASE_URL" $url "CONTROL_API_CORS_ORIGINS" $url "WEBRTC_PUBLIC_ADDR" $address }}
 {{- $_ := set $derived "RTMP_BASE_URL" (printf "rtmp://%s:1935" $rtmp) }}
 {{- $_ = set $derived "SRT_BASE_URL" (printf "srt://%s:10080" $media) }}
+{{- if (.Values.edge.scaleAhead).enabled }}
+{{- $_ = set $derived "SCALE_EDGES_MAX" (toString (int .Values.edge.maxReplicas)) }}
+{{- end }}
 {{- if and $tcp.address (not .Values.media.nodeAddress) }}
 {{- $_ = set $derived "WEBRTC_TCP_PUBLIC_ADDR" $tcp.address }}
 {{- end }}

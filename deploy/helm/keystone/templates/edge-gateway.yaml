@@ -217,10 +217,41 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: edge-gateway }
 ---
+{{- if (.Values.edge.scaleAhead).enabled }}
+{{- $ahead := .Values.edge.scaleAhead }}
+{{- $query := printf `max(keystone_edges_wanted{namespace="%s",region="%s"})` .Release.Namespace (.Values.settings.EDGE_REGION | default "default") }}
+apiVersion: keda.sh/v1alpha1
+kind: ScaledObject
+metadata:
+  name: edge-gateway
+spec:
+  scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: edge-gateway }
+  minReplicaCount: {{ .Values.edge.minReplicas }}
+  maxReplicaCount: {{ .Values.edge.maxReplicas }}
+  advanced:
+    horizontalPodAutoscalerConfig:
+      behavior:
+        scaleUp: { stabilizationWindowSeconds: 0, policies: [{ type: Pods, value: {{ .Values.edge.maxReplicas }}, periodSeconds: 15 }] }
+        # The metric has already waited five minutes, and each removed pod drains.
+        scaleDown: { stabilizationWindowSeconds: 60, policies: [{ type: Percent, value: 50, periodSeconds: 30 }] }
+  triggers:
+    - type: prometheus
+      metricType: AverageValue
+      metadata:
+        serverAddress: {{ required "set edge.scaleAhead.prometheusUrl" $ahead.prometheusUrl | quote }}
+        query: {{ $ahead.query | default $query | quote }}
+        threshold: "1"
+        # Without the metric, the number of edges stays as it is.
+        ignoreNullValues: "false"
+{{- else }}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: edge-gateway
+  {{- if not .Values.kustomize }}
+  # The upgrade that enables scaleAhead creates KEDA's object before it removes this one.
+  annotations: { validations.keda.sh/hpa-ownership: "false" }
+  {{- end }}
 spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: edge-gateway }
   minReplicas: {{ .Values.edge.minReplicas }}
@@ -237,3 +268,4 @@ spec:
         metric: { name: keystone_edge_utilization_ratio }
         target: { type: AverageValue, averageValue: 700m }
     {{- end }}
+{{- end }}

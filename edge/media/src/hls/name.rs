@@ -60,6 +60,10 @@ pub struct Name {
 }
 
 impl Name {
+    pub fn is_init(&self) -> bool {
+        self.kind == Kind::Init
+    }
+
     /// Accepts only the spelling that [`fmt::Display`] writes, and a preload hint without its last character, as iOS 16.1 requests it.
     pub fn parse(text: &str) -> Option<Self> {
         Kind::ALL.into_iter().find_map(|kind| {

@@ -30,6 +30,10 @@ pub(crate) struct Playback<'a> {
 impl Hls {
     pub(crate) async fn playback<'a>(&'a self, stream: &'a StreamId, ask: &'a Ask) -> Result<Playback<'a>, ApiError> {
         let (pass, _) = self.authorize(stream, Media::Recordings, ask).await?;
+        if let Err(refusal) = self.admission.check_traffic(stream, pass.token()) {
+            self.release(&pass).await;
+            return Err(refusal);
+        }
         Ok(Playback { hls: self, stream, ask, pass, is_counted: false })
     }
 
@@ -86,6 +90,7 @@ impl Playback<'_> {
             token: admitted.credential.token(),
             client: admitted.bounds.client,
             edge: EdgeId::parse("edge").map_err(|_| ApiError::Internal)?,
+            seat: None,
             minted_at: 0,
             expires_at: admitted
                 .bounds

@@ -124,7 +124,12 @@ impl PendingClient {
         let (role, stream, credential) = (ask.role, ask.identity.stream.clone(), ask.identity.credential.clone());
         let wanted = SessionRequest::new(role, Protocol::Rtmp, stream, credential, client)
             .with_tracks(|name| ask.identity.param(name).map(Into::into));
-        let wanted = SessionRequest { takeover: ask.identity.takeover, backup: ask.identity.backup, ..wanted };
+        let wanted = SessionRequest {
+            takeover: ask.identity.takeover,
+            backup: ask.identity.backup,
+            query: ask.identity.query(),
+            ..wanted
+        };
         // In a box: it is large, and every stream would carry it along.
         let opening = Box::pin(async {
             let grant = broker.grant(wanted).await?;

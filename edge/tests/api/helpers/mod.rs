@@ -284,6 +284,7 @@ impl World {
             single_use: false,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         };
         change(&mut claims);
         self.truth.redis(&["SET", &keys::token(&claims.jti), "1"]);

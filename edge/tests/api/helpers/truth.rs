@@ -151,6 +151,7 @@ impl Truth {
             private_media_ms,
             audience_media_ms: None,
             allowed_sites: None,
+            limits: proto::limits::ViewerLimits::default(),
             rehearsal: proto::access::Rehearsal::default(),
         };
         self.redis(&["SET", &keys::stream(&id), &serde_json::to_string(&cache).unwrap()]);

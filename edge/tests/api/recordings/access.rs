@@ -155,7 +155,15 @@ async fn only_sessions_that_the_owner_can_see_outlast_their_token() {
     }
     // A value whose session nobody reports, such as a playback value of 0.2.0.
     let (session, edge) = (SessionId::from_bytes([3; 16]), "gone".parse().unwrap());
-    let value = Viewer { session, token: Some(TOKEN), client: None, edge, minted_at: expiry - 12, expires_at: expiry };
+    let value = Viewer {
+        session,
+        token: Some(TOKEN),
+        client: None,
+        edge,
+        seat: None,
+        minted_at: expiry - 12,
+        expires_at: expiry,
+    };
     let unreported =
         format!("/live/cam.fmp4.m3u8?v={}", value.seal(&world.truth.keyring().current, &"cam".parse().unwrap()));
     assert_eq!(world.get(0, &unreported).await.status(), 200);

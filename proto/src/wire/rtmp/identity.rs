@@ -88,6 +88,11 @@ impl Identity {
         Ok(Self { stream, credential, takeover, backup, query: query.to_owned() })
     }
 
+    /// All parameters, joined by `&`. They may include the credential.
+    pub fn query(&self) -> String {
+        self.query.trim_end_matches('/').replace(['?', '#'], "&")
+    }
+
     /// The value of any other query parameter.
     pub fn param(&self, name: &str) -> Option<&str> {
         param(&self.query, name).map(|value| value.trim_end_matches('/'))

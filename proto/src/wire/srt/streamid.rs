@@ -31,6 +31,8 @@ pub struct StreamRequest {
     /// `backup=1`: wait on standby while another encoder is on air.
     pub backup: bool,
     pub tracks: TrackSelection,
+    /// All parameters but the resource and the mode, joined by `&`. They may include the credential.
+    pub query: String,
 }
 
 /// Which part of a publisher's transport stream is used for protocols other than SRT.
@@ -115,6 +117,7 @@ impl StreamRequest {
             takeover: parameters.takeover.unwrap_or(false),
             backup: parameters.backup.unwrap_or(false),
             tracks: parameters.tracks,
+            query: parameters.query.join("&"),
         })
     }
 }
@@ -148,6 +151,7 @@ struct Parameters<'a> {
     takeover: Option<bool>,
     backup: Option<bool>,
     tracks: TrackSelection,
+    query: Vec<&'a str>,
 }
 
 fn once<T>(slot: &mut Option<T>, value: T, name: &'static str) -> Result<(), StreamIdError> {
@@ -159,6 +163,9 @@ impl<'a> Parameters<'a> {
         for part in list.split(separator).filter(|part| !part.is_empty()) {
             let (name, value) = part.split_once('=').ok_or(StreamIdError::Part)?;
             let value = pasted::trim(value);
+            if !matches!(name.trim(), "r" | "h" | "m") {
+                self.query.push(part);
+            }
             match name.trim() {
                 "r" => once(&mut self.resource, value, "r")?,
                 "h" => once(&mut self.host, value, "h")?,

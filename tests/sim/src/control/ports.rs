@@ -141,7 +141,13 @@ impl ClaimStore for Ports {
     async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<StreamWithClaim>> {
         let live = self.pg(|pg, _| pg.live().into_iter().find(|held| held.stream == *stream)).await?;
         let periods = proto::access::Periods::always(Visibility::Public);
-        Ok(Some(StreamWithClaim { owner: crate::pg::OWNER, periods, allowed_sites: None, live }))
+        Ok(Some(StreamWithClaim {
+            owner: crate::pg::OWNER,
+            periods,
+            allowed_sites: None,
+            limits: proto::limits::ViewerLimits::default(),
+            live,
+        }))
     }
 
     async fn streams_by_node(&self) -> StoreResult<BTreeMap<NodeId, u32>> {

@@ -5,6 +5,7 @@ import { type AdminTab, useTitle } from "../../router";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
 import { Head, State, Tabs } from "../../ui/parts";
+import { UsageCharts } from "../usage/charts";
 import { Audit, Users } from "./accounts";
 import { Events } from "./events";
 import { Fleet } from "./fleet";
@@ -13,7 +14,17 @@ import { Setup } from "./setup";
 import { AllStreams } from "./streams";
 import { Webhooks } from "./webhooks";
 
-const TABS: readonly AdminTab[] = ["overview", "users", "streams", "fleet", "events", "webhooks", "audit", "setup"];
+const TABS: readonly AdminTab[] = [
+  "overview",
+  "users",
+  "streams",
+  "usage",
+  "fleet",
+  "events",
+  "webhooks",
+  "audit",
+  "setup",
+];
 const pathOf = (tab: AdminTab): string => (tab === "overview" ? "/admin" : `/admin/${tab}`);
 
 export function Admin({ tab }: { tab: AdminTab }): JSX.Element {
@@ -36,6 +47,8 @@ function Tab({ tab }: { tab: AdminTab }): JSX.Element {
       return <Overview />;
     case "streams":
       return <AllStreams />;
+    case "usage":
+      return <UsageCharts account="all" />;
     case "fleet":
       return <Fleet />;
     case "events":

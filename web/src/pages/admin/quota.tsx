@@ -42,7 +42,7 @@ export function EditQuotas({ user, onClose }: { user: User; onClose: () => void 
       {!data && (error ? <Refusal problem={error} again={() => void refetch()} /> : <Waiting />)}
       {data && (
         <form onSubmit={(event) => void submit(event)}>
-          {QUOTAS.map((quota) => (
+          {QUOTAS.filter(({ name }) => name in data.usage).map((quota) => (
             <Limit key={quota.name} quota={quota} account={data} />
           ))}
           <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />

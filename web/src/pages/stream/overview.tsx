@@ -10,6 +10,7 @@ import { studio } from "../../text/studio";
 import { Icon } from "../../ui/icons";
 import { CameraChoice } from "../cameras/add";
 import { useMaySetSources } from "../cameras/kind";
+import { Capacity } from "../event/capacity";
 import { ReplayCard, StartRehearsal } from "../event/rehearsal";
 import { QuotaExceeded } from "../quota";
 import { ControlRoom } from "./control-room";
@@ -29,6 +30,9 @@ export function Overview({ stream }: { stream: Stream }): JSX.Element {
   return (
     <div class="stack">
       {owns(stream) && <QuotaExceeded owner={stream.owner} />}
+      {stream.expected_viewers && !stream.event_ended_at && (
+        <Capacity stream={stream} expected={stream.expected_viewers} />
+      )}
       {!broadcasting && ended && !stream.rehearsal && <Ended broadcast={ended} />}
       {!broadcasting && (stream.review_recordings || stream.replay) && <ReplayCard stream={stream} />}
       {broadcasting ? <ControlRoom stream={stream} /> : !hasSource && <Start stream={stream} />}

@@ -17,6 +17,7 @@ import { LatencyField } from "./latency";
 import { RealTimeField } from "./real-time";
 import { SlateField } from "./slate";
 import { VideoField } from "./video-mode";
+import { ViewerCountField } from "./viewer-counts";
 
 const COVER = { width: 960, height: 540 };
 
@@ -44,6 +45,7 @@ export function GeneralSections({ stream, kind }: { stream: Stream; kind: Stream
         <div class="stack">
           {isCamera && <p class="soft">{cameraTexts.forEventMeans}</p>}
           <StartField {...stream} />
+          <ViewerCountField name="expected_viewers" stream={stream} />
           <AnnouncementFields {...stream} />
         </div>
       </details>
@@ -58,6 +60,7 @@ export function GeneralSections({ stream, kind }: { stream: Stream; kind: Stream
         <h2>{text.access}</h2>
         <AccessFields {...stream} />
         <SitesField {...stream} />
+        <ViewerCountField name="max_viewers" stream={stream} />
       </div>
     </>
   );

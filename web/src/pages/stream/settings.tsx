@@ -30,6 +30,7 @@ import { slateOf } from "./slate";
 import { SourceCard } from "./source";
 import { StreamKeys } from "./stream-keys";
 import { videoOf } from "./video-mode";
+import { viewerCountsOf } from "./viewer-counts";
 import "../../styles/settings.css";
 
 interface Props {
@@ -87,6 +88,7 @@ function changesOf(event: SubmitEvent, stream: Stream): UpdateStream {
     ...detailsOf(form, stream),
     ...slateOf(form, stream),
     ...realTimeOf(form, stream),
+    ...viewerCountsOf(form, stream),
   };
 }
 

@@ -8,6 +8,7 @@ import type { IssuedToken, Stream, Token } from "../../api/schema";
 import { tokens } from "../../api/studio-queries";
 import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
+import { limitTexts } from "../../text/limits";
 import { studio } from "../../text/studio";
 import { Copy } from "../../ui/copy";
 import { Note, Refusal } from "../../ui/notice";
@@ -15,6 +16,7 @@ import { State, Waiting, watchPath } from "../../ui/parts";
 import { ago, day, period, span } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { Addresses } from "./addresses";
+import { VIEWERS_MAX } from "./viewer-counts";
 
 /** Stands for a lifetime that control-api counts from the event. */
 const INVITATION = 0;
@@ -46,6 +48,7 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
   const seconds = chosen ?? (stream.starts_at || stream.replay ? INVITATION : 86_400);
   const endsAt = Date.parse(stream.starts_at ?? "") + (stream.duration_minutes ?? 0) * 60_000;
   const [name, setName] = useState("");
+  const [limit, setLimit] = useState("");
   const [link, setLink] = useState<IssuedToken>();
   const { busy, problem, run } = useWork();
   const make = () =>
@@ -56,6 +59,7 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
         single_use: false,
         link: true,
         name: name.trim() || null,
+        ...(limit && { max_viewers: Number(limit) }),
       };
       const issued = await call("POST /v1/streams/{stream}/tokens", { path: { stream: stream.id }, body });
       setName("");
@@ -84,6 +88,17 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
               </option>
             ))}
           </select>
+        </label>
+        <label class="inline">
+          {limitTexts.max_viewers.label}
+          <input
+            type="number"
+            min={1}
+            max={VIEWERS_MAX}
+            value={limit}
+            placeholder={limitTexts.none}
+            onInput={({ currentTarget }) => setLimit(currentTarget.value)}
+          />
         </label>
         <button type="button" class="primary" onClick={() => void make()} disabled={busy}>
           {busy ? common.oneMoment : studio.share.create}
@@ -129,6 +144,7 @@ function Links({ stream }: { stream: Stream }): JSX.Element | null {
           <li key={token.id} class="line wrap">
             {token.name && <b>{token.name}</b>}
             <span>{studio.share.dates(ago(token.created_at), day(token.expires_at))}</span>
+            {token.max_viewers && <State is={limitTexts.atOnce(common.viewers(token.max_viewers))} tone="plain" />}
             <State is={studio.share.left(span((Date.parse(token.expires_at) - Date.now()) / 1000))} tone="plain" />
             <button type="button" class="small" onClick={() => void run(() => revoke(token.id))}>
               {studio.share.revoke}

@@ -10,6 +10,7 @@ export const admin: typeof english = {
   clients: counted("Client", "Clients"),
   updated: (ago) => `aktualisiert ${ago}`,
   tabs: {
+    usage: "Nutzung",
     overview: "Nodes",
     streams: "Streams",
     fleet: "Dienste",

@@ -138,6 +138,7 @@ export const common: typeof english = {
     "session-not-found": "Diese Sitzung ist schon beendet.",
     "recording-not-found": "Diese Aufzeichnung gibt es nicht.",
     "stream-busy": "Dieser Stream ist schon live.",
+    "stream-full": "Dieser Stream ist voll. Wir versuchen es automatisch weiter …",
     "stream-not-live": "Dieser Stream ist nicht live.",
     "site-not-allowed": "Dieser Stream ist auf dieser Website nicht verfügbar.",
     "stream-not-found": "Diesen Stream gibt es nicht.",

@@ -47,6 +47,8 @@ export const studio: typeof english = {
       ingest_kbps: "Eingehende Bitrate",
       restreams: "Restreams",
       transcoded_streams: "Transcodierte Streams",
+      max_viewers: "Gleichzeitige Zuschauer",
+      monthly_sent_bytes: "Datenvolumen in diesem Monat",
     },
     of: (limit) => `von ${limit}`,
     noLimit: "(kein Limit)",

@@ -11,6 +11,7 @@ export const admin = {
   clients: counted("client", "clients"),
   updated: (ago: string) => `updated ${ago}`,
   tabs: {
+    usage: "Usage",
     overview: "Nodes",
     streams: "Streams",
     fleet: "Services",

@@ -133,6 +133,7 @@ export const common = {
     "session-not-found": "This session has already ended.",
     "recording-not-found": "This recording doesn't exist.",
     "stream-busy": "This stream is already live.",
+    "stream-full": "This stream is full. Retrying automatically…",
     "stream-not-live": "This stream isn't live.",
     "site-not-allowed": "This stream can't be played on this site.",
     "stream-not-found": "This stream doesn't exist.",

@@ -48,6 +48,8 @@ export const studio = {
       ingest_kbps: "Ingest bitrate",
       restreams: "Restreams",
       transcoded_streams: "Transcoded streams",
+      max_viewers: "Concurrent viewers",
+      monthly_sent_bytes: "Traffic this month",
     },
     of: (limit: string) => `of ${limit}`,
     noLimit: "(no limit)",

@@ -131,7 +131,7 @@ fn set(facts: &mut Facts, name: &str, value: &str) {
 
 #[test]
 fn each_fault_is_found_by_its_check_with_a_remedy() {
-    let cases: [(&str, Verdict, Damage); 34] = [
+    let cases: [(&str, Verdict, Damage); 35] = [
         ("quotas", Verdict::Warn, |f| report(f).registration_open = true),
         ("seals", Verdict::Warn, |f| report(f).seals.stale = 3),
         ("seals", Verdict::Fail, |f| report(f).seals.unreadable = 1),

@@ -47,6 +47,7 @@ impl HookPorts for Ports {
             single_use: false,
             ip: None,
             viewer_id: None,
+            max_viewers: None,
         })
     }
 
@@ -84,6 +85,7 @@ impl HookPorts for Ports {
                 private_media_ms: None,
                 audience_media_ms: None,
                 allowed_sites: None,
+                limits: proto::limits::ViewerLimits::default(),
                 rehearsal: proto::access::Rehearsal::default(),
             }),
             placement: read.ok().flatten(),

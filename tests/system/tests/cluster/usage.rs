@@ -1,0 +1,3 @@
+//! The usage ledger against what clients have counted themselves.
+
+mod all_only;
