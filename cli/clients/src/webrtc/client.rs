@@ -275,7 +275,7 @@ impl SessionHandle {
         match tokio::time::timeout(limit, stats.wait_for(reached)).await {
             Ok(Ok(stats)) => Ok(*stats),
             Ok(Err(_)) => Err(MediaError::Ended(self.stats().state.as_str())),
-            Err(_) => Err(MediaError::Timeout { limit, stats: self.stats() }),
+            Err(_) => Err(MediaError::Timeout { limit, stats: Box::new(self.stats()) }),
         }
     }
 

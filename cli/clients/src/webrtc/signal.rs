@@ -45,7 +45,7 @@ pub enum MediaError {
     Timeout {
         limit: Duration,
         /// The counters at the timeout.
-        stats: super::Stats,
+        stats: Box<super::Stats>,
     },
     /// The session ended before a condition came true.
     #[error("the session ended ({0}) before that")]
