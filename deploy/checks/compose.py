@@ -162,7 +162,7 @@ def check(files):
             if not readers or any(gateway in net for net in readers):
                 fault(f"{name}: whoever comes through the gateway may read its metrics")
         for variable, value in environment.items():
-            if variable != "SRS_HEARTBEAT_URL" and "_ON_" not in variable:
+            if variable != "SRS_HEARTBEAT_URL" and "_HOOKS_ON_" not in variable:
                 continue
             host = re.match(r"http://([0-9.]+):(\d+)/v1/hooks/", value)
             if not host or ipaddress.ip_address(host[1]) not in subnet:
