@@ -184,14 +184,14 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {"exported_job": "kicks", "job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
+            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (an hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
       - alertname: KeystoneJobStuck
         eval_time: 155m
         exp_alerts:
           - exp_labels: {"exported_job": "kicks", "job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
+            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (an hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
           - exp_labels: {"exported_job": "prune", "job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
+            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (an hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
   - name: KeystoneErrors
     interval: 15s
     input_series:
@@ -421,6 +421,8 @@ tests:
       - series: 'keystone_control_job_last_run_seconds{exported_job="kicks",job="control-api",instance="c0"}'
         values: '0+15x300'
       - series: 'keystone_control_job_last_run_seconds{exported_job="prune",job="control-api",instance="c0"}'
+        values: '0x239 3600x61'
+      - series: 'keystone_control_job_last_run_seconds{exported_job="issuers",job="control-api",instance="c0"}'
         values: '0x239 3600x61'
       - series: 'keystone_edge_http_requests_total{job="edge-gateway",route="whip",status="503"}'
         values: '0+1x300'

@@ -123,11 +123,11 @@ spec:
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneTruncated.html
         - alert: KeystoneJobStuck
           expr: >-
-            time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!="prune"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job="prune"}) > 9000
+            time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!~"prune|issuers"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job=~"prune|issuers"}) > 9000
           for: 1m
           labels: { severity: warning }
           annotations:
-            summary: "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours)."
+            summary: "A control-api background job has not succeeded for 5 minutes (an hourly job for 2.5 hours)."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html
     - name: keystone-requests
       rules:
