@@ -5,7 +5,7 @@ use super::{
     caller::{Anyone, Owner},
     page::{PageQuery, page},
     query::Query,
-    views::{CSV_ROWS_MAX, ExportQuery, csv_response, quoted},
+    views::{CSV_ROWS_MAX, ExportQuery, csv_file, csv_response, quoted},
 };
 use crate::{
     config::Config,
@@ -83,8 +83,7 @@ pub async fn csv(
 ) -> Result<HttpResponse, ApiError> {
     let (stream, ExportQuery { from, to, cursor }) = (&owner.stream.0.id, query.into_inner());
     let people = read(&pg, stream, from..to, cursor, CSV_ROWS_MAX).await?;
-    let mut file = CSV_HEAD.to_owned();
-    file.extend(people.items.iter().map(line));
+    let file = csv_file(CSV_HEAD, people.items, line).await?;
     Ok(csv_response(&req, stream, "attendance", people.next_cursor.as_deref(), file))
 }
 

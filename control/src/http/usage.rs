@@ -4,7 +4,7 @@ use super::{
     caller::User,
     page::{PageQuery, page},
     query::Query,
-    views::{CSV_ROWS_MAX, csv_response},
+    views::{CSV_ROWS_MAX, csv_file, csv_response},
 };
 use crate::{
     domain::{
@@ -71,8 +71,7 @@ pub async fn csv(
     pg: Data<Pg>,
 ) -> Result<HttpResponse, ApiError> {
     let rows = read(&pg, &user, query.into_inner(), CSV_ROWS_MAX).await?;
-    let mut file = format!("{}\n", Usage::CSV_HEAD);
-    file.extend(rows.items.iter().map(|row| row.csv_line() + "\n"));
+    let file = csv_file(&format!("{}\n", Usage::CSV_HEAD), rows.items, |row| row.csv_line() + "\n").await?;
     Ok(csv_response(&req, "keystone", "usage", rows.next_cursor.as_deref(), file))
 }
 

@@ -119,8 +119,7 @@ pub async fn csv(
     let rows_max = CSV_ROWS_MAX.min((CSV_METADATA_BYTES_MAX / metadata.len().max(1)).try_into().unwrap_or(i64::MAX));
     let views = store::list(&pg, stream, Wanted { from, to, poor: false }, after, rows_max + 1).await;
     let views = page(views.map_err(ApiError::of_report)?, rows_max, |last| ByTime { at: last.started_at, id: last.id });
-    let mut file = CSV_HEAD.to_owned();
-    file.extend(views.items.iter().map(|view| line(view, &metadata)));
+    let file = csv_file(CSV_HEAD, views.items, move |view| line(view, &metadata)).await?;
     Ok(csv_response(&req, stream, "views", views.next_cursor.as_deref(), file))
 }
 
@@ -147,6 +146,20 @@ pub(super) fn csv_response(
         format!("attachment; filename=\"{subject}-{list}{partial}.csv\""),
     ));
     response.content_type("text/csv; charset=utf-8").body(file)
+}
+
+/// Formats on another thread, because a full export would keep this worker from its other requests and its timers.
+pub(super) async fn csv_file<T: Send + 'static>(
+    head: &str,
+    rows: Vec<T>,
+    line: impl Fn(&T) -> String + Send + 'static,
+) -> Result<String, ApiError> {
+    let mut file = head.to_owned();
+    let format = move || {
+        file.extend(rows.iter().map(line));
+        file
+    };
+    web::block(format).await.map_err(ApiError::internal)
 }
 
 /// A cell of free text. An apostrophe keeps spreadsheets from evaluating it as a formula.
