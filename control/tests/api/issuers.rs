@@ -133,6 +133,7 @@ fn body_for(method: &str, route: &str, recording: &Value) -> Option<Value> {
         (_, "/clips") => json!({ "from": recording["started_at"], "to": time_now() }),
         (_, "/source") => json!({ "url": "rtsp://camera.example.com/live" }),
         (_, "/outputs") => json!({ "name": "Late", "url": "rtmp://example.com/live", "stream_key": "k" }),
+        (_, "/announcements") => json!({ "kind": "invitation" }),
         (_, other) => panic!("this test needs a body for {method} {other}"),
     })
 }
@@ -144,9 +145,16 @@ fn time_now() -> String {
 #[actix_web::test]
 async fn a_request_that_ends_after_its_managers_removal_changes_nothing() {
     let scene = Scene::start("private").await;
-    let control = scene.test.another(&[("SOURCES_FOR_USERS", "true")]).await;
+    let smtp = format!("smtp://127.0.0.1:{}?tls=off", kit::testing::free_port());
+    let settings = [
+        ("SOURCES_FOR_USERS", "true"),
+        ("SITE_URL", "https://live.example.org"),
+        ("SMTP_URL", &smtp),
+        ("REGISTRATION", "closed"),
+    ];
+    let control = scene.test.another(&settings).await;
     let database = &scene.test.database;
-    let max = control.user("max").await;
+    let max = scene.control().user("max").await;
     let id = scene.finished(0).await;
     let recording = control.get(&scene.path(&format!("/recordings/{id}")), Some(&scene.owner)).await.is(200).body;
     let [.., output] = scene.credentials_of(&scene.owner).await;
