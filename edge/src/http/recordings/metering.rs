@@ -3,7 +3,7 @@
 use super::Services;
 use crate::sessions::{Amount, Sessions};
 use actix_web::{
-    Error,
+    Error, FromRequest as _,
     body::{BodySize, BoxBody, MessageBody},
     dev::{ServiceRequest, ServiceResponse},
     http::Method,
@@ -40,11 +40,7 @@ impl MessageBody for MeteredBody {
     }
 }
 
-pub(in crate::http) async fn count(
-    services: web::Data<Services>,
-    req: ServiceRequest,
-    next: Next<BoxBody>,
-) -> Result<ServiceResponse, Error> {
+pub(in crate::http) async fn count(req: ServiceRequest, next: Next<BoxBody>) -> Result<ServiceResponse, Error> {
     let response = next.call(req).await?;
     let req = response.request();
     let stream = StreamId::parse(req.match_info().query("stream")).ok();
@@ -53,6 +49,7 @@ pub(in crate::http) async fn count(
     };
     let is_download = req.match_info().get("segment").is_none() && req.match_info().as_str().ends_with(".mp4");
     let kind = if is_download { UsageKind::Download } else { UsageKind::Replay };
+    let services = web::Data::<Services>::extract(req).await?;
     let sessions = services.cluster.replica.sessions.clone();
     Ok(response.map_body(|_, body| BoxBody::new(MeteredBody { body, sessions, stream, kind })))
 }
