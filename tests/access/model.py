@@ -31,6 +31,7 @@ class Account:
     admin: bool = False
     disabled: bool = False
     watch_only: bool = False
+    has_seats: bool = True
 
 
 @dataclass
@@ -192,6 +193,10 @@ class Model:
         public = FOREVER if stream.private else stream.public_since
         since = {Relation.TOKEN: 0, Relation.AUDIENCE: min(stream.audience_since, public), Relation.PUBLIC: public}[relation]
         return range(max(since, stream.live_since), FOREVER)
+
+    def has_seat(self, relation: Relation, name: str) -> bool:
+        """Whether a new live viewer passes the limits. A preview needs no seat."""
+        return relation == Relation.MANAGER or self.accounts[self.streams[name].owner].has_seats
 
     def recorded(self, relation: Relation, name: str) -> range:
         """The frames that it may get of a recording."""

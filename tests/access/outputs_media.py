@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import closing, suppress
 
+from callback import UNWELCOME
 from callers import Caller
 from frames import marked
 from live import Live, Receiver
@@ -182,7 +183,12 @@ def flv(world: World, media: Live, caller: Caller) -> Probe:
             media.receivers[caller] = Receiver(watch)
         return await media.receivers[caller].take()
 
-    return Probe(caller, "HTTP-FLV", look, lambda model: expect_live(model, caller.stream, *caller.relations(model)), is_live=True)
+    def expect(model: Model) -> Expected:
+        """A limit keeps it from joining, but does not disconnect it."""
+        least, most = caller.relations(model)
+        return expect_live(model, caller.stream, least if model.has_seat(least, caller.stream) else Relation.NOBODY, most)
+
+    return Probe(caller, "HTTP-FLV", look, expect, is_live=True)
 
 
 def of_live(world: World, media: Live, caller: Caller) -> Iterator[Probe]:
@@ -195,9 +201,14 @@ def of_live(world: World, media: Live, caller: Caller) -> Iterator[Probe]:
             expected.may = list(model.streams[stream].aired)
         return expected
 
+    def expect_session(model: Model) -> Expected:
+        return expect_window(model) if model.has_seat(caller.relations(model)[1], stream) else Expected()
+
+    if world.stage.callback_settings:
+        yield Probe(caller, "live HLS against the callback", playlist(world, caller, ".m3u8", UNWELCOME), lambda model: Expected(), is_live=True)
     if caller.key("live") in world.kept:
         yield Probe(caller, "earlier live URL", kept_url(world, caller, "live"), lambda model: Expected(may=expect_window(model).may), is_live=True)
-    yield Probe(caller, "live HLS", playlist(world, caller, ".m3u8"), expect_window, is_live=True)
+    yield Probe(caller, "live HLS", playlist(world, caller, ".m3u8"), expect_session, is_live=True)
     yield Probe(caller, "live thumbnail", picture(world, caller, ".jpg"), expect_window, is_live=True)
     yield flv(world, media, caller)
 

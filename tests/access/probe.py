@@ -47,7 +47,7 @@ class Probe:
 
 
 def granted(response: Response) -> bool:
-    if response.ok or response.status in REFUSALS:
+    if response.ok or response.status in REFUSALS or response.is_full:
         return response.ok
     raise Unexpected(str(response))
 

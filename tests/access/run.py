@@ -11,6 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from callback import start_handler
 from check import Kind
 from operation import OPERATIONS, Operation, Rules
 from seeded import record_template
@@ -27,6 +28,7 @@ def options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with keystone, control-api and edge-gateway")
     parser.add_argument("--live", action="store_true", help="use encoders, cameras and viewers instead of seeded recordings")
+    parser.add_argument("--callback", action="store_true", help="let a handler approve every publisher and live viewer")
     parser.add_argument("--sequences", type=int, default=8, help="how many to run (default: 8)")
     parser.add_argument("--steps", type=int, default=30, help="the length of each (default: 30)")
     parser.add_argument("--seed", type=int, default=1, help="that of the first sequence (default: 1)")
@@ -92,6 +94,8 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
     # Stops the cluster and removes its folder, as Ctrl-C does.
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
     stage = Stage(arguments.programs.resolve(), home)
+    if arguments.callback:
+        stage.callback_settings = start_handler()
     rules = Rules(stage.version, arguments.live, exact_cuts=stage.version >= (0, 5) and not arguments.keyframe_cuts)
     parallel = arguments.parallel or (6 if rules.live else 32)
     if arguments.replay:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 import steps_cluster
 import steps_credentials
+import steps_limits
 import steps_people
 import steps_recordings
 import steps_streams
@@ -20,7 +21,7 @@ from stage import Stage
 from wire import Unexpected
 from world import World
 
-TOPICS = (steps_streams, steps_recordings, steps_people, steps_credentials, steps_cluster)
+TOPICS = (steps_streams, steps_recordings, steps_people, steps_credentials, steps_cluster, steps_limits)
 # Each sequence favours some topics and operations and leaves out others, which reaches deep states that an even mix dilutes.
 TOPIC_FACTORS = (0.3, 1, 3)
 OPERATION_FACTORS = (0, 1, 1, 3)

@@ -49,6 +49,7 @@ class Stage:
         self.processes = ExitStack()
         self.addresses = itertools.count()
         self.rtmp = ""
+        self.callback_settings: dict[str, str] = {}
         self.token = ""
         self.canary_stream = ""
         self.expiry_paused = False
@@ -66,7 +67,7 @@ class Stage:
         return str(FIRST_CLIENT + next(self.addresses) % CLIENTS)
 
     async def start(self) -> None:
-        self.cluster.overrides = SETTINGS
+        self.cluster.overrides = SETTINGS | self.callback_settings
         self.processes.enter_context(self.cluster.up())
         ports = dict(re.findall(r"^(control|edge)-0 +http://127.0.0.1:(\d+)", self.cluster.banner, re.MULTILINE))
         self.api.port = int(ports["control"])

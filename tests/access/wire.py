@@ -40,6 +40,10 @@ class Response:
     def ok(self) -> bool:
         return self.status < 400
 
+    @property
+    def is_full(self) -> bool:
+        return self.status == 429 and b"stream-full" in self.body
+
     def json(self) -> Any:
         return json.loads(self.body)
 
@@ -118,7 +122,7 @@ class Server:
                     response = await self.exchange(method, path, client, bearer, body)
             except (OSError, asyncio.IncompleteReadError) as error:
                 raise Unexpected(f"no response: {error!r} for {method} {path}") from error
-            if response.status != 429:
+            if response.status != 429 or response.is_full:
                 return response
             await asyncio.sleep(int(response.headers.get("retry-after", 1)))
         raise Unexpected(f"still rate-limited: {method} {path}")

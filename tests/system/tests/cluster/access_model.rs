@@ -19,3 +19,11 @@ fn seeded_sequences_agree_with_the_manual() {
 fn live_sequences_agree_with_the_manual() {
     run(&["--live", "--sequences", "1", "--steps", "8"]);
 }
+
+mod all_only {
+    #[test]
+    fn limits_and_the_callback_agree_with_the_manual() {
+        let steps = super::repository().join("tests/access/limits.txt");
+        super::run(&["--live", "--callback", "--replay", steps.to_str().unwrap()]);
+    }
+}
