@@ -22,5 +22,5 @@ export function useMaySetSources(): boolean {
   const who = useWho();
   const site = useSite();
   if (who.phase !== "in" || who.user.watch_only) return false;
-  return who.user.role === "admin" || ("sources_for_users" in site && site.sources_for_users === true);
+  return who.user.role === "admin" || Boolean(site.sources_for_users);
 }
