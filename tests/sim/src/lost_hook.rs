@@ -12,11 +12,12 @@ use proto::{
 const RETURNS_AFTER_MS: u64 = 8_000;
 const RETRY_INTERVAL_MS: u64 = 2_000;
 
-pub(crate) async fn play(sim: &Sim) {
+pub(crate) async fn play(sim: &Sim, ready_ms: u64) {
     let stream = StreamId::parse("lost").expect("it is a valid id");
     let key = StreamKey::make(&stream, [1; 16], KEYRING.current.encode().as_bytes());
     sim.w().streams.push(stream.clone());
     sim.w().keys.insert(key.hash(), stream.clone());
+    sim.run(ready_ms).await;
     sim.w().loses_next_hook = true;
     // The second attempt finds the stream's name taken. The third must succeed.
     for pause_ms in [RETURNS_AFTER_MS, RETRY_INTERVAL_MS, RETRY_INTERVAL_MS] {

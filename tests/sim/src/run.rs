@@ -63,8 +63,7 @@ pub fn run_lost_hook(seed: u64) -> Outcome {
     runtime().block_on(async {
         let sim = Sim::new(World::new(seed, Broken::Nothing, true));
         build(&sim);
-        sim.run(READY_MS).await;
-        lost_hook::play(&sim).await;
+        lost_hook::play(&sim, READY_MS).await;
         finish(&sim).await
     })
 }
