@@ -120,9 +120,13 @@ async fn a_packager_that_is_short_of_memory_keeps_less_of_a_stream_that_is_not_r
     // The last segment is complete only after a pause, in which the loss check reads the window.
     let start = world.reload_until(0, &own, |list| list.seconds() > 3.5).await.next_sequence();
     publisher.send_tags(rest).await;
-    let list = world.reload_until(0, &own, |list| list.next_sequence() >= start + 6).await;
+    // So short a playlist breaks Apple's rule of six segments, which `List` enforces.
+    let playlist = async || world.get(0, &own).await.text().await.unwrap();
+    let last_segment = format!("-{}.m4s", start + 5);
+    until("all is packaged", || async { playlist().await.contains(&last_segment) }).await;
+    let text = playlist().await;
     std::fs::remove_dir_all(folder).unwrap();
-    assert!((6.0..=10.0).contains(&list.seconds()), "{}", list.text);
+    assert!((3..=5).contains(&text.matches("#EXTINF").count()), "{text}");
 }
 
 #[actix_web::test]
