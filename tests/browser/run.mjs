@@ -30,6 +30,7 @@ import { expiry } from "./expiry.mjs";
 import { https } from "./https.mjs";
 import { watchInterference } from "./interference.mjs";
 import { layout } from "./layout.mjs";
+import { limits } from "./limits.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
@@ -67,6 +68,7 @@ const SCENARIOS = new Map(
     timeline,
     clips,
     expiry,
+    limits,
     codecs,
     takeover,
     accounts,
@@ -96,7 +98,7 @@ const SHORT = ["live", "share", "takeover"];
 /** `speech` downloads a model, and has a stage of its own. */
 const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "cues", "source", "expiry", "layout", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "cues", "source", "expiry", "limits", "layout", "looks"];
 /** A killed process stays away until the others have taken over. */
 const SLOW_RESTARTS = ["--restart-delay", "10s"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
