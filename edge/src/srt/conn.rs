@@ -54,7 +54,8 @@ pub(super) async fn run(
 ) {
     let StreamRequest { role, stream, credential, takeover, backup, tracks, query } = request;
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
-    let (wanted, shared) = (SessionRequest { takeover, backup, query, ..wanted }, shard.shared.clone());
+    let wanted = SessionRequest { takeover, backup, query, ..wanted };
+    let shared = shard.shared.clone();
     let mut conn = Conn {
         shard,
         callers,

@@ -24,7 +24,8 @@ fn pull(codec: Codec, pushed: Range<i64>, from: i64, id_offset: u64) -> Vec<(i64
         if at % 200 == 0 {
             assert_eq!(wrapper.wrap(&Cue { id: caption(at).id + id_offset, ..caption(at) }.to_frame(ms(at))), None);
         }
-        let (wrapped, mut items) = (wrapper.wrap(&video(codec, at)).unwrap(), Vec::new());
+        let wrapped = wrapper.wrap(&video(codec, at)).unwrap();
+        let mut items = Vec::new();
         if at >= from {
             unwrapper.push(Demuxed::Frame(wrapped), &mut items);
         }
