@@ -10,7 +10,7 @@ use crate::{
     report::Report,
 };
 use anyhow::{Context as _, ensure};
-use edge::{app::App, config::Config, sessions::Lease};
+use edge::{app::App, clients::sessions::Lease, config::Config};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use kit::{
     env::Env,

@@ -1,8 +1,10 @@
 //! Wires the parts together and runs them.
 
 use crate::{
-    admit::{Admission, Callback},
-    broker::Broker,
+    clients::{
+        admit::{Admission, Callback},
+        broker::Broker,
+    },
     cluster::{
         Cluster,
         control::Control,
@@ -18,28 +20,34 @@ use crate::{
         srs::SrsClient,
     },
     config::{AuthMode, Config, DrainSettings, Region},
-    hls::{Channels, Hls},
-    hooks::{Hooks, JournalSender},
+    coordination::{
+        hooks::{Hooks, JournalSender},
+        reports,
+        reports::health,
+    },
     http::{
         Services, {self},
     },
     metrics::Metrics,
-    outputs,
-    recordings::{self, Recordings},
-    renditions::Renditions,
-    reports,
-    reports::health,
-    rtmp::{Bound, Rtmp},
-    sources::{SourceTester, Sources},
-    srt,
-    stream::{Lookup, Stream, Streams},
-    subscription::link,
-    transcode::Transcoder,
-    upstream::{OnAir, Upstream, learn_versions},
-    webrtc::{
-        Signaling, Webrtc,
-        gateway::{Gateway, Inboxes, WebrtcMetrics},
+    pipeline::{
+        renditions::Renditions,
+        stream::{Lookup, Stream, Streams},
+        subscription::link,
+        transcode::Transcoder,
+        upstream::{OnAir, Upstream, learn_versions},
     },
+    protocols::{
+        hls::{Channels, Hls},
+        outputs,
+        rtmp::{Bound, Rtmp},
+        sources::{SourceTester, Sources},
+        srt,
+        webrtc::{
+            Signaling, Webrtc,
+            gateway::{Gateway, Inboxes, WebrtcMetrics},
+        },
+    },
+    recordings::{self, Recordings},
 };
 use actix_web::{HttpServer, dev::Server, web};
 use anyhow::Context as _;

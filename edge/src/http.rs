@@ -19,17 +19,18 @@ mod sites;
 pub(crate) use peers::feed;
 
 use crate::{
-    broker::Broker,
+    clients::broker::Broker,
     cluster::Cluster,
     config::{Config, CorsOrigins},
+    coordination::hooks::Hooks,
     error::ApiError,
-    hls::{Hls, PEER_PATH},
-    hooks::Hooks,
+    pipeline::{subscription, transcode::JOB_PATH},
+    protocols::{
+        hls::{Hls, PEER_PATH},
+        sources::SourceTester,
+        webrtc::{Gateway, Signaling},
+    },
     recordings::Recordings,
-    sources::SourceTester,
-    subscription,
-    transcode::JOB_PATH,
-    webrtc::{Gateway, Signaling},
 };
 use actix_web::{
     Error, FromRequest, Handler, HttpRequest, HttpResponse, Resource, Responder, Route,
@@ -123,7 +124,7 @@ fn table(config: &mut ServiceConfig) {
     config.service(resource(proto::internal::SOURCE_TEST_PATH).name("source-test").to(control::test_source));
     config
         .service(resource(format!("{}/{{session}}", proto::internal::MOVE_PATH)).name("move").to(control::move_stream));
-    config.service(resource(crate::upstream::STAND_IN_PATH).name("stand-in").to(peers::stand_in));
+    config.service(resource(crate::pipeline::upstream::STAND_IN_PATH).name("stand-in").to(peers::stand_in));
     config.service(resource(format!("{}/{{session}}", cues::PEER_PATH)).name("cues-peer").to(cues::forwarded));
     config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
     for prefix in PREFIXES {

@@ -371,8 +371,8 @@ mod tests {
     fn the_page_of_metrics_lists_all_of_them() {
         let metrics = Metrics::default();
         let page = include_str!("../../docs/metrics.md");
-        drop(crate::srt::DropMetrics::new(&metrics.registry));
-        drop(crate::webrtc::gateway::WebrtcMetrics::new(&metrics.registry));
+        drop(crate::protocols::srt::DropMetrics::new(&metrics.registry));
+        drop(crate::protocols::webrtc::gateway::WebrtcMetrics::new(&metrics.registry));
         drop(crate::recordings::StorageMetrics::new(&metrics.registry));
         metrics.registry.compare(page, "keystone_edge_").unwrap_or_else(|difference| panic!("{difference}"));
     }

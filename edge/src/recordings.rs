@@ -51,8 +51,8 @@ use crate::{
     cluster::Cluster,
     config::{Ffmpeg, RecordingsConfig},
     error::ApiError,
-    hls::{Hls, Jpeg},
     metrics::Metrics,
+    protocols::hls::{Hls, Jpeg},
 };
 use anyhow::Context as _;
 use bytes::Bytes;

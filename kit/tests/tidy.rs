@@ -108,11 +108,11 @@ fn the_edge_starts_processes_in_one_place() {
     let starts_processes = |path: &PathBuf| {
         let text = read(path);
         let mut imports = without_tests(&text).split("process::").skip(1);
-        imports.any(|rest| first_names(rest).iter().any(|name| name == "Command"))
+        imports.any(|rest| first_names(rest, &[]).iter().any(|name| name == "Command"))
     };
     let found: Vec<_> =
         files().into_iter().filter(|path| path.starts_with("edge/src")).filter(starts_processes).collect();
-    assert_eq!(found, [Path::new("edge/src/ffmpeg.rs")], "only that module confines its children");
+    assert_eq!(found, [Path::new("edge/src/pipeline/ffmpeg.rs")], "only that module confines its children");
 }
 
 /// The dependencies between a crate's top-level modules.
@@ -125,17 +125,26 @@ const KNOWN_CYCLES: [(&str, &str); 3] = [
     ("tests/sim", "check control edge exec forward net redis srs world"),
 ];
 
-/// The first segment of the path after `crate::`, or of each path in a group.
-fn first_names(paths: &str) -> Vec<String> {
-    let name = |text: &str| text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-    let Some(group) = paths.strip_prefix('{') else { return vec![name(paths)] };
-    let (mut found, mut depth) = (vec![name(group)], 0);
+/// These folders of the edge only group modules. The rules apply to the modules in them.
+const EDGE_FOLDERS: [&str; 5] = ["clients", "coordination", "net", "pipeline", "protocols"];
+
+/// The first segment of the path after `crate::`, or of each path in a group, that is none of `folders`.
+fn first_names(paths: &str, folders: &[&str]) -> Vec<String> {
+    let paths = paths.trim_start();
+    let Some(group) = paths.strip_prefix('{') else {
+        return match paths.split_once("::") {
+            Some((folder, rest)) if folders.contains(&folder) => first_names(rest, folders),
+            _ => vec![paths.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()],
+        };
+    };
+    let mut found = first_names(group, folders);
+    let mut depth = 0;
     for (at, letter) in group.char_indices() {
         match letter {
             '}' if depth == 0 => break,
             '{' => depth += 1,
             '}' => depth -= 1,
-            ',' if depth == 0 => found.push(name(&group[at + 1..])),
+            ',' if depth == 0 => found.extend(first_names(&group[at + 1..], folders)),
             _ => {}
         }
     }
@@ -144,11 +153,15 @@ fn first_names(paths: &str) -> Vec<String> {
 
 fn uses(krate: &Path) -> Uses {
     let mut uses = Uses::new();
+    let folders: &[&str] = if krate == Path::new("edge") { &EDGE_FOLDERS } else { &[] };
     let is_code = |path: &PathBuf| ends_with(path, "rs") && !is_test(path) && !path.ends_with("tests.rs");
     for path in files().into_iter().filter(is_code) {
         let Ok(inside) = path.strip_prefix(krate.join("src")) else { continue };
         let inside = inside.with_extension("");
-        let names: Vec<_> = inside.iter().map(|name| name.to_string_lossy().into_owned()).collect();
+        let mut names: Vec<_> = inside.iter().map(|name| name.to_string_lossy().into_owned()).collect();
+        if names.len() > 1 && folders.contains(&names[0].as_str()) {
+            names.remove(0);
+        }
         if ["lib", "main", "bin"].contains(&names[0].as_str()) || inside.to_string_lossy().ends_with("_tests") {
             continue;
         }
@@ -157,7 +170,7 @@ fn uses(krate: &Path) -> Uses {
         let code = code.join("\n");
         let used = uses.entry(names[0].clone()).or_default();
         for root in ["crate::".to_owned(), "super::".repeat(names.len())] {
-            used.extend(code.split(&root).skip(1).flat_map(first_names));
+            used.extend(code.split(&root).skip(1).flat_map(|paths| first_names(paths, folders)));
         }
         used.remove(&names[0]);
     }
@@ -180,18 +193,17 @@ fn protocols_import_no_other_protocol_and_the_core_imports_none() {
 
 #[test]
 fn flv_tags_stay_at_the_borders_of_the_edge() {
-    const BORDERS: [&str; 11] = [
+    const BORDERS: [&str; 10] = [
         "media/src/format/flv",
         "media/src/transcode/",
-        "src/chunk_stream",
-        "src/ingest/flv.rs",
-        "src/outputs/rtmp.rs",
-        "src/playback/flv.rs",
-        "src/rtmp/",
-        "src/sources/",
-        "src/subscription/previous.rs",
-        "src/transcode/",
-        "src/upstream/node.rs",
+        "src/net/chunk_stream",
+        "src/pipeline/ingest/flv.rs",
+        "src/protocols/outputs/rtmp.rs",
+        "src/pipeline/playback/flv.rs",
+        "src/protocols/rtmp/",
+        "src/protocols/sources/",
+        "src/pipeline/transcode/",
+        "src/pipeline/upstream/node.rs",
     ];
     let is_inside = |path: &PathBuf| {
         let name = path.to_string_lossy();

@@ -1,7 +1,7 @@
 //! The requests of a simulated WHEP viewer: everything that reaches a store, without SDP, ICE or DTLS.
 
 use anyhow::Context as _;
-use edge::{admit::Ask, broker::Broker};
+use edge::clients::{admit::Ask, broker::Broker};
 use kit::kv::Cmd;
 use proto::{handle::Handle, internal::EdgeSession, keys, session::Role};
 use reqwest::{Client, Method};

@@ -4,11 +4,11 @@ mod egress;
 mod estimate;
 
 use crate::{
+    clients::sessions::Sessions,
     config::{CpuLimit, LoadLimits, cpu::Cpu},
     error::ApiError,
     metrics::MediaMetrics,
-    sessions::Sessions,
-    socket::{LinkMeter, buffers},
+    net::socket::{LinkMeter, buffers},
 };
 use egress::Egress;
 use estimate::{Estimate, LINK_LIMIT, Usage};

@@ -9,7 +9,7 @@ mod placements;
 
 pub use placements::Placements;
 
-use crate::sessions::Sessions;
+use crate::clients::sessions::Sessions;
 use changes::Changes;
 use data_encoding::BASE64URL_NOPAD;
 use kit::token::MediaKeys;

@@ -2,11 +2,10 @@
 
 use super::{HttpResult, Services, request};
 use crate::{
-    admit::Ask,
+    clients::{admit::Ask, sessions::Session},
     cluster::{Cluster, peers::Peer},
-    cues::{FRAME_TIMEOUT, submit},
     error::{ApiError, Fault},
-    sessions::Session,
+    pipeline::cues::{FRAME_TIMEOUT, submit},
 };
 use actix_web::{
     HttpRequest, HttpResponse,

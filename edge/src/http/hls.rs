@@ -9,9 +9,9 @@ use super::{
     request,
 };
 use crate::{
+    clients::sessions::Session,
     error::ApiError,
-    hls::{Ask, Directives, Format, Freshness, Opening, parse_layout},
-    sessions::Session,
+    protocols::hls::{Ask, Directives, Format, Freshness, Opening, parse_layout},
 };
 use actix_web::{
     HttpRequest, HttpResponse,

@@ -4,8 +4,8 @@
 
 use super::{HttpResult, Services, request};
 use crate::{
+    coordination::hooks::{Answer, Shown},
     error::ApiError,
-    hooks::{Answer, Shown},
 };
 use actix_web::{
     HttpRequest, HttpResponse,

@@ -8,11 +8,10 @@ use super::{
     request,
 };
 use crate::{
-    broker::SessionRequest,
+    clients::{broker::SessionRequest, sessions::Lease},
     error::ApiError,
-    hls::{Ask, KEPT_FOR},
-    playback::FlvPlayback,
-    sessions::Lease,
+    pipeline::playback::FlvPlayback,
+    protocols::hls::{Ask, KEPT_FOR},
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -75,7 +74,7 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
     let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client)
         .with_tracks(|name| request::value(req.query_string(), name));
     let wanted = SessionRequest { query: req.query_string().to_owned(), page: request::page(&req), ..wanted };
-    let (lease, watched) = crate::playback::open_viewer(services.broker.grant(wanted).await?);
+    let (lease, watched) = crate::pipeline::playback::open_viewer(services.broker.grant(wanted).await?);
     let withheld = Duration::from_millis(lease.session.bounds.not_before_ms.saturating_sub(kit::clock::unix_ms()));
     if tokio::time::timeout(FIRST_WITHIN + withheld, watched.ready()).await.is_err() {
         return Err(ApiError::MediaLate.into());

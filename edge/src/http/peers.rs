@@ -3,12 +3,13 @@
 use super::{HttpResult, Services, request};
 use crate::{
     error::ApiError,
-    hls::KeyframeQuery,
-    renditions::Renditions,
-    srt,
-    stream::StandIn,
-    subscription::{BACKLOG_HEADER, Feed, Query, Track},
-    upstream::{heartbeat, node},
+    pipeline::{
+        renditions::Renditions,
+        stream::StandIn,
+        subscription::{BACKLOG_HEADER, Feed, Query, Track},
+        upstream::{heartbeat, node},
+    },
+    protocols::{hls::KeyframeQuery, srt},
 };
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use bytes::Bytes;

@@ -8,10 +8,10 @@ mod tracks;
 
 use super::{Services, file, media, request};
 use crate::{
+    clients::sessions::Amount,
     error::ApiError,
-    hls,
+    protocols::hls,
     recordings::{Clip, Download, Form, Offer, PADDED, Playable, PlaylistRequest, Recordings, content_type},
-    sessions::Amount,
 };
 use ::media::{
     format::cmaf::Selection,

@@ -20,10 +20,10 @@ use super::{
     sites,
 };
 use crate::{
-    broker::SessionRequest,
+    clients::broker::SessionRequest,
     cluster::drain,
     error::ApiError,
-    webrtc::{Opened, etag},
+    protocols::webrtc::{Opened, etag},
 };
 use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header, web};
 use proto::{

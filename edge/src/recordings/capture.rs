@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    hls::{HeldWindow, Purpose},
+    protocols::hls::{HeldWindow, Purpose},
 };
 use media::{MediaTime, TrackKind, codec::Codec, format::cmaf, hls::Segment};
 use proto::internal::{EndedPublish, RecordingBounds, RecordingTask, RecordingWork};

@@ -3,9 +3,9 @@
 //! Only the publisher's edge knows what was sent, whichever edge records. A recording can start at any time, so all publishers are checked.
 
 use crate::{
+    clients::sessions::Session,
     cluster::Cluster,
-    hls::{HeldWindow, Hls, Purpose},
-    sessions::Session,
+    protocols::hls::{HeldWindow, Hls, Purpose},
 };
 use kit::clock::unix_ms;
 use media::{

@@ -8,8 +8,8 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    hls::Hls,
-    transcode::{Policy, Transcoder},
+    pipeline::transcode::{Policy, Transcoder},
+    protocols::hls::Hls,
 };
 use bytes::Bytes;
 use media::{

@@ -7,7 +7,7 @@ use super::{
     store::{Folder, Listing},
     timeline::Range,
 };
-use crate::{error::ApiError, hls::gzip};
+use crate::{error::ApiError, protocols::hls::gzip};
 use bytes::Bytes;
 use media::hls::{Container, Variant, webvtt};
 use moka::{Expiry, future::Cache, policy::EvictionPolicy};

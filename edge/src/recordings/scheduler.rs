@@ -11,7 +11,7 @@ use super::{
         BatchKey, blocking, {self},
     },
 };
-use crate::{cluster::Cluster, metrics::gauge, workers::Workers};
+use crate::{cluster::Cluster, coordination::workers::Workers, metrics::gauge};
 use proto::{
     RecordingId, StreamId,
     api::StorageProblem,

@@ -8,7 +8,7 @@ use super::{
     segments::Segments,
     store::Listing,
 };
-use crate::{error::ApiError, hls::Format};
+use crate::{error::ApiError, protocols::hls::Format};
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use media::{

@@ -1,7 +1,7 @@
 //! What protocols other than WebRTC hold between a client's word and its node's: grants, and the leases they become.
 
 use super::helpers::{World, until};
-use edge::{ApiError, broker::SessionRequest, cluster::srs::SrsError};
+use edge::{ApiError, clients::broker::SessionRequest, cluster::srs::SrsError};
 use proto::{
     StreamId, TokenId,
     event::Event,
@@ -22,7 +22,7 @@ fn publish(world: &World) -> SessionRequest {
     wanted(Role::Publish, &cam(), Some(world.token("cam", Role::Publish)))
 }
 
-async fn ends(lease: &edge::sessions::Lease) -> bool {
+async fn ends(lease: &edge::clients::sessions::Lease) -> bool {
     tokio::time::timeout(Duration::from_secs(2), lease.session.ended.cancelled()).await.is_ok()
 }
 

@@ -43,7 +43,7 @@ impl Peers {
         race(self.http.execute(request), delay, detour()).await
     }
 
-    /// `None` unless the peer itself responds. Another region has its own [`crate::subscription::link`].
+    /// `None` unless the peer itself responds. Another region has its own [`crate::pipeline::subscription::link`].
     pub(super) async fn detour(&self, peer: &Peer, path: &str, query: Option<String>) -> Option<Response> {
         let ticket = self.ticket(path).filter(|_| !self.is_far(peer))?;
         for request in

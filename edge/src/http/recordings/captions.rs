@@ -3,8 +3,8 @@
 use super::{HttpResult, admit};
 use crate::{
     error::ApiError,
-    hls,
     http::{Services, file, request},
+    protocols::hls,
     recordings::Transcript,
 };
 use actix_web::{HttpRequest, HttpResponse, http::header, web};

@@ -1,7 +1,7 @@
 //! Counts the bytes of recordings as they are sent, so that an aborted download counts only in part.
 
 use super::Services;
-use crate::sessions::{Amount, Sessions};
+use crate::clients::sessions::{Amount, Sessions};
 use actix_web::{
     Error, FromRequest as _,
     body::{BodySize, BoxBody, MessageBody},

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     config::Ffmpeg,
     error::ApiError,
-    ffmpeg::Command,
+    pipeline::ffmpeg::Command,
     recordings::{
         name::SegmentName,
         reader::{DAMAGED, Reader},

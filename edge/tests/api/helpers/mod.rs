@@ -15,7 +15,7 @@ pub(crate) mod wire;
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use data_encoding::BASE64URL_NOPAD;
-use edge::{App, Config, broker::Broker};
+use edge::{App, Config, clients::broker::Broker};
 use kit::{env::Env, testing::TestRedis, token::MediaSigner};
 use proto::{
     StreamId, TokenId, keys,
@@ -47,7 +47,7 @@ pub(crate) struct World {
     signer: MediaSigner,
     key_secret: ClusterSecret,
     edges: Vec<(u16, CancellationToken)>,
-    rtmp: Vec<edge::rtmp::Bound>,
+    rtmp: Vec<edge::protocols::rtmp::Bound>,
     brokers: Vec<Arc<Broker>>,
     pub(crate) webrtc: Vec<std::net::SocketAddr>,
     srt_ports: Vec<Option<u16>>,

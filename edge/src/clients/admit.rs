@@ -1,0 +1,364 @@
+//! Admission: from a credential to a verdict, in one round trip to Redis for the ordinary WHIP and WHEP POST.
+//!
+//! | | publish | play |
+//! |---|---|---|
+//! | stream key | check, then its hash in Redis, else control-api | never |
+//! | token | signature, scope, then its `jti` in Redis every time | the same, asked for private streams only |
+//! | token of another issuer | signature, scope | the same |
+//! | nothing | never | public and unlisted streams |
+//!
+//! During a rehearsal, the stream is offline to all but preview tokens.
+//!
+//! A viewer whose right is evident without a store has a generous rate limit, kept in memory, because one address can be a whole company.
+//! Every other request has a strict one, kept in Redis.
+//!
+//! While Redis is unavailable, single-use tokens are told to come back, others pass on signature unless they are known to be revoked, keys and
+//! visibility are asked of control-api (a stream stays as visible as it was while that is unavailable too), limits are kept in memory, and every
+//! such admission is counted.
+
+mod callback;
+mod gate;
+mod issuers;
+mod limiter;
+mod rights;
+mod seats;
+mod sites;
+
+pub(crate) use callback::{Applicant, Callback};
+pub(crate) use gate::Gate;
+pub use issuers::Issuers;
+pub use limiter::Limiter;
+pub use rights::Standing;
+pub(crate) use seats::{Arrival, Occupant, player_of};
+
+use crate::{
+    clients::sessions::Bounds,
+    cluster::{control::Control, replica::Replica},
+    config::{AuthMode, Config},
+    error::{ApiError, Fault},
+    metrics::{Degraded, Metrics},
+};
+use kit::kv::{Cmd, Kv, KvError, Reply};
+use proto::{
+    SessionId, StreamId, TokenId, access::StreamAccess, fleet::Placement, internal::Credential, keys,
+    token::MediaClaims,
+};
+use std::{net::IpAddr, sync::Arc, time::Duration};
+
+/// How long "no such key" and "no such stream" are believed.
+const NEGATIVE_FOR: Duration = Duration::from_secs(1);
+/// Negative answers remembered at most.
+const NEGATIVE_MAX: u64 = 50_000;
+/// Used single-use tokens remembered at most.
+const USED_MAX: u64 = 100_000;
+
+/// Who asks for what.
+#[derive(Clone, Copy)]
+pub struct Ask<'a> {
+    pub stream: &'a StreamId,
+    /// A token or stream key.
+    pub credential: Option<&'a str>,
+    pub client: IpAddr,
+    /// The session this admission would open.
+    pub session: SessionId,
+}
+
+proto::debug_fields!(Ask<'_> { stream, session });
+
+#[derive(Debug, Clone)]
+pub struct Admitted {
+    pub credential: Credential,
+    /// A single-use token that was taken, to be given back if the session does not come about.
+    pub taken: Option<TokenId>,
+    /// The stream's placement, if it was asked for and Redis has one.
+    pub placement: Option<Placement>,
+    pub bounds: Bounds,
+}
+
+/// Decides admissions; every clone shares its caches.
+#[derive(Debug, Clone)]
+pub struct Admission {
+    mode: AuthMode,
+    pub(crate) issuers: Issuers,
+    kv: Kv,
+    replica: Replica,
+    control: Control,
+    limiter: Limiter,
+    viewer_limiter: Limiter,
+    metrics: Metrics,
+    no_such_key: moka::sync::Cache<Arc<str>, ()>,
+    no_such_stream: moka::sync::Cache<StreamId, ()>,
+    /// Single-use tokens that sessions of this edge took.
+    used: moka::sync::Cache<TokenId, SessionId>,
+    sites: sites::Lookups,
+    pub(crate) callback: Callback,
+}
+
+impl Admission {
+    pub fn new(config: &Config, kv: Kv, replica: Replica, control: Control, metrics: Metrics) -> Self {
+        let (mode, limiter) = (config.auth, Limiter::new(config.rate_limit));
+        let issuers = Issuers::new(&config.token_issuers);
+        let no_such_key = moka::sync::Cache::builder().max_capacity(NEGATIVE_MAX).time_to_live(NEGATIVE_FOR).build();
+        let no_such_stream = moka::sync::Cache::builder().max_capacity(NEGATIVE_MAX).time_to_live(NEGATIVE_FOR).build();
+        let lru = moka::policy::EvictionPolicy::lru();
+        let used = moka::sync::Cache::builder().max_capacity(USED_MAX).eviction_policy(lru).build();
+        Self {
+            mode,
+            issuers,
+            kv,
+            replica,
+            control,
+            limiter,
+            viewer_limiter: Limiter::new(config.viewer_rate_limit.unwrap_or_else(|| config.rate_limit.for_viewers())),
+            metrics,
+            no_such_key,
+            no_such_stream,
+            used,
+            sites: sites::Lookups::default(),
+            callback: Callback::default(),
+        }
+    }
+
+    pub(crate) fn with_callback(self, callback: Callback) -> Self {
+        Self { callback, ..self }
+    }
+
+    /// Whether `EDGE_AUTH=open` lets anybody play anything.
+    pub fn is_open(&self) -> bool {
+        self.mode == AuthMode::Open
+    }
+
+    /// Counts one request against an address's limit, without anything else.
+    pub async fn limit(&self, name: &'static str, client: IpAddr) -> Result<(), ApiError> {
+        let Some(command) = self.limiter.command(name, client) else { return Ok(()) };
+        match self.kv.one(command).await {
+            Ok(reply) => Limiter::verdict(&reply),
+            Err(error) => self.limit_locally(name, client, &error),
+        }
+    }
+
+    /// Like [`Self::limit`], with the generous limit if the viewer `is_entitled`.
+    pub(crate) async fn limit_viewer(
+        &self,
+        name: &'static str,
+        client: IpAddr,
+        is_entitled: bool,
+    ) -> Result<(), ApiError> {
+        self.ask_for_viewer(name, client, is_entitled, Vec::new()).await.map(drop)
+    }
+
+    /// Whether the stream needed no token when it was last looked up. This selects a rate limit, and grants nothing.
+    pub(crate) fn was_public(&self, stream: &StreamId) -> bool {
+        self.is_open() || self.replica.visibility(stream).is_some_and(|access| gate::is_public(&access))
+    }
+
+    /// Like [`Self::ask`], with the generous limit if the viewer `is_entitled`.
+    async fn ask_for_viewer(
+        &self,
+        name: &'static str,
+        client: IpAddr,
+        is_entitled: bool,
+        commands: Vec<Cmd>,
+    ) -> Result<Option<Vec<Reply>>, ApiError> {
+        if !is_entitled {
+            return self.ask(name, client, commands).await;
+        }
+        self.viewer_limiter.locally(name, client, kit::clock::since_epoch())?;
+        if commands.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        let replies = self.kv.run(commands).await;
+        if let Some(error) = replies.as_ref().err().filter(|error| **error != KvError::Unavailable) {
+            tracing::error!(%error, "cannot read a viewer's rights from Redis");
+        }
+        Ok(replies.ok())
+    }
+
+    fn limit_locally(&self, name: &'static str, client: IpAddr, error: &KvError) -> Result<(), ApiError> {
+        if *error != KvError::Unavailable {
+            tracing::error!(%error, "cannot check a rate limit in Redis");
+        }
+        self.metrics.degraded(Degraded::Limit);
+        self.limiter.locally(name, client, kit::clock::since_epoch())
+    }
+
+    /// Runs the commands of one admission behind the limit, in one round trip. `Ok(None)`: Redis is unavailable, the limit was kept here.
+    async fn ask(
+        &self,
+        name: &'static str,
+        client: IpAddr,
+        commands: Vec<Cmd>,
+    ) -> Result<Option<Vec<Reply>>, ApiError> {
+        let limit = self.limiter.command(name, client);
+        let limited = limit.is_some();
+        let all: Vec<Cmd> = limit.into_iter().chain(commands).collect();
+        if all.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        match self.kv.run(all).await {
+            Ok(mut replies) => {
+                if limited && !replies.is_empty() {
+                    Limiter::verdict(&replies.remove(0))?;
+                }
+                Ok(Some(replies))
+            }
+            Err(error) => self.limit_locally(name, client, &error).map(|()| None),
+        }
+    }
+
+    /// Tells control-api, which never sees the tokens of other issuers. Playback does not depend on it.
+    async fn share_viewer_id(&self, claims: &MediaClaims) {
+        let Some(viewer_id) = &claims.viewer_id else { return };
+        let ttl = Duration::from_secs(keys::VIEWER_ID_TTL_SECONDS);
+        if let Err(error) = self.kv.one(Cmd::set(&keys::viewer_id(&claims.jti), viewer_id, Some(ttl))).await {
+            tracing::warn!(stream.id = %claims.stream, %error, "a session is reported without its viewer id");
+        }
+    }
+
+    /// Checks a token against the revocations heard of, then against its `jti` as Redis gave it; `None` when Redis is unavailable.
+    async fn check_token(&self, claims: &MediaClaims, reply: Option<&Reply>) -> Result<(), ApiError> {
+        // First, always: a Redis that fell back in time has tokens again that were revoked.
+        if self.replica.revoked(&claims.jti) {
+            return Err(ApiError::TokenInvalid(Fault::Revoked));
+        }
+        if claims.jti.is_foreign() {
+            return Ok(());
+        }
+        match reply {
+            Some(reply) if !reply.is_nil() => Ok(()),
+            // A Redis that was flushed knows no token at all until control-api has filled it again.
+            Some(_) if self.filled().await => Err(ApiError::TokenInvalid(Fault::Revoked)),
+            Some(_) | None if claims.single_use => Err(ApiError::Unavailable { dependency: "Redis" }),
+            Some(_) | None => {
+                self.metrics.degraded(Degraded::Token);
+                Ok(())
+            }
+        }
+    }
+
+    async fn filled(&self) -> bool {
+        !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(Reply::Nil) | Err(_))
+    }
+
+    /// Gives a single-use token back, if this session holds it.
+    pub async fn give_back(&self, jti: TokenId, session: SessionId) {
+        if self.used.get(&jti) == Some(session) {
+            self.used.invalidate(&jti);
+        }
+        let given = self.kv.one(give_back(&jti, &session)).await;
+        if let Err(error) = given {
+            self.metrics.degraded(Degraded::GiveBack);
+            tracing::warn!(%error, "cannot release a single-use token");
+        }
+    }
+
+    /// Asks control-api for a stream's visibility, believing "no such stream" for a second.
+    async fn stream_of_control(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ApiError> {
+        if self.no_such_stream.contains_key(stream) {
+            return Err(ApiError::StreamNotFound);
+        }
+        match self.control.stream(stream).await {
+            Ok(Some(cache)) => Ok(Some(cache)),
+            Ok(None) => {
+                self.no_such_stream.insert(stream.clone(), ());
+                Err(ApiError::StreamNotFound)
+            }
+            Err(error) => {
+                self.metrics.degraded(Degraded::Visibility);
+                tracing::debug!(%error, "using a stream's cached visibility");
+                Ok(None)
+            }
+        }
+    }
+
+    /// Checks a credential that came along with a session's own request: signature or check, and stream. It may have expired or been used.
+    pub fn check_bystander(&self, credential: &str, stream: &StreamId) -> Result<(), ApiError> {
+        if self.mode == AuthMode::Open {
+            return Ok(());
+        }
+        let secrets = self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })?;
+        rights::bystander(credential, &secrets, &self.issuers, stream)
+    }
+}
+
+/// Takes a single-use token: 1 taken by this session (also when it was before), 0 by another, -1 unknown.
+const TAKE: &str = "local v = redis.call('GET', KEYS[1])
+if not v then return -1 end
+if v == ARGV[1] then return 1 end
+if v ~= '1' then return 0 end
+redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL')
+return 1";
+
+/// Gives it back, if this session holds it.
+const GIVE_BACK: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
+redis.call('SET', KEYS[1], '1', 'KEEPTTL')
+return 1";
+
+fn take(jti: &TokenId, session: &SessionId) -> Cmd {
+    Cmd::eval(TAKE, &keys::token(jti)).arg(session.to_string())
+}
+
+fn give_back(jti: &TokenId, session: &SessionId) -> Cmd {
+    Cmd::eval(GIVE_BACK, &keys::token(jti)).arg(session.to_string())
+}
+
+#[cfg(test)]
+mod tests;
+
+#[cfg(test)]
+mod script_tests {
+    use super::*;
+    use kit::{
+        env::Env,
+        kv::{Kv, Redis, RedisConfig},
+        testing::TestRedis,
+    };
+    use std::time::Duration;
+
+    async fn redis() -> (TestRedis, Kv) {
+        let server = TestRedis::start();
+        let mut env = Env::new([("REDIS_ADDR".to_owned(), server.addr())]);
+        let kv = Redis::connect(&RedisConfig::read(&mut env)).await.unwrap();
+        (server, kv)
+    }
+
+    fn session(n: u8) -> SessionId {
+        SessionId::from_bytes([n; 16])
+    }
+
+    #[tokio::test]
+    async fn a_single_use_token_is_taken_once_and_given_back_by_its_holder_only() {
+        let (_server, kv) = redis().await;
+        let jti = TokenId::from_bytes([7; 16]);
+        let int = async |cmd: Cmd| kv.one(cmd).await.unwrap().int().unwrap();
+        assert_eq!(int(take(&jti, &session(1))).await, -1, "unknown or revoked");
+        kv.one(Cmd::set(&keys::token(&jti), "1", Some(Duration::from_secs(60)))).await.unwrap();
+        assert_eq!(int(take(&jti, &session(1))).await, 1);
+        assert_eq!(int(take(&jti, &session(1))).await, 1, "asked again by its holder");
+        assert_eq!(int(take(&jti, &session(2))).await, 0);
+        assert_eq!(int(give_back(&jti, &session(2))).await, 0);
+        assert_eq!(int(give_back(&jti, &session(1))).await, 1);
+        assert_eq!(int(take(&jti, &session(2))).await, 1);
+        let ttl = int(Cmd::on("PTTL", &keys::token(&jti))).await;
+        assert!((1..=60_000).contains(&ttl), "the token's own expiry stays: {ttl}");
+    }
+
+    #[tokio::test]
+    async fn a_limit_lets_a_burst_pass_says_how_long_to_wait_and_forgets() {
+        let (_server, kv) = redis().await;
+        let ask = async || {
+            kv.one(Cmd::eval(limiter::LIMIT, "ks:limit:x").num(100_000).num(300_000)).await.unwrap().int().unwrap()
+        };
+        let mut passed = 0;
+        let wait = loop {
+            match ask().await {
+                0 => passed += 1,
+                wait => break wait,
+            }
+        };
+        assert!((3..10).contains(&passed), "{passed} passed");
+        assert!((1..=100_000).contains(&wait), "{wait} µs");
+        let ttl = kv.one(Cmd::on("PTTL", "ks:limit:x")).await.unwrap().int().unwrap();
+        assert!((1..=300).contains(&ttl), "{ttl} ms");
+    }
+}

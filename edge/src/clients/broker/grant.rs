@@ -1,0 +1,238 @@
+//! The right to open one session. Dropping a grant releases its reservation and its single-use token.
+
+use super::{
+    Broker, SessionRequest,
+    place::{Client, Place},
+};
+use crate::{
+    clients::{
+        admit::{Admitted, Applicant, Ask, player_of},
+        sessions::{Bounds, Lease, new_session_id},
+    },
+    cluster::{nodes::NodeAddress, srs::SrsError},
+    error::ApiError,
+    pipeline::{
+        stream::Stream,
+        upstream::{NoPush, Standby, Target, Transport},
+    },
+};
+use proto::{SessionId, TokenId, fleet::Placement, internal::EdgeSession, session::Role};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::time::Instant;
+
+/// Clients give up after 5 s.
+const OPEN_TIMEOUT: Duration = Duration::from_millis(4_500);
+
+/// The single-use token that a request has taken, if any. Dropping it makes the token usable again.
+pub(crate) struct TokenUse {
+    broker: Arc<Broker>,
+    taken: Option<(TokenId, SessionId)>,
+}
+
+impl TokenUse {
+    pub(crate) fn spend(mut self) {
+        self.taken = None;
+    }
+
+    /// Returns the token before the client gets an error, so that it can retry at once.
+    async fn refund_on_error<T>(&mut self, result: Result<T, ApiError>) -> Result<T, ApiError> {
+        if let Some((token, session)) = self.taken.take_if(|_| result.is_err()) {
+            self.broker.admission.give_back(token, session).await;
+        }
+        result
+    }
+}
+
+impl Drop for TokenUse {
+    fn drop(&mut self) {
+        if let Some((token, session)) = self.taken.take() {
+            let admission = self.broker.admission.clone();
+            self.broker.cluster.clean_up(async move { admission.give_back(token, session).await });
+        }
+    }
+}
+
+/// A client whose credential is valid. It has not affected the stream yet.
+pub(crate) struct Permit {
+    broker: Arc<Broker>,
+    pub(super) request: SessionRequest,
+    session: SessionId,
+    admitted: Admitted,
+    token: TokenUse,
+    opened_ms: u64,
+    deadline: Instant,
+}
+
+impl Permit {
+    pub(super) async fn new(broker: Arc<Broker>, request: SessionRequest) -> Result<Self, ApiError> {
+        let (deadline, opened_ms, session) = (Instant::now() + OPEN_TIMEOUT, kit::clock::unix_ms(), new_session_id());
+        broker.cluster.secrets()?;
+        if broker.cluster.replica.sessions.is_full() {
+            return Err(ApiError::EdgeFull);
+        }
+        let ask =
+            Ask { stream: &request.stream, credential: request.credential.as_deref(), client: request.client, session };
+        let mut admitted = match request.role {
+            Role::Publish => broker.admission.publish(ask).await?,
+            Role::Play => broker.admission.play(ask, !broker.streams.is_cached(&request.stream)).await?,
+        };
+        admitted.bounds.seat.player = player_of(&request.query);
+        let mut token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };
+        if request.role == Role::Play {
+            token.refund_on_error(broker.admission.check_traffic(&request.stream, admitted.credential.token())).await?;
+        }
+        if !request.is_approved {
+            let applicant = Applicant {
+                ask,
+                role: request.role,
+                protocol: request.protocol,
+                query: &request.query,
+                page: request.page.as_deref(),
+            };
+            token.refund_on_error(broker.admission.approve(applicant).await).await?;
+        }
+        Ok(Self { broker, request, session, admitted, token, opened_ms, deadline })
+    }
+
+    /// For a source, which control-api has given to this edge.
+    pub(super) fn for_source(broker: Arc<Broker>, request: SessionRequest) -> Self {
+        let credential = proto::internal::source_credential(&request.stream);
+        let admitted = Admitted { credential, taken: None, placement: None, bounds: Bounds::default() };
+        let (token, deadline) = (TokenUse { broker: broker.clone(), taken: None }, Instant::now() + OPEN_TIMEOUT);
+        Self { broker, request, session: new_session_id(), admitted, token, opened_ms: kit::clock::unix_ms(), deadline }
+    }
+
+    /// Locates the stream for a viewer, or reserves it for a publisher, which can evict the current one.
+    pub(super) async fn place(self) -> Result<Grant, ApiError> {
+        let Self { broker, request, session, admitted, mut token, opened_ms, deadline } = self;
+        let stream = token.refund_on_error(broker.streams.get(&request.stream)).await?;
+        let client =
+            Client { broker: &broker, request: &request, session, credential: &admitted.credential, opened_ms };
+        let placed = match request.role {
+            Role::Publish => client.place_publisher(&stream).await,
+            Role::Play => client.place_viewer(&stream, admitted.placement, admitted.bounds.seat).await,
+        };
+        let (record, place) = token.refund_on_error(placed).await?;
+        let target = target(&broker, &record, request.role, deadline)?;
+        Ok(Grant { broker, stream, request, record, bounds: admitted.bounds, target, place, token, may_retry: true })
+    }
+}
+
+pub struct Grant {
+    pub(crate) broker: Arc<Broker>,
+    pub(crate) stream: Stream,
+    pub(crate) request: SessionRequest,
+    pub(crate) record: EdgeSession,
+    pub(crate) bounds: Bounds,
+    /// Where a publisher or a relayed SRT viewer connects.
+    pub(crate) target: Target,
+    place: Place,
+    token: TokenUse,
+    /// A publisher gets one more attempt after a node has failed it.
+    may_retry: bool,
+}
+
+proto::debug_fields!(Grant { request });
+
+impl Grant {
+    pub(crate) async fn new(broker: Arc<Broker>, request: SessionRequest) -> Result<Self, ApiError> {
+        Permit::new(broker, request).await?.place().await
+    }
+
+    pub const fn node(&self) -> &NodeAddress {
+        &self.target.address
+    }
+
+    /// Set if the publisher must not be pushed to a node yet.
+    pub(crate) const fn standby(&self) -> Option<Standby> {
+        if let Place::Standby(standby) = self.place { Some(standby) } else { None }
+    }
+
+    /// For a viewer, the stream's placement.
+    pub(crate) fn placement(&self) -> Option<&Placement> {
+        if let Place::Viewer(placement) = &self.place { placement.as_deref() } else { None }
+    }
+
+    /// The node did not accept. Returns a grant for another attempt if that can help, and otherwise counts the refusal.
+    pub async fn failed(self, error: SrsError) -> Result<Self, ApiError> {
+        let (cluster, role) = (self.broker.cluster.clone(), self.request.role);
+        self.retry(error).await.inspect_err(|error| cluster.metrics.admission(role, error.row().code))
+    }
+
+    pub(crate) async fn retry(mut self, mut error: SrsError) -> Result<Self, ApiError> {
+        let (broker, request) = (&*self.broker, &self.request);
+        let EdgeSession { node, service, stream, credential, opened_ms, .. } = &self.record;
+        broker.upstream.keeper.erred(node, service, error);
+        tracing::warn!(
+            %node, stream.id = %stream, role = request.role.as_str(), protocol = request.protocol.as_str(), %error,
+            "a media node did not open a session: {error}"
+        );
+        if error == SrsError::HungUp && !broker.cluster.control.answers().await {
+            error = SrsError::NoHook;
+        }
+        let mut placed = Err(error.into());
+        if let Place::Reserved(claim, turn) = self.place {
+            claim.release(error).await;
+            if self.may_retry && error.again() {
+                let client = Client { broker, request, session: new_session_id(), credential, opened_ms: *opened_ms };
+                placed = client.reserve(turn, std::slice::from_ref(node)).await;
+            }
+        }
+        let (record, place) = self.token.refund_on_error(placed).await?;
+        let target = target(broker, &record, request.role, self.target.deadline)?;
+        Ok(Self { record, target, place, may_retry: false, ..self })
+    }
+
+    /// Opens the session of a viewer that no node knows.
+    pub(crate) fn open_viewer(self) -> Lease {
+        let lease = self.broker.lease(&self.stream, self.record.clone(), Role::Play, self.bounds, None);
+        self.broker.cluster.replica.sessions.report_start(&lease.session);
+        self.commit().spend();
+        lease
+    }
+
+    /// Opens a session that the caller relays to the node, which has accepted it.
+    pub async fn relay(self) -> Result<Lease, ApiError> {
+        self.open(None::<NoPush>).await
+    }
+
+    /// Opens a session that the node has accepted, or a standby. One without a `transport` is relayed.
+    pub(crate) async fn open<T: Transport + Send + 'static>(self, transport: Option<T>) -> Result<Lease, ApiError> {
+        let (broker, stream, standby) = (self.broker.clone(), self.stream.clone(), self.standby());
+        let lease = broker.lease(&stream, self.record.clone(), self.request.role, self.bounds, None);
+        lease.session.relayed.store(transport.is_none(), Ordering::Relaxed);
+        let (token, session) = (self.commit(), lease.session.clone());
+        match session.role {
+            Role::Publish => broker.publisher(stream, session, standby).start(transport).await?,
+            Role::Play => stream.check(&session).await?,
+        }
+        token.spend();
+        Ok(lease)
+    }
+
+    /// Counts the admission and keeps the reservation.
+    pub(crate) fn commit(self) -> TokenUse {
+        let (EdgeSession { id, stream, protocol, node, .. }, role) = (&self.record, self.request.role);
+        self.broker.cluster.metrics.admission(role, "ok");
+        tracing::info!(
+            session.id = %id, stream.id = %stream, role = role.as_str(), protocol = protocol.as_str(), %node,
+            standby = self.standby().is_some(), "session opened"
+        );
+        if let Place::Reserved(claim, _turn) = self.place {
+            claim.confirm(&self.broker.upstream);
+        }
+        self.token
+    }
+}
+
+fn target(broker: &Broker, record: &EdgeSession, role: Role, deadline: Instant) -> Result<Target, ApiError> {
+    // With `EDGE_AUTH=open`, control-api must not check a viewer's rights either.
+    let credential = (role == Role::Publish || !broker.admission.is_open()).then_some(&record.credential);
+    Target::for_client(&broker.cluster, record, role, credential, deadline).map_err(|error| {
+        tracing::error!(node = %record.node, "a stream was placed on a media node whose address this edge does not know");
+        error.into()
+    })
+}

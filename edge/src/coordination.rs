@@ -1,0 +1,5 @@
+//! What this edge does for control-api: it forwards the nodes' [`hooks`], sends `reports`, and runs `workers` for the jobs that it is given.
+
+pub mod hooks;
+pub(crate) mod reports;
+pub(crate) mod workers;

@@ -1,0 +1,331 @@
+//! Forwards media nodes' hooks, which gives them an address that outlives any one control-api: `/v1/hooks/…` of the
+//! edge next to the node.
+//!
+//! A hook is sent to the control-apis in turn (`forward`), and the response is returned unchanged. If none responds,
+//! [`core`] decides from the ticket alone. Such admissions and ends are applied to the replica, published to the other
+//! edges, and kept in the [`journal`] until the [`JournalSender`] can submit them to a control-api. While a client has a
+//! journal entry, its later hooks are journaled too, which preserves their order.
+
+pub mod core;
+mod forward;
+pub mod journal;
+
+pub(crate) use forward::Answer;
+pub(crate) use journal::JournalSender;
+
+use self::core::{Bound, Facts, Held, No, Own, TrustedSecrets};
+use crate::{
+    clients::admit::Limiter,
+    cluster::{control::Control, nodes::Keeper},
+    config::RateLimit,
+    error::ApiError,
+    metrics::gauge,
+};
+use bytes::Bytes;
+use forward::Outgoing;
+use journal::Journal;
+use kit::kv::Kv;
+use proto::{
+    NodeId,
+    event::Event,
+    journal::{BATCH_MAX, JournalEntry},
+    secret::sha256,
+    session::{EndReason, Role},
+    srs::hook::{Action, Hook},
+};
+use secrecy::{ExposeSecret as _, SecretString};
+use std::{
+    net::IpAddr,
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
+
+/// Maximum number of hooks and heartbeats in flight.
+const IN_FLIGHT_MAX: usize = 1024;
+/// The hook rate limit per address. It allows a node's thousands of clients to reconnect within seconds.
+const HOOK_LIMIT: RateLimit = RateLimit::On { per_second: 2_000, burst: 10_000 };
+/// Heartbeats and registrations from one address: SRS sends one in a few seconds, and several nodes may share an address.
+const HEARTBEAT_LIMIT: RateLimit = RateLimit::On { per_second: 50, burst: 200 };
+/// Maximum number of events queued for publishing. Further ones reach only this edge's replica.
+const EVENTS_MAX: usize = 1_024;
+/// How long an admission hook waits for the journal to be flushed before it is forwarded.
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// The credentials that a node presents in the URL path. The secret must never be logged.
+#[derive(Debug)]
+pub(crate) struct Shown {
+    /// The id that the node claims.
+    pub(crate) node: NodeId,
+    pub(crate) secret: SecretString,
+}
+
+impl Shown {
+    fn digest(&self) -> [u8; 32] {
+        sha256(format!("{}/{}", self.node, self.secret.expose_secret()).as_bytes())
+    }
+
+    fn path(&self, what: &str) -> SecretString {
+        format!("/v1/hooks/{what}/{}/{}", self.node, self.secret.expose_secret()).into()
+    }
+}
+
+#[derive(Debug, Default)]
+struct State {
+    journal: Journal,
+    bound: Bound,
+    trusted_secrets: TrustedSecrets,
+}
+
+/// The forwarder.
+#[derive(Debug)]
+pub(crate) struct Hooks {
+    control: Control,
+    keeper: Keeper,
+    state: Mutex<State>,
+    events: mpsc::Sender<Event>,
+    wake: Notify,
+    /// The number of journal entries, and of failed flushes.
+    left: watch::Sender<(usize, u64)>,
+    hooks: Limiter,
+    beats: Limiter,
+    /// Whether the last heartbeat got no response, so that an outage is logged once.
+    unanswered: AtomicBool,
+    slots: Semaphore,
+}
+
+impl Hooks {
+    /// The caller must run the returned courier.
+    pub(crate) fn new(control: Control, keeper: Keeper, kv: Kv) -> (Arc<Self>, JournalSender) {
+        let (events, receiver) = mpsc::channel(EVENTS_MAX);
+        let hooks = Arc::new(Self {
+            control,
+            keeper,
+            state: Mutex::default(),
+            events,
+            wake: Notify::new(),
+            left: watch::Sender::new((0, 0)),
+            hooks: Limiter::new(HOOK_LIMIT),
+            beats: Limiter::new(HEARTBEAT_LIMIT),
+            unanswered: AtomicBool::new(false),
+            slots: Semaphore::new(IN_FLIGHT_MAX),
+        });
+        (hooks.clone(), JournalSender { hooks, kv, events: receiver, batch: BATCH_MAX })
+    }
+
+    fn state<T>(&self, with: impl FnOnce(&mut State) -> T) -> T {
+        with(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Counts a hook's outcome.
+    pub(crate) fn count(&self, kind: &str, outcome: &str) {
+        self.keeper.metrics.hooks.hooks.with_label_values(&[kind, outcome]).inc();
+    }
+
+    /// Counts a hook of `from` against its limit.
+    pub(crate) fn limit(&self, kind: &str, beat: bool, from: IpAddr) -> Result<(), ApiError> {
+        let limiter = if beat { &self.beats } else { &self.hooks };
+        let verdict = limiter.locally(if beat { "beat" } else { "hook" }, from, kit::clock::since_epoch());
+        if verdict.is_err() {
+            self.count(kind, "limited");
+        }
+        verdict
+    }
+
+    /// Answers a hook.
+    pub(crate) async fn hook(&self, from: IpAddr, shown: &Shown, body: Bytes) -> Result<Answer, ApiError> {
+        let Ok(_slot) = self.slots.try_acquire() else {
+            self.count("unread", "limited");
+            return Err(ApiError::RateLimited { retry_after: 1 });
+        };
+        // A hook with another node's id is left for control-api to reject.
+        let hook: Option<Hook> =
+            serde_json::from_slice(&body).ok().filter(|h: &Hook| h.server_id == shown.node.as_str());
+        let kind = hook.as_ref().map_or("unread", |hook| hook.action.as_str());
+        let decidable = hook.as_ref().filter(|_| body.len() <= core::BODY_BYTES_MAX);
+        let digest = shown.digest();
+        if let Some(answer) = decidable.and_then(|hook| self.behind_the_journal(hook, &digest, &body)) {
+            self.wake.notify_one();
+            self.count(kind, "accepted");
+            return Ok(answer);
+        }
+        if hook.as_ref().is_some_and(|hook| core::asks(hook.action).is_some()) {
+            self.wait_for_flush().await;
+        }
+        let can_accept =
+            decidable.is_some_and(|hook| !matches!(self.state(|s| self.decide(s, hook, &digest)), Own::No(_)));
+        let outgoing = Outgoing { path: shown.path("srs"), from, body: body.clone(), bearer: None };
+        if let Some(answer) = self.forward(&outgoing, !can_accept).await {
+            self.learn(hook.as_ref(), digest, &answer);
+            self.count(kind, "forwarded");
+            return Ok(answer);
+        }
+        let verdict = decidable.map_or(Err(No::Malformed), |hook| {
+            let verdict =
+                self.state(|state| self.apply_decision(state, self.decide(state, hook, &digest), hook, &body));
+            self.wake.notify_one();
+            verdict
+        });
+        self.count(kind, if verdict.is_err() { "refused" } else { "accepted" });
+        Ok(Answer::own(verdict))
+    }
+
+    /// Forwards a heartbeat or registration. Only control-api can handle these.
+    pub(crate) async fn beat(
+        &self,
+        kind: &str,
+        from: IpAddr,
+        shown: Option<Shown>,
+        bearer: Option<SecretString>,
+        body: Bytes,
+    ) -> Result<Answer, ApiError> {
+        let Ok(_slot) = self.slots.try_acquire() else {
+            self.count(kind, "limited");
+            return Err(ApiError::RateLimited { retry_after: 1 });
+        };
+        let path = shown.as_ref().map_or_else(|| proto::srs::REGISTER_PATH.into(), |shown| shown.path("heartbeat"));
+        let outgoing = Outgoing { path, from, body, bearer };
+        let answer = self.forward(&outgoing, false).await;
+        let unanswered = answer.is_none();
+        if self.unanswered.swap(unanswered, Ordering::Relaxed) != unanswered {
+            if unanswered {
+                let asked: Vec<String> = self.control.origins().iter().map(ToString::to_string).collect();
+                tracing::warn!(?asked, "no control-api is reachable; dropping the heartbeats of media nodes");
+            } else {
+                tracing::info!("heartbeats of media nodes reach control-api again");
+            }
+        }
+        let Some(answer) = answer else {
+            self.count(kind, "unanswered");
+            return Err(ApiError::Unavailable { dependency: "control-api" });
+        };
+        if let Some(shown) = shown {
+            self.state(|state| state.trusted_secrets.record(shown.digest(), answer.status));
+        }
+        self.count(kind, "forwarded");
+        Ok(answer)
+    }
+
+    fn decide(&self, state: &State, hook: &Hook, digest: &[u8; 32]) -> Own {
+        let secrets = self.keeper.replica.secrets();
+        let known =
+            hook.stream().ok().and_then(|stream| self.keeper.replica.placements(|all| all.get(&stream).cloned()));
+        // `on_close` has no stream field, so it ends the client's current session.
+        let from = core::client(hook);
+        let held = from.as_ref().and_then(|from| state.bound.of(from).map(|held| held.stream.clone()));
+        let placement = known.or_else(|| self.keeper.replica.placements(|all| all.get(&held?).cloned()));
+        let facts = Facts {
+            keyring: secrets.as_ref().map(|secrets| &secrets.keyring),
+            placement: placement.as_ref(),
+            bound: &state.bound,
+            trusted: state.trusted_secrets.has(digest) || from.as_ref().is_some_and(|from| state.journal.has(from)),
+            now_ms: kit::clock::unix_ms(),
+        };
+        core::decide(hook, &facts, |session| self.keeper.replica.closed(session))
+    }
+
+    /// Handles a hook locally if it must be ordered after a pending journal entry.
+    fn behind_the_journal(&self, hook: &Hook, digest: &[u8; 32], body: &Bytes) -> Option<Answer> {
+        let client = core::client(hook)?;
+        self.state(|state| {
+            let own = state.journal.has(&client).then(|| self.decide(state, hook, digest))?;
+            matches!(own, Own::Opens(..) | Own::Ends(..))
+                .then(|| Answer::own(self.apply_decision(state, own, hook, body)))
+        })
+    }
+
+    fn apply_decision(&self, state: &mut State, own: Own, hook: &Hook, body: &Bytes) -> Result<Action, No> {
+        let now_ms = kit::clock::unix_ms();
+        let (client, event) = match own {
+            Own::Yes => return Ok(hook.action),
+            Own::No(no) => {
+                tracing::info!(
+                    action = hook.action.as_str(),
+                    reason = no.as_str(),
+                    "control-api is unavailable; hook rejected by the edge"
+                );
+                return Err(no);
+            }
+            Own::Opens(client, held) => {
+                let live = (held.role == Role::Publish).then(|| Event::StreamLive {
+                    placement: held.placement(&client),
+                    owner: None,
+                    moved: false,
+                });
+                state.bound.bind(client.clone(), held);
+                (client, live)
+            }
+            Own::Ends(client, over) => {
+                state.bound.release(&client);
+                let (owner, reason) = (None, EndReason::ClientLeft);
+                let ended = over.map(|at| Event::StreamEnded {
+                    stream: at.stream,
+                    epoch: at.epoch,
+                    owner,
+                    reason,
+                    reconnect_ms: u32::try_from(proto::internal::RECONNECT_WINDOW_DEFAULT.as_millis())
+                        .unwrap_or(u32::MAX),
+                });
+                (client, ended)
+            }
+        };
+        let body = String::from_utf8_lossy(body).into_owned();
+        let entry = JournalEntry { node: client.node.clone(), body, at_ms: now_ms };
+        let dropped = state.journal.push(client, entry);
+        if dropped > 0 {
+            tracing::warn!(dropped, "hook journal is full: dropped its oldest entries");
+            self.keeper.metrics.hooks.dropped.inc_by(dropped as u64);
+        }
+        self.publish_journal_len(state, false);
+        if let Some(event) = event {
+            self.announce(&event);
+        }
+        Ok(hook.action)
+    }
+
+    /// Applies an event at this edge, and queues it for the other edges.
+    fn announce(&self, event: &Event) {
+        self.keeper.apply(event);
+        if self.events.try_send(event.clone()).is_err() {
+            tracing::debug!("stream event not published: the queue is full");
+        }
+    }
+
+    /// Publishes the journal's length to the metric and to waiting hooks.
+    fn publish_journal_len(&self, state: &State, failed: bool) {
+        let left = state.journal.len();
+        self.keeper.metrics.hooks.journal.set(gauge(left));
+        self.left.send_modify(|now| *now = (left, now.1.wrapping_add(u64::from(failed))));
+    }
+
+    /// Waits briefly for a journal flush to succeed or fail, because its entries precede this hook.
+    async fn wait_for_flush(&self) {
+        let mut left = self.left.subscribe();
+        let (entries, failed) = *left.borrow();
+        if entries == 0 {
+            return;
+        }
+        self.wake.notify_one();
+        let settled = left.wait_for(|now| now.0 == 0 || now.1 != failed);
+        drop(tokio::time::timeout(FLUSH_TIMEOUT, settled).await);
+    }
+
+    /// Remembers control-api's decision, for use during a later outage.
+    fn learn(&self, hook: Option<&Hook>, digest: [u8; 32], answer: &Answer) {
+        self.state(|state| state.trusted_secrets.record(digest, answer.status));
+        let Some((hook, from)) = hook.and_then(|hook| Some((hook, core::client(hook)?))) else { return };
+        if core::ends(hook.action) && answer.is_yes() {
+            self.state(|state| state.bound.release(&from));
+        }
+        let Some(role) = core::asks(hook.action).filter(|_| answer.is_yes()) else { return };
+        let secrets = self.keeper.replica.secrets();
+        if let Ok((stream, ticket)) = core::ticket(hook, &from, secrets.as_ref().map(|secrets| &secrets.keyring)) {
+            let (session, protocol, epoch) = (ticket.session, ticket.protocol, ticket.epoch);
+            let held = Held { stream, session, role, protocol, epoch, since_ms: kit::clock::unix_ms() };
+            self.state(|state| state.bound.bind(from, held));
+        }
+    }
+}

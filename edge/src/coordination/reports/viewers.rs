@@ -1,0 +1,138 @@
+//! Reports this edge's viewers to control-api, and ends HLS sessions that no edge serves any more.
+
+use super::ticks;
+use crate::{
+    clients::{
+        admit::{Admission, Occupant},
+        sessions::Session,
+    },
+    cluster::{Cluster, control::ControlError},
+};
+use kit::kv::Cmd;
+use proto::{
+    SessionId,
+    internal::{SESSIONS_ALIVE_SECONDS, SESSIONS_BATCH_MAX, SessionsRequest},
+    keys,
+};
+use std::{
+    collections::HashMap,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
+const CONFIRM_INTERVAL: Duration = Duration::from_secs(SESSIONS_ALIVE_SECONDS);
+/// How long Redis remembers that an edge has served another edge's HLS session. It outlasts the longest session timeout.
+const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(65);
+/// The shortest timeout of a session that another edge serves. It allows for the delay of announcements.
+const REMOTE_TIMEOUT_MS: u64 = 15_000;
+const KEYS_PER_REQUEST: usize = 500;
+const BATCHES_PER_REPORT: usize = 64;
+
+/// Runs until `stop`. HLS sessions do not end with this edge, because another one adopts them.
+pub(crate) async fn viewers(cluster: Arc<Cluster>, admission: Admission, stop: CancellationToken) {
+    let forever = async {
+        let (mut ticks, mut swept_at, mut confirmed_at) = (ticks(REPORT_INTERVAL), Instant::now(), Instant::now());
+        loop {
+            ticks.tick().await;
+            if !report_changes(&cluster).await {
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+            if swept_at.elapsed() >= SWEEP_INTERVAL {
+                swept_at = Instant::now();
+                sweep_hls(&cluster, &admission).await;
+            }
+            if confirmed_at.elapsed() >= CONFIRM_INTERVAL {
+                confirmed_at = Instant::now();
+                confirm_all(&cluster).await;
+            }
+        }
+    };
+    stop.run_until_cancelled(forever).await;
+    report_changes(&cluster).await;
+}
+
+/// Returns false if control-api is unavailable.
+async fn report_changes(cluster: &Cluster) -> bool {
+    for _ in 0..BATCHES_PER_REPORT {
+        let batch = cluster.replica.sessions.take_batch();
+        if batch.opened.is_empty() && batch.closed.is_empty() {
+            break;
+        }
+        let (edge, opened, closed) = (cluster.edge.clone(), batch.opened.clone(), batch.closed.clone());
+        if send(cluster, &SessionsRequest { edge, opened, closed, alive: Vec::new() }).await.is_err() {
+            cluster.replica.sessions.return_batch(batch);
+            return false;
+        }
+    }
+    true
+}
+
+/// Lists every reported session, so that both sides detect lost reports and events.
+async fn confirm_all(cluster: &Cluster) {
+    for sessions in cluster.replica.sessions.filter(Session::is_reported).chunks(SESSIONS_BATCH_MAX) {
+        let (edge, alive) = (cluster.edge.clone(), sessions.iter().map(|session| session.id()).collect());
+        if send(cluster, &SessionsRequest { edge, opened: Vec::new(), closed: Vec::new(), alive }).await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn send(Cluster { control, replica, .. }: &Cluster, request: &SessionsRequest) -> Result<(), ControlError> {
+    let response =
+        control.sessions(request).await.inspect_err(|error| tracing::debug!(%error, "cannot report viewers"))?;
+    replica.sessions.acknowledge(&request.opened, &response);
+    response.ended.iter().for_each(|ended| replica.learn_ended(ended.id, ended.reason));
+    Ok(())
+}
+
+async fn sweep_hls(cluster: &Cluster, admission: &Admission) {
+    let sessions = &cluster.replica.sessions;
+    let (now_ms, unix_ms) = (sessions.now_ms(), kit::clock::unix_ms());
+    let announcement = |id: &SessionId| {
+        let seen_at = unix_ms.saturating_sub(sessions.get(id)?.polling.idle_ms(now_ms));
+        Some(Cmd::set(&keys::hls_seen(id), seen_at.to_string(), Some(ANNOUNCEMENT_TTL)))
+    };
+    for ids in sessions.take_announcements(now_ms).chunks(KEYS_PER_REQUEST) {
+        let writes = ids.iter().filter_map(announcement).collect();
+        if let Err(error) = cluster.kv.run(writes).await {
+            tracing::debug!(%error, "cannot announce the HLS sessions served for other edges");
+        }
+    }
+    let expired = sessions.expired_hls(now_ms);
+    let elsewhere = served_elsewhere(cluster, &expired).await;
+    let mut vacated = Vec::new();
+    for session in expired {
+        let is_active = elsewhere.get(&session.id()).is_some_and(|seen_at| {
+            let idle_ms = unix_ms.saturating_sub(*seen_at);
+            session.polling.seen_ms.fetch_max(now_ms.saturating_sub(idle_ms), Ordering::Relaxed);
+            idle_ms < REMOTE_TIMEOUT_MS || !session.polling.is_expired(now_ms)
+        });
+        if !is_active || session.ended.is_cancelled() {
+            vacated.extend(admission.seat_of(Occupant::from(&*session)).filter(|_| session.is_owned()));
+            sessions.report_departure(&session);
+            sessions.remove(&session);
+        }
+    }
+    admission.vacate(vacated).await;
+}
+
+/// The owned sessions that another edge has announced, with the Unix milliseconds of their last request there; none while Redis is unavailable.
+async fn served_elsewhere(cluster: &Cluster, sessions: &[Arc<Session>]) -> HashMap<SessionId, u64> {
+    let owned: Vec<_> = sessions.iter().filter(|session| session.is_owned()).map(|session| session.id()).collect();
+    let mut found = HashMap::new();
+    for ids in owned.chunks(KEYS_PER_REQUEST) {
+        let reads = ids.iter().map(|id| Cmd::get(&keys::hls_seen(id))).collect();
+        let Ok(replies) = cluster.kv.run(reads).await else { break };
+        found.extend(ids.iter().zip(replies).filter_map(|(id, reply)| match reply.text()? {
+            // Edges of 0.3 announce no time.
+            "1" => Some((*id, kit::clock::unix_ms())),
+            time => Some((*id, time.parse().ok()?)),
+        }));
+    }
+    found
+}

@@ -1,0 +1,21 @@
+//! The path of a stream's frames through this edge, whatever the protocol.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`stream`] | the actor that owns everything below |
+//! | [`ingest`], [`cues`] | prepare a publisher's frames |
+//! | [`buffer`] | keeps them for all readers |
+//! | [`upstream`], [`subscription`] | connect the buffer to media nodes and to other edges |
+//! | [`renditions`], [`transcode`], [`ffmpeg`] | add derived tracks |
+//! | [`playback`] | reads one video and one audio track for a viewer |
+
+pub(crate) mod buffer;
+pub(crate) mod cues;
+pub(crate) mod ffmpeg;
+pub(crate) mod ingest;
+pub(crate) mod playback;
+pub(crate) mod renditions;
+pub(crate) mod stream;
+pub(crate) mod subscription;
+pub(crate) mod transcode;
+pub(crate) mod upstream;

@@ -1,0 +1,104 @@
+//! Accepts posted cues, and decides which cues keyframes may repeat (docs/captions.md).
+
+use crate::{
+    clients::sessions::{
+        Session,
+        cues::{Inbox, POSTS_PER_SECOND},
+    },
+    cluster::Cluster,
+    error::ApiError,
+};
+use media::cue::Cue;
+use proto::StreamId;
+use proto::access::{Deny, Relation, Who};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+use tokio::{
+    runtime::Handle,
+    time::{sleep, timeout},
+};
+use tokio_util::task::AbortOnDropHandle;
+
+/// How long a posted cue waits for a video frame.
+pub(crate) const FRAME_TIMEOUT: Duration = Duration::from_secs(3);
+/// Older cues are of an earlier broadcast, whose timestamps the next one continues.
+const REPEAT_AGE_MAX_MS: u64 = 30_000;
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Returns the cue's ID once it is in the stream. After an error, it never will be.
+pub(crate) async fn submit(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> Result<u64, ApiError> {
+    if publisher.is_relayed() {
+        return Err(ApiError::CuesUnsupported { reason: "its SRT connection is relayed to the media node" });
+    }
+    let horizon = Horizon::new(cluster, &publisher.record.stream);
+    let inbox = publisher.cues.get_or_init(|| Inbox::new(move || horizon.not_before_ms()));
+    let mut response = inbox.push(cue).ok_or(ApiError::CueRateLimited { limit: POSTS_PER_SECOND })?;
+    if let Ok(Some(Ok(id))) = timeout(FRAME_TIMEOUT, publisher.ended.run_until_cancelled(&mut response)).await {
+        return Ok(id);
+    }
+    response.close();
+    response.try_recv().map_err(|_| match publisher.health() {
+        _ if publisher.ended.is_cancelled() => ApiError::StreamNotLive,
+        Some(report) if report.media.audio && !report.media.video => {
+            ApiError::CuesUnsupported { reason: "it has no video" }
+        }
+        _ => ApiError::CueTimeout,
+    })
+}
+
+/// Keeps keyframes from repeating the cues of a rehearsal, or of a time when the stream was private, to viewers who join after it.
+pub(crate) struct Horizon {
+    cluster: Arc<Cluster>,
+    stream: StreamId,
+    /// Data threads have none.
+    runtime: Handle,
+    /// Starts with the first cue.
+    refresh: OnceLock<AbortOnDropHandle<()>>,
+}
+
+impl Horizon {
+    pub(crate) fn new(cluster: &Arc<Cluster>, stream: &StreamId) -> Self {
+        Self { cluster: cluster.clone(), stream: stream.clone(), runtime: Handle::current(), refresh: OnceLock::new() }
+    }
+
+    /// For [`media::cue::Embedder::unit`]. Nothing is repeated while the stream's rights are being looked up.
+    pub(crate) fn not_before_ms(&self) -> u64 {
+        self.refresh.get_or_init(|| {
+            AbortOnDropHandle::new(self.runtime.spawn(refresh(self.cluster.clone(), self.stream.clone())))
+        });
+        let Some(access) = self.cluster.replica.visibility(&self.stream) else {
+            return u64::MAX;
+        };
+        // Every viewer gets the same frames, so the one who may see the least decides.
+        let now_ms = kit::clock::unix_ms();
+        let mut not_before_ms = now_ms.saturating_sub(REPEAT_AGE_MAX_MS);
+        for relation in [Relation::Public, Relation::Audience] {
+            match access.periods().live_from_ms(Who::with(relation), now_ms) {
+                Ok(from_ms) => not_before_ms = not_before_ms.max(from_ms),
+                Err(Deny::Private) => {}
+                Err(_) => return u64::MAX,
+            }
+        }
+        not_before_ms
+    }
+}
+
+/// Looks the stream's rights up whenever a change has removed them from the cache. Never returns.
+async fn refresh(cluster: Arc<Cluster>, stream: StreamId) {
+    let (replica, mut events) = (&cluster.replica, cluster.replica.stream_events.subscribe());
+    loop {
+        let asked_at = replica.changes(&stream);
+        if replica.visibility(&stream).is_none() {
+            match cluster.control.stream(&stream).await {
+                Ok(Some(access)) => replica.learn_visibility(&stream, &access, asked_at),
+                result => {
+                    tracing::debug!(stream.id = %stream, ?result, "keyframes do not repeat cues");
+                    sleep(LOOKUP_INTERVAL).await;
+                }
+            }
+        }
+        timeout(LOOKUP_INTERVAL, events.changed()).await.ok();
+    }
+}

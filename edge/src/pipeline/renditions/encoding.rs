@@ -1,0 +1,116 @@
+//! Feeds a stream's video to one ffmpeg, and adds the tracks that it derives to the same buffer.
+
+use super::Derived;
+use crate::pipeline::{
+    buffer::Reader,
+    transcode::{Policy, Transcoder},
+};
+use media::{
+    Frame, MediaTime, Selection, TrackId,
+    transcode::{Input, Job, Output, Progress, VideoProfile},
+};
+use proto::{StreamId, api::TranscodingProblem as Problem};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// A process that crashes after this long is replaced at once, and continues where it stopped.
+const STABLE_DURATION: Duration = Duration::from_secs(5);
+const STEP: MediaTime = MediaTime::from_millis(1);
+
+/// What the jobs of a stream share.
+#[derive(Clone)]
+pub(super) struct Context {
+    pub(super) transcoder: Arc<Transcoder>,
+    pub(super) derived: Arc<Derived>,
+    pub(super) stream: StreamId,
+    pub(super) policy: Policy,
+}
+
+pub(super) struct Encoding {
+    pub(super) context: Context,
+    pub(super) source: VideoProfile,
+    pub(super) outputs: Vec<Output>,
+    /// How much of the current GOP is encoded, besides its latest frame.
+    pub(super) lookback: MediaTime,
+}
+
+/// What outlasts a process.
+struct State {
+    started: Instant,
+    /// The time of each output's newest frame.
+    positions: Vec<Option<MediaTime>>,
+}
+
+impl Encoding {
+    /// Returns only when it cannot go on.
+    pub(super) async fn run(self) -> Problem {
+        let mut state = State { started: Instant::now(), positions: vec![None; self.outputs.len()] };
+        loop {
+            let started = Instant::now();
+            if let Err(problem) = self.run_process(&mut state).await {
+                self.context.transcoder.count_failure(&self.context.stream, problem);
+                if problem != Problem::Failed || started.elapsed() < STABLE_DURATION {
+                    return problem;
+                }
+            }
+        }
+    }
+
+    /// `Ok` if the source's parameter sets have changed.
+    async fn run_process(&self, state: &mut State) -> Result<(), Problem> {
+        let mut reader = self.context.derived.reader(Selection::MainVideo);
+        let mut frames = next_video(&mut reader).await;
+        let (first, newest) = frames.first().zip(frames.iter().map(|frame| frame.pts).max()).ok_or(Problem::Failed)?;
+        let resume = state.positions.iter().copied().min().flatten().map(|position| position + STEP);
+        let (mut input, header) = Input::new(first, self.source.frame_rate);
+        let start_ms = input.millis(resume.unwrap_or(newest - self.lookback)).try_into().unwrap_or(0);
+        let job = Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms };
+        let mut run = self.context.transcoder.start(&self.context.policy, job, 0);
+        run.write(header)?;
+        let mut progress = Progress::default();
+        loop {
+            for frame in frames.drain(..) {
+                if !input.accepts(&frame) {
+                    return Ok(());
+                }
+                progress.input(state.started.elapsed(), frame.pts)?;
+                run.write(input.write(&frame))?;
+            }
+            tokio::select! {
+                biased;
+                item = run.output.recv() => {
+                    let (index, tag) = item.unwrap_or(Err(Problem::Failed))?;
+                    if let Some(frame) = input.read(index, tag) {
+                        progress.output(state.started.elapsed(), frame.pts);
+                        self.deliver(state, index.into(), frame);
+                    }
+                }
+                next = next_video(&mut reader) => frames = next,
+            }
+        }
+    }
+
+    fn deliver(&self, state: &mut State, index: usize, frame: Frame) {
+        let Some((output, position)) = self.outputs.get(index).zip(state.positions.get_mut(index)) else { return };
+        // A new process starts with a keyframe, which must not be lost even if it repeats a frame.
+        let next = position.map_or(frame.dts, |position| frame.dts.max(position + STEP));
+        let name = output.info.name;
+        self.context.derived.add(frame.at(*position.insert(next)).with_format(|track| {
+            (track.id, track.rendition, track.derived_from) =
+                (TrackId::derived(name), Some(name), Some(TrackId::VIDEO));
+        }));
+    }
+}
+
+/// All video that the reader has, as soon as there is some. Cancel safe.
+async fn next_video(reader: &mut Reader) -> Vec<Frame> {
+    loop {
+        reader.ready().await;
+        let video = reader.frames();
+        if !video.is_empty() {
+            return video;
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! The actor of one stream.
+
+use super::{
+    Stream, Streams,
+    core::{Lifecycle, Phase, PlacementCache, Seen, Update},
+    handle::Command,
+};
+use crate::{clients::sessions::Session, cluster::replica::Replica};
+use actix::{
+    Actor, ActorContext as _, ActorFutureExt as _, AsyncContext as _, Context, SpawnHandle, StreamHandler,
+    WrapFuture as _,
+};
+use kit::metrics::IntCounter;
+use proto::{TokenId, fleet::Placement};
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::{Duration, Instant},
+};
+use tokio::sync::{mpsc, oneshot};
+use tokio_stream::wrappers::ReceiverStream;
+
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
+/// The actor stops after this long without a session, child or request.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often a stream is looked up that has ended according to events. Any other expired placement is looked up at each tick.
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(5);
+/// How often control-api is asked where a stream is while no events arrive.
+const VERIFY_INTERVAL: Duration = Duration::from_secs(2);
+/// How often sessions are compared with Redis, in case the event of their end was lost.
+const AUDIT_INTERVAL: Duration = Duration::from_secs(60);
+const AUDIT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// The limit on requests that wait for one lookup.
+const WAITERS_MAX: usize = 4_096;
+
+pub(super) struct StreamActor {
+    streams: Arc<Streams>,
+    stream: Stream,
+    started: Instant,
+    placement: PlacementCache,
+    lifecycle: Lifecycle,
+    /// Fires when the reconnect window closes.
+    window_timer: Option<SpawnHandle>,
+    waiters: Vec<oneshot::Sender<Option<Seen>>>,
+    used_at: Instant,
+    looked_up_at: Instant,
+    audit_at: Instant,
+    /// `None` while control-api is being asked.
+    verify_at: Option<Instant>,
+}
+
+impl StreamActor {
+    pub(super) fn start(streams: Arc<Streams>, stream: Stream, mailbox: mpsc::Receiver<Command>) {
+        Self::create(move |ctx| {
+            ctx.add_stream(ReceiverStream::new(mailbox));
+            let now = Instant::now();
+            Self {
+                placement: PlacementCache::new(streams.lookup.replica.events_healthy()),
+                lifecycle: Lifecycle::default(),
+                window_timer: None,
+                streams,
+                stream,
+                started: now,
+                waiters: Vec::new(),
+                used_at: now,
+                looked_up_at: now,
+                audit_at: now + AUDIT_INTERVAL,
+                verify_at: Some(now),
+            }
+        });
+    }
+
+    fn replica(&self) -> &Replica {
+        &self.streams.lookup.replica
+    }
+
+    fn tick(&mut self, ctx: &mut Context<Self>) {
+        let (now, shared) = (Instant::now(), &self.stream.0);
+        let unused = shared.children.lock().take_unused(now);
+        drop(unused);
+        if shared.requested.swap(false, Relaxed) || !self.stream.is_unused() {
+            self.used_at = now;
+        } else if now >= self.used_at + IDLE_TIMEOUT && self.streams.remove_if_unused(&self.stream) {
+            return ctx.stop();
+        }
+        let has_ended = self.replica().events_healthy() && self.reconnect_window().is_some();
+        if !has_ended || now >= self.looked_up_at + LOOKUP_INTERVAL {
+            self.refresh(ctx);
+        }
+        if !self.replica().events_healthy()
+            && !self.stream.is_unused()
+            && self.verify_at.take_if(|at| now >= *at).is_some()
+        {
+            self.verify(ctx);
+        }
+        if now >= self.audit_at {
+            self.audit(ctx);
+        }
+        self.share_state(ctx);
+    }
+
+    /// What is left of the reconnect window, if the stream's end was announced.
+    fn reconnect_window(&self) -> Option<Duration> {
+        let deadline_ms = self.replica().placements(|all| all.reconnect_deadline_ms(self.stream.id()))?;
+        Some(Duration::from_millis(deadline_ms.saturating_sub(kit::clock::unix_ms())))
+    }
+
+    fn update(&mut self, update: &Update) {
+        // A placement that was read from Redis can be overtaken by the event of its end.
+        if !matches!(update, Update::Live(placement) if self.streams.lookup.has_ended(placement)) {
+            self.placement.update(self.started.elapsed(), update);
+            self.share_snapshot();
+            self.end_stranded(update);
+        }
+    }
+
+    fn share_snapshot(&self) {
+        *self.stream.0.snapshot.write() = self.placement.get().map(|(seen, expiry)| (seen, self.started + expiry));
+    }
+
+    fn share_state(&mut self, ctx: &mut Context<Self>) {
+        let (now, window) = (self.started.elapsed(), self.reconnect_window());
+        let state = self.lifecycle.state(now, &self.placement, window, |publisher| self.stream.ingest(publisher));
+        if let Some(timer) = self.window_timer.take() {
+            ctx.cancel_future(timer);
+        }
+        if let Some(left) = window.filter(|left| state.phase == Phase::Interrupted && !left.is_zero()) {
+            self.window_timer = Some(ctx.run_later(left, Self::share_state));
+        }
+        self.stream.0.state.send_if_modified(|shared| std::mem::replace(shared, state) != *shared);
+    }
+
+    fn respond_to_waiters(&mut self) {
+        let seen = self.placement.get().map(|(seen, _)| seen);
+        self.waiters.drain(..).for_each(|waiter| drop(waiter.send(seen.clone())));
+    }
+
+    /// Serves the waiters from the cache, or starts one lookup for them and the readers of the state.
+    fn refresh(&mut self, ctx: &mut Context<Self>) {
+        if self.stream.peek().is_some() {
+            return self.respond_to_waiters();
+        }
+        if (self.waiters.is_empty() && self.stream.0.state.is_closed()) || !self.placement.start_lookup() {
+            return;
+        }
+        self.looked_up_at = Instant::now();
+        let (lookup, stream) = (self.streams.lookup.clone(), self.stream.id().clone());
+        ctx.spawn(async move { lookup.place(&stream).await }.into_actor(self).map(|result, actor, ctx| {
+            let result = result.map(|found| found.filter(|placement| !actor.streams.lookup.has_ended(placement)));
+            actor.placement.finish_lookup(actor.started.elapsed(), result == Ok(None));
+            match result {
+                Ok(Some(placement)) => actor.update(&Update::Live(placement)),
+                Ok(None) | Err(()) => actor.share_snapshot(),
+            }
+            actor.share_state(ctx);
+            actor.respond_to_waiters();
+        }));
+    }
+
+    /// Follows a failover whose event cannot arrive. Requests do not wait for this, because control-api may be unavailable too.
+    fn verify(&self, ctx: &mut Context<Self>) {
+        let (control, stream) = (self.streams.lookup.control.clone(), self.stream.id().clone());
+        ctx.spawn(async move { control.route(&stream).await }.into_actor(self).map(|result, actor, ctx| {
+            actor.verify_at = Some(Instant::now() + VERIFY_INTERVAL);
+            let is_newer =
+                |found: &Placement| actor.placement.placement().is_some_and(|known| known.epoch < found.epoch);
+            if let Some(placement) = result.ok().flatten().filter(is_newer) {
+                actor.replica().change_placements(|all| all.live(placement.clone()));
+                actor.update(&Update::Live(Arc::new(placement)));
+                actor.share_state(ctx);
+            }
+        }));
+    }
+
+    /// Ends the sessions whose end or revocation this edge has missed.
+    fn audit(&mut self, ctx: &mut Context<Self>) {
+        self.audit_at = Instant::now() + AUDIT_INTERVAL;
+        self.end_revoked(|token| self.replica().revoked(&token));
+        let ids: Vec<_> = self.stream.sessions(|_| true).iter().map(|session| session.id()).collect();
+        let lookup = self.streams.lookup.clone();
+        ctx.spawn(async move { lookup.end_closed(&ids).await }.into_actor(self).map(|result, actor, _| {
+            if result.is_err() {
+                actor.audit_at = Instant::now() + AUDIT_RETRY_INTERVAL;
+            }
+        }));
+    }
+
+    fn end_stranded(&self, update: &Update) {
+        let counter = &self.streams.metrics.nodes.sessions_lost;
+        self.end_sessions("node lost", counter, |session| session.is_relayed() && update.strands(&session.record));
+    }
+
+    fn end_revoked(&self, is_revoked: impl Fn(TokenId) -> bool) {
+        let counter = &self.streams.metrics.nodes.expelled;
+        self.end_sessions("token revoked", counter, |session| {
+            session.record.credential.token().is_some_and(&is_revoked)
+        });
+    }
+
+    fn end_sessions(&self, reason: &str, counter: &IntCounter, ends: impl Fn(&Session) -> bool) {
+        let sessions = self.stream.sessions(ends);
+        if !sessions.is_empty() {
+            tracing::info!(stream.id = %self.stream.id(), sessions = sessions.len(), reason, "ending sessions");
+            counter.inc_by(sessions.len() as u64);
+            sessions.iter().for_each(|session| self.replica().learn_closed(session.id()));
+        }
+    }
+
+    /// The stream may have moved while the session was being opened.
+    fn check(&self, session: &Session) {
+        let placement = self.placement.placement().cloned().map(Update::Live);
+        if let Some(moved) = placement.filter(|update| update.strands(&session.record)) {
+            self.end_stranded(&moved);
+        }
+    }
+}
+
+impl Actor for StreamActor {
+    type Context = Context<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        self.streams.metrics.edge.streams.inc();
+        ctx.run_interval(TICK_INTERVAL, Self::tick);
+    }
+
+    fn stopped(&mut self, _: &mut Self::Context) {
+        self.streams.metrics.edge.streams.dec();
+    }
+}
+
+impl StreamHandler<Command> for StreamActor {
+    fn handle(&mut self, command: Command, ctx: &mut Self::Context) {
+        let mut done = None;
+        match command {
+            Command::Revoked(revoked) => return self.end_revoked(|token| token == revoked),
+            Command::Update(update) => {
+                self.update(&update);
+                if update == (Update::EventBus { healthy: true }) {
+                    self.audit(ctx);
+                }
+            }
+            Command::StandIn(stand_in) => self.lifecycle.stand_in(self.started.elapsed(), stand_in),
+            Command::Refresh => {}
+            Command::Locate(_) if self.waiters.len() >= WAITERS_MAX => {}
+            Command::Locate(response) => self.waiters.push(response),
+            Command::Check(session, response) => {
+                self.check(&session);
+                done = Some(response);
+            }
+        }
+        self.share_state(ctx);
+        self.refresh(ctx);
+        // The caller may have gone.
+        done.map(|response| response.send(()));
+    }
+}

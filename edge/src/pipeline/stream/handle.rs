@@ -1,0 +1,237 @@
+//! A stream as other threads see it.
+
+use super::{
+    child::{Child, Children, Held},
+    core::{Origin, Seen, StandIn, State, Update},
+};
+use crate::{
+    clients::sessions::Session,
+    error::{ApiError, BUSY_RETRY_SECONDS},
+};
+use actix::ArbiterHandle;
+use parking_lot::{Mutex, RwLock};
+use proto::{SessionId, StreamId, TokenId, fleet::Placement, session::Protocol};
+use std::{
+    collections::HashMap,
+    sync::{Arc, atomic::AtomicBool},
+    time::{Duration, Instant},
+};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch},
+    time::timeout,
+};
+use tokio_util::sync::CancellationToken;
+
+pub(super) const MAILBOX_CAPACITY: usize = 1_024;
+/// Covers a lookup in Redis (0.5 s) and then at control-api (1 s).
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(super) enum Command {
+    Update(Update),
+    Revoked(TokenId),
+    StandIn(Arc<StandIn>),
+    /// The state has a new reader, or a publisher has connected.
+    Refresh,
+    Locate(oneshot::Sender<Option<Seen>>),
+    Check(Arc<Session>, oneshot::Sender<()>),
+}
+
+pub(super) struct Shared {
+    id: StreamId,
+    arbiter: ArbiterHandle,
+    commands: mpsc::Sender<Command>,
+    /// The placement and its expiry. A crowd of viewers reads it without sending messages.
+    pub(super) snapshot: RwLock<Option<(Seen, Instant)>>,
+    pub(super) state: watch::Sender<State>,
+    pub(super) encoders_changed: watch::Sender<()>,
+    pub(super) children: Mutex<Children>,
+    /// Its publishers, and the viewers that have a connection.
+    sessions: Mutex<HashMap<SessionId, Arc<Session>>>,
+    publish_turn: Arc<Semaphore>,
+    /// It was requested since the actor's last tick.
+    pub(super) requested: AtomicBool,
+}
+
+/// The actor runs for as long as one of these exists.
+#[derive(Clone)]
+pub(crate) struct Stream(pub(super) Arc<Shared>);
+
+impl std::fmt::Debug for Stream {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Stream").field(self.id()).finish()
+    }
+}
+
+/// A session's place among those of its stream.
+#[derive(Debug)]
+pub(crate) struct Membership(Stream, Arc<Session>);
+
+impl Drop for Membership {
+    fn drop(&mut self) {
+        let mut sessions = self.0.0.sessions.lock();
+        if sessions.get(&self.1.id()).is_some_and(|member| Arc::ptr_eq(member, &self.1)) {
+            sessions.remove(&self.1.id());
+        }
+    }
+}
+
+impl Stream {
+    pub(super) fn new(id: StreamId, arbiter: ArbiterHandle) -> (Self, mpsc::Receiver<Command>) {
+        let ((commands, mailbox), publish_turn) = (mpsc::channel(MAILBOX_CAPACITY), Arc::new(Semaphore::new(1)));
+        let (snapshot, state, encoders_changed, children, sessions, requested) = Default::default();
+        let shared = Shared {
+            id,
+            arbiter,
+            commands,
+            snapshot,
+            state,
+            encoders_changed,
+            children,
+            sessions,
+            publish_turn,
+            requested,
+        };
+        (Self(Arc::new(shared)), mailbox)
+    }
+
+    pub(crate) fn id(&self) -> &StreamId {
+        &self.0.id
+    }
+
+    /// The actor keeps the state current while it has a receiver.
+    pub(crate) fn state(&self) -> watch::Receiver<State> {
+        let state = self.0.state.subscribe();
+        if self.peek().is_none() {
+            self.refresh();
+        }
+        state
+    }
+
+    /// Makes the actor derive the state again.
+    pub(crate) fn refresh(&self) {
+        self.tell(Command::Refresh);
+    }
+
+    pub(crate) fn stand_in(&self, stand_in: Arc<StandIn>) {
+        self.tell(Command::StandIn(stand_in));
+    }
+
+    /// Changes when the encoder on air may have failed.
+    pub(crate) fn encoders_changed(&self) -> watch::Receiver<()> {
+        self.0.encoders_changed.subscribe()
+    }
+
+    /// Starts the child unless it runs.
+    pub(crate) fn child<T: Child>(&self, context: &T::Context) -> Held<T> {
+        let mut children = self.0.children.lock();
+        children.hold(T::key(context)).unwrap_or_else(|| {
+            let (child, stop) = (Arc::new(T::new(context, self)), CancellationToken::new());
+            let (held, context, stream) =
+                (children.insert(T::key(context), child.clone(), stop.clone()), context.clone(), self.clone());
+            self.spawn(async move || child.run(context, stream, stop).await);
+            held
+        })
+    }
+
+    /// A child that runs already. This is no demand for it.
+    pub(crate) fn find<T: Child>(&self) -> Option<Arc<T>> {
+        self.0.children.lock().find()
+    }
+
+    /// Runs a task on the actor's thread, so that frames reach it without waking another thread.
+    pub(crate) fn spawn<F: Future<Output = ()> + 'static>(&self, task: impl FnOnce() -> F + Send + 'static) {
+        self.0.arbiter.spawn_fn(move || drop(actix::spawn(Box::pin(task()))));
+    }
+
+    pub(crate) fn join(&self, session: &Arc<Session>) -> Membership {
+        self.0.sessions.lock().insert(session.id(), session.clone());
+        Membership(self.clone(), session.clone())
+    }
+
+    /// Ends a session if the stream has left its node meanwhile. When this returns, the actor has also applied all earlier updates.
+    pub(crate) async fn check(&self, session: &Arc<Session>) -> Result<(), ApiError> {
+        self.request(|done| Command::Check(session.clone(), done)).await
+    }
+
+    /// The matching sessions that have not ended.
+    pub(crate) fn sessions(&self, wanted: impl Fn(&Session) -> bool) -> Vec<Arc<Session>> {
+        let sessions = self.0.sessions.lock();
+        sessions.values().filter(|session| wanted(session) && !session.ended.is_cancelled()).cloned().collect()
+    }
+
+    /// If a publisher's media arrives at this edge, where its frames are. WHIP needs the node's AAC, and relayed SRT is encrypted.
+    pub(crate) fn ingest(&self, publisher: SessionId) -> Option<Origin> {
+        let sessions = self.0.sessions.lock();
+        let session = sessions.get(&publisher).filter(|it| !it.ended.is_cancelled() && it.is_connected())?;
+        let is_local = session.record.protocol != Protocol::Webrtc && !session.is_relayed();
+        Some(if is_local { Origin::Local } else { Origin::Node })
+    }
+
+    /// The placement of a live stream; `None` if neither Redis nor control-api can tell. `known` is one that the caller has just read.
+    pub(crate) async fn locate(&self, known: Option<Placement>) -> Result<Option<Arc<Placement>>, ApiError> {
+        let seen = match (self.peek(), known.map(Arc::new)) {
+            (Some(seen), _) => Some(seen),
+            (None, Some(placement)) => {
+                self.tell(Command::Update(Update::Live(placement.clone())));
+                Some(Seen::Live(placement))
+            }
+            (None, None) => self.request(Command::Locate).await?,
+        };
+        match seen {
+            Some(Seen::Live(placement)) => Ok(Some(placement)),
+            // The claim is free for a moment during a takeover, just when the failed edge's viewers come.
+            Some(Seen::Absent) => {
+                let state = self.0.state.borrow();
+                state.stand_in.as_ref().and(state.live()).cloned().map(Some).ok_or(ApiError::StreamNotLive)
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// The placement of a publisher that continues an interrupted stream within `wait`.
+    pub(crate) async fn successor(&self, wait: Duration) -> Option<Arc<Placement>> {
+        let mut state = self.state();
+        timeout(wait, state.wait_for(|state| state.phase != super::Phase::Interrupted))
+            .await
+            .ok()?
+            .ok()?
+            .live()
+            .cloned()
+    }
+
+    /// Only one publisher of a stream reserves it through this edge at a time.
+    pub(crate) fn publish_turn(&self) -> Result<OwnedSemaphorePermit, ApiError> {
+        let turn = self.0.publish_turn.clone().try_acquire_owned();
+        turn.map_err(|_| ApiError::StreamBusy { retry_after: BUSY_RETRY_SECONDS })
+    }
+
+    /// Whether only the directory and the actor have it, and it has no children.
+    pub(super) fn is_unused(&self) -> bool {
+        Arc::strong_count(&self.0) <= 2 && self.0.children.lock().is_empty()
+    }
+
+    /// Dropping the result stops them.
+    pub(super) fn take_children(&self) -> Children {
+        std::mem::take(&mut self.0.children.lock())
+    }
+
+    pub(super) fn peek(&self) -> Option<Seen> {
+        self.0.snapshot.read().as_ref().filter(|(_, expiry)| Instant::now() < *expiry).map(|(seen, _)| seen.clone())
+    }
+
+    /// Never waits. If the mailbox is full, the snapshot is cleared instead, which makes the actor look the placement up again.
+    pub(super) fn tell(&self, command: Command) {
+        if self.0.commands.try_send(command).is_err() {
+            *self.0.snapshot.write() = None;
+        }
+    }
+
+    pub(super) async fn request<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, ApiError> {
+        let (sender, response) = oneshot::channel();
+        let request = async {
+            self.0.commands.send(command(sender)).await.ok()?;
+            response.await.ok()
+        };
+        timeout(REQUEST_TIMEOUT, request).await.ok().flatten().ok_or(ApiError::NodeUnavailable)
+    }
+}

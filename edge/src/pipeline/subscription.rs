@@ -1,0 +1,299 @@
+//! The one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version={version}`.
+//!
+//! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
+//! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
+//! chunks go by a [`link`], and enter each region through a [`relay`].
+
+pub(crate) mod link;
+mod messages;
+mod relay;
+mod subscriber;
+
+pub(crate) use messages::Messages;
+pub(crate) use subscriber::Subscriber;
+
+use crate::{
+    cluster::{
+        Cluster,
+        peers::{Peer, Route},
+    },
+    pipeline::buffer::BUFFER_SIZE_MAX,
+};
+use bytes::{Bytes, BytesMut};
+use futures_util::{
+    Stream, StreamExt as _, TryStreamExt as _,
+    future::select_ok,
+    stream::{self, BoxStream},
+};
+use proto::{SessionId, StreamId, fleet::Placement, session::Protocol};
+use serde::{Deserialize, Serialize};
+use std::{io, time::Duration};
+use tokio::time::timeout;
+use tokio_util::codec::{Decoder as _, LengthDelimitedCodec};
+
+pub(crate) const PATH: &str = "/internal/v1/subscriptions";
+pub(crate) const BACKLOG_HEADER: &str = "x-keystone-snapshot-length";
+const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(500);
+/// The longest wait for the response, and for its next bytes.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a relay may need to get a window of HLS from the other region.
+pub(crate) const RELAY_TIMEOUT: Duration = Duration::from_secs(6);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Track {
+    /// The publisher's tracks, from the newest keyframe on. This and the next two are [`Messages`].
+    Frames,
+    /// Derived tracks and simulcast layers, from now on.
+    Renditions,
+    /// The audio tracks, and the main video or its H.264 copy, from the newest keyframe on.
+    H264,
+    /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
+    Hls { recorded: bool },
+    /// The original transport stream of this SRT publisher.
+    Mpegts(SessionId),
+    /// This publisher's [`Heartbeat`](media::source::Heartbeat)s, for its standby.
+    Heartbeat(SessionId),
+    /// One MP4 for a thumbnail, of a keyframe that was received at this Unix time in milliseconds or later.
+    Keyframe { from_ms: u64 },
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Query {
+    version: u32,
+    recorded: bool,
+    publisher: Option<SessionId>,
+    from_ms: u64,
+    /// The edge is to fetch the track if it does not have it.
+    pub(crate) relay: bool,
+}
+
+impl Track {
+    /// `None` for a track or version that this edge does not know.
+    pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
+        let Query { version, recorded, publisher, from_ms, .. } = query;
+        let mut all = [Self::Frames, Self::Renditions, Self::H264]
+            .into_iter()
+            .chain([Self::Hls { recorded }, Self::Keyframe { from_ms }])
+            .chain(publisher.map(Self::Mpegts))
+            .chain(publisher.map(Self::Heartbeat));
+        all.find(|track| (track.query().version, track.name()) == (version, name))
+    }
+
+    const fn has_messages(self) -> bool {
+        matches!(self, Self::Frames | Self::Renditions | Self::H264)
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Frames => "frames",
+            Self::H264 => "h264",
+            Self::Hls { .. } => "hls",
+            Self::Renditions => "renditions",
+            Self::Mpegts(_) => "mpegts",
+            Self::Heartbeat(_) => "heartbeat",
+            Self::Keyframe { .. } => "keyframe",
+        }
+    }
+
+    fn query(self) -> Query {
+        let publisher =
+            if let Self::Mpegts(publisher) | Self::Heartbeat(publisher) = self { Some(publisher) } else { None };
+        let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
+        Query {
+            version: if self.has_messages() { 2 } else { 1 },
+            recorded: self == Self::Hls { recorded: true },
+            publisher,
+            from_ms,
+            relay: false,
+        }
+    }
+}
+
+/// A track at the edge that has it.
+pub(crate) struct Feed {
+    pub(crate) backlog_len: usize,
+    chunks: BoxStream<'static, Bytes>,
+}
+
+impl Feed {
+    pub(crate) fn new(backlog: Vec<Bytes>, live: impl Stream<Item = Bytes> + Send + 'static) -> Self {
+        Self { backlog_len: backlog.iter().map(Bytes::len).sum(), chunks: stream::iter(backlog).chain(live).boxed() }
+    }
+
+    fn with_keepalive(self) -> impl Stream<Item = Bytes> {
+        stream::unfold(self.chunks, async |mut chunks| {
+            Some((timeout(KEEPALIVE_INTERVAL, chunks.next()).await.unwrap_or(Some(Bytes::new()))?, chunks))
+        })
+    }
+
+    /// The response body.
+    pub(crate) fn into_body(self) -> impl Stream<Item = Bytes> {
+        self.with_keepalive().flat_map(|chunk| {
+            // A chunk of 4 GiB would be refused by the subscriber anyway.
+            let len = Bytes::copy_from_slice(&u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_be_bytes());
+            stream::iter([len, chunk].into_iter().filter(|bytes| !bytes.is_empty()))
+        })
+    }
+}
+
+/// A track at an edge that receives it.
+pub(crate) struct Subscription {
+    pub(crate) backlog_len: usize,
+    chunks: BoxStream<'static, io::Result<Bytes>>,
+}
+
+impl From<Feed> for Subscription {
+    fn from(Feed { backlog_len, chunks }: Feed) -> Self {
+        Self { backlog_len, chunks: chunks.map(Ok).boxed() }
+    }
+}
+
+impl Subscription {
+    /// Subscribes at the publisher's edge. All edges are asked if the placement names none, or if a WHIP publisher has connected to another
+    /// than the one that answered its offer.
+    pub(crate) async fn find(cluster: &Cluster, at: &Placement, track: Track) -> io::Result<Self> {
+        let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge)).filter(Peer::has_route);
+        if let Some(peer) = &named {
+            let result = Self::through_relay(cluster, (peer, false), &at.stream, track).await;
+            if result.is_ok() || at.protocol != Protocol::Webrtc {
+                return result;
+            }
+        }
+        // The frames of a stream in another region can also come from an edge that pulls them from their node there.
+        let region = cluster.nodes.far_region(&at.node).filter(|_| track == Track::Frames);
+        if let Some(peer) = region.and_then(|region| cluster.peers.relays(&region, &at.stream).into_iter().next()) {
+            return Self::through_relay(cluster, (&peer, true), &at.stream, track).await;
+        }
+        let others = cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != at.edge.as_ref());
+        if others.is_empty() {
+            return Err(io::Error::other("no other edge has the stream"));
+        }
+        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(cluster, (peer, false), &at.stream, track))))
+            .await?
+            .0)
+    }
+
+    /// Subscribes at this very peer. The flag is [`Query::relay`].
+    pub(crate) async fn open(
+        cluster: &Cluster,
+        (peer, relay): (&Peer, bool),
+        stream: &StreamId,
+        track: Track,
+    ) -> io::Result<Self> {
+        let peers = &cluster.peers;
+        let query = Query { relay, ..track.query() };
+        let result = if peers.is_far(peer) {
+            link::open(cluster, peer, (stream, track.name(), query)).await
+        } else {
+            let path = format!("{PATH}/{stream}/{}", track.name());
+            let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
+            // The end of heartbeats would tell a standby that the publisher has failed.
+            let avoids_loss = !peers.is_lossy(peer) && !matches!(track, Track::Heartbeat(_));
+            let body = Self::request(cluster, peer, (&path, query), fetching + READ_TIMEOUT).await;
+            body.map(|body| if avoids_loss { body.until(peers.clone().until_lossy(peer.clone())) } else { body })
+                .map(Self::unframed)
+        };
+        if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
+            peers.suspect(&peer.id);
+        }
+        result
+    }
+
+    /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
+    async fn request(
+        cluster: &Cluster,
+        peer: &Peer,
+        (path, query): (&str, Query),
+        response_timeout: Duration,
+    ) -> io::Result<Self> {
+        let (peers, edge) = (cluster.peers.clone(), peer.id.clone());
+        let (response, route) =
+            timeout(response_timeout, peers.send(peer, path, query)).await?.map_err(io::Error::other)?;
+        let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;
+        let backlog_len = match response.headers().get(BACKLOG_HEADER) {
+            Some(len) => len.to_str().ok().and_then(|len| len.parse().ok()).ok_or(io::ErrorKind::InvalidData)?,
+            None => 0,
+        };
+        let chunks = stream::try_unfold(response, move |mut response| async move {
+            let chunk = timeout(READ_TIMEOUT, response.chunk()).await?.map_err(io::Error::other)?;
+            Ok(chunk.map(|chunk| (chunk, response)))
+        });
+        let chunks = match route {
+            Route::Direct => chunks.inspect_err(move |_| peers.suspect(&edge)).boxed(),
+            Route::Detour => {
+                tracing::warn!(peer = %edge, path, "subscribed through control-api, because the other edge does not respond reliably");
+                peers.suspect(&edge);
+                chunks.take_until(peers.until_direct(edge)).boxed()
+            }
+        };
+        Ok(Self { backlog_len, chunks })
+    }
+
+    fn until(self, end: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self { chunks: self.chunks.take_until(end).boxed(), ..self }
+    }
+
+    fn unframed(self) -> Self {
+        let codec = LengthDelimitedCodec::builder().max_frame_length(BUFFER_SIZE_MAX).new_codec();
+        let backlog_len = self.backlog_len;
+        let chunks = stream::try_unfold((self, codec, BytesMut::new()), async |(mut body, mut codec, mut input)| {
+            loop {
+                match codec.decode(&mut input)? {
+                    Some(chunk) if chunk.is_empty() => {}
+                    Some(chunk) => return Ok(Some((chunk.freeze(), (body, codec, input)))),
+                    None => match body.next().await? {
+                        Some(bytes) => input.extend_from_slice(&bytes),
+                        None => return Ok(None),
+                    },
+                }
+            }
+        });
+        Self { backlog_len, chunks: chunks.boxed() }
+    }
+
+    /// The next bytes; `None` when the other edge has ended the track. Cancel safe.
+    pub(crate) async fn next(&mut self) -> io::Result<Option<Bytes>> {
+        self.chunks.next().await.transpose()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_track_survives_its_url_and_another_version_is_refused() {
+        let publisher = SessionId::from_bytes([7; 16]);
+        for track in
+            [Track::Frames, Track::H264, Track::Hls { recorded: true }, Track::Renditions, Track::Mpegts(publisher)]
+        {
+            assert_eq!(Track::parse(track.name(), track.query()), Some(track));
+            assert_eq!(Track::parse(track.name(), Query { version: 3, ..track.query() }), None);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn chunks_arrive_whole_across_any_split_and_keepalives_fill_a_pause() {
+        let late = stream::once(async {
+            tokio::time::sleep(READ_TIMEOUT + KEEPALIVE_INTERVAL / 2).await;
+            Bytes::from("late")
+        });
+        let body: Vec<Bytes> = Feed::new(vec!["first".into()], late).into_body().collect().await;
+        let body = body.concat();
+        assert_eq!(body.len(), 4 + 5 + 4 * 4 + 4 + 4);
+        for size in 1..=body.len() {
+            let pieces = body.chunks(size).map(Bytes::copy_from_slice).collect();
+            let mut subscription = Subscription::from(Feed::new(pieces, stream::empty())).unframed();
+            for expected in [Some("first"), Some("late"), None] {
+                assert_eq!(subscription.next().await.unwrap(), expected.map(Bytes::from));
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn an_oversized_chunk_is_an_error() {
+        let body = Feed::new(vec![Bytes::from_static(&[0xff; 8])], stream::empty());
+        assert!(Subscription::from(body).unframed().next().await.is_err());
+    }
+}

@@ -1,0 +1,267 @@
+//! HLS between edges. A follower subscribes to the packager's window, and these requests are under [`PEER_PATH`]:
+//!
+//! | Request | Response |
+//! |---|---|
+//! | `/{stream}/status` | a [`Status`] as JSON |
+//! | `/{stream}/keyframe` | an MP4 for a thumbnail |
+
+use super::{
+    channel::Channel,
+    channels::Channels,
+    copy::{RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
+};
+use crate::{
+    clients::sessions::Session,
+    cluster::{
+        peers::{
+            Peer, {self},
+        },
+        srs::{
+            SrsError, {self},
+        },
+    },
+    error::ApiError,
+    pipeline::{
+        stream::{State, Stream},
+        subscription::{Feed, RELAY_TIMEOUT, Subscription, Track},
+    },
+};
+use anyhow::Context as _;
+use bytes::{Bytes, BytesMut};
+use futures_util::{
+    StreamExt as _,
+    stream::{
+        FuturesUnordered, {self},
+    },
+};
+use media::hls::{
+    Event, Window,
+    election::{Status, Survey, Term},
+};
+use proto::{EdgeId, StreamId};
+use serde::{Deserialize, Serialize};
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::broadcast, time::timeout};
+
+pub(crate) const PEER_PATH: &str = "/internal/v1/hls";
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+const STATUS_BYTES_MAX: usize = 4 * 1024;
+const KEYFRAME_BYTES_MAX: usize = 32 * 1024 * 1024;
+const HANDOVER_TIMEOUT: Duration = Duration::from_millis(500);
+const KEYFRAME_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct StatusQuery {
+    /// The caller has the publisher of this epoch. A packager with a lesser right stops before it responds.
+    pub(super) takeover: Option<u64>,
+    /// The stream has no packager, and the callee is first in line.
+    pub(super) assign: bool,
+    /// The caller has viewers of the H.264 copy.
+    pub(super) copy: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct KeyframeQuery {
+    /// The keyframe must have been received at this time or later, in Unix milliseconds.
+    pub(crate) from_ms: u64,
+}
+
+/// Whether this edge has admitted the publisher on air, who may still be connecting.
+pub(super) fn has_publisher(stream: &Stream) -> bool {
+    !stream.sessions(Session::is_on_air).is_empty()
+}
+
+/// The responding side.
+impl Channels {
+    /// [`Track::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages, or as a `relay` follows.
+    pub(crate) async fn serve_events(self: &Arc<Self>, stream: &StreamId, recorded: bool, relay: bool) -> Option<Feed> {
+        let held = if relay { Some(self.open(stream).ok()?) } else { None };
+        if let Some(channel) = &held {
+            channel.wait_for(RELAY_TIMEOUT, |state| state.feed().map(drop)).await?;
+        }
+        let channel = self.get(stream)?;
+        let (snapshot, events) = channel.read(|state| {
+            let feed = state.feed().filter(|_| relay || state.packaging.is_some());
+            (state.window.snapshot(), feed.map(broadcast::Sender::subscribe))
+        });
+        let live = stream::unfold((events, held), async |(mut events, held)| {
+            Some((events.as_mut()?.recv().await.ok()?, (events, held)))
+        });
+        let recorded = recorded.then_some(channel);
+        let mark = move || recorded.iter().for_each(|channel| channel.mark_recorded());
+        mark();
+        Some(Feed::new(snapshot.iter().map(Event::encode).collect(), live.inspect(move |_| mark())))
+    }
+
+    pub(crate) async fn status(self: &Arc<Self>, stream: &StreamId, query: StatusQuery) -> Result<Status, ApiError> {
+        let has_publisher = self.streams.find(stream).is_some_and(|stream| has_publisher(&stream));
+        if query.assign {
+            self.open(stream)?;
+        }
+        let Some(channel) = self.get(stream) else { return Ok(Status { has_publisher, ..Status::default() }) };
+        if query.copy {
+            channel.copy.renew(RENEWAL_TIMEOUT);
+        }
+        let caller = query.takeover.map(|epoch| Term { epoch, at_ingest: true });
+        let superseded = channel.read(|state| {
+            state.packaging.as_ref().filter(|own| Some(own.term) < caller).map(|own| own.superseded.clone())
+        });
+        if let Some(superseded) = superseded {
+            superseded.cancel();
+            channel.wait_for(HANDOVER_TIMEOUT, |state| state.packaging.is_none().then_some(())).await;
+        }
+        Ok(channel.read(|state| Status {
+            term: state.packaging.as_ref().map(|own| own.term),
+            has_publisher,
+            position: state.window.position(),
+            placement: state.placement.clone(),
+        }))
+    }
+
+    pub(crate) fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
+        let keyframe = |window: &Window| if window.is_ended() { None } else { window.keyframe() };
+        self.get(stream)?.read(|state| state.view(from_ms, |window, _| keyframe(window)))
+    }
+}
+
+/// The requesting side.
+impl Channels {
+    /// Asks the publisher's edge, and then all others. Unless this is a takeover, a packager that has the publisher ends the survey early.
+    pub(super) async fn survey(&self, stream: &StreamId, state: &State, query: StatusQuery) -> Survey {
+        // Viewers are waiting for a standby's edge, and Redis may have failed too.
+        if state.stand_in.is_none() {
+            self.cluster.peers.refresh().await;
+        }
+        let live = state.live();
+        let (epoch, edge) = (live.map_or(0, |at| at.epoch), live.and_then(|at| at.edge.as_ref()));
+        let peers =
+            self.cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != state.lost_edge()).into_iter();
+        let (named, others): (Vec<_>, Vec<_>) = peers.partition(|peer| Some(&peer.id) == edge);
+        let ask = |peer: Peer| async move { (self.status_of(&peer, stream, query).await, peer.id) };
+        let [named, others] = [named, others].map(|peers| peers.into_iter().map(ask).collect::<FuturesUnordered<_>>());
+        let (mut pending, mut survey) = (named.chain(others), Survey::default());
+        while let Some((result, edge)) = pending.next().await {
+            match result {
+                Ok(status) => {
+                    let is_final = query.takeover.is_none() && status.term >= Some(Term { epoch, at_ingest: true });
+                    survey.responses.push((edge, status));
+                    if is_final {
+                        break;
+                    }
+                }
+                Err(SrsError::NotListening) => {}
+                Err(error) => {
+                    tracing::debug!(stream.id = %stream, peer = %edge, ?error, "no HLS status from another edge");
+                    self.cluster.peers.suspect(&edge);
+                    survey.timed_out = true;
+                }
+            }
+        }
+        survey
+    }
+
+    pub(super) async fn assign(&self, edge: &EdgeId, stream: &StreamId) -> anyhow::Result<()> {
+        self.status_of(&self.peer(edge)?, stream, StatusQuery { assign: true, ..StatusQuery::default() }).await?;
+        Ok(())
+    }
+
+    /// Tells the packager whenever this edge has viewers of the copy. Never returns.
+    pub(super) async fn forward_copy_demand(&self, edge: &EdgeId, channel: &Channel) {
+        let query = StatusQuery { copy: true, ..StatusQuery::default() };
+        loop {
+            channel.copy.becomes(true).await;
+            if let Ok(peer) = self.peer(edge)
+                && let Err(error) = self.status_of(&peer, &channel.stream, query).await
+            {
+                tracing::debug!(stream.id = %channel.stream, peer = %edge, ?error, "cannot request the H.264 copy");
+            }
+            tokio::time::sleep(RENEWAL_INTERVAL).await;
+        }
+    }
+
+    async fn status_of(&self, peer: &Peer, stream: &StreamId, query: StatusQuery) -> Result<Status, SrsError> {
+        let path = format!("{PEER_PATH}/{stream}/status");
+        let request = async {
+            let (response, _) =
+                self.cluster.peers.send(peer, &path, query).await.map_err(|error| srs::classify(&error))?;
+            if !peers::is_from(&response, peer) {
+                return Err(SrsError::NotListening);
+            }
+            srs::read(response, STATUS_BYTES_MAX).await
+        };
+        let body = timeout(STATUS_TIMEOUT, request).await.map_err(|_| SrsError::TimedOut)??;
+        serde_json::from_slice(&body).map_err(|_| SrsError::BadAnswer("not a status"))
+    }
+
+    pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
+        let peer = self.peer(edge)?;
+        if self.cluster.peers.is_far(&peer) {
+            let mut keyframe =
+                Subscription::open(&self.cluster, (&peer, false), stream, Track::Keyframe { from_ms }).await?;
+            return keyframe.next().await?.context("no keyframe");
+        }
+        let path = format!("{PEER_PATH}/{stream}/keyframe");
+        let request = async {
+            let (response, _) = self.cluster.peers.send(&peer, &path, KeyframeQuery { from_ms }).await?;
+            Ok(srs::read(response.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
+        };
+        timeout(KEYFRAME_TIMEOUT, request).await?
+    }
+
+    /// Replaces the channel's window by that of another edge. A copy that `follows` the packager comes through this region's relay.
+    pub(super) async fn copy_from(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<Follower> {
+        let result = self.snapshot_of(edge, channel, follows).await;
+        self.cluster.metrics.hls.fetched("playlist", if result.is_ok() { "found" } else { "failed" });
+        let (window, follower) = result?;
+        channel.replace(window);
+        Ok(follower)
+    }
+
+    async fn snapshot_of(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<(Window, Follower)> {
+        let (peer, track) = (self.peer(edge)?, Track::Hls { recorded: channel.is_recorded() });
+        let mut subscription = if follows {
+            Subscription::through_relay(&self.cluster, (&peer, false), &channel.stream, track).await?
+        } else {
+            Subscription::open(&self.cluster, (&peer, false), &channel.stream, track).await?
+        };
+        let mut remaining = subscription.backlog_len;
+        let (mut window, mut snapshot, mut input) = (Window::default(), BytesMut::new(), BytesMut::new());
+        while remaining > 0 {
+            let mut chunk = subscription.next().await?.context("the snapshot is truncated")?;
+            input.extend_from_slice(&chunk.split_off(remaining.min(chunk.len())));
+            snapshot.extend_from_slice(&chunk);
+            remaining -= chunk.len();
+            while let Some(event) = Event::decode(&mut snapshot)? {
+                window.apply(event)?;
+            }
+        }
+        Ok((window, Follower { subscription, input }))
+    }
+
+    fn peer(&self, edge: &EdgeId) -> anyhow::Result<Peer> {
+        self.cluster.peers.by_id(edge).context("the edge has left the cluster")
+    }
+}
+
+/// The events after a snapshot.
+pub(super) struct Follower {
+    subscription: Subscription,
+    input: BytesMut,
+}
+
+impl Follower {
+    /// Applies events until the other edge stops packaging.
+    pub(super) async fn follow(mut self, channel: &Channel) -> anyhow::Result<()> {
+        loop {
+            let events =
+                std::iter::from_fn(|| Event::decode(&mut self.input).transpose()).collect::<Result<Vec<_>, _>>()?;
+            if !events.is_empty() {
+                channel.apply(events)?;
+            }
+            let Some(chunk) = self.subscription.next().await? else { return Ok(()) };
+            self.input.extend_from_slice(&chunk);
+        }
+    }
+}

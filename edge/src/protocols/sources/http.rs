@@ -1,0 +1,109 @@
+//! Pulls an HTTP address: a playlist, or one endless response.
+
+use super::{
+    error::Error,
+    fetch::{Body, Fetcher},
+    hls,
+    segments::{Fragmented, PackedAudio, TransportStream},
+    sink::{Item, RateLimit, Sink},
+};
+use crate::net::outbound::Outbound;
+use media::{Demuxed, Frame, MediaTime, Track, TrackId, codec::Codec};
+use pull::{
+    auth::Login,
+    http::{Container, Fragments, Images, SNIFF_LEN_MAX, split_id3, take_tag},
+};
+use std::time::Duration;
+use tokio::time::Instant;
+use url::Url;
+
+/// A server may start its own source first.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(18);
+/// ID3 tags before the media can have a cover.
+const TAGS_LEN_MAX: usize = 1 << 20;
+/// JPEG has no timestamps, so images are timed by their arrival, but no closer than this.
+const IMAGE_INTERVAL_MIN: MediaTime = MediaTime::from_millis(15);
+const NOT_MEDIA: Error =
+    Error::Input(pull::Error::Unreadable("HLS, FLV, MPEG-TS, fragmented MP4, Motion JPEG, AAC or MP3"));
+
+pub(super) async fn pull(outbound: &Outbound, url: Url, login: Option<&Login>, sink: &mut Sink) -> Result<(), Error> {
+    let fetcher = Fetcher::new(outbound, url.clone(), login)?;
+    let mut body = fetcher.open(url.clone(), None, RESPONSE_TIMEOUT).await?;
+    match recognize(&mut body).await? {
+        Container::Playlist => return Box::pin(hls::pull(&fetcher, url, body, sink)).await,
+        Container::Flv => {
+            read(body, sink, |data| {
+                Ok(take_tag(data)?.map(|tag| Vec::from_iter((!tag.body.is_empty()).then_some(Item::Raw(tag)))))
+            })
+            .await?
+        }
+        Container::TransportStream => {
+            let mut stream = TransportStream::default();
+            read(body, sink, |data| (!data.is_empty()).then(|| stream.push(&data.split())).transpose()).await?;
+            sink.send_all(stream.finish()).await?;
+        }
+        Container::Audio => {
+            let mut audio = PackedAudio::default();
+            read(body, sink, |data| (!data.is_empty()).then(|| audio.push(&data.split())).transpose()).await?;
+        }
+        Container::Mp4 => fragments(body, sink).await?,
+        Container::Images => images(body, sink).await?,
+    }
+    Err(Error::Closed)
+}
+
+async fn recognize(body: &mut Body) -> Result<Container, Error> {
+    while body.data.len() <= TAGS_LEN_MAX && split_id3(&body.data).1.len() < SNIFF_LEN_MAX && body.fill().await? {
+        if let Some(container) =
+            body.has_encoding("deflate").then_some(Container::Playlist).or_else(|| Container::of(&body.data))
+        {
+            return Ok(container);
+        }
+    }
+    Err(NOT_MEDIA)
+}
+
+/// `take` removes one piece of the input, or returns `None` if it needs more.
+async fn read(
+    mut body: Body,
+    sink: &mut Sink,
+    mut take: impl FnMut(&mut bytes::BytesMut) -> Result<Option<Vec<Item>>, Error>,
+) -> Result<(), Error> {
+    let mut rate = RateLimit::default();
+    loop {
+        let (before, taken) = (body.data.len(), take(&mut body.data)?);
+        rate.count(before - body.data.len())?;
+        match taken {
+            Some(items) => sink.send_all(items).await?,
+            None if body.fill().await? => {}
+            None => return Ok(()),
+        }
+    }
+}
+
+async fn fragments(body: Body, sink: &mut Sink) -> Result<(), Error> {
+    let (mut fragments, mut mp4) = (Fragments::default(), None);
+    read(body, sink, |data| {
+        let Some((part, is_init)) = fragments.take(data)? else { return Ok(None) };
+        if is_init {
+            mp4 = Some(Fragmented::new(&part)?);
+        }
+        Ok(Some(mp4.as_mut().ok_or(NOT_MEDIA)?.push(&part)))
+    })
+    .await
+}
+
+async fn images(body: Body, sink: &mut Sink) -> Result<(), Error> {
+    let (mut images, track, started) =
+        (Images::default(), Track::new(TrackId::VIDEO, Codec::Mjpeg, Vec::new()), Instant::now());
+    let (mut time, mut count, mut items) = (MediaTime::ZERO, 0_u64, Vec::new());
+    read(body, sink, |data| {
+        let Some(image) = images.take(data)? else { return Ok(None) };
+        (time, count) = ((time + IMAGE_INTERVAL_MIN).max(started.elapsed().into()), count + 1);
+        items.push(Item::Demuxed(Demuxed::Frame(Frame::new(&track, (time, time), true, image))));
+        // Only a second image shows that this is video.
+        Ok(Some(if count > 1 { std::mem::take(&mut items) } else { Vec::new() }))
+    })
+    .await?;
+    if count > 1 { Ok(()) } else { Err(Error::Unsupported("a single image; use the address of the camera's video")) }
+}

@@ -1,0 +1,100 @@
+//! The UDP sockets of one track.
+
+use crate::{
+    net::{outbound::Outbound, socket::buffers},
+    protocols::sources::{error::Error, udp},
+};
+use proto::wire::{rtcp, rtp::Header};
+use pull::{rtp::Reorder, rtsp::Transport};
+use std::{
+    collections::VecDeque,
+    io,
+    net::{IpAddr, SocketAddr},
+    task::{Context, Poll},
+    time::Duration,
+};
+use tokio::{io::ReadBuf, net::UdpSocket};
+
+/// Attempts to find a free even port with a free successor.
+const BIND_ATTEMPTS_MAX: usize = 64;
+
+pub(super) struct Ports {
+    /// For RTP and RTCP.
+    sockets: [UdpSocket; 2],
+    /// Empty for multicast. Their ports are not checked, because cameras use others than they announce.
+    senders: Vec<IpAddr>,
+    camera: Option<[SocketAddr; 2]>,
+    ssrc: u32,
+    reorder: Reorder,
+    pub(super) packets: VecDeque<Vec<u8>>,
+}
+
+impl Ports {
+    fn new(sockets: [UdpSocket; 2]) -> Self {
+        let (senders, camera, reorder, packets) = Default::default();
+        Self { sockets, senders, camera, ssrc: u32::from_be_bytes(kit::random::bytes()), reorder, packets }
+    }
+
+    /// Also returns the port for RTP.
+    pub(super) fn bind(local: IpAddr) -> io::Result<(Self, u16)> {
+        let bind = |port| {
+            let socket = std::net::UdpSocket::bind((local, port))?;
+            socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket))
+        };
+        for _ in 0..BIND_ATTEMPTS_MAX {
+            let media = bind(0)?;
+            let port = media.local_addr()?.port();
+            if port % 2 == 0
+                && let Ok(reports) = bind(port + 1)
+            {
+                buffers::resize(&media, buffers::RECEIVE_BYTES)?;
+                return Ok((Self::new([media, reports]), port));
+            }
+        }
+        Err(io::ErrorKind::AddrInUse.into())
+    }
+
+    pub(super) async fn join(outbound: &Outbound, group: SocketAddr, local: IpAddr) -> Result<Self, Error> {
+        let interface = if let IpAddr::V4(local) = local { Some(local) } else { None };
+        let join = async |port| udp::join(outbound, (group.ip(), port).into(), interface, &[]).await;
+        Ok(Self::new([join(group.port()).await?, join(group.port().wrapping_add(1)).await?]))
+    }
+
+    /// Admits the camera's packets, and opens a path for them through NAT. Nothing is ever sent to another host.
+    pub(super) async fn open_to(mut self, outbound: &Outbound, camera: IpAddr, transport: &Transport) -> Self {
+        self.senders.push(camera);
+        if let Some(source) = transport.source
+            && outbound.addresses(&source.to_string(), 0).await.is_ok()
+        {
+            self.senders.push(source);
+        }
+        self.camera = transport.server_ports.map(|ports| ports.map(|port| (camera, port).into()));
+        if let Some([media, _]) = self.camera {
+            self.sockets[0].send_to(&Header::new(0, false, 0, 0, self.ssrc).to_bytes(), media).await.ok();
+        }
+        self.report().await;
+        self
+    }
+
+    /// Some cameras end a session that has no receiver reports.
+    pub(super) async fn report(&self) {
+        let (Some([_, reports]), mut packet) = (self.camera, Vec::new()) else { return };
+        rtcp::receiver_report(&mut packet, self.ssrc, &[]);
+        self.sockets[1].send_to(&packet, reports).await.ok();
+    }
+
+    /// Reads at most one datagram from each socket, and returns whether there was any.
+    pub(super) fn poll(&mut self, context: &mut Context<'_>, now: Duration, scratch: &mut Vec<u8>) -> bool {
+        scratch.reserve(udp::DATAGRAM_LEN_MAX);
+        let mut has_read = false;
+        for socket in &self.sockets {
+            let mut buffer = ReadBuf::uninit(scratch.spare_capacity_mut());
+            let Poll::Ready(sender) = socket.poll_recv_from(context, &mut buffer) else { continue };
+            has_read = true;
+            if sender.is_ok_and(|sender| self.senders.is_empty() || self.senders.contains(&sender.ip())) {
+                self.reorder.push(now, buffer.filled().to_vec(), &mut self.packets);
+            }
+        }
+        has_read
+    }
+}

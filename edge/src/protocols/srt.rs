@@ -1,0 +1,43 @@
+//! SRT publishers and viewers, on one UDP port (docs/srt.md).
+//!
+//! A few threads share the port, and the kernel keeps each caller at one of them. A thread answers the handshake ([`proto::wire::srt`]), has the caller
+//! admitted, and relays its datagrams to libsrt on loopback. It also runs the caller's session.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
+//! | `admission` | rights and passphrases |
+//! | `round_trip` | a publisher's minimum latency |
+//! | `loopback` | libsrt's listeners |
+//! | `session`, `publisher`, `viewer`, `sender` | publishers and viewers |
+//! | `feed` | publishers' original transport streams, also between edges |
+
+mod admission;
+mod caller;
+mod callers;
+mod conn;
+mod drops;
+mod feed;
+mod listener;
+mod loopback;
+mod publisher;
+mod refusal;
+mod round_trip;
+mod sender;
+mod session;
+mod shard;
+mod socket;
+mod viewer;
+
+pub(crate) use crate::net::libsrt::{Error as LibsrtError, Socket};
+pub use drops::{DropMetrics, DropReason};
+pub(crate) use feed::serve_mpegts;
+pub use listener::Listener;
+pub(crate) use sender::Sender;
+
+use crate::net::libsrt::{self, POLL_INTERVAL};
+
+/// Callers of one edge at most, each with a socket of its own towards libsrt.
+pub const CALLERS_MAX: usize = 8_192;
+/// Callers of one address at most: an audience behind one router.
+pub const CALLERS_PER_ADDRESS_MAX: usize = 1_024;

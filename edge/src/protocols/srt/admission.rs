@@ -1,0 +1,126 @@
+//! Decides where a caller's connection ends, and with which passphrase.
+
+use super::refusal::reason;
+use crate::{
+    clients::broker::{Broker, Grant, Permit, SessionRequest},
+    config::SrtSettings,
+    error::ApiError,
+    metrics::Degraded,
+};
+use proto::{
+    StreamId,
+    node::SrtPort,
+    session::{Protocol, Role},
+    wire::srt::reject,
+};
+use secrecy::ExposeSecret as _;
+use std::sync::Arc;
+
+/// The limit on streams whose passphrase is remembered for an outage.
+const REMEMBERED_MAX: u64 = 100_000;
+
+pub(super) enum Backend {
+    /// libsrt in this process.
+    Edge { admitted: Admitted, passphrase: Option<String> },
+    /// Deprecated: a node that alone has the passphrase.
+    Node(Box<Grant>),
+}
+
+/// A caller whose passphrase has not been checked yet.
+pub(super) enum Admitted {
+    Viewer(Box<Grant>),
+    /// It reserves the stream only after the handshake, because that can evict the current publisher or standby.
+    Publisher(Box<Permit>),
+}
+
+impl Admitted {
+    pub(super) async fn into_grant(self, broker: Arc<Broker>) -> Result<Grant, ApiError> {
+        match self {
+            Self::Viewer(grant) => Ok(*grant),
+            Self::Publisher(permit) => broker.place(*permit).await,
+        }
+    }
+}
+
+pub(super) struct Admission {
+    broker: Arc<Broker>,
+    settings: SrtSettings,
+    remembered: moka::sync::Cache<StreamId, String>,
+}
+
+impl Admission {
+    pub(super) fn new(broker: Arc<Broker>, settings: SrtSettings) -> Self {
+        Self { broker, settings, remembered: moka::sync::Cache::new(REMEMBERED_MAX) }
+    }
+
+    /// An error is SRT's reject reason.
+    pub(super) async fn admit(&self, mut request: SessionRequest, encrypted: bool) -> Result<Backend, u32> {
+        let has_port = |port| self.broker.cluster.nodes.look(|table| table.has_srt_port(port));
+        let has_encrypted_nodes = has_port(SrtPort::Encrypted);
+        if !encrypted && (self.settings.require_encryption || (has_encrypted_nodes && !has_port(SrtPort::Plain))) {
+            return Err(reject::UNSECURE);
+        }
+        let nodes_have_passphrase = has_encrypted_nodes && self.settings.passphrase.is_none();
+        // Placement must know whether a publisher is relayed. Other callers cause a lookup only once they are admitted.
+        let mut own = None;
+        if encrypted && nodes_have_passphrase && request.role == Role::Publish {
+            self.broker.admission.limit("srt", request.client).await.map_err(refused)?;
+            if own.insert(self.passphrase_of(&request.stream).await).is_none() {
+                request.srt = Some(SrtPort::Encrypted);
+                return Ok(Backend::Node(Box::new(self.broker.grant(request).await.map_err(refused)?)));
+            }
+        }
+        let stream = request.stream.clone();
+        let admitted = match request.role {
+            Role::Play => Admitted::Viewer(Box::new(self.broker.grant(request).await.map_err(refused)?)),
+            Role::Publish => Admitted::Publisher(Box::new(self.broker.permit(request).await.map_err(refused)?)),
+        };
+        let own = match own {
+            Some(known) => known,
+            None => self.passphrase_of(&stream).await,
+        };
+        let admitted = match admitted {
+            Admitted::Viewer(grant)
+                if own.is_none() && nodes_have_passphrase && self.plays_relayed_publisher(&grant).await =>
+            {
+                return if encrypted { Ok(Backend::Node(grant)) } else { Err(reject::UNSECURE) };
+            }
+            admitted @ (Admitted::Viewer(_) | Admitted::Publisher(_)) => admitted,
+        };
+        let shared = self.settings.passphrase.as_ref().filter(|_| encrypted);
+        let passphrase = own.or_else(|| shared.map(|text| text.expose_secret().to_owned()));
+        if passphrase.is_some() == encrypted {
+            Ok(Backend::Edge { admitted, passphrase })
+        } else {
+            Err(reject::UNSECURE)
+        }
+    }
+
+    async fn passphrase_of(&self, stream: &StreamId) -> Option<String> {
+        match self.broker.cluster.control.srt_passphrase(stream).await {
+            Ok(Some(passphrase)) => self.remembered.insert(stream.clone(), passphrase),
+            Ok(None) => self.remembered.invalidate(stream),
+            Err(error) => {
+                self.broker.cluster.metrics.degraded(Degraded::Passphrase);
+                tracing::warn!(stream.id = %stream, %error, "cannot look up an SRT passphrase; using the last known one, if any");
+            }
+        }
+        self.remembered.get(stream)
+    }
+
+    /// No edge has the transport stream of a relayed publisher.
+    async fn plays_relayed_publisher(&self, grant: &Grant) -> bool {
+        let publisher = grant.placement().filter(|at| at.protocol == Protocol::Srt);
+        match publisher.filter(|_| grant.node().at.srt_port() == Some(SrtPort::Encrypted)) {
+            Some(publisher) => {
+                super::feed::open(&self.broker.upstream, &grant.stream, publisher.session).await.is_none()
+            }
+            None => false,
+        }
+    }
+}
+
+pub(super) fn refused(error: ApiError) -> u32 {
+    tracing::info!(code = error.row().code, "an SRT caller is refused: {error}");
+    reason(&error)
+}
