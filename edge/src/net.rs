@@ -1,5 +1,6 @@
 //! Sockets and connections that several protocols share.
 
+pub(crate) mod batched;
 pub(crate) mod chunk_stream;
 pub(crate) mod libsrt;
 pub(crate) mod outbound;

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`stream`] | the actor that owns everything below |
 //! | [`ingest`], [`cues`] | prepare a publisher's frames |
-//! | [`buffer`] | keeps them for all readers |
+//! | [`buffer`], [`pace`] | keep them for all readers, and decide how promptly they are handled |
 //! | [`upstream`], [`subscription`] | connect the buffer to media nodes and to other edges |
 //! | [`renditions`], [`transcode`], [`ffmpeg`] | add derived tracks |
 //! | [`playback`] | reads one video and one audio track for a viewer |
@@ -13,6 +13,7 @@ pub(crate) mod buffer;
 pub(crate) mod cues;
 pub(crate) mod ffmpeg;
 pub(crate) mod ingest;
+pub(crate) mod pace;
 pub(crate) mod playback;
 pub(crate) mod renditions;
 pub(crate) mod stream;

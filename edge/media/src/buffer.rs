@@ -1,13 +1,14 @@
 //! The newest GOPs of a stream.
 //!
 //! The buffer knows nothing about its readers. Each has a [`Cursor`], and one that falls behind skips to the newest keyframe, so a slow reader holds
-//! no memory and delays no other reader. Ages are measured within one track, because the tracks of an RTP stream have unrelated clocks.
+//! no memory and delays no other reader. Only for those that must not skip is it told to [hold](Buffer::hold_from) frames.
+//! Ages are measured within one track, because the tracks of an RTP stream have unrelated clocks.
 
 mod budget;
 
 pub use budget::{Budget, Share};
 
-use crate::{Frame, MediaTime, Payload, PerTrack, Sample, TrackId, TrackKind, time::ms};
+use crate::{Frame, MediaTime, Payload, PerTrack, PublisherTag, Sample, TrackId, TrackKind, time::ms};
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::Range,
@@ -36,6 +37,9 @@ pub struct Buffer<P = Sample> {
     frames: VecDeque<Frame<P>>,
     /// The position of the oldest frame.
     first: u64,
+    /// Earlier frames are outdated.
+    current_from: u64,
+    held_from: u64,
     /// Where a reader can start: the main tracks' keyframes, and audio frames while there is no video to start with.
     entry_points: VecDeque<EntryPoint>,
     now_ms: u64,
@@ -65,6 +69,7 @@ pub struct Cursor {
     from_oldest: bool,
     skipped: u64,
     not_before_ms: u64,
+    publisher: Option<PublisherTag>,
 }
 
 impl Cursor {
@@ -73,9 +78,9 @@ impl Cursor {
         self.not_before_ms = unix_ms;
     }
 
-    /// Whether the frame that it took last is at this position or later.
-    pub fn has_reached(&self, position: u64) -> bool {
-        self.next > Some(position)
+    /// Lets it also start at any entry point with this publisher's stamp.
+    pub const fn accept_publisher(&mut self, publisher: PublisherTag) {
+        self.publisher = Some(publisher);
     }
 
     /// The position of the frame that it took last.
@@ -105,6 +110,8 @@ impl<P: Payload> Buffer<P> {
         Self {
             frames,
             first: 0,
+            current_from: 0,
+            held_from: u64::MAX,
             entry_points,
             now_ms: 0,
             source: None,
@@ -121,7 +128,28 @@ impl<P: Payload> Buffer<P> {
         self.now_ms = unix_ms;
     }
 
-    /// Moves that time back, for frames that are later than the publisher's.
+    /// When frames were last written.
+    pub const fn time(&self) -> u64 {
+        self.now_ms
+    }
+
+    /// Keeps the frames from this position on, even beyond the buffer's share of the budget, and counts the retention from there.
+    pub const fn hold_from(&mut self, position: u64) {
+        self.held_from = position;
+    }
+
+    /// Makes new readers wait for the next entry point.
+    pub(crate) fn expire(&mut self) {
+        self.entry_points.clear();
+        self.current_from = self.positions().end;
+    }
+
+    /// The position of the first frame that has not expired.
+    pub const fn current_from(&self) -> u64 {
+        self.current_from
+    }
+
+    /// Moves the time back, for frames that are later than the publisher's.
     pub fn backdate(&mut self, delay: std::time::Duration) {
         self.now_ms = self.now_ms.saturating_sub(delay.as_millis().try_into().unwrap_or(u64::MAX));
     }
@@ -162,7 +190,8 @@ impl<P: Payload> Buffer<P> {
             TrackKind::Data => false,
         };
         if is_entry_point {
-            let received_ms = self.date_entry_point();
+            let estimate_ms = self.date_entry_point();
+            let received_ms = frame.payload.received_ms().unwrap_or(estimate_ms).min(self.now_ms);
             self.entry_points.push_back(EntryPoint { position, received_ms });
         }
         self.size += size(&frame);
@@ -173,18 +202,25 @@ impl<P: Payload> Buffer<P> {
 
     /// Drops frames that have expired or exceed the buffer's share. Call it periodically while nothing is pushed, because the share can shrink.
     pub fn evict(&mut self) {
+        let held = self.frames_from(self.held_from).find(|frame| frame.track.is_main());
+        let retention = RETENTION + held.map_or(MediaTime::ZERO, |frame| self.age(frame));
         // The last entry points of a track that has ended never age, so the current track decides.
         let track = self.entry_points().next_back().map(|(_, frame)| frame.track);
         let current = self.entry_points().filter(|(_, frame)| Some(frame.track) == track);
-        let old = current.take_while(|(_, frame)| self.age(frame) >= RETENTION);
+        let old = current.take_while(|(_, frame)| self.age(frame) >= retention);
         let keep_from = old.last().map_or(0, |(position, _)| position);
         let limit = self.share.limit();
         while self.frames.len() > 1
             && let Some(oldest) = self.frames.front()
         {
             let is_entry_point = self.entry_points.front().is_some_and(|entry| entry.position == self.first);
-            let expired = self.first < keep_from || (!is_entry_point && self.age(oldest) >= RETENTION);
-            if !expired && self.size <= limit && self.frames.len() <= FRAMES_MAX {
+            let expired = self.first < keep_from || (!is_entry_point && self.age(oldest) >= retention);
+            let is_kept = if self.first >= self.held_from {
+                self.size <= self.share.size_max
+            } else {
+                !expired && self.size <= limit
+            };
+            if is_kept && self.frames.len() <= FRAMES_MAX {
                 break;
             }
             self.size -= size(oldest);
@@ -250,16 +286,19 @@ impl<P: Payload> Buffer<P> {
         Cursor { from_oldest: self.entry_points.is_empty(), ..Cursor::default() }
     }
 
-    /// If the frame that a reader took last is an entry point, the earliest time at which the cluster received it, in Unix milliseconds.
-    pub fn received_ms(&self, cursor: &Cursor) -> Option<u64> {
-        let position = cursor.next?.checked_sub(1)?;
+    /// For an entry point, the earliest time at which the cluster received it, in Unix milliseconds.
+    pub fn received_ms(&self, position: u64) -> Option<u64> {
         let index = self.entry_points.binary_search_by_key(&position, |entry| entry.position).ok()?;
         Some(self.entry_points.get(index)?.received_ms)
     }
 
     /// The next frame for a reader; `None` if it is up to date or waits for a keyframe.
     pub fn read(&self, cursor: &mut Cursor) -> Option<&Frame<P>> {
-        let is_permitted = |entry: &&EntryPoint| entry.received_ms >= cursor.not_before_ms;
+        let is_permitted = |entry: &&EntryPoint| {
+            let stamp = self.get(entry.position).and_then(|frame| frame.payload.stamp());
+            entry.received_ms >= cursor.not_before_ms
+                || stamp.is_some_and(|stamp| Some(stamp.publisher) == cursor.publisher)
+        };
         let position = match cursor.next {
             Some(next) if next >= self.first => next,
             None if cursor.from_oldest => self.entry_points.iter().find(is_permitted)?.position,

@@ -117,7 +117,7 @@ impl Cue {
     pub fn to_frame(&self, pts: MediaTime) -> Frame {
         let mut data = Vec::new();
         self.write(&mut data);
-        let payload = Sample { catalog: Arc::default(), data: data.into(), catalog_size: 0 };
+        let payload = Sample::new(Arc::default(), data.into());
         Frame { track: TrackId::CUES, dts: pts, pts, keyframe: false, payload }
     }
 }

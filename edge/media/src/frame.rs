@@ -1,7 +1,7 @@
 //! The unit of media that is buffered, spliced and sent.
 
 use crate::{
-    Catalog, MediaTime, Track, TrackId, TrackKind,
+    Catalog, MediaTime, Stamp, Track, TrackId, TrackKind,
     codec::{
         Codec, av1,
         h264::{self, DecoderConfig},
@@ -59,6 +59,15 @@ pub trait Payload {
     fn precedes(&self, _other: &Self) -> bool {
         false
     }
+
+    /// See [`Sample::received_ms`].
+    fn received_ms(&self) -> Option<u64> {
+        None
+    }
+
+    fn stamp(&self) -> Option<Stamp> {
+        None
+    }
 }
 
 /// Hashes the start of a bitstream with FNV-1a. Entropy coding makes different frames diverge early.
@@ -74,13 +83,16 @@ pub struct Sample {
     pub(crate) data: Bytes,
     /// The size of the catalog if this is its first sample, otherwise zero.
     pub(crate) catalog_size: usize,
+    /// The earliest time at which the publisher's edge can have received it, in Unix milliseconds.
+    pub received_ms: Option<u64>,
+    pub stamp: Option<Stamp>,
 }
 
 impl Frame {
     /// A frame whose catalog has only its own track. A [`Cataloger`](crate::Cataloger) adds the others.
     pub fn new(track: &Track, (dts, pts): (MediaTime, MediaTime), keyframe: bool, data: impl Into<Bytes>) -> Self {
         let catalog = Arc::new(Catalog::from(track.clone()));
-        let payload = Sample { catalog_size: catalog.size(), catalog, data: data.into() };
+        let payload = Sample { catalog_size: catalog.size(), ..Sample::new(catalog, data.into()) };
         Self { track: track.id, dts, pts, keyframe: keyframe && track.id.kind == TrackKind::Video, payload }
     }
 
@@ -132,7 +144,7 @@ impl Frame {
     }
 
     pub fn with_data(&self, data: impl Into<Bytes>) -> Self {
-        Self { payload: Sample { catalog: self.payload.catalog.clone(), data: data.into(), catalog_size: 0 }, ..*self }
+        Self { payload: Sample::new(self.payload.catalog.clone(), data.into()), ..*self }
     }
 
     /// The same frame after a change to its track.
@@ -173,6 +185,10 @@ impl Demuxed {
 }
 
 impl Sample {
+    pub(crate) const fn new(catalog: Arc<Catalog>, data: Bytes) -> Self {
+        Self { catalog, data, catalog_size: 0, received_ms: None, stamp: None }
+    }
+
     /// H.264 or HEVC from its first slice on. The units before that depend on the container that it came in.
     fn slices(&self) -> Option<&[u8]> {
         let codec = self.catalog.main(TrackKind::Video)?.codec;
@@ -193,5 +209,13 @@ impl Payload for Sample {
         let data = self.slices().unwrap_or(&self.data);
         let both_ends = data.iter().zip(data.iter().rev()).flat_map(<[_; 2]>::from);
         Some(fingerprint(both_ends) ^ data.len() as u64)
+    }
+
+    fn received_ms(&self) -> Option<u64> {
+        self.received_ms
+    }
+
+    fn stamp(&self) -> Option<Stamp> {
+        self.stamp
     }
 }

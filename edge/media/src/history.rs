@@ -1,22 +1,28 @@
-//! A publisher's recent media, from which a push to a media node can start.
+//! A standby's recent media, with which it starts when it takes over.
 
 use crate::{Buffer, Frame, MediaTime, Share, TrackId, TrackKind, source::Mark, time::ms};
 
-/// A node has forwarded a keyframe that was this old when the node was last alive.
-const FORWARDING_DELAY_MAX: MediaTime = ms(1_000);
 /// Frames of 60 fps video stay a millisecond apart at this speed.
 const CATCH_UP_SPEED: i64 = 16;
+
+/// The frames since the entry point at or before `time`, or else since the first one.
+pub fn replay_from(frames: &[Frame], time: MediaTime) -> &[Frame] {
+    let has_keyframe = frames.iter().any(Frame::starts_gop);
+    let is_entry_point = |frame: &Frame| if has_keyframe { frame.starts_gop() } else { frame.track == TrackId::AUDIO };
+    let start = frames.iter().rposition(|frame| is_entry_point(frame) && frame.dts <= time);
+    let start = start.or_else(|| frames.iter().position(is_entry_point));
+    start.and_then(|start| frames.get(start..)).unwrap_or_default()
+}
 
 #[derive(Debug)]
 pub struct History {
     buffer: Buffer,
-    cues_after: Option<MediaTime>,
     has_keyframe: bool,
 }
 
 impl History {
     pub fn new(share: Share) -> Self {
-        Self { buffer: Buffer::new(share), cues_after: None, has_keyframe: false }
+        Self { buffer: Buffer::new(share), has_keyframe: false }
     }
 
     pub fn push(&mut self, frame: Frame) {
@@ -29,50 +35,40 @@ impl History {
         Mark::of(frame).filter(|_| self.has_keyframe || frame.kind() == TrackKind::Audio)
     }
 
-    /// Leaves the cues up to `time` out of replays, because viewers got them from another encoder.
-    pub const fn skip_cues(&mut self, time: Option<MediaTime>) {
-        self.cues_after = time;
-    }
-
     /// The newest timestamp.
     pub fn end(&self) -> MediaTime {
         self.buffer.end().unwrap_or_default()
     }
 
-    /// What the next node needs after a failover, so that it overlaps what viewers got from a node that was last alive at `alive_at`.
-    pub fn replay(&self, alive_at: MediaTime) -> Vec<Frame> {
-        self.replay_from(alive_at - FORWARDING_DELAY_MAX)
+    /// What a twin starts with: all that can be decoded. Viewers got the cues up to `common` from the other encoder.
+    pub fn replay(&self, common: MediaTime) -> Vec<Frame> {
+        let frames = self.frames_from(self.buffer.entry_points().next());
+        frames.filter(|frame| frame.kind() != TrackKind::Data || frame.dts > common).cloned().collect()
     }
 
-    /// The frames since the keyframe at or before `time`, or else since the oldest one.
-    pub fn replay_from(&self, time: MediaTime) -> Vec<Frame> {
-        let keyframe = self.buffer.entry_points().rfind(|(_, frame)| frame.dts <= time);
-        self.frames_from(keyframe.or_else(|| self.buffer.entry_points().next())).cloned().collect()
-    }
-
-    /// What a node needs when this publisher takes over: the frames since the newest keyframe.
+    /// What a separate backup starts with: the frames since the newest keyframe. `None` if that was received before `not_before_ms`.
     ///
     /// Viewers have seen that time from the previous encoder, and players that do not catch up would stay behind by it. So it passes in fast motion.
-    pub fn newest_gop(&self) -> Vec<Frame> {
-        let (end, keyframe) = (self.end(), self.buffer.entry_points().next_back());
+    pub fn newest_gop(&self, not_before_ms: u64) -> Option<Vec<Frame>> {
+        let end = self.end();
+        let keyframe = self.buffer.entry_points().next_back();
+        if keyframe.is_some_and(|(_, frame)| frame.keyframe && frame.payload.received_ms.unwrap_or(0) < not_before_ms) {
+            return None;
+        }
         let hurry = |time: MediaTime| time.max(end - ms((end - time).millis().div_euclid(CATCH_UP_SPEED)));
         let Some(start) = keyframe.filter(|(_, frame)| frame.keyframe).map(|(_, frame)| hurry(frame.dts)) else {
-            return self.frames_from(keyframe).cloned().collect();
+            return Some(self.frames_from(keyframe).cloned().collect());
         };
         let retime = |frame: &Frame| match frame.kind() {
             TrackKind::Audio => (frame.dts >= start).then(|| frame.clone()),
             TrackKind::Data => None,
             TrackKind::Video => Some(Frame { dts: hurry(frame.dts), pts: hurry(frame.pts), ..frame.clone() }),
         };
-        self.frames_from(keyframe).filter_map(retime).collect()
+        Some(self.frames_from(keyframe).filter_map(retime).collect())
     }
 
     fn frames_from(&self, entry_point: Option<(u64, &Frame)>) -> impl Iterator<Item = &Frame> {
-        let frames = entry_point
-            .map(|(position, _)| position)
-            .into_iter()
-            .flat_map(|position| self.buffer.frames_from(position));
-        frames.filter(|frame| frame.kind() != TrackKind::Data || Some(frame.dts) > self.cues_after)
+        self.buffer.frames_from(entry_point.map_or(u64::MAX, |(position, _)| position))
     }
 }
 

@@ -290,16 +290,6 @@ impl LossDetector {
         }
     }
 
-    /// The session ends after the edge has not read the publisher for `unread`, so what it sent meanwhile is lost.
-    pub fn cut_off(&mut self, now: Duration, unread: Duration) {
-        let duration = MediaTime::from(unread);
-        for track in TrackKind::ALL.into_iter().filter(|_| duration > TOLERANCE) {
-            if self.tracks[track].newest.is_some() {
-                self.tracks[track].holes.push(Hole { track, from: now.saturating_sub(unread), until: now, duration });
-            }
-        }
-    }
-
     /// Whether a track keeps arriving while none of its frames reaches a segment.
     pub(crate) fn has_no_output(&self, now: Duration, kind: TrackKind) -> bool {
         let track = &self.tracks[kind];

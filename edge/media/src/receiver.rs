@@ -1,9 +1,13 @@
 //! Writes successive connections into one buffer: timeline, catalog, splicer.
+//!
+//! A connection whose [`Stamp`]s name the current publisher just continues, after the frames that it repeats. The splicer joins one publisher to the
+//! next, and connections without stamps.
 
 use crate::{
-    Buffer, Cataloger, Demuxed, Frame, MediaTime, Sample, Timeline, TrackId, Transport,
+    Buffer, Cataloger, Demuxed, Frame, MediaTime, Sample, Stamp, Timeline, TrackId, Transport,
     cue::Arrivals,
     splice::{Mapping, Playout, ROUNDING, Splicer},
+    stamp::PublisherClock,
 };
 use std::{collections::BTreeMap, time::Duration};
 
@@ -20,8 +24,31 @@ pub struct Dropped {
     pub before_keyframe: u64,
 }
 
+/// What is known about the next frames and those that the buffer has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Continuity {
+    Unknown,
+    /// They come from the same publisher through another node, which keeps its timestamps.
+    Failover,
+    /// None of them repeats an earlier one, even if an encoder sends the same file again.
+    Unrelated,
+    Overlapping,
+}
+
+impl From<Stamp> for Continuity {
+    fn from(new_publisher: Stamp) -> Self {
+        if new_publisher.overlaps { Self::Overlapping } else { Self::Unrelated }
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Receiver {
+    /// Set from a change of connection until its first frame.
+    switch: Option<Continuity>,
+    /// Set while keyframes have stamps.
+    clock: Option<PublisherClock>,
+    /// For a local publisher that overlaps the previous one: its frames that the buffer had already.
+    overlap: Option<Vec<Frame>>,
     /// Removes discontinuities within one connection, which outlives a reconnect of the encoder.
     timeline: Timeline,
     cataloger: Cataloger,
@@ -41,7 +68,7 @@ pub struct Receiver {
     dropped: Dropped,
 }
 
-/// A camera that moves to another edge keeps its node and this connection. It starts again at its newest keyframe, with a new clock.
+/// A camera that moves to another edge keeps its node and this connection, and starts again at its newest keyframe. Version 0.4 sends no stamp that says so.
 ///
 /// A still image has no certain overlap, and nobody sees it repeat.
 fn repeats_keyframe(frame: &Frame, buffer: &Buffer) -> bool {
@@ -55,39 +82,104 @@ fn repeats_keyframe(frame: &Frame, buffer: &Buffer) -> bool {
 impl Receiver {
     /// The following frames come from a new connection.
     pub fn switch_source(&mut self) {
+        self.switch = Some(Continuity::Unknown);
+        self.cues.switch_source();
+    }
+
+    /// The following frames come from the same publisher through another node.
+    pub fn fail_over(&mut self) {
+        self.switch = Some(Continuity::Failover);
+        self.cues.switch_source();
+    }
+
+    /// The following frames come from a publisher at this edge, by [`Self::push_local`].
+    pub fn begin_local(&mut self, stamp: Stamp) {
+        self.cues.switch_source();
+        self.restart(stamp.into());
+        self.switch = None;
+        self.clock = Some(PublisherClock::new(stamp));
+        self.cataloger = Cataloger::default();
+        self.overlap = stamp.overlaps.then(Vec::new);
+    }
+
+    /// Nothing has been received for a while, so new readers are not to start at what the buffer has.
+    pub fn expire(&mut self, buffer: &mut Buffer) {
+        buffer.expire();
+        *self = Self { written_at: self.written_at, is_interrupted: true, ..Self::default() };
+    }
+
+    fn restart(&mut self, continuity: Continuity) {
         self.timeline = Timeline::new(Transport::Rtmp);
         self.cataloger.switch_source();
-        self.cues.switch_source();
-        self.splicer = self.written_at.map(|_| Splicer::new(Playout::Buffered, true));
-        (self.replay_until, self.first_frame_at) = (None, None);
+        self.splicer = self.written_at.map(|_| match continuity {
+            Continuity::Unknown | Continuity::Failover => Splicer::new(Playout::Buffered, true),
+            Continuity::Unrelated => Splicer::new(Playout::Buffered, false),
+            Continuity::Overlapping => Splicer::expecting_overlap(),
+        });
+        let awaits_replay = continuity == Continuity::Failover && self.splicer.is_some();
+        self.replay_until = self.replay_until.or(self.received).filter(|_| awaits_replay);
+        self.first_frame_at = None;
+        self.overlap = None;
     }
 
-    /// The following frames come straight from a new publisher. None of them repeats an earlier one, even if it sends the same file again.
-    pub fn append_source(&mut self) {
-        self.switch_source();
-        self.splicer.iter_mut().for_each(|splicer| *splicer = Splicer::new(Playout::Buffered, false));
-    }
-
-    /// The following frames come from the same publisher through another node, which keeps its timestamps.
-    pub fn fail_over(&mut self) {
-        let written = self.replay_until.or(self.received);
-        self.switch_source();
-        self.replay_until = written.filter(|_| self.splicer.is_some());
-    }
-
-    pub fn push(&mut self, now: Duration, item: Demuxed, buffer: &mut Buffer) {
-        let Demuxed::Frame(frame) = item else { return drop(self.cataloger.push(item)) };
-        if std::mem::take(&mut self.is_interrupted) {
-            self.append_source();
+    /// Decides how the first frame of a connection or of a GOP continues the stream.
+    fn identify(&mut self, frame: &Frame, buffer: &Buffer) {
+        let switch = self.switch.take();
+        let stamp = frame.payload.stamp.filter(|_| frame.starts_gop());
+        let has_rewound = self.splicer.is_none() && self.received > Some(frame.dts.wrapping_ticks(1_000));
+        let continuity = match (&mut self.clock, stamp) {
+            (Some(clock), Some(stamp)) if clock.stamp.publisher == stamp.publisher => {
+                if switch.is_some() {
+                    clock.expect_replay();
+                }
+                return;
+            }
+            (Some(_), Some(stamp)) => Some(stamp.into()),
+            _ if switch.is_none() && has_rewound && repeats_keyframe(frame, buffer) => Some(Continuity::Unknown),
+            _ => switch,
+        };
+        self.clock = stamp.map(PublisherClock::new);
+        if let Some(continuity) = continuity {
+            self.restart(continuity);
         }
+    }
+
+    fn end_interruption(&mut self) {
+        if std::mem::take(&mut self.is_interrupted) {
+            self.restart(Continuity::Unrelated);
+        }
+    }
+
+    /// Takes a frame from ingest, which has given it its timeline and catalog. This evicts nothing.
+    pub fn push_local(&mut self, now: Duration, frame: Frame, buffer: &mut Buffer) {
         if frame.track == TrackId::CUES {
             return self.cues.push(&frame);
         }
-        let (sent_pts, timestamp) = (frame.pts, frame.dts.wrapping_ticks(1_000));
-        if self.splicer.is_none() && self.received > Some(timestamp) && repeats_keyframe(&frame, buffer) {
-            (self.timeline, self.splicer) =
-                (Timeline::new(Transport::Rtmp), Some(Splicer::new(Playout::Buffered, true)));
+        self.end_interruption();
+        self.cues.place(&frame, MediaTime::ZERO);
+        match &mut self.splicer {
+            Some(splicer) => splicer.push(now, frame),
+            None => self.write(now, frame, buffer),
         }
+        self.poll(now, buffer);
+    }
+
+    /// Takes what a node or another edge has sent.
+    pub fn push(&mut self, now: Duration, item: Demuxed, buffer: &mut Buffer) {
+        let Demuxed::Frame(mut frame) = item else { return drop(self.cataloger.push(item)) };
+        if frame.track == TrackId::CUES {
+            return self.cues.push(&frame);
+        }
+        if self.switch.is_some() || frame.starts_gop() {
+            self.identify(&frame, buffer);
+        }
+        let sent_pts = frame.pts;
+        let timestamp = frame.dts.wrapping_ticks(1_000);
+        if let Some(clock) = &mut self.clock {
+            let Some(new) = clock.place(frame) else { return self.dropped.duplicate += 1 };
+            frame = new;
+        }
+        self.end_interruption();
         let frame = self.cataloger.attach(self.timeline.place(now, frame));
         self.cues.place(&frame, frame.pts - sent_pts);
         self.first_frame_at.get_or_insert(now);
@@ -134,6 +226,11 @@ impl Receiver {
         splice.frames.into_iter().for_each(|frame| self.write(now, frame, buffer));
     }
 
+    /// The frames of a local publisher that were not written since the last call, because the previous publisher had sent them.
+    pub fn take_overlap(&mut self) -> Vec<Frame> {
+        self.overlap.as_mut().map(std::mem::take).unwrap_or_default()
+    }
+
     pub fn take_dropped(&mut self) -> Dropped {
         std::mem::take(&mut self.dropped)
     }
@@ -142,6 +239,9 @@ impl Receiver {
         let dts = self.mapping.apply(frame.dts);
         if self.repeated.get(&frame.track).is_some_and(|last| dts <= *last + ROUNDING) {
             self.dropped.duplicate += 1;
+            if let Some(overlap) = &mut self.overlap {
+                overlap.push(frame.at(dts));
+            }
         } else {
             self.written_at = Some(now);
             self.cues.write(&frame, dts, self.repeated.get(&frame.track).copied(), buffer);

@@ -89,6 +89,8 @@ pub(crate) struct Splicer<P> {
     playout: Playout,
     /// False if the source is known to be a new publish, so that equal frames are not repetitions.
     may_overlap: bool,
+    /// The source is known to start with frames that the stream has, so equal frames are repetitions however late they come.
+    expects_overlap: bool,
     /// Frames and their arrival times.
     held: Vec<(Frame<P>, MediaTime)>,
     held_bytes: usize,
@@ -98,7 +100,19 @@ pub(crate) struct Splicer<P> {
 
 impl<P: Payload + Clone> Splicer<P> {
     pub(crate) const fn new(playout: Playout, may_overlap: bool) -> Self {
-        Self { playout, may_overlap, held: Vec::new(), held_bytes: 0, arrivals: None, discarded: Vec::new() }
+        Self {
+            playout,
+            may_overlap,
+            expects_overlap: false,
+            held: Vec::new(),
+            held_bytes: 0,
+            arrivals: None,
+            discarded: Vec::new(),
+        }
+    }
+
+    pub(crate) fn expecting_overlap() -> Self {
+        Self { expects_overlap: true, ..Self::new(Playout::Buffered, true) }
     }
 
     pub(crate) fn push(&mut self, now: Duration, frame: Frame<P>) {
@@ -144,7 +158,7 @@ impl<P: Payload + Clone> Splicer<P> {
             let strict = self.playout == Playout::RealTime && track == TrackKind::Audio;
             let plausible =
                 (overlap.offset() - estimate).abs() <= if strict { LATENESS_MAX } else { ESTIMATE_ERROR_MAX };
-            if (certain && (overlap.caught_up || self.is_full())) || (settled && plausible) {
+            if (certain && (overlap.caught_up || self.is_full())) || (settled && (plausible || self.expects_overlap)) {
                 let (mapping, common) =
                     (Mapping::shift(overlap.offset()), (overlap.known.clone(), overlap.new.clone()));
                 return Some(self.finish(mapping, Some(common)));

@@ -15,7 +15,7 @@ pub struct MediaTime(i64);
 
 impl MediaTime {
     pub const ZERO: Self = Self(0);
-    pub(crate) const MIN: Self = Self(i64::MIN);
+    pub const MIN: Self = Self(i64::MIN);
 
     pub const fn from_millis(millis: i64) -> Self {
         Self::from_ticks(millis, 1_000)

@@ -36,7 +36,9 @@ fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
 pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay: bool) -> Option<Feed> {
     let (streams, channels) = (&services.broker.streams, &services.hls.channels);
     let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;
-    match track {
+    let urgency = stream.pacing().require(track.pace());
+    let feed = match track {
+        Track::Pace => node::serve_pace(&stream),
         Track::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
         Track::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
         Track::Renditions | Track::H264 => Renditions::serve(&stream, track),
@@ -45,7 +47,8 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay
         Track::Keyframe { from_ms } => {
             Some(Feed::new(vec![channels.keyframe(id, from_ms)?], futures_util::stream::empty()))
         }
-    }
+    };
+    Some(feed?.with_urgency(urgency))
 }
 
 fn respond(backlog_len: usize, body: impl Stream<Item = Bytes> + 'static) -> HttpResponse {

@@ -58,7 +58,7 @@ pub(crate) struct Parts<S> {
 
 #[derive(Debug)]
 pub(crate) struct Peer<S> {
-    socket: S,
+    pub(crate) socket: S,
     reader: Reader,
     acks: Acks,
     read: Vec<u8>,
@@ -137,18 +137,23 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
         }
     }
 
+    /// The next event that needs no read.
+    pub(crate) fn next_buffered(&mut self) -> Option<Event> {
+        match self.reader.next(self.read.get(self.used..).unwrap_or_default()) {
+            Ok((used, message)) => {
+                self.used += used;
+                message.map(|message| self.own(message))
+            }
+            Err(error) => Some(Event::Broken(error)),
+        }
+    }
+
     /// Sends what waits, and reads. May be dropped and called again at any time.
     pub(crate) async fn next(&mut self) -> Event {
         let was_full = !self.has_room();
         loop {
-            match self.reader.next(self.read.get(self.used..).unwrap_or_default()) {
-                Ok((used, message)) => {
-                    self.used += used;
-                    if let Some(message) = message {
-                        return self.own(message);
-                    }
-                }
-                Err(error) => return Event::Broken(error),
+            if let Some(event) = self.next_buffered() {
+                return event;
             }
             self.read.drain(..self.used);
             self.used = 0;
@@ -246,6 +251,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
         let Self { socket, reader, acks, mut read, used, out, .. } = self;
         read.drain(..used);
         Parts { socket, state: reader.into_decoder().map(|decoder| (decoder, acks)), read, unsent: out.into_bytes() }
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Extend<Tag<Body>> for Peer<S> {
+    fn extend<T: IntoIterator<Item = Tag<Body>>>(&mut self, tags: T) {
+        tags.into_iter().for_each(|tag| self.send_tag(&tag));
     }
 }
 

@@ -1,15 +1,19 @@
-//! A stream's frames in memory. One task writes a [`SharedBuffer`] through an [`Intake`], and each consumer has a [`Reader`].
+//! A stream's frames in memory.
+//!
+//! A stream has one [`StreamBuffer`] at each edge. Its publisher writes it if that is connected here, and a pull otherwise, both through the
+//! [`Intake`]. The push, the packager and every viewer have a [`Reader`].
 
 mod intake;
-mod local;
 mod reader;
 mod shared;
 mod slate;
-mod tap;
+mod stream_buffer;
 
 pub(crate) use intake::Intake;
-pub(crate) use local::LocalSource;
 pub(crate) use reader::Reader;
-pub(crate) use shared::{BUFFER_SIZE_MAX, EVICT_INTERVAL, SharedBuffer};
+pub(crate) use shared::{BUFFER_SIZE_MAX, EVICT_INTERVAL, Publish, SharedBuffer};
 pub(crate) use slate::Slates;
-pub(crate) use tap::{Frames, Publish};
+pub(crate) use stream_buffer::{PullClaim, StreamBuffer};
+
+#[cfg(test)]
+mod tests;

@@ -10,7 +10,7 @@ use crate::{
 };
 use media::cue::Cue;
 use proto::StreamId;
-use proto::access::{Deny, Relation, Who};
+use proto::access::{Deny, Periods, Relation, Who};
 use std::{
     sync::{Arc, OnceLock},
     time::Duration,
@@ -25,6 +25,8 @@ use tokio_util::task::AbortOnDropHandle;
 pub(crate) const FRAME_TIMEOUT: Duration = Duration::from_secs(3);
 /// Older cues are of an earlier broadcast, whose timestamps the next one continues.
 const REPEAT_AGE_MAX_MS: u64 = 30_000;
+/// Those who may not see all of a stream.
+const VIEWERS: [Relation; 2] = [Relation::Public, Relation::Audience];
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the cue's ID once it is in the stream. After an error, it never will be.
@@ -48,13 +50,13 @@ pub(crate) async fn submit(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue
     })
 }
 
-/// Keeps keyframes from repeating the cues of a rehearsal, or of a time when the stream was private, to viewers who join after it.
+/// Keeps the cues and frames of a rehearsal, or of a time when the stream was private, from being repeated to viewers who join after it.
 pub(crate) struct Horizon {
     cluster: Arc<Cluster>,
     stream: StreamId,
     /// Data threads have none.
     runtime: Handle,
-    /// Starts with the first cue.
+    /// Starts with the first question.
     refresh: OnceLock<AbortOnDropHandle<()>>,
 }
 
@@ -65,23 +67,32 @@ impl Horizon {
 
     /// For [`media::cue::Embedder::unit`]. Nothing is repeated while the stream's rights are being looked up.
     pub(crate) fn not_before_ms(&self) -> u64 {
-        self.refresh.get_or_init(|| {
-            AbortOnDropHandle::new(self.runtime.spawn(refresh(self.cluster.clone(), self.stream.clone())))
-        });
-        let Some(access) = self.cluster.replica.visibility(&self.stream) else {
-            return u64::MAX;
-        };
+        let Some(periods) = self.periods() else { return u64::MAX };
         // Every viewer gets the same frames, so the one who may see the least decides.
         let now_ms = kit::clock::unix_ms();
         let mut not_before_ms = now_ms.saturating_sub(REPEAT_AGE_MAX_MS);
-        for relation in [Relation::Public, Relation::Audience] {
-            match access.periods().live_from_ms(Who::with(relation), now_ms) {
+        for relation in VIEWERS {
+            match periods.live_from_ms(Who::with(relation), now_ms) {
                 Ok(from_ms) => not_before_ms = not_before_ms.max(from_ms),
                 Err(Deny::Private) => {}
                 Err(_) => return u64::MAX,
             }
         }
         not_before_ms
+    }
+
+    /// The Unix time from which everybody who can watch now may see the media. `None` while the stream's rights are being looked up.
+    pub(crate) fn opened_ms(&self) -> Option<u64> {
+        let periods = self.periods()?;
+        let from_ms = |relation| periods.live_from_ms(Who::with(relation), kit::clock::unix_ms()).unwrap_or(0);
+        VIEWERS.into_iter().map(from_ms).max()
+    }
+
+    fn periods(&self) -> Option<Periods> {
+        self.refresh.get_or_init(|| {
+            AbortOnDropHandle::new(self.runtime.spawn(refresh(self.cluster.clone(), self.stream.clone())))
+        });
+        self.cluster.replica.visibility(&self.stream).map(|access| access.periods())
     }
 }
 

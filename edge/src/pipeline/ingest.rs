@@ -4,6 +4,7 @@
 mod audio;
 mod conversion;
 mod cues;
+mod feed;
 mod flv;
 mod paced;
 mod publishing;
@@ -18,6 +19,7 @@ use crate::{
     clients::sessions::Session,
     metrics::{DropReason, MediaMetrics},
     pipeline::{
+        pace::{BATCH_INTERVAL, Pace, Pacing, Urgency},
         stream::Stream,
         transcode::{Policy, Transcoder},
     },
@@ -61,6 +63,14 @@ pub(crate) struct Ingest {
     /// Present if tracks arrive unevenly, as with MPEG-TS, conversion or a late track. Otherwise frames go straight to `ready`.
     pacer: Option<Box<Pacer>>,
     ready: Vec<Frame>,
+    /// These pass items from one stage to the next. They are empty between calls.
+    normalized: Vec<Demuxed>,
+    due: Vec<Frame>,
+    pacing: Pacing,
+    /// Held while ffmpeg runs, whose output must be taken as it comes.
+    urgency: Option<Urgency>,
+    /// What is read until then may have waited for its batch.
+    batched_until: Duration,
     /// The frames that wait for that setting, and their size.
     undecided: (Vec<Frame>, usize),
     /// The tracks that the publisher has announced.
@@ -78,12 +88,18 @@ impl Ingest {
         transcoder: Arc<Transcoder>,
         policy: Policy,
     ) -> Self {
+        let pacing = stream.pacing().clone();
         let mut conversion = Box::new(Conversion::new(transcoder, stream, session.clone(), policy));
         conversion.decide();
         Self {
             conversion,
             pacer: None,
             ready: Vec::new(),
+            normalized: Vec::new(),
+            due: Vec::new(),
+            pacing,
+            urgency: None,
+            batched_until: Duration::ZERO,
             undecided: Default::default(),
             announced: PerTrack::default(),
             finished_at: None,
@@ -138,13 +154,33 @@ impl Ingest {
             self.forward(frame);
         }
         self.cataloger.set_converted(self.conversion.tracks());
-        let (now, is_delayed) = (self.started.elapsed(), self.conversion.lag() > CONVERSION_LAG_MAX);
-        let (paced, mut due) = (std::iter::from_fn(|| self.pacer.as_mut()?.pop(now)), Vec::new());
-        self.ready.drain(..).chain(paced).for_each(|frame| self.stills.push(now, frame, is_delayed, &mut due));
-        due.into_iter().for_each(|frame| self.cues.interleave(self.cataloger.attach(frame), &self.session, frames));
+        let now = self.started.elapsed();
+        self.update_pace(now);
+        let is_delayed = self.conversion.lag() > CONVERSION_LAG_MAX;
+        let paced = std::iter::from_fn(|| self.pacer.as_mut()?.pop(now));
+        for frame in self.ready.drain(..).chain(paced) {
+            self.stills.push(now, frame, is_delayed, &mut self.due);
+        }
+        for frame in self.due.drain(..) {
+            self.cues.interleave(self.cataloger.attach(frame), &self.session, frames);
+        }
         if now >= self.reported_at + REPORT_INTERVAL && !frames.is_empty() {
             self.reported_at = now;
             self.report_tracks();
+        }
+    }
+
+    pub(crate) const fn pacing(&self) -> &Pacing {
+        &self.pacing
+    }
+
+    fn update_pace(&mut self, now: Duration) {
+        let is_converting = self.conversion.running() != PerTrack::default();
+        if is_converting != self.urgency.is_some() {
+            self.urgency = is_converting.then(|| self.pacing.require(Pace::Buffer));
+        }
+        if self.pacing.current() == Pace::Batches {
+            self.batched_until = now + BATCH_INTERVAL + BATCH_INTERVAL / 2;
         }
     }
 
@@ -161,9 +197,9 @@ impl Ingest {
 
     /// Takes what a demuxer yields.
     pub(crate) fn push(&mut self, item: Demuxed) {
-        let mut normalized = Vec::new();
+        let mut normalized = std::mem::take(&mut self.normalized);
         self.normalizer.push(item, &mut normalized);
-        for item in normalized {
+        for item in normalized.drain(..) {
             match item {
                 Demuxed::Track(track) => self.announce(&track),
                 Demuxed::Frame(frame) => {
@@ -189,6 +225,7 @@ impl Ingest {
                 Demuxed::OtherTrack => self.fault(Fault::OtherTracks),
             }
         }
+        self.normalized = normalized;
     }
 
     pub(crate) fn fault(&self, fault: Fault) {
@@ -296,7 +333,15 @@ impl Ingest {
         frames.into_iter().for_each(|frame| self.queue(frame));
     }
 
-    fn queue(&mut self, frame: Frame) {
+    fn queue(&mut self, mut frame: Frame) {
+        // Both access and pacing need the earliest time at which the frame can have arrived.
+        let now = self.started.elapsed();
+        let waited = if now < self.batched_until { BATCH_INTERVAL } else { Duration::ZERO };
+        if frame.is_independent() {
+            let is_converted = self.conversion.running()[frame.kind()];
+            let age = MediaTime::from(waited) + if is_converted { self.conversion.lag() } else { MediaTime::ZERO };
+            frame.payload.received_ms = Some(kit::clock::unix_ms().saturating_sub_signed(age.millis()));
+        }
         if frame.track == TrackId::VIDEO && frame.keyframe {
             self.session.probe.with(|inspector, _| inspector.conversions.keeps_original = is_optional(&frame));
         }
@@ -305,7 +350,7 @@ impl Ingest {
         }
         frame.format().into_iter().for_each(|track| self.cataloger.announce(track));
         match &mut self.pacer {
-            Some(pacer) => pacer.push(self.started.elapsed(), frame),
+            Some(pacer) => pacer.push(now.saturating_sub(waited), frame),
             None => self.ready.push(frame),
         }
     }

@@ -9,8 +9,9 @@ use crate::{
     clients::{broker::Grant, sessions::Lease},
     pipeline::{
         buffer::Reader,
-        stream::{Demand, Origin, Stream},
-        upstream::{Upstream, node::source},
+        pace::{Pace, Urgency},
+        stream::{Demand, Stream},
+        upstream::{Upstream, node::current_buffer},
     },
 };
 use copy::CopyPull;
@@ -20,7 +21,7 @@ use std::sync::Arc;
 /// The distance between the last frame of the original and the first of the copy.
 const SWITCH_GAP: MediaTime = MediaTime::from_millis(20);
 
-/// Reads the node's frames. If their video is not H.264, it changes for good to the copy, and takes the audio from the same origin.
+/// Reads the stream's buffer. If its video is not H.264, it changes for good to the copy, and takes the audio from the same origin.
 #[derive(Debug)]
 pub(crate) struct Playback {
     upstream: Arc<Upstream>,
@@ -28,8 +29,9 @@ pub(crate) struct Playback {
     selection: Selection,
     reader: Reader,
     demand: Demand,
+    _urgency: Urgency,
     not_before_ms: u64,
-    /// The receiver takes only H.264, and still reads the node's frames.
+    /// The receiver takes only H.264, and still reads the stream's buffer.
     may_switch: bool,
     /// The latest time that it has been given.
     end: Option<MediaTime>,
@@ -39,13 +41,13 @@ pub(crate) struct Playback {
 
 impl Playback {
     pub(crate) fn new(upstream: &Arc<Upstream>, stream: &Stream, audio: AudioChoice) -> Self {
-        let ((buffer, demand), selection) =
-            (source(upstream, stream, Origin::Node), Selection::Program { audio, renditions: false });
+        let (buffer, demand) = current_buffer(upstream, stream);
+        let selection = Selection::Program { audio, renditions: false };
         let reader = Reader::new(buffer, selection, &upstream.cluster.metrics);
-        let (upstream, stream) = (upstream.clone(), stream.clone());
         Self {
-            upstream,
-            stream,
+            upstream: upstream.clone(),
+            stream: stream.clone(),
+            _urgency: stream.pacing().require(Pace::Buffer),
             selection,
             reader,
             demand,

@@ -6,6 +6,7 @@ mod encoding;
 mod slot;
 
 use crate::pipeline::{
+    pace::{BATCH_INTERVAL, Pace, next_tick},
     stream::{Child, Held, Origin, Stream},
     subscription::{Feed, Messages, Subscription, Track},
     upstream::{Upstream, node},
@@ -33,14 +34,15 @@ use std::{
 };
 use tokio::{
     sync::{Notify, watch},
-    time::timeout,
+    time::{sleep_until, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
 const UPDATE_INTERVAL: Duration = Duration::from_millis(100);
 /// A publisher's first frames are inspected as they arrive. Later ones are inspected in batches, which saves a wakeup per frame.
 const STARTUP_DURATION: Duration = Duration::from_secs(5);
-const BATCH_INTERVAL: Duration = Duration::from_millis(250);
+/// That of a stream without viewers or a ladder.
+const UNWATCHED_INTERVAL: Duration = Duration::from_secs(1);
 /// A ladder starts this far back, so that it covers a new stream's first segment.
 const LADDER_LOOKBACK: MediaTime = MediaTime::from_millis(1_500);
 /// The same for a copy that an HLS player waits for.
@@ -138,12 +140,6 @@ impl Renditions {
         Some(move |frame| derived.add(frame))
     }
 
-    /// For the publisher's edge, to which every edge with such viewers subscribes. True if that is unknown.
-    pub(crate) fn has_webrtc_viewers(stream: &Stream) -> bool {
-        let derived = stream.find::<Self>().and_then(|renditions| renditions.derived.lock().upgrade());
-        derived.is_none_or(|derived| !derived.webrtc.is_closed())
-    }
-
     /// [`Track::Renditions`] or [`Track::H264`], if this edge makes the derived tracks.
     pub(crate) fn serve(stream: &Stream, track: Track) -> Option<Feed> {
         let renditions = stream.find::<Self>()?;
@@ -197,7 +193,9 @@ impl Renditions {
         loop {
             let batch = async {
                 if started.elapsed() >= STARTUP_DURATION {
-                    tokio::time::sleep(BATCH_INTERVAL).await;
+                    let is_unwatched =
+                        stream.pacing().current() == Pace::Batches && self.status.borrow().wanted.is_empty();
+                    sleep_until(next_tick(if is_unwatched { UNWATCHED_INTERVAL } else { BATCH_INTERVAL })).await;
                 }
                 // A stream whose frames have paused must also lose a job that is no longer wanted.
                 timeout(BATCH_INTERVAL, reader.ready()).await

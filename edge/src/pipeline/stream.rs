@@ -2,8 +2,8 @@
 //!
 //! | Child | Job | Runs for |
 //! |---|---|---|
-//! | `buffer::LocalSource` | buffers the frames of this edge's publishers | RTMP and SRT publishers |
-//! | `upstream::node::RtmpPull` | buffers the frames from the node | RTMP and HTTP-FLV viewers, restreams and other children |
+//! | `buffer::StreamBuffer` | buffers the stream's frames | its publishers and all readers |
+//! | `upstream::node::RtmpPull` | fills that buffer while no publisher here does | viewers, restreams and other children |
 //! | `playback::CopyPull` | buffers the H.264 copy and its audio | the same viewers and restreams, if the video has another codec |
 //! | `webrtc::WhepFeed` | fills the data threads' feed | WHEP viewers |
 //! | `srt::OwnFeeds`, `srt::FeedCopy` | buffer the original transport stream | SRT publishers and viewers |

@@ -17,7 +17,10 @@ use crate::{
         Cluster,
         peers::{Peer, Route},
     },
-    pipeline::buffer::BUFFER_SIZE_MAX,
+    pipeline::{
+        buffer::BUFFER_SIZE_MAX,
+        pace::{Pace, Urgency},
+    },
 };
 use bytes::{Bytes, BytesMut};
 use futures_util::{
@@ -53,6 +56,8 @@ pub(crate) enum Track {
     Mpegts(SessionId),
     /// This publisher's [`Heartbeat`](media::source::Heartbeat)s, for its standby.
     Heartbeat(SessionId),
+    /// Nothing. While it lasts, the node gets each frame at once, because the subscriber pulls from there.
+    Pace,
     /// One MP4 for a thumbnail, of a keyframe that was received at this Unix time in milliseconds or later.
     Keyframe { from_ms: u64 },
 }
@@ -72,12 +77,22 @@ impl Track {
     /// `None` for a track or version that this edge does not know.
     pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
         let Query { version, recorded, publisher, from_ms, .. } = query;
-        let mut all = [Self::Frames, Self::Renditions, Self::H264]
+        let mut all = [Self::Frames, Self::Renditions, Self::H264, Self::Pace]
             .into_iter()
             .chain([Self::Hls { recorded }, Self::Keyframe { from_ms }])
             .chain(publisher.map(Self::Mpegts))
             .chain(publisher.map(Self::Heartbeat));
         all.find(|track| (track.query().version, track.name()) == (version, name))
+    }
+
+    /// What the publisher's edge owes a subscriber.
+    pub(crate) const fn pace(self) -> Pace {
+        match self {
+            // An edge of version 0.4 shows its WebRTC viewers only by subscribing to the renditions.
+            Self::Pace | Self::Renditions => Pace::Node,
+            Self::Frames | Self::H264 | Self::Hls { .. } | Self::Mpegts(_) | Self::Heartbeat(_) => Pace::Buffer,
+            Self::Keyframe { .. } => Pace::Batches,
+        }
     }
 
     const fn has_messages(self) -> bool {
@@ -92,6 +107,7 @@ impl Track {
             Self::Renditions => "renditions",
             Self::Mpegts(_) => "mpegts",
             Self::Heartbeat(_) => "heartbeat",
+            Self::Pace => "pace",
             Self::Keyframe { .. } => "keyframe",
         }
     }
@@ -119,6 +135,14 @@ pub(crate) struct Feed {
 impl Feed {
     pub(crate) fn new(backlog: Vec<Bytes>, live: impl Stream<Item = Bytes> + Send + 'static) -> Self {
         Self { backlog_len: backlog.iter().map(Bytes::len).sum(), chunks: stream::iter(backlog).chain(live).boxed() }
+    }
+
+    /// Holds `urgency` for as long as the subscriber stays.
+    pub(crate) fn with_urgency(self, urgency: Urgency) -> Self {
+        let hold = move |_: &Bytes| {
+            let _held = &urgency;
+        };
+        Self { chunks: self.chunks.inspect(hold).boxed(), ..self }
     }
 
     fn with_keepalive(self) -> impl Stream<Item = Bytes> {

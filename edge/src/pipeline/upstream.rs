@@ -39,7 +39,7 @@ use crate::{
         srs::{SrsClient, SrsError},
     },
     pipeline::{
-        buffer::{LocalSource, Slates},
+        buffer::{Slates, StreamBuffer},
         stream::{Held, StandIn, Stream},
         subscription::{Subscription, Track},
         transcode::Transcoder,
@@ -95,11 +95,6 @@ pub(crate) trait PullTransport: Transport {
     /// Replaces the connection by a subscription to [`Self::TRACK`].
     fn subscribed(&mut self, _subscription: Subscription) {}
 
-    /// [`Self::TRACK`] of a publisher at this edge.
-    fn local(&self) -> Option<Subscription> {
-        None
-    }
-
     /// No relay and no edge in the other region has responded.
     fn cannot_subscribe(&mut self) {}
 
@@ -117,7 +112,7 @@ pub(crate) struct Upstream {
     pub(crate) srs: SrsClient,
     pub(crate) prober: Arc<Prober>,
     pub(crate) transcoder: Arc<Transcoder>,
-    /// The memory of all push and pull buffers.
+    /// The memory of all buffers.
     pub(crate) budget: Budget,
     pub(crate) slates: Arc<Slates>,
     pub(crate) demands: demand::Demands,
@@ -149,8 +144,7 @@ impl Upstream {
         }
     }
 
-    /// Where the stream's RTMP and SRT publishers at this edge write their frames.
-    pub(crate) fn local_source(&self, stream: &Stream) -> Held<LocalSource> {
+    pub(crate) fn buffer(&self, stream: &Stream) -> Held<StreamBuffer> {
         stream.child(&(self.budget.clone(), self.cluster.metrics.media.clone(), self.slates.clone()))
     }
 }

@@ -9,7 +9,7 @@
 //! | [`supervisor`] | whether this edge packages a stream or follows another, by [`media::hls::election`] |
 //! | [`packager`], [`peers`] | the two ways to fill a window |
 //! | [`access`], [`viewer`], [`sharing`] | authorization and sessions |
-//! | [`choice`], [`copy`] | which variants a player gets, and the demand for the H.264 copy |
+//! | [`choice`], [`demand`] | which variants a player gets, and what it needs of the packager |
 //! | [`playlist`], [`serve`], [`blocked`], [`thumbnail`] | responses |
 
 mod access;
@@ -17,7 +17,7 @@ mod blocked;
 mod channel;
 mod channels;
 mod choice;
-mod copy;
+mod demand;
 mod gzip;
 mod packager;
 mod peers;

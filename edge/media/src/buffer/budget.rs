@@ -93,7 +93,7 @@ fn fair_cap(mut sizes: Vec<usize>, limit: usize) -> usize {
 #[derive(Debug)]
 pub struct Share {
     budget: Budget,
-    size_max: usize,
+    pub(super) size_max: usize,
     used: Option<Arc<AtomicUsize>>,
 }
 

@@ -3,6 +3,7 @@
 mod framing;
 mod repeat;
 mod sps;
+pub(crate) mod user_data;
 
 pub(crate) use framing::split_at_start_code;
 pub use framing::{DecoderConfig, annex_b_to_sample, annex_b_units, is_idr};

@@ -62,7 +62,9 @@ impl Arrivals {
                     && known.cue().is_some_and(|known| Cue { id: cue.id, ..known } == cue)
             };
             if Some(pts - FRAME_DISTANCE_MAX) > overlap_end || !buffer.frames_from(0).any(is_twin) {
-                buffer.append(Frame { dts, ..cue.to_frame(pts) });
+                let mut cue = Frame { dts, ..cue.to_frame(pts) };
+                cue.payload.stamp = frame.payload.stamp;
+                buffer.append(cue);
             }
         }
     }

@@ -4,18 +4,23 @@
 //! push and the pull know this format, and ingest removes that type from encoders' video.
 //!
 //! Cues go as [`sei`] in the main video or its envelope, as those of a WHIP publisher must. The node's cache then has them with their frame.
+//! The [`stamp`] of an H.264 keyframe goes the same way.
 
 use super::wire::{Message, Reader, Writer};
 use crate::{
     Catalog, Demuxed, Frame, MediaTime, Track, TrackId,
-    codec::Codec,
+    codec::{
+        Codec,
+        h264::{unit_type, user_data},
+    },
     cue::{Embedder, sei},
+    stamp,
     time::ms,
 };
 use bytes::Bytes;
 use std::sync::Arc;
 
-pub(crate) const UNIT_TYPE: u8 = 31;
+const UNIT_TYPE: u8 = 31;
 /// A first unit with the format's version. SRS would take a length of 256 to 511 in this place for a start code.
 const PREFIX: [u8; 6] = [0, 0, 0, 2, UNIT_TYPE, 1];
 /// That, and the length and type of the unit with the records.
@@ -25,6 +30,11 @@ const PLACEHOLDER: &[u8] = b"\x01\x42\xc0\x1e\xff\xe1\0\x19\
     \x67\x42\xc0\x1e\xd9\0\xa0\x2f\xf9\x70\x11\0\0\x03\0\x01\0\0\x03\0\x3c\x0f\x16\x2e\x48\x01\0\x0c\x68\xce\x3c\x80envelope";
 /// The catalog is repeated this often, and wherever the node's cache starts.
 const CATALOG_INTERVAL: MediaTime = ms(1_000);
+
+/// Whether only an edge may write this NAL unit.
+pub(crate) fn is_reserved(unit: &[u8]) -> bool {
+    unit_type(unit) == UNIT_TYPE || sei::read(unit).is_some() || user_data::read(stamp::SEI_UUID, unit).is_some()
+}
 
 const fn is_native(track: &Track) -> bool {
     track.id.is_main() && track.codec.is_universal()
@@ -60,15 +70,24 @@ impl Wrapper {
         if keyframe || frame.dts - self.repeated_at >= CATALOG_INTERVAL {
             (self.writer, self.repeated_at) = (Writer::default(), frame.dts);
         }
-        let mut wrapped = if is_native(frame.format()?) {
-            frame.clone()
+        let mut wrapped = frame.clone();
+        if let Some(stamp) = &mut wrapped.payload.stamp {
+            // RTMP rounds the frame's own timestamp like this.
+            stamp.dts = ms(stamp.dts.millis());
+        }
+        if is_native(frame.format()?) {
+            // Video without a configuration is passed on unparsed.
+            if let Some(stamp) = wrapped.write_stamp().filter(|_| !frame.config().is_empty()) {
+                let unit = user_data::write(stamp::SEI_UUID, &stamp);
+                wrapped.payload.data = user_data::insert(frame.data(), &unit).into();
+            }
         } else {
             let mut data = [&PREFIX[..], &[0, 0, 0, 0, UNIT_TYPE]].concat();
-            self.writer.write(&frame.clone().into(), &mut data);
+            self.writer.write(&wrapped.into(), &mut data);
             let len = u32::try_from(data.len() - HEADER_LEN + 1).ok()?;
             *data.get_mut(PREFIX.len()..)?.first_chunk_mut()? = len.to_be_bytes();
-            Frame { track: TrackId::VIDEO, pts: frame.dts, keyframe, ..frame.with_data(data) }
-        };
+            wrapped = Frame { track: TrackId::VIDEO, pts: frame.dts, keyframe, ..frame.with_data(data) };
+        }
         if frame.track == TrackId::VIDEO
             && let Some(unit) = self.cues.unit(frame, || 0)
         {
@@ -97,7 +116,7 @@ impl Unwrapper {
 
     /// What the publisher has sent in place of this item of a node.
     pub fn unwrap(&mut self, item: Demuxed) -> Option<Demuxed> {
-        let frame = match item {
+        let mut frame = match item {
             Demuxed::Track(track) if track.config == PLACEHOLDER => return None,
             Demuxed::Frame(frame) => frame,
             Demuxed::Cue(..)
@@ -110,6 +129,9 @@ impl Unwrapper {
             }
         };
         let Some(records) = records(&frame) else {
+            if let Some(stamp) = user_data::extract(stamp::SEI_UUID, &mut frame) {
+                frame.read_stamp(&stamp);
+            }
             let language = self.reader.catalog.get(frame.track).and_then(|track| track.language);
             return Some(Demuxed::Frame(if language.is_some() {
                 frame.with_format(|track| track.language = language)

@@ -12,8 +12,10 @@ const CATALOG: u8 = 1;
 const FRAME: u8 = 2;
 const STATUS: u8 = 3;
 const CUE: u8 = 4;
+/// It belongs to the frame that follows.
+const STAMP: u8 = 5;
 const RECORD_LEN_MAX: usize = 32 * 1024 * 1024;
-const TIMESCALE: u32 = 705_600_000;
+pub(crate) const TIMESCALE: u32 = 705_600_000;
 /// The codecs that ingest passes on. Their positions are their numbers, so new ones go at the end.
 const CODECS: [Codec; 6] = [Codec::H264, Codec::Aac, Codec::Mp3, Codec::Hevc, Codec::Av1, Codec::Vp9];
 
@@ -48,6 +50,9 @@ impl Writer {
         if self.catalog != frame.payload.catalog {
             self.catalog = frame.payload.catalog.clone();
             put_record(out, CATALOG, &[&write_catalog(&self.catalog)]);
+        }
+        if let Some(stamp) = frame.write_stamp() {
+            put_record(out, STAMP, &[&stamp]);
         }
         let [dts, pts] = [frame.dts, frame.pts].map(|time| time.ticks(TIMESCALE).to_be_bytes());
         let delay = u32::try_from(delay.as_millis()).unwrap_or(u32::MAX).to_be_bytes();
@@ -92,6 +97,7 @@ pub struct Reader {
     pub(super) catalog: Arc<Catalog>,
     /// Its size, until a frame has been charged for it.
     catalog_size: usize,
+    stamp: Option<Bytes>,
 }
 
 impl Reader {
@@ -119,6 +125,7 @@ impl Reader {
                     self.catalog = Arc::new(read_catalog(body)?);
                     self.catalog_size = self.catalog.size();
                 }
+                STAMP => self.stamp = Some(body),
                 FRAME => return self.read_frame(body),
                 CUE => {
                     let pts = MediaTime::from_ticks(body.try_get_i64().ok()?, TIMESCALE);
@@ -131,13 +138,18 @@ impl Reader {
     }
 
     fn read_frame(&mut self, mut data: Bytes) -> Option<Message> {
+        let stamp = self.stamp.take();
         let track = self.catalog.get(read_id(&mut data)?)?.id;
         let keyframe = data.try_get_u8().ok()? != 0 && track.kind == TrackKind::Video;
         let mut time = || Some(MediaTime::from_ticks(data.try_get_i64().ok()?, TIMESCALE));
         let (dts, pts, delay) = (time()?, time()?, Duration::from_millis(data.try_get_u32().ok()?.into()));
         let payload =
-            Sample { catalog: self.catalog.clone(), data, catalog_size: std::mem::take(&mut self.catalog_size) };
-        Some(Message::Frame { frame: Frame { track, dts, pts, keyframe, payload }, delay })
+            Sample { catalog_size: std::mem::take(&mut self.catalog_size), ..Sample::new(self.catalog.clone(), data) };
+        let mut frame = Frame { track, dts, pts, keyframe, payload };
+        if let Some(stamp) = stamp {
+            frame.read_stamp(&stamp);
+        }
+        Some(Message::Frame { frame, delay })
     }
 }
 

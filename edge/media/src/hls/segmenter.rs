@@ -140,6 +140,12 @@ impl Segmenter {
         }
     }
 
+    /// No part ends before the source has reached this timestamp. `None` if any frame can end one.
+    pub fn next_part_due(&self) -> Option<MediaTime> {
+        let is_running = self.probe.is_none() && !self.tracks.finished;
+        is_running.then(|| self.output.position() - self.tracks.offset + cut::PART_DURATION)
+    }
+
     /// Queues the further audio that is at most `lead` ahead of the main tracks, and drops any that is on another clock.
     fn release_further(&mut self, lead: MediaTime) {
         let Some(newest) = self.newest().filter(|_| self.probe.is_none() && !self.tracks.finished) else { return };

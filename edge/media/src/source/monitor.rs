@@ -67,7 +67,7 @@ impl Payload for Mark {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Heartbeat {
     Reading,
-    /// The edge is not reading the encoder, as during a node's failover.
+    /// An edge of version 0.4 is not reading the encoder, because its node is failing over.
     Blocked,
     Frame(Mark),
 }

@@ -65,7 +65,6 @@ impl Traffic {
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
     received: AtomicBool,
-    blocked: AtomicBool,
 }
 
 impl Activity {
@@ -73,17 +72,8 @@ impl Activity {
         self.received.store(true, Ordering::Relaxed);
     }
 
-    /// A publisher that the edge does not read, during backpressure or a failover, counts as active.
-    pub(crate) fn set_blocked(&self, blocked: bool) {
-        self.blocked.store(blocked, Ordering::Relaxed);
-    }
-
     /// Whether it was active since the previous call.
     pub(crate) fn take(&self) -> bool {
-        self.received.swap(false, Ordering::Relaxed) || self.is_blocked()
-    }
-
-    pub(crate) fn is_blocked(&self) -> bool {
-        self.blocked.load(Ordering::Relaxed)
+        self.received.swap(false, Ordering::Relaxed)
     }
 }

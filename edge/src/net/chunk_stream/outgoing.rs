@@ -11,7 +11,7 @@ use std::{collections::VecDeque, io::IoSlice};
 
 const CHUNK_LEN: usize = CHUNK_SIZE as usize;
 /// Pieces that the kernel is given at a time.
-const SLICES_MAX: usize = 32;
+const SLICES_MAX: usize = 64;
 /// Bytes of heads that share an allocation.
 const HEADS_LEN: usize = 1024;
 
@@ -150,6 +150,6 @@ mod tests {
         (0..100_u8).for_each(|byte| outgoing.push(vec![byte].into()));
         assert_eq!(outgoing.write(|slices| Ok::<_, ()>(slices.len())), Ok(SLICES_MAX));
         assert_eq!(outgoing.write(|_| Err(())), Err(()));
-        assert_eq!(outgoing.into_bytes(), (32..100).collect::<Vec<u8>>());
+        assert_eq!(outgoing.into_bytes(), (64..100).collect::<Vec<u8>>());
     }
 }

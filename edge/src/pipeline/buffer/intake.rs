@@ -1,9 +1,9 @@
 //! Writes the pulls or local publishers of a stream, one after the other, into its buffer.
 
-use super::{EVICT_INTERVAL, SharedBuffer};
+use super::{EVICT_INTERVAL, Publish, SharedBuffer};
 use crate::metrics::{DropReason, MediaMetrics};
-use media::{Buffer, Demuxed, Dropped, Frame, MediaTime, Receiver, TrackId};
-use proto::SessionId;
+use media::{Buffer, Demuxed, Dropped, Frame, MediaTime, Receiver, Stamp, TrackId};
+use proto::{SessionId, fleet::Placement, session::Protocol};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -18,6 +18,10 @@ pub(crate) struct Intake {
     receiver: Receiver,
     /// The publisher when the current pull was opened, if that is from a node.
     publisher: Option<SessionId>,
+    /// A local publisher is on air, so a pull that has not stopped yet is ignored.
+    is_local: bool,
+    /// The pulled publisher passes an edge's ingest, which removes any stamps that it has forged.
+    trusts_stamps: bool,
     started: Instant,
     /// When the source last sent a frame.
     pub(super) received_at: Instant,
@@ -27,11 +31,31 @@ pub(crate) struct Intake {
 impl Intake {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
         let now = Instant::now();
-        Self { buffer, receiver: Receiver::default(), publisher: None, started: now, received_at: now, metrics }
+        Self {
+            buffer,
+            receiver: Receiver::default(),
+            publisher: None,
+            is_local: false,
+            trusts_stamps: false,
+            started: now,
+            received_at: now,
+            metrics,
+        }
+    }
+
+    /// Names the publisher whose frames a pull brings from now on. None of them is older than `since_ms`.
+    pub(crate) fn follow(&mut self, at: &Placement, since_ms: u64) {
+        if !self.is_local {
+            self.trusts_stamps = at.edge.is_some() && at.protocol != Protocol::Webrtc;
+            self.buffer.follow(Publish { since_ms, ..at.into() });
+        }
     }
 
     /// The following frames come from a new pull. A media node keeps the publisher's timestamps; another edge does not.
     pub(crate) fn switch_source(&mut self, is_node: bool) {
+        if self.is_local {
+            return;
+        }
         self.buffer.expect_cached_gop();
         let previous = std::mem::replace(&mut self.publisher, self.buffer.publisher().filter(|_| is_node));
         if previous.is_some() && previous == self.publisher {
@@ -42,13 +66,33 @@ impl Intake {
     }
 
     /// The following frames come from a new local publisher.
-    pub(super) fn append_source(&mut self) {
-        self.receiver.append_source();
+    pub(super) fn begin_local(&mut self, publish: Publish, stamp: Stamp) {
+        self.is_local = true;
+        self.publisher = None;
+        self.receiver.begin_local(stamp);
+        self.buffer.contents.write().begin(publish);
     }
 
-    /// The same for a twin of the previous one.
-    pub(super) fn overlap_source(&mut self) {
-        self.receiver.switch_source();
+    pub(super) const fn end_local(&mut self) {
+        self.is_local = false;
+    }
+
+    /// See [`Receiver::expire`].
+    pub(super) fn expire(&mut self) {
+        self.receiver.expire(&mut self.buffer.contents.write().frames);
+    }
+
+    /// Stamps and takes a batch of the local publisher.
+    pub(super) fn push_local(&mut self, stamp: Stamp, frames: &mut Vec<Frame>) {
+        self.received_at = Instant::now();
+        self.write(|receiver, now, buffer| {
+            // Evicting first lets every reader have the whole batch.
+            buffer.evict();
+            for mut frame in frames.drain(..) {
+                frame.payload.stamp = Some(Stamp { dts: frame.dts, ..stamp });
+                receiver.push_local(now, frame, buffer);
+            }
+        });
     }
 
     /// How long to wait for input before [`Self::poll`].
@@ -87,9 +131,16 @@ impl Intake {
     }
 
     /// Takes what the cluster received `delay` ago.
-    pub(crate) fn push_delayed(&mut self, item: Demuxed, delay: Duration) {
-        if item.frame().is_some() {
+    pub(crate) fn push_delayed(&mut self, mut item: Demuxed, delay: Duration) {
+        if self.is_local {
+            return;
+        }
+        if let Demuxed::Frame(frame) = &mut item {
             self.received_at = Instant::now();
+            if !self.trusts_stamps {
+                frame.payload.stamp = None;
+                frame.payload.received_ms = None;
+            }
         }
         self.write(|receiver, now, buffer| {
             buffer.backdate(delay);
@@ -102,9 +153,10 @@ impl Intake {
     }
 
     fn write(&mut self, step: impl FnOnce(&mut Receiver, Duration, &mut Buffer)) {
-        if let skipped @ 1.. = self.buffer.write(|buffer| step(&mut self.receiver, self.started.elapsed(), buffer)) {
-            self.metrics.dropped(DropReason::SlowReader, skipped);
-        }
+        self.buffer.write(|contents| {
+            step(&mut self.receiver, self.started.elapsed(), &mut contents.frames);
+            contents.overlap.extend(self.receiver.take_overlap());
+        });
         let dropped = self.receiver.take_dropped();
         if dropped != Dropped::default() {
             self.metrics.dropped(DropReason::Duplicate, dropped.duplicate);

@@ -1,11 +1,19 @@
 //! Reads a selection of a stream's tracks, from a keyframe on.
+//!
+//! A viewer that falls behind skips to the newest keyframe. The push and the packager read [without loss](Reader::without_loss) instead.
 
-use super::SharedBuffer;
+use super::{Publish, SharedBuffer, shared::Contents};
 use crate::metrics::{DropReason, MediaMetrics, Metrics};
 use kit::metrics::IntCounter;
 use media::{Buffer, Catalog, Cursor, Frame, MediaTime, Selection, Selector, TrackId, TrackKind};
 use proto::SessionId;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 /// About how many bytes are taken from the buffer at once, and make one chunk of an FLV response.
 const BATCH_LEN: usize = 64 * 1024;
@@ -16,6 +24,13 @@ const AUDIO_PROBE: MediaTime = MediaTime::from_millis(1_000);
 /// Video has started after this much audio. A WebRTC publisher's video reaches RTMP with the next keyframe, which SRS requests every 2 s.
 const VIDEO_PROBE: MediaTime = MediaTime::from_millis(3_000);
 
+/// How much of a publisher's overlap with its predecessor has been read.
+#[derive(Debug)]
+struct OverlapCursor {
+    publisher: SessionId,
+    next: usize,
+}
+
 #[derive(Debug)]
 pub(crate) struct Reader {
     buffer: Arc<SharedBuffer>,
@@ -23,19 +38,73 @@ pub(crate) struct Reader {
     selector: Selector,
     /// If it reads cues: the position from which it has not had them.
     cues_from: Option<u64>,
+    /// If it must not skip: its next position, from which the buffer keeps all frames.
+    hold: Option<Arc<AtomicU64>>,
+    overlap: Option<OverlapCursor>,
     metrics: MediaMetrics,
     skips: IntCounter,
 }
 
 impl Reader {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, selection: Selection, metrics: &Metrics) -> Self {
-        let (cursor, skips, metrics) = (buffer.read(Buffer::cursor), metrics.rtmp.skips.clone(), metrics.media.clone());
-        Self { buffer, cursor, selector: Selector::new(selection), cues_from: None, metrics, skips }
+        Self {
+            cursor: buffer.read(Buffer::cursor),
+            buffer,
+            selector: Selector::new(selection),
+            cues_from: None,
+            hold: None,
+            overlap: None,
+            metrics: metrics.media.clone(),
+            skips: metrics.rtmp.skips.clone(),
+        }
     }
 
     /// Adds cues to the selection. Where the reader starts or skips, it first gets the earlier ones that are still buffered.
     pub(crate) fn with_cues(self) -> Self {
         Self { cues_from: Some(0), ..self }
+    }
+
+    /// Starts with all that the buffer has of this publisher, and makes it keep what has not been read.
+    pub(crate) fn without_loss(self, publisher: SessionId) -> Self {
+        self.hold(publisher, 0)
+    }
+
+    /// The same with cues, and without what an earlier packager has had.
+    pub(crate) fn for_packager(self, publisher: SessionId) -> Self {
+        let packaged_until = self.buffer.contents.read().packaged_until;
+        self.with_cues().hold(publisher, packaged_until)
+    }
+
+    /// Keeps this publisher's frames so far from the next packager.
+    pub(crate) fn mark_packaged(&self, publisher: SessionId) {
+        let mut contents = self.buffer.contents.write();
+        if contents.publisher() == Some(publisher) {
+            contents.packaged_until = contents.frames.positions().end;
+        }
+    }
+
+    fn hold(mut self, publisher: SessionId, earliest: u64) -> Self {
+        let mut contents = self.buffer.contents.write();
+        let buffered = contents.frames.positions();
+        let first = if contents.publisher() == Some(publisher) { contents.publisher_from } else { buffered.end };
+        let start = first.max(earliest).max(buffered.start).max(contents.frames.current_from());
+        let hold = self.hold.insert(Arc::new(start.into()));
+        contents.holds.push(Arc::downgrade(hold));
+        drop(contents);
+        self.cursor.seek(start);
+        self.cues_from = self.cues_from.map(|_| start);
+        self.overlap = (start == first).then_some(OverlapCursor { publisher, next: 0 });
+        self
+    }
+
+    /// Whether frames that it was to get have exceeded the buffer's size limit.
+    pub(crate) fn is_overtaken(&self) -> bool {
+        self.hold.as_ref().is_some_and(|next| next.load(Relaxed) < self.buffer.read(Buffer::positions).start)
+    }
+
+    /// See [`Cursor::accept_publisher`].
+    pub(crate) fn accept_publisher(&mut self, publisher: SessionId) {
+        self.cursor.accept_publisher(publisher.into());
     }
 
     /// See [`Cursor::set_not_before`].
@@ -52,9 +121,14 @@ impl Reader {
 
     /// Starts at the current publisher's oldest keyframe.
     pub(crate) fn rewind(&mut self) {
-        let first = self.buffer.publisher_from().map_or(u64::MAX, |(_, first)| first);
-        let oldest = self.buffer.read(|buffer| buffer.entry_points().map(|(at, _)| at).find(|at| *at >= first));
-        oldest.into_iter().for_each(|position| self.cursor.seek(position));
+        let contents = self.buffer.contents.read();
+        let first = contents.publisher_from;
+        if !contents.overlap.is_empty() {
+            self.overlap = contents.publisher().map(|publisher| OverlapCursor { publisher, next: 0 });
+            self.cursor.seek(first);
+        } else if let Some((oldest, _)) = contents.frames.entry_points().find(|(at, _)| *at >= first) {
+            self.cursor.seek(oldest);
+        }
     }
 
     /// Passes the next batch of frames to `take`, while the buffer is locked.
@@ -65,7 +139,9 @@ impl Reader {
     /// The next batch, each frame with its [`Buffer::received_ms`].
     pub(crate) fn dated_frames(&mut self) -> Vec<(Frame, Option<u64>)> {
         let mut frames = Vec::new();
-        self.visit(BATCH_LEN, |frame, buffer, cursor| frames.push((frame.clone(), buffer.received_ms(cursor))));
+        self.visit(BATCH_LEN, |frame, contents, position| {
+            frames.push((frame.clone(), contents.frames.received_ms(position)))
+        });
         frames
     }
 
@@ -78,31 +154,61 @@ impl Reader {
 
     /// [`Self::frames`] without those of earlier publishers, and whose they are.
     pub(crate) fn current_frames(&mut self) -> Option<(SessionId, Vec<Frame>)> {
-        let (publisher, mut frames) = (self.buffer.publisher_from(), Vec::new());
-        let is_current = |cursor: &Cursor| publisher.is_some_and(|(_, first)| cursor.has_reached(first));
-        self.visit(usize::MAX, |frame, _, cursor| frames.extend(is_current(cursor).then(|| frame.clone())));
-        Some((publisher?.0, frames))
-    }
-
-    fn visit(&mut self, len_max: usize, mut take: impl FnMut(&Frame, &Buffer, &Cursor)) {
-        let mut len = 0;
-        self.buffer.read(|buffer| {
-            while len < len_max
-                && let Some(frame) = buffer.read(&mut self.cursor)
-            {
-                if let Some((from, position)) = self.cues_from.as_mut().zip(self.cursor.position()) {
-                    let unread = std::mem::replace(from, position + 1).max(buffer.positions().start)..=position;
-                    let cues = unread.filter_map(|at| buffer.get(at)).filter(|frame| frame.track == TrackId::CUES);
-                    cues.for_each(|cue| take(cue, buffer, &self.cursor));
-                }
-                if frame.track != TrackId::CUES
-                    && let Some(frame) = self.selector.select(frame)
-                {
-                    len += size_of::<Frame>() + frame.data().len();
-                    take(&frame, buffer, &self.cursor);
-                }
+        let publisher = self.buffer.publisher();
+        let mut frames = Vec::new();
+        self.visit(usize::MAX, |frame, contents, position| {
+            if position >= contents.publisher_from {
+                frames.push(frame.clone());
             }
         });
+        Some((publisher?, frames))
+    }
+
+    /// Appends all frames that have not been read, each with its publisher. Returns when the newest was written, in Unix milliseconds.
+    pub(crate) fn read_attributed(&mut self, frames: &mut Vec<(Publish, Frame)>) -> Option<u64> {
+        let mut written_ms = None;
+        self.visit(usize::MAX, |frame, contents, position| {
+            // Simulcast layers are for WebRTC viewers only.
+            if let Some(publish) = contents.publish_at(position).filter(|_| !frame.track.is_layer()) {
+                written_ms = Some(contents.frames.time());
+                frames.push((publish, frame.clone()));
+            }
+        });
+        written_ms
+    }
+
+    /// Passes frames to `take` with their positions.
+    fn visit(&mut self, len_max: usize, mut take: impl FnMut(&Frame, &Contents, u64)) {
+        let contents = &*self.buffer.contents.read();
+        if let Some(overlap) = self.overlap.as_mut().filter(|overlap| Some(overlap.publisher) == contents.publisher()) {
+            let unread = contents.overlap.iter().skip(overlap.next);
+            for frame in unread.filter_map(|frame| self.selector.select(frame)) {
+                take(&frame, contents, contents.publisher_from);
+            }
+            overlap.next = contents.overlap.len();
+        }
+        let buffer = &contents.frames;
+        let mut len = 0;
+        while len < len_max
+            && let Some(frame) = buffer.read(&mut self.cursor)
+            && let Some(position) = self.cursor.position()
+        {
+            if let Some(from) = &mut self.cues_from {
+                let oldest = buffer.positions().start.max(buffer.current_from().min(position));
+                let unread = std::mem::replace(from, position + 1).max(oldest)..=position;
+                let cues = unread.filter_map(|at| buffer.get(at)).filter(|frame| frame.track == TrackId::CUES);
+                cues.for_each(|cue| take(cue, contents, position));
+            }
+            if frame.track != TrackId::CUES
+                && let Some(frame) = self.selector.select(frame)
+            {
+                len += size_of::<Frame>() + frame.data().len();
+                take(&frame, contents, position);
+            }
+            if let Some(hold) = &self.hold {
+                hold.store(position + 1, Relaxed);
+            }
+        }
         if let skipped @ 1.. = self.cursor.take_skipped() {
             self.skips.inc();
             self.metrics.dropped(DropReason::SlowReader, skipped);
@@ -124,11 +230,21 @@ impl Reader {
         self.buffer.wait_until(|buffer| buffer.read(&mut self.cursor.clone()).is_some()).await;
     }
 
+    /// The same without being woken for frames before this timestamp.
+    pub(crate) async fn ready_at(&self, time: MediaTime) {
+        self.buffer.wait_for_time(time).await;
+        self.ready().await;
+    }
+
+    pub(crate) fn is_ready(&self) -> bool {
+        self.buffer.read(|buffer| buffer.read(&mut self.cursor.clone()).is_some())
+    }
+
     /// The publisher's tracks, once they are `enough` or both main tracks have had time to start.
     pub(crate) async fn catalog(&self, enough: impl Fn(&Catalog) -> bool) -> Arc<Catalog> {
         let is_known = |buffer: &Buffer| {
             let catalog = newest_catalog(buffer);
-            let oldest = buffer.frames_from(0).find(|frame| frame.track.is_main());
+            let oldest = buffer.frames_from(buffer.current_from()).find(|frame| frame.track.is_main());
             let probe = if catalog.main(TrackKind::Video).is_some() { AUDIO_PROBE } else { VIDEO_PROBE };
             enough(&catalog) || buffer.end().zip(oldest).is_some_and(|(end, oldest)| end - oldest.dts >= probe)
         };
@@ -139,7 +255,7 @@ impl Reader {
 }
 
 fn newest_catalog(buffer: &Buffer) -> Arc<Catalog> {
-    let newest = buffer.frames_from(0).rfind(|frame| frame.track.is_published());
+    let newest = buffer.frames_from(buffer.current_from()).rfind(|frame| frame.track.is_published());
     newest.map(|frame| frame.payload.catalog.clone()).unwrap_or_default()
 }
 
@@ -162,7 +278,7 @@ mod tests {
         fn push(&mut self, millis: i64, keyframe: Option<bool>) {
             let at = MediaTime::from_millis(millis);
             let tag = keyframe.map_or(Tag::aac_frame(at, &[1]), |keyframe| Tag::avc_frame(at, at, keyframe, &[1]));
-            self.0.write(|buffer| _ = buffer.push(self.1.push(tag).unwrap()));
+            self.0.add(self.1.push(tag).unwrap());
         }
     }
 

@@ -1,16 +1,20 @@
 //! Reads media into an [`Ingest`] at the pace that it allows, and drains it after the end.
 
 use super::{Encoder, Ingest};
-use crate::{clients::sessions::Session, metrics::Ended};
+use crate::{
+    clients::sessions::Session,
+    metrics::Ended,
+    pipeline::pace::{BATCH_INTERVAL, Pace, next_tick},
+};
 use media::Frame;
 use std::{sync::Arc, time::Duration};
-use tokio::time::{sleep, timeout};
+use tokio::time::{sleep, timeout_at};
 
 /// How often converted and paced frames are taken while the input sends nothing.
 const PACING_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(crate) trait MediaInput {
-    /// Passes whatever arrives next to `ingest`. Cancel safe.
+    /// Waits for input, and passes all that has arrived to `ingest`. Cancel safe.
     async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended>;
 
     /// The time since anything arrived.
@@ -45,7 +49,9 @@ impl<I: MediaInput> Encoder for PacedEncoder<I> {
             sleep(PACING_INTERVAL).await;
         } else {
             let result = if self.ingest.is_paced() {
-                timeout(PACING_INTERVAL, self.read()).await.unwrap_or(Ok(()))
+                let is_batched = self.ingest.pacing().current() == Pace::Batches;
+                let interval = if is_batched { BATCH_INTERVAL } else { PACING_INTERVAL };
+                timeout_at(next_tick(interval), self.read()).await.unwrap_or(Ok(()))
             } else {
                 self.read().await
             };

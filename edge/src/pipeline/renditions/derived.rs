@@ -2,7 +2,6 @@
 
 use crate::{
     cluster::Cluster,
-    metrics::DropReason,
     pipeline::{
         buffer::{Reader, SharedBuffer},
         cues::Horizon,
@@ -41,9 +40,7 @@ impl Derived {
     }
 
     pub(crate) fn add(&self, frame: Frame) {
-        if let skipped @ 1.. = self.buffer.add(frame) {
-            self.cluster.metrics.media.dropped(DropReason::SlowReader, skipped);
-        }
+        self.buffer.add(frame);
     }
 
     /// [`Track::Renditions`](crate::pipeline::subscription::Track::Renditions), starting with a status. Its frames carry the cues. It ends when this is dropped.

@@ -5,7 +5,7 @@ use super::{
     core::{Lifecycle, Phase, PlacementCache, Seen, Update},
     handle::Command,
 };
-use crate::{clients::sessions::Session, cluster::replica::Replica};
+use crate::{clients::sessions::Session, cluster::replica::Replica, pipeline::pace::next_tick};
 use actix::{
     Actor, ActorContext as _, ActorFutureExt as _, AsyncContext as _, Context, SpawnHandle, StreamHandler,
     WrapFuture as _,
@@ -219,7 +219,7 @@ impl Actor for StreamActor {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         self.streams.metrics.edge.streams.inc();
-        ctx.run_interval(TICK_INTERVAL, Self::tick);
+        ctx.run_interval_at(next_tick(TICK_INTERVAL), TICK_INTERVAL, Self::tick);
     }
 
     fn stopped(&mut self, _: &mut Self::Context) {

@@ -7,6 +7,7 @@ use super::{
 use crate::{
     clients::sessions::Session,
     error::{ApiError, BUSY_RETRY_SECONDS},
+    pipeline::pace::Pacing,
 };
 use actix::ArbiterHandle;
 use parking_lot::{Mutex, RwLock};
@@ -48,6 +49,7 @@ pub(super) struct Shared {
     /// Its publishers, and the viewers that have a connection.
     sessions: Mutex<HashMap<SessionId, Arc<Session>>>,
     publish_turn: Arc<Semaphore>,
+    pacing: Pacing,
     /// It was requested since the actor's last tick.
     pub(super) requested: AtomicBool,
 }
@@ -89,6 +91,7 @@ impl Stream {
             children,
             sessions,
             publish_turn,
+            pacing: Pacing::default(),
             requested,
         };
         (Self(Arc::new(shared)), mailbox)
@@ -96,6 +99,10 @@ impl Stream {
 
     pub(crate) fn id(&self) -> &StreamId {
         &self.0.id
+    }
+
+    pub(crate) fn pacing(&self) -> &Pacing {
+        &self.0.pacing
     }
 
     /// The actor keeps the state current while it has a receiver.
@@ -159,7 +166,7 @@ impl Stream {
         sessions.values().filter(|session| wanted(session) && !session.ended.is_cancelled()).cloned().collect()
     }
 
-    /// If a publisher's media arrives at this edge, where its frames are. WHIP needs the node's AAC, and relayed SRT is encrypted.
+    /// If a publisher's media arrives at this edge, how its frames reach the buffer. WHIP needs the node's AAC, and relayed SRT is encrypted.
     pub(crate) fn ingest(&self, publisher: SessionId) -> Option<Origin> {
         let sessions = self.0.sessions.lock();
         let session = sessions.get(&publisher).filter(|it| !it.ended.is_cancelled() && it.is_connected())?;

@@ -37,12 +37,13 @@ pub(crate) fn serve(upstream: &Arc<Upstream>, stream: &Stream, publisher: Sessio
     let buffer = (origin == Origin::Local).then(|| node::source(upstream, stream, origin).0);
     let reader = buffer.map(|buffer| Reader::new(buffer, Selection::Published, &cluster.metrics));
     let ended = session.ended.clone();
-    let heartbeats = stream::unfold((session, reader), async |(session, mut reader)| {
+    let heartbeats = stream::unfold(reader, async |mut reader| {
         sleep(Monitor::INTERVAL).await;
-        let (frames, mut chunk) = (reader.as_mut().map(Reader::frames).unwrap_or_default(), Vec::new());
-        let state = if session.activity.is_blocked() { Heartbeat::Blocked } else { Heartbeat::Reading };
-        frames.iter().filter_map(Mark::of).map(Heartbeat::Frame).chain([state]).for_each(|it| it.write(&mut chunk));
-        Some((chunk.into(), (session, reader)))
+        let frames = reader.as_mut().map(Reader::frames).unwrap_or_default();
+        let mut chunk = Vec::new();
+        frames.iter().filter_map(Mark::of).for_each(|mark| Heartbeat::Frame(mark).write(&mut chunk));
+        Heartbeat::Reading.write(&mut chunk);
+        Some((chunk.into(), reader))
     });
     let over = async move {
         ended.cancelled().await;

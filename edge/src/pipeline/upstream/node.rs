@@ -2,8 +2,9 @@
 
 mod pull;
 mod push;
+mod receiver;
 
-pub(crate) use pull::{inspect, serve_frames, source};
+pub(crate) use pull::{current_buffer, inspect, serve_frames, serve_pace, source};
 pub(crate) use push::{Command as PushCommand, Reconnect, RtmpPush};
 
 use crate::{
@@ -89,9 +90,7 @@ impl Opened {
     /// Queues a frame of a push.
     pub(crate) fn send(&mut self, frame: &Frame) {
         let Some(frame) = self.wrapper.wrap(frame) else { return };
-        let mut tags = Vec::new();
-        self.muxer.push(&frame, &mut tags);
-        tags.iter().for_each(|tag| self.peer.send_tag(tag));
+        self.muxer.push(&frame, &mut self.peer);
     }
 
     /// The next frame of a pull, with its cues still in it; `None` when the connection has ended. Cancel safe.

@@ -4,7 +4,10 @@ use super::{Standby, Transport, Upstream, push::Push};
 use crate::{
     clients::sessions::Session,
     error::ApiError,
-    pipeline::stream::{Demand, Stream},
+    pipeline::{
+        pace::next_tick,
+        stream::{Demand, Stream},
+    },
 };
 use media::source::{Silence, SilenceChange};
 use proto::internal::SilenceReport;
@@ -12,7 +15,7 @@ use std::{
     cell::RefCell,
     sync::{Arc, atomic::Ordering},
 };
-use tokio::time::sleep;
+use tokio::time::sleep_until;
 
 /// Starts what runs for a stream while its publisher is on air at this edge.
 pub(crate) type OnAir = Arc<dyn Fn(&Stream) -> Vec<Demand> + Send + Sync>;
@@ -83,7 +86,7 @@ impl Task {
     async fn report_silence(&self) {
         let Session { record, activity, standby, .. } = &*self.session;
         loop {
-            sleep(Silence::SAMPLE_INTERVAL).await;
+            sleep_until(next_tick(Silence::SAMPLE_INTERVAL)).await;
             self.silence.borrow_mut().sample(activity.take());
             if standby.load(Ordering::Relaxed) {
                 continue;

@@ -126,10 +126,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
 
     async fn pull_from_stand_in(&mut self, at: &Placement) -> bool {
         let Some(track) = T::TRACK else { return false };
-        let result = match self.transport.local() {
-            Some(subscription) => Ok(subscription),
-            None => Subscription::find(&self.upstream.cluster, at, track).await,
-        };
+        let result = Subscription::find(&self.upstream.cluster, at, track).await;
         let log = |error: &std::io::Error| tracing::warn!(stream.id = %at.stream, %error, "cannot pull from the standby's edge");
         result.inspect_err(log).map(|subscription| self.transport.subscribed(subscription)).is_ok()
     }

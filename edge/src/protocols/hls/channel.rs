@@ -1,6 +1,6 @@
 //! One stream's window at this edge. Its supervisor writes; requests, recordings and other edges read.
 
-use super::{channels::Channels, copy::CopyDemand, playlist::Playlists, supervisor::Supervisor};
+use super::{channels::Channels, demand::PlayerDemand, playlist::Playlists, supervisor::Supervisor};
 use crate::pipeline::stream::{Child, Held, Stream};
 use bytes::Bytes;
 use media::hls::{Error, Event, Window, election::Term};
@@ -117,7 +117,8 @@ impl State {
 #[derive(Debug)]
 pub(crate) struct Channel {
     pub(super) stream: StreamId,
-    pub(super) copy: CopyDemand,
+    pub(super) copy: PlayerDemand,
+    pub(super) viewers: PlayerDemand,
     state: RwLock<State>,
     changed: watch::Sender<()>,
     /// When a recording last read this window, or a copy of it at a follower. Only its start is signalled.
@@ -132,7 +133,15 @@ impl Child for Channel {
     fn new(channels: &Arc<Channels>, stream: &Stream) -> Self {
         let ((state, changed, recorded_at), memory) = (Default::default(), channels.memory.clone());
         memory.windows.fetch_add(1, Relaxed);
-        Self { stream: stream.id().clone(), copy: CopyDemand::default(), state, changed, recorded_at, memory }
+        Self {
+            stream: stream.id().clone(),
+            copy: PlayerDemand::default(),
+            viewers: PlayerDemand::default(),
+            state,
+            changed,
+            recorded_at,
+            memory,
+        }
     }
 
     async fn run(&self, channels: Arc<Channels>, stream: Stream, stop: CancellationToken) {

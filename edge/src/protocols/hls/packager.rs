@@ -4,7 +4,8 @@ use super::channel::Channel;
 use crate::{
     clients::sessions::Sessions,
     pipeline::{
-        buffer::{Frames, Publish},
+        buffer::{Publish, Reader},
+        pace::{Pace, Pacing, Urgency},
         renditions::Ladder,
         stream::{Demand, Origin, Stream},
         transcode::Policy,
@@ -12,23 +13,27 @@ use crate::{
     },
 };
 use media::{
-    Frame,
+    Frame, MediaTime, Selection, TrackId,
     hls::{self, Error, Event, Plan, Segmenter},
 };
 use proto::SessionId;
-use std::{pin::pin, sync::Arc, time::Duration};
-use tokio::time::timeout;
+use std::{ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
 
 /// A target duration. After this long without a frame, players get the frames that the segmenter still holds, and then a gap each time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The renditions of a burst are packaged after at most this many frames.
 const BATCH_FRAMES_MAX: usize = 64;
 /// A replay is compared with the window once it has this many frames, which include all tracks.
 const REPLAY_FRAMES_MIN: usize = 12;
 
-/// Every frame of a stream and of its ladder. They queue up until a packager takes them.
+/// Every frame of a stream and of its ladder. The buffer holds them until a packager takes them.
 pub(super) struct Input {
     pub(super) origin: Origin,
-    frames: Frames,
+    /// The publisher that it was opened for, or a later one that was packaged.
+    publisher: SessionId,
+    reader: Reader,
+    pacing: Pacing,
     ladder: Ladder,
     policy: Policy,
     sessions: Sessions,
@@ -36,11 +41,13 @@ pub(super) struct Input {
 }
 
 impl Input {
-    pub(super) fn open(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> Self {
+    pub(super) fn open(upstream: &Arc<Upstream>, stream: &Stream, publisher: SessionId, origin: Origin) -> Self {
         let (buffer, demand) = node::source(upstream, stream, origin);
         Self {
             origin,
-            frames: buffer.tap(),
+            publisher,
+            reader: Reader::new(buffer, Selection::All, &upstream.cluster.metrics).for_packager(publisher),
+            pacing: stream.pacing().clone(),
             ladder: Ladder::open(upstream, stream, origin),
             policy: upstream.transcoder.policy(stream),
             sessions: upstream.cluster.replica.sessions.clone(),
@@ -49,13 +56,25 @@ impl Input {
     }
 }
 
+impl Drop for Input {
+    fn drop(&mut self) {
+        self.reader.mark_packaged(self.publisher);
+    }
+}
+
 pub(super) struct Packager<'a> {
     channel: &'a Channel,
     input: Input,
     segmenter: Segmenter,
+    /// Frames that have been read, and are not packaged yet.
+    batch: Vec<(Publish, Frame)>,
     events: Vec<Event>,
+    /// Held while this edge has players.
+    urgency: Option<Urgency>,
     publisher: Option<SessionId>,
     ladder: hls::Ladder,
+    /// The encoder has sent renditions.
+    has_own_ladder: bool,
 }
 
 impl<'a> Packager<'a> {
@@ -63,55 +82,100 @@ impl<'a> Packager<'a> {
         let mut segmenter = channel.read(|state| Segmenter::new(new_run(), &state.window));
         let published_ms = channel.read(|state| state.placement.as_ref().map_or(0, |at| at.since_ms));
         segmenter.expect_cached_gop(kit::clock::unix_ms(), published_ms);
-        Self { channel, input, segmenter, events: Vec::new(), publisher: None, ladder: hls::Ladder::default() }
+        Self {
+            channel,
+            input,
+            segmenter,
+            batch: Vec::new(),
+            events: Vec::new(),
+            urgency: None,
+            publisher: None,
+            ladder: hls::Ladder::default(),
+            has_own_ladder: false,
+        }
     }
 
-    /// Packages until the input closes, or delivers a publisher that is not `ours`. Cancel safe.
+    /// Packages until the input delivers a publisher that is not `ours`. Cancel safe.
     pub(super) async fn run(&mut self, ours: impl Fn(SessionId) -> bool) -> Result<(), Error> {
-        let (mut batch, demand) = (Vec::new(), &self.channel.copy);
+        let Channel { copy, viewers, .. } = self.channel;
         self.update_plan(self.ladder.plan.is_copy_wanted);
-        let mut demand_changed = pin!(demand.becomes(!self.ladder.plan.is_copy_wanted));
+        let mut copy_changed = pin!(copy.becomes(!self.ladder.plan.is_copy_wanted));
+        let mut viewers_changed = pin!(viewers.becomes(self.urgency.is_none()));
+        let mut idle = pin!(sleep(IDLE_TIMEOUT));
         loop {
+            // Renditions are later than their source, so any of their frames can end a part.
+            let due = self.segmenter.next_part_due().filter(|_| {
+                self.ladder.plan.wanted.is_empty() && !self.ladder.plan.is_copy_wanted && !self.has_own_ladder
+            });
             tokio::select! {
                 biased;
                 Ok(()) = self.input.ladder.status.changed() => self.update_plan(self.ladder.plan.is_copy_wanted),
-                () = &mut demand_changed => {
+                () = &mut copy_changed => {
                     self.update_plan(!self.ladder.plan.is_copy_wanted);
-                    demand_changed.set(demand.becomes(!self.ladder.plan.is_copy_wanted));
+                    copy_changed.set(copy.becomes(!self.ladder.plan.is_copy_wanted));
                 }
-                received = timeout(IDLE_TIMEOUT, self.input.frames.recv_many(&mut batch, BATCH_FRAMES_MAX)) => match received {
-                    Ok(0) => return Ok(()),
-                    Ok(_) => {}
-                    Err(_) => self.segmenter.idle(&mut self.events),
-                },
-            }
-            let now_ms = kit::clock::unix_ms();
-            if self.publisher.is_none() && self.awaits_replay(now_ms, &mut batch) {
-                continue;
-            }
-            for (publish, frame) in batch.drain(..) {
-                if self.publisher != Some(publish.session) {
-                    if !ours(publish.session) {
-                        return Ok(());
-                    }
-                    // No segment has media of two publishers, because they may belong to different recordings.
-                    self.segmenter.flush(&mut self.events);
-                    self.publisher = Some(publish.session);
+                () = &mut viewers_changed => {
+                    self.urgency = self.urgency.is_none().then(|| self.input.pacing.require(Pace::Buffer));
+                    viewers_changed.set(viewers.becomes(self.urgency.is_none()));
                 }
-                self.segmenter.push(now_ms, publish.epoch, &frame, &mut self.events);
-                self.ladder.push(&frame, new_run);
+                () = self.input.reader.ready_at(due.unwrap_or(MediaTime::MIN)) => {}
+                () = &mut idle => {}
+            }
+            if let Some(written_ms) = self.input.reader.read_attributed(&mut self.batch) {
+                let age = Duration::from_millis(kit::clock::unix_ms().saturating_sub(written_ms));
+                idle.as_mut().reset(Instant::now() + IDLE_TIMEOUT.saturating_sub(age));
+                if self.package(written_ms, &ours)?.is_break() {
+                    return Ok(());
+                }
+            } else if idle.is_elapsed() {
+                idle.as_mut().reset(Instant::now() + IDLE_TIMEOUT);
+                self.segmenter.idle(&mut self.events);
             }
             self.publish()?;
         }
     }
 
+    /// Passes the batch to the segmenter. Breaks at a publisher that is not `ours`.
+    fn package(&mut self, written_ms: u64, ours: impl Fn(SessionId) -> bool) -> Result<ControlFlow<()>, Error> {
+        if self.publisher.is_none() {
+            // The previous publisher's slate can precede the first frame.
+            self.batch.retain(|(publish, _)| ours(publish.session));
+            if let Some(received_ms) = self.batch.iter().find_map(|(_, frame)| frame.payload.received_ms) {
+                self.segmenter.expect_cached_gop(written_ms, received_ms);
+            }
+            if self.awaits_replay(written_ms) {
+                return Ok(ControlFlow::Continue(()));
+            }
+        }
+        let mut batch = std::mem::take(&mut self.batch);
+        for (count, (publish, frame)) in (1..).zip(batch.drain(..)) {
+            if self.publisher != Some(publish.session) {
+                if !ours(publish.session) {
+                    return Ok(ControlFlow::Break(()));
+                }
+                // No segment has media of two publishers, because they may belong to different recordings.
+                self.segmenter.flush(&mut self.events);
+                self.publisher = Some(publish.session);
+                self.input.publisher = publish.session;
+            }
+            self.has_own_ladder |= frame.track == TrackId::video(1);
+            self.segmenter.push(written_ms, publish.epoch, &frame, &mut self.events);
+            self.ladder.push(&frame, new_run);
+            if count % BATCH_FRAMES_MAX == 0 {
+                self.publish()?;
+            }
+        }
+        self.batch = batch;
+        Ok(ControlFlow::Continue(()))
+    }
+
     /// Resumes the window if the first frames repeat those of the previous publisher. Returns true while there are too few to tell.
-    fn awaits_replay(&mut self, now_ms: u64, batch: &mut Vec<(Publish, Frame)>) -> bool {
+    fn awaits_replay(&mut self, now_ms: u64) -> bool {
+        let batch = &self.batch;
         let Some(session) = batch.first().and_then(|(publish, _)| self.input.sessions.get(&publish.session)) else {
             return false;
         };
         let mut overlaps = session.redundancy.overlaps.lock();
-        batch.extend(std::iter::from_fn(|| overlaps.and_then(|_| self.input.frames.try_recv().ok())));
         if let Some(previous) = overlaps.take_if(|_| batch.len() >= REPLAY_FRAMES_MIN) {
             if self
                 .channel
@@ -132,7 +196,10 @@ impl<'a> Packager<'a> {
     }
 
     /// Completes the open segment.
-    pub(super) fn finish(mut self) -> Result<(), Error> {
+    pub(super) fn finish(mut self, ours: impl Fn(SessionId) -> bool) -> Result<(), Error> {
+        if let Some(written_ms) = self.input.reader.read_attributed(&mut self.batch) {
+            self.package(written_ms, ours).map(drop)?;
+        }
         self.segmenter.flush(&mut self.events);
         self.publish()
     }

@@ -8,7 +8,7 @@
 use super::{
     channel::Channel,
     channels::Channels,
-    copy::{RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
+    demand::{RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
 };
 use crate::{
     clients::sessions::Session,

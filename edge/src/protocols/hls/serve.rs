@@ -5,7 +5,7 @@ use super::{
     access::Right,
     channel::{Channel, State},
     choice::{Format, NO_COPY},
-    copy::COPY_IDLE_TIMEOUT,
+    demand::{COPY_IDLE_TIMEOUT, VIEWER_IDLE_TIMEOUT},
     playlist::{self, Playlist},
     sharing::Fetches,
 };
@@ -148,7 +148,7 @@ impl Hls {
                 placed => drop(placed?),
             }
         }
-        self.channels.open(stream)
+        self.channels.open(stream).inspect(|channel| channel.viewers.renew(VIEWER_IDLE_TIMEOUT))
     }
 
     async fn describe(
@@ -189,6 +189,7 @@ impl Hls {
             return Err(ApiError::SessionNotFound);
         }
         let channel = self.channels.open(stream)?;
+        channel.viewers.renew(VIEWER_IDLE_TIMEOUT);
         if variant.is_copy() {
             channel.copy.renew(COPY_IDLE_TIMEOUT.max(target_duration(layout) * BLOCK_TARGET_DURATIONS));
         }

@@ -79,9 +79,9 @@ impl<'a> Supervisor<'a> {
         let (channels, channel, stream, state) = (self.channels, self.channel, self.stream, self.observe());
         let (publisher, term) = claim(&state).unzip();
         let takeover = term.filter(|term| term.at_ingest).map(|term| term.epoch);
-        // Frames queue up during the survey, so that a slow edge does not cost the start of the stream.
-        let open = |origin| Input::open(&channels.upstream, stream, origin);
-        let input = takeover.and(state.ingest).map(open);
+        // Frames are held during the survey, so that a slow edge does not cost the start of the stream.
+        let open = |publisher, origin| Input::open(&channels.upstream, stream, publisher, origin);
+        let input = publisher.zip(state.ingest).map(|(publisher, origin)| open(publisher, origin));
         let query = StatusQuery { takeover, ..StatusQuery::default() };
         let mut survey = tokio::select! {
             survey = channels.survey(stream.id(), &state, query) => survey,
@@ -109,7 +109,7 @@ impl<'a> Supervisor<'a> {
         self.catch_up(&survey).await;
         match (decision, publisher) {
             (Decision::Package(term), Some(publisher)) => {
-                return self.package(publisher, term, input.unwrap_or_else(|| open(Origin::Node))).await;
+                return self.package(publisher, term, input.unwrap_or_else(|| open(publisher, Origin::Node))).await;
             }
             (Decision::Assign(edge), _) => channels.assign(edge, stream.id()).await?,
             _ if state.phase == Phase::Ended => self.end_playlist()?,
@@ -191,7 +191,7 @@ impl<'a> Supervisor<'a> {
                 None => break (result, ended),
             }
         };
-        result = result.and(packager.finish());
+        result = result.and(packager.finish(ours));
         // A publisher that connects meanwhile continues the playlist.
         if ended && superseded.run_until_cancelled(self.stays_ended()).await == Some(true) {
             result = result.and_then(|()| self.end_playlist());

@@ -179,6 +179,7 @@ async fn carry(
     let open = metrics.stream(role);
     let how = match stream {
         Stream::Publish(publishing, input) => {
+            client.socket.set_ticks(Some(publishing.stream.pacing().ticks()));
             let publisher = Publisher { client: &mut client, input };
             let mut encoder = Box::new(PacedEncoder::new(publisher, publishing.ingest(&broker.upstream)));
             Box::pin(publishing.run(&broker.upstream, &mut *encoder, stop)).await
@@ -186,6 +187,7 @@ async fn carry(
         Stream::Play(lease, mut watched) => play(&mut client, &lease, &mut watched, stop).await,
     };
     drop(open);
+    client.socket.set_ticks(None);
     if let Some(description) = description(how, broker.cluster.replica.end_of(&session)) {
         client.send(&session::over(role, description));
     }

@@ -18,9 +18,9 @@ pub(super) struct Publisher<'a> {
     pub(super) input: Box<FlvInput>,
 }
 
-impl MediaInput for Publisher<'_> {
-    async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended> {
-        let result = match self.client.next().await {
+impl Publisher<'_> {
+    fn handle(&mut self, event: Event, ingest: &mut Ingest) -> Result<(), Ended> {
+        let result = match event {
             Event::Progress => Ok(()),
             Event::Closed => return Err(Ended::Client),
             Event::Stalled => return Err(Ended::Slow),
@@ -36,6 +36,19 @@ impl MediaInput for Publisher<'_> {
             }
         };
         result.map_err(|error| broken(&ingest.session, &error))
+    }
+}
+
+impl MediaInput for Publisher<'_> {
+    async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended> {
+        let first = self.client.next().await;
+        self.handle(first, ingest)?;
+        while ingest.delay().is_zero()
+            && let Some(event) = self.client.next_buffered()
+        {
+            self.handle(event, ingest)?;
+        }
+        Ok(())
     }
 
     fn idle(&self) -> Duration {

@@ -1,5 +1,6 @@
 //! A client's socket, plain or with TLS.
 
+use crate::{net::batched::BatchedStream, pipeline::pace::Ticks};
 use proto::wire::proxy::{
     Front, HEADER_LEN_MAX, {self},
 };
@@ -22,16 +23,24 @@ use tokio_rustls::{TlsAcceptor, server::TlsStream};
 /// What bytes come and go through.
 #[derive(Debug)]
 pub(super) enum Socket {
-    Plain(TcpStream),
-    Tls(Box<TlsStream<TcpStream>>),
+    Plain(BatchedStream),
+    Tls(Box<TlsStream<BatchedStream>>),
 }
 
 impl Socket {
     /// Shakes hands over TLS, or leaves the connection as it is.
     pub(super) async fn of(stream: TcpStream, tls: Option<&TlsAcceptor>) -> io::Result<Self> {
         match tls {
-            None => Ok(Self::Plain(stream)),
-            Some(acceptor) => Ok(Self::Tls(Box::new(acceptor.accept(stream).await?))),
+            None => Ok(Self::Plain(stream.into())),
+            Some(acceptor) => Ok(Self::Tls(Box::new(acceptor.accept(stream.into()).await?))),
+        }
+    }
+
+    /// See [`BatchedStream::set_ticks`].
+    pub(super) fn set_ticks(&mut self, ticks: Option<Ticks>) {
+        match self {
+            Self::Plain(stream) => stream.set_ticks(ticks),
+            Self::Tls(stream) => stream.get_mut().0.set_ticks(ticks),
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     metrics::Ended,
     pipeline::{
         ingest::{FlvInput, Ingest, MediaInput},
-        renditions::Renditions,
+        pace::Pace,
         stream::Stream,
     },
 };
@@ -140,8 +140,10 @@ impl MediaInput for SourceMedia<'_> {
         {
             self.push(item, ingest)?;
         }
-        let is_urgent =
-            is_backlog || !self.items.is_empty() || ingest.is_paced() || Renditions::has_webrtc_viewers(&self.stream);
+        let is_urgent = is_backlog
+            || !self.items.is_empty()
+            || ingest.is_paced()
+            || self.stream.pacing().current() != Pace::Batches;
         self.next_batch_at = (!is_urgent).then(|| Instant::now() + BATCH_INTERVAL);
         Ok(())
     }

@@ -7,8 +7,9 @@ mod renditions;
 use super::{Webrtc, gateway::FeedId, node::WebrtcPull};
 use crate::pipeline::{
     buffer::Reader,
-    stream::{Child, LINGER, Origin, State, Stream},
-    upstream::{Pull, node::source},
+    pace::Pace,
+    stream::{Child, LINGER, State, Stream},
+    upstream::{Pull, node::current_buffer},
 };
 use media::{AudioChoice, Selection};
 use proto::{fleet::Placement, session::Protocol};
@@ -24,7 +25,7 @@ pub(super) struct WhepFeed {
     pub(super) id: FeedId,
 }
 
-/// The packets of a WHIP publisher are forwarded within its region. Other streams are bridged from the pull of frames, whose timestamps are the
+/// The packets of a WHIP publisher are forwarded within its region. Other streams are bridged from their buffer, whose timestamps are the
 /// encoder's.
 fn is_forwarded(webrtc: &Webrtc, at: &Placement) -> bool {
     at.protocol == Protocol::Webrtc && !webrtc.upstream.cluster.is_relayed(at)
@@ -44,6 +45,7 @@ impl Child for WhepFeed {
     }
 
     async fn run(&self, (webrtc, audio): Self::Context, stream: Stream, stop: CancellationToken) {
+        let _urgency = stream.pacing().require(Pace::Buffer);
         let feed = RenditionFeed::new(&webrtc, self.id);
         tokio::join!(self.fill(&feed, audio, &stream, &stop), stop.run_until_cancelled(feed.follow(&stream)));
         // A later write would open it again.
@@ -57,7 +59,7 @@ impl WhepFeed {
         if audio == AudioChoice::MAIN {
             return 0;
         }
-        let (buffer, _demand) = source(upstream, stream, Origin::Node);
+        let (buffer, _demand) = current_buffer(upstream, stream);
         let reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
         audio.resolve(&*reader.catalog(|catalog| audio.resolve(catalog).is_some()).await).map_or(0, |track| track.index)
     }
@@ -81,13 +83,14 @@ impl WhepFeed {
                     )
                     .await;
                 }
-                let (buffer, _demand) = source(&webrtc.upstream, stream, Origin::Node);
+                let (buffer, _demand) = current_buffer(&webrtc.upstream, stream);
                 let selection = Selection::Program { audio: AudioChoice::Index(audio), renditions: true };
                 let mut reader = Reader::new(buffer, selection, &webrtc.upstream.cluster.metrics).with_cues();
                 if is_successor {
                     // Viewers have had the buffered frames of the earlier publisher. The placement's time comes from another host's clock.
                     let latest_ms = kit::clock::unix_ms().saturating_sub(PLACEMENT_DELAY_MAX_MS);
                     reader.set_not_before(at.since_ms.min(latest_ms));
+                    reader.accept_publisher(at.session);
                 }
                 switch.run_until_cancelled(bridge::run(feed, stream, &mut reader)).await;
             };

@@ -214,11 +214,14 @@ fn pushed(frames: &[Frame]) -> Vec<Tag> {
 }
 
 #[test]
-fn history_replays_what_the_last_node_may_not_have_forwarded() {
-    assert_eq!(history(0..0).replay(ms(0)), []);
-    let history = history(0..3_040);
+fn a_replay_starts_at_the_keyframe_before_its_time() {
+    assert_eq!(crate::replay_from(&[], ms(0)), []);
+    let frames = history(0..3_040).replay(ms(0));
     let from = |start: u32| [tags(&[(start, AVC_HEADER)]), media(start.into()..3_040, 0).collect()].concat();
-    assert_eq!([3_000, 2_900, 0].map(|alive_at| pushed(&history.replay(ms(alive_at)))), [2_000, 1_000, 0].map(from));
+    assert_eq!(
+        [2_000, 1_900, -1_000].map(|time| pushed(crate::replay_from(&frames, ms(time)))),
+        [2_000, 1_000, 0].map(from)
+    );
 }
 
 #[test]
@@ -227,7 +230,7 @@ fn takeover_passes_the_newest_gop_in_fast_motion() {
     let video = |tags: Vec<Tag>| {
         tags.into_iter().filter(|tag| tag.track() == Some(crate::TrackKind::Video) && !tag.is_header())
     };
-    let (sent, end) = (pushed(&history.newest_gop()), history.end().wrapping_ticks(1_000));
+    let (sent, end) = (pushed(&history.newest_gop(0).unwrap()), history.end().wrapping_ticks(1_000));
     assert!(sent.iter().all(|tag| (end - 62..=end).contains(&tag.timestamp)), "{sent:?}");
     assert!(video(sent.clone()).is_sorted_by(|one, next| one.timestamp < next.timestamp));
     assert!(video(sent).map(|tag| tag.body).eq(video(media(3_000..3_980, 0).collect()).map(|tag| tag.body)));

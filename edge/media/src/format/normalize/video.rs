@@ -7,7 +7,6 @@ use crate::{
         h264::{self, Nal, annex_b_units, length_prefixed, write_length_prefixed},
         nal::{ParameterSets, Syntax, starts_with_code},
     },
-    cue::sei,
     format::{cmaf::Format, envelope},
     time::ms,
 };
@@ -61,8 +60,7 @@ impl Video {
                 false => out.push(Demuxed::Unusable(frame)),
             };
         };
-        let is_reserved = |unit: &[u8]| h264::unit_type(unit) == envelope::UNIT_TYPE || sei::read(unit).is_some();
-        units.retain(|unit| self.syntax != Syntax::H264 || !is_reserved(unit));
+        units.retain(|unit| self.syntax != Syntax::H264 || !envelope::is_reserved(unit));
         let is_same = |(a, b): (&[u8], &&[u8])| std::ptr::eq(a, *b);
         let is_normal = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum::<usize>() == data.len()
             && length_prefixed(data, LENGTH_SIZE).zip(&units).filter(|pair| is_same(*pair)).count() == units.len();

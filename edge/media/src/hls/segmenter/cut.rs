@@ -17,7 +17,7 @@ use std::{
 };
 
 /// A part ends at the first frame boundary from here on.
-const PART_DURATION: MediaTime = ms(190);
+pub(super) const PART_DURATION: MediaTime = ms(190);
 /// A keyframe ends a segment of at least this duration. A segment that did not start with a keyframe ends at any.
 const SEGMENT_DURATION_MIN: MediaTime = ms(950);
 /// Format changes of both tracks within this time share one discontinuity.

@@ -21,12 +21,12 @@ pub(crate) enum Phase {
     Ended,
 }
 
-/// Where an edge has a publisher's frames.
+/// How a publisher's frames reach the buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Origin {
-    /// In the buffer of its own RTMP and SRT publishers.
+    /// Through this edge's ingest.
     Local,
-    /// In the buffer of its pull.
+    /// Through a pull.
     Node,
 }
 

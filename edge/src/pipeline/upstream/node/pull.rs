@@ -1,48 +1,39 @@
-//! The one pull of a stream's frames at this edge, and the same frames for other edges.
+//! Fills a stream's buffer while its publisher is elsewhere, and serves the buffer's frames to other edges.
 
-use super::Opened;
+use super::receiver::Receiver;
 use crate::{
     clients::sessions::Session,
-    cluster::{Cluster, srs::SrsError},
-    metrics::{DropReason, MediaMetrics},
+    cluster::Cluster,
     pipeline::{
-        buffer::{Intake, LocalSource, Publish, Reader, SharedBuffer},
-        stream::{Child, Demand, LINGER, Origin, Stream},
-        subscription::{Feed, Messages, Subscription, Track},
-        upstream::{Pull, PullTransport, Target, Transport, Upstream},
+        buffer::{PullClaim, Reader, SharedBuffer, StreamBuffer},
+        stream::{Child, Demand, Held, LINGER, Origin, State, Stream},
+        subscription::{Feed, Subscriber, Subscription, Track},
+        upstream::{Pull, Target, Upstream},
     },
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream};
-use media::{Demuxed, Frame, Selection, format::wire::Message, source::Instance};
-use parking_lot::Mutex;
-use proto::{SessionId, fleet::Placement, session::Protocol};
+use media::Selection;
+use proto::session::Protocol;
 use std::{sync::Arc, time::Duration};
-use tokio::{
-    sync::watch,
-    time::{Instant, timeout},
-};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// A relay then sends its subscribers to its deputy. A publisher that has only just connected must not cause that.
-const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a node may take to catch up with the edge of a stand-in.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(8);
-/// After a change of node: the longest wait for its first frame, and for the frames before that from the publisher's edge.
-const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(1);
-const BACKFILL_TIMEOUT: Duration = Duration::from_millis(500);
 const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The buffer with a stream's frames from this origin. It is filled for as long as the demand lasts.
+/// The stream's buffer. For as long as the demand lasts, it has the frames of whoever publishes.
+pub(crate) fn current_buffer(upstream: &Arc<Upstream>, stream: &Stream) -> (Arc<SharedBuffer>, Demand) {
+    let pull = RtmpPull::hold(upstream, stream);
+    (pull.buffer.frames.clone(), pull.demand)
+}
+
+/// The same buffer for a reader that ends with its publisher, and so needs no pull for a local one.
 pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> (Arc<SharedBuffer>, Demand) {
     match origin {
         Origin::Local => {
-            let local = upstream.local_source(stream);
-            (local.buffer.clone(), local.demand)
+            let buffer = upstream.buffer(stream);
+            (buffer.frames.clone(), buffer.demand)
         }
-        Origin::Node => {
-            let pull = stream.child::<RtmpPull>(upstream);
-            (pull.buffer.clone(), pull.demand)
-        }
+        Origin::Node => current_buffer(upstream, stream),
     }
 }
 
@@ -58,14 +49,15 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         };
         (buffer, left.boxed())
     } else {
-        let pull = relay.then(|| stream.child::<RtmpPull>(upstream)).filter(|pull| !*pull.is_cut_off.borrow())?;
-        (pull.buffer.clone(), async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed())
+        let pull = relay.then(|| RtmpPull::hold(upstream, stream)).filter(|pull| !*pull.is_cut_off.borrow())?;
+        (
+            pull.buffer.frames.clone(),
+            async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed(),
+        )
     };
     let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics).with_cues();
-    if ingest == Some(Origin::Local)
-        && let Some(local) = stream.find::<LocalSource>()
-    {
-        local.seek_overlap(&mut reader);
+    if ingest == Some(Origin::Local) {
+        upstream.buffer(stream).seek_undelivered(&mut reader);
     }
     let batches = stream::unfold(reader, async |mut reader| {
         reader.ready().await;
@@ -76,230 +68,90 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
     Some(Feed::of_messages(batches.take_until(over)))
 }
 
+/// [`Track::Pace`], for as long as the publisher is at this edge.
+pub(crate) fn serve_pace(stream: &Stream) -> Option<Feed> {
+    let mut state = stream.state();
+    state.borrow().ingest?;
+    let left = async move { state.wait_for(|state| state.ingest.is_none()).await.is_ok() };
+    Some(Feed::new(Vec::new(), stream::pending().take_until(left)))
+}
+
 #[derive(Debug)]
 struct RtmpPull {
-    buffer: Arc<SharedBuffer>,
-    /// It has got nothing from another region for [`RELAY_FAILURE_TIMEOUT`].
+    buffer: Held<StreamBuffer>,
+    /// It gets nothing from the other region.
     is_cut_off: watch::Sender<bool>,
+    _claim: PullClaim,
 }
 
 impl Child for RtmpPull {
-    type Context = Arc<Upstream>;
+    type Context = (Arc<Upstream>, Held<StreamBuffer>);
     const LINGER: Duration = LINGER;
 
-    fn new(upstream: &Arc<Upstream>, _: &Stream) -> Self {
-        Self { buffer: Arc::new(SharedBuffer::new(&upstream.budget)), is_cut_off: watch::Sender::default() }
+    fn new((_, buffer): &Self::Context, _: &Stream) -> Self {
+        Self { buffer: buffer.clone(), is_cut_off: watch::Sender::default(), _claim: buffer.claim_for_pull() }
     }
 
-    async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
-        let (metrics, mut state) = (upstream.cluster.metrics.media.clone(), stream.state());
-        let intake = &Mutex::new(Intake::new(self.buffer.clone(), metrics.clone()));
-        let receiver = Receiver {
-            upstream: &upstream,
-            stream: &stream,
-            intake,
-            metrics,
-            input: None,
-            stand_in: None,
-            publisher: None,
-            is_cut_off: &self.is_cut_off,
-            failing_since: None,
-        };
-        let follow = state.wait_for(|state| {
-            if let Some(at) = state.live() {
-                self.buffer.follow(Publish { since_ms: state.media_since_ms, ..(&**at).into() });
-            }
-            false
-        });
-        tokio::select! {
-            // The buffer learns of a new publisher before it gets any of its frames.
-            biased;
-            _ = follow => {}
-            () = Pull::run(&upstream, &stream, receiver, stop) => {}
-            () = upstream.slates.cover_outages(&stream, intake) => {}
-        }
-    }
-}
-
-#[expect(clippy::large_enum_variant, reason = "a pull has only one")]
-enum Input {
-    Node(Opened, Instance),
-    Edge(Messages),
-}
-
-impl Input {
-    /// Appends what arrives next, and returns whether it was well-formed. `None` when the connection has ended. Cancel safe.
-    async fn receive(&mut self, items: &mut Vec<Demuxed>) -> Option<bool> {
-        match self {
-            Self::Node(node, _) => node.receive(items).await,
-            Self::Edge(messages) => {
-                if let Message::Frame { frame, .. } = messages.next().await? {
-                    items.push(Demuxed::Frame(frame));
-                }
-                Some(true)
-            }
-        }
-    }
-}
-
-struct Receiver<'a> {
-    upstream: &'a Arc<Upstream>,
-    stream: &'a Stream,
-    intake: &'a Mutex<Intake>,
-    metrics: MediaMetrics,
-    input: Option<Input>,
-    /// The publisher whose edge is the input since its takeover.
-    stand_in: Option<SessionId>,
-    /// Whose frames were received last.
-    publisher: Option<SessionId>,
-    is_cut_off: &'a watch::Sender<bool>,
-    failing_since: Option<Instant>,
-}
-
-impl Receiver<'_> {
-    fn switch(&mut self, input: Input) {
-        self.intake.lock().switch_source(matches!(input, Input::Node(..)));
-        (self.input, self.failing_since, self.stand_in) = (Some(input), None, None);
-        self.is_cut_off.send_replace(false);
-    }
-
-    /// A node caches only one GOP, so the next one may start after the last frame of the previous one. The publisher's edge has those between.
-    ///
-    /// Appends what was read from the node meanwhile to `items`.
-    async fn close_gap(&mut self, at: &Placement, node: &mut Opened, items: &mut Vec<Demuxed>) {
-        let Ok(Some(first)) = timeout(FIRST_FRAME_TIMEOUT, first_frame(node, self.intake, items)).await else { return };
-        if self.intake.lock().age_of(&first).is_some() {
-            return;
-        }
-        let is_complete = timeout(BACKFILL_TIMEOUT, self.backfill(at, &first)).await == Ok(Some(()));
-        tracing::info!(stream.id = %at.stream, is_complete, "asked the publisher's edge for the frames before a node's first keyframe");
-    }
-
-    async fn backfill(&mut self, at: &Placement, until: &Frame) -> Option<()> {
-        let subscription = match self.stream.ingest(at.session) {
-            Some(Origin::Local) => self.local()?,
-            Some(Origin::Node) => return None,
-            None => Subscription::find(&self.upstream.cluster, at, Track::Frames).await.ok()?,
-        };
-        self.switch(Input::Edge(Messages::new(subscription)));
-        let mut items = Vec::new();
+    async fn run(&self, (upstream, _): Self::Context, stream: Stream, stop: CancellationToken) {
+        let mut state = stream.state();
+        let mut local = self.buffer.local_changes();
+        let is_needed = |state: &State| state.live().is_some_and(|at| self.buffer.needs_pull(at.session));
         loop {
-            self.input.as_mut()?.receive(&mut items).await?;
-            let is_last = items.iter().filter_map(Demuxed::frame).any(|frame| frame.data() == until.data());
-            items.drain(..).for_each(|item| self.intake.lock().push(item));
-            if is_last {
-                return self.intake.lock().age_of(until).map(drop);
-            }
-        }
-    }
-}
-
-/// Reads into `items` until they have a frame of the leading track. Cancel safe.
-async fn first_frame(node: &mut Opened, intake: &Mutex<Intake>, items: &mut Vec<Demuxed>) -> Option<Frame> {
-    loop {
-        let known = items.len();
-        node.receive(items).await?;
-        if let Some(frame) = items.iter().skip(known).filter_map(Demuxed::frame).find(|it| intake.lock().is_leading(it))
-        {
-            return Some(frame.clone());
-        }
-    }
-}
-
-/// Opens a pull, and skips its frames up to those that `intake` is getting from elsewhere. Returns the items that are still needed.
-async fn catch_up(target: &Target, intake: &Mutex<Intake>) -> Result<(Opened, Vec<Demuxed>), SrsError> {
-    let (mut opened, mut items) = (target.play_rtmp().await?, Vec::<Demuxed>::new());
-    while !items.iter().filter_map(Demuxed::frame).any(|frame| intake.lock().has_recent(frame)) {
-        items.retain(|item| item.frame().is_none());
-        opened.receive(&mut items).await.ok_or(SrsError::HungUp)?;
-    }
-    Ok((opened, items))
-}
-
-impl Transport for Receiver<'_> {
-    const PROTOCOL: Protocol = Protocol::Rtmp;
-
-    async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
-        let (intake, mut caught_up) = (self.intake, None);
-        // The stand-in's edge delivers until the node does, so that viewers have no second pause.
-        if self.stream.state().borrow().live().is_some_and(|at| Some(at.session) == self.stand_in) {
             tokio::select! {
-                result = timeout(CATCH_UP_TIMEOUT, Box::pin(catch_up(&target, intake))) => {
-                    caught_up = Some(result.unwrap_or(Err(SrsError::HungUp))?);
-                }
-                () = self.lost() => {}
+                () = stop.cancelled() => return,
+                _ = local.changed() => continue,
+                _ = state.wait_for(is_needed) => {}
             }
-        }
-        let (mut opened, mut items) = match caught_up {
-            Some(caught_up) => caught_up,
-            None => (target.play_rtmp().await?, Vec::new()),
-        };
-        let live = self.stream.state().borrow().live().cloned();
-        // A WHIP publisher's edge has its frames only from the node.
-        if let Some(at) = live.filter(|at| Some(at.session) == self.publisher && at.protocol != Protocol::Webrtc)
-            && items.is_empty()
-        {
-            Box::pin(self.close_gap(&at, &mut opened, &mut items)).await;
-        }
-        self.switch(Input::Node(opened, target.instance));
-        items.into_iter().for_each(|item| intake.lock().push(item));
-        // SRS caches no GOP of a WHIP publisher until its first RTMP player.
-        self.stream.sessions(Session::is_on_air).iter().for_each(|publisher| publisher.pull_opened.notify_one());
-        Ok(())
-    }
-
-    async fn lost(&mut self) {
-        let Some(input) = &mut self.input else { return };
-        let (mut items, publisher) = (Vec::new(), self.stream.state().borrow().live().map(|at| at.session));
-        loop {
-            let wait = self.intake.lock().poll_interval();
-            match timeout(wait, input.receive(&mut items)).await {
-                Ok(Some(true)) => {
-                    for item in items.drain(..) {
-                        self.publisher = publisher;
-                        self.intake.lock().push(item);
-                    }
+            let on_air = async { while local.changed().await.is_ok() && !self.buffer.is_on_air() {} };
+            let follow = state.wait_for(|state| {
+                if let Some(at) = state.live() {
+                    self.buffer.intake.lock().follow(at, state.media_since_ms);
                 }
-                Ok(Some(false)) => self.metrics.dropped(DropReason::Malformed, 1),
-                Ok(None) => break,
-                Err(_) => {
-                    match input {
-                        Input::Node(node, _) if self.intake.lock().is_splicing() => node.request_flush(),
-                        // The encoder has paused, or packets between this edge and the node are being dropped.
-                        Input::Node(_, instance) if self.stream.state().borrow().live().is_some() => {
-                            let (prober, instance) = (self.upstream.prober.clone(), instance.clone());
-                            actix::spawn(async move { prober.probe(&instance).await });
-                        }
-                        Input::Node(..) | Input::Edge(..) => {}
-                    }
-                    self.intake.lock().poll();
-                }
+                false
+            });
+            let receiver = Receiver::new(&upstream, &stream, &self.buffer.intake, &self.is_cut_off);
+            tokio::select! {
+                // The buffer learns of a new publisher before it gets any of its frames.
+                biased;
+                () = on_air => {}
+                _ = follow => return,
+                () = Box::pin(require_pace(&upstream.cluster, &stream)) => {}
+                () = Box::pin(Pull::run(&upstream, &stream, receiver, stop.clone())) => return,
             }
+            self.is_cut_off.send_replace(false);
         }
-        self.input = None;
     }
 }
 
-impl PullTransport for Receiver<'_> {
-    const TRACK: Option<Track> = Some(Track::Frames);
-
-    fn subscribed(&mut self, subscription: Subscription) {
-        self.switch(Input::Edge(Messages::new(subscription)));
-        self.stand_in = self.stream.state().borrow().stand_in.as_ref().map(|stand_in| stand_in.placement.session);
+impl RtmpPull {
+    fn hold(upstream: &Arc<Upstream>, stream: &Stream) -> Held<Self> {
+        stream.child(&(upstream.clone(), upstream.buffer(stream)))
     }
+}
 
-    fn local(&self) -> Option<Subscription> {
-        serve_frames(self.upstream, self.stream, false).map(Subscription::from)
-    }
-
-    fn cannot_subscribe(&mut self) {
-        let since = self.failing_since.get_or_insert_with(Instant::now);
-        self.is_cut_off.send_replace(since.elapsed() >= RELAY_FAILURE_TIMEOUT);
-    }
-
-    /// A closed RTMP port must not take the node away from WebRTC. It only prompts a check.
-    fn node_error(error: SrsError) -> SrsError {
-        if matches!(error, SrsError::NotListening | SrsError::Unreachable) { SrsError::HungUp } else { error }
+/// Makes the publisher's edge send each frame to the node at once. Without that, the frames come in batches. Never returns.
+async fn require_pace(cluster: &Cluster, stream: &Stream) {
+    let mut subscriber = Subscriber::new(stream);
+    loop {
+        let at = subscriber.next_attempt().await;
+        let is_elsewhere = at.edge.as_ref().is_some_and(|edge| *edge != cluster.edge);
+        if !is_elsewhere || at.protocol == Protocol::Webrtc || cluster.is_relayed(&at) {
+            continue;
+        }
+        let result = tokio::select! {
+            result = Subscription::find(cluster, &at, Track::Pace) => result,
+            () = subscriber.replaced(&at) => continue,
+        };
+        match result {
+            Ok(mut subscription) => {
+                subscriber.connected(&at);
+                tokio::select! {
+                    _ = subscription.next() => {}
+                    () = subscriber.replaced(&at) => {}
+                }
+            }
+            Err(error) => tracing::debug!(stream.id = %at.stream, %error, "the publisher's edge may push in batches"),
+        }
     }
 }
 

@@ -29,7 +29,7 @@ pub(crate) enum Command {
     },
 }
 
-/// Controls a push whose socket belongs to the task of the publisher's connection, which gives backpressure without a queue.
+/// Controls a push whose socket belongs to the task of the publisher's connection, so that a frame reaches it without waking another thread.
 pub(crate) struct RtmpPush {
     /// Dropping this disconnects the publisher.
     pub(crate) commands: mpsc::Sender<Command>,

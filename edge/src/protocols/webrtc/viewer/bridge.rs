@@ -1,4 +1,4 @@
-//! Feeds WHEP viewers from a stream's RTMP pull: H.264 is packetized, and audio is converted to Opus.
+//! Feeds WHEP viewers from a stream's buffer: H.264 is packetized, and audio is converted to Opus.
 
 use super::{opus::Opus, renditions::RenditionFeed};
 use crate::{

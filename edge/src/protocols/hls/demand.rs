@@ -1,4 +1,4 @@
-//! The demand for a stream's H.264 copy. Requests for its playlist renew it, and followers pass it on to the packager.
+//! What players ask of a packager: parts without delay, or the H.264 copy. Their requests for playlists renew it.
 
 use std::time::Duration;
 use tokio::{
@@ -8,21 +8,23 @@ use tokio::{
 
 /// How long the copy runs after a request, at least.
 pub(super) const COPY_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a follower renews its demand at the packager, and how long that lasts.
+/// How long a stream keeps its pace after a request.
+pub(super) const VIEWER_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often a follower renews its demand for the copy at the packager, and how long that lasts.
 pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) const RENEWAL_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// When it expires. Only its start is signalled.
 #[derive(Debug, Default)]
-pub(super) struct CopyDemand(watch::Sender<Option<Instant>>);
+pub(super) struct PlayerDemand(watch::Sender<Option<Instant>>);
 
-impl CopyDemand {
+impl PlayerDemand {
     pub(super) fn renew(&self, duration: Duration) {
         let now = Instant::now();
         self.0.send_if_modified(|until| std::mem::replace(until, (*until).max(Some(now + duration))) <= Some(now));
     }
 
-    /// Returns when the copy is `wanted`, or no longer so. Cancel safe.
+    /// Returns when it is `wanted`, or no longer so. Cancel safe.
     pub(super) async fn becomes(&self, wanted: bool) {
         let mut changes = self.0.subscribe();
         loop {
