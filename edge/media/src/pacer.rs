@@ -56,12 +56,18 @@ pub struct Pacer {
     /// The largest difference between arrival and timestamp, in the previous period and in the current one.
     lateness: [Option<MediaTime>; 2],
     period_start: MediaTime,
+    tolerance: MediaTime,
 }
 
 impl Pacer {
     /// Names the stream's tracks. The first frames wait for all of them, because receivers fix the offset between tracks when they start.
     pub const fn expect(&mut self, tracks: PerTrack<bool>) {
         self.awaited = tracks;
+    }
+
+    /// Lets a track be this late before the others wait for it.
+    pub const fn tolerate(&mut self, lateness: MediaTime) {
+        self.tolerance = lateness;
     }
 
     /// Takes a frame from the timeline. Further video tracks follow the pace, but do not set it.
@@ -72,7 +78,7 @@ impl Pacer {
             if now - self.period_start >= PERIOD {
                 (self.lateness, self.period_start) = ([self.lateness[1], None], now);
             }
-            self.lateness[1] = self.lateness[1].max(Some(now - dts));
+            self.lateness[1] = self.lateness[1].max(Some(now - dts - self.tolerance));
         }
         self.queues.entry(frame.track).or_default().push_back(Held { arrival: now, frame });
     }

@@ -180,7 +180,10 @@ impl Receiver {
             frame = new;
         }
         self.end_interruption();
-        let frame = self.cataloger.attach(self.timeline.place(now, frame));
+        let mut frame = self.timeline.place(now, frame);
+        if frame.track != TrackId::OPUS {
+            frame = self.cataloger.attach(frame);
+        }
         self.cues.place(&frame, frame.pts - sent_pts);
         self.first_frame_at.get_or_insert(now);
         if frame.track == TrackId::VIDEO {

@@ -39,12 +39,12 @@ impl AudioChoice {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Selection {
-    /// Including derived tracks.
+    /// The tracks of the catalog, and derived ones.
     All,
     /// The publisher's tracks.
     Published,
     MainVideo,
-    /// The main video, the encoder's renditions if asked for, and one audio track, which becomes the main one.
+    /// The main video and one audio track, which becomes the main one. With `renditions`, also the encoder's other versions of both.
     Program {
         audio: AudioChoice,
         renditions: bool,
@@ -70,7 +70,12 @@ impl Selector {
     pub fn select<'a>(&mut self, frame: &'a Frame) -> Option<Cow<'a, Frame>> {
         let is_video = |renditions| frame.track == TrackId::VIDEO || (renditions && frame.kind() == TrackKind::Video);
         let is_selected = match self.selection {
-            Selection::All => true,
+            Selection::Published | Selection::Program { audio: AudioChoice::MAIN, renditions: true }
+                if frame.track == TrackId::OPUS =>
+            {
+                true
+            }
+            Selection::All => frame.track != TrackId::OPUS,
             _ if !frame.track.is_published() => false,
             Selection::Published => true,
             Selection::MainVideo => is_video(false),

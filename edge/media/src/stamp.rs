@@ -105,3 +105,6 @@ impl PublisherClock {
         Some(frame.at(dts))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -89,6 +89,8 @@ impl TrackId {
     pub const AUDIO: Self = Self::audio(0);
     pub const VIDEO: Self = Self::video(0);
     pub const CUES: Self = Self { kind: TrackKind::Data, index: 0 };
+    /// The main audio as the publisher has sent it, if that is Opus.
+    pub const OPUS: Self = Self::audio(FIRST_DERIVED);
     /// How many tracks of a publisher are carried.
     pub const PUBLISHED_MAX: PerTrack<u8> = PerTrack { audio: 8, video: 6 };
 

@@ -28,8 +28,8 @@ use audio::AudioTrack;
 use conversion::Conversion;
 use cues::Cues;
 use media::{
-    Cataloger, Demuxed, EncoderLadder, Fault, Frame, MediaTime, Pacer, PerTrack, SkewDetector, StillFiller, Throttle,
-    Timeline, Track, TrackId, TrackKind, Transport, codec::Codec, format::normalize::Normalizer,
+    Cataloger, Demuxed, EncoderLadder, Fault, Frame, MediaTime, OpusPassthrough, Pacer, PerTrack, SkewDetector,
+    StillFiller, Throttle, Timeline, Track, TrackId, TrackKind, Transport, codec::Codec, format::normalize::Normalizer,
 };
 use proto::api::AudioChoice;
 use std::{
@@ -53,6 +53,7 @@ pub(crate) struct Ingest {
     normalizer: Box<Normalizer>,
     stills: Box<StillFiller>,
     audio: BTreeMap<TrackId, AudioTrack>,
+    opus: OpusPassthrough,
     cataloger: Cataloger,
     cues: Box<Cues>,
     ladder: EncoderLadder,
@@ -108,6 +109,7 @@ impl Ingest {
             normalizer: Box::default(),
             stills: Box::default(),
             audio: BTreeMap::new(),
+            opus: OpusPassthrough::default(),
             cataloger: Cataloger::default(),
             cues: Box::default(),
             ladder: EncoderLadder::default(),
@@ -162,7 +164,11 @@ impl Ingest {
             self.stills.push(now, frame, is_delayed, &mut self.due);
         }
         for frame in self.due.drain(..) {
-            self.cues.interleave(self.cataloger.attach(frame), &self.session, frames);
+            if frame.track == TrackId::OPUS {
+                frames.push(frame);
+            } else {
+                self.cues.interleave(self.cataloger.attach(frame), &self.session, frames);
+            }
         }
         if now >= self.reported_at + REPORT_INTERVAL && !frames.is_empty() {
             self.reported_at = now;
@@ -306,6 +312,9 @@ impl Ingest {
         if self.conversion.push(&frame, channels) {
             self.expect(self.announced);
             self.announce_converted_audio(&frame);
+            if frame.track == TrackId::AUDIO {
+                self.pass_opus(&frame);
+            }
         } else if is_optional(&frame) && self.conversion.is_unavailable(frame.track) {
             // HLS with the original is better than no video.
             self.forward(frame);
@@ -316,6 +325,17 @@ impl Ingest {
             self.metrics.dropped(DropReason::Malformed, 1);
         } else {
             self.metrics.dropped(DropReason::UnsupportedCodec, 1);
+        }
+    }
+
+    /// WebRTC viewers get Opus as it came, so video that arrives evenly need not wait for its conversion.
+    fn pass_opus(&mut self, frame: &Frame) {
+        let Some(pacer) = &mut self.pacer else { return };
+        let original = self.opus.original(frame);
+        let is_even = self.announced == PerTrack::default() && self.conversion.tracks().eq([TrackId::AUDIO]);
+        pacer.tolerate(if original.is_some() && is_even { CONVERSION_LAG_MAX } else { MediaTime::ZERO });
+        if let Some(original) = original {
+            pacer.push(self.started.elapsed(), original);
         }
     }
 

@@ -57,7 +57,10 @@ impl Wrapper {
             return None;
         }
         let [source, own] = &mut self.catalogs;
-        if !Arc::ptr_eq(source, &frame.payload.catalog) {
+        if frame.track == TrackId::OPUS {
+            // A stream without video would get a video track at the node only for this.
+            source.get(TrackId::VIDEO)?;
+        } else if !Arc::ptr_eq(source, &frame.payload.catalog) {
             (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
             let own = Arc::make_mut(own);
             own.retain(is_native);
@@ -143,7 +146,7 @@ impl Unwrapper {
         // The packets of a WHIP publisher reach the node without ingest.
         let is_valid =
             inner.payload.catalog.tracks().all(|track| track.id.is_published() && track.derived_from.is_none());
-        is_valid.then(|| Demuxed::Frame(inner.at(frame.dts)))
+        (is_valid || inner.track == TrackId::OPUS).then(|| Demuxed::Frame(inner.at(frame.dts)))
     }
 }
 

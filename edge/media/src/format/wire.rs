@@ -3,7 +3,7 @@
 //! A record is its type and its body. Numbers are in network order, and a field of variable length follows that length as 4 bytes. A frame has
 //! the catalog that was sent last. Readers skip records of unknown types.
 
-use crate::{Catalog, Frame, Language, MediaTime, Sample, Track, TrackId, TrackKind, codec::Codec, cue::Cue};
+use crate::{Catalog, Frame, Language, MediaTime, Sample, Track, TrackId, TrackKind, codec::Codec, cue::Cue, opus};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use proto::api::Rendition;
 use std::{sync::Arc, time::Duration};
@@ -14,6 +14,7 @@ const STATUS: u8 = 3;
 const CUE: u8 = 4;
 /// It belongs to the frame that follows.
 const STAMP: u8 = 5;
+const OPUS: u8 = 6;
 const RECORD_LEN_MAX: usize = 32 * 1024 * 1024;
 pub(crate) const TIMESCALE: u32 = 705_600_000;
 /// The codecs that ingest passes on. Their positions are their numbers, so new ones go at the end.
@@ -44,6 +45,9 @@ impl Writer {
             Message::Status { converting } => return put_record(out, STATUS, &[&[u8::from(*converting)]]),
             Message::Frame { frame, .. } if frame.track == TrackId::CUES => {
                 return put_record(out, CUE, &[&frame.pts.ticks(TIMESCALE).to_be_bytes(), frame.data()]);
+            }
+            Message::Frame { frame, .. } if frame.track == TrackId::OPUS => {
+                return put_record(out, OPUS, &[&frame.pts.ticks(TIMESCALE).to_be_bytes(), frame.data()]);
             }
             Message::Frame { frame, delay } => (frame, delay),
         };
@@ -130,6 +134,10 @@ impl Reader {
                 CUE => {
                     let pts = MediaTime::from_ticks(body.try_get_i64().ok()?, TIMESCALE);
                     return Some(Cue::read(&mut body)?.to_frame(pts).into());
+                }
+                OPUS => {
+                    let pts = MediaTime::from_ticks(body.try_get_i64().ok()?, TIMESCALE);
+                    return opus::to_frame(pts, body).map(Message::from);
                 }
                 STATUS => return Some(Message::Status { converting: body.try_get_u8().ok()? != 0 }),
                 _ => {}

@@ -4,7 +4,7 @@
 //! into one packet (RFC 6716, section 3.2.5). A number is given once, and always stands for the same bytes.
 
 use super::{Packet, Stream};
-use crate::TrackKind::Audio;
+use crate::{TrackKind::Audio, opus::frame_ticks};
 use std::{collections::VecDeque, ops::Range};
 
 /// 60 ms at 48 kHz.
@@ -64,16 +64,6 @@ impl ViewerAudio {
     pub fn sequence_of(&self, source: u64) -> Option<u64> {
         let index = self.entries.partition_point(|entry| entry.sources.end <= source);
         self.entries.get(index).filter(|entry| entry.sources.contains(&source)).map(|_| self.first + index as u64)
-    }
-}
-
-/// The duration of a frame with this TOC byte (RFC 6716, section 3.1).
-const fn frame_ticks(toc: u8) -> u32 {
-    match toc >> 3 {
-        3 | 7 | 11 => 2_880,
-        config @ 0..12 => 480 << (config % 4),
-        config @ 12..16 => 480 << (config % 2),
-        config => 120 << (config % 4),
     }
 }
 

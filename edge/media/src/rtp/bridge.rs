@@ -7,11 +7,14 @@ use crate::{
         Codec,
         h264::{DecoderConfig, Nal, is_idr, unit_type},
     },
+    opus,
     time::ms,
 };
 use std::time::Duration;
 
 const OPUS_DURATION: MediaTime = ms(20);
+/// A packet whose timestamp is this close to the end of the previous one follows it directly.
+const JITTER_MAX: MediaTime = ms(30);
 const ACCESS_UNIT_DELIMITER: u8 = 9;
 const FILLER_DATA: u8 = 12;
 
@@ -19,6 +22,8 @@ const FILLER_DATA: u8 = 12;
 pub struct Bridge {
     retimer: Retimer,
     has_keyframe: bool,
+    /// Where the publisher's own Opus has ended so far.
+    original_end: Option<MediaTime>,
 }
 
 impl Bridge {
@@ -49,7 +54,30 @@ impl Bridge {
 
     /// Takes 20 ms of Opus on the video's timeline. `None` if it is dropped to catch up.
     pub fn audio(&mut self, now: Duration, time: MediaTime, packet: &[u8]) -> Option<Frame<Packets>> {
-        let time = self.retimer.audio(now, time, OPUS_DURATION)?;
+        self.packetize_audio(now, time, OPUS_DURATION, packet)
+    }
+
+    /// The same for a frame of [`TrackId::OPUS`].
+    pub fn original_audio(&mut self, now: Duration, frame: &Frame) -> Option<Frame<Packets>> {
+        let duration = opus::packet_duration(frame.data())?;
+        let time = self.original_end.filter(|end| (*end - frame.dts).abs() <= JITTER_MAX).unwrap_or(frame.dts);
+        self.original_end = Some(time + duration);
+        self.packetize_audio(now, time, duration, frame.data())
+    }
+
+    /// Whether the main audio of this time needs no conversion.
+    pub fn has_original_at(&self, time: MediaTime) -> bool {
+        self.original_end.is_some_and(|end| time <= end + JITTER_MAX)
+    }
+
+    fn packetize_audio(
+        &mut self,
+        now: Duration,
+        time: MediaTime,
+        duration: MediaTime,
+        packet: &[u8],
+    ) -> Option<Frame<Packets>> {
+        let time = self.retimer.audio(now, time, duration)?;
         let payload = Packets::from_opus(packet, now);
         Some(Frame { track: TrackId::AUDIO, dts: time, pts: time, keyframe: false, payload })
     }

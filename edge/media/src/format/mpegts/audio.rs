@@ -115,7 +115,7 @@ pub(super) fn split_opus(track: &Track, mut pts: MediaTime, mut data: &[u8], out
     }
 }
 
-/// Removes a control header and its packet. The duration follows from the packet's first bytes (RFC 6716, section 3.1).
+/// Removes a control header and its packet.
 fn take_opus<'a>(data: &mut &'a [u8]) -> Option<(&'a [u8], MediaTime)> {
     let &[0x7F, flags @ 0xE0..=0xFF] = data.split_off(..2)? else { return None };
     let size = data.split_off(..=data.iter().position(|byte| *byte < 0xFF)?)?;
@@ -126,16 +126,5 @@ fn take_opus<'a>(data: &mut &'a [u8]) -> Option<(&'a [u8], MediaTime)> {
         data.split_off(..usize::from(len))?;
     }
     let packet = data.split_off(..size.iter().copied().map(usize::from).sum::<usize>())?;
-    let toc = packet.first()?;
-    let samples = match toc >> 3 {
-        config @ 0..12 => 480 * i64::from(config % 4 * 2).max(1),
-        config @ 12..16 => 480 << (config % 2),
-        config => 120 << (config % 4),
-    };
-    let frames = match toc & 3 {
-        0 => 1,
-        1 | 2 => 2,
-        _ => packet.get(1)? & 0x3F,
-    };
-    Some((packet, MediaTime::from_ticks(samples * i64::from(frames), 48_000)))
+    Some((packet, crate::opus::packet_duration(packet)?))
 }

@@ -1,4 +1,4 @@
-//! Feeds WHEP viewers from a stream's buffer: H.264 is packetized, and audio is converted to Opus.
+//! Feeds WHEP viewers from a stream's buffer: H.264 is packetized, and audio is converted unless it is Opus.
 
 use super::{opus::Opus, renditions::RenditionFeed};
 use crate::{
@@ -74,6 +74,8 @@ pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut 
                 TrackKind::Video => frames.extend(bridge.video(now, &frame, received_ms.map(on_gateway_clock))),
                 TrackKind::Data => cues.push(&frame),
                 TrackKind::Audio if is_stale(&frame) => {}
+                TrackKind::Audio if frame.track == TrackId::OPUS => frames.extend(bridge.original_audio(now, &frame)),
+                TrackKind::Audio if bridge.has_original_at(frame.dts) => {}
                 TrackKind::Audio => opus.push(&frame, &mut packets),
             }
         }
