@@ -81,19 +81,43 @@ pub(crate) fn fingerprint<'a>(bitstream: impl IntoIterator<Item = &'a u8>) -> u6
 pub struct Sample {
     pub catalog: Arc<Catalog>,
     pub(crate) data: Bytes,
-    /// The size of the catalog if this is its first sample, otherwise zero.
+    /// The size of the catalog, or zero if an earlier sample accounts for it.
     pub(crate) catalog_size: usize,
     /// The earliest time at which the publisher's edge can have received it, in Unix milliseconds.
     pub received_ms: Option<u64>,
     pub stamp: Option<Stamp>,
 }
 
+/// Makes the same frames as [`Frame::new`], but allocates a catalog only when the track changes.
+#[derive(Debug, Default)]
+pub struct FrameMaker {
+    catalog: Arc<Catalog>,
+}
+
+impl FrameMaker {
+    pub fn make(&mut self, track: &Track, times: (MediaTime, MediaTime), keyframe: bool, data: Bytes) -> Frame {
+        if self.catalog.get(track.id) != Some(track) {
+            self.catalog = Arc::new(Catalog::from(track.clone()));
+        }
+        Frame::in_catalog(self.catalog.clone(), track.id, times, keyframe, data)
+    }
+}
+
 impl Frame {
     /// A frame whose catalog has only its own track. A [`Cataloger`](crate::Cataloger) adds the others.
-    pub fn new(track: &Track, (dts, pts): (MediaTime, MediaTime), keyframe: bool, data: impl Into<Bytes>) -> Self {
-        let catalog = Arc::new(Catalog::from(track.clone()));
-        let payload = Sample { catalog_size: catalog.size(), ..Sample::new(catalog, data.into()) };
-        Self { track: track.id, dts, pts, keyframe: keyframe && track.id.kind == TrackKind::Video, payload }
+    pub fn new(track: &Track, times: (MediaTime, MediaTime), keyframe: bool, data: impl Into<Bytes>) -> Self {
+        Self::in_catalog(Arc::new(Catalog::from(track.clone())), track.id, times, keyframe, data.into())
+    }
+
+    fn in_catalog(
+        catalog: Arc<Catalog>,
+        track: TrackId,
+        (dts, pts): (MediaTime, MediaTime),
+        keyframe: bool,
+        data: Bytes,
+    ) -> Self {
+        let payload = Sample { catalog_size: catalog.size(), ..Sample::new(catalog, data) };
+        Self { track, dts, pts, keyframe: keyframe && track.kind == TrackKind::Video, payload }
     }
 
     pub fn data(&self) -> &[u8] {

@@ -46,7 +46,7 @@ pub mod transcode;
 pub use buffer::{Budget, Buffer, Cursor, Share};
 pub use cataloger::Cataloger;
 pub use encoder_ladder::{EncoderLadder, nearest_rendition};
-pub use frame::{Demuxed, Frame, Payload, Sample};
+pub use frame::{Demuxed, Frame, FrameMaker, Payload, Sample};
 pub use gaps::GapFiller;
 pub use history::{History, replay_from};
 pub use inspect::{Conversion, Conversions, Fault, Inspector};

@@ -342,15 +342,16 @@ impl Ingest {
     /// Checks a frame in a codec that is carried, and queues it.
     fn forward(&mut self, frame: Frame) {
         let Some(audio) = self.audio.get_mut(&frame.track) else { return self.queue(frame) };
-        let (is_main, (frames, fault)) = (frame.track.is_main(), audio.repair(frame));
+        let is_main = frame.track.is_main();
+        let repaired = audio.repair(frame);
         if is_main {
             self.conversion.check_webrtc_audio(audio.is_unusual_aac);
         }
-        if frames.is_empty() {
+        if repaired.frame.is_none() {
             self.metrics.dropped(DropReason::Malformed, 1);
         }
-        fault.into_iter().for_each(|fault| self.fault(fault));
-        frames.into_iter().for_each(|frame| self.queue(frame));
+        repaired.fault.into_iter().for_each(|fault| self.fault(fault));
+        repaired.silence.into_iter().chain(repaired.frame).for_each(|frame| self.queue(frame));
     }
 
     fn queue(&mut self, mut frame: Frame) {

@@ -2,6 +2,7 @@
 
 mod elements;
 mod guard;
+mod lookup;
 mod profile;
 mod tables;
 

@@ -114,6 +114,13 @@ pub(crate) fn write_length_prefixed<'a>(out: &mut Vec<u8>, units: impl Iterator<
     }
 }
 
+/// The same in an allocation of exactly their size.
+pub(crate) fn to_sample<'a>(units: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<u8> {
+    let mut sample = Vec::with_capacity(units.clone().map(|unit| size_of::<u32>() + unit.len()).sum());
+    write_length_prefixed(&mut sample, units);
+    sample
+}
+
 /// Splits NAL units that each follow a big-endian length of `length_size` bytes. Stops at a truncated unit.
 pub fn length_prefixed(mut data: &[u8], length_size: usize) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {

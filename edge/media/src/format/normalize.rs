@@ -106,3 +106,34 @@ fn in_band(track: &Track, known: &mut Option<Bytes>, frame: Frame) -> Demuxed {
         Some(_) | None => Demuxed::Unusable(frame),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        format::flv::{Parser, Tag},
+        time::ms,
+    };
+    use std::sync::Arc;
+
+    #[test]
+    fn frames_share_their_catalog_until_the_format_changes() {
+        let mut parser = Parser::default();
+        let mut parsed = Vec::new();
+        for config in [[0x11, 0x90], [0x12, 0x10]] {
+            parser.push(Tag::aac_config(ms(0), &config), &mut parsed);
+            for at in [0, 21] {
+                parser.push(Tag::aac_frame(ms(at), &[0x20, 0, 0, 0, 0, 0, 0x0E]), &mut parsed);
+            }
+        }
+        let mut normalizer = Normalizer::default();
+        let mut normalized = Vec::new();
+        parsed.iter().for_each(|item| normalizer.push(item.clone(), &mut normalized));
+        for items in [parsed, normalized] {
+            let frames: Vec<_> = items.iter().filter_map(Demuxed::frame).collect();
+            let shared = frames.windows(2).map(|pair| Arc::ptr_eq(&pair[0].payload.catalog, &pair[1].payload.catalog));
+            assert_eq!(shared.collect::<Vec<_>>(), [true, false, true]);
+            assert_eq!(frames[2].config(), [0x12, 0x10]);
+        }
+    }
+}

@@ -23,7 +23,7 @@ use super::{Event, Window};
 use crate::{
     Frame, MediaTime, PerTrack, Track, TrackId, TrackKind,
     buffer::TRACK_TIMEOUT,
-    codec::Codec,
+    codec::{Codec, aac},
     format::{cmaf::Sample, flv},
     time::ms,
 };
@@ -51,7 +51,11 @@ pub struct Segmenter {
     audio: BTreeMap<u8, audio::Reader>,
     /// Samples of further audio tracks that wait for the main ones.
     further: VecDeque<(u8, Sample)>,
+    /// The samples of one audio frame. It is empty between calls.
+    audio_samples: Vec<Sample>,
     video: video::Reader,
+    /// At least the size of the video that is held. Written samples count until the limit seems to be reached.
+    video_bytes: usize,
     /// The first samples, until it is known which tracks the stream has.
     probe: Option<Vec<Sample>>,
     /// The tracks that the probe waits for: those of the playlist that is continued, or both.
@@ -74,7 +78,9 @@ impl Segmenter {
         Self {
             audio: BTreeMap::new(),
             further: VecDeque::new(),
+            audio_samples: Vec::new(),
             video: video::Reader::default(),
+            video_bytes: 0,
             probe: Some(Vec::new()),
             expected: PerTrack::from_fn(|kind| continued.is_none_or(|entry| entry.header.init.tracks[kind].is_some())),
             continues_playlist: continued.is_some(),
@@ -95,7 +101,9 @@ impl Segmenter {
         let index = frame.track.index;
         match frame.kind() {
             TrackKind::Audio => {
-                for sample in self.audio.entry(index).or_default().read(frame) {
+                let mut samples = std::mem::take(&mut self.audio_samples);
+                samples.extend(self.audio.entry(index).or_default().read(frame));
+                for sample in samples.drain(..) {
                     let Some(sample) = self.adopt(frame.track, sample) else { continue };
                     if index == 0 {
                         self.add(unix_ms, sample, events);
@@ -104,11 +112,13 @@ impl Segmenter {
                         self.further.push_back((index, sample));
                     }
                 }
+                self.audio_samples = samples;
             }
             TrackKind::Video if index > 0 => return,
             TrackKind::Data => return frame.cue().into_iter().for_each(|cue| self.tracks.cues.push(frame.pts, cue)),
             TrackKind::Video => match self.video.read(frame) {
                 Some(video::Read::Frame(sample)) => {
+                    self.video_bytes += sample.size();
                     let times = (sample.dts, sample.pts(), sample.keyframe);
                     match self.adopt(frame.track, sample) {
                         Some(sample) => self.add(unix_ms, sample, events),
@@ -126,10 +136,7 @@ impl Segmenter {
             self.metadata.clone_from(metadata);
             events.push(Event::Bitrate { kbps: metadata.as_deref().map_or(0, flv::announced_kbps) });
         }
-        let held = self.probe.iter().flatten().chain(&self.tracks.queues.audio).chain(&self.tracks.queues.video);
-        let held = held.chain(self.tracks.further.values().flat_map(|track| &track.queue));
-        let (count, bytes) = held.fold((0, 0), |(count, bytes), sample| (count + 1, bytes + sample.size()));
-        if count > HELD_SAMPLES_MAX || bytes > HELD_BYTES_MAX {
+        if self.holds_too_much() {
             self.flush(events);
         } else if !self.awaits_track(frame) {
             self.end_probe();
@@ -138,6 +145,23 @@ impl Segmenter {
                 self.output.write(&mut self.tracks, &self.clock, events);
             }
         }
+    }
+
+    /// Visits the samples only if an upper bound of their size exceeds the limit.
+    fn holds_too_much(&mut self) -> bool {
+        let further = self.tracks.further.values().map(|track| &track.queue);
+        let queues = further.chain([&self.tracks.queues.audio, &self.tracks.queues.video]);
+        let probe = self.probe.as_deref().unwrap_or_default();
+        let count = probe.len() + queues.clone().map(VecDeque::len).sum::<usize>();
+        if count > HELD_SAMPLES_MAX {
+            return true;
+        }
+        // No audio sample is larger than the longest AAC frame.
+        if self.video_bytes + count * aac::FRAME_LEN_MAX <= HELD_BYTES_MAX {
+            return false;
+        }
+        self.video_bytes = queues.flatten().chain(probe).map(Sample::size).sum();
+        self.video_bytes > HELD_BYTES_MAX
     }
 
     /// No part ends before the source has reached this timestamp. `None` if any frame can end one.
@@ -197,6 +221,7 @@ impl Segmenter {
         let mut held = self.probe.iter_mut().flatten().chain(&mut self.tracks.queues.video);
         if let Some(sample) = held.rfind(|sample| sample.format.kind() == TrackKind::Video) {
             sample.extend(slices);
+            self.video_bytes += slices.len();
         }
     }
 

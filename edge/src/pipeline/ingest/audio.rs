@@ -22,6 +22,16 @@ pub(super) struct AudioTrack {
     pub(super) is_unusual_aac: bool,
 }
 
+/// What is sent in place of an audio frame.
+#[derive(Debug, Default)]
+pub(super) struct Repaired {
+    /// It fills a gap before the frame.
+    pub(super) silence: Vec<Frame>,
+    /// `None` if it is dropped.
+    pub(super) frame: Option<Frame>,
+    pub(super) fault: Option<Fault>,
+}
+
 impl AudioTrack {
     /// Whether this format needs no conversion.
     pub(super) fn is_carried(&mut self, track: &Track) -> bool {
@@ -55,18 +65,20 @@ impl AudioTrack {
     }
 
     /// What to send for a frame of AAC or MP3. Gaps and damaged frames become silence, and what could crash a node is dropped.
-    pub(super) fn repair(&mut self, frame: Frame) -> (Vec<Frame>, Option<Fault>) {
+    pub(super) fn repair(&mut self, frame: Frame) -> Repaired {
         let is_aac = frame.codec() == Codec::Aac;
         self.configure(frame.codec(), frame.config());
         let (frame, fault) = match is_aac.then(|| self.guard.check(frame.data())) {
             None if self.guard.accepts_mp3(frame.data()) => (frame, None),
             Some(Verdict::Pass) => (frame, None),
             Some(Verdict::Damaged(Some(silence))) => (frame.with_data(silence), Some(Fault::DamagedAudio)),
-            Some(Verdict::Damaged(None)) => return (Vec::new(), Some(Fault::DamagedAudio)),
-            Some(Verdict::Refuse) | None => return (Vec::new(), Some(Fault::InvalidAudio)),
+            Some(Verdict::Damaged(None)) => {
+                return Repaired { fault: Some(Fault::DamagedAudio), ..Repaired::default() };
+            }
+            Some(Verdict::Refuse) | None => {
+                return Repaired { fault: Some(Fault::InvalidAudio), ..Repaired::default() };
+            }
         };
-        let mut frames = self.gaps.fill(&frame);
-        frames.push(frame);
-        (frames, fault)
+        Repaired { silence: self.gaps.fill(&frame), frame: Some(frame), fault }
     }
 }

@@ -14,12 +14,14 @@ use proto::wire::rtmp::{
 #[derive(Debug, Default)]
 pub(crate) struct FlvInput {
     parser: Parser,
+    /// What one tag yields. It is empty between calls.
+    items: Vec<Demuxed>,
 }
 
 impl FlvInput {
     /// `languages` are those of the audio tracks in order, separated by commas.
     pub(crate) fn new(languages: Option<&str>) -> Self {
-        Self { parser: Parser::with_languages(languages.map(Into::into)) }
+        Self { parser: Parser::with_languages(languages.map(Into::into)), items: Vec::new() }
     }
 
     pub(crate) fn push(&mut self, whole: Tag, ingest: &mut Ingest) -> Result<(), ChunkError> {
@@ -39,7 +41,7 @@ impl FlvInput {
     }
 
     fn push_part(&mut self, tag: Tag, ingest: &mut Ingest) -> Result<(), ChunkError> {
-        let (got, mut items) = (u32::try_from(tag.body.len()).unwrap_or(u32::MAX), Vec::new());
+        let got = u32::try_from(tag.body.len()).unwrap_or(u32::MAX);
         let tag = match tag.tag_type {
             kind::AUDIO | kind::VIDEO => Some(tag),
             kind::DATA | kind::DATA_AMF3 if got > DATA_LEN_MAX => {
@@ -54,12 +56,12 @@ impl FlvInput {
             }
             _ => None,
         };
-        match tag.map(|tag| self.parser.push(tag, &mut items)) {
+        match tag.map(|tag| self.parser.push(tag, &mut self.items)) {
             Some(true) => {}
             Some(false) => ingest.metrics.dropped(DropReason::Malformed, 1),
             None => ingest.metrics.dropped(DropReason::UnsupportedMessage, 1),
         }
-        items.into_iter().for_each(|item| ingest.push(item));
+        self.items.drain(..).for_each(|item| ingest.push(item));
         Ok(())
     }
 }

@@ -2,30 +2,20 @@
 
 use super::{
     Config,
+    lookup::{self, Lookup},
     tables::{self, Codebook},
 };
-use std::{ops::Range, sync::LazyLock};
+use std::ops::Range;
 
 const MAIN: u8 = 1;
 const LONG_TERM_PREDICTION: u8 = 4;
 const EIGHT_SHORT_WINDOWS: usize = 2;
-const NOISE_CODEBOOK: usize = 13;
+const NOISE_CODEBOOK: u8 = 13;
 const ESCAPE_PREFIX_MAX: usize = 8;
-/// Most spectral codewords are no longer than this.
-const LOOKUP_BITS: usize = 9;
-
-/// For each spectral codebook, by the next bits: the length of a codeword and its signs. Zero if the codeword is longer, or has escapes.
-static SPECTRUM_LENGTHS: LazyLock<[Vec<u8>; 11]> = LazyLock::new(|| tables::SPECTRUM.each_ref().map(lengths));
-
-fn lengths(codebook: &Codebook) -> Vec<u8> {
-    let counts = (1_u8..).zip(codebook.counts).take(LOOKUP_BITS);
-    let mut table = Vec::new();
-    for (index, len) in counts.flat_map(|(len, count)| std::iter::repeat_n(len, (*count).into())).enumerate() {
-        let total = if let (signs, 0) = codebook.suffix(index) { len + signs } else { 0 };
-        table.resize(table.len() + (1 << LOOKUP_BITS >> len), total);
-    }
-    table
-}
+/// Eight groups of short windows have 15 bands each.
+const SECTIONS_MAX: usize = 120;
+/// A word has at least this many bits after any position in its first byte.
+const PEEK_BITS: usize = 57;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Error {
@@ -43,10 +33,9 @@ pub(super) struct Layout {
     /// The channels that a program config element in the frame announces.
     pub(super) announced: Option<usize>,
     pub(super) has_sbr: bool,
-    /// The single channels and pairs, without LFE channels.
-    pub(super) elements: Vec<Element>,
 }
 
+/// A single channel or a pair, but no LFE channel.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Element {
     pub(super) channels: u8,
@@ -55,9 +44,16 @@ pub(super) struct Element {
 }
 
 pub(super) fn layout(config: &Config, frame: &[u8]) -> Result<Layout> {
-    let (mut parser, mut layout) = (Parser { config, frame, position: 0 }, Layout::default());
+    walk(config, frame, drop)
+}
+
+/// The same as [`layout`], and passes each element to `visit`.
+pub(super) fn walk(config: &Config, frame: &[u8], mut visit: impl FnMut(Element)) -> Result<Layout> {
+    let mut parser = Parser { config, frame, position: 0 };
+    let mut layout = Layout::default();
     loop {
-        let (start, element) = (parser.position, parser.read(3)?);
+        let start = parser.position;
+        let element = parser.read(3)?;
         if element == 7 {
             return Ok(layout);
         }
@@ -71,19 +67,42 @@ pub(super) fn layout(config: &Config, frame: &[u8]) -> Result<Layout> {
             _ => return Err(Error::Unsupported),
         }
         if element <= 1 {
-            layout.elements.push(Element { channels: if element == 0 { 1 } else { 2 }, bits: start..parser.position });
+            visit(Element { channels: if element == 0 { 1 } else { 2 }, bits: start..parser.position });
         }
     }
 }
 
 /// The `ics_info` of a channel.
-#[derive(Clone)]
+#[derive(Clone, Copy)]
 struct Windows {
     short: bool,
-    /// The number of windows in each group.
-    groups: Vec<usize>,
-    /// The widths of the coded bands.
-    bands: Vec<usize>,
+    /// The number of windows in each group, followed by zeros.
+    group_sizes: [u8; 8],
+    groups: usize,
+    /// The number of coded bands, and their bounds in spectral lines.
+    bands: usize,
+    offsets: &'static [usize],
+}
+
+/// Adjacent bands of one group that have the same codebook.
+#[derive(Clone, Copy, Default)]
+struct Section {
+    codebook: u8,
+    bands: u8,
+    lines: u16,
+}
+
+impl Section {
+    /// `None` if it exceeds the coded bands.
+    fn new(codebook: usize, bands: Range<usize>, group_size: u8, windows: &Windows) -> Option<Self> {
+        let width = windows.offsets.get(bands.end)? - windows.offsets.get(bands.start)?;
+        let lines = width * usize::from(group_size);
+        Some(Self {
+            codebook: codebook.try_into().ok()?,
+            bands: bands.len().try_into().ok()?,
+            lines: lines.try_into().ok()?,
+        })
+    }
 }
 
 struct Parser<'a> {
@@ -101,14 +120,21 @@ impl Parser<'_> {
         Ok(bit)
     }
 
+    /// Reads 1 to 32 bits.
     fn read(&mut self, bits: usize) -> Result<usize> {
-        (0..bits).try_fold(0, |value, _| Ok(value << 1 | usize::from(self.flag()?)))
+        let value = (self.peek() >> 32) as usize >> (32 - bits);
+        self.skip(bits);
+        if self.position <= 8 * self.frame.len() { Ok(value) } else { Err(Error::Damaged) }
     }
 
-    /// The next [`LOOKUP_BITS`]. `None` in the last byte.
-    fn peek(&self) -> Option<usize> {
-        let word = u16::from_be_bytes(*self.frame.get(self.position / 8..)?.first_chunk()?);
-        Some(usize::from(word << (self.position % 8) >> (16 - LOOKUP_BITS)))
+    /// The next [`PEEK_BITS`] in the highest bits. Zeros follow the end of the frame.
+    fn peek(&self) -> u64 {
+        let rest = self.frame.get(self.position / 8..).unwrap_or_default();
+        let word = match rest.first_chunk() {
+            Some(bytes) => u64::from_be_bytes(*bytes),
+            None => rest.iter().rfold(0, |word, byte| word >> 8 | u64::from(*byte) << 56),
+        };
+        word << (self.position % 8)
     }
 
     /// The next read notices if this passes the end.
@@ -141,9 +167,9 @@ impl Parser<'_> {
             && self.read(2)? == 1
         {
             // One mid/side flag per band.
-            self.skip(windows.groups.len() * windows.bands.len());
+            self.skip(windows.groups * windows.bands);
         }
-        self.channel(common.clone())?;
+        self.channel(common)?;
         self.channel(common)
     }
 
@@ -152,22 +178,20 @@ impl Parser<'_> {
         self.skip(1);
         let short = self.read(2)? == EIGHT_SHORT_WINDOWS;
         self.skip(1);
-        let (count, mut groups) = (self.read(if short { 4 } else { 6 })?, vec![1]);
+        let bands = self.read(if short { 4 } else { 6 })?;
+        let mut group_sizes = [1, 0, 0, 0, 0, 0, 0, 0];
+        let mut groups = 1;
         if short {
             for _ in 1..8 {
-                match (self.flag()?, groups.last_mut()) {
-                    (true, Some(group)) => *group += 1,
-                    _ => groups.push(1),
-                }
+                groups += usize::from(!self.flag()?);
+                *group_sizes.get_mut(groups - 1).ok_or(Error::Damaged)? += 1;
             }
         } else if self.flag()? {
-            self.prediction(count, channels)?;
+            self.prediction(bands, channels)?;
         }
-        let widths = if short { tables::short_bands } else { tables::long_bands }(self.config.rate_index).iter();
-        let widths = widths.flat_map(|&(width, bands)| std::iter::repeat_n(usize::from(width), bands.into()));
-        let mut bands = Vec::with_capacity(count);
-        bands.extend(widths.take(count));
-        if bands.len() < count { Err(Error::Damaged) } else { Ok(Windows { short, groups, bands }) }
+        let by_rate = if short { &lookup::SHORT_OFFSETS } else { &lookup::LONG_OFFSETS };
+        let offsets = by_rate.get(usize::from(self.config.rate_index)).and_then(|offsets| offsets.get(..=bands));
+        Ok(Windows { short, group_sizes, groups, bands, offsets: offsets.ok_or(Error::Damaged)? })
     }
 
     fn prediction(&mut self, bands: usize, channels: usize) -> Result<()> {
@@ -184,15 +208,10 @@ impl Parser<'_> {
     fn channel(&mut self, common: Option<Windows>) -> Result<()> {
         self.skip(8);
         let windows = common.map_or_else(|| self.windows(1), Ok)?;
-        let codebooks = self.sections(&windows)?;
-        let first_noise = codebooks.iter().position(|codebook| *codebook == NOISE_CODEBOOK);
-        for (band, _) in codebooks.iter().enumerate().filter(|(_, codebook)| **codebook != 0) {
-            if Some(band) == first_noise {
-                self.skip(9);
-            } else {
-                self.codeword(&tables::SCALE_FACTORS)?;
-            }
-        }
+        let mut sections = [Section::default(); SECTIONS_MAX];
+        let count = self.sections(&windows, &mut sections)?;
+        let sections = sections.get(..count).unwrap_or_default();
+        self.scale_factors(sections)?;
         if self.flag()? {
             let pulses = self.read(2)? + 1;
             self.skip(6 + 9 * pulses);
@@ -204,28 +223,44 @@ impl Parser<'_> {
         if has_gain_control {
             return Err(Error::Unsupported);
         }
-        let lines = windows.groups.iter().flat_map(|group| windows.bands.iter().map(move |width| group * width));
-        lines.zip(codebooks).try_for_each(|(lines, codebook)| self.spectrum(codebook, lines))
+        sections.iter().try_for_each(|section| self.spectrum(*section))
     }
 
-    /// The codebook of each band in each group.
-    fn sections(&mut self, windows: &Windows) -> Result<Vec<usize>> {
-        let (bits, mut codebooks) = (if windows.short { 3 } else { 5 }, Vec::with_capacity(windows.bands.len()));
-        for group in 1..=windows.groups.len() {
-            let end = group * windows.bands.len();
-            while codebooks.len() < end {
+    /// Stores the sections that have scale factors, and returns their number.
+    fn sections(&mut self, windows: &Windows, sections: &mut [Section]) -> Result<usize> {
+        let bits = if windows.short { 3 } else { 5 };
+        let mut count = 0;
+        for &group_size in windows.group_sizes.iter().take(windows.groups) {
+            let mut end = 0;
+            while end < windows.bands {
+                let start = end;
                 let codebook = self.read(4)?;
                 let mut len = (1 << bits) - 1;
                 while len == (1 << bits) - 1 {
                     len = self.read(bits)?;
-                    codebooks.extend(std::iter::repeat_n(codebook, len));
-                    if codebooks.len() > end {
-                        return Err(Error::Damaged);
-                    }
+                    end += len;
+                }
+                let section = Section::new(codebook, start..end, group_size, windows).ok_or(Error::Damaged)?;
+                if codebook != 0 && end > start {
+                    *sections.get_mut(count).ok_or(Error::Damaged)? = section;
+                    count += 1;
                 }
             }
         }
-        Ok(codebooks)
+        Ok(count)
+    }
+
+    /// Each band has a codeword, except that the first band of noise has nine bits.
+    fn scale_factors(&mut self, sections: &[Section]) -> Result<()> {
+        let bands = |section: &Section| usize::from(section.bands);
+        let total: usize = sections.iter().map(bands).sum();
+        let before_noise = sections.iter().take_while(|section| section.codebook != NOISE_CODEBOOK).map(bands).sum();
+        self.skip_codewords(&lookup::SCALE_FACTORS, before_noise)?;
+        if before_noise < total {
+            self.skip(9);
+            self.skip_codewords(&lookup::SCALE_FACTORS, total - before_noise - 1)?;
+        }
+        Ok(())
     }
 
     fn noise_shaping(&mut self, short: bool) -> Result<()> {
@@ -245,27 +280,46 @@ impl Parser<'_> {
         Ok(())
     }
 
-    fn spectrum(&mut self, number: usize, lines: usize) -> Result<()> {
-        let found =
-            number.checked_sub(1).and_then(|index| tables::SPECTRUM.get(index).zip(SPECTRUM_LENGTHS.get(index)));
-        let Some((codebook, lengths)) = found else { return Ok(()) };
-        for _ in 0..lines / if number <= 4 { 4 } else { 2 } {
-            if let Some(len @ 1..) = self.peek().and_then(|bits| lengths.get(bits).copied()) {
-                self.skip(len.into());
-                continue;
-            }
-            let (signs, escapes) = codebook.suffix(self.codeword(codebook)?);
-            self.skip(signs.into());
-            for _ in 0..escapes {
-                let mut prefix = 0;
-                while self.flag()? {
-                    prefix += 1;
+    fn spectrum(&mut self, section: Section) -> Result<()> {
+        let Some(lookup) = lookup::SPECTRUM.get(usize::from(section.codebook) - 1) else { return Ok(()) };
+        let lines_per_codeword = if section.codebook <= 4 { 4 } else { 2 };
+        self.skip_codewords(lookup, usize::from(section.lines) / lines_per_codeword)
+    }
+
+    /// Skips codewords with their signs and escapes. The next read notices if this passes the end.
+    fn skip_codewords(&mut self, lookup: &Lookup, mut count: usize) -> Result<()> {
+        while count > 0 {
+            let mut bits = self.peek();
+            for _ in 0..count.min(PEEK_BITS / lookup::STEP_BITS_MAX) {
+                count -= 1;
+                let step = lookup.step(bits);
+                if step.bits == 0 {
+                    let (signs, escapes) = lookup.codebook.suffix(self.codeword(&lookup.codebook)?);
+                    self.skip(signs.into());
+                    self.skip_escapes(escapes)?;
+                    break;
                 }
-                if prefix > ESCAPE_PREFIX_MAX {
-                    return Err(Error::Unsupported);
+                self.skip(step.bits.into());
+                if step.escapes > 0 {
+                    self.skip_escapes(step.escapes)?;
+                    break;
                 }
-                self.skip(prefix + 4);
+                bits <<= step.bits;
             }
+        }
+        Ok(())
+    }
+
+    fn skip_escapes(&mut self, count: u8) -> Result<()> {
+        for _ in 0..count {
+            let prefix = self.peek().leading_ones() as usize;
+            if prefix > ESCAPE_PREFIX_MAX {
+                // A prefix that reaches the end of the frame is damage.
+                while self.flag()? {}
+                return Err(Error::Unsupported);
+            }
+            // A zero ends the prefix, and the value has four bits more than it.
+            self.skip(prefix + 1 + prefix + 4);
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use super::{
     Config, LC,
-    elements::{Element, Error, layout},
+    elements::{Element, Error, walk},
 };
 use crate::{
     MediaTime,
@@ -46,7 +46,8 @@ impl Core {
     /// `config` is the track's `AudioSpecificConfig`.
     pub fn parse(config: &[u8], frame: &[u8]) -> Result<Self, NoCore> {
         let (config, rate) = lc_config(config).ok_or(NoCore::Unsupported)?;
-        let layout = layout(&config, frame).map_err(|error| match error {
+        let mut elements = Vec::new();
+        let layout = walk(&config, frame, |element| elements.push(element)).map_err(|error| match error {
             Error::Damaged => NoCore::Damaged,
             Error::Unsupported => NoCore::Unsupported,
         })?;
@@ -56,7 +57,7 @@ impl Core {
             (_, Some(_)) => return Err(NoCore::Unsupported),
             (1, None) => whole(1),
             (2, None) => whole(2),
-            (3..=8, None) => downmix(&config, frame, &layout.elements),
+            (3..=8, None) => downmix(&config, frame, &elements),
             (_, None) => return Err(NoCore::Damaged),
         };
         Ok(Self { parts, has_sbr: layout.has_sbr || config.output_rate != rate })

@@ -21,15 +21,29 @@ pub(crate) fn split_at_start_code(data: &[u8]) -> (&[u8], &[u8]) {
     data.split_at(data.iter().take(at).rposition(|byte| *byte != 0).map_or(0, |last| last + 1))
 }
 
-/// A byte above 1 rules out every start code that would contain it, so most steps skip three bytes.
-fn find_start_code(data: &[u8], mut at: usize) -> Option<usize> {
+/// Two zeros in a row are rare in coded data, so blocks without them are skipped as a whole.
+fn find_start_code(data: &[u8], from: usize) -> Option<usize> {
+    // Blocks overlap by a byte, so that each pair lies within one.
+    const STEP: usize = size_of::<u128>() - 1;
+    let mut rest = data.get(from..)?;
     loop {
-        match data.get(at + 2)? {
-            0 => at += 1,
-            1 if data.get(at..at + 2) == Some(&[0, 0]) => return Some(at),
-            _ => at += 3,
+        if rest.first_chunk().is_none_or(has_zero_pair)
+            && let Some(offset) = rest.windows(3).take(STEP).position(|bytes| matches!(bytes, [0, 0, 1]))
+        {
+            return Some(data.len() - rest.len() + offset);
         }
+        rest = rest.get(STEP..)?;
     }
+}
+
+const fn has_zero_pair(block: &[u8; 16]) -> bool {
+    const LOW_BITS: u128 = u128::from_le_bytes([0x01; 16]);
+    const HIGH_BITS: u128 = u128::from_le_bytes([0x80; 16]);
+    let bytes = u128::from_le_bytes(*block);
+    // Each byte is combined with the one before it. The first has none.
+    let pairs = bytes | bytes << 8 | 1;
+    // Subtracting one sets a high bit that was clear only if some byte is zero.
+    pairs.wrapping_sub(LOW_BITS) & !pairs & HIGH_BITS != 0
 }
 
 /// Converts an Annex B frame to NAL units with 4-byte lengths.
@@ -142,5 +156,18 @@ mod tests {
     fn frame_type_needs_the_first_slice() {
         let frames = [KEYFRAME, &[0, 0, 1, 0x41, 0x9A], &[0, 0, 1, 0x41, 0x4C], &KEYFRAME[..KEYFRAME.len() - 1]];
         assert_eq!(frames.map(|frame| is_idr(annex_b_units(frame))), [Some(true), Some(false), None, None]);
+    }
+
+    #[test]
+    fn start_codes_are_found_at_every_offset() {
+        for filler in [0, 1, 0x80, 0xFF] {
+            for at in 0..62 {
+                let mut data = [filler; 64];
+                data[at..at + 3].copy_from_slice(&[0, 0, 1]);
+                for from in 0..=65 {
+                    assert_eq!(find_start_code(&data, from), (from <= at).then_some(at));
+                }
+            }
+        }
     }
 }

@@ -11,6 +11,8 @@ const INDEPENDENT: u32 = 0x0200_0000;
 const DEPENDENT: u32 = 0x0100_0000;
 const NON_SYNC: u32 = 0x0001_0000;
 const BOX_HEADER_LEN: usize = 8;
+/// Enough for the `moof` box of a usual part.
+const MOOF_CAPACITY: usize = 512;
 const SAMPLES_MAX: usize = 65_536;
 /// Leaves room for signed arithmetic. It is 90 years at 96 kHz.
 const DTS_MAX: u64 = 1 << 48;
@@ -83,7 +85,8 @@ pub(crate) fn fragment(
     let runs = || init.iter().map(|track| (track, &samples[track.format.kind()])).filter(|(_, run)| !run.is_empty());
     let traf = runs().map(|(track, run)| traf(track, run)).collect::<Option<_>>().ok_or(OUT_OF_RANGE)?;
     let sequence_number = u32::try_from(number % u64::from(u32::MAX)).unwrap_or_default() + 1;
-    let (mut moof, mut draft) = (Moof { mfhd: Mfhd { sequence_number }, traf }, Vec::new());
+    let mut moof = Moof { mfhd: Mfhd { sequence_number }, traf };
+    let mut draft = Vec::with_capacity(MOOF_CAPACITY);
     moof.encode(&mut draft)?;
     let data_start = draft.len() + BOX_HEADER_LEN;
     let mut len = data_start;
@@ -105,7 +108,7 @@ pub(crate) fn fragment(
 fn traf(track: &Track, run: &[Sample]) -> Option<Traf> {
     let (ticks, is_video) = (|time: MediaTime| time.ticks(track.timescale), track.format.kind() == TrackKind::Video);
     let ends = run.iter().skip(1).map(|next| next.dts).chain(run.last().map(Sample::end));
-    let entry = |(sample, end): (&Sample, MediaTime)| {
+    let entry = |sample: &Sample, end: MediaTime| {
         Some(TrunEntry {
             duration: Some((ticks(end) - ticks(sample.dts)).try_into().ok()?),
             size: Some(sample.size().try_into().ok()?),
@@ -113,7 +116,10 @@ fn traf(track: &Track, run: &[Sample]) -> Option<Traf> {
             cts: is_video.then(|| ticks(sample.pts()) - ticks(sample.dts)),
         })
     };
-    let entries: Vec<_> = run.iter().zip(ends).map(entry).collect::<Option<_>>()?;
+    let mut entries = Vec::with_capacity(run.len());
+    for (sample, end) in run.iter().zip(ends) {
+        entries.push(entry(sample, end)?);
+    }
     let default_sample_flags = (!is_video).then_some(INDEPENDENT);
     Some(Traf {
         tfhd: Tfhd { track_id: track.id, default_base_is_moof: true, default_sample_flags, ..Tfhd::default() },

@@ -2,7 +2,7 @@
 
 use super::{Content, Packet, Tag, enhanced, file_header};
 use crate::{
-    Cataloger, Demuxed, Frame, Language, MediaTime, PerTrack, Track, TrackId, TrackKind,
+    Cataloger, Demuxed, Frame, FrameMaker, Language, MediaTime, PerTrack, Track, TrackId, TrackKind,
     codec::{Codec, nal::starts_with_code},
     time::ms,
 };
@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 pub struct Parser {
     /// The codec and configuration by the encoder's track ID. The lowest ID is the main track.
     formats: PerTrack<BTreeMap<u8, (Codec, Bytes)>>,
+    makers: BTreeMap<TrackId, FrameMaker>,
     previous: Option<MediaTime>,
     /// The properties of `onMetaData`.
     metadata: Option<Value>,
@@ -69,12 +70,9 @@ impl Parser {
         let track = Track { language, ..Track::new(id, codec, config) };
         let Some(keyframe) = keyframe else { return Some(Demuxed::Track(track)) };
         let dts = self.time(tag);
-        Some(Demuxed::Frame(Frame::new(
-            &track,
-            (dts, dts + tag.composition_time()),
-            keyframe,
-            tag.body.slice_ref(data),
-        )))
+        let pts = dts + tag.composition_time();
+        let maker = self.makers.entry(id).or_default();
+        Some(Demuxed::Frame(maker.make(&track, (dts, pts), keyframe, tag.body.slice_ref(data))))
     }
 
     fn language(&mut self, number: u8, index: u8) -> Option<Language> {
@@ -101,13 +99,14 @@ impl Parser {
 pub struct Demuxer {
     parser: Parser,
     cataloger: Cataloger,
+    /// Empty between calls.
+    items: Vec<Demuxed>,
 }
 
 impl Demuxer {
     pub fn push(&mut self, tag: Tag) -> Option<Frame> {
-        let mut items = Vec::new();
-        self.parser.push(tag, &mut items);
-        items.into_iter().find_map(|item| self.cataloger.push(item))
+        self.parser.push(tag, &mut self.items);
+        self.items.drain(..).find_map(|item| self.cataloger.push(item))
     }
 }
 

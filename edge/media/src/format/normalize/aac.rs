@@ -1,7 +1,7 @@
 //! AAC, raw or in ADTS, whose configuration may be wrong or missing.
 
 use crate::{
-    Demuxed, Frame, MediaTime, Track,
+    Demuxed, Frame, FrameMaker, MediaTime, Track,
     codec::aac::{AdtsHeader, Config},
     time::ms,
 };
@@ -23,6 +23,7 @@ pub(super) struct Aac {
     /// A frame has been compared with it.
     is_checked: bool,
     held: Vec<Frame>,
+    maker: FrameMaker,
 }
 
 impl Aac {
@@ -58,7 +59,7 @@ impl Aac {
         {
             self.announce(track, &config, out);
         }
-        self.emit(track, frame.dts, frame.shared_data(), out);
+        self.emit(track, frame.dts, frame.payload.data, out);
     }
 
     fn announce(&mut self, track: &Track, config: &[u8], out: &mut Vec<Demuxed>) {
@@ -86,7 +87,7 @@ impl Aac {
 
     fn emit(&mut self, track: &Track, dts: MediaTime, raw: Bytes, out: &mut Vec<Demuxed>) {
         self.is_checked = true;
-        out.push(Demuxed::Frame(Frame::new(&track.with_config(self.config.clone()), (dts, dts), false, raw)));
+        out.push(Demuxed::Frame(self.maker.make(&track.with_config(self.config.clone()), (dts, dts), false, raw)));
     }
 
     fn hold(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {

@@ -2,9 +2,9 @@
 
 use super::CONFIG_LEN_MAX;
 use crate::{
-    Demuxed, Frame, MediaTime, Track,
+    Demuxed, Frame, FrameMaker, MediaTime, Track,
     codec::{
-        h264::{self, Nal, annex_b_units, length_prefixed, write_length_prefixed},
+        h264::{self, Nal, annex_b_units, length_prefixed},
         nal::{ParameterSets, Syntax, starts_with_code},
     },
     format::{cmaf::Format, envelope},
@@ -39,12 +39,21 @@ pub(super) struct Video {
     prefix: Vec<Vec<u8>>,
     /// The timestamp of the first frame or the last random access point, and whether there was one.
     random_access: Option<(MediaTime, bool)>,
+    maker: FrameMaker,
 }
 
 impl Video {
     pub(super) fn new(syntax: Syntax) -> Self {
-        let (sets, has_new_sets, announced, prefix, random_access) = Default::default();
-        Self { syntax, length_size: LENGTH_SIZE, sets, has_new_sets, announced, prefix, random_access }
+        Self {
+            syntax,
+            length_size: LENGTH_SIZE,
+            sets: ParameterSets::default(),
+            has_new_sets: false,
+            announced: None,
+            prefix: Vec::new(),
+            random_access: None,
+            maker: FrameMaker::default(),
+        }
     }
 
     pub(super) fn push(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {
@@ -167,14 +176,12 @@ impl Video {
             let is_replaced = |unit: &&[u8]| syntax.is_delimiter(unit) || (needs_sets && syntax.is_parameter_set(unit));
             let sets = if needs_sets { self.sets.units() } else { Vec::new() };
             let head = prefix.iter().map(Vec::as_slice).chain(head.iter().copied().filter(|unit| !is_replaced(unit)));
-            let head = sets.into_iter().chain(head).chain(is_intra.then_some(h264::IMMEDIATE_RECOVERY));
-            let mut sample = Vec::with_capacity(units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum());
-            write_length_prefixed(&mut sample, head.chain(slices.iter().copied()));
-            sample.into()
+            let head = sets.iter().copied().chain(head).chain(is_intra.then_some(h264::IMMEDIATE_RECOVERY));
+            h264::to_sample(head.chain(slices.iter().copied())).into()
         };
         out.push(match &self.announced {
             Some(known) => {
-                Demuxed::Frame(Frame::new(&track.with_config(known.record.clone()), (dts, pts), keyframe, data))
+                Demuxed::Frame(self.maker.make(&track.with_config(known.record.clone()), (dts, pts), keyframe, data))
             }
             None => Demuxed::Unusable(frame.clone()),
         });

@@ -20,9 +20,9 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn read(&mut self, frame: &Frame) -> Vec<Sample> {
+    pub(super) fn read(&mut self, frame: &Frame) -> impl Iterator<Item = Sample> {
         let (mut data, mut dts) = (frame.shared_data(), frame.dts);
-        let next = || {
+        let next = move || {
             let track = frame.format().filter(|_| !data.is_empty())?;
             if self.language != track.language {
                 *self = Self { language: track.language, ..Self::default() };
@@ -46,7 +46,7 @@ impl Reader {
             dts = sample.end();
             Some(sample)
         };
-        std::iter::from_fn(next).take(MESSAGE_FRAMES_MAX).collect()
+        std::iter::from_fn(next).take(MESSAGE_FRAMES_MAX)
     }
 
     fn read_aac(&mut self, config: &Bytes, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {

@@ -53,6 +53,13 @@ pub(super) struct Cut {
     pub(super) last: bool,
 }
 
+/// Whether [`Draft::cut`] can find a cut. This spares most frames its search through the queues.
+pub(super) fn is_possible(open: Option<&Draft>, position: MediaTime, tracks: &Tracks) -> bool {
+    tracks.finished
+        || tracks.horizon() >= position + PART_DURATION
+        || open.is_some_and(|draft| draft.may_have_ended(position, tracks))
+}
+
 impl Draft {
     /// Players reset their decoders at a new initialization section. So if it `may_defer`, a change of the audio is declared only at a keyframe.
     pub(super) fn new(start: MediaTime, previous: &Formats, tracks: &Tracks, may_defer: bool) -> Self {
@@ -121,24 +128,43 @@ impl Draft {
     /// Where the segment ends, as far as the queued samples tell.
     fn end(&self, tracks: &Tracks) -> MediaTime {
         let limit = self.start + SEGMENT_DURATION_MAX;
-        let starts_next = |sample: &&Sample| match (self.leading_track(), sample.dts - self.start) {
-            (TrackKind::Audio, elapsed) => elapsed >= TARGET_DURATION,
-            (TrackKind::Video, elapsed) if sample.keyframe && !self.independent => elapsed > MediaTime::ZERO,
-            (TrackKind::Video | TrackKind::Data, elapsed) => {
-                let is_splice = sample.keyframe && tracks.cues.has_splice(self.start, sample.dts);
-                (sample.keyframe && elapsed >= SEGMENT_DURATION_MIN)
-                    || ((is_splice || sample.end() > limit) && elapsed >= CHANGE_SKEW_MAX)
-            }
-        };
         let [audio, video] = TrackKind::ALL.map(|kind| tracks.queues[kind].iter().find(|sample| !self.accepts(sample)));
         let audio = audio.and_then(|change| {
             let earliest = (change.dts - CHANGE_SKEW_MAX).max(self.start + CHANGE_SKEW_MAX);
             let keyframe = tracks.queues.video.iter().find(|sample| sample.keyframe && sample.dts > earliest);
             if self.leading_track() == TrackKind::Audio { Some(change) } else { keyframe }
         });
-        let next = tracks.queues[self.leading_track()].iter().find(starts_next);
+        let next = tracks.queues[self.leading_track()].iter().find(|sample| self.starts_next(sample, tracks));
         let ends = [audio, video, next].into_iter().flatten().map(|sample| whole_ms(sample.dts));
         ends.chain(tracks.finished.then(|| tracks.horizon())).fold(limit, MediaTime::min)
+    }
+
+    /// Whether a sample of the leading track starts the next segment.
+    fn starts_next(&self, sample: &Sample, tracks: &Tracks) -> bool {
+        let elapsed = sample.dts - self.start;
+        match self.leading_track() {
+            TrackKind::Audio => elapsed >= TARGET_DURATION,
+            TrackKind::Video if sample.keyframe && !self.independent => elapsed > MediaTime::ZERO,
+            TrackKind::Video | TrackKind::Data => {
+                let is_splice = sample.keyframe && tracks.cues.has_splice(self.start, sample.dts);
+                let is_too_long = sample.end() > self.start + SEGMENT_DURATION_MAX;
+                (sample.keyframe && elapsed >= SEGMENT_DURATION_MIN)
+                    || ((is_splice || is_too_long) && elapsed >= CHANGE_SKEW_MAX)
+            }
+        }
+    }
+
+    /// Whether [`Self::end`] can be at or before `position`. Only the samples up to there can cause that.
+    fn may_have_ended(&self, position: MediaTime, tracks: &Tracks) -> bool {
+        let has_end = |kind: TrackKind| {
+            let mut reached = tracks.queues[kind].iter().take_while(|sample| whole_ms(sample.dts) <= position);
+            reached.any(|sample| {
+                !self.accepts(sample)
+                    || (kind == TrackKind::Video && sample.keyframe)
+                    || (kind == self.leading_track() && self.starts_next(sample, tracks))
+            })
+        };
+        position >= self.start + SEGMENT_DURATION_MAX || TrackKind::ALL.into_iter().any(has_end)
     }
 
     /// Removes a part's samples from the queues.

@@ -41,6 +41,9 @@ impl Deferral {
             self.templates.extend(example.map(|sample| (index, sample.clone())));
             let template = self.templates.get(&index).filter(|sample| is_declared(sample));
             let declared = match samples {
+                Some(samples) if samples.iter().all(is_declared) && samples.is_sorted_by_key(|sample| sample.dts) => {
+                    std::mem::take(samples)
+                }
                 Some(samples) => {
                     let cover = |sample: &Sample| silent_frames(template, sample.dts..sample.end());
                     let mut declared: Vec<_> = samples.extract_if(.., |sample| is_declared(sample)).collect();

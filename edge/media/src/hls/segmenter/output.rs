@@ -3,7 +3,7 @@
 use super::{
     Segmenter,
     clock::WallClock,
-    cut::{Cut, Draft, Formats, Samples},
+    cut::{self, Cut, Draft, Formats, Samples},
     deferral::Deferral,
     tracks::Tracks,
 };
@@ -115,6 +115,9 @@ impl Output {
     /// Writes the parts whose samples are all queued.
     pub(super) fn write(&mut self, tracks: &mut Tracks, clock: &WallClock, events: &mut Vec<Event>) {
         while self.open.is_some() || !tracks.queues.audio.is_empty() || !tracks.queues.video.is_empty() {
+            if !cut::is_possible(self.open.as_ref(), self.position, tracks) {
+                return;
+            }
             let may_defer = !self.deferral.is_overdue(self.position);
             let draft =
                 self.open.clone().unwrap_or_else(|| Draft::new(self.position, &self.formats, tracks, may_defer));

@@ -4,7 +4,7 @@ use crate::{
     Frame, MediaTime,
     codec::{
         Codec, av1,
-        h264::{self, length_prefixed, write_length_prefixed},
+        h264::{self, length_prefixed},
         h265,
         nal::{ParameterSets, Syntax},
     },
@@ -150,7 +150,7 @@ impl Reader {
     /// `units` without a copy, if they are the end of the frame as it arrived.
     fn share(&self, frame: &Frame, units: &[&[u8]]) -> Option<Bytes> {
         let len: usize = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum();
-        let tail = frame.shared_data().slice(frame.data().len().checked_sub(len)?..);
+        let tail = frame.payload.data.slice(frame.data().len().checked_sub(len)?..);
         let is_tail = length_prefixed(&tail, LENGTH_SIZE)
             .map(<[u8]>::as_ptr_range)
             .eq(units.iter().map(|unit| unit.as_ptr_range()));
@@ -158,8 +158,6 @@ impl Reader {
     }
 }
 
-fn join(units: &[impl AsRef<[u8]>]) -> Bytes {
-    let mut out = Vec::new();
-    write_length_prefixed(&mut out, units.iter().map(AsRef::as_ref));
-    out.into()
+fn join(units: &[&[u8]]) -> Bytes {
+    h264::to_sample(units.iter().copied()).into()
 }
