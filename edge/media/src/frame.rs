@@ -3,11 +3,8 @@
 use crate::{
     Catalog, MediaTime, Stamp, Track, TrackId, TrackKind,
     codec::{
-        Codec, av1,
+        Codec,
         h264::{self, DecoderConfig},
-        h265,
-        nal::Syntax,
-        vp9,
     },
     cue::Cue,
 };
@@ -158,13 +155,8 @@ impl Frame {
 
     /// The width and height of a keyframe in a codec that is carried.
     pub fn dimensions(&self) -> Option<(u32, u32)> {
-        match (self.keyframe, self.codec()) {
-            (true, Codec::H264) => DecoderConfig::from_sets(&self.h264_units().collect::<Vec<_>>()).dimensions(),
-            (true, Codec::Hevc) => h265::size(self.config()),
-            (true, Codec::Av1) => av1::size(self.config()),
-            (true, Codec::Vp9) => vp9::size(self.data()),
-            _ => None,
-        }
+        let video = self.codec().video().filter(|_| self.keyframe)?;
+        (video.size)(self.config(), self.data())
     }
 
     pub fn with_data(&self, data: impl Into<Bytes>) -> Self {
@@ -215,9 +207,7 @@ impl Sample {
 
     /// H.264 or HEVC from its first slice on. The units before that depend on the container that it came in.
     fn slices(&self) -> Option<&[u8]> {
-        let codec = self.catalog.main(TrackKind::Video)?.codec;
-        let syntax =
-            (codec == Codec::H264).then_some(Syntax::H264).or((codec == Codec::Hevc).then_some(Syntax::H265))?;
+        let syntax = self.catalog.main(TrackKind::Video)?.codec.syntax()?;
         let head = h264::length_prefixed(&self.data, 4).take_while(|unit| syntax.starts_frame(unit).is_none());
         self.data.get(head.map(|unit| 4 + unit.len()).sum::<usize>()..).filter(|slices| !slices.is_empty())
     }

@@ -137,7 +137,8 @@ impl Inspector {
             }
         }
         if frame.keyframe {
-            self.original = codec.rfc6381(&format.config).and_then(|name| Some((frame.dimensions()?, name)));
+            let video = codec.video().filter(|video| !video.is_universal);
+            self.original = video.and_then(|video| frame.dimensions().zip((video.codec_string)(&format.config)));
             self.video_config.take_if(|_| codec != Codec::H264);
         }
         if codec == Codec::H264 && h264::is_repeat(data) {

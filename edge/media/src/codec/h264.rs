@@ -66,6 +66,20 @@ impl Nal {
     }
 }
 
+/// The width and height in the first SPS of the record, or else of the keyframe.
+pub(super) fn size(config: &[u8], keyframe: &[u8]) -> Option<(u32, u32)> {
+    let config = DecoderConfig::parse(config);
+    let sets = config.iter().flat_map(|config| config.units(&[], true));
+    let units: Vec<_> = sets.chain(length_prefixed(keyframe, 4)).collect();
+    DecoderConfig::from_sets(&units).dimensions()
+}
+
+/// As in the `codecs` parameter.
+pub(super) fn codec_string(config: &[u8]) -> Option<String> {
+    let [_, profile, compatibility, level] = config.first_chunk()?;
+    Some(format!("avc1.{profile:02x}{compatibility:02x}{level:02x}"))
+}
+
 /// Whether the unit is a recovery point with a `recovery_frame_cnt` above 0, as in intra refresh.
 pub(crate) fn is_gradual_recovery(nal: &[u8]) -> bool {
     matches!(nal, [SEI, messages @ ..] if recovery_point(messages).is_some_and(|first| first < 0x80))

@@ -5,15 +5,19 @@
 
 mod aac;
 mod video;
+mod whole;
 
 use crate::{
     Demuxed, Frame, Track, TrackId,
-    codec::{Codec, av1, vp9},
+    codec::{
+        Codec,
+        carriage::{Audio, Bitstream, Carriage},
+    },
 };
 use aac::Aac;
-use bytes::Bytes;
 use std::collections::BTreeMap;
 use video::Video;
+use whole::Whole;
 
 /// A longer configuration is ignored. Every reader gets it again with each change of the catalog.
 const CONFIG_LEN_MAX: usize = 32 * 1024;
@@ -22,18 +26,19 @@ const CONFIG_LEN_MAX: usize = 32 * 1024;
 enum Repair {
     Nal(Box<Video>),
     Aac(Aac),
-    /// AV1 and VP9, with the configuration of their last keyframe.
-    InBand(Option<Bytes>),
+    Whole(Whole),
     None,
 }
 
 impl Repair {
     fn new(codec: Codec) -> Self {
-        match codec.syntax() {
-            Some(syntax) => Self::Nal(Box::new(Video::new(syntax))),
-            None if codec == Codec::Aac => Self::Aac(Aac::default()),
-            None if matches!(codec, Codec::Av1 | Codec::Vp9) => Self::InBand(None),
-            None => Self::None,
+        match codec.carriage() {
+            Carriage::Video(video) => match video.bitstream {
+                Bitstream::Units(syntax) => Self::Nal(Box::new(Video::new(syntax))),
+                Bitstream::Whole(codec) => Self::Whole(Whole::new(codec)),
+            },
+            Carriage::Audio(Audio::Aac) => Self::Aac(Aac::default()),
+            Carriage::Audio(Audio::Mp3) | Carriage::Converted => Self::None,
         }
     }
 }
@@ -66,11 +71,8 @@ impl Normalizer {
             _ if track.config.len() > CONFIG_LEN_MAX => {}
             Repair::Nal(video) => video.configure(&track, out),
             Repair::Aac(aac) => aac.configure(&track, out),
-            Repair::InBand(config) if track.codec == Codec::Av1 && av1::size(&track.config).is_some() => {
-                *config = Some(track.config.clone());
-                out.push(Demuxed::Track(track.clone()));
-            }
-            Repair::InBand(_) | Repair::None => {}
+            Repair::Whole(video) => video.configure(&track, out),
+            Repair::None => {}
         }
         self.tracks.insert(track.id, (track, repair));
     }
@@ -83,27 +85,9 @@ impl Normalizer {
         match self.tracks.get_mut(&frame.track) {
             Some((track, Repair::Nal(video))) => video.push(track, frame, out),
             Some((track, Repair::Aac(aac))) => aac.push(track, frame, out),
-            Some((track, Repair::InBand(config))) => out.push(in_band(track, config, frame)),
+            Some((track, Repair::Whole(video))) => out.push(video.repair(track, frame)),
             Some((_, Repair::None)) | None => out.push(Demuxed::Frame(frame)),
         }
-    }
-}
-
-fn in_band(track: &Track, known: &mut Option<Bytes>, frame: Frame) -> Demuxed {
-    let data = frame.shared_data();
-    let (keyframe, config, sample) = if track.codec == Codec::Av1 {
-        (av1::is_keyframe(&data), av1::config(&data), data.slice_ref(av1::without_delimiter(&data)))
-    } else {
-        (vp9::is_keyframe(&data), vp9::config(&data), data)
-    };
-    if let Some(config) = config.filter(|config| keyframe && config.len() <= CONFIG_LEN_MAX) {
-        *known = Some(config.into());
-    }
-    match known {
-        Some(config) if !sample.is_empty() => {
-            Demuxed::Frame(Frame::new(&track.with_config(config.clone()), (frame.dts, frame.pts), keyframe, sample))
-        }
-        Some(_) | None => Demuxed::Unusable(frame),
     }
 }
 

@@ -23,7 +23,7 @@ use super::{Event, Window};
 use crate::{
     Frame, MediaTime, PerTrack, Track, TrackId, TrackKind,
     buffer::TRACK_TIMEOUT,
-    codec::{Codec, aac},
+    codec::{aac, carriage::Carriage},
     format::{cmaf::Sample, flv},
     time::ms,
 };
@@ -237,15 +237,16 @@ impl Segmenter {
             TrackKind::Audio => self.audio.contains_key(&track.index),
             TrackKind::Video | TrackKind::Data => self.positions.video.is_some(),
         };
-        let is_missing = |track: &Track| matches!(track.codec, Codec::Aac | Codec::Mp3) && !has_started(&track.id);
+        let is_missing =
+            |track: &Track| matches!(track.codec.carriage(), Carriage::Audio(_)) && !has_started(&track.id);
         // Nobody can play before the first segment is complete, so waiting until then delays nothing.
         let has_segment = || probe.iter().skip(1).any(|sample| sample.keyframe);
-        let timeout = match catalog.main(other).map(|track| track.codec) {
-            Some(Codec::H264 | Codec::Hevc | Codec::Av1 | Codec::Vp9) => TRACK_TIMEOUT,
+        let timeout = match catalog.main(other).map(|track| track.codec.carriage()) {
+            Some(Carriage::Video(_)) => TRACK_TIMEOUT,
             None if !self.expected[other] => MediaTime::ZERO,
             None if !has_segment() || catalog.announces_audio() => PROBE_TIMEOUT.video,
             None => PROBE_TIMEOUT[other],
-            Some(_) => MediaTime::ZERO,
+            Some(Carriage::Audio(_) | Carriage::Converted) => MediaTime::ZERO,
         };
         (self.positions[other].is_none() && waited < timeout)
             || (catalog.tracks().any(is_missing) && waited < PROBE_TIMEOUT.video)

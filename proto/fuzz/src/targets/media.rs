@@ -75,7 +75,7 @@ pub(crate) fn splice(mut data: &[u8]) {
 pub(crate) fn h264(data: &[u8]) {
     any((h264::is_idr(h264::annex_b_units(data)), h264::annex_b_to_sample(data)));
     for config in [DecoderConfig::from_annex_b(data), DecoderConfig::parse(data)].into_iter().flatten() {
-        any((config.dimensions(), config.to_annex_b(data, true)));
+        any((config.dimensions(), config.units(data, true).count()));
         assert!(config.to_record().is_none_or(|record| DecoderConfig::parse(&record).as_ref() == Some(&config)));
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn offer(data: &[u8]) {
     };
     for role in [Role::Publish, Role::Play] {
         match Offer::inspect(data, role) {
-            Err(error) => assert!(matches!(error.status_hint(), 400 | 422)),
+            Err(error) => assert!(!error.to_string().is_empty()),
             Ok(offer) => {
                 if let Ok(answer) = offer.answer(&options) {
                     assert!(answer.text.len() <= ANSWER_BYTES_MAX);

@@ -115,14 +115,6 @@ impl SdpError {
         );
         if malformed { Kind::Malformed } else { Kind::Unusable }
     }
-
-    /// The HTTP status to answer with: 400 or 422.
-    pub const fn status_hint(&self) -> u16 {
-        match self.kind() {
-            Kind::Malformed => 400,
-            Kind::Unusable => 422,
-        }
-    }
 }
 
 /// Why no answer could be produced. The client neither caused it nor can fix it.

@@ -101,11 +101,6 @@ impl TrickleFragment {
         self.dropped
     }
 
-    /// Whether it signals the end of candidates.
-    pub const fn is_end(&self) -> bool {
-        self.ended
-    }
-
     /// Classifies it, given the ufrag of the client's offer. A fragment without credentials is a trickle.
     pub fn intent(&self, ufrag: &str) -> Intent {
         match self.ufrag() {

@@ -106,11 +106,6 @@ impl Offer {
         self.media().any(|(_, section)| section.is_video())
     }
 
-    /// Whether a data channel is offered; the answer will reject it.
-    pub fn has_data_channel(&self) -> bool {
-        self.fates.contains(&Fate::Data)
-    }
-
     /// The sections that go to SRS, with their index in the offer.
     pub(super) fn media(&self) -> impl Iterator<Item = (usize, &super::text::Section)> {
         let all = self.text.sections.iter().zip(&self.fates).enumerate();

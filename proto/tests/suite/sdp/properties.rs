@@ -23,7 +23,7 @@ fn drive(bytes: &[u8], role: Role) -> Result<(), TestCaseError> {
     drop(TrickleFragment::parse(bytes));
     drop(NodeAnswer::read(bytes));
     match Offer::inspect(bytes, role) {
-        Err(error) => prop_assert!([400, 422].contains(&error.status_hint()) && !error.to_string().is_empty()),
+        Err(error) => prop_assert!(!error.to_string().is_empty()),
         Ok(offer) => {
             let Ok(answer) = offer.answer(&options(&hosts())) else { return Ok(()) };
             prop_assert_eq!(parts(&answer.text).len(), offer.mids().len() + 1);

@@ -29,7 +29,6 @@ fn w24_a_malformed_fragment_is_refused() {
 fn w30_candidates_are_read() {
     let fragment = read("rules/trickle.frag");
     assert_eq!(fragment.candidates(), ["192.0.2.1:61764".parse().unwrap()]);
-    assert!(fragment.is_end());
     assert_eq!(fragment.dropped(), 0);
 }
 

@@ -2,8 +2,6 @@
 
 use super::{IDR_SLICE, PPS, SPS, Sps, is_first_slice, is_slice, length_prefixed, unit_type};
 
-const START_CODE: &[u8] = &[0, 0, 0, 1];
-
 /// The non-empty NAL units of an Annex B frame, without start codes and trailing zeros.
 pub fn annex_b_units(frame: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut start = find_start_code(frame, 0);
@@ -119,11 +117,6 @@ impl<'a> DecoderConfig<'a> {
         let sets = self.sps.iter().chain(&self.pps).copied().filter(move |_| keyframe);
         sets.chain(length_prefixed(sample, self.length_size)).filter(|unit| !unit.is_empty())
     }
-
-    /// [`Self::units`] with start codes.
-    pub fn to_annex_b(&self, sample: &'a [u8], keyframe: bool) -> Vec<u8> {
-        self.units(sample, keyframe).flat_map(|unit| [START_CODE, unit]).collect::<Vec<_>>().concat()
-    }
 }
 
 fn parameter_sets(data: &[u8], count: u8) -> Option<(Vec<&[u8]>, &[u8])> {
@@ -148,7 +141,7 @@ mod tests {
         assert_eq!(record[..8], [1, 0x42, 0xC0, 0x1E, 0xFF, 0xE1, 0, 25]);
         let (config, sample) = (DecoderConfig::parse(&record).unwrap(), annex_b_to_sample(&[0, 0, 1, 0x65, 0x88]));
         assert_eq!((config.dimensions(), &*sample), (Some((640, 360)), &[0, 0, 0, 2, 0x65, 0x88][..]));
-        assert!(annex_b_units(&config.to_annex_b(&sample, true)).eq(annex_b_units(KEYFRAME)));
+        assert!(config.units(&sample, true).eq(annex_b_units(KEYFRAME)));
         assert_eq!(DecoderConfig::parse(&record[..9]), None);
     }
 

@@ -2,10 +2,10 @@
 
 use crate::{
     Language, TrackKind,
-    codec::{Codec, aac, audio::AudioConfig, av1, h264, h265, nal::Syntax, vp9},
+    codec::{Codec, aac, audio::AudioConfig, carriage::visual, h264, h265, nal::Syntax, vp9},
 };
 use bytes::Bytes;
-use mp4_atom::{Atom as _, Audio, Av01, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Pasp, Visual, Vp09, esds};
+use mp4_atom::{Atom as _, Audio, Av01, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Pasp, Vp09, esds};
 
 /// Object type indications (ISO/IEC 14496-1, table 5).
 const AAC: u8 = 0x40;
@@ -55,21 +55,6 @@ impl Format {
         Self::from_entry(Avc1 { visual: visual((sps.width, sps.height))?, avcc, pasp, ..Avc1::default() }.into())
     }
 
-    /// From OBUs that include a sequence header.
-    pub(crate) fn av1(obus: &[u8]) -> Option<Self> {
-        let (av1c, dimensions) = av1::describe(obus)?;
-        Self::from_entry(Av01 { visual: visual(dimensions)?, av1c, ..Av01::default() }.into())
-    }
-
-    /// Only the encoder's `config` has the transfer function, which HDR needs.
-    pub(crate) fn vp9(keyframe: &[u8], config: &[u8]) -> Option<Self> {
-        let (mut vpcc, dimensions) = vp9::describe(keyframe)?;
-        if let [_, _, _, primaries @ 1..=u8::MAX, transfer @ 1..=u8::MAX, _, 0, 0] = *config {
-            (vpcc.color_primaries, vpcc.transfer_characteristics) = (primaries, transfer);
-        }
-        Self::from_entry(Vp09 { visual: visual(dimensions)?, vpcc, ..Vp09::default() }.into())
-    }
-
     /// Whether a decoder that was set up for this video follows the other by its in-band parameter sets.
     pub(crate) fn is_similar(&self, other: &Self) -> bool {
         (self.dimensions, self.display_size(), &self.codec_string)
@@ -111,46 +96,55 @@ impl Format {
         Self::from_entry(Mp4a { audio, esds, btrt: None, taic: None }.into())
     }
 
-    pub(super) fn from_entry(entry: Entry) -> Option<Self> {
-        let (mut config, mut dimensions, mut sample_rate) = (Vec::new(), None, None);
-        let (codec, codec_string) = if let Entry::Avc1(Avc1 { visual, avcc, .. }) = &entry {
-            avcc.encode_body(&mut config).ok()?;
-            dimensions = Some((visual.width, visual.height));
-            let [_, profile, compatibility, level] = config.first_chunk()?;
-            (Codec::H264, format!("avc1.{profile:02x}{compatibility:02x}{level:02x}"))
-        } else if let Entry::Hvc1(Hvc1 { visual, hvcc, .. }) = &entry {
-            hvcc.encode_body(&mut config).ok()?;
-            dimensions = Some((visual.width, visual.height));
-            (Codec::Hevc, h265::codec_string(&config)?)
-        } else if let Entry::Av01(Av01 { visual, av1c, .. }) = &entry {
-            av1c.encode_body(&mut config).ok()?;
-            dimensions = Some((visual.width, visual.height));
-            (Codec::Av1, av1::codec_string(&config)?)
-        } else if let Entry::Vp09(Vp09 { visual, vpcc, .. }) = &entry {
-            config = vp9::write_record(vpcc)?;
-            dimensions = Some((visual.width, visual.height));
-            (Codec::Vp9, vp9::codec_string(&config)?)
-        } else if let Entry::Mp4a(Mp4a { audio, esds, .. }) = &entry {
-            match (esds.es_desc.dec_config.object_type_indication, &esds.es_desc.dec_config.dec_specific) {
-                (AAC, Some(specific)) => {
-                    config.clone_from(&specific.raw);
-                    sample_rate = Some(aac::Config::parse(&config)?.output_rate);
-                    (Codec::Aac, format!("mp4a.40.{}", specific.profile))
-                }
-                (MPEG1_AUDIO | MPEG2_AUDIO, _) => {
-                    sample_rate = Some(audio.sample_rate.integer().into());
-                    (Codec::Mp3, "mp4a.40.34".to_owned())
-                }
-                _ => return None,
+    pub(crate) fn from_entry(entry: Entry) -> Option<Self> {
+        let mut config = Vec::new();
+        #[expect(clippy::wildcard_enum_match_arm, reason = "MP4 has many codecs that HLS does not carry")]
+        let (codec, visual) = match &entry {
+            Entry::Avc1(Avc1 { visual, avcc, .. }) => {
+                avcc.encode_body(&mut config).ok()?;
+                (Codec::H264, visual)
             }
-        } else {
-            return None;
+            Entry::Hvc1(Hvc1 { visual, hvcc, .. }) => {
+                hvcc.encode_body(&mut config).ok()?;
+                (Codec::Hevc, visual)
+            }
+            Entry::Av01(Av01 { visual, av1c, .. }) => {
+                av1c.encode_body(&mut config).ok()?;
+                (Codec::Av1, visual)
+            }
+            Entry::Vp09(Vp09 { visual, vpcc, .. }) => {
+                config = vp9::write_record(vpcc)?;
+                (Codec::Vp9, visual)
+            }
+            _ => return Self::from_audio_entry(entry),
         };
-        Some(Self { codec, config: config.into(), entry, dimensions, sample_rate, codec_string, language: None })
+        let dimensions = Some((visual.width, visual.height));
+        let codec_string = (codec.video()?.codec_string)(&config)?;
+        Some(Self { codec, config: config.into(), entry, dimensions, sample_rate: None, codec_string, language: None })
     }
-}
 
-fn visual((width, height): (u32, u32)) -> Option<Visual> {
-    let (width, height) = (width.try_into().ok()?, height.try_into().ok()?);
-    Some(Visual { data_reference_index: 1, width, height, ..Visual::default() })
+    fn from_audio_entry(entry: Entry) -> Option<Self> {
+        let Entry::Mp4a(Mp4a { audio, esds, .. }) = &entry else { return None };
+        match (esds.es_desc.dec_config.object_type_indication, &esds.es_desc.dec_config.dec_specific) {
+            (AAC, Some(specific)) => Some(Self {
+                codec: Codec::Aac,
+                config: specific.raw.clone().into(),
+                sample_rate: Some(aac::Config::parse(&specific.raw)?.output_rate),
+                codec_string: format!("mp4a.40.{}", specific.profile),
+                entry,
+                dimensions: None,
+                language: None,
+            }),
+            (MPEG1_AUDIO | MPEG2_AUDIO, _) => Some(Self {
+                codec: Codec::Mp3,
+                config: Bytes::new(),
+                sample_rate: Some(audio.sample_rate.integer().into()),
+                codec_string: "mp4a.40.34".to_owned(),
+                entry,
+                dimensions: None,
+                language: None,
+            }),
+            _ => None,
+        }
+    }
 }

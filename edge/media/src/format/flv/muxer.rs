@@ -1,7 +1,10 @@
 //! Turns frames into the FLV tags of one receiver.
 
 use super::Tag;
-use crate::{Catalog, Frame, MediaTime, PerTrack, Track, TrackKind, codec::Codec};
+use crate::{
+    Catalog, Frame, MediaTime, PerTrack, Track, TrackKind,
+    codec::carriage::{Audio, Carriage, Flv},
+};
 use bytes::{Buf, Bytes};
 use proto::wire::rtmp::message::kind;
 use std::sync::Arc;
@@ -29,36 +32,31 @@ impl Body {
 
     /// `None` for a codec that is not written to FLV. Decoders take the format of audio from its bitstream.
     fn of(frame: &Frame) -> Option<Self> {
-        let [.., high, middle, low] = (frame.pts.millis() - frame.dts.millis()).to_be_bytes();
-        let frame_type = if frame.keyframe { 0x10 } else { 0x20 };
-        let header: &[u8] = match (frame.codec(), four_cc(frame.codec())) {
-            (Codec::H264, _) => &[frame_type | 7, 1, high, middle, low],
-            (Codec::Aac, _) => &[0xAF, 1],
-            (Codec::Mp3, _) => &[0x2F],
-            (Codec::Hevc, Some([a, b, c, d])) => &[frame_type | 0x81, a, b, c, d, high, middle, low],
-            (_, Some([a, b, c, d])) => &[frame_type | 0x81, a, b, c, d],
-            (_, None) => return None,
-        };
-        Some(Self::new(header, frame.shared_data()))
+        match frame.codec().carriage() {
+            Carriage::Video(video) => Self::of_video(&video.flv, frame),
+            Carriage::Audio(Audio::Aac) => Some(Self::new(&[0xAF, 1], frame.shared_data())),
+            Carriage::Audio(Audio::Mp3) => Some(Self::new(&[0x2F], frame.shared_data())),
+            Carriage::Converted => None,
+        }
+    }
+
+    fn of_video(flv: &Flv, frame: &Frame) -> Option<Self> {
+        let [_, _, _, _, _, composition_time @ ..] = (frame.pts.millis() - frame.dts.millis()).to_be_bytes();
+        let suffix: &[u8] = if flv.has_composition_time { &composition_time } else { &[] };
+        let mut header = [0; 8];
+        header.iter_mut().zip(flv.frame.iter().chain(suffix)).for_each(|(to, from)| *to = *from);
+        header[0] |= if frame.keyframe { 0x10 } else { 0x20 };
+        Some(Self::new(header.get(..flv.frame.len() + suffix.len())?, frame.shared_data()))
     }
 
     fn sequence_header(track: &Track) -> Option<Bytes> {
-        let header: &[u8] = match (track.codec, four_cc(track.codec)) {
-            _ if track.config.is_empty() => return None,
-            (Codec::H264, _) => &[0x17, 0, 0, 0, 0],
-            (Codec::Aac, _) => &[0xAF, 0],
-            // Its record starts with a version and flags.
-            (Codec::Vp9, Some([a, b, c, d])) => &[0x90, a, b, c, d, 1, 0, 0, 0],
-            (_, Some([a, b, c, d])) => &[0x90, a, b, c, d],
-            (_, None) => return None,
+        let header = match track.codec.carriage() {
+            Carriage::Video(video) => video.flv.config,
+            Carriage::Audio(Audio::Aac) => &[0xAF, 0],
+            Carriage::Audio(Audio::Mp3) | Carriage::Converted => return None,
         };
-        Some([header, &track.config].concat().into())
+        (!track.config.is_empty()).then(|| [header, &track.config].concat().into())
     }
-}
-
-fn four_cc(codec: Codec) -> Option<[u8; 4]> {
-    let all = [(Codec::Hevc, b"hvc1"), (Codec::Av1, b"av01"), (Codec::Vp9, b"vp09")];
-    all.into_iter().find_map(|(known, four_cc)| (known == codec).then_some(*four_cc))
 }
 
 impl Buf for Body {

@@ -1,7 +1,7 @@
 //! The FLV tag and file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
-use crate::{MediaTime, TrackKind, codec::Codec};
+use crate::{MediaTime, TrackKind};
 use bytes::{Buf, BufMut as _, Bytes, BytesMut};
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
 
@@ -76,7 +76,8 @@ impl Tag {
 
     /// The presentation timestamp minus the decode timestamp.
     pub(crate) fn composition_time(&self) -> MediaTime {
-        let packet = self.packet().filter(|packet| matches!(packet.codec, Codec::H264 | Codec::Hevc));
+        let packet =
+            self.packet().filter(|packet| packet.codec.video().is_some_and(|video| video.flv.has_composition_time));
         match packet.and_then(|packet| self.body.get(..self.body.len() - packet.data.len())) {
             // A legacy header, or an enhanced one that continues after its FourCC.
             Some(&[0..0x80, _, high, middle, low] | &[_, _, _, _, _, high, middle, low]) => {

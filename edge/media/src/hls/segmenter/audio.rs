@@ -2,7 +2,12 @@
 
 use crate::{
     Frame, Language, MediaTime,
-    codec::{Codec, aac, audio::AudioConfig, mp3},
+    codec::{
+        Codec, aac,
+        audio::AudioConfig,
+        carriage::{Audio, Carriage},
+        mp3,
+    },
     format::cmaf::{Format, Sample},
 };
 use bytes::Bytes;
@@ -27,11 +32,10 @@ impl Reader {
             if self.language != track.language {
                 *self = Self { language: track.language, ..Self::default() };
             }
-            #[expect(clippy::wildcard_enum_match_arm, reason = "HLS carries no other audio")]
-            let (format, duration, len) = match track.codec {
-                Codec::Aac => self.read_aac(&track.config, &data)?,
-                Codec::Mp3 => self.read_mp3(&data)?,
-                _ => return None,
+            let (format, duration, len) = match track.codec.carriage() {
+                Carriage::Audio(Audio::Aac) => self.read_aac(&track.config, &data)?,
+                Carriage::Audio(Audio::Mp3) => self.read_mp3(&data)?,
+                Carriage::Video(_) | Carriage::Converted => return None,
             };
             let (composition_offset, parameter_sets) = Default::default();
             let sample = Sample {

@@ -3,7 +3,8 @@
 use crate::{
     Frame, MediaTime,
     codec::{
-        Codec, av1,
+        Codec,
+        carriage::{Bitstream, WholeFrames},
         h264::{self, length_prefixed},
         h265,
         nal::{ParameterSets, Syntax},
@@ -53,26 +54,19 @@ impl Reader {
         if self.codec != Some(track.codec) {
             *self = Self { codec: Some(track.codec), ..Self::default() };
         }
-        #[expect(clippy::wildcard_enum_match_arm, reason = "HLS carries no other video")]
-        match track.codec {
-            Codec::H264 => self.read_units(Syntax::H264, &track.config, frame),
-            Codec::Hevc => self.read_units(Syntax::H265, &track.config, frame),
-            Codec::Av1 => {
-                let mut data = frame.shared_data().slice_ref(av1::without_delimiter(frame.data()));
-                // A sync sample must have the sequence header (AV1-ISOBMFF, 2.4).
-                if frame.keyframe && av1::describe(&data).is_none() {
-                    data = [av1::config_obus(&track.config), &data].concat().into();
-                }
-                self.read_whole(frame, data, Format::av1)
-            }
-            Codec::Vp9 => self.read_whole(frame, frame.shared_data(), |data| Format::vp9(data, &track.config)),
-            _ => None,
+        match track.codec.video()?.bitstream {
+            Bitstream::Units(syntax) => self.read_units(syntax, &track.config, frame),
+            Bitstream::Whole(codec) => self.read_whole(codec, &track.config, frame),
         }
     }
 
-    /// For codecs whose keyframes describe the format.
-    fn read_whole(&mut self, frame: &Frame, data: Bytes, describe: impl Fn(&[u8]) -> Option<Format>) -> Option<Read> {
-        let described = frame.keyframe.then(|| describe(&data)).flatten();
+    fn read_whole(&mut self, codec: &WholeFrames, config: &[u8], frame: &Frame) -> Option<Read> {
+        let mut data = frame.payload.data.slice_ref((codec.sample)(frame.data()));
+        if frame.keyframe && (codec.config)(&data).is_none() {
+            data = [(codec.sync_header)(config), &data].concat().into();
+        }
+        let described =
+            if frame.keyframe { (codec.sample_entry)(config, &data).and_then(Format::from_entry) } else { None };
         let keyframe = described.is_some();
         if described.as_ref().is_some_and(|new| self.format.as_deref() != Some(new)) {
             self.format = described.map(Arc::new);

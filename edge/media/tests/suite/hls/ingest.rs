@@ -51,6 +51,10 @@ fn normalize(input: Tags) -> Tags {
     })
 }
 
+fn to_annex_b<'a>(units: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
+    units.flat_map(|unit| [&[0, 0, 0, 1], unit].concat()).collect()
+}
+
 fn to_flv(tags: &Tags) -> Vec<u8> {
     let mut file = flv::file_header(true, true).to_vec();
     tags.iter().for_each(|(_, tag)| tag.write(&mut file));
@@ -148,7 +152,7 @@ impl Framing {
     fn video(&self, tag: &Tag, record: &[u8]) -> Vec<Tag> {
         let (config, at, data) =
             (DecoderConfig::parse(record).unwrap(), ms(tag.timestamp.into()), tag.packet().unwrap().data);
-        let (sets, frame) = (config.to_annex_b(&[], true), |data: &[u8]| {
+        let (sets, frame) = (to_annex_b(config.units(&[], true)), |data: &[u8]| {
             Tag::avc_frame(at, at, self.flag.unwrap_or(tag.is_keyframe()), data)
         });
         let size = if let Units::Lengths(size) = self.units { u8::try_from(size).unwrap() } else { 4 };
@@ -161,7 +165,9 @@ impl Framing {
             (Sets::InKeyframes, true) => vec![Tag::avc_config(at, &[])],
             (Sets::OwnTag, true) => vec![frame(&self.join(&sets))],
             (_, false) => {
-                vec![frame(&self.join(&config.to_annex_b(data, self.sets == Sets::InKeyframes && tag.is_keyframe())))]
+                vec![frame(
+                    &self.join(&to_annex_b(config.units(data, self.sets == Sets::InKeyframes && tag.is_keyframe()))),
+                )]
             }
         }
     }
