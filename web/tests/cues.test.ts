@@ -169,3 +169,11 @@ test.each([
   );
   expect([matches, lines.map(({ parts }) => parts.join("|"))]).toEqual([count, expected]);
 });
+
+test("SEI after the slices is read, where OBS puts its captions", async () => {
+  const { ids, session } = await player();
+  const data = Uint8Array.from([0, 0, 0, 1, 0x65, 1, 0, 0, 0, 1, 6, ...sei(entry(1, { age: 0 }))]).buffer;
+  await session.writer.write({ timestamp: session.timestamp(0), data });
+  await session.show(0);
+  expect(ids).toEqual([1]);
+});

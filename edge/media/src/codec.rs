@@ -3,6 +3,7 @@
 pub mod aac;
 pub mod audio;
 pub mod av1;
+pub mod captions;
 pub(crate) mod carriage;
 pub mod h264;
 pub mod h265;

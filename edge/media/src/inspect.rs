@@ -145,6 +145,9 @@ impl Inspector {
             return;
         }
         self.frame(now, frame.kind(), codec, frame.dts.wrapping_ticks(1_000), data.len(), data);
+        if let Some(syntax) = codec.syntax().filter(|_| !self.captions) {
+            self.captions = h264::length_prefixed(data, 4).any(|unit| syntax.has_captions(unit));
+        }
         if codec == Codec::H264 {
             // Recovery points have the keyframe flag too, so only the bitstream shows IDR frames.
             h264::length_prefixed(data, 4).filter_map(Nal::parse).for_each(|nal| self.nal(nal));

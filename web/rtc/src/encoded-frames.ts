@@ -17,14 +17,14 @@ function relay(streams: Streams, onFrame: OnFrame): Promise<void> {
       const bytes = new Uint8Array(frame.data);
       const sei: Uint8Array[] = [];
       let seiStart = 0;
-      // Visits each start code up to the first slice (NAL unit types 1 to 5). Type 6 is SEI.
+      // Visits each start code, because OBS sends its captions after the slices. NAL unit type 6 is SEI.
       for (let index = bytes.indexOf(1); index >= 0; index = bytes.indexOf(1, index + 1)) {
         if (bytes[index - 1] !== 0 || bytes[index - 2] !== 0) continue;
         if (seiStart) sei.push(bytes.slice(seiStart, index - 2));
         const type = (bytes[index + 1] ?? 0) & 0x1f;
-        if (type <= 5) break;
         seiStart = type === 6 ? index + 2 : 0;
       }
+      if (seiStart) sei.push(bytes.slice(seiStart));
       onFrame(frame.timestamp ?? frame.getMetadata().rtpTimestamp, sei);
       controller.enqueue(frame);
     },

@@ -10,6 +10,7 @@ pub use framing::{DecoderConfig, annex_b_to_sample, annex_b_units, is_idr};
 pub(crate) use repeat::{is_repeat, is_repeat_slice, repeat};
 pub(crate) use sps::{Sps, display_width};
 
+use super::captions::SIGNATURE;
 use h264_reader::rbsp::{BitRead as _, BitReader, ByteReader};
 use std::io::Read as _;
 
@@ -103,7 +104,6 @@ fn recovery_point(messages: &[u8]) -> Option<u8> {
 
 /// Whether any message of an SEI is registered user data with `cc_data` (ATSC A/72 part 1).
 pub(super) fn has_captions(sei: &[u8]) -> bool {
-    const SIGNATURE: &[u8] = b"\xB5\x00\x31GA94\x03";
     sei.windows(SIGNATURE.len()).any(|bytes| bytes == SIGNATURE)
 }
 

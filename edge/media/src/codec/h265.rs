@@ -11,6 +11,7 @@ pub(super) const VPS: u8 = 32;
 pub(super) const SPS: u8 = 33;
 pub(super) const PPS: u8 = 34;
 pub(super) const SEI: u8 = 39;
+pub(super) const SUFFIX_SEI: u8 = 40;
 
 pub(super) fn unit_type(unit: &[u8]) -> u8 {
     unit.first().map_or(0, |header| header >> 1 & 0x3F)

@@ -1,6 +1,6 @@
 //! Brings what an encoder sends into the one form that everything after ingest relies on.
 //!
-//! NAL units have 4-byte lengths. Video has a configuration from its first frame on, and keyframe flags that follow the bitstream. AAC has raw
+//! NAL units have 4-byte lengths, and captions precede slices. Video has a configuration from its first frame on, and keyframe flags that follow the bitstream. AAC has raw
 //! frames with a configuration that matches them. Bytes that already have this form are not copied.
 
 mod aac;

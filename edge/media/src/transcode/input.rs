@@ -3,7 +3,7 @@
 use super::{Container, Job};
 use crate::{
     Frame, MediaTime, TrackKind,
-    codec::Codec,
+    codec::{Codec, captions},
     format::{
         flv::{self, Demuxer, Tag},
         matroska,
@@ -91,7 +91,10 @@ impl Input {
             self.pending.push_front(frame.pts);
         }
         let (Codec::Flash(_), &[format]) = (self.codec, &*self.config) else {
-            let frames = if self.codec == Codec::AacLatm { split_latm(frame.data()) } else { vec![frame.data()] };
+            // The frames of a WHIP publisher have not been normalized.
+            let repaired = captions::move_before_slices(self.codec, frame.data());
+            let data = repaired.as_deref().unwrap_or(frame.data());
+            let frames = if self.codec == Codec::AacLatm { split_latm(data) } else { vec![data] };
             return matroska::cluster(self.millis(frame.pts), frame.is_independent(), &frames).into();
         };
         let (tag_type, header) = match frame.kind() {
@@ -107,7 +110,13 @@ impl Input {
     pub fn read(&mut self, output: u8, tag: Tag) -> Option<Frame> {
         let rounded = ms(tag.timestamp.into()).unwrap_near(self.newest, OUTPUT_PERIOD) + self.origin;
         let exact = self.pending.iter().find(|pts| pts.millis() == rounded.millis());
-        Some(self.outputs.entry(output).or_default().push(tag)?.at(*exact.unwrap_or(&rounded)))
+        let mut frame = self.outputs.entry(output).or_default().push(tag)?;
+        if frame.codec() == Codec::H264
+            && let Some(data) = captions::split_long_messages(frame.data())
+        {
+            frame.payload.data = data.into();
+        }
+        Some(frame.at(*exact.unwrap_or(&rounded)))
     }
 }
 

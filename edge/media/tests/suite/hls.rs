@@ -1,6 +1,7 @@
 //! HLS packaging, from FLV tags to playlists and segments.
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
+mod captions;
 mod codecs;
 mod cues;
 mod decoding;

@@ -73,10 +73,26 @@ pub(crate) fn splice(mut data: &[u8]) {
 
 /// Reads the input as an Annex B frame and as a decoder configuration. A configuration that is written reads back the same.
 pub(crate) fn h264(data: &[u8]) {
+    check_captions(data);
+    check_captions(&h264::annex_b_to_sample(data));
     any((h264::is_idr(h264::annex_b_units(data)), h264::annex_b_to_sample(data)));
     for config in [DecoderConfig::from_annex_b(data), DecoderConfig::parse(data)].into_iter().flatten() {
         any((config.dimensions(), config.units(data, true).count()));
         assert!(config.to_record().is_none_or(|record| DecoderConfig::parse(&record).as_ref() == Some(&config)));
+    }
+}
+
+/// A sample whose captions were repaired needs no second repair.
+fn check_captions(sample: &[u8]) {
+    use media::codec::{Codec, captions};
+    for codec in [Codec::H264, Codec::Hevc] {
+        if let Some(moved) = captions::move_before_slices(codec, sample) {
+            assert_eq!(moved.len(), sample.len());
+            assert_eq!(captions::move_before_slices(codec, &moved), None);
+        }
+    }
+    if let Some(split) = captions::split_long_messages(sample) {
+        assert_eq!(captions::split_long_messages(&split), None);
     }
 }
 

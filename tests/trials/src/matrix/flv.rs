@@ -22,6 +22,19 @@ pub(crate) struct Tag {
 }
 
 impl Tag {
+    /// The sequence header of Enhanced RTMP for stereo Opus at 48 kHz, with a pre-skip of 312 samples.
+    pub(crate) fn opus_header() -> Self {
+        Self { kind: AUDIO, timestamp: 0, body: b"\x90OpusOpusHead\x01\x02\x38\x01\x80\xbb\0\0\0\0\0".to_vec() }
+    }
+
+    pub(crate) fn opus(timestamp: u32, packet: &[u8]) -> Self {
+        Self { kind: AUDIO, timestamp, body: [b"\x91Opus", packet].concat() }
+    }
+
+    pub(crate) fn is_video(&self) -> bool {
+        self.kind == VIDEO
+    }
+
     pub(crate) fn is_audio(&self) -> bool {
         self.kind == AUDIO
     }
@@ -198,7 +211,9 @@ impl Edit {
                 let sei =
                     [&[6, 4, 20, 0xb5, 0, 0x31][..], CAPTIONS_IDENTIFIER, &[3, 0x43, 0xff], &pairs, &[0xff, 0x80]]
                         .concat();
-                tag.body.splice(AVC_HEADER_BYTES..AVC_HEADER_BYTES, length(sei.len()).into_iter().chain(sei));
+                // Broadcast encoders put captions before the slices, and OBS after them.
+                let at = if tag.is_keyframe() { AVC_HEADER_BYTES } else { tag.body.len() };
+                tag.body.splice(at..at, length(sei.len()).into_iter().chain(sei));
             }
             Self::DamageAudio if tag.is_audio() && (EVENT_MS + 500..EVENT_MS + 521).contains(&tag.timestamp) => {
                 tag.body.truncate(tag.body.len() / 2);

@@ -4,6 +4,7 @@ use super::CONFIG_LEN_MAX;
 use crate::{
     Demuxed, Frame, FrameMaker, MediaTime, Track,
     codec::{
+        captions,
         h264::{self, Nal, annex_b_units, length_prefixed},
         nal::{ParameterSets, Syntax, starts_with_code},
     },
@@ -179,6 +180,7 @@ impl Video {
             let head = sets.iter().copied().chain(head).chain(is_intra.then_some(h264::IMMEDIATE_RECOVERY));
             h264::to_sample(head.chain(slices.iter().copied())).into()
         };
+        let data = captions::move_before_slices(track.codec, &data).map_or(data, Bytes::from);
         out.push(match &self.announced {
             Some(known) => {
                 Demuxed::Frame(self.maker.make(&track.with_config(known.record.clone()), (dts, pts), keyframe, data))
