@@ -29,8 +29,10 @@ pub enum Part {
     Scale,
     /// Twice as many viewers as an edge admits.
     Limit,
-    /// Encoder to screen in Chromium, beside MediaMTX.
+    /// Encoder to screen in Chromium with Opus, beside MediaMTX.
     Latency,
+    /// The same with AAC, which MediaMTX does not convert: alone, and among other viewers.
+    LatencyAac,
     /// CPU per viewer with five cues a second, and without.
     Cues,
 }
@@ -43,7 +45,8 @@ pub async fn run(part: Part, baseline: Option<&Path>) -> anyhow::Result<Report> 
         Part::Scale => Box::pin(scale::run()).await,
         Part::Limit => Box::pin(limit::run()).await,
         Part::Cues => Box::pin(cues::run()).await,
-        Part::Latency => Box::pin(latency::run()).await,
+        Part::Latency => Box::pin(latency::opus()).await,
+        Part::LatencyAac => Box::pin(latency::aac()).await,
     }
 }
 

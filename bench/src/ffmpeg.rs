@@ -1,8 +1,10 @@
 //! FFmpeg as an RTMP or SRT publisher and an RTMP viewer. Clips are encoded in advance, so that publishing takes little CPU.
 
-use crate::random;
+use crate::{cluster::root, random};
 use anyhow::{Context as _, ensure};
 use std::{
+    fs,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
     path::PathBuf,
     process::Stdio,
     time::{Duration, Instant},
@@ -14,8 +16,9 @@ use tokio::{
 use trials::trial::Scratch;
 
 pub(crate) const KEYFRAME_INTERVAL: Duration = Duration::from_secs(2);
-const FRAME_RATE: u64 = 30;
-const CLIP_SECONDS: u64 = 16;
+pub(crate) const FRAME_RATE: u64 = 30;
+pub(crate) const CLIP_SECONDS: u32 = 16;
+const CLIP_CACHE: &str = ".keystone/bench-clips";
 const FLV_HEADER_BYTES: usize = 13;
 const VIDEO_TAG: u8 = 9;
 /// How an FLV video tag with an H.264 keyframe begins.
@@ -35,6 +38,29 @@ pub(crate) fn ffmpeg(args: &str) -> Command {
     command.args("--pdeathsig KILL -- ffmpeg -loglevel fatal -nostdin".split(' ')).args(args.split_whitespace());
     command.stdin(Stdio::null()).kill_on_drop(true);
     command
+}
+
+/// The file that FFmpeg writes with these arguments, which name its format. It is kept for later runs.
+pub(crate) async fn cached(args: &str) -> anyhow::Result<PathBuf> {
+    let mut hasher = DefaultHasher::new();
+    args.hash(&mut hasher);
+    let cache = root()?.join(CLIP_CACHE);
+    let file = cache.join(format!("{:016x}", hasher.finish()));
+    if !file.exists() {
+        fs::create_dir_all(cache)?;
+        // An interrupted run must not leave half a clip under the final name.
+        let partial = file.with_extension(std::process::id().to_string());
+        ensure!(ffmpeg(args).arg("-y").arg(&partial).status().await?.success(), "FFmpeg has failed with {args}");
+        fs::rename(partial, &file)?;
+    }
+    Ok(file)
+}
+
+/// An FLV tag.
+pub(crate) struct Tag {
+    pub(crate) kind: u8,
+    pub(crate) timestamp: u32,
+    pub(crate) body: Vec<u8>,
 }
 
 /// H.264 Baseline with AAC.
@@ -58,14 +84,28 @@ impl Clip {
         rate: &str,
         options: &str,
     ) -> anyhow::Result<Self> {
-        let (file, gop) = (dir.path().join(format!("{seed}-{size}.flv")), FRAME_RATE * KEYFRAME_INTERVAL.as_secs());
-        let mut command = ffmpeg(&format!(
-            "-f lavfi -i testsrc2=s={size}:r={FRAME_RATE},noise=alls=30:all_seed={seed} -f lavfi -i anoisesrc=c=pink:seed={seed} \
-             -t {CLIP_SECONDS} -c:v libx264 -preset ultrafast -profile:v baseline -g {gop} -b:v {rate} -maxrate {rate} -bufsize {rate} \
-             {options} -c:a aac -aac_coder fast -ac 2"
-        ));
+        let file = dir.path().join(format!("{seed}-{size}.flv"));
+        let mut command = ffmpeg(&Self::arguments(seed, size, rate, options));
         ensure!(command.arg(&file).status().await?.success(), "FFmpeg with libx264 is required");
         Ok(Self(file))
+    }
+
+    /// The same, kept for later runs.
+    pub(crate) async fn cached(size: &str, rate: &str, options: &str) -> anyhow::Result<Self> {
+        cached(&Self::arguments(1, size, rate, options)).await.map(Self)
+    }
+
+    fn arguments(seed: u8, size: &str, rate: &str, options: &str) -> String {
+        let gop = FRAME_RATE * KEYFRAME_INTERVAL.as_secs();
+        format!(
+            "-f lavfi -i testsrc2=s={size}:r={FRAME_RATE},noise=alls=30:all_seed={seed} -f lavfi -i anoisesrc=c=pink:seed={seed} \
+             -t {CLIP_SECONDS} -c:v libx264 -preset ultrafast -profile:v baseline -g {gop} -b:v {rate} -maxrate {rate} -bufsize {rate} \
+             {options} -c:a aac -aac_coder fast -ac 2 -f flv"
+        )
+    }
+
+    pub(crate) fn bytes_per_second(&self) -> std::io::Result<f64> {
+        Ok(fs::metadata(&self.0)?.len() as f64 / f64::from(CLIP_SECONDS))
     }
 
     /// Publishes in a loop until the child is dropped.
@@ -93,12 +133,18 @@ impl Clip {
     }
 
     pub(crate) async fn keyframes(&self) -> anyhow::Result<Vec<KeyframeTail>> {
-        let (file, mut tails) = (tokio::fs::read(&self.0).await?, Vec::new());
-        let mut tags = file.get(FLV_HEADER_BYTES..).unwrap_or_default();
-        while !tags.is_empty() {
-            tails.extend(keyframe_tail(&read_video(&mut tags).await?));
+        let video = self.tags().await?.into_iter().filter(|tag| tag.kind == VIDEO_TAG);
+        Ok(video.filter_map(|tag| keyframe_tail(&tag.body)).collect())
+    }
+
+    pub(crate) async fn tags(&self) -> anyhow::Result<Vec<Tag>> {
+        let file = tokio::fs::read(&self.0).await?;
+        let mut rest = file.get(FLV_HEADER_BYTES..).unwrap_or_default();
+        let mut tags = Vec::new();
+        while !rest.is_empty() {
+            tags.push(read_tag(&mut rest).await?);
         }
-        Ok(tails)
+        Ok(tags)
     }
 }
 
@@ -141,12 +187,18 @@ fn keyframe_tail(video: &[u8]) -> Option<KeyframeTail> {
     video.last_chunk().copied().filter(|_| video.starts_with(&AVC_KEYFRAME))
 }
 
-/// Reads one FLV tag and the size that follows it. The body of any tag but video is empty.
+/// Reads one FLV tag. The body of any tag but video is empty.
 async fn read_video(tags: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Vec<u8>> {
+    let tag = read_tag(tags).await?;
+    Ok(if tag.kind == VIDEO_TAG { tag.body } else { Vec::new() })
+}
+
+/// Reads one FLV tag and the size that follows it.
+async fn read_tag(tags: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Tag> {
     let mut header = [0; 11];
     tags.read_exact(&mut header).await?;
     let mut body = vec![0; u32::from_be_bytes([0, header[1], header[2], header[3]]) as usize];
     tags.read_exact(&mut body).await?;
     tags.read_u32().await?;
-    Ok(if header[0] == VIDEO_TAG { body } else { Vec::new() })
+    Ok(Tag { kind: header[0], timestamp: u32::from_be_bytes([header[7], header[4], header[5], header[6]]), body })
 }

@@ -3,7 +3,6 @@
 mod cdn;
 mod front;
 mod latency;
-mod packaging;
 mod requests;
 
 use crate::{
@@ -41,8 +40,6 @@ pub enum Part {
     Front,
     /// Requests that reach the edge from 1,000 viewers behind nginx.
     Cdn,
-    /// CPU and memory of unwatched streams, beside MediaMTX.
-    Packaging,
 }
 
 pub async fn run(part: Part) -> anyhow::Result<Report> {
@@ -51,7 +48,6 @@ pub async fn run(part: Part) -> anyhow::Result<Report> {
         Part::Requests => Box::pin(requests::run()).await,
         Part::Front => Box::pin(front::run()).await,
         Part::Cdn => Box::pin(cdn::run()).await,
-        Part::Packaging => Box::pin(packaging::run()).await,
     }
 }
 

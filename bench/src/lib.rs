@@ -24,6 +24,7 @@ pub mod sources;
 mod srs;
 pub mod srt;
 pub mod startup;
+pub mod streams;
 pub mod transcode;
 mod viewers;
 mod wire;

@@ -1,6 +1,8 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{cameras, fanout, hls, installed, report::Report, sessions, soak, sources, srt, startup, transcode};
+use bench::{
+    cameras, fanout, hls, installed, report::Report, sessions, soak, sources, srt, startup, streams, transcode,
+};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
@@ -20,18 +22,21 @@ struct Cli {
     /// Another edge-gateway for the part `peers` of `fanout` to measure.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
-    /// Only these parts of `cameras`, `fanout`, `hls`, `installed` or `transcode`.
+    /// Only these parts of `fanout`, `hls`, `installed`, `streams` or `transcode`.
     #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
     only: Vec<String>,
     /// The length of `soak` (default 60) and of the part `adapt` of `transcode` (default 5).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_440))]
     minutes: Option<u32>,
-    /// The runs of `srt` on a lossy link.
-    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u16).range(1..=100))]
-    runs: u16,
-    /// The publishers of `srt`.
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=50))]
-    publishers: u16,
+    /// The runs of `streams` (default 3) and of `srt` (default 6).
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
+    runs: Option<u16>,
+    /// A folder with another release's programs, which `streams` measures too.
+    #[arg(long, value_name = "DIR")]
+    beside: Option<PathBuf>,
+    /// Leave MediaMTX out of `streams`.
+    #[arg(long)]
+    no_peer: bool,
     /// The last step of `sessions`, which starts at 10,000.
     #[arg(long, value_name = "N", default_value_t = 100_000)]
     sessions: usize,
@@ -49,7 +54,7 @@ struct Cli {
 enum What {
     /// LL-HLS beside MediaMTX and nginx.
     Hls,
-    /// SRT ingest on a lossy link beside `srt-live-transmit`, and its cost beside MediaMTX.
+    /// SRT ingest on a lossy link beside `srt-live-transmit`.
     Srt,
     /// Time to the first keyframe for the first and later WHEP viewers of an RTMP stream.
     Startup,
@@ -61,7 +66,9 @@ enum What {
     Fanout,
     /// The whole installation with its defaults, unprivileged and behind a shaped link.
     Installed,
-    /// What HEVC cameras and recorded cameras cost, beside MediaMTX.
+    /// What streams and cameras cost a whole installation beside MediaMTX, and what it takes when idle.
+    Streams,
+    /// The start of an HEVC camera in a browser without HEVC.
     Cameras,
     /// What simulated sessions cost control-api, Redis and PostgreSQL.
     Sessions,
@@ -79,7 +86,7 @@ fn part_names() -> PossibleValuesParser {
         .chain(names::<transcode::Part>())
         .chain(names::<fanout::Part>())
         .chain(names::<installed::Part>())
-        .chain(names::<cameras::Part>())
+        .chain(names::<streams::Part>())
         .collect();
     PossibleValuesParser::new(all.into_iter().map(|name| &*name.leak()))
 }
@@ -137,8 +144,7 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
         }
     };
     if wants(What::Srt) {
-        tell_part("SRT, loss", Box::pin(srt::loss(cli.runs)).await)?;
-        tell_part("SRT, publishers", Box::pin(srt::publishers(cli.publishers)).await)?;
+        tell_part("SRT, loss", Box::pin(srt::loss(cli.runs.unwrap_or(6))).await)?;
     }
     for part in cli.parts(What::Fanout)? {
         tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
@@ -148,8 +154,17 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
             tell_part(&format!("Installed, {part:?}"), Err(error))?;
         }
     }
-    for part in cli.parts(What::Cameras)? {
-        tell_part(&format!("Cameras, {part:?}"), Box::pin(cameras::run(part)).await)?;
+    for part in cli.parts(What::Streams)? {
+        let options = streams::Options {
+            runs: cli.runs.unwrap_or(3),
+            programs: cli.build.programs.as_deref(),
+            beside: cli.beside.as_deref(),
+            with_peer: !cli.no_peer,
+        };
+        tell_part(&format!("Streams, {part:?}"), Box::pin(streams::run(part, options)).await)?;
+    }
+    if wants(What::Cameras) {
+        tell_part("Cameras", Box::pin(cameras::run()).await)?;
     }
     if wants(What::Sessions) {
         tell_part("Sessions", Box::pin(sessions::run(cli.sessions)).await)?;

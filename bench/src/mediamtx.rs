@@ -51,17 +51,18 @@ impl MediaMtx {
         Self::with(root, "rtsp: false\nwebrtc: false", &path).await
     }
 
-    /// Pulls `url` into `count` paths, once it has noticed the change to its file. It records them into `folder`, if one is given.
-    pub(crate) fn pull(&self, url: &str, count: usize, folder: Option<&Path>) -> std::io::Result<()> {
-        let record = folder.map(|folder| format!(", record: true, recordPath: '{}/%path/%s-%f'", folder.display()));
-        let path = format!("{{source: '{url}', rtspTransport: tcp{}}}", record.unwrap_or_default());
-        let paths: String = (0..count).map(|index| format!("  live/{index}: {path}\n")).collect();
+    /// Pulls each URL into a path, once it has noticed the change to its file.
+    pub(crate) fn pull(&self, urls: &[String]) -> std::io::Result<()> {
+        let path = |(index, url)| format!("  live/{index}: {{source: '{url}', rtspTransport: tcp}}\n");
+        let paths: String = urls.iter().enumerate().map(path).collect();
         File::options().append(true).open(self.log.with_extension("yml"))?.write_all(paths.as_bytes())
     }
 
-    /// By default, it packages HLS only for viewers.
-    pub(crate) async fn for_cameras(root: &Path, always_packages: bool) -> anyhow::Result<Self> {
-        Self::with(root, &format!("rtsp: false\nwebrtc: false\nhlsAlwaysRemux: {always_packages}"), "").await
+    /// By default, it packages HLS only for viewers. It records its publishers into `folder`, if one is given.
+    pub(crate) async fn with_api(root: &Path, api: SocketAddr, folder: Option<&Path>) -> anyhow::Result<Self> {
+        let path = folder.map(|folder| format!("{{record: true, recordPath: '{}/%path/%s-%f'}}", folder.display()));
+        let settings = format!("rtsp: false\nwebrtc: false\napi: true\napiAddress: {api}");
+        Self::with(root, &settings, &path.unwrap_or_default()).await
     }
 
     async fn with(root: &Path, settings: &str, path: &str) -> anyhow::Result<Self> {

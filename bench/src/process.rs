@@ -3,7 +3,7 @@
 use anyhow::{Context as _, bail};
 use local::{config::Config, tools};
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     fs,
     net::{Ipv4Addr, SocketAddr, UdpSocket},
     path::{Path, PathBuf},
@@ -90,18 +90,22 @@ pub(crate) struct ThreadTimes(HashMap<PathBuf, Duration>);
 impl ThreadTimes {
     /// Threads that have exited meanwhile are not counted.
     pub(crate) fn since(&self, earlier: &Self) -> Duration {
-        self.named_since("", earlier)
+        self.0.keys().map(|thread| self.of_since(thread, earlier)).sum()
     }
 
-    /// The same for the threads whose name starts with `prefix`. Call it while they are running.
-    pub(crate) fn named_since(&self, prefix: &str, earlier: &Self) -> Duration {
-        let is_named =
-            |thread: &Path| fs::read_to_string(thread.join("comm")).is_ok_and(|name| name.starts_with(prefix));
-        self.0
-            .iter()
-            .filter(|(thread, _)| prefix.is_empty() || is_named(thread))
-            .map(|(thread, time)| time.saturating_sub(earlier.0.get(thread).copied().unwrap_or_default()))
-            .sum()
+    /// The same by the threads' names, without their numbers. Call it while they are running.
+    pub(crate) fn by_name_since(&self, earlier: &Self) -> BTreeMap<String, Duration> {
+        let mut times = BTreeMap::new();
+        for thread in self.0.keys() {
+            let Ok(name) = fs::read_to_string(thread.join("comm")) else { continue };
+            let name = name.trim_end_matches(|letter: char| !letter.is_alphabetic());
+            *times.entry(name.to_owned()).or_default() += self.of_since(thread, earlier);
+        }
+        times
+    }
+
+    fn of_since(&self, thread: &Path, earlier: &Self) -> Duration {
+        self.0[thread].saturating_sub(earlier.0.get(thread).copied().unwrap_or_default())
     }
 }
 

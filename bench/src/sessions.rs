@@ -261,7 +261,7 @@ async fn create_streams(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn start_edge(config: Config, stop: CancellationToken) -> anyhow::Result<Edge> {
+pub(crate) async fn start_edge(config: Config, stop: CancellationToken) -> anyhow::Result<Edge> {
     let ((built, edge), http) = (oneshot::channel(), reqwest::Client::builder().no_proxy().build()?);
     std::thread::spawn(move || {
         actix_web::rt::System::new().block_on(async {

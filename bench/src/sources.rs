@@ -50,7 +50,7 @@ impl Camera {
 }
 
 /// The established connections of an RTSP server, as the kernel lists them.
-pub(crate) fn connections(rtsp: SocketAddr) -> anyhow::Result<usize> {
+fn connections(rtsp: SocketAddr) -> anyhow::Result<usize> {
     let port = format!(":{:04X}", rtsp.port());
     let is_reader = |line: &&str| matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "01", ..] if local.ends_with(&port));
     Ok(std::fs::read_to_string("/proc/net/tcp")?.lines().filter(is_reader).count())

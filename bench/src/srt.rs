@@ -1,14 +1,8 @@
-//! SRT ingest beside `srt-live-transmit` and MediaMTX. `bench/README.md` describes each method.
+//! SRT ingest beside `srt-live-transmit`. `bench/README.md` describes the method.
 
 mod loss;
-mod publishers;
 
-use crate::{
-    cluster::{root, with_cluster},
-    ffmpeg::Clip,
-    mediamtx::MediaMtx,
-    report::Report,
-};
+use crate::{cluster::with_cluster, ffmpeg::Clip, report::Report};
 use anyhow::ensure;
 use local::{cluster::Cluster, config::Config, ports::Shape};
 use std::net::SocketAddr;
@@ -23,13 +17,6 @@ pub async fn loss(runs: u16) -> anyhow::Result<Report> {
     let dir = Scratch::new("srt");
     let clip = Clip::encode(&dir, 1).await?;
     with_cluster(SHAPE, async |cluster, api| loss::run(cluster, api, &clip, runs).await).await
-}
-
-/// The cost of `count` publishers.
-pub async fn publishers(count: u16) -> anyhow::Result<Report> {
-    let (peer, dir) = (MediaMtx::start(&root()?).await?, Scratch::new("srt"));
-    let clip = Clip::encode(&dir, 1).await?;
-    with_cluster(SHAPE, async |cluster, api| publishers::run(cluster, api, &clip, &peer, count).await).await
 }
 
 fn edge(cluster: &Cluster) -> SocketAddr {

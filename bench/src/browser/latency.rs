@@ -33,6 +33,9 @@ impl Source {
 #[derive(Default)]
 pub(crate) struct Tally {
     pub(crate) latencies: Vec<f64>,
+    /// From the encoder until the browser has the whole frame.
+    pub(crate) arrivals: Vec<f64>,
+    pub(crate) silent_sessions: u32,
     sent: u32,
     presented: u32,
     pub(crate) freezes: Vec<f64>,
@@ -57,9 +60,13 @@ impl Tally {
         let ((first, from), (last, to)) = numbered().next().zip(numbered().next_back()).context("the video stopped")?;
         self.sent += (to + CLIP_FRAMES - from) % CLIP_FRAMES;
         self.presented += last.presented - first.presented;
-        self.latencies.extend(numbered().map(|(frame, number)| {
-            (frame.at - origin - f64::from(number) * FRAME_MS).rem_euclid(f64::from(CLIP_FRAMES) * FRAME_MS)
-        }));
+        for (frame, number) in numbered() {
+            let latency =
+                (frame.at - origin - f64::from(number) * FRAME_MS).rem_euclid(f64::from(CLIP_FRAMES) * FRAME_MS);
+            self.latencies.push(latency);
+            self.arrivals.extend(frame.received_at.map(|received_at| latency - (frame.at - received_at)));
+        }
+        self.silent_sessions += u32::from(recording.is_silent());
         self.freezes.push(recording.longest_freeze(&span));
         self.waits.push(recording.time_until(&(opened..start), |_| true));
         Ok(())

@@ -17,6 +17,8 @@ pub(crate) struct Frame {
     pub(crate) presented: u32,
     /// Its position in the clip, if the viewer inspects frames.
     pub(crate) number: Option<u32>,
+    /// When its last packet arrived, by WebRTC.
+    pub(crate) received_at: Option<f64>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -47,7 +49,7 @@ pub(crate) struct Recording {
 impl Recording {
     pub(crate) fn parse(value: Value) -> anyhow::Result<Self> {
         let (frames, audio, beeps, failures): (Vec<_>, Vec<_>, _, _) = serde_json::from_value(value)?;
-        let frame = |(at, height, presented, number)| Frame { at, height, presented, number };
+        let frame = |(at, height, presented, number, received_at)| Frame { at, height, presented, number, received_at };
         let stats = |(at, concealed_ms, lost_packets, video_lead_ms)| AudioStats {
             at,
             concealed_ms,
@@ -61,6 +63,11 @@ impl Recording {
     pub(crate) fn frames(&self, span: &Range<f64>) -> &[Frame] {
         let index = |time| self.frames.partition_point(|frame| frame.at < time);
         &self.frames[index(span.start)..index(span.end)]
+    }
+
+    /// Whether an inspecting viewer has heard no beep.
+    pub(crate) const fn is_silent(&self) -> bool {
+        self.beeps.is_empty()
     }
 
     /// The height of what was on the screen.
@@ -129,7 +136,13 @@ mod tests {
 
     #[test]
     fn a_viewer_that_stops_is_frozen_and_never_switches() {
-        let frames = [(10.0, 360), (40.0, 240)].map(|(at, height)| Frame { at, height, presented: 0, number: None });
+        let frames = [(10.0, 360), (40.0, 240)].map(|(at, height)| Frame {
+            at,
+            height,
+            presented: 0,
+            number: None,
+            received_at: None,
+        });
         let (recording, span) = (Recording { frames: frames.into(), ..Recording::default() }, 0.0..2_000.0);
         assert_eq!(recording.longest_freeze(&span), 1_960.0);
         assert_eq!(
@@ -143,7 +156,7 @@ mod tests {
     #[test]
     fn the_offset_that_chromium_knows_of_is_not_the_senders() {
         let recording = Recording {
-            frames: vec![Frame { at: 900.0, height: 360, presented: 1, number: Some(30) }],
+            frames: vec![Frame { at: 900.0, height: 360, presented: 1, number: Some(30), received_at: None }],
             audio: vec![AudioStats { at: 1_000.0, concealed_ms: 0.0, lost_packets: 0.0, video_lead_ms: Some(70.0) }],
             beeps: vec![1_000.0],
             failures: Vec::new(),

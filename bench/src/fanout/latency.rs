@@ -1,4 +1,4 @@
-//! Encoder to screen by WHEP in Chromium. A cluster and MediaMTX get the same frames by RTMP at the same time.
+//! Encoder to screen by WHEP in Chromium, of a stream that is published by RTMP.
 
 use crate::{
     browser::{
@@ -7,52 +7,96 @@ use crate::{
     },
     cluster::{first_edge, public_stream, root, until_live, with_cluster},
     mediamtx::MediaMtx,
-    report::{Report, median},
+    report::{Report, median, worst},
     viewers::{crowd, leave},
     wire::answers,
 };
-use local::ports::Shape;
+use anyhow::ensure;
+use local::{cluster::Cluster, ports::Shape};
 use tokio::try_join;
-use trials::matrix::edge_address;
+use trials::matrix::{Browser, Programme, edge_address};
 
 const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };
 const SESSIONS: usize = 3;
 /// Enough for the edge to send audio together with video.
 const CROWD: usize = 100;
 const ADDED_MAX_MS: f64 = 20.0;
+const ARRIVAL_ADDED_MAX_MS: f64 = 5.0;
 
-pub(super) async fn run() -> anyhow::Result<Report> {
-    let (Source { programme, origin }, mediamtx) =
-        (Source::start(BASELINE).await?, MediaMtx::for_whep(&root()?).await?);
-    let [mut ours, mut theirs, mut crowded]: [Tally; 3] = Default::default();
-    with_cluster(SHAPE, async |cluster, api| {
-        let created = public_stream(api).await?;
-        let ingest = format!("rtmp://{}/live/{}", edge_address(cluster, 0).rtmp, created.stream_key);
-        let _encoders = [programme.publish(&ingest)?, programme.publish(&mediamtx.ingest_url(0))?];
-        let urls = [format!("http://{}/rtc/v1/whep/{}", first_edge(cluster), created.stream.id), mediamtx.whep_url(0)];
-        until_live(api, &created.stream.id).await?;
+/// Both servers get the same video and audio at the same time, because a browser delays video to match its audio.
+pub(super) async fn opus() -> anyhow::Result<Report> {
+    let Source { programme, origin } = Source::start(BASELINE).await?;
+    let programme = programme.with_opus(&root()?).await?;
+    let mediamtx = MediaMtx::for_whep(&root()?).await?;
+    let _encoder = programme.publish(&mediamtx.ingest_url(0))?;
+    let peer_url = mediamtx.whep_url(0);
+    let mut ours = Tally::default();
+    let mut theirs = Tally::default();
+    with_stream(&programme, async |browser, cluster, url| {
         answers(mediamtx.hls, &MediaMtx::playlist_path(0), &mediamtx.log).await?;
-        with_browser(0, async |browser| {
-            for _ in 0..SESSIONS {
-                try_join!(
-                    ours.watch(browser, cluster, &urls[0], origin),
-                    theirs.watch(browser, cluster, &urls[1], origin)
-                )?;
-            }
-            let others = crowd(&urls[..1], CROWD).await?;
-            for _ in 0..SESSIONS {
-                crowded.watch(browser, cluster, &urls[0], origin).await?;
-            }
-            leave(others).await
-        })
-        .await
+        for _ in 0..SESSIONS {
+            try_join!(ours.watch(browser, cluster, url, origin), theirs.watch(browser, cluster, &peer_url, origin))?;
+        }
+        Ok(())
     })
     .await?;
-    let mut report = Report::new("encoder to screen by WHEP in Chromium");
-    let [ours, theirs] = [ours, theirs].map(|tally| median(&tally.latencies));
-    report.add("Keystone, median", ours, "ms");
-    report.add("MediaMTX, median", theirs, "ms");
-    report.add_wanted("difference", ours - theirs, "ms", ADDED_MAX_MS);
-    report.add(format!("Keystone beside {CROWD} other viewers, median"), median(&crowded.latencies), "ms");
+    let mut report = Report::new("Opus by RTMP, and WHEP in Chromium");
+    add_figures("Keystone", &ours, &mut report)?;
+    add_figures("MediaMTX", &theirs, &mut report)?;
+    let later = median(&ours.arrivals) - median(&theirs.arrivals);
+    report.add_wanted("difference until the browser has the frame", later, "ms", ARRIVAL_ADDED_MAX_MS);
+    report.add_wanted(
+        "difference on the screen",
+        median(&ours.latencies) - median(&theirs.latencies),
+        "ms",
+        ADDED_MAX_MS,
+    );
     Ok(report)
+}
+
+pub(super) async fn aac() -> anyhow::Result<Report> {
+    let Source { programme, origin } = Source::start(BASELINE).await?;
+    let mut alone = Tally::default();
+    let mut crowded = Tally::default();
+    with_stream(&programme, async |browser, cluster, url| {
+        for _ in 0..SESSIONS {
+            alone.watch(browser, cluster, url, origin).await?;
+        }
+        let others = crowd(&[url.to_owned()], CROWD).await?;
+        for _ in 0..SESSIONS {
+            crowded.watch(browser, cluster, url, origin).await?;
+        }
+        leave(others).await
+    })
+    .await?;
+    let mut report = Report::new("AAC by RTMP, and WHEP in Chromium");
+    add_figures("alone", &alone, &mut report)?;
+    add_figures(&format!("beside {CROWD} other viewers"), &crowded, &mut report)?;
+    Ok(report)
+}
+
+/// Publishes to a new cluster, and gives `watch` the stream's WHEP URL.
+async fn with_stream(
+    programme: &Programme,
+    watch: impl AsyncFnOnce(&Browser, &Cluster, &str) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    with_cluster(SHAPE, async |cluster, api| {
+        let created = public_stream(api).await?;
+        let _encoder =
+            programme.publish(&format!("rtmp://{}/live/{}", edge_address(cluster, 0).rtmp, created.stream_key))?;
+        let url = format!("http://{}/rtc/v1/whep/{}", first_edge(cluster), created.stream.id);
+        until_live(api, &created.stream.id).await?;
+        with_browser(0, async |browser| watch(browser, cluster, &url).await).await
+    })
+    .await
+}
+
+fn add_figures(name: &str, tally: &Tally, report: &mut Report) -> anyhow::Result<()> {
+    ensure!(tally.silent_sessions == 0, "{name}: the browser played no audio");
+    ensure!(!tally.arrivals.is_empty(), "{name}: the browser does not tell when frames arrive");
+    report.add(format!("{name}: until the browser has the frame, median"), median(&tally.arrivals), "ms");
+    report.add(format!("{name}: encoder to screen, median"), median(&tally.latencies), "ms");
+    report.add(format!("{name}: first frame, median"), median(&tally.waits), "ms");
+    report.add(format!("{name}: longest freeze"), worst(tally.freezes.iter().copied()), "ms");
+    Ok(())
 }

@@ -11,7 +11,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 const DESCRIPTION_LEN: usize = 2_000;
 
 #[derive(Clone)]
-pub(super) struct Edge {
+pub(crate) struct Edge {
     pub(super) broker: Arc<Broker>,
     pub(super) address: SocketAddr,
     pub(super) http: Client,

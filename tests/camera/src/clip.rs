@@ -62,10 +62,21 @@ impl Clip {
     }
 
     pub async fn encode_for(seconds: u32, video: &str, audio: Option<&str>) -> anyhow::Result<Arc<Self>> {
+        let args = format!("{} -muxdelay 0 {video} {}", inputs(seconds), audio.unwrap_or("-an"));
+        Self::packetize(Path::new("."), &args, seconds).await
+    }
+
+    /// The tracks of a file that lasts `seconds`, as they are.
+    pub async fn of_file(file: &Path, seconds: u32) -> anyhow::Result<Arc<Self>> {
+        let dir = file.parent().context("the file is in no folder")?;
+        let name = file.file_name().context("the file has no name")?;
+        Self::packetize(dir, &format!("-i {} -muxdelay 0 -c copy", name.display()), seconds).await
+    }
+
+    async fn packetize(dir: &Path, args: &str, seconds: u32) -> anyhow::Result<Arc<Self>> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let (inputs, audio, at) = (inputs(seconds), audio.unwrap_or("-an"), listener.local_addr()?);
-        let args = format!("{inputs} -muxdelay 0 {video} {audio} -f rtsp -rtsp_transport tcp rtsp://{at}/clip");
-        let (_, mut tracks) = tokio::try_join!(ffmpeg(Path::new("."), &args), record(listener))?;
+        let args = format!("{args} -f rtsp -rtsp_transport tcp rtsp://{}/clip", listener.local_addr()?);
+        let (_, mut tracks) = tokio::try_join!(ffmpeg(dir, &args), record(listener))?;
         for (index, track) in tracks.iter_mut().enumerate() {
             let first = track.frames.first().context("a track is empty")?.timestamp;
             track.frames.iter_mut().for_each(|frame| frame.timestamp = frame.timestamp.wrapping_sub(first));

@@ -77,6 +77,11 @@ impl Camera {
         Ok(Self { server: Server::start(at, certificate.map(|it| (it, &TLS12)), serve).await?, state })
     }
 
+    /// Starts the clip now instead of with the first PLAY.
+    pub fn start_clock(&self) {
+        self.state.started.get_or_init(Instant::now);
+    }
+
     pub const fn address(&self) -> SocketAddr {
         self.server.address
     }

@@ -15,7 +15,7 @@ const BEEP_GAP_MS = 500;
 
 /**
  * @typedef {object} Recording
- * @property {[number, number, number, number | null][]} frames time, height, frames presented so far, and frame number
+ * @property {[number, number, number, number | null, number | null][]} frames time, height, frames presented so far, frame number, and time of arrival
  * @property {[number, number, number, number | null][]} audio time, concealed milliseconds and lost packets so far, and the lead of video
  * @property {number[]} beeps
  * @property {string[]} failures
@@ -45,9 +45,9 @@ function createScreen(inspect) {
   const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 32 }));
   const recording = { frames: [], audio: [], beeps: [], failures: [] };
   /** @type {VideoFrameRequestCallback} */
-  const onFrame = (_now, { expectedDisplayTime, height, presentedFrames }) => {
+  const onFrame = (_now, { expectedDisplayTime, height, presentedFrames, receiveTime }) => {
     video.requestVideoFrameCallback(onFrame);
-    recording.frames.push([unix(expectedDisplayTime), height, presentedFrames, inspect ? frameNumber(video) : null]);
+    recording.frames.push([unix(expectedDisplayTime), height, presentedFrames, inspect ? frameNumber(video) : null, receiveTime ? unix(receiveTime) : null]);
   };
   video.requestVideoFrameCallback(onFrame);
   return { video, recording };

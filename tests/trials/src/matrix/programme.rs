@@ -24,6 +24,11 @@ const LOOP_MS: u32 = clip::SECONDS * 1_000;
 /// An encoder that starts together with the programme gets its first keyframe.
 const JOIN_TOLERANCE: Duration = Duration::from_millis(200);
 const FRAME_RATE: u32 = Clip::CLEAN.frame_rate;
+/// Bare packets of one size, because older versions of FFmpeg cannot write Opus to FLV.
+const OPUS: &str = "-map 1:a -c:a libopus -b:a 96k -vbr off -f data";
+const OPUS_PACKET_BYTES: usize = 240;
+const OPUS_PACKET_MS: usize = 20;
+const OPUS_DELAY_MS: u32 = 6;
 
 /// A clip that loops in real time, as a camera runs whether or not an encoder is connected.
 #[derive(Debug, Clone)]
@@ -57,6 +62,21 @@ impl Programme {
             first_video_unix_ms: SystemTime::UNIX_EPOCH.elapsed()?.as_secs_f64() * 1_000.0 + f64::from(video_ms),
             edit: None,
         })
+    }
+
+    /// The same with Opus instead of AAC, by Enhanced RTMP.
+    pub async fn with_opus(self, root: &Path) -> anyhow::Result<Self> {
+        let clip = Clip { video: None, audio: Some(OPUS), ..Clip::CLEAN };
+        let packets = tokio::fs::read(clip.file(&root.join(CLIP_CACHE), "bin").await?).await?;
+        let mut frames: Vec<_> = self.frames.iter().filter(|tag| tag.is_video()).cloned().collect();
+        let first_ms = frames.first().context("the clip has no video")?.timestamp.saturating_sub(OPUS_DELAY_MS);
+        let times = (first_ms..first_ms + LOOP_MS).step_by(OPUS_PACKET_MS);
+        frames.extend(times.zip(packets.chunks(OPUS_PACKET_BYTES)).map(|(time, packet)| Tag::opus(time, packet)));
+        frames.sort_by_key(|tag| tag.timestamp);
+        let tags = flv::tags(&self.headers).filter(Tag::is_video).chain([Tag::opus_header()]);
+        let file_header = self.headers.iter().copied().take(flv::HEADER_BYTES);
+        let headers = file_header.chain(tags.flat_map(|tag| tag.to_bytes())).collect();
+        Ok(Self { headers, frames: frames.into(), ..self })
     }
 
     /// The same with timestamps that wrap at `bits` bits, seconds after each start of an encoder.

@@ -96,6 +96,10 @@ fn cpu_seconds(stat: &str) -> Option<(String, f64)> {
 }
 
 impl Cost {
+    pub fn by_program(&self) -> BTreeMap<String, Self> {
+        self.0.iter().map(|(name, cost)| (name.clone(), Self([(name.clone(), *cost)].into()))).collect()
+    }
+
     pub fn cores(&self) -> f64 {
         self.0.values().map(|(cores, _)| cores).sum()
     }
