@@ -32,6 +32,8 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_secs(12);
 /// Segments are being compared if that was done within this time.
 const COMPARISON_TIMEOUT: Duration = Duration::from_secs(2);
 const FRAMES_MAX: usize = 8_192;
+/// The list of frames reaches a steady length, so doubling its capacity would waste up to half of it.
+const FRAMES_GROWTH: usize = 128;
 /// Holes per track that were not taken yet. Further ones extend the last.
 const HOLES_MAX: usize = 64;
 
@@ -89,21 +91,22 @@ impl Track {
             return None;
         }
         let is_equal = |frame: &&Sent| frame.fingerprint == sample.fingerprint;
-        let first = self.frames.partition_point(|frame| frame.time < expected - JITTER_MAX);
-        let near = self.frames.range(first.max(self.settled)..).take_while(|frame| frame.time <= expected + JITTER_MAX);
+        let later = self.frames.range(self.settled..).skip_while(|frame| frame.time < expected - JITTER_MAX);
+        let near = later.take_while(|frame| frame.time <= expected + JITTER_MAX);
         let unique = || {
+            if sample.is_filler {
+                return None;
+            }
             let mut equal = self.frames.iter().filter(is_equal);
             // An earlier frame has been packaged already, so this is a file that plays in a loop.
-            equal
-                .next()
-                .filter(|frame| Some(frame.time) >= self.identified && !sample.is_filler && equal.next().is_none())
+            equal.next().filter(|frame| Some(frame.time) >= self.identified && equal.next().is_none())
         };
         near.filter(is_equal).min_by_key(|frame| (frame.time - expected).abs()).or_else(unique).copied()
     }
 
     /// Accounts for a sample at `time`: the last frame up to there is packaged, and those since the previous sample are lost.
     fn advance(&mut self, kind: TrackKind, time: MediaTime) {
-        let end = self.frames.partition_point(|frame| frame.time <= time);
+        let end = self.settled + self.frames.range(self.settled..).take_while(|frame| frame.time <= time).count();
         while let Some(frame) = self.pending().filter(|_| self.settled < end) {
             if self.settled + 1 == end || Some(frame.time) <= self.position {
                 (self.missing, self.packaged_at, self.surplus) = (None, Some(frame.arrival), MediaTime::ZERO);
@@ -182,6 +185,9 @@ impl LossDetector {
         (track.newest, track.is_converted) =
             (Some((time, step)), !matches!(codec, Codec::H264 | Codec::Aac | Codec::Mp3));
         let resumes = std::mem::take(&mut track.is_paused);
+        if track.frames.len() == track.frames.capacity() {
+            track.frames.reserve_exact(FRAMES_GROWTH);
+        }
         track.frames.push_back(Sent {
             time,
             arrival: now,

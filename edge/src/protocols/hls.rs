@@ -28,7 +28,8 @@ mod supervisor;
 mod thumbnail;
 mod viewer;
 
-pub(crate) use channel::{HeldWindow, Purpose};
+pub(crate) use access::{Playback, Rewind};
+pub(crate) use channel::{HeldWindow, PREROLL_MS, Purpose};
 pub(crate) use channels::Channels;
 pub(crate) use choice::Format;
 pub(crate) use gzip::gzip;

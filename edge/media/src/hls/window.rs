@@ -215,6 +215,7 @@ impl Window {
         entry.segment.data = concat(entry.chunks());
         let (mut rest, end) = (entry.segment.data.clone(), entry.segment.end());
         entry.parts.iter_mut().for_each(|part| part.data = rest.split_to(part.data.len()));
+        entry.parts.shrink_to_fit();
         self.complete.push_back(entry);
         self.expire(end);
     }
@@ -262,6 +263,18 @@ impl Window {
     /// The same, but it also keeps at least `kept`.
     pub fn shrink_keeping(&mut self, bytes: usize, kept: Duration) {
         while self.size() > bytes && total_duration(self.segments().skip(1)) >= HOLD_BACK.max(kept.into()) {
+            self.drop_oldest();
+        }
+    }
+
+    /// Drops the segments from before a date that a new player's playlist would not list, but keeps at least `kept`.
+    pub fn drop_unlisted(&mut self, before_ms: u64, kept: Duration) {
+        let whole_gops = self.layout(Container::Fmp4, None).whole_gops;
+        let first_listed = self.listed_units(whole_gops).first().map_or(0, |unit| unit.first.header.sequence);
+        let needed_from = first_listed.min(self.listed_from);
+        while self.segments().next().is_some_and(|oldest| oldest.sequence < needed_from && oldest.unix_ms < before_ms)
+            && total_duration(self.segments().skip(1)) >= MediaTime::from(kept)
+        {
             self.drop_oldest();
         }
     }
@@ -349,6 +362,11 @@ impl Window {
     /// A copy of the parts that follow the last complete segment.
     pub fn open_segment(&self) -> Option<Segment> {
         self.open.as_ref().map(|open| Segment { data: concat(open.chunks()), ..open.segment.clone() })
+    }
+
+    /// The same without its data.
+    pub fn open_outline(&self) -> Option<&Segment> {
+        self.open.as_ref().map(|open| &open.segment)
     }
 
     /// The epoch with which this playlist began.

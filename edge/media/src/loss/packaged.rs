@@ -8,6 +8,7 @@ use crate::{
     hls,
     time::ms,
 };
+use std::sync::Arc;
 
 /// The frames of a GOP that is replayed for a still screen are shorter than this.
 const REPLAYED_DURATION_MAX: MediaTime = ms(2);
@@ -26,13 +27,14 @@ pub struct Packaged {
 impl Packaged {
     /// The samples of a segment in decoding order. A damaged segment has none.
     pub fn list(segment: &hls::Segment) -> Vec<Self> {
+        let mut silence = Silence::default();
         let describe = |cmaf::Sample { format, dts, duration, data, .. }| Self {
             track: format.kind(),
             time: dts,
             duration,
             fingerprint: fingerprint(&data),
             is_filler: match format.kind() {
-                TrackKind::Audio => hls::silent_frame(&format, &data).is_some_and(|silent| silent == data),
+                TrackKind::Audio => silence.matches(&format, &data),
                 TrackKind::Video | TrackKind::Data => {
                     duration < REPLAYED_DURATION_MAX || (format.codec == Codec::H264 && h264::is_repeat(&data))
                 }
@@ -47,6 +49,24 @@ impl Packaged {
     /// The segmenter moves such a frame to cover a pause, so its timestamp may be early.
     pub(super) fn is_long(&self) -> bool {
         self.duration > TOLERANCE
+    }
+}
+
+/// The silent frame of the latest audio format.
+#[derive(Default)]
+struct Silence {
+    format: Option<Arc<cmaf::Format>>,
+    frame: Option<Vec<u8>>,
+}
+
+impl Silence {
+    fn matches(&mut self, format: &Arc<cmaf::Format>, data: &[u8]) -> bool {
+        // The silence of MP3 depends on the header of each frame.
+        if format.codec == Codec::Mp3 || !self.format.as_ref().is_some_and(|known| Arc::ptr_eq(known, format)) {
+            self.frame = hls::silent_frame(format, data);
+            self.format = Some(format.clone());
+        }
+        self.frame.as_deref() == Some(data)
     }
 }
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use media::hls::{Error, Event, Window, election::Term};
 use parking_lot::{Mutex, RwLock};
 use proto::{
-    StreamId,
+    EdgeId, StreamId,
     fleet::Placement,
     internal::{RECORDING_LEASE_SECONDS, WORK_EVERY_SECONDS},
 };
@@ -31,6 +31,14 @@ pub(super) const FEED_EVENTS_MAX: usize = 256;
 /// What the window of a recorded stream keeps in any case. A takeover needs the lease to expire and up to two requests for work. The rest is
 /// for the segments that the failed edge had not stored, and for copying the window.
 const TAKEOVER_DURATION: Duration = Duration::from_secs(RECORDING_LEASE_SECONDS + 2 * WORK_EVERY_SECONDS + 6);
+
+/// How much a recording includes from before its start. The rule for private recordings looks back 40 s, which leaves room for clock skew.
+pub(crate) const PREROLL_MS: u64 = 24_000;
+/// What a window without players keeps: the preroll, and the time until an edge learns of a new recording. When many start at once, that
+/// takes a further request for work.
+const UNPLAYED_AGE_MAX_MS: u64 = PREROLL_MS + (2 * WORK_EVERY_SECONDS + 1) * 1_000;
+/// A player may load the segments of its last playlist for this long.
+const PLAYLIST_LIFETIME: Duration = Duration::from_secs(60);
 
 /// The memory of all windows. Above the limit, each is held to an equal share, as far as its least duration allows.
 #[derive(Debug, Default)]
@@ -79,6 +87,8 @@ pub(super) struct State {
     pub(super) packaging: Option<Packaging>,
     /// While this edge follows another: the encoded events for edges that have it as their relay.
     pub(super) relayed: Option<broadcast::Sender<Bytes>>,
+    /// The packager that this edge followed last.
+    pub(super) followed: Option<EdgeId>,
     /// The last known placement.
     pub(super) placement: Option<Placement>,
     /// The first search for the window at other edges has finished.
@@ -121,6 +131,8 @@ pub(crate) struct Channel {
     pub(super) viewers: PlayerDemand,
     state: RwLock<State>,
     changed: watch::Sender<()>,
+    /// The sequence number of the newest complete segment.
+    completed: watch::Sender<Option<u64>>,
     /// When a recording last read this window, or a copy of it at a follower. Only its start is signalled.
     recorded_at: watch::Sender<Option<Instant>>,
     memory: Arc<Memory>,
@@ -131,15 +143,16 @@ impl Child for Channel {
     const LINGER: Duration = LINGER;
 
     fn new(channels: &Arc<Channels>, stream: &Stream) -> Self {
-        let ((state, changed, recorded_at), memory) = (Default::default(), channels.memory.clone());
+        let memory = channels.memory.clone();
         memory.windows.fetch_add(1, Relaxed);
         Self {
             stream: stream.id().clone(),
             copy: PlayerDemand::default(),
             viewers: PlayerDemand::default(),
-            state,
-            changed,
-            recorded_at,
+            state: RwLock::default(),
+            changed: watch::Sender::default(),
+            completed: watch::Sender::default(),
+            recorded_at: watch::Sender::default(),
             memory,
         }
     }
@@ -186,7 +199,18 @@ impl Channel {
         });
     }
 
+    /// A follower's players count too, because a load balancer can send any of their requests here.
+    fn may_have_players(&self, state: &State) -> bool {
+        self.viewers.was_wanted_within(PLAYLIST_LIFETIME) || state.feed().is_some_and(|feed| feed.receiver_count() > 0)
+    }
+
     fn window_changed(&self, state: &mut State) {
+        let newest = state.window.segments().next_back().map(|segment| segment.sequence);
+        let has_new_segment = self.completed.send_if_modified(|known| std::mem::replace(known, newest) != newest);
+        if has_new_segment && !self.may_have_players(state) {
+            let before_ms = kit::clock::unix_ms().saturating_sub(UNPLAYED_AGE_MAX_MS);
+            state.window.drop_unlisted(before_ms, TAKEOVER_DURATION);
+        }
         let memory = &self.memory;
         if memory.used() > memory.limit {
             let kept = if self.is_recorded() { TAKEOVER_DURATION } else { Duration::ZERO };
@@ -255,11 +279,13 @@ pub(crate) enum Purpose {
 pub(crate) struct HeldWindow {
     channel: Held<Channel>,
     purpose: Purpose,
+    completed: watch::Receiver<Option<u64>>,
 }
 
 impl HeldWindow {
     pub(super) fn new(channel: Held<Channel>, purpose: Purpose) -> Self {
-        let held = Self { channel, purpose };
+        let completed = channel.completed.subscribe();
+        let held = Self { channel, purpose, completed };
         held.renew();
         held
     }
@@ -273,6 +299,12 @@ impl HeldWindow {
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Window) -> T) -> T {
         self.renew();
         self.channel.read(|state| read(&state.window))
+    }
+
+    /// Returns when a segment has been completed since the last call. Cancel safe.
+    pub(crate) async fn segment_completed(&mut self) {
+        // The held channel has the sender.
+        self.completed.changed().await.ok();
     }
 
     /// The last known placement, without a lookup.

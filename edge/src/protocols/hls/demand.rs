@@ -24,6 +24,11 @@ impl PlayerDemand {
         self.0.send_if_modified(|until| std::mem::replace(until, (*until).max(Some(now + duration))) <= Some(now));
     }
 
+    /// Whether it is wanted, or expired less than `duration` ago.
+    pub(super) fn was_wanted_within(&self, duration: Duration) -> bool {
+        self.0.borrow().is_some_and(|until| until.elapsed() < duration)
+    }
+
     /// Returns when it is `wanted`, or no longer so. Cancel safe.
     pub(super) async fn becomes(&self, wanted: bool) {
         let mut changes = self.0.subscribe();

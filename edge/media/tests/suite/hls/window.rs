@@ -8,8 +8,9 @@ use bytes::BytesMut;
 use media::{
     codec::h264::annex_b_to_sample,
     format::flv::Tag,
-    hls::{Choice, Error, Event, Found, Name, PlaylistOptions, Reload, Variant, Window},
+    hls::{Choice, Container, Error, Event, Found, Name, PlaylistOptions, Reload, Variant, Window},
 };
+use std::time::Duration;
 
 fn find(window: &Window, name: &str) -> Found {
     window.find(&Name::parse(name).unwrap())
@@ -67,6 +68,30 @@ fn segments_outlive_their_listing_unless_memory_is_short() {
     assert!(delta.contains("SKIPPED-SEGMENTS=1\n") && delta.matches("#EXTINF").count() == 6, "{delta}");
     window.shrink(0);
     assert_eq!((listed(&window, false).matches("#EXTINF").count(), window.segments().count()), (3, 3));
+}
+
+#[test]
+fn dropping_unlisted_segments_keeps_the_preroll_and_a_takeover() {
+    let mut window = Packager::new(video(0..40_500, &[200], 10)).window;
+    let before_ms = window.segments().nth(3).unwrap().unix_ms;
+    window.drop_unlisted(before_ms, Duration::from_secs(16));
+    assert_eq!(window.segments().next().unwrap().unix_ms, before_ms);
+    window.drop_unlisted(u64::MAX, Duration::from_secs(16));
+    assert_eq!(window.segments().count(), 8);
+}
+
+#[test]
+fn dropping_unlisted_segments_leaves_a_first_player_the_same_segments() {
+    for gop_frames in [10, 20, 50] {
+        let mut window = Packager::new(video(0..80_500, &[200], gop_frames)).window;
+        let first_playlist = |window: &Window| {
+            playlist(window, &PlaylistOptions { layout: window.layout(Container::Fmp4, None), ..OPTIONS })
+        };
+        let whole = window.clone();
+        window.drop_unlisted(u64::MAX, Duration::ZERO);
+        assert!(window.size() < whole.size() && window.can_start_chromium(), "{gop_frames}");
+        assert_eq!(first_playlist(&window), first_playlist(&whole));
+    }
 }
 
 #[test]
