@@ -1,7 +1,8 @@
 //! Recordings: this edge saves streams' HLS segments to the object store, and serves what any edge saved.
 //!
-//! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] writes segments to the [`spool`], from where a
-//! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`], the [`cut`] and the [`reader`], and the [`timeline`] joins recordings.
+//! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] hands segments to a [`batch`], which uploads
+//! them to the [`store`], through the [`spool`] unless that is a healthy folder.
+//! Playback and [`mp4`] downloads go through [`lists`], the [`cut`] and the [`reader`], and the [`timeline`] joins recordings.
 //! [`checks`] report what publishers sent and no segment has. Callers authorize a request before they read anything here.
 
 mod backoff;
@@ -72,6 +73,15 @@ use tokio_util::sync::CancellationToken;
 
 const THUMBNAIL_CACHE_BYTES: u64 = 32 * 1024 * 1024;
 const THUMBNAIL_LIFETIME: Duration = Duration::from_secs(3_600);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Growth {
+    Running,
+    /// With the date of its last segment.
+    Finished {
+        last_ms: Option<u64>,
+    },
+}
 
 /// A recording that a client may play.
 #[derive(Debug, Clone)]
@@ -189,6 +199,13 @@ impl Recordings {
         }
         let Some(name) = FileName::parse(file).ok_or(ApiError::SegmentNotFound)?.segment() else { return Ok(false) };
         Ok(self.entry(of, name).await?.name.is_piece())
+    }
+
+    /// Whether the whole recording still grows, whichever part of it the client may play.
+    pub(crate) async fn growth(&self, of: &Playable) -> Result<Growth, ApiError> {
+        let listing = self.lists.get(&self.store.recording(&of.stream, of.id)).await?;
+        let last_ms = listing.segments.all().next_back().and_then(|entry| entry.date());
+        Ok(if listing.is_complete() { Growth::Finished { last_ms } } else { Growth::Running })
     }
 
     /// `None` for an init section, and for a segment that the playlist lacks.

@@ -1,16 +1,18 @@
 //! A batch is what one edge captured of a recording without interruption. Its upload outlives the lease, and resumes after a restart.
+//!
+//! A healthy folder gets segments straight from memory. They are spooled only if it does not take them in time.
 
 use super::{
     Recordings,
     backoff::Backoff,
     segments::Entry,
     spans::Spans,
-    spool::{BatchKey, Directory, blocking},
+    spool::{self, BatchKey, Directory, blocking},
     store::Folder,
-    upload::Uploader,
+    upload::{Media, Upload, Uploader},
 };
 use anyhow::Context as _;
-use bytes::Bytes;
+use futures_util::future::join;
 use proto::internal::{BatchReport, StoredSpan};
 use std::{
     collections::VecDeque,
@@ -19,7 +21,10 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::{OnceCell, watch};
+use tokio::{
+    sync::{OnceCell, watch},
+    time::timeout,
+};
 use tokio_util::sync::CancellationToken;
 
 /// A day of two-second segments.
@@ -27,10 +32,22 @@ const QUEUED_MAX: usize = 43_200;
 const CONCURRENT_UPLOADS: usize = 4;
 /// A segment that is younger is still in the live window for a successor, and is not reported as backlog.
 const BACKLOG_AGE: Duration = Duration::from_secs(1);
+/// How long a segment may be only in memory, where a crash would lose it.
+const UNSPOOLED_TIMEOUT: Duration = Duration::from_millis(500);
+/// Only so many segments at the front of the queue can be unspooled. A preroll fits.
+const UNSPOOLED_MAX: usize = 32;
+
+#[derive(Debug, Clone)]
+struct Queued {
+    entry: Entry,
+    since: Instant,
+    /// `None` once the spool has it.
+    media: Option<Arc<Media>>,
+}
 
 #[derive(Debug, Default)]
 struct State {
-    queue: VecDeque<(Entry, Instant)>,
+    queue: VecDeque<Queued>,
     /// A recorder may add more.
     capturing: bool,
     /// Control-api has confirmed that the recording exists and that this edge has the right store.
@@ -44,10 +61,21 @@ struct State {
     spans: Spans,
 }
 
+impl State {
+    fn oldest_unspooled(&self) -> Option<&Queued> {
+        self.queue.iter().take(UNSPOOLED_MAX).find(|queued| queued.media.is_some())
+    }
+
+    fn is_store_keeping_up(&self) -> bool {
+        self.queue.len() < UNSPOOLED_MAX
+            && self.queue.front().is_none_or(|oldest| oldest.since.elapsed() < UNSPOOLED_TIMEOUT)
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Batch {
     key: BatchKey,
-    /// Created with the first segment.
+    /// Created with the first segment that is spooled.
     directory: OnceCell<Arc<Directory>>,
     state: watch::Sender<State>,
     /// Cancelled when the recording is deleted.
@@ -61,33 +89,95 @@ impl Batch {
     }
 
     pub(super) fn resume(key: BatchKey, directory: Directory, entries: Vec<Entry>) -> Self {
-        let queue = entries.into_iter().map(|entry| (entry, Instant::now())).collect();
+        let queue = entries.into_iter().map(|entry| Queued { entry, since: Instant::now(), media: None }).collect();
         let state = watch::Sender::new(State { queue, ..State::default() });
         Self { directory: Arc::new(directory).into(), state, ..Self::new(key) }
     }
 
-    /// Writes a segment to the spool and queues its upload.
-    pub(super) async fn push(&self, spool: &Path, entry: Entry, body: Bytes) -> io::Result<()> {
+    /// Queues the upload of a segment.
+    pub(super) async fn push(&self, shared: &Recordings, entry: Entry, media: Media) -> io::Result<()> {
         if self.waiting() >= QUEUED_MAX {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let (spool, key, bytes) = (spool.to_owned(), self.key.clone(), body.len() as u64);
-        let create = || blocking(move || Directory::create(&spool, &key).map(Arc::new));
-        let directory = self.directory.get_or_try_init(create).await?.clone();
-        blocking(move || directory.write(&entry, &body)).await?;
+        let bytes = (media.init.len() + media.data.len()) as u64;
+        let skips_spool = shared.monitor.has_healthy_folder() && self.state.borrow().is_store_keeping_up();
+        if !skips_spool {
+            self.spool(&shared.spool, entry, &media).await?;
+        }
         self.state.send_modify(|state| {
-            state.queue.push_back((entry, Instant::now()));
+            state.queue.push_back(Queued { entry, since: Instant::now(), media: skips_spool.then(|| Arc::new(media)) });
             state.bytes += bytes;
         });
         Ok(())
+    }
+
+    async fn spool(&self, spool: &Path, entry: Entry, media: &Media) -> io::Result<()> {
+        let spool = spool.to_owned();
+        let key = self.key.clone();
+        let create = || blocking(move || Directory::create(&spool, &key).map(Arc::new));
+        let directory = self.directory.get_or_try_init(create).await?.clone();
+        let body = spool::join(&media.init, &media.data);
+        blocking(move || directory.write(&entry, &body)).await
+    }
+
+    async fn unspool(&self, entry: &Entry) {
+        if let Some(directory) = self.directory.get()
+            && let Err(error) = tokio::fs::remove_file(directory.path_of(entry)).await
+        {
+            tracing::warn!(recording = %self.key.recording, %error, "a spooled segment has vanished or cannot be removed");
+        }
+    }
+
+    /// Spools what the folder does not take in time, until capturing has ended and no segment is only in memory.
+    async fn spool_overdue(&self, shared: &Recordings, folder: &Folder) {
+        let mut changes = self.state.subscribe();
+        let mut backoff = Backoff::default();
+        while let Some(Queued { entry, since, media: Some(media) }) = self.next_unspooled().await {
+            let is_stored = |state: &State| state.oldest_unspooled().is_none_or(|oldest| oldest.entry != entry);
+            let mut delay = UNSPOOLED_TIMEOUT.saturating_sub(since.elapsed());
+            while timeout(delay, changes.wait_for(is_stored)).await.is_err() {
+                match self.spool(&shared.spool, entry, &media).await {
+                    Ok(()) => {
+                        self.set_spooled(&entry).await;
+                        break;
+                    }
+                    Err(error) => delay = backoff.failed(&shared.metrics, folder, &error),
+                }
+            }
+        }
+    }
+
+    async fn next_unspooled(&self) -> Option<Queued> {
+        let mut changes = self.state.subscribe();
+        let state = changes.wait_for(|state| !state.capturing || state.oldest_unspooled().is_some()).await.ok()?;
+        state.oldest_unspooled().cloned()
+    }
+
+    /// The upload may have finished while the segment was being spooled.
+    async fn set_spooled(&self, entry: &Entry) {
+        let is_queued = self.state.send_if_modified(|state| {
+            let queued = state.queue.iter_mut().find(|queued| queued.entry == *entry);
+            queued.and_then(|queued| queued.media.take()).is_some()
+        });
+        if !is_queued {
+            self.unspool(entry).await;
+        }
     }
 
     pub(super) fn waiting(&self) -> usize {
         self.state.borrow().queue.len()
     }
 
+    /// Changes what only reports read, without waking the upload.
+    fn note(&self, change: impl FnOnce(&mut State)) {
+        self.state.send_if_modified(|state| {
+            change(state);
+            false
+        });
+    }
+
     pub(super) fn set_captured(&self, epoch: u64) {
-        self.state.send_modify(|state| state.captured_epoch = state.captured_epoch.max(epoch));
+        self.note(|state| state.captured_epoch = state.captured_epoch.max(epoch));
     }
 
     pub(super) fn set_disk_full(&self) {
@@ -95,7 +185,7 @@ impl Batch {
     }
 
     pub(super) fn set_cut(&self, cut_ms: Option<u64>) {
-        self.state.send_modify(|state| state.cut_ms = cut_ms);
+        self.note(|state| state.cut_ms = cut_ms);
     }
 
     pub(super) fn unreported_spans(&self) -> Vec<StoredSpan> {
@@ -105,12 +195,12 @@ impl Batch {
 
     pub(super) fn set_reported(&self, spans: &[StoredSpan]) {
         for span in spans.iter().filter(|span| span.recording == self.key.recording) {
-            self.state.send_modify(|state| state.spans.set_reported(span.from_ms, span.until_ms));
+            self.note(|state| state.spans.set_reported(span.from_ms, span.until_ms));
         }
     }
 
     pub(super) fn approve(&self) {
-        self.state.send_modify(|state| state.approved = true);
+        self.state.send_if_modified(|state| !std::mem::replace(&mut state.approved, true));
     }
 
     pub(super) fn end_capture(&self) {
@@ -120,14 +210,17 @@ impl Batch {
     pub(super) fn report(&self) -> BatchReport {
         let state = self.state.borrow();
         let State { bytes, captured_epoch, disk_full, late, closed, cut_ms, .. } = *state;
-        let overdue = state.queue.partition_point(|(_, since)| !state.capturing || since.elapsed() > BACKLOG_AGE);
+        let overdue = state.queue.partition_point(|queued| !state.capturing || queued.since.elapsed() > BACKLOG_AGE);
+        // A publish counts as captured only once all of it would survive a crash.
+        let durable_epoch =
+            state.oldest_unspooled().map_or(u64::MAX, |oldest| oldest.entry.name.epoch.saturating_sub(1));
         let BatchKey { recording, batch, .. } = self.key;
         BatchReport {
             recording,
             batch,
             bytes,
             backlog: overdue as u64,
-            captured_epoch,
+            captured_epoch: captured_epoch.min(durable_epoch),
             disk_full,
             late,
             closed,
@@ -160,22 +253,17 @@ impl Batch {
                     }
                 }
             }
-            if let Some(uploader) = &uploader
-                && let Err(error) = uploader.close().await
-            {
-                tracing::debug!(%folder, %error, "the last segments stay unlisted until the recording is completed");
-            }
         };
-        self.discard.run_until_cancelled(drain).await;
+        let work = join(Box::pin(drain), self.spool_overdue(&shared, &folder));
+        self.discard.run_until_cancelled(work).await;
         self.state.send_modify(|state| state.closed = true);
     }
 
-    async fn next_entries(&self) -> Option<Vec<Entry>> {
+    async fn next_entries(&self) -> Option<Vec<Queued>> {
         let mut changes = self.state.subscribe();
         let ready = |state: &State| if state.queue.is_empty() { !state.capturing } else { state.approved };
         let state = changes.wait_for(ready).await.ok()?;
-        (!state.queue.is_empty())
-            .then(|| state.queue.iter().take(CONCURRENT_UPLOADS).map(|(entry, _)| *entry).collect())
+        (!state.queue.is_empty()).then(|| state.queue.iter().take(CONCURRENT_UPLOADS).cloned().collect())
     }
 
     /// A segment leaves the spool only once any edge can find it in the store.
@@ -184,9 +272,8 @@ impl Batch {
         shared: &Recordings,
         folder: &Folder,
         uploader: &mut Option<Uploader>,
-        entries: &[Entry],
+        entries: &[Queued],
     ) -> anyhow::Result<()> {
-        let directory = self.directory.get().context("the batch has no directory")?;
         let uploader = match uploader {
             Some(uploader) => uploader,
             None => {
@@ -195,18 +282,29 @@ impl Batch {
                 uploader.insert(opened)
             }
         };
-        let has_lease = self.state.borrow().capturing;
-        let stored = uploader.upload(shared, directory, entries, has_lease).await?;
-        for entry in entries {
-            if let Err(error) = tokio::fs::remove_file(directory.path_of(entry)).await {
-                tracing::warn!(%folder, %error, "a spooled segment has vanished or cannot be removed");
-            }
+        let mut uploads = Vec::new();
+        for queued in entries {
+            uploads.push(Upload { entry: queued.entry, media: self.load(queued).await? });
         }
+        let has_lease = self.state.borrow().capturing;
+        let stored = uploader.upload(shared, &uploads, has_lease).await?;
+        let mut spooled = Vec::new();
         self.state.send_modify(|state| {
-            state.queue.drain(..entries.len());
+            spooled.extend(state.queue.drain(..entries.len()).filter(|queued| queued.media.is_none()));
             state.spans.add(&stored);
             state.late |= !state.capturing;
         });
+        for queued in spooled {
+            self.unspool(&queued.entry).await;
+        }
         Ok(())
+    }
+
+    async fn load(&self, queued: &Queued) -> anyhow::Result<Option<Arc<Media>>> {
+        if queued.media.is_some() {
+            return Ok(queued.media.clone());
+        }
+        let directory = self.directory.get().context("the batch has no directory")?;
+        Ok(Media::read(directory, &queued.entry).await?.map(Arc::new))
     }
 }

@@ -1,4 +1,4 @@
-//! Copies a stream's segments from its live window to the spool. Never waits for the store.
+//! Copies a stream's segments from its live window to its batch. Never waits for the store.
 
 use super::{
     Recordings,
@@ -6,14 +6,20 @@ use super::{
     cursor::{Cursor, Listed},
     name::{Checksums, SegmentName, checksum},
     segments::{Details, Entry},
-    spool,
+    store::index_line_of,
+    upload::Media,
 };
 use crate::{
     error::ApiError,
     protocols::hls::{HeldWindow, Purpose},
 };
-use media::{MediaTime, TrackKind, codec::Codec, format::cmaf, hls::Segment};
-use proto::internal::{EndedPublish, RecordingBounds, RecordingTask, RecordingWork};
+use media::{
+    MediaTime, TrackKind,
+    codec::Codec,
+    format::cmaf,
+    hls::{Segment, Window},
+};
+use proto::internal::{EndedPublish, RecordingTask, RecordingWork};
 use std::{
     io,
     sync::Arc,
@@ -30,6 +36,30 @@ const WINDOW_AGE_MAX_MS: u64 = 120_000;
 /// How long a segment waits for control-api to start the next recording with it. It is then added to this one.
 const CUT_TIMEOUT: Duration = Duration::from_secs(6);
 const CUT_RETRY_INTERVAL: Duration = Duration::from_secs(20);
+
+/// What a poll needs of the live window.
+struct Excerpt {
+    /// Those that the cursor has not passed.
+    segments: Vec<Segment>,
+    /// It may be open.
+    newest: Option<Listed>,
+    has_open: bool,
+    position: Option<(u64, u32)>,
+    is_ended: bool,
+}
+
+impl Excerpt {
+    fn new(window: &Window, cursor: &Cursor) -> Self {
+        let open = window.open_outline();
+        Self {
+            segments: window.segments().filter(|segment| !cursor.has_passed(&listed(segment))).cloned().collect(),
+            newest: open.or(window.segments().next_back()).map(listed),
+            has_open: open.is_some(),
+            position: window.position(),
+            is_ended: window.is_ended(),
+        }
+    }
+}
 
 pub(super) struct Capture {
     shared: Arc<Recordings>,
@@ -69,7 +99,11 @@ impl Capture {
         !self.is_complete && !self.batch.report().disk_full
     }
 
-    /// Spools the segments that are new. After an error, the next call continues at the same segment.
+    pub(super) const fn window(&mut self) -> Option<&mut HeldWindow> {
+        self.subscription.as_mut()
+    }
+
+    /// Captures the segments that are new. After an error, the next call continues at the same segment.
     pub(super) async fn poll(&mut self, work: &RecordingWork) -> io::Result<()> {
         self.update_bounds(work);
         if self.is_complete {
@@ -91,12 +125,15 @@ impl Capture {
             self.cursor.observe_publish(at.epoch, at.since_ms);
         }
         let not_before_ms = self.cursor.bounds.not_before_ms;
-        let (mut segments, mut open, position, is_ended) = subscription.read(|window| {
+        let Excerpt { segments, newest, has_open, position, is_ended } = subscription.read(|window| {
             let permitted = window.has_media_before(not_before_ms).then(|| window.since(not_before_ms));
             let window = permitted.as_ref().unwrap_or(window);
-            (Vec::from_iter(window.segments().cloned()), window.open_segment(), window.position(), window.is_ended())
+            let mut excerpt = Excerpt::new(window, &self.cursor);
+            if is_overdue {
+                excerpt.segments.extend(window.open_segment());
+            }
+            excerpt
         });
-        segments.extend(open.take_if(|_| is_overdue));
         self.copy(&segments).await?;
         if self.batch.report().cut_ms.is_some() {
             return Ok(());
@@ -108,8 +145,8 @@ impl Capture {
         let is_gone = position.is_none() && matches!(placement, Some(Err(ApiError::StreamNotLive)));
         self.is_complete |= is_gone && self.deadline.is_some() && self.progress.1.elapsed() > IDLE_TIMEOUT;
         let Some(last) = self.cursor.last else { return Ok(()) };
-        let is_drained = open.is_none() && (is_ended || self.progress.1.elapsed() > IDLE_TIMEOUT);
-        let is_past_stop = open.as_ref().or(segments.last()).is_some_and(|new| self.cursor.is_after_stop(&listed(new)));
+        let is_drained = !has_open && (is_ended || self.progress.1.elapsed() > IDLE_TIMEOUT);
+        let is_past_stop = newest.is_some_and(|newest| self.cursor.is_after_stop(&newest));
         self.is_complete |= is_past_stop || (is_drained && self.deadline.is_some());
         // A publish that ended while this edge followed the stream may have had no media.
         if let Some(EndedPublish { placement, ended_ms }) = &self.ended
@@ -124,10 +161,7 @@ impl Capture {
     fn update_bounds(&mut self, work: &RecordingWork) {
         if let Some(details) = &work.details {
             self.cursor.started_ms = details.started_ms;
-            // A control-api of 0.3 sends no bounds.
-            if details.bounds != RecordingBounds::default() {
-                self.cursor.bounds = details.bounds;
-            }
+            self.cursor.bounds = details.bounds;
             if let Some(ended) = &details.ended {
                 self.cursor.observe_publish(ended.placement.epoch, ended.placement.since_ms);
                 self.cursor.ended_epoch = Some(ended.placement.epoch);
@@ -171,9 +205,13 @@ impl Capture {
             if self.shared.monitor.is_disk_full() {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            let mut entry = entry(segment, self.cursor.follows_loss(&listed(segment)));
+            let samples = cmaf::samples(&segment.init, &segment.data).ok();
+            let mut entry = entry(segment, samples.as_deref().unwrap_or_default());
+            entry.follows_loss = self.cursor.follows_loss(&listed(segment));
             entry.discontinuity |= self.cursor.last.is_some_and(|last| last.run != segment.run);
-            self.batch.push(&self.shared.spool, entry, spool::join(&segment.init.data, &segment.data)).await?;
+            let index = samples.and_then(|samples| index_line_of(entry.name, &segment.init, &segment.data, &samples));
+            let media = Media { init: segment.init.data.clone(), data: segment.data.clone(), index };
+            self.batch.push(&self.shared, entry, media).await?;
             // A failover or reconnect is not a missing end.
             self.batch.set_captured(segment.epoch.saturating_sub(1));
             if let Some(last) = self.cursor.last.replace(listed(segment)).filter(|last| last.run == segment.run) {
@@ -195,22 +233,21 @@ fn listed(segment: &Segment) -> Listed {
     Listed { run, sequence, epoch, unix_ms, independent }
 }
 
-fn entry(segment: &Segment, follows_loss: bool) -> Entry {
+fn entry(segment: &Segment, samples: &[cmaf::SampleInfo]) -> Entry {
     let (start_ms, end_ms) = (segment.start.millis(), segment.end().millis());
     let fmp4 = Some(Checksums { init: checksum(&segment.init.data), data: checksum(&segment.data), cut: None });
-    let keyframe_ms = first_keyframe(segment).map(|dts| (dts.millis() - start_ms).try_into().unwrap_or(0));
+    let keyframe_ms = first_keyframe(segment, samples).map(|dts| (dts.millis() - start_ms).try_into().unwrap_or(0));
     let prefers_ts = segment.init.audio().any(|(_, format)| format.codec == Codec::Mp3);
     Entry {
         name: SegmentName { epoch: segment.epoch, number: segment.sequence, fmp4 },
         duration_ms: end_ms.abs_diff(start_ms),
         discontinuity: segment.discontinuity,
-        follows_loss,
+        follows_loss: false,
         details: Some(Details { unix_ms: segment.unix_ms, start_ms, keyframe_ms, prefers_ts, part: None }),
     }
 }
 
-fn first_keyframe(segment: &Segment) -> Option<MediaTime> {
-    let samples = cmaf::samples(&segment.init, &segment.data).ok()?;
+fn first_keyframe(segment: &Segment, samples: &[cmaf::SampleInfo]) -> Option<MediaTime> {
     let keyframe = samples.iter().find(|sample| sample.track == TrackKind::Video && sample.keyframe)?;
     Some(MediaTime::from_ticks(keyframe.dts.cast_signed(), segment.init.tracks.video.as_ref()?.timescale))
 }

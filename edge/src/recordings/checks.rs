@@ -5,6 +5,7 @@
 use crate::{
     clients::sessions::Session,
     cluster::Cluster,
+    pipeline::pace::next_tick,
     protocols::hls::{HeldWindow, Hls, Purpose},
 };
 use kit::clock::unix_ms;
@@ -111,8 +112,7 @@ impl Check {
         let samples = Vec::from_iter(self.new_segments(hls).iter().flat_map(Packaged::list));
         let is_twin = session.redundancy.continues.get().is_some() || session.redundancy.overlaps.lock().is_some();
         let window = self.window.as_ref().filter(|_| is_twin && is_first && !samples.is_empty());
-        let end = window
-            .and_then(|it| it.read(|it| it.open_segment().as_ref().or(it.segments().next_back()).map(Segment::end)));
+        let end = window.and_then(|it| it.read(|it| it.open_outline().or(it.segments().next_back()).map(Segment::end)));
         // A twin has skipped its overlap on standby, where a source never is.
         let is_moved_source =
             session.redundancy.continues.get().is_some() && session.redundancy.stand_in_epoch.get().is_none();
@@ -204,11 +204,9 @@ impl Checks {
 
     /// Never returns. `on_air` announces publishers, which may leave again before the next poll.
     pub(super) async fn run(&self, mut on_air: broadcast::Receiver<StreamId>) {
-        let mut ticks = tokio::time::interval(POLL_INTERVAL);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                _ = ticks.tick() => self.poll(false),
+                () = tokio::time::sleep_until(next_tick(POLL_INTERVAL)) => self.poll(false),
                 Ok(_) = on_air.recv() => self.add_publishers(),
             }
         }

@@ -1,6 +1,6 @@
 //! The captions and markers of a recording, which are listed without reading its media. No I/O.
 //!
-//! A segment that has any gets a comment line in the stored playlists, which 0.3 ignores.
+//! A segment that has any gets a comment line in the stored playlists.
 
 use super::{name::SegmentName, segments::Entry};
 use bytes::Bytes;

@@ -1,9 +1,8 @@
 //! Decides which segments of a stream's live window belong to a recording. No I/O.
 
+use crate::protocols::hls::PREROLL_MS;
 use proto::internal::RecordingBounds;
 
-/// How much a recording includes from before its start. The rule for private recordings looks back 40 s, which leaves room for clock skew.
-const PREROLL_MS: u64 = 24_000;
 /// A publish and the recording that it starts are timed by different clocks.
 const CLOCK_SKEW_MS: u64 = 500;
 /// How long after its start a publish may take to deliver media.
@@ -58,10 +57,14 @@ impl Cursor {
         }
     }
 
+    pub(super) fn has_passed(&self, segment: &Listed) -> bool {
+        self.last.is_some_and(|last| segment.order() <= last.order())
+    }
+
     /// The index of the segment to capture next.
     pub(super) fn next(&self, window: &[Listed]) -> Option<usize> {
         let index = match self.last {
-            Some(last) => window.iter().position(|next| next.order() > last.order()),
+            Some(_) => window.iter().position(|next| !self.has_passed(next)),
             None => self.first(window),
         };
         index.filter(|index| window.get(*index).is_some_and(|segment| !self.is_after_stop(segment)))

@@ -1,7 +1,7 @@
 //! The sample index: the size and timing of every frame, from which an MP4 header is built without reading any media. No I/O.
 //!
 //! Each segment has one comment line in a partial playlist. It holds LEB128 integers in base64: per sample its size and flags, then the values that
-//! the previous sample of its track does not predict. Embedded audio has a further line per track, which 0.3 ignores.
+//! the previous sample of its track does not predict. Embedded audio has a further line per track.
 
 use super::name::SegmentName;
 use bytes::Bytes;
@@ -68,7 +68,17 @@ pub(super) fn embedded(init: &Init, data: &Bytes) -> Result<BTreeMap<u8, Vec<(Sa
 
 /// All lines of a segment.
 pub(super) fn lines(name: SegmentName, init: &Init, data: &Bytes) -> Result<String, cmaf::Error> {
-    let mut text = line(name, cmaf::samples(init, data)?.iter().map(Sample::from));
+    lines_of(name, init, data, &cmaf::samples(init, data)?)
+}
+
+/// The same for a segment whose `samples` have been read.
+pub(super) fn lines_of(
+    name: SegmentName,
+    init: &Init,
+    data: &Bytes,
+    samples: &[SampleInfo],
+) -> Result<String, cmaf::Error> {
+    let mut text = line(name, samples.iter().map(Sample::from));
     for (index, samples) in embedded(init, data)? {
         text += &line(format!("{name}/{index}"), samples.into_iter().map(|(sample, _)| sample));
     }

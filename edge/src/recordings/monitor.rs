@@ -91,6 +91,12 @@ impl Monitor {
         FailingUpload(self)
     }
 
+    /// Whether the store is a folder without any known problem.
+    pub(super) fn has_healthy_folder(&self) -> bool {
+        let health = self.health.borrow();
+        health.store_disk.is_some() && health.problem().is_none()
+    }
+
     pub(super) fn is_disk_full(&self) -> bool {
         self.health.borrow().disks().any(|disk| disk.full)
     }

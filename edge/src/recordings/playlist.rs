@@ -121,6 +121,12 @@ pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
     out
 }
 
+/// The lines that add these segments to a playlist in the store.
+pub(super) fn render_continuation(segments: &Segments, options: Options<'_>) -> String {
+    let (header, _) = header(segments, options);
+    render(segments, options).split_off(header.len())
+}
+
 /// The segments of a playlist in the store. Unknown lines are skipped.
 pub(super) fn parse(text: &str) -> impl Iterator<Item = Entry> {
     let (mut duration_ms, mut discontinuity, mut follows_loss, mut details) = (0, false, false, None);

@@ -7,14 +7,19 @@ use super::{
     capture::Capture,
     store::{Completed, Folder},
 };
+use crate::{pipeline::pace::next_tick, protocols::hls::HeldWindow};
 use proto::{
     RecordingId,
     internal::{FinishedRecording, RecordingTask, RecordingWork},
 };
 use std::{io, sync::Arc, time::Duration};
-use tokio::sync::watch;
+use tokio::{
+    sync::watch,
+    time::{sleep, sleep_until, timeout_at},
+};
 use tokio_util::sync::CancellationToken;
 
+/// For timeouts and retries. A new segment is captured at once.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) enum Outcome {
@@ -33,9 +38,13 @@ pub(super) async fn run(
 ) -> Option<Outcome> {
     let mut capture = batch.map(|batch| Capture::new(shared.clone(), batch, closing.clone()));
     let mut backoff = Backoff::default();
+    let folder = {
+        let work = lease.borrow();
+        shared.store.recording(&work.stream, work.id)
+    };
     loop {
-        let (work, is_last) = (lease.borrow_and_update().clone(), closing.is_cancelled());
-        let folder = shared.store.recording(&work.stream, work.id);
+        let work = lease.borrow_and_update().clone();
+        let is_last = closing.is_cancelled();
         if let Some(capture) = &mut capture {
             match poll(capture, &work).await {
                 Ok(()) if work.task == RecordingTask::Record => backoff = Backoff::default(),
@@ -47,14 +56,26 @@ pub(super) async fn run(
         if is_last {
             return None;
         }
-        let delay = match closing.run_until_cancelled(conclude(&shared, &folder, &work, capture.as_ref())).await {
+        let retry_delay = match closing.run_until_cancelled(conclude(&shared, &folder, &work, capture.as_ref())).await {
             Some(Ok(Some(outcome))) => return Some(outcome),
-            Some(Ok(None)) | None => POLL_INTERVAL,
-            Some(Err(error)) => backoff.failed(&shared.metrics, &folder, &error),
+            Some(Ok(None)) | None => None,
+            Some(Err(error)) => Some(backoff.failed(&shared.metrics, &folder, &error)),
         };
-        if let Some(Ok(Err(_))) = closing.run_until_cancelled(tokio::time::timeout(delay, lease.changed())).await {
-            return None;
+        tokio::select! {
+            biased;
+            () = closing.cancelled() => {}
+            changed = lease.changed() => changed.ok()?,
+            () = pause(retry_delay, capture.as_mut().and_then(Capture::window)) => {}
         }
+    }
+}
+
+async fn pause(retry_delay: Option<Duration>, window: Option<&mut HeldWindow>) {
+    let tick = next_tick(POLL_INTERVAL);
+    match (retry_delay, window) {
+        (Some(delay), _) => sleep(delay).await,
+        (None, Some(window)) => _ = timeout_at(tick, window.segment_completed()).await,
+        (None, None) => sleep_until(tick).await,
     }
 }
 

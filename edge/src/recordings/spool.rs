@@ -12,6 +12,7 @@ use super::{
     version,
 };
 use bytes::{Buf as _, Bytes};
+use parking_lot::Mutex;
 use proto::{RecordingId, StreamId};
 use std::{
     fs::{
@@ -85,6 +86,8 @@ pub(super) async fn blocking<T: Send + 'static>(
 pub(super) struct Directory {
     path: PathBuf,
     _lock: File,
+    /// Held while [`PARTIAL`] is in use.
+    writing: Mutex<()>,
 }
 
 impl Directory {
@@ -99,7 +102,7 @@ impl Directory {
         lock.sync_all()?;
         fs::rename(hidden, &path)?;
         File::open(spool)?.sync_all()?;
-        Ok(Self { path, _lock: lock })
+        Ok(Self { path, _lock: lock, writing: Mutex::default() })
     }
 
     /// Locks a directory and lists its segments; `None` if a process has it.
@@ -122,10 +125,11 @@ impl Directory {
             }
         }
         entries.sort_by_key(Entry::order);
-        Ok(Some((Self { path, _lock: lock }, entries)))
+        Ok(Some((Self { path, _lock: lock, writing: Mutex::default() }, entries)))
     }
 
     pub(super) fn write(&self, entry: &Entry, body: &[u8]) -> io::Result<()> {
+        let _writing = self.writing.lock();
         let mut partial = File::create(self.path.join(PARTIAL))?;
         partial.write_all(body)?;
         partial.sync_all()?;

@@ -7,12 +7,13 @@
 //! | `{stream}/{recording}/index.m3u8` | all segments, once the recording is complete |
 //! | `.keystone/marker` | random text by which edges tell that they share the store |
 
+mod append;
 mod folder;
 mod part;
 mod tail;
 
 pub(super) use folder::{Completed, Folder, Inventory, Listing};
-pub(super) use part::{Part, index_line};
+pub(super) use part::{Part, index_line, index_line_of};
 pub(super) use tail::{UNLISTED_MAX, is_in_tail};
 
 use super::{name::content_type, version::NewerVersion};
@@ -52,6 +53,8 @@ pub(crate) enum StoreError {
     Timeout(Duration),
     #[error(transparent)]
     Failed(#[from] object_store::Error),
+    #[error("cannot write to the folder: {0}")]
+    Folder(#[from] io::Error),
     #[error("cannot read {0}: {1}")]
     Newer(Path, NewerVersion),
 }

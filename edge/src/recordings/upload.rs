@@ -1,17 +1,51 @@
-//! Moves a batch's segments from the spool to the store.
+//! Moves a batch's segments to the store.
 
 use super::{
-    Recordings, cues,
+    Recordings,
     name::FileName,
     segments::{Entry, Segments},
     spool::{self, Directory},
     store::{Folder, Listing, Part, UNLISTED_MAX, index_line, is_in_tail},
 };
+use bytes::Bytes;
 use futures_util::future::try_join_all;
-use std::io;
+use std::{io, sync::Arc};
 
-/// A partial playlist is rewritten until it has this many segments.
+/// A partial playlist grows until it has this many segments.
 const PART_SEGMENTS_MAX: usize = 128;
+
+/// The content of a segment.
+#[derive(Debug)]
+pub(super) struct Media {
+    /// Empty for MPEG-TS.
+    pub(super) init: Bytes,
+    pub(super) data: Bytes,
+    /// Its lines of the sample index. `None` for MPEG-TS, and if it cannot be parsed.
+    pub(super) index: Option<String>,
+}
+
+impl Media {
+    /// `None` if the spooled file is missing or damaged.
+    pub(super) async fn read(directory: &Directory, entry: &Entry) -> io::Result<Option<Self>> {
+        let content = match tokio::fs::read(directory.path_of(entry)).await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            content => Bytes::from(content?),
+        };
+        let Some(checksums) = entry.name.fmp4 else {
+            return Ok(Some(Self { init: Bytes::new(), data: content, index: None }));
+        };
+        let Some((init, data)) = spool::split(content, checksums) else { return Ok(None) };
+        let index = index_line(entry.name, init.clone(), &data);
+        Ok(Some(Self { init, data, index }))
+    }
+}
+
+/// A segment that is about to be stored.
+pub(super) struct Upload {
+    pub(super) entry: Entry,
+    /// `None` if the spool has lost it.
+    pub(super) media: Option<Arc<Media>>,
+}
 
 pub(super) struct Uploader {
     folder: Folder,
@@ -42,56 +76,72 @@ impl Uploader {
     pub(super) async fn upload(
         &mut self,
         shared: &Recordings,
-        directory: &Directory,
-        entries: &[Entry],
+        uploads: &[Upload],
         has_lease: bool,
     ) -> anyhow::Result<Vec<Entry>> {
         let is_full = self.part.len() >= PART_SEGMENTS_MAX && self.unlisted == 0;
         // Without the lease, another edge may complete the recording at any time, and delete a part that holds no index.
-        let mut part = if is_full || !(has_lease || self.part.has_index()) { Part::new() } else { self.part.clone() };
-        let (mut stored, mut uploads, mut bytes) = (Vec::new(), Vec::new(), 0);
-        // Readers find captions and markers only in playlists.
-        let mut has_cues = false;
-        for entry in entries {
-            let content = match tokio::fs::read(directory.path_of(entry)).await {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-                content => Some(content?.into()),
-            };
-            let prepared = content.and_then(|content| {
-                let Some(checksums) = entry.name.fmp4 else { return Some((content, None, None)) };
-                let (init, data) = spool::split(content, checksums)?;
-                let line = index_line(entry.name, init.clone(), &data)?;
-                Some((data, Some((checksums.init, init)), Some(line)))
-            });
-            let Some((data, init, line)) = prepared else {
+        if is_full || !(has_lease || self.part.has_index()) {
+            self.part = Part::new();
+        }
+        let mut added = self.part.continuation();
+        let mut segments = Vec::new();
+        for Upload { entry, media } in uploads {
+            let Some(media) = media.as_ref().filter(|media| media.index.is_some() || entry.name.fmp4.is_none()) else {
                 tracing::warn!(folder = %self.folder, segment = %entry.name, "a spooled segment is missing or damaged");
                 // Completing the recording turns it into a gap.
-                part.add(*entry, None);
+                added.add(*entry, None);
                 continue;
             };
-            if let Some((checksum, init)) = init.filter(|(checksum, _)| self.saved_init != Some(*checksum)) {
-                bytes += init.len();
-                self.folder.save(FileName::Init(checksum), init).await?;
+            if let Some(checksum) = entry.name.init().filter(|checksum| self.saved_init != Some(*checksum)) {
+                self.folder.save(FileName::Init(checksum), media.init.clone()).await?;
                 self.saved_init = Some(checksum);
+                shared.metrics.recordings.bytes.inc_by(media.init.len() as u64);
             }
-            bytes += data.len();
-            has_cues |= line.as_deref().is_some_and(cues::is_in);
-            part.add(*entry, line);
-            stored.push(*entry);
-            uploads.push(self.folder.save_segment(entry, data));
+            added.add(*entry, media.index.clone());
+            segments.push((*entry, media.data.clone()));
         }
-        try_join_all(uploads).await?;
-        let lost = entries.len() - stored.len();
-        if has_lease && lost == 0 && !has_cues && self.may_stay_unlisted(entries).await? {
-            self.unlisted += entries.len();
+        let stored = Vec::from_iter(segments.iter().map(|(entry, _)| *entry));
+        let bytes: usize = segments.iter().map(|(_, data)| data.len()).sum();
+        let lost = uploads.len() - stored.len();
+        if shared.store.folder().is_some() {
+            // A write that has timed out can still happen, so the next attempt uses another playlist.
+            self.write_to_folder(segments, &added).await.inspect_err(|_| self.part = Part::new())?;
         } else {
-            self.folder.save_part(&part).await?;
-            self.unlisted = 0;
+            self.save_segments(&segments).await?;
+            // Readers find captions and markers only in playlists.
+            if has_lease && lost == 0 && !added.has_cues() && self.may_stay_unlisted(&stored).await? {
+                self.unlisted += stored.len();
+            } else {
+                self.rewrite_part(&added).await?;
+                self.unlisted = 0;
+            }
         }
-        (self.part, self.last) = (part, entries.last().copied());
+        self.part.extend(&added);
+        self.last = uploads.last().map(|upload| upload.entry);
         shared.metrics.recordings.bytes.inc_by(bytes as u64);
         shared.storage_metrics.lost.inc_by(lost as u64);
         Ok(stored)
+    }
+
+    async fn write_to_folder(&self, segments: Vec<(Entry, Bytes)>, added: &Part) -> anyhow::Result<()> {
+        // Readers can see half of an append. They would refuse half a header, and remember half a line of cues.
+        if self.part.has_index() && !added.has_cues() {
+            return Ok(self.folder.append(segments, added).await?);
+        }
+        self.save_segments(&segments).await?;
+        self.rewrite_part(added).await
+    }
+
+    async fn save_segments(&self, segments: &[(Entry, Bytes)]) -> anyhow::Result<()> {
+        try_join_all(segments.iter().map(|(entry, data)| self.folder.save_segment(entry, data.clone()))).await?;
+        Ok(())
+    }
+
+    async fn rewrite_part(&self, added: &Part) -> anyhow::Result<()> {
+        let mut part = self.part.clone();
+        part.extend(added);
+        Ok(self.folder.save_part(&part).await?)
     }
 
     async fn may_stay_unlisted(&mut self, entries: &[Entry]) -> anyhow::Result<bool> {
@@ -106,13 +156,5 @@ impl Uploader {
             self.keeps_metadata = Some(self.folder.describe(first.name).await?.is_some());
         }
         Ok(self.keeps_metadata == Some(true))
-    }
-
-    /// Lists the tail of a recording that goes on, because an edge of 0.3 may continue it.
-    pub(super) async fn close(&self) -> anyhow::Result<()> {
-        if self.unlisted > 0 && self.folder.is_current(&Listing::default()).await? {
-            self.folder.save_part(&self.part).await?;
-        }
-        Ok(())
     }
 }

@@ -103,7 +103,7 @@ async fn next_broadcast_lists_nothing_of_the_previous_one() {
     }
 }
 
-const LARGE_FRAMES: &str = "-r 5 -g 10 -vf scale=736:414,noise=alls=100:allf=t -preset ultrafast -qp 1";
+pub(crate) const LARGE_FRAMES: &str = "-r 5 -g 10 -vf scale=736:414,noise=alls=100:allf=t -preset ultrafast -qp 1";
 
 #[actix_web::test]
 async fn a_packager_that_is_short_of_memory_keeps_less_of_a_stream_that_is_not_recorded() {

@@ -116,7 +116,7 @@ impl Folder {
         self.path.clone().join(name)
     }
 
-    fn part_path(&self, id: u64) -> Path {
+    pub(super) fn part_path(&self, id: u64) -> Path {
         self.child(PARTS).join(format!("{id:016x}.m3u8"))
     }
 

@@ -43,6 +43,8 @@ pub(crate) enum Manner {
     Relay,
     /// Sends players what publishers send. A new player gets all media of the current publisher.
     Live,
+    /// Keeps the connections of publishers open, and reads nothing more.
+    Hung,
 }
 
 /// One video message a player gets, over and over, if no other was chosen.
@@ -254,6 +256,9 @@ impl Host {
         let (decoder, _) = server.lend().map_err(std::io::Error::other)?;
         let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
         loop {
+            if self.state.lock().unwrap().manner == Manner::Hung {
+                return std::future::pending().await;
+            }
             let (used, message) = reader.next(&read).map_err(std::io::Error::other)?;
             read.drain(..used);
             match message {

@@ -5,11 +5,17 @@ use crate::helpers::{
     World,
     bucket::Bucket,
     live::{clip, split},
-    rtmp::FakeRtmp,
+    rtmp::{FakeRtmp, Manner},
     until,
 };
+use crate::hls_cluster::LARGE_FRAMES;
 use proto::{api::StorageProblem, internal::RecordingTask};
-use std::process::Stdio;
+use std::{
+    fs,
+    os::unix::fs::MetadataExt as _,
+    path::{Path, PathBuf},
+    process::Stdio,
+};
 use tokio::process::Command;
 
 pub(super) fn edge_program(world: &World) -> Command {
@@ -40,7 +46,7 @@ async fn broadcast_while_the_store_hangs(world: &World, node: &FakeRtmp, bucket:
 }
 
 async fn spool_is_emptied(folder: &Folder) {
-    until("the spool is empty", || async { std::fs::read_dir(folder.0.join("spool")).unwrap().count() == 0 }).await;
+    until("the spool is empty", || async { fs::read_dir(folder.0.join("spool")).unwrap().count() == 0 }).await;
 }
 
 async fn a_new_edge_completes_it(mut world: World, bucket: &Bucket, folder: &Folder) {
@@ -144,8 +150,8 @@ async fn check_recordings_lists_the_differences_between_store_and_database() {
     let check = async || edge_program(&world).arg("check-recordings").output().await.unwrap();
     assert!(check().await.status.success());
     world.truth.recordings(|all| all.rows.remove(&orphan));
-    std::fs::remove_dir_all(folder.0.join(format!("cam/{missing}"))).unwrap();
-    std::fs::remove_file(folder.0.join(format!("cam/{damaged}/0000000000000001.ts"))).unwrap();
+    fs::remove_dir_all(folder.0.join(format!("cam/{missing}"))).unwrap();
+    fs::remove_file(folder.0.join(format!("cam/{damaged}/0000000000000001.ts"))).unwrap();
     let output = check().await;
     let text = String::from_utf8(output.stdout).unwrap();
     let mut found: Vec<_> = text.lines().map(|line| line.split_once(':').unwrap().0).collect();
@@ -182,7 +188,7 @@ async fn puts_with_a_crash(drops_metadata: bool) -> f64 {
     assert_eq!(Decoded::from_url(url.clone(), &[]).await.video(), expected, "while it grows, at {seconds} s");
 
     doomed.kill().await.unwrap();
-    std::fs::remove_dir_all(folder.0.join("spool")).unwrap();
+    fs::remove_dir_all(folder.0.join("spool")).unwrap();
     world.truth.ended("cam", 1);
     world.truth.record(ID, "cam", RecordingTask::Finish);
     world.truth.recordings(|all| all.details().stopped_ms = Some(1));
@@ -202,4 +208,84 @@ async fn a_segment_costs_about_one_put_and_survives_the_loss_of_its_spool() {
 #[actix_web::test]
 async fn a_bucket_without_metadata_loses_no_segment_either() {
     assert!(puts_with_a_crash(true).await > 1.2, "each upload writes a playlist");
+}
+
+fn children(directory: &Path) -> Vec<PathBuf> {
+    fs::read_dir(directory).unwrap().map(|item| item.unwrap().path()).collect()
+}
+
+#[actix_web::test]
+async fn a_healthy_folder_needs_no_spool_and_its_playlist_is_not_rewritten() {
+    let folder = Folder::new();
+    let tags = clip(8, "-an");
+    let (first, rest) = split(&tags, 2_000);
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    world.record_from(&nodes[0], first).await;
+    let part = children(&folder.recording().join("parts")).remove(0);
+    let opened = fs::File::open(&part).unwrap();
+    // The edge still finds a writable spool, but a batch that had used it could not write there again.
+    for batch in children(&folder.0.join("spool")) {
+        fs::remove_dir_all(batch).unwrap();
+    }
+    nodes[0].feed(rest);
+    world.has_recorded(0, 8.0).await;
+    assert_eq!(opened.metadata().unwrap().ino(), fs::metadata(part).unwrap().ino());
+    assert_eq!(world.download(ID, "to=8").await.video(), Decoded::from_tags(&tags).video());
+}
+
+#[actix_web::test]
+async fn a_recording_survives_a_hanging_folder_and_a_killed_edge() {
+    let folder = Folder::new();
+    let tags = clip(8, "-an");
+    let (first, rest) = split(&tags, 2_000);
+    let (mut world, nodes) = World::with_store(&folder, &[]).await;
+    stop_edge(&world).await;
+    let mut doomed = edge_program(&world).spawn().unwrap();
+    nodes[0].feed(first);
+    world.truth.live_on(world.node(), "cam", 1);
+    world.truth.record(ID, "cam", RecordingTask::Record);
+    until("the start is stored", || async { world.truth.recordings(|all| !all.status.spans.is_empty()) }).await;
+
+    // Opening a pipe that has no reader blocks, as on a file server that has gone.
+    let part = children(&folder.recording().join("parts")).remove(0);
+    let original = folder.0.join("original");
+    fs::rename(&part, &original).unwrap();
+    assert!(Command::new("mkfifo").arg(&part).status().await.unwrap().success());
+    nodes[0].feed(rest);
+    let spooled = || {
+        let batches = children(&folder.0.join("spool"));
+        let files = batches.iter().flat_map(fs::read_dir).flatten().flatten();
+        files.filter(|file| file.file_name().to_string_lossy().contains(".m4s")).count()
+    };
+    let backlog = || world.truth.recordings(|all| all.batches.values().map(|batch| batch.backlog).sum::<u64>());
+    until("the rest is spooled and reported", || async { spooled() == 3 && backlog() == 3 }).await;
+    doomed.kill().await.unwrap();
+    fs::rename(original, part).unwrap();
+
+    world.truth.ended("cam", 1);
+    world.truth.recorder_gone();
+    let edge = world.add_edge().await;
+    assert_eq!(world.finish().await.gaps, 0);
+    let saved = Decoded::from_url(world.at(edge, &format!("/live/cam/{ID}.mp4")), &[]).await;
+    assert_eq!(saved.video(), Decoded::from_tags(&tags).video());
+    spool_is_emptied(&folder).await;
+}
+
+#[actix_web::test]
+async fn hung_nodes_hold_back_neither_hls_nor_the_recording() {
+    let folder = Folder::new();
+    let tags = clip(16, LARGE_FRAMES);
+    // The rest is more than the sockets to a node can hold.
+    let (first, rest) = split(split(&tags, 7_000).0, 3_000);
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    let mut publisher = world.publish_rtmp().await;
+    world.truth.record(ID, "cam", RecordingTask::Record);
+    publisher.send_tags(first).await;
+    world.has_recorded(0, 2.0).await;
+    let playlist = world.viewer(0, "").await;
+    nodes.iter().for_each(|node| node.manner(Manner::Hung));
+    publisher.send_tags(rest).await;
+    world.reload_until(0, &playlist, |list| list.seconds() > 5.75).await;
+    world.has_recorded(0, 6.0).await;
+    assert!(nodes.iter().all(|node| node.media().len() < first.len() + rest.len() / 2), "the nodes have hung");
 }

@@ -1,0 +1,49 @@
+//! Adds segments to a recording in a folder, in one blocking call and without rewriting its partial playlist.
+
+use super::{Folder, Part, StoreError, StoreResult, WRITE_TIMEOUT};
+use crate::recordings::{segments::Entry, spool::blocking};
+use bytes::Bytes;
+use std::{
+    fs::{self, File},
+    io::{self, Write as _},
+    path::Path,
+};
+
+impl Folder {
+    /// Stores the segments, and appends `continuation` to its playlist, which must exist. After an error, that may end within a line.
+    pub(crate) async fn append(&self, segments: Vec<(Entry, Bytes)>, continuation: &Part) -> StoreResult<()> {
+        let (root, limit) = self.store.local.as_ref().ok_or(io::Error::from(io::ErrorKind::Unsupported))?;
+        let directory = root.join(self.path.as_ref());
+        let playlist = root.join(self.part_path(continuation.id).as_ref());
+        let lines = continuation.render_continuation();
+        let write = async {
+            let permit = limit.clone().acquire_owned().await;
+            blocking(move || {
+                // A file operation cannot be cancelled, so it keeps its permit after the timeout.
+                let _permit = permit;
+                let mut playlist = File::options().append(true).open(playlist)?;
+                for (entry, data) in &segments {
+                    write_segment(&directory, entry, data)?;
+                }
+                playlist.write_all(lines.as_bytes())?;
+                // In this order, a journal commits the names and the playlist together.
+                playlist.sync_data()?;
+                File::open(directory)?.sync_all()
+            })
+            .await
+        };
+        Ok(tokio::time::timeout(WRITE_TIMEOUT, write).await.map_err(|_| StoreError::Timeout(WRITE_TIMEOUT))??)
+    }
+}
+
+/// The file gets its name once it is on disk, because another edge may have listed that name already.
+fn write_segment(directory: &Path, entry: &Entry, data: &[u8]) -> io::Result<()> {
+    // Listings of the store skip names that end in `#` and digits.
+    let staged = directory.join(format!("{}#{}", entry.name, u32::from_be_bytes(kit::random::bytes())));
+    let mut file = File::create_new(&staged)?;
+    let written = file.write_all(data).and_then(|()| file.sync_data());
+    // Some network file systems upload a file when it is closed.
+    drop(file);
+    let result = written.and_then(|()| fs::rename(&staged, directory.join(entry.name.to_string())));
+    result.inspect_err(|_| drop(fs::remove_file(&staged)))
+}
