@@ -1,4 +1,4 @@
-//! Forwards subscriptions and HLS elections between two edges that cannot reach each other.
+//! Forwards subscriptions, HLS elections and cues between two edges that cannot reach each other.
 
 use super::{body::Json, caller::Edge};
 use crate::{error::ApiError, ports::Ports};
@@ -16,7 +16,12 @@ const FORWARDS_MAX: usize = 256;
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// Replaces the client's short default. The edge then subscribes again.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
-const PATH_PREFIXES: [&str; 3] = ["/internal/v1/subscriptions/", "/internal/v1/hls/", "/healthz"];
+const GET_PREFIXES: [&str; 3] = ["/internal/v1/subscriptions/", "/internal/v1/hls/", "/healthz"];
+const CUE_PREFIX: &str = "/internal/v1/cues/";
+/// A cue waits up to 3 s for a frame.
+const CUE_TIMEOUT: Duration = Duration::from_secs(5);
+/// These headers of the response are passed on, and those with the prefix.
+const HEADERS: [&str; 2] = ["content-type", "retry-after"];
 const HEADER_PREFIX: &str = "x-keystone-";
 
 static FORWARDS: Semaphore = Semaphore::const_new(FORWARDS_MAX);
@@ -28,22 +33,26 @@ pub async fn forward(
     ports: Data<Ports>,
     stopping: Data<CancellationToken>,
 ) -> Result<HttpResponse, ApiError> {
-    let ForwardRequest { edge, path, query, ticket } = body.value;
+    let ForwardRequest { edge, path, query, ticket, body } = body.value;
     let permit = FORWARDS.try_acquire().map_err(|_| ApiError::Busy)?;
     let listed = ports.edges().await.into_iter().find(|listed| listed.id == edge);
     let mut url = listed.and_then(|listed| Url::parse(&listed.url).ok()).ok_or(ApiError::EdgeNotFound)?;
     url.set_path(&path);
     url.set_query(query.as_deref());
-    if !PATH_PREFIXES.iter().any(|prefix| url.path().starts_with(prefix)) {
-        return Err(ApiError::bad_request("`path` cannot be forwarded"));
-    }
-    let request = ports.srs.http().get(url).bearer_auth(ticket).timeout(TOTAL_TIMEOUT);
+    let response_timeout = if body.is_some() { CUE_TIMEOUT } else { READ_TIMEOUT };
+    let request = match body {
+        None if GET_PREFIXES.iter().any(|prefix| url.path().starts_with(prefix)) => ports.srs.http().get(url),
+        Some(cue) if url.path().starts_with(CUE_PREFIX) => ports.srs.http().post(url).body(cue),
+        None | Some(_) => return Err(ApiError::bad_request("`path` cannot be forwarded")),
+    };
+    let request = request.bearer_auth(ticket).timeout(TOTAL_TIMEOUT);
     // An edge that has failed is no error of this service.
-    let Ok(Ok(response)) = timeout(READ_TIMEOUT, request.send()).await else { return Err(ApiError::EdgeNotFound) };
+    let Ok(Ok(response)) = timeout(response_timeout, request.send()).await else { return Err(ApiError::EdgeNotFound) };
 
     let mut forwarded =
         HttpResponse::build(StatusCode::from_u16(response.status().as_u16()).map_err(ApiError::internal)?);
-    for (name, value) in response.headers().iter().filter(|(name, _)| name.as_str().starts_with(HEADER_PREFIX)) {
+    let is_passed_on = |name: &str| name.starts_with(HEADER_PREFIX) || HEADERS.contains(&name);
+    for (name, value) in response.headers().iter().filter(|(name, _)| is_passed_on(name.as_str())) {
         forwarded.insert_header((name.as_str(), value.as_bytes()));
     }
     let chunks = stream::try_unfold((response, permit), async |(mut response, permit)| {

@@ -221,5 +221,24 @@ async fn only_peer_routes_of_listed_edges_are_forwarded() {
         request.starts_with("GET /internal/v1/hls/cam/status?copy=true ") && request.contains("Bearer t\r"),
         "{request}"
     );
+
+    let post = async |path: &str| {
+        let request = json!({ "edge": "e1", "path": path, "ticket": "t", "body": b"sealed" });
+        scene.edge.post(control, proto::internal::FORWARD_PATH, &request).await
+    };
+    post("/internal/v1/hls/cam/status").await.is(400);
+    forward("e1", "/internal/v1/cues/1").await.is(400);
+    let serve = async {
+        let mut socket = listener.accept().await.unwrap().0;
+        let mut request = String::new();
+        while !request.ends_with("\r\n\r\nsealed") {
+            request.push(socket.read_u8().await.unwrap().into());
+        }
+        socket.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\n[8]").await.unwrap();
+        request
+    };
+    let (response, request) = tokio::join!(post("/internal/v1/cues/1"), serve);
+    assert_eq!(response.is(200).body, json!([8]));
+    assert!(request.starts_with("POST /internal/v1/cues/1 "), "{request}");
     scene.stop().await;
 }

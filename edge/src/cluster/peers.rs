@@ -82,6 +82,11 @@ impl Peer {
         !self.is_unreachable() || self.has_detour
     }
 
+    /// It has failed to respond, and no probe has reached it by any route since.
+    pub(crate) const fn is_silent(&self) -> bool {
+        self.failed_probes > 0 && !self.has_detour
+    }
+
     pub(crate) const fn is_ready(&self) -> bool {
         !self.draining && !self.is_unreachable()
     }

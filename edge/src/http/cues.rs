@@ -114,7 +114,7 @@ async fn accept(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> HttpRe
 /// A WHIP publisher may have connected to another edge than the one in its placement.
 async fn forward(cluster: &Cluster, at: &Placement, cue: &Cue) -> HttpResult {
     let is_named = |peer: &Peer| Some(&peer.id) == at.edge.as_ref();
-    let is_other = |peer: &Peer| !is_named(peer) && !peer.is_unreachable() && at.protocol == Protocol::Webrtc;
+    let is_other = |peer: &Peer| !is_named(peer) && peer.has_route() && at.protocol == Protocol::Webrtc;
     let mut refusal = ApiError::StreamNotLive;
     for peers in [cluster.peers.filter(is_named), cluster.peers.filter(is_other)] {
         let mut requests: FuturesUnordered<_> = peers.iter().map(|peer| send(cluster, peer, at.session, cue)).collect();
@@ -140,13 +140,18 @@ async fn send(
     let mut record = Vec::new();
     cue.write(&mut record);
     let sealed = cluster.secrets()?.keyring.current.seal(Purpose::Peer, kit::random::bytes(), record);
-    let request = cluster.peers.post(peer, &format!("{PEER_PATH}/{publisher}")).body(sealed.ok_or(ApiError::Internal)?);
-    let failed = |error: reqwest::Error| {
+    let sealed = sealed.ok_or(ApiError::Internal)?;
+    let path = format!("{PEER_PATH}/{publisher}");
+    let request = async { copy_response(cluster.peers.post_once(peer, &path, sealed).await?).await };
+    let result = tokio::time::timeout(FORWARD_TIMEOUT, request).await.unwrap_or_else(|late| Err(late.into()));
+    result.map_err(|error| {
         tracing::warn!(peer = %peer.id, %error, "cannot forward a cue");
         UNREACHABLE
-    };
-    let response = request.timeout(FORWARD_TIMEOUT).send().await.map_err(failed)?;
-    let status = StatusCode::from_u16(response.status().as_u16()).map_err(|_| ApiError::Internal)?;
+    })
+}
+
+async fn copy_response(response: reqwest::Response) -> anyhow::Result<Option<HttpResponse>> {
+    let status = StatusCode::from_u16(response.status().as_u16())?;
     if status == StatusCode::NOT_FOUND {
         return Ok(None);
     }
@@ -156,5 +161,5 @@ async fn send(
             copy.insert_header((name, value.as_bytes()));
         }
     }
-    Ok(Some(copy.body(response.bytes().await.map_err(failed)?)))
+    Ok(Some(copy.body(response.bytes().await?)))
 }

@@ -64,12 +64,13 @@ pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -
     Ok(respond(feed.backlog_len, feed.into_body()))
 }
 
-/// The packager's election, and thumbnails.
+/// The packager's election.
 pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     authorize(&Method::GET, &req, &services)?;
     let (stream, channels) = (stream(&req)?, &services.hls.channels);
     match request::last(&req) {
         "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
+        // Only version 0.4 asks here. Without an answer, it would replicate the window for each thumbnail.
         "keyframe" => Ok(HttpResponse::Ok()
             .body(channels.keyframe(&stream, query::<KeyframeQuery>(&req)?.from_ms).ok_or(ApiError::ThumbnailAbsent)?)),
         _ => Err(ApiError::RouteNotFound),

@@ -23,6 +23,7 @@ mod hooks_order;
 mod issuer_keys;
 mod media;
 mod outputs;
+mod peers;
 mod private_media;
 mod program;
 mod publishers;

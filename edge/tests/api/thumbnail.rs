@@ -1,6 +1,7 @@
 //! Pictures of live streams.
 
-use super::helpers::{World, header, refused, script::FfmpegScript, until};
+use super::helpers::{World, header, live::clip, refused, script::FfmpegScript, until};
+use super::hls_cluster::add_peer;
 use proto::{session::Role, stream::Visibility};
 use std::time::Duration;
 
@@ -51,4 +52,15 @@ async fn a_child_that_does_not_end_is_killed() {
     let child = script.read("pid");
     let alive = || std::path::Path::new("/proc").join(&child).join("exe").read_link().is_ok();
     until("the child is gone", || async { !alive() }).await;
+}
+
+#[actix_web::test]
+async fn another_edge_gets_a_picture_without_copying_the_window() {
+    let (mut world, _nodes) = World::with_media(1, &[]).await;
+    let other = add_peer(&mut world).await;
+    let mut publisher = world.publish_rtmp_at(other).await;
+    publisher.send_tags(&clip(8, "")).await;
+    world.viewer(other, "").await;
+    assert_eq!(header(&world.get(0, "/live/cam.jpg").await, "content-type"), "image/jpeg");
+    assert_eq!(world.metric("keystone_edge_hls_cache_bytes").await, Some(0));
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 pub const FORWARD_PATH: &str = "/internal/v1/edges:forward";
 
-/// The response is that of the other edge to a GET request.
+/// The response is that of the other edge.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ForwardRequest {
     pub edge: EdgeId,
@@ -13,6 +13,9 @@ pub struct ForwardRequest {
     pub query: Option<String>,
     /// The sender's bearer token for this path, which the other edge verifies.
     pub ticket: String,
+    /// Makes it a POST request, which only cues use. A control-api of version 0.4 refuses their path with 400.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<Vec<u8>>,
 }
 
 crate::debug_fields!(ForwardRequest { edge, path });

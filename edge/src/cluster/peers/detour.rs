@@ -3,7 +3,7 @@
 
 use super::{Peer, Peers, is_from};
 use proto::{EdgeId, internal::ForwardRequest};
-use reqwest::Response;
+use reqwest::{Response, StatusCode};
 use serde::Serialize;
 use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::{sleep, timeout};
@@ -43,12 +43,43 @@ impl Peers {
         race(self.http.execute(request), delay, detour()).await
     }
 
+    /// Sends a POST request that must not arrive twice, so a harmless request finds the route first. The caller sets the timeout.
+    pub(crate) async fn post_once(&self, peer: &Peer, path: &str, body: Vec<u8>) -> anyhow::Result<Response> {
+        if !self.is_far(peer)
+            && let (_, Route::Detour) = self.send(peer, "/healthz", ()).await?
+            && let Some(ticket) = self.ticket(path)
+        {
+            let forward = ForwardRequest {
+                edge: peer.id.clone(),
+                path: path.to_owned(),
+                query: None,
+                ticket,
+                body: Some(body.clone()),
+            };
+            for request in self.control.forwards(&forward) {
+                match request.send().await {
+                    Ok(response) if is_from(&response, peer) => return Ok(response),
+                    // A control-api of version 0.4 has refused it.
+                    Ok(response) if response.status() == StatusCode::BAD_REQUEST => {}
+                    Ok(response) => anyhow::bail!("control-api responded with {}", response.status()),
+                    Err(error) if error.is_connect() => {}
+                    Err(error) => return Err(error.into()),
+                }
+            }
+        }
+        Ok(self.post(peer, path).body(body).send().await?)
+    }
+
     /// `None` unless the peer itself responds. Another region has its own [`crate::pipeline::subscription::link`].
     pub(super) async fn detour(&self, peer: &Peer, path: &str, query: Option<String>) -> Option<Response> {
         let ticket = self.ticket(path).filter(|_| !self.is_far(peer))?;
-        for request in
-            self.control.forwards(&ForwardRequest { edge: peer.id.clone(), path: path.to_owned(), query, ticket })
-        {
+        for request in self.control.forwards(&ForwardRequest {
+            edge: peer.id.clone(),
+            path: path.to_owned(),
+            query,
+            ticket,
+            body: None,
+        }) {
             if let Some(response) = request.send().await.ok().filter(|response| is_from(response, peer)) {
                 return Some(response);
             }

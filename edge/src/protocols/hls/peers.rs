@@ -1,9 +1,4 @@
-//! HLS between edges. A follower subscribes to the packager's window, and these requests are under [`PEER_PATH`]:
-//!
-//! | Request | Response |
-//! |---|---|
-//! | `/{stream}/status` | a [`Status`] as JSON |
-//! | `/{stream}/keyframe` | an MP4 for a thumbnail |
+//! HLS between edges. A follower subscribes to the packager's window, and `{PEER_PATH}/{stream}/status` returns a [`Status`].
 
 use super::{
     channel::Channel,
@@ -40,15 +35,15 @@ use media::hls::{
 };
 use proto::{EdgeId, StreamId};
 use serde::{Deserialize, Serialize};
-use std::{sync::Arc, time::Duration};
+use std::{ops::ControlFlow, sync::Arc, time::Duration};
 use tokio::{sync::broadcast, time::timeout};
 
 pub(crate) const PEER_PATH: &str = "/internal/v1/hls";
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a new publisher waits for an edge that has failed to respond before. It is about as long as the first part takes anyway.
+const SILENT_STATUS_TIMEOUT: Duration = Duration::from_millis(200);
 const STATUS_BYTES_MAX: usize = 4 * 1024;
-const KEYFRAME_BYTES_MAX: usize = 32 * 1024 * 1024;
 const HANDOVER_TIMEOUT: Duration = Duration::from_millis(500);
-const KEYFRAME_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -130,40 +125,64 @@ impl Channels {
 impl Channels {
     /// Asks the publisher's edge, and then all others. Unless this is a takeover, a packager that has the publisher ends the survey early.
     pub(super) async fn survey(&self, stream: &StreamId, state: &State, query: StatusQuery) -> Survey {
-        // Viewers are waiting for a standby's edge, and Redis may have failed too.
-        if state.stand_in.is_none() {
-            self.cluster.peers.refresh().await;
-        }
+        let peers = &self.cluster.peers;
         let live = state.live();
-        let (epoch, edge) = (live.map_or(0, |at| at.epoch), live.and_then(|at| at.edge.as_ref()));
-        let peers =
-            self.cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != state.lost_edge()).into_iter();
-        let (named, others): (Vec<_>, Vec<_>) = peers.partition(|peer| Some(&peer.id) == edge);
-        let ask = |peer: Peer| async move { (self.status_of(&peer, stream, query).await, peer.id) };
-        let [named, others] = [named, others].map(|peers| peers.into_iter().map(ask).collect::<FuturesUnordered<_>>());
-        let (mut pending, mut survey) = (named.chain(others), Survey::default());
-        while let Some((result, edge)) = pending.next().await {
+        let ingest = live.and_then(|at| at.edge.as_ref());
+        let best = Term { epoch: live.map_or(0, |at| at.epoch), at_ingest: true };
+        let is_asked = |peer: &Peer| peer.has_route() && Some(&peer.id) != state.lost_edge();
+        let mut survey = Survey::default();
+        let named = peers.filter(|peer| is_asked(peer) && Some(&peer.id) == ingest);
+        if self.ask(&named, stream, query, best, &mut survey).await.is_break() {
+            return survey;
+        }
+        // Edges agree on whom to assign only if they know each other. A publisher and a standby's viewers do not wait for Redis.
+        if query.takeover.is_none() && state.stand_in.is_none() {
+            peers.refresh().await;
+        }
+        let others = peers.filter(|peer| is_asked(peer) && named.iter().all(|named| named.id != peer.id));
+        _ = self.ask(&others, stream, query, best, &mut survey).await;
+        survey
+    }
+
+    /// Adds the responses of `peers`. Unless this is a takeover, it breaks at a packager with the `best` term.
+    async fn ask(
+        &self,
+        peers: &[Peer],
+        stream: &StreamId,
+        query: StatusQuery,
+        best: Term,
+        survey: &mut Survey,
+    ) -> ControlFlow<()> {
+        let followed = self.get(stream).and_then(|channel| channel.read(|state| state.followed.clone()));
+        let mut pending = FuturesUnordered::new();
+        for peer in peers {
+            let is_dispensable = query.takeover.is_some() && peer.is_silent() && Some(&peer.id) != followed.as_ref();
+            let limit = if is_dispensable { SILENT_STATUS_TIMEOUT } else { STATUS_TIMEOUT };
+            pending.push(async move { (&peer.id, self.status_of(peer, stream, query, limit).await) });
+        }
+        while let Some((edge, result)) = pending.next().await {
             match result {
                 Ok(status) => {
-                    let is_final = query.takeover.is_none() && status.term >= Some(Term { epoch, at_ingest: true });
-                    survey.responses.push((edge, status));
+                    let is_final = query.takeover.is_none() && status.term >= Some(best);
+                    survey.responses.push((edge.clone(), status));
                     if is_final {
-                        break;
+                        return ControlFlow::Break(());
                     }
                 }
                 Err(SrsError::NotListening) => {}
                 Err(error) => {
                     tracing::debug!(stream.id = %stream, peer = %edge, ?error, "no HLS status from another edge");
-                    self.cluster.peers.suspect(&edge);
+                    self.cluster.peers.suspect(edge);
                     survey.timed_out = true;
                 }
             }
         }
-        survey
+        ControlFlow::Continue(())
     }
 
     pub(super) async fn assign(&self, edge: &EdgeId, stream: &StreamId) -> anyhow::Result<()> {
-        self.status_of(&self.peer(edge)?, stream, StatusQuery { assign: true, ..StatusQuery::default() }).await?;
+        let query = StatusQuery { assign: true, ..StatusQuery::default() };
+        self.status_of(&self.peer(edge)?, stream, query, STATUS_TIMEOUT).await?;
         Ok(())
     }
 
@@ -173,7 +192,7 @@ impl Channels {
         loop {
             channel.copy.becomes(true).await;
             if let Ok(peer) = self.peer(edge)
-                && let Err(error) = self.status_of(&peer, &channel.stream, query).await
+                && let Err(error) = self.status_of(&peer, &channel.stream, query, STATUS_TIMEOUT).await
             {
                 tracing::debug!(stream.id = %channel.stream, peer = %edge, ?error, "cannot request the H.264 copy");
             }
@@ -181,7 +200,13 @@ impl Channels {
         }
     }
 
-    async fn status_of(&self, peer: &Peer, stream: &StreamId, query: StatusQuery) -> Result<Status, SrsError> {
+    async fn status_of(
+        &self,
+        peer: &Peer,
+        stream: &StreamId,
+        query: StatusQuery,
+        limit: Duration,
+    ) -> Result<Status, SrsError> {
         let path = format!("{PEER_PATH}/{stream}/status");
         let request = async {
             let (response, _) =
@@ -191,23 +216,15 @@ impl Channels {
             }
             srs::read(response, STATUS_BYTES_MAX).await
         };
-        let body = timeout(STATUS_TIMEOUT, request).await.map_err(|_| SrsError::TimedOut)??;
+        let body = timeout(limit, request).await.map_err(|_| SrsError::TimedOut)??;
         serde_json::from_slice(&body).map_err(|_| SrsError::BadAnswer("not a status"))
     }
 
     pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
         let peer = self.peer(edge)?;
-        if self.cluster.peers.is_far(&peer) {
-            let mut keyframe =
-                Subscription::open(&self.cluster, (&peer, false), stream, Track::Keyframe { from_ms }).await?;
-            return keyframe.next().await?.context("no keyframe");
-        }
-        let path = format!("{PEER_PATH}/{stream}/keyframe");
-        let request = async {
-            let (response, _) = self.cluster.peers.send(&peer, &path, KeyframeQuery { from_ms }).await?;
-            Ok(srs::read(response.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
-        };
-        timeout(KEYFRAME_TIMEOUT, request).await?
+        let mut keyframe =
+            Subscription::open(&self.cluster, (&peer, false), stream, Track::Keyframe { from_ms }).await?;
+        keyframe.next().await?.context("no keyframe")
     }
 
     /// Replaces the channel's window by that of another edge. A copy that `follows` the packager comes through this region's relay.
@@ -216,6 +233,9 @@ impl Channels {
         self.cluster.metrics.hls.fetched("playlist", if result.is_ok() { "found" } else { "failed" });
         let (window, follower) = result?;
         channel.replace(window);
+        if follows {
+            channel.update(|state| state.followed = Some(edge.clone()));
+        }
         Ok(follower)
     }
 

@@ -11,8 +11,8 @@ use proto::{
     event::Event,
     fleet::{Placement, StreamCache},
     internal::{
-        FinishedRecording, RecordingAccess, RecordingTask, RecordingWork, ReleaseRequest, ReserveRequest,
-        SessionsRequest, WorkDetails, open_bearer,
+        FORWARD_PATH, FinishedRecording, ForwardRequest, RecordingAccess, RecordingTask, RecordingWork, ReleaseRequest,
+        ReserveRequest, SessionsRequest, WorkDetails, open_bearer,
     },
     keys,
     node::{Member, Membership, NodeReport, ProbeOutcome},
@@ -47,6 +47,7 @@ struct Known {
     reports: Vec<(String, NodeReport)>,
     version: u64,
     forwards: bool,
+    detour: Option<Box<dyn Fn(ForwardRequest) -> Reply + Send>>,
     undecided: bool,
     loses_reservation_response: bool,
     health: Vec<proto::api::HealthReport>,
@@ -93,6 +94,11 @@ impl Truth {
 
     pub(crate) fn set_latency(&self, latency: proto::stream::Latency) {
         self.known.lock().unwrap().latency = Some(latency);
+    }
+
+    /// Answers the requests that edges send to each other through control-api.
+    pub(crate) fn set_detour(&self, respond: impl Fn(ForwardRequest) -> Reply + Send + 'static) {
+        self.known.lock().unwrap().detour = Some(Box::new(respond));
     }
 
     pub(crate) fn set_route(&self, placement: Placement) {
@@ -342,6 +348,11 @@ impl Truth {
         self.known.lock().unwrap().claims.contains_key(stream)
     }
 
+    /// The response to `/internal/v1/work`, without outputs.
+    pub(crate) fn work(&self, body: &[u8]) -> Value {
+        work(&mut self.known.lock().unwrap(), body)
+    }
+
     pub(crate) fn answer(&self, request: Request) -> Reply {
         let mut known = self.known.lock().unwrap();
         if known.unavailable {
@@ -358,24 +369,11 @@ impl Truth {
                 known.reports.push((node, serde_json::from_slice(&request.body).unwrap()));
                 Reply::Http(204, Vec::new(), Vec::new())
             }
-            _ if path == "/internal/v1/transcoding" => {
-                let asked: proto::internal::TranscodingRequest = serde_json::from_slice(&request.body).unwrap();
-                let (ladder, allowed) = known.transcoding.clone().unwrap_or((Vec::new(), true));
-                // Streams whose names begin with the same letter have the same owner.
-                let policy = |stream: StreamId| {
-                    let owner = Some(UserId::from_bytes([stream.as_str().as_bytes()[0]; 16]));
-                    proto::internal::TranscodingPolicy {
-                        stream,
-                        ladder: ladder.clone(),
-                        allowed,
-                        owner,
-                        latency: known.latency,
-                        video: known.video,
-                    }
-                };
-                let policies: Vec<_> = asked.streams.into_iter().map(policy).collect();
-                Reply::Http(200, Vec::new(), serde_json::to_vec(&policies).unwrap())
-            }
+            _ if path == "/internal/v1/work" => Reply::json(200, &work(&mut known, &request.body)),
+            _ if path == FORWARD_PATH => match &known.detour {
+                Some(respond) => respond(serde_json::from_slice(&request.body).unwrap()),
+                None => problem(404, "edge-not-found"),
+            },
             _ if path == "/internal/v1/health" => {
                 known.health = serde_json::from_slice(&request.body).unwrap();
                 Reply::Http(204, Vec::new(), Vec::new())
@@ -387,10 +385,7 @@ impl Truth {
                 self.carried(&asked);
                 Reply::json(200, &json!({}))
             }
-            _ if path.starts_with("/internal/v1/recordings") => known.recording.respond(&request),
-            _ if path == "/internal/v1/sources" && known.recording.programme.is_some() => {
-                Reply::json(200, &json!(known.recording.programme.as_slice()))
-            }
+            _ if path.starts_with("/internal/v1/recordings:") => known.recording.respond(&request),
             _ if path == "/internal/v1/claims" && known.undecided => problem(503, "unavailable"),
             _ if path == "/internal/v1/claims" => reserve(&mut known, &request.body),
             _ if path == "/internal/v1/claims:release" => release(&mut known, &request.body),
@@ -555,4 +550,26 @@ fn problem(status: u16, code: &str) -> Reply {
     let body =
         json!({"type": format!("urn:keystone:{code}"), "title": code, "status": status, "code": code, "detail": code});
     Reply::Http(status, vec![("Content-Type", "application/problem+json".to_owned())], body.to_string().into_bytes())
+}
+
+fn work(known: &mut Known, body: &[u8]) -> Value {
+    let request: proto::internal::WorkRequest = serde_json::from_slice(body).unwrap();
+    let recordings = request.recordings.map(|asked| known.recording.assign(asked));
+    let (ladder, allowed) = known.transcoding.clone().unwrap_or((Vec::new(), true));
+    // Streams whose names begin with the same letter have the same owner.
+    let policy = |stream: StreamId| {
+        let owner = Some(UserId::from_bytes([stream.as_str().as_bytes()[0]; 16]));
+        proto::internal::TranscodingPolicy {
+            stream,
+            ladder: ladder.clone(),
+            allowed,
+            owner,
+            latency: known.latency,
+            video: known.video,
+        }
+    };
+
+    let policies = request.transcoding.map(|asked| asked.streams.into_iter().map(policy).collect::<Vec<_>>());
+    let sources = request.sources.and(known.recording.programme.as_ref()).map(|programme| [programme]);
+    json!({ "recordings": recordings, "transcoding": policies, "sources": sources })
 }
