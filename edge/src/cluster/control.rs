@@ -193,7 +193,7 @@ impl Control {
 
     /// Asks for the ladder and quota of live streams.
     pub async fn transcoding(&self, request: &TranscodingRequest) -> Result<Vec<TranscodingPolicy>, ControlError> {
-        self.exchange(("/internal/v1/transcoding", request), |all| &mut all.transcoding, |all| &all.transcoding).await
+        self.exchange(request, |all| &mut all.transcoding, |all| &all.transcoding).await
     }
 
     /// Reports why a publisher's session is about to end.
@@ -214,12 +214,12 @@ impl Control {
 
     /// Reports the progress of recordings, and returns those assigned to this edge.
     pub async fn recordings(&self, request: &RecordingsRequest) -> Result<RecordingsResponse, ControlError> {
-        self.exchange(("/internal/v1/recordings", request), |all| &mut all.recordings, |all| &all.recordings).await
+        self.exchange(request, |all| &mut all.recordings, |all| &all.recordings).await
     }
 
     /// Reports the status of outputs, and returns those assigned to this edge.
     pub async fn outputs(&self, request: &OutputsRequest) -> Result<Vec<OutputWork>, ControlError> {
-        self.exchange(("/internal/v1/outputs", request), |all| &mut all.outputs, |all| &all.outputs).await
+        self.exchange(request, |all| &mut all.outputs, |all| &all.outputs).await
     }
 
     /// Reports an observation of a media node. Callers repeat it while the condition lasts.

@@ -9,7 +9,7 @@ use super::helpers::{
 };
 use proto::{
     api::OutputState,
-    internal::{OutputReport, OutputsRequest},
+    internal::{OutputReport, WorkRequest},
     wire::rtmp::{
         CHUNK_SIZE_FIRST, MESSAGE_LEN_MAX,
         amf0::Value,
@@ -53,12 +53,15 @@ impl Restream {
         let shared = control.clone();
         let address = wire::serve(move |request| {
             let mut control = shared.lock().unwrap();
-            // As in version 0.3, `/internal/v1/work` does not exist.
-            if request.path != "/internal/v1/outputs" {
+            if request.path != "/internal/v1/work" {
                 return control.truth.as_ref().map_or(Reply::json(200, &json!({})), |truth| truth.answer(request));
             }
-            control.reports.extend(serde_json::from_slice::<OutputsRequest>(&request.body).unwrap().reports);
-            Reply::json(200, &json!(control.work))
+            let mut response = control.truth.as_ref().map_or_else(|| json!({}), |truth| truth.work(&request.body));
+            if let Some(outputs) = serde_json::from_slice::<WorkRequest>(&request.body).unwrap().outputs {
+                control.reports.extend(outputs.reports);
+                response["outputs"] = json!(control.work);
+            }
+            Reply::json(200, &response)
         })
         .await;
         let url = format!("http://{address}");
@@ -144,7 +147,7 @@ impl Platform {
 #[actix_web::test]
 async fn output_uses_the_assigned_stream_id_and_reports_a_later_error() {
     let (restream, server) = (Restream::start().await, server().await);
-    let _publisher = restream.world.publish_rtmp().await;
+    restream.world.truth.live_on(restream.world.node(), "cam", 1);
     let mut platform = restream.send_to(&server, "secret").await;
     let video = platform.message(kind::VIDEO).await;
     assert!(video.header.stream == STREAM_ID && video.payload.starts_with(&KEY_FRAME));

@@ -8,7 +8,7 @@ use proto::{
 
 impl Control {
     pub(crate) async fn sources(&self, request: &SourcesRequest) -> Result<Vec<SourceWork>, ControlError> {
-        self.exchange(("/internal/v1/sources", request), |all| &mut all.sources, |all| &all.sources).await
+        self.exchange(request, |all| &mut all.sources, |all| &all.sources).await
     }
 
     /// Whether the stream has an on-demand source, which is now wanted.

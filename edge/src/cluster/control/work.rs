@@ -6,7 +6,6 @@
 use super::{Control, ControlError, RECORDINGS_TIMEOUT};
 use parking_lot::Mutex;
 use proto::internal::{WorkRequest, WorkResponse};
-use serde::{Serialize, de::DeserializeOwned};
 use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::{OnceCell, watch},
@@ -54,10 +53,10 @@ impl Control {
         Ticks { origin: self.started, interval, due: Instant::now(), changes: self.replica.stream_events.subscribe() }
     }
 
-    /// Sends one part of the next exchange. A control-api of version 0.3 gets it at the part's own `path`.
-    pub(super) async fn exchange<Q: Clone + Serialize + Sync, R: Clone + DeserializeOwned>(
+    /// Sends one part of the next exchange.
+    pub(super) async fn exchange<Q: Clone + Sync, R: Clone>(
         &self,
-        (path, request): (&str, &Q),
+        request: &Q,
         slot: fn(&mut WorkRequest) -> &mut Option<Q>,
         part: fn(&WorkResponse) -> &Option<R>,
     ) -> Result<R, ControlError> {
@@ -70,11 +69,11 @@ impl Control {
             open.clone()
         };
         match batch.response.get_or_init(|| Box::pin(self.send(&batch))).await {
-            Ok(response) => response.as_ref().and_then(|response| part(response).clone()),
-            Err(ControlError::NotFound) => self.post(path, request, RECORDINGS_TIMEOUT).await?,
-            Err(error) => return Err(*error),
+            Ok(response) => {
+                response.as_ref().and_then(|response| part(response).clone()).ok_or(ControlError::Unavailable)
+            }
+            Err(error) => Err(*error),
         }
-        .ok_or(ControlError::Unavailable)
     }
 
     async fn send(&self, batch: &Arc<Batch>) -> Result<Option<WorkResponse>, ControlError> {

@@ -39,7 +39,6 @@ impl Recorded {
 
     pub(super) fn respond(&mut self, request: &Request) -> Reply {
         let body = match request.path.split_once(':') {
-            None => json!(self.assign(serde_json::from_slice(&request.body).unwrap())),
             Some((_, "captions")) => json!(self.captions),
             Some((_, "timeline")) => json!(self.timeline),
             Some((_, "access")) => {
@@ -49,7 +48,7 @@ impl Recorded {
                 let row = self.rows.get(&recording).filter(|_| stream.as_str() == "cam").copied().unwrap_or_default();
                 json!(RecordingAccess { token_revoked: row.token_revoked && token.is_some(), ..row })
             }
-            Some(_) => {
+            _ => {
                 let InventoryRequest { after } = serde_json::from_slice(&request.body).unwrap();
                 let next = self.rows.keys().find(|id| Some(**id) > after);
                 json!(next.map(|id| InventoryEntry { id: *id, stream: "cam".parse().unwrap(), ready: true }).as_slice())
@@ -58,7 +57,7 @@ impl Recorded {
         Reply::json(200, &body)
     }
 
-    fn assign(&mut self, request: RecordingsRequest) -> RecordingsResponse {
+    pub(super) fn assign(&mut self, request: RecordingsRequest) -> RecordingsResponse {
         self.status = request.status;
         self.batches.extend(self.status.batches.iter().map(|report| (report.batch, *report)));
         self.checks.extend(self.status.checks.iter().map(|check| (check.session, check.clone())));
