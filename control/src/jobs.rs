@@ -5,6 +5,7 @@ pub mod events;
 pub mod prune;
 pub mod recordings;
 pub mod samples;
+mod turns;
 mod usage;
 
 use crate::{
@@ -17,7 +18,7 @@ use crate::{
     quotas::AccountQuotas,
     secrets::{publish, reseal},
     store::{
-        pg::{claims, diagnostics, retention, streams, views, webhooks},
+        pg::{self, claims, diagnostics, retention, streams, views, webhooks},
         queue,
     },
     streams::Streams,
@@ -48,6 +49,7 @@ use proto::{
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
+use turns::Turns;
 
 /// How often enrolments are reloaded without a change notification.
 const ENROLMENTS_INTERVAL: Duration = Duration::from_secs(5);
@@ -58,6 +60,9 @@ const ENROLMENTS_INTERVAL_MIN: Duration = Duration::from_millis(100);
 const SECRETS_INTERVAL: Duration = Duration::from_secs(10);
 /// The interval until the first successful read.
 const SECRETS_RETRY: Duration = Duration::from_secs(1);
+
+/// A connection to PostgreSQL is closed after this time without use.
+const CONNECTION_IDLE_MAX: Duration = Duration::from_secs(30);
 
 /// One control-api at a time runs each of these jobs. A lease is shorter than its job's interval, so that any can take the next run.
 const EDGES_LEASE: Duration = Duration::from_millis(1_500);
@@ -99,9 +104,10 @@ impl Jobs {
 type Turn = for<'a> fn(&'a Jobs) -> BoxFuture<'a, Result<(), Failure>>;
 
 pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
+    let turns = Turns::default();
     let mut every = |ms: u64, name: &'static str, turn: Turn| {
         let period = Duration::from_millis(ms);
-        tasks.spawn(name, repeat(Arc::clone(jobs), tasks.token(), name, period, turn));
+        tasks.spawn(name, repeat(Arc::clone(jobs), turns.clone(), tasks.token(), name, period, turn));
     };
     every(1_000, "expire", |jobs| Box::pin(expire(&jobs.ports)));
     every(1_000, "reconnects", |jobs| Box::pin(jobs.claims.expire_windows().err_into()));
@@ -142,6 +148,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
         tasks.spawn(name, async move { stop.run_until_cancelled(run(&jobs)).map(drop).await });
     };
     spawn_loop("clock", |jobs| Box::pin(keep_time(&jobs.ports)));
+    spawn_loop("idle connections", |jobs| Box::pin(close_idle_connections(&jobs.ports)));
     spawn_loop("packet loss", |jobs| Box::pin(monitor_loss(jobs)));
     spawn_loop("health", |jobs| Box::pin(jobs.monitor.run()));
     spawn_loop("dialback", |jobs| Box::pin(jobs.dialback.run()));
@@ -151,7 +158,14 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     spawn_loop("webhooks", |jobs| Box::pin(jobs.webhooks.run()));
 }
 
-async fn repeat(jobs: Arc<Jobs>, stop: CancellationToken, name: &'static str, period: Duration, turn: Turn) {
+async fn repeat(
+    jobs: Arc<Jobs>,
+    turns: Turns,
+    stop: CancellationToken,
+    name: &'static str,
+    period: Duration,
+    turn: Turn,
+) {
     let mut clock = tokio::time::interval(period);
     clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut failing = false;
@@ -160,7 +174,7 @@ async fn repeat(jobs: Arc<Jobs>, stop: CancellationToken, name: &'static str, pe
             () = stop.cancelled() => return,
             _ = clock.tick() => {}
         }
-        let done = turn(&jobs).await;
+        let done = turns.run(pg::periodic(turn(&jobs))).await;
         report(&jobs.ports, name, &mut failing, done);
     }
 }
@@ -193,7 +207,7 @@ async fn kick(jobs: Arc<Jobs>, stop: CancellationToken) {
             woken = jobs.kicks.wait(again) => woken,
         };
         let done;
-        (again, done) = jobs.kicks.run_once(woken).await;
+        (again, done) = pg::periodic(jobs.kicks.run_once(woken)).await;
         report(&jobs.ports, "kicks", &mut failing, done.map_err(Failure::from));
     }
 }
@@ -202,6 +216,13 @@ async fn keep_time(ports: &Ports) {
     loop {
         tokio::time::sleep(clock::CHECK_INTERVAL).await;
         crate::clock::check(&ports.kv).await;
+    }
+}
+
+async fn close_idle_connections(ports: &Ports) {
+    loop {
+        tokio::time::sleep(CONNECTION_IDLE_MAX / 3).await;
+        ports.pg.close_idle(CONNECTION_IDLE_MAX);
     }
 }
 
@@ -218,7 +239,7 @@ async fn enrol(jobs: &Jobs) {
     let mut failing = false;
     loop {
         tokio::time::timeout(ENROLMENTS_INTERVAL, jobs.ports.nodes.wait()).await.ok();
-        let done = jobs.enrolments.load().await.map_err(Failure::from);
+        let done = pg::periodic(jobs.enrolments.load()).await.map_err(Failure::from);
         report(&jobs.ports, "enrolments", &mut failing, done);
         tokio::time::sleep(ENROLMENTS_INTERVAL_MIN).await;
     }

@@ -48,6 +48,10 @@ impl Connector {
         Ok(Self { hosts, preferred: AtomicUsize::new(0), tls })
     }
 
+    pub fn application_name(&self) -> &str {
+        self.hosts.first().and_then(Config::get_application_name).unwrap_or_default()
+    }
+
     /// Whether connections use TLS up to the server or its pooler. With `sslmode=prefer`, it connects to find out.
     pub async fn uses_tls(mut self) -> bool {
         if self.hosts.iter().all(|host| host.get_ssl_mode() != SslMode::Prefer) {
@@ -59,13 +63,19 @@ impl Connector {
         self.connect().await.is_ok()
     }
 
-    /// The attempts overlap, so that an unresponsive host does not use up the caller's timeout.
     pub async fn connect(&self) -> Result<(Client, Connection), tokio_postgres::Error> {
+        self.connect_as(self.application_name()).await
+    }
+
+    /// The attempts overlap, so that an unresponsive host does not use up the caller's timeout.
+    pub async fn connect_as(&self, application_name: &str) -> Result<(Client, Connection), tokio_postgres::Error> {
         let hosts = self.hosts.iter().enumerate().cycle().skip(self.preferred.load(Ordering::Relaxed));
         let mut attempts = FuturesUnordered::new();
         for ((index, host), turn) in hosts.take(self.hosts.len()).zip(0_u32..) {
             attempts.push(async move {
                 tokio::time::sleep(NEXT_HOST_DELAY * turn).await;
+                let mut host = host.clone();
+                host.application_name(application_name);
                 let connected = Box::pin(host.connect(self.tls.clone())).await;
                 connected.inspect(|_| self.preferred.store(index, Ordering::Relaxed))
             });

@@ -237,6 +237,7 @@ def managed(folder, stores):
         assert status == 200, (index, status, body)
     ready = api(services.control[0], "GET", "/readyz")[1]
     assert ready["postgres"] == "ok" and ready["redis"] == "ok", ready
+    assert "behind a pooler" in services.started[0].log.read_text(), "the pooler is detected"
     for mode in ["verify-full", "prefer"]:
         env = {"PATH": os.environ["PATH"], "HOME": "/", "JWT_SECRET": SECRET + "jwt", **settings, "DATABASE_URL": stores.url(stores.pooled, "managed", mode)}
         doctor = subprocess.run([BIN / "keystone", "doctor", "--json", "--data", folder / "none"], capture_output=True, text=True, env=env)

@@ -20,9 +20,9 @@ use std::{
 const TEMPLATE: &str = include_str!("../../../deploy/Caddyfile.local");
 /// Comments out the lines of the template that only `--https` uses.
 const HTTPS_ONLY: &str = "#https ";
-/// The health checks of the snippet `prompt`. A single edge has no failover, so frequent checks would only cost CPU.
-const FREQUENT_CHECKS: &str = "\n\thealth_interval 250ms";
-const SINGLE_EDGE_CHECKS: &str = "\n\thealth_interval 2s";
+/// The retries of a request for an edge. A single edge gets 3 s to come back, as `handle_errors` gives to edges that fail their checks.
+const RETRIES: &str = "lb_retries 4\n";
+const SINGLE_EDGE_RETRIES: &str = "lb_retries 4\n\t\t\t\tlb_try_interval 750ms\n";
 /// With the operator's own certificate, this replaces the site's `bind` line, which a public site does not need.
 const TLS_DIRECTIVE: &str = r#"tls "{$KEYSTONE_TLS_CERT}" "{$KEYSTONE_TLS_KEY}""#;
 /// The template's example, which `TRUSTED_PROXIES` replaces.
@@ -75,8 +75,7 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
         }
         None => template,
     };
-    let template =
-        if options.shape.edges == 1 { template.replace(FREQUENT_CHECKS, SINGLE_EDGE_CHECKS) } else { template };
+    let template = without_needless_checks(&template, options);
     let template = if needs_no_port_80(options) {
         template.replace(&format!("{HTTPS_ONLY}{NO_REDIRECTS}"), NO_REDIRECTS)
     } else {
@@ -110,6 +109,17 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
     )
 }
 
+/// A single upstream has no failover, so checking it would only cost CPU. Caddy checks no upstream without a `health_uri`.
+fn without_needless_checks(template: &str, options: &Options) -> String {
+    let is_needed = |line: &&str| match line.trim().strip_prefix("health_uri ") {
+        Some("/healthz") => options.shape.controls > 1,
+        Some(_) => options.shape.edges > 1,
+        None => true,
+    };
+    let template: String = template.split_inclusive('\n').filter(is_needed).collect();
+    if options.shape.edges == 1 { template.replace(RETRIES, SINGLE_EDGE_RETRIES) } else { template }
+}
+
 /// A site with its own port and certificate shares the machine with another web server.
 fn needs_no_port_80(options: &Options) -> bool {
     options
@@ -131,11 +141,14 @@ mod tests {
     }
 
     #[test]
-    fn a_single_edge_is_checked_less_often() {
-        for (edges, interval) in [(1, "2s"), (2, "250ms")] {
+    fn a_single_upstream_is_not_checked() {
+        for (controls, edges, expected) in [(1, 1, [0, 0, 2]), (2, 1, [1, 0, 2]), (1, 2, [0, 4, 0])] {
             let mut options = options();
+            options.shape.controls = controls;
             options.shape.edges = edges;
-            assert!(written(&options).contains(&format!("secrets\n\thealth_interval {interval}\n")));
+            let text = written(&options);
+            let directives = ["health_uri /healthz", "health_uri /readyz", SINGLE_EDGE_RETRIES];
+            assert_eq!(directives.map(|directive| text.matches(directive).count()), expected);
         }
     }
 

@@ -32,7 +32,7 @@ pub struct Node {
     pub ports: Ports,
     /// Its secret, a path segment of its hooks.
     pub secret: String,
-    /// SRT callers must encrypt with this.
+    /// SRT callers must encrypt with this. Without it edges relay nobody, so the SRT port stays closed.
     pub srt_passphrase: Option<String>,
     /// See [`Options::nodes_convert`](crate::plan::Options::nodes_convert).
     pub converts: bool,
@@ -95,8 +95,9 @@ impl Node {
     /// SRS's whole configuration.
     fn srs_conf(&self) -> Result<String, TemplateError> {
         let (p, k) = (self.ports, self.index);
+        let has_srt = self.srt_passphrase.is_some();
         // SRS rejects a directive without a value, so the whole line is optional.
-        let encryption = if self.srt_passphrase.is_some() { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
+        let encryption = if has_srt { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
         let mut template = TEMPLATE.replace("# srt-encryption", encryption);
         if self.converts {
             template = SETTINGS_OF_0_2.iter().fold(template, |text, (new, old)| text.replace(new, old));
@@ -110,6 +111,8 @@ impl Node {
                 ("HTTP_PORT", p.node_http(k).to_string()),
                 ("RTC_PORT", p.node_rtc(k).to_string()),
                 ("SRT_PORT", p.node_srt(k).to_string()),
+                ("SRT_ENABLED", if has_srt { "on" } else { "off" }.to_owned()),
+                ("SRT_ANNOUNCED", if has_srt { p.node_srt(k).to_string() } else { "off".to_owned() }),
                 ("METRICS_PORT", p.node_metrics(k).to_string()),
                 ("SRT_PASSPHRASE", self.srt_passphrase.clone().unwrap_or_default()),
                 // Only edges connect to it, and they put their own address into SDP answers.
@@ -199,7 +202,8 @@ mod tests {
     #[test]
     fn device_id_carries_address_and_ports() {
         let text = node(0).srs_conf().unwrap();
-        assert!(text.contains(" node-0@127.0.0.1,api=19850,http=18080,rtmp=19350,srt=20080,rtc=18000;"), "{text}");
+        assert!(text.contains(" node-0@127.0.0.1,api=19850,http=18080,rtmp=19350,srt=off,rtc=18000;"), "{text}");
+        assert!(text.contains("srt_server {\n    enabled             off;"), "{text}");
     }
 
     #[test]
@@ -224,6 +228,7 @@ mod tests {
         let (_, server) = text.split_once("srt_server {").unwrap();
         let (server, _) = server.split_once('}').unwrap();
         assert!(server.contains("passphrase ten-letters-and-more; pbkeylen 16;"), "{server}");
+        assert!(server.contains("enabled             on;") && text.contains(",srt=20080,"), "{text}");
     }
 
     #[test]

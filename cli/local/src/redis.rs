@@ -51,11 +51,11 @@ impl Redis {
     }
 }
 
-/// Its whole configuration. `password` is URL-safe text.
+/// Its whole configuration. `password` is URL-safe text. `hz` only paces housekeeping: a key that has expired is never returned.
 fn configuration(port: u16, password: &str) -> String {
     format!(
         "bind 127.0.0.1\nport {port}\nrequirepass {password}\ndir .\nappendonly yes\nappendfsync everysec\nsave \"\"\n\
-         daemonize no\nsupervised no\npidfile \"\"\n"
+         hz 2\ndaemonize no\nsupervised no\npidfile \"\"\n"
     )
 }
 

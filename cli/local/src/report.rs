@@ -125,7 +125,8 @@ fn nodes(plan: &Plan, rows: &mut Vec<(String, String)>) {
         let (p, k) = (plan.ports, node.index);
         let mut ports = vec![format!("rtmp {}", p.node_rtmp(k)), format!("webrtc {}", p.node_rtc(k))];
         if matches!(plan.media, MediaChoice::Srs { .. }) {
-            ports.extend([format!("http {}", p.node_http(k)), format!("srt {}", p.node_srt(k))]);
+            ports.push(format!("http {}", p.node_http(k)));
+            ports.extend(node.srt_passphrase.as_ref().map(|_| format!("srt {}", p.node_srt(k))));
         }
         rows.push((format!("  {}", node.id()), format!("{}   {}", node.api_url(), ports.join(", "))));
     }

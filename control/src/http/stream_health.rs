@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    store::pg::{Pg, stream_health as store},
+    store::pg::{Pg, periodic, stream_health as store},
 };
 use actix_web::{
     HttpResponse,
@@ -30,6 +30,6 @@ pub async fn stream_health(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Strea
 /// `POST /internal/v1/health`: stores a list of reports and responds with 204.
 pub async fn report(edge: Edge, upload: Upload, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
     let reports = upload.report::<Vec<HealthReport>>(&edge, REQUEST_BYTES_MAX).await?;
-    store::save(&**pg, &reports.value).await?;
+    periodic(store::save(&**pg, &reports.value)).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -12,7 +12,7 @@ use crate::{
     outputs::Outputs,
     ports::Ports,
     sources::Sources,
-    store::pg::{transcoding, usage},
+    store::pg::{periodic, transcoding, usage},
 };
 use actix_web::{HttpRequest, web};
 use cluster::Invalid;
@@ -33,7 +33,7 @@ pub async fn exchange(
     let results = parts
         .map(async |(name, request)| run(&req, &caller.edge, &name, request).await.map(|response| (name, response)));
     let (mut response, mut failure) = (Map::new(), None);
-    for result in futures_util::future::join_all(results).await {
+    for result in periodic(futures_util::future::join_all(results)).await {
         response.extend(result.map_err(|error| failure = Some(error)));
     }
     match failure {

@@ -13,6 +13,9 @@ use std::time::Duration;
 const RETENTION_LEASE: Duration = Duration::from_millis(4_500);
 
 pub async fn maintain(Jobs { ports, quotas, .. }: &Jobs) -> StoreResult<()> {
+    if series::is_idle(&ports.pg).await? {
+        return Ok(());
+    }
     recordings::stop_ended(&ports.pg).await?;
     series::end_pauses(&ports.pg).await?;
     for streams in series::resumable(&ports.pg).await?.chunk_by(|a, b| a.0 == b.0) {

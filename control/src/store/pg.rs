@@ -1,6 +1,6 @@
 //! The PostgreSQL pool and all statements, with one file per entity.
 //!
-//! A pooler in transaction mode may use a different server connection for each transaction. So statements are not prepared, every parameter
+//! A pooler in transaction mode may use a different server connection for each transaction. So nothing is prepared behind one, every parameter
 //! has an explicit type ([`Param`]), columns use built-in types (text with CHECK instead of enums), and nothing depends on session state
 //! (no LISTEN, session-level SET or session advisory lock).
 
@@ -71,7 +71,7 @@ pub use values::{Column, Param};
 
 use connection::Connection;
 use deadpool_postgres::{
-    Manager, ManagerConfig, Object, Pool, PoolError, RecyclingMethod, Runtime, TimeoutType, Timeouts,
+    Manager, ManagerConfig, Object, Pool, PoolError, QueueMode, RecyclingMethod, Runtime, TimeoutType, Timeouts,
 };
 use failover::Failover;
 use futures_util::{FutureExt as _, future::BoxFuture};
@@ -89,6 +89,17 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(8);
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Attempts after a deadlock or serialization failure. Locks are always taken in the same order, so one should be enough.
 const TRIES_MAX: usize = 3;
+
+tokio::task_local! {
+    static IS_PERIODIC: ();
+}
+
+/// Runs work that repeats every few seconds. Its statements outside transactions are prepared, because planning is most of their cost.
+///
+/// Other statements are planned each time, so that a search or a list gets the best plan for its values.
+pub fn periodic<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    IS_PERIODIC.scope((), work)
+}
 
 /// Where statements run: the pool, or a transaction.
 pub trait Db: Sync {
@@ -167,6 +178,8 @@ impl Pg {
         let failover = Failover::new(kit::pg::Connector::new(url)?);
         let manager = ManagerConfig { recycling_method: RecyclingMethod::Fast };
         let pool = Pool::builder(Manager::from_connect(tokio_postgres::Config::new(), failover.clone(), manager))
+            // The connection that was used last has the prepared statements, and the others can become idle.
+            .queue_mode(QueueMode::Lifo)
             .max_size(size)
             .runtime(Runtime::Tokio1)
             .timeouts(Timeouts {
@@ -241,6 +254,11 @@ impl Pg {
         if writable { Ok(()) } else { Err(StoreError::Unavailable("the server is read-only".into())) }
     }
 
+    /// Closes the connections that have not been used for so long.
+    pub fn close_idle(&self, unused_for: Duration) {
+        drop(self.pool.retain(|_, metrics| metrics.last_used() < unused_for));
+    }
+
     /// Used and total connections, for the metrics.
     pub fn in_use(&self) -> (usize, usize) {
         let status = self.pool.status();
@@ -250,7 +268,15 @@ impl Pg {
 
 impl Db for Pg {
     fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<QueryResult>> {
-        async move { self.connection().await?.run(sql, params, STATEMENT_TIMEOUT).await }.boxed()
+        async move {
+            let connection = self.connection().await?;
+            if IS_PERIODIC.try_with(|()| ()).is_ok() && !self.failover.has_pooler() {
+                connection.run_prepared(sql, params, STATEMENT_TIMEOUT).await
+            } else {
+                connection.run(sql, params, STATEMENT_TIMEOUT).await
+            }
+        }
+        .boxed()
     }
 }
 

@@ -57,7 +57,7 @@ impl Webhooks {
                 Some(id) = sending.next() => {
                     busy.remove(&id);
                 }
-                _ = ticks.tick() => match store::due(&self.pg).await {
+                _ = ticks.tick() => match crate::store::pg::periodic(store::due(&self.pg)).await {
                     Ok(due) => {
                         self.metrics.media.job_ran("webhooks", clock::unix());
                         sending.extend(take_turns(due, &mut busy).into_iter().map(|id| self.drain(id)));

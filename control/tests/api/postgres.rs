@@ -3,9 +3,9 @@
 use crate::helpers::{Database, Test, settings, until};
 use control::{
     cli::set_up,
-    store::pg::{Db as _, Pg},
+    store::pg::{Db as _, Pg, column, periodic},
 };
-use std::{path::Path, process::Command, sync::Arc};
+use std::{path::Path, process::Command, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpListener,
@@ -20,6 +20,44 @@ async fn migrate_accepts_a_newer_schema_but_no_gap() {
     test.database.run("DELETE FROM refinery_schema_history WHERE version IN (20, 9999)").await;
     assert!(format!("{:#}", set_up(&config).await.unwrap_err()).contains("V20"));
     test.stop().await;
+}
+
+#[actix_web::test]
+async fn only_periodic_statements_are_prepared_and_they_survive_a_migration() {
+    let database = Database::empty().await;
+    database.run("CREATE TABLE things AS SELECT 1::int8 AS id").await;
+    let pg = Pg::new(&database.url.clone().into(), 1).unwrap();
+    let count = async |sql| pg.run(sql, &[]).await.unwrap().changed;
+    let select = async || pg.run("SELECT * FROM things WHERE id = $1", &[&1_i64]).await.unwrap();
+    select().await;
+    assert_eq!(count("SELECT 1 FROM pg_prepared_statements").await, 0);
+    for _ in 0..2 {
+        assert_eq!(periodic(select()).await.changed, 1);
+    }
+    assert_eq!(count("SELECT 1 FROM pg_prepared_statements WHERE generic_plans + custom_plans = 2").await, 1);
+    assert_eq!(count("SELECT 1 WHERE current_setting('application_name') = 'keystone'").await, 1);
+    database.run("ALTER TABLE things ADD size int8 DEFAULT 7").await;
+    assert_eq!(periodic(select()).await.one(|row| column::<i64>(row, "size")).unwrap(), 7);
+    database.drop_it().await;
+}
+
+#[actix_web::test]
+async fn one_connection_is_reused_and_idle_ones_are_closed() {
+    let database = Database::empty().await;
+    let pg = Pg::new(&database.url.clone().into(), 2).unwrap();
+    drop([pg.get().await.unwrap(), pg.get().await.unwrap()]);
+    let backend = async || {
+        let rows = pg.run("SELECT pg_backend_pid() AS pid", &[]).await.unwrap();
+        rows.one(|row| column::<u32>(row, "pid")).unwrap()
+    };
+    assert_eq!(backend().await, backend().await);
+    pg.close_idle(Duration::from_secs(3_600));
+    assert_eq!(pg.in_use(), (0, 2));
+    let held = pg.get().await.unwrap();
+    pg.close_idle(Duration::ZERO);
+    assert_eq!(pg.in_use(), (1, 1));
+    drop(held);
+    database.drop_it().await;
 }
 
 #[actix_web::test]

@@ -29,6 +29,9 @@ const POOL_SIZE: usize = 4;
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// For all pooled connections but the first. They are checked at once when a command fails, or when the first one fails or is slow.
+const RARE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const SLOW_CHECK: Duration = Duration::from_millis(100);
 /// For connecting and for a check. A service starts without Redis after this.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -111,9 +114,10 @@ impl Shared {
                     self.pool[index].send_replace(Some(connection.clone()));
                     let fault = tokio::select! {
                         _ = driver => Fault::Closed,
-                        Err(fault) = self.check_pooled(&connection) => fault,
+                        Err(fault) = self.check_pooled(&connection, index) => fault,
                     };
                     self.pool[index].send_replace(None);
+                    self.suspect.notify_waiters();
                     fault
                 }
                 Err(fault) => fault,
@@ -130,10 +134,18 @@ impl Shared {
         }
     }
 
-    async fn check_pooled(&self, connection: &Connection) -> Result<Infallible, Fault> {
+    async fn check_pooled(&self, connection: &Connection, index: usize) -> Result<Infallible, Fault> {
+        let interval = if index == 0 { CHECK_INTERVAL } else { RARE_CHECK_INTERVAL };
         loop {
-            drop(timeout(CHECK_INTERVAL, self.suspect.notified()).await);
-            bounded(connection.check_primary()).await?;
+            drop(timeout(interval, self.suspect.notified()).await);
+            let mut check = std::pin::pin!(bounded(connection.check_primary()));
+            tokio::select! {
+                result = &mut check => result?,
+                () = sleep(SLOW_CHECK), if index == 0 => {
+                    self.suspect.notify_waiters();
+                    check.await?;
+                }
+            }
         }
     }
 

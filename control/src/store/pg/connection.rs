@@ -2,7 +2,7 @@
 
 use super::{Param, QueryResult, StoreError, StoreResult, failed, failover::Failover};
 use deadpool_postgres::Object;
-use futures_util::{FutureExt as _, TryStreamExt as _};
+use futures_util::{FutureExt as _, TryStreamExt as _, future::BoxFuture};
 use kit::pg::CONNECT_MAX;
 use std::{
     pin::pin,
@@ -10,10 +10,12 @@ use std::{
     time::Duration,
 };
 use tokio::{runtime::Handle, time::timeout};
-use tokio_postgres::error::SqlState;
+use tokio_postgres::{Error, RowStream, error::SqlState};
 
 /// How long a cancelled statement's connection stays open: a pooler only forwards the cancel request of a connected client.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
+/// A connection with this many prepared statements discards them all.
+const PREPARED_MAX: usize = 256;
 
 /// Dropped after a timeout, a panic or an abandoned call, it cancels the statement and leaves the pool.
 pub(super) struct Connection {
@@ -32,11 +34,28 @@ impl Connection {
     }
 
     pub(super) async fn run(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<QueryResult> {
-        let client = self.client.as_ref().ok_or_else(|| StoreError::Unavailable("the connection is closed".into()))?;
+        self.collect(unprepared(self.client()?, sql, params), limit).await
+    }
+
+    /// Not for transactions, which an outdated statement would abort.
+    pub(super) async fn run_prepared(
+        &self,
+        sql: &str,
+        params: &[&dyn Param],
+        limit: Duration,
+    ) -> StoreResult<QueryResult> {
+        self.collect(prepared(self.client()?, sql, params), limit).await
+    }
+
+    fn client(&self) -> StoreResult<&Object> {
+        self.client.as_ref().ok_or_else(|| StoreError::Unavailable("the connection is closed".into()))
+    }
+
+    async fn collect(&self, query: Query<'_>, limit: Duration) -> StoreResult<QueryResult> {
         let response = self.failover.monitor(async {
-            let mut stream = pin!(client.query_typed_raw(sql, params.iter().map(|param| param.value())).await?);
+            let mut stream = pin!(query.await?);
             let rows = stream.as_mut().try_collect().await?;
-            Ok::<_, tokio_postgres::Error>(QueryResult { rows, changed: stream.rows_affected().unwrap_or_default() })
+            Ok::<_, Error>(QueryResult { rows, changed: stream.rows_affected().unwrap_or_default() })
         });
         self.outstanding.fetch_add(1, Ordering::Relaxed);
         let result = timeout(limit, response).await.map_err(|elapsed| StoreError::Unavailable(elapsed.into()))?;
@@ -53,6 +72,31 @@ impl Connection {
             client.batch_execute("ROLLBACK").now_or_never();
         }
     }
+}
+
+type Query<'a> = BoxFuture<'a, Result<RowStream, Error>>;
+
+fn unprepared<'a>(client: &'a Object, sql: &'a str, params: &'a [&'a dyn Param]) -> Query<'a> {
+    let values: Vec<_> = params.iter().map(|param| param.value()).collect();
+    Box::pin(client.query_typed_raw(sql, values))
+}
+
+fn prepared<'a>(client: &'a Object, sql: &'a str, params: &'a [&'a dyn Param]) -> Query<'a> {
+    if client.statement_cache.size() >= PREPARED_MAX {
+        client.statement_cache.clear();
+    }
+    let (values, types): (Vec<_>, Vec<_>) = params.iter().map(|param| param.value()).unzip();
+    Box::pin(async move {
+        let statement = client.prepare_typed_cached(sql, &types).await?;
+        match client.query_raw(&statement, values).boxed().await {
+            // A migration has changed the columns of the result. The statement has not run.
+            Err(error) if error.code() == Some(&SqlState::FEATURE_NOT_SUPPORTED) => {
+                client.statement_cache.clear();
+                unprepared(client, sql, params).await
+            }
+            result => result,
+        }
+    })
 }
 
 impl Drop for Connection {

@@ -2,23 +2,35 @@
 //!
 //! A primary that has lost power or its network closes no connection. So every new connection reports which server it has reached, and when
 //! that is a new primary, all connections to other servers are closed. A slow server loses none.
+//!
+//! A new connection also finds out whether a pooler is in between. It connects with a random `application_name`. Only a server process that
+//! was started for this connection has that name as its default: a pooler applies it with `SET`.
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use kit::pg::{CONNECT_MAX, Connector, Tls};
 use parking_lot::Mutex;
-use std::{convert::Infallible, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 use time::OffsetDateTime;
 use tokio::{
     sync::watch,
     task::JoinHandle,
     time::{Instant, sleep, sleep_until, timeout},
 };
-use tokio_postgres::{Client, Config, Error};
+use tokio_postgres::{Client, Config, Error, types::Type};
 
 /// How often a new primary is looked for while the server does not respond.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Servers are identified by their start time, because they can share an address behind a proxy.
-const IDENTIFY: &str = "SELECT pg_postmaster_start_time(), current_setting('transaction_read_only') = 'off'";
+const IDENTIFY: &str = "SELECT pg_postmaster_start_time(), current_setting('transaction_read_only') = 'off',
+    EXISTS (SELECT FROM pg_settings WHERE name = 'application_name' AND reset_val = $1)";
+const RENAME: &str = "SELECT set_config('application_name', $1, false)";
 
 /// Opens the pool's connections. Clones share their state.
 #[derive(Clone)]
@@ -27,6 +39,7 @@ pub(super) struct Failover {
     /// The start time of the writable server that was reached last.
     primary: watch::Sender<Option<OffsetDateTime>>,
     probed_at: Arc<Mutex<Instant>>,
+    has_pooler: Arc<AtomicBool>,
 }
 
 impl Failover {
@@ -35,11 +48,17 @@ impl Failover {
             connector: Arc::new(connector),
             primary: watch::Sender::new(None),
             probed_at: Arc::new(Mutex::new(Instant::now())),
+            has_pooler: Arc::default(),
         }
     }
 
     pub(super) fn tls(&self) -> Tls {
         self.connector.tls.clone()
+    }
+
+    /// Whether any connection so far has led through a pooler.
+    pub(super) fn has_pooler(&self) -> bool {
+        self.has_pooler.load(Ordering::Relaxed)
     }
 
     /// Awaits a response of the server, and looks for a new primary if that takes long.
@@ -69,14 +88,30 @@ impl Failover {
     }
 
     async fn open(&self) -> Result<(Client, JoinHandle<()>), Error> {
-        let (client, connection) = self.connector.connect().await?;
+        let name = self.connector.application_name();
+        if !self.has_pooler() {
+            let (client, task) = self.open_as(&format!("keystone-{}", kit::random::letters(16))).await?;
+            if !self.has_pooler() {
+                client.query_typed(RENAME, &[(&name, Type::TEXT)]).await?;
+                return Ok((client, task));
+            }
+        }
+        self.open_as(name).await
+    }
+
+    async fn open_as(&self, name: &str) -> Result<(Client, JoinHandle<()>), Error> {
+        let (client, connection) = self.connector.connect_as(name).await?;
         // Fusing drops a connection that has ended, which fails its statements.
         let mut connection = Box::pin(connection.fuse());
         let row = tokio::select! {
-            row = client.query_typed_one(IDENTIFY, &[]) => row?,
+            row = async { client.query_typed_one(IDENTIFY, &[(&name, Type::TEXT)]).await } => row?,
             Err(error) = &mut connection => return Err(error),
         };
         let (server, is_writable): (OffsetDateTime, bool) = (row.try_get(0)?, row.try_get(1)?);
+        let is_direct: bool = row.try_get(2)?;
+        if !is_direct && !self.has_pooler.swap(true, Ordering::Relaxed) {
+            tracing::info!("PostgreSQL is behind a pooler, so statements are not prepared");
+        }
         let mut primary = self.primary.subscribe();
         if is_writable && self.primary.send_replace(Some(server)).is_some_and(|previous| previous != server) {
             tracing::warn!("PostgreSQL has failed over or restarted; closing the connections to the previous server");

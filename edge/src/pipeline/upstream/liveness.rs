@@ -22,6 +22,8 @@ type Run = (proto::NodeId, proto::ServiceId);
 const WITNESSES_MAX: usize = 3;
 /// All streams of a node share one probe in this time.
 const PROBE_INTERVAL: Duration = Duration::from_millis(250);
+/// How soon sampling starts for a stream whose event was missed.
+const RESTING_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct Prober {
@@ -46,12 +48,23 @@ impl Prober {
 
     /// Measures the edge's own delays, and probes the nodes that WebRTC threads find `silent`.
     pub(crate) async fn run(self: Arc<Self>, mut silent: mpsc::Receiver<Run>, stop: CancellationToken) {
-        let (mut ticks, mut probes) = (sample_ticks(), JoinSet::new());
+        let mut ticks = sample_ticks();
+        let mut probes = JoinSet::new();
+        let mut stream_events = self.keeper.replica.stream_events.subscribe();
+        let mut is_resting = false;
         let (mut changed, mut carriers) = (self.keeper.nodes.changed.subscribe(), self.carriers());
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                due = ticks.tick() => self.record_delay(due),
+                due = ticks.tick() => {
+                    self.record_delay(due);
+                    // A verdict needs a stream, and a second node as the witness.
+                    is_resting = !self.has_streams() || (carriers.len() < 2 && self.keeper.nodes.look(NodeTable::in_use).len() < 2);
+                    if is_resting {
+                        ticks.reset_after(RESTING_INTERVAL);
+                    }
+                }
+                Ok(()) = stream_events.changed(), if is_resting => ticks.reset_immediately(),
                 Some((node, service)) = silent.recv() => {
                     let prober = self.clone();
                     probes.spawn(async move { prober.probe(&Instance { node, service }).await });
@@ -65,6 +78,11 @@ impl Prober {
                 }
             }
         }
+    }
+
+    fn has_streams(&self) -> bool {
+        let replica = &self.keeper.replica;
+        replica.placements(|placements| !placements.is_empty()) || replica.sessions.counts().0 > 0
     }
 
     /// The instances on which streams stay.

@@ -107,3 +107,11 @@ pub async fn pause(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Record
                WHERE s.id = $1 AND p.ended_at IS NULL AND (resumes OR s.record) AND NOT s.rehearsal";
     db.run(sql, &[stream]).await?.first(|row| read!(row, RecordingPause { reason, since }))
 }
+
+/// Whether there is certainly no recording to stop or resume, and no pause to end.
+pub async fn is_idle(db: &impl Db) -> StoreResult<bool> {
+    let sql = "SELECT 1 WHERE EXISTS (SELECT FROM recordings WHERE stopped_at IS NULL)
+                   OR EXISTS (SELECT FROM recording_pauses WHERE ended_at IS NULL)
+                   OR EXISTS (SELECT FROM claims c JOIN streams s ON s.id = c.stream_id WHERE c.state = 'live' AND s.record)";
+    Ok(db.run(sql, &[]).await?.changed == 0)
+}
