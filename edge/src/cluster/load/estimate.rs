@@ -6,8 +6,10 @@ const VIEWER_DEFAULT: Usage = Usage { cores: 0.001, mbps: 2.5, link: 0.0 };
 /// default plus this much per Mbit/s, and to the maximum.
 const CORES_PER_MBPS_MAX: f64 = 0.001;
 const VIEWER_CORES_MAX: f64 = 0.004;
-/// The share of the time for which packets may wait for the link.
+/// The share of the time for which the link may be busy.
 pub(super) const LINK_LIMIT: f64 = 0.95;
+/// A full link has room again below this share, so that the noise of the measurement admits nobody.
+const LINK_RELIEVED: f64 = 0.9;
 /// The link counts as full for this many samples, because viewers that skip video relieve it for a moment.
 const LINK_FULL_SAMPLES: u32 = 5;
 
@@ -15,7 +17,7 @@ const LINK_FULL_SAMPLES: u32 = 5;
 pub(crate) struct Usage {
     pub(crate) cores: f64,
     pub(crate) mbps: f64,
-    /// The share of the time for which packets wait for the link. With a large audience, that is about the link's utilization.
+    /// The share of the time for which the link is busy.
     pub(crate) link: f64,
 }
 
@@ -36,7 +38,8 @@ impl Estimate {
         self.samples = [usage, self.samples[0]];
         (self.viewers, self.admitted) = (viewers, [0, self.admitted[0], self.admitted[1]]);
         let link = self.measured().link;
-        let is_full = link + link / f64::from(viewers.max(1)) > LINK_LIMIT;
+        let limit = if self.is_link_full() { LINK_RELIEVED } else { LINK_LIMIT };
+        let is_full = link + link / f64::from(viewers.max(1)) > limit;
         self.link_full_for = if is_full { LINK_FULL_SAMPLES } else { self.link_full_for.saturating_sub(1) };
     }
 
@@ -63,7 +66,11 @@ impl Estimate {
             let ([newest, _], viewers) = (self.samples, f64::from(self.viewers));
             let mbps = newest.mbps.max(measured.mbps) / viewers;
             let cores_max = (VIEWER_DEFAULT.cores + mbps * CORES_PER_MBPS_MAX).min(VIEWER_CORES_MAX);
-            Usage { cores: (newest.cores / viewers).min(cores_max), mbps, link: measured.link / viewers }
+            Usage {
+                cores: (newest.cores / viewers).min(cores_max),
+                mbps,
+                link: newest.link.max(measured.link) / viewers,
+            }
         };
         let unmeasured = f64::from(recent + 1);
         // The newest sample has the CPU time of everybody who was admitted before it.
@@ -155,6 +162,19 @@ mod tests {
             u8::from(estimate.is_link_full())
         });
         assert_eq!(refusals, [0, 0, 0, 0, 1, 1, 1, 1, 1, 0]);
+    }
+
+    #[test]
+    fn a_link_for_45_admits_no_more_although_its_speed_is_known_late_and_inexactly() {
+        let mut estimate = Estimate::default();
+        let mut viewers = 0;
+        for second in 0..60 {
+            let error = if second < 30 { 1.0 } else { 0.96 };
+            let link = if viewers < 35 { 0.0 } else { error * f64::from(viewers) / 45.0 };
+            estimate.sample(Usage { link, ..Usage::default() }, viewers);
+            viewers += (0..5).map(|_| u32::from(estimate.admit(UNLIMITED))).sum::<u32>();
+        }
+        assert_eq!(viewers, 42);
     }
 
     #[test]

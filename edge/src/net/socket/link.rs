@@ -1,4 +1,4 @@
-//! Measures how busy the network link is, by the time that sending threads wait for it.
+//! Measures how busy the network link is, by the time that sending threads wait for it, or that it needs for their packets.
 
 use parking_lot::Mutex;
 use std::{
@@ -22,15 +22,24 @@ impl LinkMeter {
 
     /// The longest total of any thread since the previous call.
     pub(crate) fn take(&self) -> Duration {
-        Duration::from_micros(self.0.lock().iter().map(|micros| micros.0.swap(0, Relaxed)).max().unwrap_or(0))
+        let take = |time: &WaitTime| time.waited_ns.swap(0, Relaxed).max(time.transmitted_ns.swap(0, Relaxed));
+        Duration::from_nanos(self.0.lock().iter().map(take).max().unwrap_or(0))
     }
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct WaitTime(Arc<AtomicU64>);
+pub(crate) struct WaitTime {
+    waited_ns: Arc<AtomicU64>,
+    transmitted_ns: Arc<AtomicU64>,
+}
 
 impl WaitTime {
     pub(crate) fn add(&self, waited: Duration) {
-        self.0.fetch_add(waited.as_micros().try_into().unwrap_or(0), Relaxed);
+        self.waited_ns.fetch_add(waited.as_nanos().try_into().unwrap_or(0), Relaxed);
+    }
+
+    /// Counts the time that packets take at the link's measured speed, whether or not the thread waits for them.
+    pub(crate) fn add_transmission(&self, time: Duration) {
+        self.transmitted_ns.fetch_add(time.as_nanos().try_into().unwrap_or(0), Relaxed);
     }
 }

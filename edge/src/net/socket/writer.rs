@@ -94,6 +94,20 @@ impl Writer {
         self.is_blocked.load(Relaxed)
     }
 
+    /// What the socket has yet to take.
+    pub(crate) fn backlog_bytes(&self) -> usize {
+        if !self.is_blocked() {
+            return 0;
+        }
+        self.backlog
+            .lock()
+            .chunks
+            .iter()
+            .flat_map(|(_, chunk)| &chunk.messages)
+            .map(|message| message.range.len())
+            .sum()
+    }
+
     /// Sends the backlog and then `messages`, and queues what the socket does not take.
     pub(crate) fn send(&self, socket: &impl AsFd, buffer: &[u8], messages: &mut [Message]) -> Loss {
         let mut loss = self.flush(socket);

@@ -3,12 +3,14 @@
 //! | module | decides |
 //! |---|---|
 //! | [`gate`] | a datagram's protocol and session, and which of a client's paths carries its media |
+//! | [`link_speed`] | how fast the link is |
 //! | [`reception`] | NACKs, reception statistics, the simulcast layer to forward, and pacing |
 //! | [`replay`] | which SRTP indexes were seen |
 //! | [`round`] | how viewers share the link |
 //! | [`upload`] | the order and sequence numbers in which a media node gets a publisher's packets |
 
 mod gate;
+mod link_speed;
 mod numbers;
 mod reception;
 mod replay;
@@ -18,6 +20,7 @@ mod upload;
 pub use gate::Drop;
 
 pub(super) use gate::{Check, Datagram, DropCounts, Gate, Path, Paths, Peer, read};
+pub(super) use link_speed::{LinkSpeed, Write};
 pub(super) use numbers::{SeqNo, Ssrc};
 pub(super) use reception::{Layers, Meter, Pace, Reception};
 pub(super) use replay::ReplayWindow;

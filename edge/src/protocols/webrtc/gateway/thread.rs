@@ -15,7 +15,7 @@ mod tcp;
 pub(super) use monitor::NodeMonitor;
 
 use super::{
-    core::{Gate, IDLE, Mono, Round},
+    core::{Gate, IDLE, LinkSpeed, Mono, Round},
     feed::Feed,
     handshake::{Handshakes, Task},
     ids::{FeedId, Owner},
@@ -37,6 +37,7 @@ use tcp::TcpConnections;
 
 /// How often ended connections and feeds are removed.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(250);
+const IDLE_SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// How often timers run: reordering, NACKs and ICE checks.
 const TICK_INTERVAL: Duration = Duration::from_millis(20);
 /// How soon a paced receiver gets more.
@@ -140,6 +141,7 @@ pub(super) struct Thread {
     scratch: Scratch,
     counts: Counts,
     round: Round,
+    link_speed: LinkSpeed,
     /// A public socket is full.
     awaits_writable: bool,
     link_wait: WaitTime,
@@ -195,6 +197,7 @@ impl Thread {
             batch: Some(Batch::new()),
             scratch: Scratch::default(),
             round: Round::new(),
+            link_speed: LinkSpeed::default(),
             awaits_writable: false,
             link_wait,
             ready: ReadyQueue::default(),
@@ -241,6 +244,10 @@ impl Thread {
         }
         if self.round.started_at().is_some() {
             return Duration::ZERO;
+        }
+        // The first thread also sweeps the registry.
+        if self.number != 0 && self.feeds.is_empty() && self.peers.is_empty() && self.tcp.is_empty() {
+            return IDLE_SWEEP_INTERVAL;
         }
         let now = self.registry.now();
         let again = self.feeds.values().filter_map(|feed| feed.fresh.then_some(now).or(feed.again_at)).min();

@@ -5,7 +5,7 @@ use super::{
     peer::{Flow, Peer},
 };
 use crate::protocols::webrtc::gateway::{
-    core::{Mono, Share},
+    core::{Mono, Share, Write},
     feed::Feed,
     registry::Command,
     send::{Link, Sender},
@@ -32,6 +32,7 @@ impl Thread {
         let again_at = self.round.started_at().unwrap_or(now) + PACING_INTERVAL;
         let turn = Turn { now, unix: kit::clock::since_epoch(), again_at, share: self.round.share() };
         self.schedule_feeds(Turn { again_at: now + PACING_INTERVAL, ..turn });
+        let mut bytes = 0;
         for _ in 0..TURNS_AT_ONCE {
             if self.is_blocked() {
                 break;
@@ -40,13 +41,20 @@ impl Thread {
             if let Some(peer) = self.peers.get_mut(&number)
                 && let Some(feed) = self.feeds.get_mut(&peer.feed)
             {
-                self.round.record_turn(turn.serve(peer, feed, &mut self.scratch));
+                let sent = turn.serve(peer, feed, &mut self.scratch);
+                self.round.record_turn(sent);
+                bytes += sent;
             }
         }
         self.scratch.batch.flush();
         self.counts.sent(std::mem::take(&mut self.scratch.batch.sent));
         let is_blocked = self.is_blocked();
-        self.link_wait.add(self.round.advance(self.registry.now(), is_blocked));
+        let ended_at = self.registry.now();
+        self.link_wait.add(self.round.advance(ended_at, is_blocked));
+        let backlog = self.udp.iter().map(|udp| udp.writer.backlog_bytes() as u64).sum();
+        let is_round_over = self.round.started_at().is_none();
+        let write = Write { started_at: now, ended_at, bytes, backlog, is_round_over };
+        self.link_wait.add_transmission(self.link_speed.record(write));
         self.await_writable(is_blocked);
     }
 
