@@ -4,4 +4,5 @@ pub(crate) mod batched;
 pub(crate) mod chunk_stream;
 pub(crate) mod libsrt;
 pub(crate) mod outbound;
+pub(crate) mod rtmp_client;
 pub(crate) mod socket;

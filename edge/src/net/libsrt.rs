@@ -3,7 +3,10 @@
 //! libsrt's sockets are integer handles, and all its functions are thread-safe. A handle that has been closed gives an error, not undefined behaviour.
 #![expect(unsafe_code, reason = "calls a C library")]
 
+mod receiver;
 mod stats;
+
+pub(crate) use receiver::Receiver;
 
 use crate::net::socket::buffers;
 use libloading::Library;
@@ -107,18 +110,27 @@ api! {
     srt_bstats(c_int, *mut RawStats, c_int) -> c_int;
 }
 
+fn library() -> Result<&'static Api, Error> {
+    static API: OnceLock<Option<Api>> = OnceLock::new();
+    API.get_or_init(|| NAMES.into_iter().find_map(|name| Api::load(name).ok())).as_ref().ok_or(Error::NotInstalled)
+}
+
+/// Loads the library without starting its threads.
+pub(crate) fn check_installed() -> Result<(), Error> {
+    library().map(drop)
+}
+
 fn api() -> Result<&'static Api, Error> {
-    static API: OnceLock<Result<Api, Error>> = OnceLock::new();
-    let load = || {
-        let api = NAMES.into_iter().find_map(|name| Api::load(name).ok()).ok_or(Error::NotInstalled)?;
+    static STARTED: OnceLock<Result<c_int, Error>> = OnceLock::new();
+    let api = library()?;
+    let start = || {
         // SAFETY: neither takes a pointer.
         api.check(unsafe {
             (api.srt_setloglevel)(LOG_CRITICAL);
             (api.srt_startup)()
-        })?;
-        Ok(api)
+        })
     };
-    API.get_or_init(load).as_ref().map_err(Error::clone)
+    STARTED.get_or_init(start).clone().map(|_| api)
 }
 
 impl Api {
@@ -296,11 +308,14 @@ impl Socket {
         if self.number(Flag::Events)? & READABLE == 0 {
             return Ok(false);
         }
-        let mut message = [0; MESSAGE_LEN_MAX];
+        let start = out.len();
+        out.resize(start + MESSAGE_LEN_MAX, 0);
+        let (_, message) = out.split_at_mut(start);
+        let size = len(message);
         // SAFETY: the buffer is valid for its length.
-        let result = unsafe { (self.api.srt_recvmsg)(self.id, message.as_mut_ptr(), len(&message)) };
+        let result = unsafe { (self.api.srt_recvmsg)(self.id, message.as_mut_ptr(), size) };
+        out.truncate(start + usize::try_from(result).unwrap_or(0));
         let received = self.api.check_transfer(result)?.unwrap_or(0);
-        out.extend_from_slice(message.get(..received).unwrap_or_default());
         Ok(received > 0)
     }
 

@@ -1,5 +1,7 @@
 //! Connections to servers that users name, for restreams and sources. None goes to a private network unless that is allowed.
 
+use super::batched::BatchedStream;
+use crate::pipeline::pace::Pacing;
 use kit::net::Networks;
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
@@ -34,6 +36,8 @@ pub(crate) struct Outbound {
     pub(crate) allowed: Networks,
     pub(crate) setting: &'static str,
     pub(crate) tls: Arc<ClientConfig>,
+    /// The pace at which its connections are read, if they supply a stream.
+    pub(crate) pacing: Option<Pacing>,
 }
 
 impl Outbound {
@@ -64,6 +68,8 @@ impl Outbound {
         let connect = async |at| -> io::Result<_> {
             let socket: TcpStream = timeout(CONNECT_TIMEOUT, TcpStream::connect(at)).await??;
             let addresses = [socket.local_addr()?, at];
+            let mut socket = BatchedStream::from(socket);
+            socket.set_ticks(self.pacing.as_ref().map(Pacing::ticks));
             if !is_secure {
                 return Ok((Box::new(socket) as Box<dyn Socket>, addresses));
             }
@@ -89,7 +95,7 @@ mod tests {
     #[tokio::test]
     async fn private_networks_are_refused_unless_allowed() {
         let tls = Arc::new(kit::tls::client_config(None).unwrap());
-        let closed = Outbound { allowed: Networks::default(), setting: "X", tls };
+        let closed = Outbound { allowed: Networks::default(), setting: "X", tls, pacing: None };
         for host in ["localhost", "127.0.0.1", "[::1]", "[::ffff:127.0.0.1]", "2130706433", "0.0.0.0"] {
             assert!(matches!(closed.addresses(host, 9).await, Err(Error::Private { .. })), "{host}");
         }

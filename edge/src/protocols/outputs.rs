@@ -148,7 +148,7 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, broker: Arc<
             return;
         }
     };
-    let outbound = Outbound { allowed: config.output_networks.clone(), setting: "OUTPUT_NETWORKS", tls };
+    let outbound = Outbound { allowed: config.output_networks.clone(), setting: "OUTPUT_NETWORKS", tls, pacing: None };
     let shared = Arc::new(Shared { cluster, broker, outbound, reports: Mutex::default() });
     let mut workers = Workers::default();
     let forever = async {

@@ -4,9 +4,7 @@
 //! |---|---|
 //! | `listener`, `conn`, `socket`, `refusal` | the ports, and a connection until it has a session |
 //! | `publisher`, `viewer` | an RTMP client in each role |
-//! | `client` | opens a stream at a server that a user has named |
 
-pub(crate) mod client;
 mod conn;
 mod listener;
 mod publisher;
@@ -18,7 +16,7 @@ pub use listener::{Bound, Rtmp};
 
 pub(crate) use crate::net::chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 
-use crate::pipeline::upstream::node::noise;
+use crate::net::rtmp_client::noise;
 use kit::permits::ConnectionLimits;
 use std::time::Duration;
 

@@ -6,6 +6,7 @@
 //! | Module | Job |
 //! |---|---|
 //! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
+//! | `collector` | fewer wake-ups while no caller is urgent |
 //! | `admission` | rights and passphrases |
 //! | `round_trip` | a publisher's minimum latency |
 //! | `loopback` | libsrt's listeners |
@@ -15,6 +16,7 @@
 mod admission;
 mod caller;
 mod callers;
+mod collector;
 mod conn;
 mod drops;
 mod feed;

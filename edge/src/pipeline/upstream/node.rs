@@ -9,7 +9,10 @@ pub(crate) use push::{Command as PushCommand, Reconnect, RtmpPush};
 
 use crate::{
     cluster::{Cluster, nodes::NodeAddress, srs::SrsError},
-    net::chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer},
+    net::{
+        chunk_stream::{Event, Peer},
+        rtmp_client::{self, Refusal, Server},
+    },
     pipeline::upstream::Target,
 };
 use media::{
@@ -27,18 +30,16 @@ use proto::{
     wire::rtmp::{
         amf0::Value,
         chunk::Message,
-        handshake::NOISE_LEN,
         identity::APP,
         message::{
             COMMAND_CSID, Command, kind, {self},
         },
-        session::{CHUNK_SIZE, Client, ClientProgress, Connect, Plan},
+        session::{CHUNK_SIZE, Connect, Plan},
     },
 };
 use socket2::{SockRef, TcpKeepalive};
 use std::{io, net::SocketAddr, time::Duration};
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpSocket, TcpStream, lookup_host},
     time::{Instant, timeout, timeout_at},
 };
@@ -196,8 +197,9 @@ async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Open
     let name = format!("{stream}?{}={ticket}", ticket::PARAM);
     let client = Connect { app: APP.to_owned(), tc_url: TC_URL.to_owned(), ..client };
     let plan = Plan { role, name: name.clone(), connect: client };
-    let (peer, first) =
-        timeout_at(deadline, ask(socket, plan, silence_max)).await.unwrap_or(Err(SrsError::TimedOut))?;
+    let opening = rtmp_client::open(socket, plan, Server::Node { silence_max, before_write: acknowledge_at_once });
+    let answer = timeout_at(deadline, opening).await.map_err(|_| SrsError::TimedOut)?;
+    let rtmp_client::Opened { peer, first, .. } = answer.map_err(node_error)?;
     Ok(Opened {
         peer,
         first,
@@ -231,57 +233,22 @@ fn prepare(stream: &TcpStream) -> io::Result<()> {
     SockRef::from(stream).set_tcp_keepalive(&keepalive)
 }
 
-async fn ask(
-    mut socket: TcpStream,
-    plan: Plan,
-    silence_max: Duration,
-) -> Result<(Peer<TcpStream>, Option<Message>), SrsError> {
-    let role = plan.role;
-    let (mut out, mut read) = (Vec::new(), Vec::new());
-    let mut client = Client::new(plan, &noise(), &mut out);
-    loop {
-        // SRS sends its answers one by one, each when the one before is acknowledged. The kernel forgets this with every packet.
-        if let Err(error) = SockRef::from(&socket).set_tcp_quickack(true) {
-            tracing::debug!(%error, "cannot set TCP_QUICKACK on a socket to a media node");
-        }
-        socket.write_all(&out).await.map_err(|_| SrsError::HungUp)?;
-        out.clear();
-        let waiting = role == Role::Play && client.started();
-        let silence = if waiting { silence_max } else { Duration::MAX };
-        let progress = match timeout(silence, socket.read_buf(&mut read)).await {
-            // It was let in, and the stream has nothing to show yet.
-            Err(_) => ClientProgress::Accepted(None),
-            Ok(Ok(count)) if count > 0 => {
-                let (used, progress) = client.receive(&read, &mut out).map_err(|error| {
-                    tracing::warn!(%error, "invalid RTMP response from a media node");
-                    SrsError::BadAnswer("not RTMP as SRS speaks it")
-                })?;
-                read.drain(..used);
-                progress
-            }
-            Ok(Ok(_) | Err(_)) => return Err(SrsError::HungUp),
-        };
-        match progress {
-            ClientProgress::More => {}
-            ClientProgress::Refused { code, description } => {
-                tracing::info!(code, description, "a media node refused an RTMP stream");
-                let busy = code == "NetStream.Publish.BadName";
-                return Err(if busy { SrsError::Busy } else { SrsError::Refused });
-            }
-            ClientProgress::Accepted(first) => {
-                let (decoder, acks) = client.lend().map_err(|_| SrsError::BadAnswer("cut a message short"))?;
-                let read_len = if role == Role::Play { MEDIA_READ_LEN } else { COMMANDS_READ_LEN };
-                let mut peer = Peer::new(socket, (decoder, acks), read, read_len);
-                peer.add(|all| all.append(&mut out));
-                return Ok((peer, first));
-            }
-        }
+/// SRS sends its answers one by one, each when the one before is acknowledged. The kernel forgets this option with every packet.
+fn acknowledge_at_once(socket: &TcpStream) {
+    if let Err(error) = SockRef::from(socket).set_tcp_quickack(true) {
+        tracing::debug!(%error, "cannot set TCP_QUICKACK on a socket to a media node");
     }
 }
 
-/// What fills a handshake. Nothing rests on it; the specification wants it hard to guess.
-pub(crate) fn noise() -> [u8; NOISE_LEN] {
-    kit::random::bytes()
+fn node_error(refusal: Refusal) -> SrsError {
+    match refusal {
+        Refusal::Closed => SrsError::HungUp,
+        Refusal::Protocol => SrsError::BadAnswer("not RTMP as SRS speaks it"),
+        Refusal::Status(code, description) => {
+            tracing::info!(code, description, "a media node refused an RTMP stream");
+            if code == "NetStream.Publish.BadName" { SrsError::Busy } else { SrsError::Refused }
+        }
+    }
 }
 
 impl Target {

@@ -2,12 +2,12 @@
 
 use super::{END_WITHIN, OutputError, Shared};
 use crate::{
-    net::outbound::{Outbound, Socket},
-    pipeline::playback::FlvPlayback,
-    protocols::rtmp::{
-        Event, Peer,
-        client::{self, Refusal, shown},
+    net::{
+        outbound::{Outbound, Socket},
+        rtmp_client::{self, Refusal, shown},
     },
+    pipeline::playback::FlvPlayback,
+    protocols::rtmp::{Event, Peer},
 };
 use media::format::flv::Tag;
 use proto::{
@@ -155,9 +155,13 @@ async fn open(url: &str, key: &str, outbound: &Outbound) -> Result<Accepted, Out
     let Target { host, port, tls, app, tc_url } = Target::parse(url).ok_or(OutputError::Address)?;
     let socket = outbound.connect(&host, port, tls).await?;
     let connect = Connect { flash_ver: ENCODER.to_owned(), app, tc_url, ..Connect::default() };
-    let opening = client::open(socket, Plan { role: Role::Publish, name: key.to_owned(), connect });
+    let opening = rtmp_client::open(
+        socket,
+        Plan { role: Role::Publish, name: key.to_owned(), connect },
+        rtmp_client::Server::Foreign,
+    );
     match tokio::time::timeout(ACCEPT_WITHIN, opening).await.map_err(|_| OutputError::Late)? {
-        Ok(client::Opened { peer, stream, .. }) => Ok((peer, stream)),
+        Ok(rtmp_client::Opened { peer, stream, .. }) => Ok((peer, stream)),
         Err(Refusal::Closed) => Err(OutputError::Closed),
         Err(Refusal::Protocol) => Err(OutputError::Protocol),
         Err(Refusal::Status(code, _)) => Err(OutputError::Refused { code }),
@@ -202,7 +206,7 @@ mod tests {
         let opened = open(
             &url,
             "secret",
-            &Outbound { allowed: "127.0.0.0/8".parse().unwrap(), setting: "", tls: Arc::new(client) },
+            &Outbound { allowed: "127.0.0.0/8".parse().unwrap(), setting: "", tls: Arc::new(client), pacing: None },
         )
         .await;
         (served.await.unwrap(), opened.err().expect("the server hangs up"))

@@ -23,6 +23,11 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(18);
 const TAGS_LEN_MAX: usize = 1 << 20;
 /// JPEG has no timestamps, so images are timed by their arrival, but no closer than this.
 const IMAGE_INTERVAL_MIN: MediaTime = MediaTime::from_millis(15);
+/// A response that takes this long for more data has none waiting.
+const EMPTY_AFTER: Duration = Duration::from_millis(2);
+/// A larger batch may have filled the receive window. The response is then read as it arrives, for [`PROMPT_DURATION`].
+const BATCH_LEN_MAX: usize = 48 << 10;
+const PROMPT_DURATION: Duration = Duration::from_secs(30);
 const NOT_MEDIA: Error =
     Error::Input(pull::Error::Unreadable("HLS, FLV, MPEG-TS, fragmented MP4, Motion JPEG, AAC or MP3"));
 
@@ -64,20 +69,39 @@ async fn recognize(body: &mut Body) -> Result<Container, Error> {
 }
 
 /// `take` removes one piece of the input, or returns `None` if it needs more.
+///
+/// The HTTP client hides its socket, so batches are made by pausing whenever the response has been read empty.
 async fn read(
     mut body: Body,
     sink: &mut Sink,
     mut take: impl FnMut(&mut bytes::BytesMut) -> Result<Option<Vec<Item>>, Error>,
 ) -> Result<(), Error> {
     let mut rate = RateLimit::default();
+    let mut batch_len = 0;
+    let mut prompt_until = Instant::now();
+    let mut was_empty = false;
     loop {
-        let (before, taken) = (body.data.len(), take(&mut body.data)?);
-        rate.count(before - body.data.len())?;
-        match taken {
-            Some(items) => sink.send_all(items).await?,
-            None if body.fill().await? => {}
-            None => return Ok(()),
+        let before = body.data.len();
+        let taken = take(&mut body.data)?;
+        let rest = body.data.len();
+        rate.count(before - rest)?;
+        if let Some(items) = taken {
+            sink.send_all(items).await?;
+            continue;
         }
+        if was_empty {
+            if std::mem::take(&mut batch_len) > BATCH_LEN_MAX {
+                prompt_until = Instant::now() + PROMPT_DURATION;
+            } else if Instant::now() >= prompt_until {
+                sink.next_batch().await;
+            }
+        }
+        let asked_at = Instant::now();
+        if !body.fill().await? {
+            return Ok(());
+        }
+        was_empty = asked_at.elapsed() >= EMPTY_AFTER;
+        batch_len += body.data.len() - rest;
     }
 }
 
@@ -94,6 +118,7 @@ async fn fragments(body: Body, sink: &mut Sink) -> Result<(), Error> {
 }
 
 async fn images(body: Body, sink: &mut Sink) -> Result<(), Error> {
+    let _urgency = sink.urgency();
     let (mut images, track, started) =
         (Images::default(), Track::new(TrackId::VIDEO, Codec::Mjpeg, Vec::new()), Instant::now());
     let (mut time, mut count, mut items) = (MediaTime::ZERO, 0_u64, Vec::new());

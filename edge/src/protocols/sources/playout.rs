@@ -9,7 +9,7 @@ use pull::hls::Timeline;
 use std::{collections::VecDeque, time::Duration};
 use tokio::{
     sync::mpsc,
-    time::{Instant, sleep, timeout_at},
+    time::{Instant, sleep_until, timeout_at},
 };
 
 /// How long the first playlist waits for another: at the start, and later. Then it plays on until that one has caught up.
@@ -88,7 +88,13 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
                 continue;
             }
             (queue.is_late, audio_timeout) = (false, AUDIO_TIMEOUT.1);
-            sleep(playout.delay(started.elapsed(), time)).await;
+            let now = Instant::now();
+            let due = now + playout.delay(now - started, time);
+            while Instant::now() < due {
+                if !sink.next_batch().await {
+                    sleep_until(due).await;
+                }
+            }
         }
         sink.send(item).await?;
     }

@@ -21,7 +21,10 @@ impl Puller {
         tls.resumption = Resumption::disabled();
         let roots = Arc::new(kit::tls::roots(None).map_err(anyhow::Error::msg)?);
         let authorities = WebPkiServerVerifier::builder_with_provider(roots, tls.crypto_provider().clone()).build()?;
-        Ok(Self { outbound: Outbound { allowed, setting: "SOURCE_NETWORKS", tls: Arc::new(tls) }, authorities })
+        Ok(Self {
+            outbound: Outbound { allowed, setting: "SOURCE_NETWORKS", tls: Arc::new(tls), pacing: None },
+            authorities,
+        })
     }
 
     /// `Ok` if the stream has ended regularly.
@@ -34,7 +37,7 @@ impl Puller {
         let (url, mut tls) = (Url::parse(&address.url).map_err(|_| Error::Address)?, (*self.outbound.tls).clone());
         let pin = url.host_str().zip(address.fingerprint.clone());
         let verifier = Verifier::install(&mut tls, self.authorities.clone(), pin)?;
-        let outbound = &Outbound { tls: Arc::new(tls), ..self.outbound.clone() };
+        let outbound = &Outbound { tls: Arc::new(tls), pacing: sink.pacing.clone(), ..self.outbound.clone() };
         let result = match url.scheme() {
             "rtsp" | "rtsps" => Box::pin(rtsp::pull(outbound, url, login, sink)).await,
             "rtmp" | "rtmps" => Box::pin(rtmp::pull(outbound, &url, login, sink)).await,

@@ -4,12 +4,10 @@ use super::{
     error::Error,
     sink::{Item, Sink},
 };
-use crate::{
-    net::outbound::Outbound,
-    protocols::rtmp::{
-        Event,
-        client::{self, Opened, Refusal},
-    },
+use crate::net::{
+    chunk_stream::Event,
+    outbound::{Outbound, Socket},
+    rtmp_client::{self, Opened, Refusal, Server},
 };
 use media::format::flv::Tag;
 use proto::wire::rtmp::{
@@ -28,12 +26,17 @@ const RTMPS_PORT: u16 = 443;
 /// A login takes three connections: for its method, for the challenge, and with the answer.
 const CONNECTIONS_MAX: usize = 3;
 
-async fn open(outbound: &Outbound, url: &Url, original: &Plan, login: Option<&Login>) -> Result<Opened, Error> {
+async fn open(
+    outbound: &Outbound,
+    url: &Url,
+    original: &Plan,
+    login: Option<&Login>,
+) -> Result<Opened<Box<dyn Socket>>, Error> {
     let (is_secure, mut plan) = (url.scheme() == "rtmps", original.clone());
     let port = url.port().unwrap_or(if is_secure { RTMPS_PORT } else { RTMP_PORT });
     for _ in 0..CONNECTIONS_MAX {
         let socket = outbound.connect(url.host_str().ok_or(Error::Address)?, port, is_secure).await?;
-        plan = match client::open(socket, plan).await {
+        plan = match rtmp_client::open(socket, plan, Server::Foreign).await {
             Ok(opened) => return Ok(opened),
             Err(Refusal::Closed) => {
                 let advice = "it closed the connection; check the path and the login, and that the stream is live";

@@ -5,16 +5,12 @@ use crate::{
     metrics::Ended,
     pipeline::{
         ingest::{FlvInput, Ingest, MediaInput},
-        pace::Pace,
-        stream::Stream,
+        pace::{Pace, Pacing, Ticks, Urgency},
     },
 };
 use media::{Demuxed, PerTrack, format::flv::Tag};
 use std::time::Duration;
-use tokio::{
-    sync::mpsc,
-    time::{Instant, sleep_until},
-};
+use tokio::{sync::mpsc, time::Instant};
 
 pub(super) const MEDIA_TIMEOUT: Duration = Duration::from_secs(10);
 /// 100 Mbit/s, over [`RATE_WINDOW`].
@@ -22,8 +18,6 @@ pub(super) const BYTES_PER_SECOND_MAX: u64 = 12_500_000;
 const RATE_WINDOW: Duration = Duration::from_secs(5);
 /// It holds what arrives while the stream is claimed. After that, the reader waits.
 const QUEUE_MAX: usize = 64;
-/// Without WebRTC viewers, frames are ingested in batches. That saves wakeups and system calls, here and at the node.
-const BATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) enum Item {
     /// A tag as an encoder would send it.
@@ -49,26 +43,51 @@ impl Item {
 
 /// Readers apply it to their input too, because what they discard never reaches the sink.
 #[derive(Default)]
-pub(super) struct RateLimit(Option<(Instant, u64)>);
+pub(super) struct RateLimit {
+    since: Option<Instant>,
+    bytes: u64,
+}
 
 impl RateLimit {
+    /// It reads the clock only when the bytes of a whole window have been used.
     pub(super) fn count(&mut self, len: usize) -> Result<(), Error> {
-        self.0.take_if(|(since, _)| since.elapsed() >= RATE_WINDOW);
-        let (_, total) = self.0.get_or_insert_with(|| (Instant::now(), 0));
-        *total += len as u64;
-        if *total > BYTES_PER_SECOND_MAX * RATE_WINDOW.as_secs() { Err(Error::TooFast) } else { Ok(()) }
+        let since = *self.since.get_or_insert_with(Instant::now);
+        self.bytes += len as u64;
+        if self.bytes > BYTES_PER_SECOND_MAX * RATE_WINDOW.as_secs() {
+            if since.elapsed() < RATE_WINDOW {
+                return Err(Error::TooFast);
+            }
+            *self = Self::default();
+        }
+        Ok(())
     }
 }
 
 pub(super) struct Sink {
     items: mpsc::Sender<Item>,
     rate: RateLimit,
+    /// Without a stream, as in the connection test, everything is read at once.
+    pub(super) pacing: Option<Pacing>,
+    ticks: Option<Ticks>,
 }
 
 impl Sink {
-    pub(super) fn new() -> (Self, mpsc::Receiver<Item>) {
+    pub(super) fn new(pacing: Option<Pacing>) -> (Self, mpsc::Receiver<Item>) {
         let (items, receiver) = mpsc::channel(QUEUE_MAX);
-        (Self { items, rate: RateLimit::default() }, receiver)
+        let ticks = pacing.as_ref().map(Pacing::ticks);
+        (Self { items, rate: RateLimit::default(), pacing, ticks }, receiver)
+    }
+
+    /// Prevents batches, for media that is timed by its arrival.
+    pub(super) fn urgency(&self) -> Option<Urgency> {
+        self.pacing.as_ref().map(|pacing| pacing.require(Pace::Buffer))
+    }
+
+    /// Waits for the next batch. Returns false at once if the stream is not read in batches.
+    pub(super) async fn next_batch(&mut self) -> bool {
+        let Some(ticks) = self.ticks.as_mut().filter(|ticks| ticks.pace() == Pace::Batches) else { return false };
+        ticks.tick().await;
+        true
     }
 
     pub(super) async fn send_all(&mut self, items: impl IntoIterator<Item = Item>) -> Result<(), Error> {
@@ -92,19 +111,11 @@ pub(super) struct SourceMedia<'a> {
     outcome: &'a std::cell::Cell<Ended>,
     received_at: Instant,
     flv: FlvInput,
-    stream: Stream,
-    next_batch_at: Option<Instant>,
 }
 
 impl<'a> SourceMedia<'a> {
-    pub(super) fn new(
-        stream: Stream,
-        early: Vec<Item>,
-        items: mpsc::Receiver<Item>,
-        outcome: &'a std::cell::Cell<Ended>,
-    ) -> Self {
-        let (early, received_at) = (early.into_iter(), Instant::now());
-        Self { early, items, outcome, received_at, flv: FlvInput::default(), stream, next_batch_at: None }
+    pub(super) fn new(early: Vec<Item>, items: mpsc::Receiver<Item>, outcome: &'a std::cell::Cell<Ended>) -> Self {
+        Self { early: early.into_iter(), items, outcome, received_at: Instant::now(), flv: FlvInput::default() }
     }
 
     fn push(&mut self, item: Item, ingest: &mut Ingest) -> Result<(), Ended> {
@@ -129,26 +140,39 @@ impl MediaInput for SourceMedia<'_> {
         if let Some(item) = self.early.next() {
             return self.push(item, ingest);
         }
-        if let Some(at) = self.next_batch_at {
-            sleep_until(at).await;
-        }
         let first = self.items.recv().await.ok_or_else(|| self.outcome.get())?;
-        let is_backlog = self.items.len() >= QUEUE_MAX / 2;
         self.push(first, ingest)?;
-        while ingest.delay().is_zero()
+        while !self.items.is_empty()
+            && ingest.delay().is_zero()
             && let Ok(item) = self.items.try_recv()
         {
             self.push(item, ingest)?;
         }
-        let is_urgent = is_backlog
-            || !self.items.is_empty()
-            || ingest.is_paced()
-            || self.stream.pacing().current() != Pace::Batches;
-        self.next_batch_at = (!is_urgent).then(|| Instant::now() + BATCH_INTERVAL);
         Ok(())
     }
 
     fn idle(&self) -> Duration {
         self.received_at.elapsed()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_rate_above_the_limit_is_refused_also_after_a_quiet_hour() {
+        let mut rate = RateLimit::default();
+        let mut refusals = async |seconds, len| {
+            let mut count = 0;
+            for _ in 0..seconds {
+                count += usize::from(rate.count(len).is_err());
+                tokio::time::advance(Duration::from_secs(1)).await;
+            }
+            count
+        };
+        assert_eq!(refusals(30, 12_000_000).await, 0);
+        assert_eq!(refusals(3_600, 100).await, 0);
+        assert!(refusals(10, 14_000_000).await > 0);
     }
 }

@@ -2,16 +2,13 @@
 
 use super::{error::Error, segments::TransportStream, sink::Sink};
 use crate::net::{
-    libsrt::{POLL_INTERVAL, Socket},
+    libsrt::{Receiver, Socket},
     outbound::Outbound,
 };
 use percent_encoding::percent_decode_str;
 use std::time::Duration;
-use tokio::time::sleep;
 use url::Url;
 
-/// How much is read at once, so that a backlog does not hold up the thread.
-const READ_LEN_MAX: usize = 256 * 1024;
 /// A greater `latency` is in microseconds, as FFmpeg and OBS write it.
 const LATENCY_MS_MAX: u64 = 15_000;
 
@@ -41,13 +38,13 @@ pub(super) async fn pull(outbound: &Outbound, url: &Url, sink: &mut Sink) -> Res
     if !socket.connected().await {
         return Err(Error::NotAccepted);
     }
-    let (mut stream, mut data) = (TransportStream::default(), Vec::new());
+    let mut stream = TransportStream::default();
+    let mut receiver = Receiver::new(socket, sink.pacing.clone().unwrap_or_default());
     loop {
-        sleep(POLL_INTERVAL).await;
-        while data.len() < READ_LEN_MAX && socket.receive(&mut data).map_err(|_| Error::Closed)? {}
-        sink.send_all(stream.push(&data)?).await?;
-        data.clear();
-        if socket.is_connected() == Some(false) {
+        receiver.tick().await;
+        let result = receiver.read();
+        sink.send_all(stream.push(receiver.data())?).await?;
+        if result.is_err() || (receiver.data().is_empty() && receiver.is_closed()) {
             return Err(Error::Closed);
         }
     }

@@ -66,7 +66,8 @@ impl SourceTester {
     async fn keyframe(&self, address: &SourceAddress) -> Result<Option<Frame>, Error> {
         let mut logins = address.logins.iter();
         loop {
-            let ((mut sink, mut items), mut early) = (Sink::new(), Vec::new());
+            let (mut sink, mut items) = Sink::new(None);
+            let mut early = Vec::new();
             let result = tokio::select! {
                 biased;
                 result = keyframe::first(&mut items, &mut early) => result,

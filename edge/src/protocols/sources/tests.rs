@@ -8,6 +8,7 @@ use super::{
     puller::Puller,
     sink::{Item, Sink},
 };
+use crate::pipeline::pace::Pacing;
 use camera::{AAC, Camera, Clip, Files, H264, Origin, OriginQuirk, PASSWORD, Quirk, RtmpServer, USER};
 use media::{
     Demuxed, Frame, TrackId,
@@ -55,12 +56,16 @@ impl Pulled {
 
 /// Until the source ends, or has sent this many video frames.
 async fn pull(url: &str, fingerprint: Option<String>, frames: usize) -> Pulled {
+    pull_at(None, url, fingerprint, frames).await
+}
+
+async fn pull_at(pacing: Option<Pacing>, url: &str, fingerprint: Option<String>, frames: usize) -> Pulled {
     let mut url = Url::parse(url).unwrap();
     let login = (!url.username().is_empty())
         .then(|| (url.username().to_owned(), url.password().unwrap_or_default().to_owned()));
     url.set_password(None).and(url.set_username("")).unwrap();
-    let (address, (mut sink, mut items)) =
-        (SourceAddress { url: url.into(), logins: Vec::new(), fingerprint }, Sink::new());
+    let address = SourceAddress { url: url.into(), logins: Vec::new(), fingerprint };
+    let (mut sink, mut items) = Sink::new(pacing);
     let (mut pulled, mut error) = (Pulled { items: Vec::new(), error: None }, None);
     let read = async {
         error = PULLER.pull(&address, login.as_ref(), &mut sink).await.err();
@@ -94,6 +99,28 @@ async fn camera(clip: &Arc<Clip>, quirks: &[Quirk]) -> Camera {
 /// A group whose port was free.
 fn group(network: u8) -> SocketAddr {
     ([239, 255, network, 1], std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()).into()
+}
+
+#[tokio::test]
+async fn batches_change_no_frame_and_no_timestamp() {
+    let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
+    let plain = camera(&clip, &[]).await;
+    let secure = camera(&clip, &[Quirk::Tls]).await;
+    let origin = Origin::start(files.clone(), "", &[]).await.unwrap();
+    let server = RtmpServer::start(files).await.unwrap();
+    let urls = [
+        plain.url(),
+        secure.url(),
+        format!("rtmp://{USER}:{PASSWORD}@{}/live/cam", server.address()),
+        format!("http://{}/flv", origin.address()),
+        format!("http://{}/muxed.m3u8", origin.address()),
+    ];
+    let pulls = urls.map(async |url| {
+        let pulled = pull_at(Some(Pacing::default()), &url, secure.fingerprint(), 55).await;
+        assert_eq!(pulled.track(TrackId::VIDEO).len(), 55, "{url}: {}", pulled.message());
+        assert_eq!(pulled.irregular(TrackId::VIDEO, 100), [0; 0], "{url}");
+    });
+    futures_util::future::join_all(pulls).await;
 }
 
 #[tokio::test]

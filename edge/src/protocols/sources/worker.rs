@@ -10,9 +10,12 @@ use super::{
 use crate::{
     clients::broker::SessionRequest,
     metrics::Ended,
-    pipeline::ingest::{PacedEncoder, Publishing},
+    pipeline::{
+        ingest::{PacedEncoder, Publishing},
+        pace::{Pace, Pacing},
+    },
 };
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use futures_util::{StreamExt as _, future::join, stream::FuturesUnordered};
 use proto::{
     StreamId,
     api::SourceState,
@@ -52,7 +55,7 @@ pub(super) async fn run(sources: Arc<Sources>, work: watch::Receiver<SourceWork>
     let (done, finished) = oneshot::channel::<()>();
     let login = Cell::new(0);
     stream.clone().spawn(async move || {
-        Worker { sources, id, work, login, was_live: Cell::new(false) }.run().await;
+        Worker { sources, id, pacing: stream.pacing().clone(), work, login, was_live: Cell::new(false) }.run().await;
         drop((done, stream));
     });
     finished.await.ok();
@@ -61,6 +64,7 @@ pub(super) async fn run(sources: Arc<Sources>, work: watch::Receiver<SourceWork>
 struct Worker {
     sources: Arc<Sources>,
     id: StreamId,
+    pacing: Pacing,
     work: watch::Receiver<SourceWork>,
     /// Which of the address's logins is used.
     login: Cell<usize>,
@@ -163,7 +167,8 @@ impl Worker {
 
     /// `Ok` if the work has changed.
     async fn attempt(&self, item: &SourceWork, playback: &Playback) -> Result<(), Error> {
-        let ((sink, items), outcome) = (Sink::new(), Cell::new(Ended::Client));
+        let (sink, items) = Sink::new(Some(self.pacing.clone()));
+        let outcome = Cell::new(Ended::Client);
         let mut result = None;
         let read = async {
             tokio::select! {
@@ -223,6 +228,23 @@ impl Worker {
         Ok(())
     }
 
+    /// The next edge starts at a keyframe that this one must have packaged and pushed. Never returns.
+    async fn hurry_while_leaving(&self) {
+        let mut work = self.work.clone();
+        let follow = async {
+            while work.wait_for(|work| work.leaving).await.is_ok() {
+                let _urgency = self.pacing.require(Pace::Node);
+                if work.wait_for(|work| !work.leaving).await.is_err() {
+                    break;
+                }
+            }
+        };
+        // The next edge can learn of a drain's handover before this one does.
+        self.sources.broker.cluster.drain.started.run_until_cancelled(follow).await;
+        let _urgency = self.pacing.require(Pace::Node);
+        std::future::pending().await
+    }
+
     /// Claims the stream with the first frame, so that a source that sends nothing is never listed as live.
     async fn publish(
         &self,
@@ -231,6 +253,7 @@ impl Worker {
         mut items: mpsc::Receiver<Item>,
         outcome: &Cell<Ended>,
     ) -> Error {
+        let starting = self.pacing.require(Pace::Buffer);
         let mut early = Vec::<Item>::new();
         if let Err(error) = self.await_handover(&item.input, &mut items, &mut early).await {
             return error;
@@ -256,19 +279,18 @@ impl Worker {
             Ok(publishing) => publishing,
             Err(error) => return error.into(),
         };
+        drop(starting);
         let ingest = publishing.ingest(&broker.upstream);
         if self.was_live.replace(true) {
             ingest.fault(media::Fault::Reconnected);
         }
-        let (session, mut encoder) = (
-            ingest.session.clone(),
-            PacedEncoder::new(SourceMedia::new(publishing.stream.clone(), early, items, outcome), ingest),
-        );
+        let session = ingest.session.clone();
+        let mut encoder = PacedEncoder::new(SourceMedia::new(early, items, outcome), ingest);
         let state =
             || (if session.standby.load(Ordering::Relaxed) { SourceState::Standby } else { SourceState::Live }, None);
         let how = tokio::select! {
             how = publishing.run(&broker.upstream, &mut encoder, &self.sources.stop) => how,
-            () = self.keep_reporting(playback, state) => Ended::Stopping,
+            _ = when_woken(join(self.keep_reporting(playback, state), self.hurry_while_leaving())) => Ended::Stopping,
         };
         match how {
             Ended::Slow => Error::Silent,

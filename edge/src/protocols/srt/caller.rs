@@ -5,7 +5,10 @@ use super::{
     shard::Shard,
     socket::{Socket, Train},
 };
-use crate::clients::sessions::Lease;
+use crate::{
+    clients::sessions::Lease,
+    pipeline::pace::{Pace, Pacing},
+};
 use proto::{
     session::Role,
     wire::srt::{
@@ -50,6 +53,8 @@ pub(super) struct Caller {
     upstream: RefCell<Option<Rc<Upstream>>>,
     /// The session of a caller that is relayed to a node. What passes is counted in it.
     pub(super) lease: RefCell<Option<Lease>>,
+    /// Set for a publisher whose connection ends at this edge.
+    pub(super) pacing: RefCell<Option<Pacing>>,
     /// What the caller's task has to act on.
     pub(super) events: RefCell<Vec<Output>>,
     /// Told when there are events.
@@ -70,12 +75,17 @@ impl Caller {
             session: RefCell::new(session),
             upstream: RefCell::default(),
             lease: RefCell::default(),
+            pacing: RefCell::default(),
             events: RefCell::default(),
             wake: Notify::new(),
             gone: Cell::new(false),
             server: Cell::new(None),
             probe: RefCell::default(),
         }
+    }
+
+    pub(super) fn is_batched(&self) -> bool {
+        self.pacing.borrow().as_ref().is_some_and(|pacing| pacing.current() == Pace::Batches)
     }
 
     /// The caller's socket id.

@@ -11,6 +11,12 @@ impl Callers {
         self.0.borrow().get(&(from, socket)).cloned()
     }
 
+    /// Whether there are callers, and all are publishers that nobody waits for.
+    pub(super) fn are_batched(&self) -> bool {
+        let callers = self.0.borrow();
+        !callers.is_empty() && callers.values().all(|caller| caller.is_batched())
+    }
+
     pub(super) fn insert(&self, caller: &Rc<Caller>) {
         self.0.borrow_mut().insert((caller.from, caller.socket()), caller.clone());
     }

@@ -237,18 +237,18 @@ impl Conn<'_> {
     }
 
     fn dial_loopback(&mut self, admitted: Admitted, terms: Terms) {
-        let invitation = self.shard.shared.loopback.invite(terms);
-        let (address, stream_id) = (invitation.address, invitation.stream_id.clone());
-        self.invitation = Some((invitation, admitted));
-        match upstream(address) {
-            Ok(upstream) => {
+        let invited = self.shard.shared.loopback.invite(terms).map_err(io::Error::other);
+        match invited.and_then(|invitation| Ok((upstream(invitation.address)?, invitation))) {
+            Ok((upstream, invitation)) => {
                 self.caller.set_upstream(Some(upstream));
-                self.step(Input::Dial(&stream_id));
+                self.step(Input::Dial(&invitation.stream_id));
+                self.invitation = Some((invitation, admitted));
             }
             Err(error) => {
                 tracing::error!(%error, "cannot open a socket to libsrt");
-                self.give_back();
                 self.refuse(reject::INTERNAL);
+                let _main = self.shard.shared.main.enter();
+                drop(admitted);
             }
         }
     }
@@ -314,6 +314,9 @@ impl Conn<'_> {
             let start = async {
                 let granted = shared.main.spawn(admitted.into_grant(shared.broker.clone())).await;
                 let grant = granted.unwrap_or(Err(ApiError::Internal))?;
+                if grant.request.role == Role::Publish {
+                    self.caller.pacing.replace(Some(grant.stream.pacing().clone()));
+                }
                 session::start(shared.clone(), grant, socket, (self.tracks, self.encrypted)).await
             };
             match Box::pin(start).await {

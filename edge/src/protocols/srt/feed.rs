@@ -103,7 +103,7 @@ impl FeedCopy {
         writer.buffer.send_modify(|buffer| buffer.expect_cached_gop(at.since_ms));
         self.0.send_replace(Some((at.session, Some(writer.buffer.subscribe()))));
         while let Some(packets) = subscription.next().await.ok().flatten().and_then(|chunk| aligner.push(&chunk).ok()) {
-            writer.push(packets);
+            writer.push(packets, kit::clock::unix_ms());
         }
     }
 }
@@ -151,10 +151,11 @@ impl Writer {
         }
     }
 
-    pub(super) fn push(&mut self, packets: Bytes) {
+    /// Access depends on `received_ms`, so it is the earliest time at which a batch can have been due.
+    pub(super) fn push(&mut self, packets: Bytes, received_ms: u64) {
         for chunk in self.slicer.push(self.started.elapsed(), packets) {
             self.buffer.send_modify(|buffer| {
-                buffer.set_time(kit::clock::unix_ms());
+                buffer.set_time(received_ms);
                 buffer.push(chunk);
             });
         }

@@ -5,6 +5,7 @@ use super::{
     admission::Admission,
     caller::{Caller, Side},
     callers::Callers,
+    collector::{self, Collector},
     conn,
     drops::{DropMetrics, DropReason},
     loopback::Loopback,
@@ -63,7 +64,11 @@ impl Listener {
         let drops = DropMetrics::start(&broker.cluster.metrics.registry);
         for socket in sockets {
             let (shared, drops, permits) = (shared.clone(), drops.clone(), permits.clone());
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_io()
+                .enable_time()
+                .on_thread_park(collector::pause)
+                .build()?;
             let work = move || {
                 runtime.block_on(async {
                     match Socket::new(socket) {
@@ -157,6 +162,7 @@ impl Dispatcher {
 
     async fn receive(self: Rc<Self>) {
         let mut room = Room::new();
+        let mut collector = Collector::new(self.shard.socket.buffer_bytes);
         loop {
             tokio::select! {
                 biased;
@@ -168,16 +174,28 @@ impl Dispatcher {
                     }
                 }
             }
-            for _ in 0..ROUNDS {
-                match self.shard.socket.recv(&mut room) {
-                    Ok(count) => room.trains(count).for_each(|train| self.arrive(train)),
-                    Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                    // Somebody could not be reached earlier: the kernel tells, and nothing is to be done.
-                    Err(_) => {}
-                }
+            if self.read(&mut room) {
+                collector.plan(self.shard.now(), || self.callers.are_batched());
+            } else {
+                tokio::task::yield_now().await;
             }
-            tokio::task::yield_now().await;
         }
+    }
+
+    /// Returns whether the socket is empty.
+    fn read(self: &Rc<Self>, room: &mut Room) -> bool {
+        for _ in 0..ROUNDS {
+            match self.shard.socket.recv(room) {
+                Ok(count) => {
+                    room.join(count);
+                    room.trains(count).for_each(|train| self.arrive(train));
+                }
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return true,
+                // Somebody could not be reached earlier: the kernel tells, and nothing is to be done.
+                Err(_) => {}
+            }
+        }
+        false
     }
 
     /// Gives a train to its callers: usually all of it to one.

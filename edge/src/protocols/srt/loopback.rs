@@ -1,9 +1,10 @@
 //! The libsrt listeners that admitted callers are relayed to.
 //!
 //! libsrt must decide on a caller synchronously, whereas admission takes requests to other services. So the edge admits a caller first, and
-//! then presents it here under a random stream id that works once. The listeners last as long as the process.
+//! then presents it here under a random stream id that works once. A listener starts with its first caller, because its threads poll,
+//! and lasts as long as the process.
 
-use super::libsrt::{Error, Socket, Terms};
+use super::libsrt::{Error, Socket, Terms, check_installed};
 use parking_lot::Mutex;
 use std::{
     collections::BTreeMap,
@@ -37,27 +38,36 @@ static EXPECTED: Mutex<BTreeMap<String, Expected>> = Mutex::new(BTreeMap::new())
 #[derive(Debug)]
 pub(super) struct Loopback {
     /// Each listener has one thread that receives and one that sends.
-    listeners: Vec<(Socket, SocketAddr)>,
+    listeners: Vec<OnceLock<(Socket, SocketAddr)>>,
     next: AtomicUsize,
 }
 
 impl Loopback {
-    /// Starts `count` listeners on the first call.
+    /// The first call decides the number of listeners.
     pub(super) fn get(count: usize) -> Result<&'static Self, Error> {
-        static LOOPBACK: OnceLock<Result<Loopback, Error>> = OnceLock::new();
-        let admit = |id: &str| EXPECTED.lock().get(id).map(|expected| expected.terms.clone());
-        let start = || {
-            let listeners = (0..count.max(1)).map(|_| Socket::listen(admit, IDLE_TIMEOUT)).collect::<Result<_, _>>()?;
-            Ok(Self { listeners, next: 0.into() })
-        };
-        LOOPBACK.get_or_init(start).as_ref().map_err(Error::clone)
+        static LOOPBACK: OnceLock<Loopback> = OnceLock::new();
+        check_installed()?;
+        Ok(LOOPBACK.get_or_init(|| Self::new(count)))
     }
 
-    pub(super) fn invite(&'static self, terms: Terms) -> Invitation {
-        let (stream_id, (sender, socket)) = (kit::random::letters(STREAM_ID_LETTERS), oneshot::channel());
+    fn new(count: usize) -> Self {
+        Self { listeners: (0..count.max(1)).map(|_| OnceLock::new()).collect(), next: 0.into() }
+    }
+
+    pub(super) fn invite(&'static self, terms: Terms) -> Result<Invitation, Error> {
+        let slot = &self.listeners[self.next.fetch_add(1, Ordering::Relaxed) % self.listeners.len()];
+        let (listener, address) = match slot.get() {
+            Some(listening) => listening,
+            None => {
+                let admit = |id: &str| EXPECTED.lock().get(id).map(|expected| expected.terms.clone());
+                let listening = Socket::listen(admit, IDLE_TIMEOUT)?;
+                slot.get_or_init(|| listening)
+            }
+        };
+        let stream_id = kit::random::letters(STREAM_ID_LETTERS);
+        let (sender, socket) = oneshot::channel();
         EXPECTED.lock().insert(stream_id.clone(), Expected { terms, socket: sender });
-        let (listener, address) = &self.listeners[self.next.fetch_add(1, Ordering::Relaxed) % self.listeners.len()];
-        Invitation { address: *address, stream_id, listener, socket }
+        Ok(Invitation { address: *address, stream_id, listener, socket })
     }
 }
 
@@ -97,5 +107,19 @@ impl Invitation {
 impl Drop for Invitation {
     fn drop(&mut self) {
         EXPECTED.lock().remove(&self.stream_id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listener_starts_with_its_first_caller() {
+        let loopback: &Loopback = Box::leak(Box::new(Loopback::new(2)));
+        for expected in [0, 1, 2, 2] {
+            assert_eq!(loopback.listeners.iter().filter_map(OnceLock::get).count(), expected);
+            loopback.invite(Terms { passphrase: None, latency: Duration::ZERO }).unwrap();
+        }
     }
 }

@@ -1,13 +1,16 @@
 //! An SRT publisher as the source of a [`Publishing`](crate::pipeline::ingest::Publishing).
 
-use super::{POLL_INTERVAL, feed::Writer, libsrt::Socket};
+use super::{
+    feed::Writer,
+    libsrt::{Receiver, Socket},
+};
 use crate::{
     clients::sessions::Session,
     metrics::Ended,
     pipeline::ingest::{Encoder, Ingest},
 };
 use media::{
-    Fault, Frame,
+    Demuxed, Fault, Frame,
     format::mpegts::{Aligner, Demuxer},
 };
 use proto::{
@@ -15,31 +18,34 @@ use proto::{
     wire::srt::{TrackSelection, session::Ended as Disconnect},
 };
 use std::{sync::Arc, time::Duration};
-use tokio::{
-    sync::oneshot,
-    time::{Instant, Interval, MissedTickBehavior, interval_at},
-};
+use tokio::{sync::oneshot, time::Instant};
 
 const STATS_INTERVAL: Duration = Duration::from_millis(500);
-/// How much is read per poll, so that one publisher's backlog does not hold up its thread.
-const READ_LEN_MAX: usize = 256 * 1024;
 /// After a publisher has left, its last packets are due within its latency, plus this.
 const DRAIN_MARGIN: Duration = Duration::from_millis(30);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How a caller has gone, and when its last packet is due.
+struct Departure {
+    how: Ended,
+    drained_at: Instant,
+}
+
 pub(super) struct SrtEncoder {
-    socket: Socket,
+    receiver: Receiver,
     /// The relay's report that the caller has gone.
     disconnect: oneshot::Receiver<Disconnect>,
-    drained_at: Option<Instant>,
+    departure: Option<Departure>,
     /// Set once nothing more is read.
     ended: Option<Ended>,
-    polls: Interval,
     aligner: Aligner,
     feed: Writer,
     demuxer: Demuxer,
     ingest: Ingest,
-    connection: SrtConnection,
+    demuxed: Vec<Demuxed>,
+    encrypted: bool,
+    /// When libsrt last had nothing more, in Unix milliseconds.
+    emptied_ms: u64,
     started: Instant,
     received_at: Instant,
     stats_at: Instant,
@@ -53,25 +59,19 @@ impl SrtEncoder {
         feed: Writer,
         ingest: Ingest,
     ) -> Self {
-        // A socket that is already broken fails at the first read.
-        let connection =
-            SrtConnection { latency_ms: socket.latency_ms().unwrap_or(0), encrypted, ..Default::default() };
         let now = Instant::now();
-        // All publishers of a thread are polled at the same instants, so that it wakes once for them.
-        let phase = kit::clock::since_epoch().as_micros() % POLL_INTERVAL.as_micros();
-        let mut polls = interval_at(now - Duration::from_micros(phase.try_into().unwrap_or(0)), POLL_INTERVAL);
-        polls.set_missed_tick_behavior(MissedTickBehavior::Skip);
         Self {
-            socket,
+            receiver: Receiver::new(socket, ingest.pacing().clone()),
             disconnect,
-            drained_at: None,
+            departure: None,
             ended: None,
-            polls,
             aligner: Aligner::default(),
             feed,
             demuxer: Demuxer::new(tracks),
             ingest,
-            connection,
+            demuxed: Vec::new(),
+            encrypted,
+            emptied_ms: kit::clock::unix_ms(),
             started: now,
             received_at: now,
             stats_at: now,
@@ -80,37 +80,37 @@ impl SrtEncoder {
 
     /// Moves what libsrt has ready into the feed and the ingest.
     fn read(&mut self) -> Result<(), Ended> {
-        let (mut data, mut result) = (Vec::new(), Ok(true));
-        while result == Ok(true) && data.len() < READ_LEN_MAX {
-            result = self.socket.receive(&mut data);
-        }
+        let result = self.receiver.read();
+        let data = self.receiver.data();
+        let now = Instant::now();
         if !data.is_empty() {
-            self.received_at = Instant::now();
+            self.received_at = now;
             self.ingest.session.traffic.received(data.len() as u64);
         }
-        let (packets, mut demuxed) = (self.aligner.push(&data).map_err(|_| Ended::InvalidMedia)?, Vec::new());
-        self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
-        self.feed.push(packets);
+        let packets = self.aligner.push(data).map_err(|_| Ended::InvalidMedia)?;
+        self.demuxer.push(now - self.started, &packets, &mut self.demuxed);
+        self.feed.push(packets, self.emptied_ms);
         self.ingest.expect(self.demuxer.tracks());
-        demuxed.into_iter().for_each(|item| self.ingest.push(item));
-        match result {
-            Ok(true) => Ok(()),
-            Ok(false) => self.check_disconnect(),
-            Err(_) => Err(Ended::Client),
+        self.demuxed.drain(..).for_each(|item| self.ingest.push(item));
+        result.map_err(|_| Ended::Client)?;
+        if self.receiver.has_backlog() {
+            return Ok(());
+        }
+        self.emptied_ms = kit::clock::unix_ms();
+        match self.departure {
+            Some(Departure { how, drained_at }) if now >= drained_at => Err(how),
+            Some(_) | None => Ok(()),
         }
     }
 
-    fn check_disconnect(&mut self) -> Result<(), Ended> {
-        match (self.drained_at, self.disconnect.try_recv()) {
-            (Some(at), _) if Instant::now() >= at => return Err(Ended::Unpublished),
-            (None, Ok(Disconnect::CallerLeft)) => {
-                let latency = Duration::from_millis(self.connection.latency_ms.into());
-                self.drained_at = Some(Instant::now() + (latency + DRAIN_MARGIN).min(DRAIN_TIMEOUT));
-            }
-            (None, Ok(_) | Err(oneshot::error::TryRecvError::Closed)) => return Err(Ended::Client),
-            (Some(_), _) | (None, Err(oneshot::error::TryRecvError::Empty)) => {}
-        }
-        Ok(())
+    fn depart(&mut self, why: Option<Disconnect>) {
+        self.receiver.hurry();
+        self.departure = Some(if matches!(why, Some(Disconnect::CallerLeft)) {
+            let rest = (self.receiver.latency() + DRAIN_MARGIN).min(DRAIN_TIMEOUT);
+            Departure { how: Ended::Unpublished, drained_at: Instant::now() + rest }
+        } else {
+            Departure { how: Ended::Client, drained_at: Instant::now() }
+        });
     }
 
     /// Takes the frames that were waiting for their end, and returns why the stream ended.
@@ -128,14 +128,8 @@ impl SrtEncoder {
 
     fn update_health(&mut self) {
         self.stats_at = Instant::now() + STATS_INTERVAL;
-        let Ok(stats) = self.socket.take_stats() else { return };
-        let connection = &mut self.connection;
-        connection.rtt_ms = (stats.rtt_ms * 10.0).round() / 10.0;
-        connection.packets_received += stats.received;
-        connection.packets_lost += stats.lost;
-        connection.packets_retransmitted += stats.retransmitted;
-        connection.packets_dropped += stats.dropped;
-        self.ingest.session.probe.with(|inspector, _| inspector.srt = Some(*connection));
+        let connection = SrtConnection { encrypted: self.encrypted, ..self.receiver.connection };
+        self.ingest.session.probe.with(|inspector, _| inspector.srt = Some(connection));
         if self.demuxer.has_other_tracks() {
             self.ingest.fault(Fault::OtherTracks);
         }
@@ -147,7 +141,11 @@ impl SrtEncoder {
 
 impl Encoder for SrtEncoder {
     async fn receive(&mut self, frames: &mut Vec<Frame>) -> Result<(), Ended> {
-        self.polls.tick().await;
+        tokio::select! {
+            biased;
+            why = &mut self.disconnect, if self.departure.is_none() => self.depart(why.ok()),
+            () = self.receiver.tick() => {}
+        }
         if Instant::now() >= self.stats_at {
             self.update_health();
         }

@@ -50,6 +50,24 @@ impl Room {
         Self { bytes: vec![0; BATCH * BUFFER_BYTES], metas: [RecvMeta::default(); BATCH] }
     }
 
+    /// Appends single datagrams to their sender's previous train where they fit, so that one call passes them on.
+    pub(super) fn join(&mut self, count: usize) {
+        for index in 1..count {
+            let Some((earlier, [next, ..])) = self.metas.split_at_mut_checked(index) else { return };
+            let previous = earlier.iter_mut().enumerate().rfind(|(_, train)| train.len > 0 && train.addr == next.addr);
+            if let Some((slot, train)) = previous
+                && train.dst_ip == next.dst_ip
+                && train.len.is_multiple_of(train.stride)
+                && next.len <= next.stride.min(train.stride)
+                && train.len + next.len <= TRAIN_BYTES_MAX
+            {
+                let start = index * BUFFER_BYTES;
+                self.bytes.copy_within(start..start + next.len, slot * BUFFER_BYTES + train.len);
+                train.len += std::mem::take(&mut next.len);
+            }
+        }
+    }
+
     /// What the last call brought.
     pub(super) fn trains(&self, count: usize) -> impl Iterator<Item = Train<'_>> {
         let filled = self.bytes.chunks(BUFFER_BYTES).zip(&self.metas).take(count);
@@ -66,6 +84,8 @@ pub(super) struct Socket {
     state: UdpSocketState,
     writer: Writer,
     blocked: Notify,
+    /// The size of its receive buffer, as the kernel counts it.
+    pub(super) buffer_bytes: usize,
 }
 
 impl Socket {
@@ -75,6 +95,7 @@ impl Socket {
         allow_fragments(&socket)?;
         buffers::resize(&socket, buffers::RECEIVE_BYTES)?;
         Ok(Self {
+            buffer_bytes: socket2::SockRef::from(&socket).recv_buffer_size()?,
             io: tokio::net::UdpSocket::from_std(socket)?,
             state,
             writer: Writer::new(SEND_DELAY_MAX),
@@ -143,5 +164,26 @@ impl Socket {
         let loss = self.writer.flush(&self.io);
         link_wait.add(since.elapsed());
         loss
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn joined_datagrams_keep_their_borders_and_the_order_of_their_sender() {
+        let mut room = Room::new();
+        let datagrams = [(1, "aa"), (2, "xx"), (1, "bb"), (1, "c"), (1, "dd"), (2, "yyy"), (2, "zz")];
+        for (index, (port, text)) in datagrams.into_iter().enumerate() {
+            room.bytes[index * BUFFER_BYTES..][..text.len()].copy_from_slice(text.as_bytes());
+            room.metas[index].addr.set_port(port);
+            room.metas[index].len = text.len();
+            room.metas[index].stride = text.len();
+        }
+        room.join(datagrams.len());
+        let trains: Vec<_> =
+            room.trains(datagrams.len()).map(|train| (str::from_utf8(train.bytes).unwrap(), train.stride)).collect();
+        assert_eq!(trains, [("aabbc", 2), ("xx", 2), ("dd", 2), ("yyyzz", 3)]);
     }
 }

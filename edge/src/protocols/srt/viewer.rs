@@ -8,6 +8,7 @@ use super::{
 use crate::{
     clients::sessions::Session,
     pipeline::{
+        pace::Pace,
         playback::Playback,
         stream::{State, Stream},
         upstream::Upstream,
@@ -36,6 +37,7 @@ impl Viewer<'_> {
     /// Follows the stream from one publisher to the next, until the connection fails.
     pub(super) async fn play(&self, socket: Socket) -> Result<Infallible, Error> {
         let (mut sender, mut state) = (Sender::new(socket, |len| self.session.traffic.sent(len)), self.stream.state());
+        let _urgency = self.stream.pacing().require(Pace::Buffer);
         let not_before_ms = self.session.bounds.not_before_ms;
         loop {
             let live = state.wait_for(|state| state.live().is_some()).await.ok().and_then(|it| it.live().cloned());

@@ -21,7 +21,8 @@ const TLS_PORT: u16 = 322;
 /// A recorder or proxy first connects to its own source.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
-const READ_LEN: usize = 16 << 10;
+/// A batch fits one read.
+const READ_LEN: usize = 64 << 10;
 /// Packets that are kept while a response is awaited.
 const EARLY_PACKETS_MAX: usize = 128;
 

@@ -87,7 +87,11 @@ impl Playback {
 
     pub(super) async fn run(&mut self, sink: &mut Sink) -> Result<(), Error> {
         let mut stream = None::<Box<TransportStream>>;
+        let mut urgency = None;
         loop {
+            if self.receiver.needs_arrival_times() != urgency.is_some() {
+                urgency = if urgency.is_some() { None } else { sink.urgency() };
+            }
             sink.send_all(self.output.items.drain(..).map(Item::Demuxed)).await?;
             if !self.output.transport_stream.is_empty() {
                 sink.send_all(stream.get_or_insert_default().push(&self.output.transport_stream)?).await?;
@@ -130,7 +134,7 @@ impl Playback {
             self.receiver.push(now, track, packet, &mut self.output)
         };
         for (track, ports) in ports(&mut self.routes) {
-            ports.packets.drain(..).try_for_each(|packet| receive(Some(track), &packet))?;
+            ports.drain(|packet| receive(Some(track), packet))?;
         }
         while let Some(incoming) = self.connection.pop()? {
             match incoming {

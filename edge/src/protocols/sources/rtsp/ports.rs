@@ -17,6 +17,8 @@ use tokio::{io::ReadBuf, net::UdpSocket};
 
 /// Attempts to find a free even port with a free successor.
 const BIND_ATTEMPTS_MAX: usize = 64;
+/// The limit on datagrams that are read from a socket at once, and on the buffers that are kept for them.
+const BURST_MAX: usize = 32;
 
 pub(super) struct Ports {
     /// For RTP and RTCP.
@@ -26,13 +28,22 @@ pub(super) struct Ports {
     camera: Option<[SocketAddr; 2]>,
     ssrc: u32,
     reorder: Reorder,
-    pub(super) packets: VecDeque<Vec<u8>>,
+    packets: VecDeque<Vec<u8>>,
+    spare: Vec<Vec<u8>>,
 }
 
 impl Ports {
     fn new(sockets: [UdpSocket; 2]) -> Self {
         let (senders, camera, reorder, packets) = Default::default();
-        Self { sockets, senders, camera, ssrc: u32::from_be_bytes(kit::random::bytes()), reorder, packets }
+        Self {
+            sockets,
+            senders,
+            camera,
+            ssrc: u32::from_be_bytes(kit::random::bytes()),
+            reorder,
+            packets,
+            spare: Vec::new(),
+        }
     }
 
     /// Also returns the port for RTP.
@@ -83,16 +94,32 @@ impl Ports {
         self.sockets[1].send_to(&packet, reports).await.ok();
     }
 
-    /// Reads at most one datagram from each socket, and returns whether there was any.
+    /// Passes on the packets that are in order.
+    pub(super) fn drain<E>(&mut self, mut receive: impl FnMut(&[u8]) -> Result<(), E>) -> Result<(), E> {
+        for packet in self.packets.drain(..) {
+            receive(&packet)?;
+            if self.spare.len() < BURST_MAX {
+                self.spare.push(packet);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads what has arrived, and returns whether there was anything. It waits for no batch, because one keyframe can fill a default buffer.
     pub(super) fn poll(&mut self, context: &mut Context<'_>, now: Duration, scratch: &mut Vec<u8>) -> bool {
         scratch.reserve(udp::DATAGRAM_LEN_MAX);
         let mut has_read = false;
         for socket in &self.sockets {
-            let mut buffer = ReadBuf::uninit(scratch.spare_capacity_mut());
-            let Poll::Ready(sender) = socket.poll_recv_from(context, &mut buffer) else { continue };
-            has_read = true;
-            if sender.is_ok_and(|sender| self.senders.is_empty() || self.senders.contains(&sender.ip())) {
-                self.reorder.push(now, buffer.filled().to_vec(), &mut self.packets);
+            for _ in 0..BURST_MAX {
+                let mut buffer = ReadBuf::uninit(scratch.spare_capacity_mut());
+                let Poll::Ready(sender) = socket.poll_recv_from(context, &mut buffer) else { break };
+                has_read = true;
+                if sender.is_ok_and(|sender| self.senders.is_empty() || self.senders.contains(&sender.ip())) {
+                    let mut packet = self.spare.pop().unwrap_or_default();
+                    packet.clear();
+                    packet.extend_from_slice(buffer.filled());
+                    self.reorder.push(now, packet, &mut self.packets);
+                }
             }
         }
         has_read
