@@ -2,6 +2,8 @@
 //!
 //! They start as `RTP-Info` says if that is plausible, and otherwise as they arrive. Sender reports then align the others to the first track.
 //! The first track to cross a jump chooses a shift, which the others adopt.
+//!
+//! Stalls, bursts and batches move arrival times, so no timestamp is corrected for what a delay can explain.
 
 use super::drift::{Meter, is_near};
 use crate::ms;
@@ -25,6 +27,12 @@ const SYNC_TOLERANCE: (MediaTime, MediaTime) = (ms(15), ms(80));
 const SKEW_MAX: (MediaTime, MediaTime) = (ms(1_000), ms(3_000));
 /// Without another track to compare with, a clock rate is corrected only if it is wrong by this factor.
 const RATE_FACTOR_MAX: u32 = 8;
+/// A clock that is this much too fast can have each step removed as a jump, and so stay near the other tracks.
+const JUMPING_RATE_FACTOR: u32 = 3;
+/// A camera's clock may be slower than ours by one part in this many.
+const DRIFT_DIVISOR: u32 = 1_000;
+/// A track is timed by its arrival for this many frames after it has repeated a timestamp.
+const REPEAT_MEMORY_FRAMES: u8 = 250;
 
 #[derive(Debug, Clone, Copy)]
 struct Position {
@@ -45,6 +53,11 @@ impl Position {
 #[derive(Debug, Default)]
 struct Track {
     rate: u32,
+    announced_rate: u32,
+    /// All tracks have kept real time at their announced rates, so a later difference is a delay.
+    is_rate_proven: bool,
+    /// It counts down from [`REPEAT_MEMORY_FRAMES`].
+    repeat_memory: u8,
     is_video: bool,
     announced_start: Option<u32>,
     position: Option<Position>,
@@ -58,6 +71,8 @@ struct Track {
     /// What remains of the error that the previous pair of reports showed.
     sync_error: Option<MediaTime>,
     meter: Meter,
+    /// Its smallest distance from the first track in the meter's window.
+    least_skew: Option<MediaTime>,
     was_skewed: bool,
 }
 
@@ -76,9 +91,17 @@ impl Track {
         }
     }
 
+    fn keeps_announced_rate(&self) -> bool {
+        self.meter.rate().is_some_and(|rate| is_near(rate, self.announced_rate, 10))
+    }
+
+    fn steps(&self) -> impl Iterator<Item = MediaTime> {
+        self.history.iter().zip(self.history.iter().skip(1)).map(|(earlier, later)| *later - *earlier)
+    }
+
     /// The median distance between frames.
     fn interval(&self) -> MediaTime {
-        let mut steps: Vec<_> = self.history.iter().zip(self.history.iter().skip(1)).map(|(a, b)| *b - *a).collect();
+        let mut steps: Vec<_> = self.steps().collect();
         steps.sort_unstable();
         steps.get(steps.len() / 2).copied().unwrap_or(ms(1))
     }
@@ -87,8 +110,9 @@ impl Track {
     fn is_b_frame(&self, time: MediaTime, newest: MediaTime) -> bool {
         let Err(at) = self.history.binary_search(&time) else { return false };
         let neighbours = self.history.get(at.wrapping_sub(1)).zip(self.history.get(at));
-        let is_hole =
-            neighbours.is_some_and(|(before, after)| 2 * (*after - *before).millis() >= 3 * self.interval().millis());
+        // Lost frames raise the median. So does each B-frame that is taken for a jump, and that would never end.
+        let step = self.steps().min().filter(|_| self.has_b_frames).unwrap_or_else(|| self.interval());
+        let is_hole = neighbours.is_some_and(|(before, after)| 2 * (*after - *before).millis() >= 3 * step.millis());
         let is_near = self.history.len() - at <= REORDERING_MAX.0 && newest - time <= REORDERING_MAX.1;
         self.is_video && is_near && (is_hole || self.history.len() < HISTORY_FRAMES / 2)
     }
@@ -115,15 +139,35 @@ pub(super) struct Clock {
     tracks: Vec<Track>,
     /// The time at which `RTP-Info` lets all tracks start.
     announced_start: Option<MediaTime>,
+    /// How far the least delayed frame of the first track was ahead of [`slowest_clock`].
+    live_offset: Option<MediaTime>,
+}
+
+fn slowest_clock(now: Duration) -> MediaTime {
+    (now - now / DRIFT_DIVISOR).into()
 }
 
 impl Clock {
     pub(super) fn add(&mut self, kind: TrackKind, rate: u32, announced_start: Option<u32>) {
-        self.tracks.push(Track { rate, is_video: kind == TrackKind::Video, announced_start, ..Track::default() });
+        self.tracks.push(Track {
+            rate,
+            announced_rate: rate,
+            is_video: kind == TrackKind::Video,
+            announced_start,
+            ..Track::default()
+        });
     }
 
     pub(super) fn set_rate(&mut self, index: usize, rate: u32) {
-        self.tracks.get_mut(index).into_iter().for_each(|track| track.rate = rate);
+        if let Some(track) = self.tracks.get_mut(index) {
+            track.rate = rate;
+            track.announced_rate = rate;
+            track.is_rate_proven = false;
+        }
+    }
+
+    pub(super) fn needs_arrival_times(&self) -> bool {
+        self.tracks.iter().any(|track| track.repeat_memory > 0)
     }
 
     fn position(&self, now: Duration) -> MediaTime {
@@ -143,10 +187,14 @@ impl Clock {
     /// A frame's presentation timestamp. `None` for audio that is far ahead, or overlaps earlier audio after a correction.
     pub(super) fn frame(&mut self, now: Duration, index: usize, timestamp: u32) -> Option<MediaTime> {
         self.align(now, index);
-        let (session, track) = (self.position(now), self.tracks.get_mut(index)?);
+        // After a stall, the old packets that were queued are followed at once by live ones. That gap is no jump.
+        let live = self.live_offset.map_or(MediaTime::MIN, |offset| slowest_clock(now) + offset);
+        let session = self.position(now).max(live);
+        let track = self.tracks.get_mut(index)?;
         let (previous, mut time, latest) = (track.position?, track.time(timestamp)?, track.history.back().copied());
         track.offered_shift.take_if(|(_, since)| now.saturating_sub(*since) > OFFER_TIMEOUT);
         let is_repeated = latest.is_some() && timestamp == previous.timestamp;
+        track.repeat_memory = if is_repeated { REPEAT_MEMORY_FRAMES } else { track.repeat_memory.saturating_sub(1) };
         if !is_repeated && track.has_jumped(time, previous.newest, session) {
             time = time + self.cross_jump(now, index, time)?;
         }
@@ -166,7 +214,13 @@ impl Clock {
             track.history.insert(track.history.partition_point(|known| *known < shown), shown);
             track.history.drain(..track.history.len().saturating_sub(HISTORY_FRAMES));
         }
-        if track.meter.push(now, timestamp) {
+        let ends_window = track.meter.push(now, timestamp);
+        if index == 0 {
+            self.live_offset = self.live_offset.max(Some(newest - slowest_clock(now)));
+        } else {
+            self.measure_skew(now, index);
+        }
+        if ends_window {
             self.correct_drift(now, index);
         }
         is_usable.then_some(shown)
@@ -214,19 +268,44 @@ impl Clock {
         corrects.then(|| track.shift(error))
     }
 
-    /// A slow network or a fast server affects all tracks, but a wrong clock only one.
-    fn correct_drift(&mut self, now: Duration, index: usize) -> Option<()> {
-        let is_real_time =
-            self.tracks.iter().any(|track| track.meter.rate().is_some_and(|rate| is_near(rate, track.rate, 10)));
-        let (is_alone, first) = (self.tracks.len() == 1, self.tracks.first()?.position);
+    /// The first track is somewhere between its newest frame and the time that has passed since, because both may have stalled.
+    fn measure_skew(&mut self, now: Duration, index: usize) -> Option<()> {
+        let first = self.tracks.first()?.position?;
         let track = self.tracks.get_mut(index)?;
-        let is_wrong = |rate: &u32| {
-            let is_far_off = *rate.max(&track.rate) / RATE_FACTOR_MAX > *rate.min(&track.rate);
-            (is_real_time && !is_near(*rate, track.rate, 25)) || (is_alone && is_far_off)
+        let own = track.position?.newest;
+        let skew = own.clamp(first.newest, first.at(now)) - own;
+        track.least_skew = track.least_skew.into_iter().chain([skew]).min_by_key(|skew| skew.abs());
+        Some(())
+    }
+
+    /// A slow network or a fast server affects all tracks, but a wrong clock only one. A corrected track is no measure for the others.
+    fn better_rate(&self, index: usize) -> Option<u32> {
+        let track = self.tracks.get(index)?;
+        if track.is_rate_proven || track.keeps_announced_rate() {
+            return Some(track.announced_rate).filter(|rate| *rate != track.rate);
+        }
+        let rate = track.meter.rate()?;
+        let is_wrong = if self.tracks.len() == 1 {
+            rate.max(track.rate) / RATE_FACTOR_MAX > rate.min(track.rate)
+        } else {
+            // The windows of two tracks can see different delays, but only a wrong rate drives the tracks apart.
+            let witness = self.tracks.iter().find(|other| other.keeps_announced_rate())?;
+            let is_apart = (witness.position?.newest - track.position?.newest).abs() > SKEW_MAX.0;
+            !is_near(rate, track.rate, 25) && (is_apart || rate / JUMPING_RATE_FACTOR > track.rate)
         };
-        let rate = track.meter.rate().filter(is_wrong);
+        is_wrong.then_some(rate)
+    }
+
+    fn correct_drift(&mut self, now: Duration, index: usize) -> Option<()> {
+        if self.tracks.iter().all(Track::keeps_announced_rate) {
+            self.tracks.iter_mut().for_each(|track| track.is_rate_proven = true);
+        }
+        let rate = self.better_rate(index);
+        let first = self.tracks.first()?.position;
+        let track = self.tracks.get_mut(index)?;
         track.rate = rate.unwrap_or(track.rate);
-        let skew = first.filter(|_| index > 0)?.at(now) - track.position?.at(now);
+        let least = track.least_skew.take()?;
+        let skew = if rate.is_some() { first?.at(now) - track.position?.at(now) } else { least };
         let is_skewed = skew.abs() > if track.sync_error.is_some() { SKEW_MAX.1 } else { SKEW_MAX.0 };
         let realigns = (is_skewed && track.was_skewed) || rate.is_some();
         track.was_skewed = is_skewed && !realigns;
@@ -238,6 +317,9 @@ impl Clock {
         self.tracks.first().and_then(|first| first.position).is_some_and(|first| time - first.at(now) > SKEW_MAX.1)
     }
 }
+
+#[cfg(test)]
+mod busy_tests;
 
 #[cfg(test)]
 mod tests {
@@ -261,6 +343,17 @@ mod tests {
             }
         }
         skews
+    }
+
+    #[test]
+    fn only_repeated_timestamps_need_arrival_times() {
+        let mut clock = Clock::default();
+        clock.add(TrackKind::Video, 1_000, None);
+        clock.start(Duration::ZERO, 0, 0);
+        for (millis, timestamp, expected) in [(0, 0, false), (40, 40, false), (80, 40, true), (120, 120, true)] {
+            clock.frame(Duration::from_millis(millis), 0, timestamp);
+            assert_eq!(clock.needs_arrival_times(), expected, "{millis}");
+        }
     }
 
     #[test]

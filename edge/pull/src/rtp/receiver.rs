@@ -131,6 +131,11 @@ impl Receiver {
         self.streams.iter().find(is_video).map(|stream| stream.track.clone())
     }
 
+    /// Whether packets must be passed as they arrive, because the camera repeats its timestamps.
+    pub fn needs_arrival_times(&self) -> bool {
+        self.clock.needs_arrival_times()
+    }
+
     /// Takes RTP or RTCP from a track's channel or port, or from an unknown one. `now` counts from PLAY.
     pub fn push(&mut self, now: Duration, track: Option<usize>, data: &[u8], out: &mut Output) -> Result<(), Error> {
         if is_rtcp(data) {
