@@ -9,6 +9,8 @@ use media::codec::h264::annex_b_units;
 const START_CODE: [u8; 4] = [0, 0, 0, 1];
 const SETS_MAX: usize = 32;
 const SET_LEN_MAX: usize = 1_024;
+/// A larger buffer is not kept for the next unit.
+const SPARE_LEN_MAX: usize = 256 << 10;
 /// Marker bits save a frame of latency. They are trusted after a keyframe, or this many frames, in which they were right.
 const PROBATION_FRAMES: u64 = 30;
 /// In a stream without keyframes, the parameter sets are repeated after this many frames.
@@ -44,6 +46,8 @@ pub(super) struct Nal {
     sets: Vec<Vec<u8>>,
     new_sets: u64,
     fragment: Option<(u32, Vec<u8>)>,
+    /// The buffer of the previous fragmented unit.
+    spare: Vec<u8>,
     has_end_bits: bool,
     trusts_markers: Option<bool>,
     data: Vec<u8>,
@@ -130,7 +134,8 @@ impl Nal {
     fn fragment(&mut self, packet: Packet<'_>, flags: u8, header: &[u8], body: &[u8], out: &mut Vec<Unit>) {
         if flags & 0x80 != 0 {
             self.end_fragment(out);
-            self.fragment = Some((packet.timestamp, header.to_vec()));
+            header.clone_into(&mut self.spare);
+            self.fragment = Some((packet.timestamp, std::mem::take(&mut self.spare)));
         }
         match &mut self.fragment {
             Some((_, unit)) if unit.len() + body.len() <= FRAME_LEN_MAX => unit.extend_from_slice(body),
@@ -140,6 +145,9 @@ impl Nal {
         if let Some((timestamp, unit)) = self.fragment.take_if(|_| flags & 0x40 != 0) {
             self.has_end_bits = true;
             self.units(timestamp, &unit, out);
+            if unit.capacity() <= SPARE_LEN_MAX {
+                self.spare = unit;
+            }
         }
     }
 
@@ -190,6 +198,7 @@ impl Nal {
         if matches!(role, Role::ParameterSet | Role::Delimiter) {
             self.store(unit);
         } else if self.data.len() + START_CODE.len() + unit.len() <= FRAME_LEN_MAX {
+            self.data.reserve(START_CODE.len() + unit.len());
             self.data.extend_from_slice(&START_CODE);
             self.data.extend_from_slice(unit);
         } else if let Some(current) = &mut self.current {

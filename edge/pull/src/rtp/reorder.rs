@@ -33,6 +33,10 @@ impl Reorder {
             0
         });
         self.late_packets = if step < 0 { self.late_packets + 1 } else { 0 };
+        if step == 0 && self.held.is_empty() {
+            self.due = Some((header.ssrc, header.sequence.wrapping_add(1)));
+            return out.extend([packet]);
+        }
         if let Ok(step) = u64::try_from(step) {
             self.held.entry(self.position + step).or_insert_with(|| {
                 self.held_len += packet.len();

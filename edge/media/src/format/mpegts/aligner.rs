@@ -22,8 +22,13 @@ pub struct Aligner {
 impl Aligner {
     /// The whole packets that `data` completes. Bytes between packets, such as RTP headers, are skipped.
     pub fn push(&mut self, data: &[u8]) -> Result<Bytes, NotTransportStream> {
-        self.rest.extend_from_slice(data);
-        let (mut packets, mut input) = (Vec::with_capacity(self.rest.len()), self.rest.as_slice());
+        let joined;
+        let mut input = data;
+        if !self.rest.is_empty() {
+            joined = [&self.rest, data].concat();
+            input = &joined;
+        }
+        let mut packets = Vec::with_capacity(input.len());
         while let Some((packet, after)) = input.split_first_chunk::<PACKET_LEN>() {
             if !self.in_sync && after.is_empty() {
                 break;
@@ -36,7 +41,7 @@ impl Aligner {
                 (input, self.noise_len) = (input.get(1..).unwrap_or_default(), self.noise_len + 1);
             }
         }
-        self.rest = input.to_vec();
+        input.clone_into(&mut self.rest);
         self.has_packets |= !packets.is_empty();
         if self.noise_len > NOISE_LEN_MAX { Err(NotTransportStream) } else { Ok(packets.into()) }
     }

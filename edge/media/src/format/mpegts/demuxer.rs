@@ -14,6 +14,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// A larger frame is dropped as damaged.
 const FRAME_LEN_MAX: usize = 8 * 1024 * 1024;
+/// A larger buffer is not kept for the next frame.
+const SPARE_LEN_MAX: usize = 128 * 1024;
 /// A start code, and enough of what follows to recognize a first slice.
 const FRAME_START_LEN: usize = 6;
 /// FLV has 24 bits for the composition time, and no encoder reorders this far.
@@ -50,6 +52,8 @@ struct Track {
     held: Option<Unit>,
     /// That has happened, so the end of a PES packet says nothing.
     is_unaligned: bool,
+    /// The buffer of an earlier unit, so that the next need not grow packet by packet.
+    spare: Vec<u8>,
 }
 
 #[derive(Debug)]
@@ -142,7 +146,17 @@ impl Track {
     fn new(id: TrackId, entry: Entry) -> Self {
         let format = crate::Track { language: entry.language, ..crate::Track::new(id, entry.codec, "") };
         let (kind, framer) = (id.kind, AudioFramer::default());
-        Self { kind, entry, format, framer, previous: None, unit: None, held: None, is_unaligned: false }
+        Self {
+            kind,
+            entry,
+            format,
+            framer,
+            previous: None,
+            unit: None,
+            held: None,
+            is_unaligned: false,
+            spare: Vec::new(),
+        }
     }
 
     fn push(&mut self, now: Duration, packet: &Packet, clock: &mut Option<MediaTime>, out: &mut Vec<Demuxed>) {
@@ -158,7 +172,8 @@ impl Track {
             } else if !self.unit.as_ref().is_some_and(is_same_frame) {
                 self.held = self.take_unit();
             }
-            self.unit.get_or_insert(Unit { timestamps, data: Vec::new(), missing: None, ended_at: None }).missing = len;
+            let new = || Unit { timestamps, data: std::mem::take(&mut self.spare), missing: None, ended_at: None };
+            self.unit.get_or_insert_with(new).missing = len;
             data = rest;
         }
         let Some(unit) = &mut self.unit else { return };
@@ -230,7 +245,7 @@ impl Track {
         }
     }
 
-    fn emit_unit(&mut self, Unit { timestamps, data, .. }: Unit, out: &mut Vec<Demuxed>) {
+    fn emit_unit(&mut self, Unit { timestamps, mut data, .. }: Unit, out: &mut Vec<Demuxed>) {
         match (self.entry.codec, timestamps) {
             (Codec::Aac | Codec::Mp3, _) => self.framer.push(&self.format, timestamps.map(|at| at.pts), &data, out),
             (Codec::S302m, Some(at)) => out.extend(unpack_302m(&self.format, at.pts, &data)),
@@ -239,12 +254,21 @@ impl Track {
                 // Normalization finds the keyframes among NAL units, and a converter's decoder those of other codecs.
                 let has_units = codec.syntax().is_some();
                 let start = if has_units { data.windows(3).position(|code| code == [0, 0, 1]) } else { Some(0) };
-                let (times, data) = ((dts, pts.clamp(dts, dts + REORDERING_MAX)), Bytes::from(data));
-                out.extend(
-                    start.map(|start| Demuxed::Frame(Frame::new(&self.format, times, !has_units, data.slice(start..)))),
-                );
+                if let Some(frame) = start.and_then(|start| data.get(start..)) {
+                    let times = (dts, pts.clamp(dts, dts + REORDERING_MAX));
+                    out.push(Demuxed::Frame(Frame::new(
+                        &self.format,
+                        times,
+                        !has_units,
+                        Bytes::copy_from_slice(frame),
+                    )));
+                }
             }
             (_, None) => {}
+        }
+        if data.capacity() <= SPARE_LEN_MAX {
+            data.clear();
+            self.spare = data;
         }
     }
 }

@@ -41,10 +41,13 @@ pub struct Slicer {
 impl Slicer {
     /// Takes the output of an [`Aligner`](super::Aligner). Chunks get their arrival time as timestamp.
     pub fn push(&mut self, now: Duration, mut packets: Bytes) -> Vec<Frame<Chunk>> {
+        if packets.is_empty() {
+            return Vec::new();
+        }
         let now = MediaTime::from(now);
         self.video.take_if(|(_, keyframe_at)| now - *keyframe_at > KEYFRAME_TIMEOUT);
         let is_due = self.video.is_none() && self.entry_at.is_none_or(|at| now - at >= UNMARKED_ENTRY_INTERVAL);
-        let mut starts = vec![(0, (is_due && !packets.is_empty()).then(|| self.entry_point(now)))];
+        let mut starts = vec![(0, is_due.then(|| self.entry_point(now)))];
         for (index, packet) in packets.as_chunks::<PACKET_LEN>().0.iter().enumerate() {
             self.remember_table(packet);
             if let Some(pid) = keyframe_pid(packet).filter(|pid| self.video.is_none_or(|(video, _)| video == *pid)) {
