@@ -6,6 +6,7 @@
 mod changes;
 pub mod feed;
 mod placements;
+mod rules;
 
 pub use placements::Placements;
 
@@ -30,9 +31,6 @@ use url::Url;
 
 /// Maximum number of revocations. Those that expire first are evicted first.
 pub const REVOKED_MAX: usize = 100_000;
-/// Capacity and TTL of the visibility cache.
-const VISIBILITY_MAX: u64 = 100_000;
-const VISIBILITY_TTL: Duration = Duration::from_secs(3600);
 /// Capacity of the cache of closed sessions.
 const CLOSED_MAX: u64 = 100_000;
 
@@ -64,7 +62,7 @@ pub struct Replica {
     state: Arc<RwLock<State>>,
     fixed: Option<Keyring>,
     closed: moka::sync::Cache<SessionId, Option<EndReason>>,
-    visibility: moka::sync::Cache<StreamId, StreamAccess>,
+    visibility: Arc<rules::Rules>,
     changes: Arc<Changes>,
     /// Signals that a stream has started, ended or changed.
     pub(crate) stream_events: tokio::sync::watch::Sender<()>,
@@ -81,12 +79,11 @@ impl Replica {
             .build();
         let secrets =
             fixed.clone().map(|keyring| Arc::new(Secrets { keyring, stream_key: None, tokens: MediaKeys::default() }));
-        let visibility = moka::sync::Cache::builder().max_capacity(VISIBILITY_MAX).time_to_live(VISIBILITY_TTL).build();
         Self {
             state: Arc::new(RwLock::new(State { secrets, ..State::default() })),
             fixed,
             closed,
-            visibility,
+            visibility: Arc::default(),
             changes: Arc::default(),
             stream_events: Default::default(),
             sessions: Sessions::default(),
@@ -195,6 +192,11 @@ impl Replica {
     /// The cached access rules of a stream. They are invalidated when it changes.
     pub fn visibility(&self, stream: &StreamId) -> Option<StreamAccess> {
         self.visibility.get(stream)
+    }
+
+    /// The same, if `json` is their text, which then need not be parsed.
+    pub(crate) fn unchanged_visibility(&self, stream: &StreamId, json: &[u8]) -> Option<StreamAccess> {
+        self.visibility.matching(stream, json)
     }
 
     /// Invalidates a stream's cached access rules.

@@ -309,6 +309,9 @@ impl Admission {
         reply: Option<&Reply>,
         asked_at: u64,
     ) -> Result<Option<StreamAccess>, ApiError> {
+        if let Some(access) = reply.and_then(|reply| self.replica.unchanged_visibility(stream, reply.bytes()?)) {
+            return Ok(Some(access));
+        }
         let cached = reply.and_then(|reply| reply.json::<StreamAccess>().ok().flatten());
         let known = match cached {
             Some(cache) => Some(cache),

@@ -87,7 +87,9 @@ impl Client<'_> {
         let seat =
             admission.take_seat(occupant, self.request.replaces.map_or(Arrival::New, Arrival::Replacing)).await?;
         let room = cluster.load.admit_viewer();
-        admission.vacate(seat.filter(|_| room.is_err())).await;
+        if room.is_err() {
+            Box::pin(admission.vacate(seat)).await;
+        }
         room
     }
 

@@ -7,7 +7,6 @@ use proto::{
     internal::{UsageEntry, UsageReport},
 };
 use std::{
-    collections::HashMap,
     sync::atomic::{AtomicU64, Ordering::Relaxed},
     time::Duration,
 };
@@ -47,7 +46,7 @@ struct Key {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Sums(HashMap<Key, Amount>);
+pub(super) struct Sums(foldhash::HashMap<Key, Amount>);
 
 impl Sums {
     pub(super) fn add(&mut self, stream: &StreamId, kind: UsageKind, amount: Amount) {
