@@ -52,6 +52,7 @@ use crate::{
 use actix_web::{HttpServer, dev::Server, web};
 use anyhow::Context as _;
 use futures_util::FutureExt as _;
+use futures_util::future::LocalBoxFuture;
 use kit::{kv::Redis, shutdown::Tasks};
 use media::Budget;
 use proto::{EdgeId, StreamId};
@@ -91,11 +92,16 @@ pub struct App {
 
 proto::debug_fields!(App { address });
 
+/// Its futures are boxed, because an `async fn` and all that it awaits would be compiled again in each program and test that calls it.
 impl App {
     /// Connects to Redis (and goes on without it if it is unavailable), asks the nodes who they are, binds the ports and starts the background tasks.
     ///
     /// Runs inside an actix system; the stream actors' threads belong to it.
-    pub async fn build(config: Config) -> anyhow::Result<Self> {
+    pub fn build(config: Config) -> LocalBoxFuture<'static, anyhow::Result<Self>> {
+        Box::pin(Self::assemble(config))
+    }
+
+    async fn assemble(config: Config) -> anyhow::Result<Self> {
         if config.auth == AuthMode::Open {
             tracing::warn!("EDGE_AUTH=open: anyone can publish and play any stream at this edge");
         }
@@ -143,7 +149,11 @@ impl App {
     }
 
     /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. The remaining sessions are then closed.
-    pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
+    pub fn run(self, shutdown: CancellationToken) -> LocalBoxFuture<'static, anyhow::Result<()>> {
+        Box::pin(self.serve(shutdown))
+    }
+
+    async fn serve(self, shutdown: CancellationToken) -> anyhow::Result<()> {
         let Self { server, address, srt, broker, drain, gateway, hls, on_air, recordings, ingest, tasks, .. } = self;
         let (cluster, handle) = (broker.cluster.clone(), server.handle());
         tracing::info!(edge = %cluster.edge, pid = std::process::id(), %address, "edge-gateway serves on {address}");
@@ -331,8 +341,6 @@ impl Background {
         });
         tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.metrics().clone(), stop.clone()));
         tasks.spawn("viewers", reports::viewers(cluster.clone(), broker.admission.clone(), stop.clone()));
-        tasks.spawn("seats", broker.admission.clone().renew_seats(stop.clone()));
-        tasks.spawn("usage", reports::usage(cluster.clone(), stop.clone()));
         tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, progress, stop.clone()));
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.clone(), stop.clone()));
         tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));

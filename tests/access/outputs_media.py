@@ -27,6 +27,10 @@ def expect_frames(caller: Caller, model: Model, names: list[str], is_live: bool,
     """`needs` is what the output has of the frames that the caller must get: "all", those of "finished" recordings, "some" or "none"."""
     expected = Expected()
     must: list[int] = []
+    # A playlist or download that includes a running recording needs a seat.
+    has_running = any(name in model.recordings and model.recordings[name].running for name in names)
+    if needs == "all" and has_running and caller.stream in model.streams and not model.has_seat(caller.relations(model)[0], caller.stream):
+        needs = "none"
     for name in names:
         frames, may = caller.recorded(model, name)
         expected.may = [*expected.may, *may]

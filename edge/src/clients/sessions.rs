@@ -24,6 +24,7 @@ use std::{
     sync::Arc,
     time::Instant,
 };
+use tokio::sync::Notify;
 
 /// The limit on sessions with a connection, including WebRTC clients that have not connected yet.
 const CONNECTIONS_MAX: usize = 200_000;
@@ -32,9 +33,16 @@ pub(crate) fn new_session_id() -> SessionId {
     SessionId::from_bytes(kit::random::bytes())
 }
 
+/// An id that is the same at every edge.
+pub(crate) fn derived_session_id(name: &str) -> SessionId {
+    let mut bytes = [0; 16];
+    bytes.iter_mut().zip(proto::secret::sha256(name.as_bytes())).for_each(|(byte, hashed)| *byte = hashed);
+    SessionId::from_bytes(bytes)
+}
+
 #[derive(Debug, Default)]
 struct Table {
-    rows: HashMap<SessionId, Arc<Session>>,
+    rows: foldhash::HashMap<SessionId, Arc<Session>>,
     /// Indexes HLS sessions, because segment URLs of public streams do not name their viewer.
     by_address: HashMap<(StreamId, IpAddr), VecDeque<SessionId>>,
     hls_count: usize,
@@ -86,12 +94,20 @@ fn add_bytes(totals: &mut HashMap<StreamId, u64>, stream: &StreamId, bytes: u64)
 #[derive(Debug, Clone)]
 pub struct Sessions {
     table: Arc<Mutex<Table>>,
+    signals: Arc<Signals>,
     started: Instant,
+}
+
+/// Each wakes one reporting task.
+#[derive(Debug, Default)]
+struct Signals {
+    report_queued: Notify,
+    publisher_added: Notify,
 }
 
 impl Default for Sessions {
     fn default() -> Self {
-        Self { table: Arc::default(), started: Instant::now() }
+        Self { table: Arc::default(), signals: Arc::default(), started: Instant::now() }
     }
 }
 
@@ -100,7 +116,15 @@ impl Sessions {
     pub(crate) fn insert(&self, session: impl Into<Arc<Session>>) -> Arc<Session> {
         let session = session.into();
         self.table.lock().insert(session.clone());
+        if session.is_publisher() {
+            self.signals.publisher_added.notify_one();
+        }
         session
+    }
+
+    /// Returns once a publisher has been added since it last returned.
+    pub(crate) async fn publisher_added(&self) {
+        self.signals.publisher_added.notified().await;
     }
 
     /// A viewer without a connection, which is reported like any other until the lease is dropped. Benchmarks use it.

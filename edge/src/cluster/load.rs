@@ -9,6 +9,7 @@ use crate::{
     error::ApiError,
     metrics::MediaMetrics,
     net::socket::{LinkMeter, buffers},
+    pipeline::pace::next_tick,
 };
 use egress::Egress;
 use estimate::{Estimate, LINK_LIMIT, Usage};
@@ -17,7 +18,7 @@ use proto::StreamId;
 use std::{collections::BTreeMap, io, time::Duration};
 use tokio::{
     runtime::Handle,
-    time::{Instant, sleep},
+    time::{Instant, sleep_until},
 };
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -78,7 +79,11 @@ impl Load {
     pub(crate) async fn measure(&self, sessions: &Sessions, metrics: &MediaMetrics) {
         let mut previous = (Instant::now(), self.cpu.used());
         loop {
-            sleep(SAMPLE_INTERVAL).await;
+            sleep_until(next_tick(SAMPLE_INTERVAL)).await;
+            // After the start or a late tick, the sample would be too short.
+            if previous.0.elapsed() < SAMPLE_INTERVAL / 2 {
+                continue;
+            }
             let (at, cpu) = std::mem::replace(&mut previous, (Instant::now(), self.cpu.used()));
             let (elapsed, (sent, viewers)) = (previous.0 - at, sessions.take_egress());
             let used = previous.1.zip(cpu).map(|(now, before)| now.saturating_sub(before)).unwrap_or_default();

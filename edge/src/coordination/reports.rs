@@ -6,10 +6,14 @@ mod usage;
 mod viewers;
 
 pub(crate) use traffic::traffic;
-pub(crate) use usage::usage;
 pub(crate) use viewers::viewers;
 
-use crate::{clients::sessions::Amount, cluster::peers::Peer, config::Config, pipeline::transcode::Transcoder};
+use crate::{
+    clients::sessions::Amount,
+    cluster::peers::Peer,
+    config::Config,
+    pipeline::{pace::next_tick, transcode::Transcoder},
+};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     api::UsageKind,
@@ -17,7 +21,7 @@ use proto::{
     keys,
 };
 use std::{net::SocketAddr, sync::Arc, time::Duration};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 use tokio_util::sync::CancellationToken;
 
 /// Between two signs of life; an entry counts as alive for 10 s.
@@ -25,9 +29,10 @@ const SIGN_EVERY: Duration = Duration::from_secs(3);
 /// Entries this old are of edges that ended without signing off, and are removed.
 const FORGOTTEN_AFTER_MS: u64 = 3_600_000;
 
+/// The first tick is at once. The others are on the clock that all streams and reports share, so that one wake-up serves them all.
 fn ticks(every: Duration) -> Interval {
-    let mut ticks = interval(every);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = interval_at(next_tick(every).checked_sub(every).unwrap_or_else(Instant::now), every);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     ticks
 }
 

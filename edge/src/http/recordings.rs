@@ -3,6 +3,7 @@
 pub(super) mod captions;
 pub(super) mod cut;
 pub(super) mod metering;
+mod rewind;
 pub(super) mod timeline;
 mod tracks;
 
@@ -26,6 +27,7 @@ use actix_web::{
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use proto::{RecordingId, StreamId, api::UsageKind};
+use rewind::Content;
 use std::{sync::Arc, time::Duration};
 use tracks::{media_uri, track_request};
 
@@ -35,19 +37,62 @@ type HttpResult = Result<HttpResponse, ApiError>;
 const CACHE_LIFETIME: &str = "max-age=3600, immutable";
 const MP4: &str = "video/mp4";
 
-/// Admits the client to the recording in the path. An edge without a store has none.
-async fn admit(req: &HttpRequest, services: &Services) -> Result<(Arc<Recordings>, Playable), ApiError> {
-    let recordings = services.recordings.clone().ok_or(ApiError::RecordingNotFound)?;
-    let part = |name| req.match_info().query(name);
-    let stream = StreamId::parse(part("stream")).map_err(|_| ApiError::RecordingNotFound)?;
-    let id = RecordingId::parse(part("recording")).map_err(|_| ApiError::RecordingNotFound)?;
-    let ask = media::ask(req, services)?;
-    let playback = services.hls.playback(&stream, &ask).await?;
-    let admitted = playback.admit(id, Duration::ZERO).await;
-    if admitted.is_err() || req.method() == Method::HEAD {
-        playback.release().await;
+/// A request for the recording in its path. An edge without a store has none.
+struct Target {
+    recordings: Arc<Recordings>,
+    stream: StreamId,
+    id: RecordingId,
+    ask: hls::Ask,
+}
+
+struct Admitted<'a> {
+    playable: Playable,
+    /// Present if the recording is running, and a limit or the callback applies.
+    rewinding: Option<hls::Playback<'a>>,
+}
+
+impl Target {
+    fn of(req: &HttpRequest, services: &Services) -> Result<Self, ApiError> {
+        let part = |name| req.match_info().query(name);
+        Ok(Self {
+            recordings: services.recordings.clone().ok_or(ApiError::RecordingNotFound)?,
+            stream: StreamId::parse(part("stream")).map_err(|_| ApiError::RecordingNotFound)?,
+            id: RecordingId::parse(part("recording")).map_err(|_| ApiError::RecordingNotFound)?,
+            ask: media::ask(req, services)?,
+        })
     }
-    Ok((recordings, Playable::new(stream, id, admitted?)))
+
+    async fn admit<'a>(
+        &'a self,
+        req: &HttpRequest,
+        services: &'a Services,
+        content: Content,
+    ) -> Result<Admitted<'a>, ApiError> {
+        let playback = services.hls.playback(&self.stream, &self.ask).await?;
+        let mut is_rewinding = false;
+        let admit = async {
+            let mut playable =
+                Playable::new(self.stream.clone(), self.id, playback.admit(self.id, Duration::ZERO).await?);
+            is_rewinding = rewind::admit(req, &playback, &self.recordings, content, [&mut playable]).await?;
+            Ok::<_, ApiError>(playable)
+        };
+        let playable = admit.await;
+        if playable.is_err() || req.method() == Method::HEAD {
+            playback.release().await;
+        }
+        Ok(Admitted { playable: playable?, rewinding: is_rewinding.then_some(playback) })
+    }
+}
+
+/// Admits the client to the recording in the path.
+async fn admit(
+    req: &HttpRequest,
+    services: &Services,
+    content: Content,
+) -> Result<(Arc<Recordings>, Playable), ApiError> {
+    let target = Target::of(req, services)?;
+    let playable = target.admit(req, services, content).await?.playable;
+    Ok((target.recordings, playable))
 }
 
 fn cache_control(playable: &Playable) -> String {
@@ -82,7 +127,7 @@ async fn playlist_response(
 /// `{recording}.m3u8`, which grows while the stream is recorded.
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let tracks = track_request(&req)?;
-    let (recordings, playable) = admit(&req, &services).await?;
+    let (recordings, playable) = admit(&req, &services, Content::Media).await?;
     let uri = |variant| media_uri(&req, playable.value.as_deref(), variant);
     let render = async |request, form| {
         recordings.playlist(&playable, PlaylistRequest { viewer: playable.value.clone(), ..request }, form).await
@@ -92,7 +137,9 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
 
 /// `{recording}/{file}`: a segment or an init section.
 pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let (recordings, playable) = admit(&req, &services).await?;
+    let target = Target::of(&req, &services)?;
+    let recordings = &target.recordings;
+    let Admitted { playable, rewinding } = target.admit(&req, &services, Content::Segment).await?;
     let name = request::last(&req);
     let (variant, stored) = Variant::split(name);
     if let Selection::Captions(language) = variant.tracks {
@@ -119,6 +166,9 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
         && variant.tracks.has_video()
         && let Some(duration) = Box::pin(recordings.duration(&playable, stored)).await
     {
+        if let Some(playback) = rewinding {
+            playback.seat_sharer(req.query_string(), name, sent, len as u64).await?;
+        }
         let watched = Amount::time(duration.mul_f64(sent as f64 / len as f64));
         services.cluster.replica.sessions.meter(&playable.stream, UsageKind::Replay, watched);
     }
@@ -128,7 +178,7 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
 /// `{recording}.jpg?at={seconds}`: a thumbnail.
 pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let at_ms = position_ms(&req, "at")?.unwrap_or(0);
-    let (recordings, playable) = admit(&req, &services).await?;
+    let (recordings, playable) = admit(&req, &services, Content::Description).await?;
     let (jpeg, is_final) = recordings.thumbnail(&playable, at_ms).await?;
     let cache = if is_final { cache_control(&playable) } else { "no-store".to_owned() };
     Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", cache).0)
@@ -137,7 +187,7 @@ pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 /// `{recording}.mp4?from={seconds}&to={seconds}`: a download of what there is now.
 pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let clip = clip(&req)?;
-    let (recordings, playable) = admit(&req, &services).await?;
+    let (recordings, playable) = admit(&req, &services, Content::Media).await?;
     let name = format!("{}-{}{}.mp4", playable.stream, playable.id, name_suffix(clip));
     send_download(&req, recordings.download(&playable, clip, request::client(&req, &services)?).await?, &name).await
 }

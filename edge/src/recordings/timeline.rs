@@ -95,6 +95,10 @@ pub(crate) struct Range {
 }
 
 impl Range {
+    pub(crate) fn playables(&mut self) -> impl Iterator<Item = &mut Playable> {
+        self.recordings.iter_mut().map(|(_, playable)| playable)
+    }
+
     /// What it shows, if all its recordings were cut to one interval.
     pub(crate) fn preview(&self) -> Result<Preview, ApiError> {
         let shown = || self.cuts.iter().map(|cut| &cut.dates).filter(|dates| !dates.is_empty());

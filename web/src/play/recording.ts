@@ -15,6 +15,7 @@ import { stopLiveCues } from "./live-cues";
 import { recordingController } from "./long-gop";
 import { autoplay, setPaused } from "./pause";
 import { BOUNDARY_MARGIN_S, Periods } from "./periods";
+import { PLAYER_ID } from "./player-id";
 import { getRecorded, getText, rangeQuery, seriesOf, unixTime } from "./recorded";
 import { type CaptionSource, RecordedCaptions } from "./recorded-captions";
 import { tracksOf } from "./recorded-tracks";
@@ -138,8 +139,8 @@ export class RecordingPlayer implements Player {
     if (clip) return clipPlaylist(clip(), query);
     const token = await this.#token();
     const source = { stream: this.stream, server: this.options.server, id };
-    if (byClock) return timelineAt(source, "m3u8", token, query);
-    return withToken(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}`, token);
+    if (byClock) return `${timelineAt(source, "m3u8", token, query)}&${PLAYER_ID}`;
+    return withToken(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}&${PLAYER_ID}`, token);
   }
 
   #captionSource(): CaptionSource {
@@ -187,13 +188,13 @@ export class RecordingPlayer implements Player {
     return { audio: String(options.audio), ...(needsCopy && { video: "h264" }) };
   }
 
-  #restart(delay = 0): void {
+  #restart(delay = 0, state: PlayerState = { state: "connecting" }): void {
     if (this.#loaded) this.#rate = this.video.playbackRate;
     this.#session.abort();
     this.#session = new AbortController();
     this.#loaded = false;
     const { signal } = this.#session;
-    this.options.onState({ state: "connecting" });
+    this.options.onState(state);
     const open = () => this.#open(signal).catch((cause) => signal.aborted || this.#fail(cause));
     const timer = setTimeout(open, delay * 1000);
     signal.addEventListener("abort", () => clearTimeout(timer));
@@ -205,6 +206,10 @@ export class RecordingPlayer implements Player {
     // The original may play after all, if only one frame was damaged.
     if (problem.code === "conversion-unavailable") this.#undecodable = false;
     const delay = problem.status === 404 && this.replay.pending ? RETRY_INTERVAL_S : pause(problem, this.#attempts);
+    if (problem.code === "stream-full") {
+      this.#restart(delay, { state: "waiting", problem });
+      return;
+    }
     if (delay !== undefined && (++this.#attempts < ATTEMPTS_MAX || problem.code === "network")) {
       this.#restart(Math.min(delay, problem.retryAfter ?? RETRY_INTERVAL_S));
       return;

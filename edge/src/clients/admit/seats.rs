@@ -4,7 +4,7 @@
 
 use super::Admission;
 use crate::{
-    clients::sessions::Session,
+    clients::sessions::{Session, derived_session_id},
     error::{ApiError, LimitScope},
     metrics::Degraded,
 };
@@ -16,10 +16,8 @@ use proto::{
     limits::SeatClaim,
     secret::sha256,
 };
-use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
-use tokio_util::sync::CancellationToken;
+use std::{net::IpAddr, sync::Arc};
 
-const RENEW_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a seat outlasts its last renewal, and so its edge.
 const HOLD_MS: u64 = 30_000;
 /// After this time without a renewal, a client with the same address and token may take a seat over.
@@ -66,6 +64,28 @@ pub(crate) struct Occupant<'a> {
     pub(crate) claim: SeatClaim,
 }
 
+impl<'a> Occupant<'a> {
+    /// A viewer of a running recording. All requests of one client have the same seat.
+    pub(crate) fn without_session(
+        stream: &'a StreamId,
+        token: Option<TokenId>,
+        client: IpAddr,
+        claim: SeatClaim,
+    ) -> Self {
+        let session = derived_session_id(&client_name(stream, token, client, claim));
+        Self { session, stream, token, client, claim }
+    }
+}
+
+/// What a client is recognized by when it returns.
+fn client_name(stream: &StreamId, token: Option<TokenId>, client: IpAddr, claim: SeatClaim) -> String {
+    match (claim.player, token) {
+        (Some(player), _) => format!("{stream} {player}"),
+        (None, Some(token)) => format!("{stream} {} {token}", client.to_canonical()),
+        (None, None) => format!("{stream} {}", client.to_canonical()),
+    }
+}
+
 impl<'a> From<&'a Session> for Occupant<'a> {
     fn from(Session { record, bounds, .. }: &'a Session) -> Self {
         Self {
@@ -108,6 +128,10 @@ pub(crate) struct Seat {
 impl Seat {
     /// `None` if no limit applies.
     fn of(Occupant { session, stream, token, client, claim }: Occupant<'_>, access: &StreamAccess) -> Option<Self> {
+        let is_limited = access.limits.viewers().is_some() || token.and(claim.token_limit).is_some();
+        if !is_limited || token.is_some_and(|token| token.is_preview()) {
+            return None;
+        }
         let owner = access.stream.owner;
         let limit = |scope, group, viewers| Limit { scope, key: keys::seats(&owner, group), viewers };
         let limits = [
@@ -118,14 +142,7 @@ impl Seat {
             access.limits.account.map(|most| limit(LimitScope::Account, SeatGroup::Account, most)),
         ];
         let limits: Vec<_> = limits.into_iter().flatten().collect();
-        if limits.is_empty() || token.is_some_and(|token| token.is_preview()) {
-            return None;
-        }
-        let name = match (claim.player, token) {
-            (Some(player), _) => format!("{stream} {player}"),
-            (None, Some(token)) => format!("{stream} {} {token}", client.to_canonical()),
-            (None, None) => format!("{stream} {}", client.to_canonical()),
-        };
+        let name = client_name(stream, token, client, claim);
         Some(Self { session, owner, client: hash(&name), limits })
     }
 
@@ -174,7 +191,7 @@ impl Admission {
             Arrival::Asking => command.arg("ask"),
             Arrival::Replacing(session) => command.num(session),
         };
-        let reached = self.kv.one(command).await.and_then(|reply| reply.int()).unwrap_or_else(|error| {
+        let reached = Box::pin(self.kv.one(command)).await.and_then(|reply| reply.int()).unwrap_or_else(|error| {
             tracing::debug!(%error, "a viewer is admitted without a check of the limit");
             self.metrics.degraded(Degraded::Seat);
             0
@@ -195,24 +212,17 @@ impl Admission {
         }
     }
 
-    /// Runs until `stop`.
-    pub(crate) async fn renew_seats(self, stop: CancellationToken) {
-        let forever = async {
-            loop {
-                tokio::time::sleep(RENEW_INTERVAL).await;
-                for viewers in self.seated_viewers().await.chunks(RENEWALS_PER_REQUEST) {
-                    if let Err(error) = self.renew(viewers).await {
-                        tracing::debug!(%error, "cannot renew seats");
-                        break;
-                    }
-                }
+    /// Must be called at least twice within [`STALE_MS`].
+    pub(crate) async fn renew_seats(&self) {
+        for viewers in self.seated_viewers().await.chunks(RENEWALS_PER_REQUEST) {
+            if let Err(error) = self.renew(viewers).await {
+                return tracing::debug!(%error, "cannot renew seats");
             }
-        };
-        stop.run_until_cancelled(forever).await;
+        }
     }
 
     async fn seated_viewers(&self) -> Vec<Seated> {
-        let mut streams = HashMap::new();
+        let mut streams = foldhash::HashMap::default();
         let mut seated = Vec::new();
         for session in self.replica.sessions.filter(|session| !self.is_open() && session.is_watching()) {
             let stream = &session.record.stream;

@@ -27,6 +27,12 @@ pub(super) struct Outbox {
     ends: VecDeque<EndedSession>,
 }
 
+impl Outbox {
+    fn is_empty(&self) -> bool {
+        self.starts.is_empty() && self.ends.is_empty()
+    }
+}
+
 /// At most [`SESSIONS_BATCH_MAX`] of each.
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
@@ -57,6 +63,7 @@ impl Sessions {
             outbox.starts.retain(|id| rows.contains_key(id));
         }
         outbox.starts.push_back(session.id());
+        self.signals.report_queued.notify_one();
     }
 
     /// Queues another start for a connected viewer of this edge. Returns false if there is none.
@@ -84,6 +91,14 @@ impl Sessions {
             kit::truncation::Limit::SessionEnds.exceeded();
         }
         ends.push_back(ended);
+        self.signals.report_queued.notify_one();
+    }
+
+    /// Returns when a start or an end waits to be reported.
+    pub(crate) async fn report_queued(&self) {
+        while self.table.lock().outbox.is_empty() {
+            self.signals.report_queued.notified().await;
+        }
     }
 
     pub(crate) fn take_batch(&self) -> Batch {
@@ -111,5 +126,25 @@ impl Sessions {
             session.reporting.owned.store(false, Relaxed);
         }
         outbox.starts.extend(&response.unknown);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt as _;
+
+    #[test]
+    fn the_reporter_sleeps_unless_something_is_undelivered() {
+        let sessions = Sessions::default();
+        let mut waiting = Box::pin(sessions.report_queued());
+        assert!(waiting.as_mut().now_or_never().is_none());
+        let id = SessionId::from_bytes([1; 16]);
+        sessions.report_end(EndedSession { id, reason: EndReason::ClientLeft, traffic: None });
+        assert!(waiting.now_or_never().is_some());
+        let batch = sessions.take_batch();
+        assert!(sessions.report_queued().now_or_never().is_none());
+        sessions.return_batch(batch);
+        assert!(sessions.report_queued().now_or_never().is_some());
     }
 }

@@ -4,32 +4,34 @@ use crate::{
     clients::sessions::{Session, Sessions},
     cluster::control::Control,
     metrics::{MediaMetrics, gauge},
+    pipeline::pace::next_tick,
 };
 use media::health::Code;
 use proto::{SessionId, api::HealthReport};
 use std::{collections::HashMap, time::Duration};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-/// Players choose their protocol by the first report, so changes are sent quickly.
-const ASSESS_INTERVAL: Duration = Duration::from_millis(500);
+const ASSESS_INTERVAL: Duration = Duration::from_secs(1);
+/// Players choose their protocol by the first report, so there are more assessments while a publisher is new.
+const NEW_ASSESS_INTERVAL: Duration = Duration::from_millis(500);
+const NEW_AGE: Duration = Duration::from_secs(10);
 /// How often measurements are sent while the warnings stay the same.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reports the health of this edge's publishers until `stop`.
 pub(crate) async fn run(sessions: Sessions, control: Control, metrics: MediaMetrics, stop: CancellationToken) {
     let forever = async {
-        let mut ticks = interval(ASSESS_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut previous, mut refreshed) = (HashMap::new(), Instant::now());
+        let mut previous = HashMap::new();
+        let mut refresh_at = next_tick(REFRESH_INTERVAL);
         loop {
-            ticks.tick().await;
-            let reports: Vec<_> =
-                sessions.filter(Session::is_publisher).iter().filter_map(|session| session.health()).collect();
+            let publishers = sessions.filter(Session::is_publisher);
+            let youngest = publishers.iter().map(|session| session.age()).min();
+            let reports: Vec<_> = publishers.into_iter().filter_map(|session| session.health()).collect();
             update_metrics(&metrics, &previous, &reports);
-            let refresh = refreshed.elapsed() >= REFRESH_INTERVAL;
+            let refresh = Instant::now() >= refresh_at;
             if refresh {
-                refreshed = Instant::now();
+                refresh_at = next_tick(REFRESH_INTERVAL);
             }
             let due = |report: &&HealthReport| refresh || has_changed(previous.get(&report.session), report);
             for batch in reports.iter().filter(due).collect::<Vec<_>>().chunks(HealthReport::BATCH_MAX) {
@@ -39,9 +41,21 @@ pub(crate) async fn run(sessions: Sessions, control: Control, metrics: MediaMetr
                 }
             }
             previous = reports.into_iter().map(|report| (report.session, report)).collect();
+            next_assessment(&sessions, youngest).await;
         }
     };
     stop.run_until_cancelled(forever).await;
+}
+
+/// `youngest` is the age of the newest publisher. Without one, no timer runs.
+async fn next_assessment(sessions: &Sessions, youngest: Option<Duration>) {
+    if youngest.is_none_or(|age| age >= NEW_AGE) {
+        tokio::select! {
+            () = sleep_until(next_tick(ASSESS_INTERVAL)), if youngest.is_some() => return,
+            () = sessions.publisher_added() => {}
+        }
+    }
+    sleep_until(next_tick(NEW_ASSESS_INTERVAL)).await;
 }
 
 fn codes(report: &HealthReport) -> impl Iterator<Item = &str> {

@@ -1,6 +1,6 @@
 //! Writes to Redis what each session carries and how that arrives, as far as it has changed.
 
-use super::ticks;
+use super::{ticks, usage::Reporter};
 use crate::{cluster::Cluster, protocols::webrtc::gateway::WebrtcMetrics};
 use kit::kv::Cmd;
 use proto::{
@@ -11,6 +11,7 @@ use proto::{
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
+/// An edge that is killed loses at most this much of its usage.
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
 /// The viewers' samples are written one interval less often for each this many of them.
 const VIEWERS_PER_INTERVAL: usize = 1_000;
@@ -24,8 +25,9 @@ const COMMANDS_MAX: usize = 200;
 
 type Samples = HashMap<SessionId, Sample>;
 
-/// Runs until `stop`, and then removes this edge's samples.
+/// Each count is also reported to the usage ledger. Runs until `stop`, and then reports the rest and removes this edge's samples.
 pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop: CancellationToken) {
+    let mut usage = Reporter::new(&cluster);
     let forever = async {
         let (mut ticks, mut last_own, mut last_others) = (ticks(COUNT_INTERVAL), Samples::new(), Samples::new());
         for round in 0_u64.. {
@@ -46,11 +48,15 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop:
                     own.push((session.id(), last_own.get(&session.id()).copied().unwrap_or(sample)));
                 }
             }
-            write(&cluster, &mut last_others, &others, by_session).await;
-            write(&cluster, &mut last_own, &own, by_edge).await;
+            let samples = async {
+                write(&cluster, &mut last_others, &others, by_session).await;
+                write(&cluster, &mut last_own, &own, by_edge).await;
+            };
+            tokio::join!(samples, usage.report());
         }
     };
     stop.run_until_cancelled(forever).await;
+    usage.finish().await;
     if let Err(error) = cluster.kv.one(Cmd::del(&keys::traffic(&cluster.edge))).await {
         tracing::debug!(%error, "cannot delete this edge's samples from Redis; they will expire");
     }

@@ -1,30 +1,30 @@
 //! Reports this edge's usage to the ledger, each amount exactly once.
 
-use super::ticks;
 use crate::cluster::{Cluster, control::ControlError};
 use proto::internal::UsageReport;
-use std::{sync::Arc, time::Duration};
-use tokio_util::sync::CancellationToken;
 
-/// An edge that is killed loses at most this much.
-const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) struct Reporter<'a> {
+    cluster: &'a Cluster,
+    report: UsageReport,
+}
 
-/// Runs until `stop`, and then reports the rest.
-pub(crate) async fn usage(cluster: Arc<Cluster>, stop: CancellationToken) {
-    let region = cluster.peers.region.as_ref().map(|region| region.name.clone());
-    let mut report = UsageReport { sequence: 0, region, entries: Vec::new() };
-    let forever = async {
-        let mut ticks = ticks(REPORT_INTERVAL);
-        loop {
-            ticks.tick().await;
-            if let Err(error) = flush(&cluster, &mut report).await {
-                tracing::debug!(%error, "cannot report usage; keeping it");
-            }
+impl<'a> Reporter<'a> {
+    pub(super) fn new(cluster: &'a Cluster) -> Self {
+        let region = cluster.peers.region.as_ref().map(|region| region.name.clone());
+        Self { cluster, report: UsageReport { sequence: 0, region, entries: Vec::new() } }
+    }
+
+    /// Cancel safe.
+    pub(super) async fn report(&mut self) {
+        if let Err(error) = flush(self.cluster, &mut self.report).await {
+            tracing::debug!(%error, "cannot report usage; keeping it");
         }
-    };
-    stop.run_until_cancelled(forever).await;
-    if let Err(error) = flush(&cluster, &mut report).await {
-        tracing::warn!(%error, "this edge's latest usage is missing from the ledger");
+    }
+
+    pub(super) async fn finish(mut self) {
+        if let Err(error) = flush(self.cluster, &mut self.report).await {
+            tracing::warn!(%error, "this edge's latest usage is missing from the ledger");
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reports this edge's viewers to control-api, and ends HLS sessions that no edge serves any more.
+//! Reports this edge's viewers to control-api, renews their seats, and ends HLS sessions that no edge serves any more.
 
 use super::ticks;
 use crate::{
@@ -7,6 +7,7 @@ use crate::{
         sessions::Session,
     },
     cluster::{Cluster, control::ControlError},
+    pipeline::pace::next_tick,
 };
 use kit::kv::Cmd;
 use proto::{
@@ -19,12 +20,13 @@ use std::{
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
-use tokio::time::Instant;
+use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
+const SWEEPS_PER_RENEWAL: u64 = 2;
 const CONFIRM_INTERVAL: Duration = Duration::from_secs(SESSIONS_ALIVE_SECONDS);
 /// How long Redis remembers that an edge has served another edge's HLS session. It outlasts the longest session timeout.
 const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(65);
@@ -35,25 +37,45 @@ const BATCHES_PER_REPORT: usize = 64;
 
 /// Runs until `stop`. HLS sessions do not end with this edge, because another one adopts them.
 pub(crate) async fn viewers(cluster: Arc<Cluster>, admission: Admission, stop: CancellationToken) {
-    let forever = async {
-        let (mut ticks, mut swept_at, mut confirmed_at) = (ticks(REPORT_INTERVAL), Instant::now(), Instant::now());
-        loop {
-            ticks.tick().await;
-            if !report_changes(&cluster).await {
-                tokio::time::sleep(RETRY_INTERVAL).await;
-            }
-            if swept_at.elapsed() >= SWEEP_INTERVAL {
-                swept_at = Instant::now();
-                sweep_hls(&cluster, &admission).await;
-            }
-            if confirmed_at.elapsed() >= CONFIRM_INTERVAL {
-                confirmed_at = Instant::now();
-                confirm_all(&cluster).await;
-            }
-        }
-    };
-    stop.run_until_cancelled(forever).await;
+    // Seats must be renewed even while control-api does not respond.
+    let forever = async { tokio::join!(report(&cluster), maintain(&cluster, &admission)) };
+    stop.run_until_cancelled(Box::pin(forever)).await;
     report_changes(&cluster).await;
+}
+
+/// Never returns. It sleeps while there is nothing to report.
+async fn report(cluster: &Cluster) {
+    let mut confirmations = ticks(CONFIRM_INTERVAL);
+    loop {
+        let is_confirmation_due = tokio::select! {
+            biased;
+            _ = confirmations.tick() => true,
+            () = cluster.replica.sessions.report_queued() => false,
+        };
+        if !is_confirmation_due {
+            sleep_until(next_tick(REPORT_INTERVAL)).await;
+        }
+        if !report_changes(cluster).await {
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+        if is_confirmation_due {
+            confirm_all(cluster).await;
+        }
+    }
+}
+
+/// Never returns.
+async fn maintain(cluster: &Cluster, admission: &Admission) {
+    let mut sweeps = ticks(SWEEP_INTERVAL);
+    for round in 0_u64.. {
+        sweeps.tick().await;
+        if cluster.replica.sessions.hls_count() > 0 {
+            sweep_hls(cluster, admission).await;
+        }
+        if round.is_multiple_of(SWEEPS_PER_RENEWAL) {
+            admission.renew_seats().await;
+        }
+    }
 }
 
 /// Returns false if control-api is unavailable.

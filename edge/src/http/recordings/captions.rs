@@ -1,6 +1,6 @@
 //! All captions of a recording in one language.
 
-use super::{HttpResult, admit};
+use super::{Content, HttpResult, admit};
 use crate::{
     error::ApiError,
     http::{Services, file, request},
@@ -31,13 +31,15 @@ pub(super) fn respond_json(req: &HttpRequest, transcript: &Transcript) -> HttpRe
 
 /// `{recording}/captions.json?language={tag}`.
 pub(crate) async fn json(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let (language, (recordings, playable)) = (language(&req)?, admit(&req, &services).await?);
+    let language = language(&req)?;
+    let (recordings, playable) = admit(&req, &services, Content::Description).await?;
     respond_json(&req, &Box::pin(recordings.transcript(&playable, language)).await?)
 }
 
 /// `{recording}/captions.vtt?language={tag}`.
 pub(crate) async fn download(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let (language, (recordings, playable)) = (language(&req)?, admit(&req, &services).await?);
+    let language = language(&req)?;
+    let (recordings, playable) = admit(&req, &services, Content::Description).await?;
     let Transcript { language, captions, .. } = Box::pin(recordings.transcript(&playable, language)).await?;
     let name = format!("{}-{}.{}.vtt", playable.stream, playable.id, language.as_deref().unwrap_or("und"));
     Ok(HttpResponse::Ok()

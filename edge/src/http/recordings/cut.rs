@@ -1,6 +1,6 @@
 //! The part of a recording that viewers would get, for a manager to see before publishing it.
 
-use super::{HttpResult, admit, clip};
+use super::{Content, HttpResult, admit, clip};
 use crate::{http::Services, recordings::Preview};
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use proto::api::Trim;
@@ -12,7 +12,7 @@ pub(super) fn respond(preview: &Preview) -> HttpResponse {
 /// `{recording}/cut.json?from={seconds}&to={seconds}`.
 pub(crate) async fn json(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let clip = clip(&req)?;
-    let (recordings, playable) = admit(&req, &services).await?;
+    let (recordings, playable) = admit(&req, &services, Content::Description).await?;
     let trim = Trim { from_ms: clip.from_ms, to_ms: clip.to_ms };
     Ok(respond(&Box::pin(recordings.preview(&playable, trim)).await?))
 }

@@ -1,9 +1,9 @@
 //! `/live/{stream}/timeline.*`: a stream's recordings by clock time.
 
 use super::{
-    HttpResult,
+    Content, HttpResult,
     captions::{language, respond_json},
-    cut, media_uri, playlist_response, position_ms, send_download, track_request,
+    cut, media_uri, playlist_response, position_ms, rewind, send_download, track_request,
 };
 use crate::{
     error::ApiError,
@@ -28,15 +28,17 @@ const PICTURE_CACHE_CONTROL: &str = "private, max-age=300";
 async fn open<'a>(
     req: &HttpRequest,
     services: &'a Services,
+    content: Content,
     bounds: (u64, End),
 ) -> Result<(&'a Recordings, Range), ApiError> {
-    open_within(req, services, bounds, None).await
+    open_within(req, services, content, bounds, None).await
 }
 
 /// With an `interval`, every recording is cut as for a clip link.
 async fn open_within<'a>(
     req: &HttpRequest,
     services: &'a Services,
+    content: Content,
     bounds: (u64, End),
     interval: Option<Interval>,
 ) -> Result<(&'a Recordings, Range), ApiError> {
@@ -53,7 +55,12 @@ async fn open_within<'a>(
         Err(ApiError::RecordingNotFound | ApiError::TokenMissing) => Ok(None),
         Err(error) => Err(error),
     };
-    let range = Box::pin(recordings.range(&services.broker.cluster.control, &stream, bounds, admit)).await;
+    let select = async {
+        let mut range = recordings.range(&services.broker.cluster.control, &stream, bounds, admit).await?;
+        rewind::admit(req, &playback, recordings, content, range.playables()).await?;
+        Ok::<_, ApiError>(range)
+    };
+    let range = Box::pin(select).await;
     if range.is_err() || req.method() == Method::HEAD {
         playback.release().await;
     }
@@ -74,7 +81,7 @@ pub(crate) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
             ));
         }
     };
-    let (recordings, range) = open(&req, &services, (from_ms, end)).await?;
+    let (recordings, range) = open(&req, &services, Content::Media, (from_ms, end)).await?;
     let offer = Box::pin(recordings.range_offer(&range, tracks, |variant| media_uri(&req, None, variant))).await?;
     playlist_response(&req, offer, async |request, form| recordings.range_playlist(range, request, form).await).await
 }
@@ -82,7 +89,8 @@ pub(crate) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
 /// `timeline.jpg?at={time}`.
 pub(crate) async fn picture(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let at_ms = unix_ms(time(&req, "at")?);
-    let (recordings, range) = open(&req, &services, (at_ms, End::At(at_ms + TIMELINE_GAP_MS))).await?;
+    let (recordings, range) =
+        open(&req, &services, Content::Description, (at_ms, End::At(at_ms + TIMELINE_GAP_MS))).await?;
     let jpeg = recordings.range_thumbnail(range).await?;
     Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", PICTURE_CACHE_CONTROL.to_owned()).0)
 }
@@ -90,7 +98,8 @@ pub(crate) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 /// `timeline.mp4?from={time}&to={time}`.
 pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let (from, to) = (time(&req, "from")?, time(&req, "to")?);
-    let (recordings, range) = open(&req, &services, (unix_ms(from), end_at(unix_ms(from), to)?)).await?;
+    let (recordings, range) =
+        open(&req, &services, Content::Media, (unix_ms(from), end_at(unix_ms(from), to)?)).await?;
     let [from, to] = [from, to]
         .map(|time| time.format(format_description!("[year][month][day]T[hour][minute][second]Z")).unwrap_or_default());
     let name = format!("{}-{from}-{to}.mp4", req.match_info().query("stream"));
@@ -100,7 +109,8 @@ pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
 /// `timeline/captions.json?from={time}&to={time}&language={tag}`.
 pub(crate) async fn captions(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let (language, from_ms) = (language(&req)?, unix_ms(time(&req, "from")?));
-    let (recordings, range) = open(&req, &services, (from_ms, end_at(from_ms, time(&req, "to")?)?)).await?;
+    let (recordings, range) =
+        open(&req, &services, Content::Description, (from_ms, end_at(from_ms, time(&req, "to")?)?)).await?;
     respond_json(&req, &Box::pin(recordings.range_transcript(&range, language)).await?)
 }
 
@@ -109,7 +119,8 @@ pub(crate) async fn preview(req: HttpRequest, services: web::Data<Services>) -> 
     let from_ms = unix_ms(time(&req, "from")?);
     let to = time(&req, "to")?;
     let interval = Interval { from_ms, to_ms: Some(unix_ms(to)) };
-    let (_, range) = open_within(&req, &services, (from_ms, end_at(from_ms, to)?), Some(interval)).await?;
+    let (_, range) =
+        open_within(&req, &services, Content::Description, (from_ms, end_at(from_ms, to)?), Some(interval)).await?;
     Ok(cut::respond(&range.preview()?))
 }
 

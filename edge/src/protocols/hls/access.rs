@@ -12,8 +12,12 @@
 //! [`proto::access::decide`] then says which part of the media it gets: here for live media, and at control-api for a recording.
 
 mod playback;
+mod rewind;
 
-use super::{Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE};
+pub(crate) use playback::Playback;
+pub(crate) use rewind::Rewind;
+
+use super::{Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE, sharing::Fetches};
 use crate::{
     clients::{
         admit::{Admitted, Gate},
@@ -42,6 +46,8 @@ const RATE_LIMIT: &str = "hls";
 const LOOKUPS_MAX: u64 = 50_000;
 /// How long an unused answer about a recording is kept for an outage of control-api.
 const STALE_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// Only copies of a recorded segment within this time count as further clients, because one viewer may return to it.
+const COPIES_WINDOW: Duration = Duration::from_secs(10);
 
 /// What a request is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -102,6 +108,8 @@ impl CachedGate {
 pub(super) struct Lookups {
     streams: moka::future::Cache<(StreamId, u64), Arc<CachedGate>>,
     recordings: Cache<RecordingAccessRequest, (RecordingAccess, u64, Instant)>,
+    /// What each seat has fetched of running recordings.
+    rewinds: Cache<SessionId, Arc<Fetches>>,
 }
 
 impl Default for Lookups {
@@ -109,6 +117,7 @@ impl Default for Lookups {
         Self {
             streams: moka::future::Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(RECHECK_INTERVAL).build(),
             recordings: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(STALE_TIMEOUT).build(),
+            rewinds: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(COPIES_WINDOW).build(),
         }
     }
 }

@@ -4,13 +4,12 @@ use super::Hls;
 use crate::{
     clients::{
         admit::{Arrival, Occupant},
-        sessions::Session,
+        sessions::{Session, derived_session_id},
     },
     error::ApiError,
 };
 use media::hls::{Name, Variant};
 use parking_lot::Mutex;
-use proto::{SessionId, secret::sha256};
 use std::collections::VecDeque;
 
 /// About ten seconds of parts.
@@ -18,13 +17,14 @@ const FILES_MAX: usize = 64;
 /// A single player repeats a request that is late, so this many copies are never refused.
 const COPIES_TOLERATED: u64 = 2;
 
+#[derive(Debug)]
 struct Fetched {
     file: String,
     bytes: u64,
 }
 
 /// The files that a session under a limit has fetched lately.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(super) struct Fetches(Mutex<VecDeque<Fetched>>);
 
 impl Fetches {
@@ -33,7 +33,7 @@ impl Fetches {
     }
 
     /// Returns all bytes that were sent of this file.
-    fn add(&self, file: &str, bytes: u64) -> u64 {
+    pub(super) fn add(&self, file: &str, bytes: u64) -> u64 {
         let mut files = self.0.lock();
         if let Some(fetched) = files.iter_mut().find(|fetched| fetched.file == file) {
             fetched.bytes += bytes;
@@ -53,13 +53,16 @@ impl Hls {
         if Name::parse(Variant::split(file).1).is_none_or(|name| name.is_init()) {
             return Ok(());
         }
-        let copy = fetches.add(file, sent).div_ceil(len.max(1));
+        self.seat_copy(viewer.into(), fetches.add(file, sent).div_ceil(len.max(1))).await
+    }
+
+    /// Seats the client that fetches this `copy` of a file. The first is the occupant's own.
+    pub(super) async fn seat_copy(&self, occupant: Occupant<'_>, copy: u64) -> Result<(), ApiError> {
         if copy <= 1 {
             return Ok(());
         }
-        let hash = sha256(format!("{} {copy}", viewer.id()).as_bytes());
-        let session = SessionId::from_bytes(*hash.first_chunk().ok_or(ApiError::Internal)?);
-        let seat = Box::pin(self.admission.take_seat(Occupant { session, ..viewer.into() }, Arrival::Continuing)).await;
+        let session = derived_session_id(&format!("{} {copy}", occupant.session));
+        let seat = Box::pin(self.admission.take_seat(Occupant { session, ..occupant }, Arrival::Continuing)).await;
         if copy > COPIES_TOLERATED { seat.map(drop) } else { Ok(()) }
     }
 }

@@ -3,7 +3,7 @@
 use crate::{
     limits::{NO_CPU_LIMIT, get},
     rtmp::{play_frames, publish},
-    support::Up,
+    support::{Up, eventually},
 };
 use proto::{session::Role, stream::Visibility};
 use serde_json::Value;
@@ -99,5 +99,26 @@ async fn it_alone_decides_at_an_open_edge_and_a_timeout_refuses() {
     for (token, status) in [("good", 200), ("bad", 403), ("slow", 503)] {
         assert_eq!(get(&up.media_url(1, &format!("{id}.flv?token={token}"))).await.status(), status);
     }
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn it_decides_once_on_a_viewer_of_a_running_recording() {
+    let calls = Calls::default();
+    let up = start("token", calls.clone()).await;
+    let (stream, url) = up.recorded_stream().await;
+    let _encoder = publish(&format!("{url}&key=good"));
+    let status = async |file: &str| get(&up.media_url(1, file)).await.status();
+    let files = up.rewind_files(&stream).await;
+    let segment = up.first_segment(&stream.id, &format!("{}pass=good", files[0])).await;
+    for file in &files {
+        eventually("it plays", async || (status(&format!("{file}pass=good")).await == 200).then_some(())).await;
+        assert_eq!(status(&format!("{file}pass=bad")).await, 403, "{file}");
+    }
+    assert_eq!(status(&segment).await, 200);
+    assert_eq!(status(segment.split_once('?').unwrap().0).await, 403);
+    assert_eq!(calls.lock().unwrap().iter().filter(|call| call["param"] == "?pass=good").count(), 1);
+    up.complete(&stream).await;
+    eventually("the replay needs no approval", async || (status(&files[0]).await == 200).then_some(())).await;
     up.stop().await;
 }

@@ -6,7 +6,12 @@ use crate::{
 };
 use clients::playlist::{Playlist, variant};
 use futures_util::future::join_all;
-use proto::{StreamId, api::CreateToken, session::Role, stream::Visibility};
+use proto::{
+    StreamId,
+    api::{CreateToken, Stream},
+    session::Role,
+    stream::Visibility,
+};
 use reqwest::{Client, Method, Response};
 use serde_json::{Value, json};
 use std::{sync::LazyLock, time::Duration};
@@ -113,6 +118,65 @@ async fn changes_to_hls_and_cannot_share_it(up: &Up, id: &StreamId) {
     for status in [200, 200, 429] {
         assert_eq!(get(&up.media_url(0, &segment.uri)).await.status(), status);
     }
+}
+
+impl Up {
+    /// The playlists and downloads that have the media of a stream's running recording. Each ends where a parameter can follow.
+    pub(crate) async fn rewind_files(&self, stream: &Stream) -> [String; 4] {
+        let id = &stream.id;
+        let recording = eventually("it is recorded", async || self.recording(stream).await).await;
+        let started = serde_json::to_value(&recording).unwrap()["started_at"].as_str().unwrap().to_owned();
+        [
+            format!("{id}/{}.m3u8?", recording.id),
+            format!("{id}/{}.m3u8?audio=all&", recording.id),
+            format!("{id}/timeline.m3u8?from={started}&limit=60&"),
+            format!("{id}/{}.mp4?", recording.id),
+        ]
+    }
+
+    /// Waits until both edges serve a recording's playlist, and returns its first segment.
+    pub(crate) async fn first_segment(&self, stream: &StreamId, playlist: &str) -> String {
+        let load = async |edge| get(&self.media_url(edge, playlist)).await.error_for_status().ok();
+        eventually("the first edge lists a segment", async || load(0).await).await;
+        let text = eventually("the second edge does", async || load(1).await).await.text().await.unwrap();
+        format!("{stream}/{}", text.lines().find(|line| !line.starts_with('#')).unwrap())
+    }
+}
+
+#[tokio::test]
+async fn a_running_recording_needs_the_same_seat_as_the_live_stream() {
+    let up = Up::start_default(&[NO_CPU_LIMIT]).await;
+    let (stream, url) = up.recorded_stream().await;
+    let id = &stream.id;
+    up.configure(id, json!({ "max_viewers": 1 })).await;
+    let _encoder = publish(&url);
+    up.live(id).await;
+    let status = async |file: &str| get(&up.media_url(1, file)).await.status();
+    let live = |player: &str| watch(up.media_url(0, &format!("{id}.flv?player_id={player}")));
+    let issue = async |body| up.user.create_token(id, &body).await.unwrap().token;
+    let preview = issue(CreateToken { preview: true, ..CreateToken::new(Role::Play) }).await;
+    let files = up.rewind_files(&stream).await;
+    let playlist = &files[0];
+
+    live("seated").await.unwrap();
+    let segment = up.first_segment(id, &format!("{playlist}player_id=seated")).await;
+    for file in &files {
+        let seated = async || (status(&format!("{file}player_id=seated")).await == 200).then_some(());
+        eventually("the seated viewer rewinds", seated).await;
+        assert_eq!(status(file).await, 429, "{file}");
+        assert_eq!(status(&format!("{file}token={preview}")).await, 200, "{file}");
+    }
+    assert_eq!(status(segment.split_once('?').unwrap().0).await, 429);
+    for expected in [200, 200, 429] {
+        assert_eq!(status(&segment).await, expected, "those who share a URL count separately");
+    }
+    assert!(live("stranger").await.is_none());
+    live("seated").await.unwrap();
+
+    up.complete(&stream).await;
+    eventually("the replay needs no seat", async || (status(playlist).await == 200).then_some(())).await;
+    assert!(live("stranger").await.is_none());
+    up.stop().await;
 }
 
 mod all_only {

@@ -19,10 +19,10 @@ const PLAYBACK_SECONDS_MAX: u64 = 12 * 3_600;
 
 /// A client that was admitted to a stream's recordings in general.
 pub(crate) struct Playback<'a> {
-    hls: &'a Hls,
-    stream: &'a StreamId,
-    ask: &'a Ask,
-    pass: Pass,
+    pub(super) hls: &'a Hls,
+    pub(super) stream: &'a StreamId,
+    pub(super) ask: &'a Ask,
+    pub(super) pass: Pass,
     /// The request has been counted against the rate limit, so lookups are not.
     is_counted: bool,
 }
@@ -86,17 +86,14 @@ impl Playback<'_> {
     /// The value depends on neither the edge nor the time, because a playlist's URIs must not change between reloads (RFC 8216, 6.2.1).
     fn mint(&self, recording: RecordingId, admitted: &Admitted, delay: Duration) -> Result<String, ApiError> {
         let value = Viewer {
-            session: playback_id(recording),
             token: admitted.credential.token(),
             client: admitted.bounds.client,
-            edge: EdgeId::parse("edge").map_err(|_| ApiError::Internal)?,
-            seat: None,
-            minted_at: 0,
             expires_at: admitted
                 .bounds
                 .expires_at
                 .unwrap_or(u64::MAX)
                 .saturating_add(delay.as_secs().min(PLAYBACK_SECONDS_MAX)),
+            ..anonymous_value(recording)?
         };
         Ok(value.seal(&self.hls.cluster.secrets()?.keyring.current, self.stream))
     }
@@ -125,6 +122,18 @@ impl Playback<'_> {
         lookups.recordings.insert(request, (access, changes, Instant::now()));
         Ok(access)
     }
+}
+
+pub(super) fn anonymous_value(recording: RecordingId) -> Result<Viewer, ApiError> {
+    Ok(Viewer {
+        session: playback_id(recording),
+        token: None,
+        client: None,
+        edge: EdgeId::parse("edge").map_err(|_| ApiError::Internal)?,
+        seat: None,
+        minted_at: 0,
+        expires_at: u64::MAX,
+    })
 }
 
 fn check_value(value: &Viewer, recording: RecordingId, access: &RecordingAccess) -> Result<(), ApiError> {
