@@ -265,7 +265,7 @@ pub(crate) async fn start_edge(config: Config, stop: CancellationToken) -> anyho
     let ((built, edge), http) = (oneshot::channel(), reqwest::Client::builder().no_proxy().build()?);
     std::thread::spawn(move || {
         actix_web::rt::System::new().block_on(async {
-            let app = Box::pin(App::build(config)).await?;
+            let app = App::build(config).await?;
             built.send(Edge { broker: app.broker.clone(), address: app.address, http }).ok();
             app.run(stop).await
         })

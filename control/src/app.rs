@@ -45,6 +45,7 @@ use cluster::{
     nodes::{controls::Controls, health_table::HealthTable},
     recovery::Reconciler,
 };
+use futures_util::future::LocalBoxFuture;
 use kit::{env::unquoted, kv::Redis, shutdown::Tasks, token::SharedKeys};
 use parking_lot::Mutex;
 use proto::ControlId;
@@ -125,9 +126,14 @@ pub struct App {
 
 proto::debug_fields!(App { address });
 
+/// Its futures are boxed, because an `async fn` and all that it awaits would be compiled again in each program and test that calls it.
 impl App {
     /// Binds and connects. An unavailable store is not an error; the readiness check reports it until it recovers.
-    pub async fn build(config: Config) -> anyhow::Result<Self> {
+    pub fn build(config: Config) -> LocalBoxFuture<'static, anyhow::Result<Self>> {
+        Box::pin(Self::assemble(config))
+    }
+
+    async fn assemble(config: Config) -> anyhow::Result<Self> {
         kit::process::raise_file_limit();
         let listener = std::net::TcpListener::bind(config.listen)?;
         let address = listener.local_addr()?;
@@ -163,7 +169,15 @@ impl App {
     }
 
     /// Serves until `shutdown` is done, then drains.
-    pub async fn run(self, shutdown: impl Future<Output = ()>) -> std::io::Result<()> {
+    pub fn run<'a>(self, shutdown: impl Future<Output = ()> + 'a) -> LocalBoxFuture<'a, std::io::Result<()>> {
+        self.run_boxed(Box::pin(shutdown))
+    }
+
+    fn run_boxed(self, shutdown: LocalBoxFuture<'_, ()>) -> LocalBoxFuture<'_, std::io::Result<()>> {
+        Box::pin(self.serve(shutdown))
+    }
+
+    async fn serve(self, shutdown: LocalBoxFuture<'_, ()>) -> std::io::Result<()> {
         let mut tasks = Tasks::default();
         let Ports { id, sessions, secrets, .. } = self.parts.ports.as_ref().clone();
         tracing::info!(address = %self.address, control = %id, "control-api is listening");

@@ -254,7 +254,7 @@ impl Batch {
                 }
             }
         };
-        let work = join(Box::pin(drain), self.spool_overdue(&shared, &folder));
+        let work = join(Box::pin(drain), Box::pin(self.spool_overdue(&shared, &folder)));
         self.discard.run_until_cancelled(work).await;
         self.state.send_modify(|state| state.closed = true);
     }

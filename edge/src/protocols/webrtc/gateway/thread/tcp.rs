@@ -32,6 +32,12 @@ pub(super) struct TcpConnections {
     unverified_count: usize,
 }
 
+impl TcpConnections {
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+}
+
 impl Thread {
     /// Accepts new connections. Returns whether more may be waiting.
     pub(super) fn accept(&mut self, now: Mono, at: usize) -> bool {
