@@ -90,8 +90,10 @@ impl Track {
         match self {
             // An edge of version 0.4 shows its WebRTC viewers only by subscribing to the renditions.
             Self::Pace | Self::Renditions => Pace::Node,
-            Self::Frames | Self::H264 | Self::Hls { .. } | Self::Mpegts(_) | Self::Heartbeat(_) => Pace::Buffer,
-            Self::Keyframe { .. } => Pace::Batches,
+            Self::Frames | Self::H264 | Self::Hls { recorded: false } | Self::Mpegts(_) | Self::Heartbeat(_) => {
+                Pace::Buffer
+            }
+            Self::Hls { recorded: true } | Self::Keyframe { .. } => Pace::Batches,
         }
     }
 

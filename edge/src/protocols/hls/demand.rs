@@ -10,7 +10,7 @@ use tokio::{
 pub(super) const COPY_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a stream keeps its pace after a request.
 pub(super) const VIEWER_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a follower renews its demand for the copy at the packager, and how long that lasts.
+/// How often a follower renews its demand at the packager, and how long that lasts.
 pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) const RENEWAL_TIMEOUT: Duration = Duration::from_secs(4);
 

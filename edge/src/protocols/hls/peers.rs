@@ -3,7 +3,7 @@
 use super::{
     channel::Channel,
     channels::Channels,
-    demand::{RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
+    demand::{PlayerDemand, RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
 };
 use crate::{
     clients::sessions::Session,
@@ -54,6 +54,8 @@ pub(crate) struct StatusQuery {
     pub(super) assign: bool,
     /// The caller has viewers of the H.264 copy.
     pub(super) copy: bool,
+    /// The caller has players, besides its recording.
+    pub(super) viewers: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -96,6 +98,9 @@ impl Channels {
             self.open(stream)?;
         }
         let Some(channel) = self.get(stream) else { return Ok(Status { has_publisher, ..Status::default() }) };
+        if query.viewers {
+            channel.viewers.renew(RENEWAL_TIMEOUT);
+        }
         if query.copy {
             channel.copy.renew(RENEWAL_TIMEOUT);
         }
@@ -186,15 +191,20 @@ impl Channels {
         Ok(())
     }
 
-    /// Tells the packager whenever this edge has viewers of the copy. Never returns.
-    pub(super) async fn forward_copy_demand(&self, edge: &EdgeId, channel: &Channel) {
-        let query = StatusQuery { copy: true, ..StatusQuery::default() };
+    /// Sends `query` to the packager for as long as this edge has the `demand`. Never returns.
+    pub(super) async fn forward_demand(
+        &self,
+        edge: &EdgeId,
+        stream: &StreamId,
+        demand: &PlayerDemand,
+        query: StatusQuery,
+    ) {
         loop {
-            channel.copy.becomes(true).await;
+            demand.becomes(true).await;
             if let Ok(peer) = self.peer(edge)
-                && let Err(error) = self.status_of(&peer, &channel.stream, query, STATUS_TIMEOUT).await
+                && let Err(error) = self.status_of(&peer, stream, query, STATUS_TIMEOUT).await
             {
-                tracing::debug!(stream.id = %channel.stream, peer = %edge, ?error, "cannot request the H.264 copy");
+                tracing::debug!(stream.id = %stream, peer = %edge, ?error, "cannot tell the packager what players need");
             }
             tokio::time::sleep(RENEWAL_INTERVAL).await;
         }

@@ -151,8 +151,13 @@ impl<'a> Supervisor<'a> {
         let publisher =
             || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
         self.followed = publisher();
+        let copy = StatusQuery { copy: true, ..StatusQuery::default() };
+        let viewers = StatusQuery { viewers: true, ..StatusQuery::default() };
+        // A subscription for a recording does not hurry the packager, and a relay's may be one.
+        let may_be_batched = was_recorded || channels.cluster.nodes.region.is_some();
         let result = tokio::select! {
-            () = channels.forward_copy_demand(edge, channel) => Ok(()),
+            () = channels.forward_demand(edge, &channel.stream, &channel.copy, copy) => Ok(()),
+            () = channels.forward_demand(edge, &channel.stream, &channel.viewers, viewers), if may_be_batched => Ok(()),
             result = follower.follow(channel) => result,
             () = self.wait_until(is_replaced) => Ok(()),
             // The packager learns of a recording from the request, so a change needs a new one.
