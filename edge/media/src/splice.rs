@@ -33,6 +33,7 @@ const CACHE_LEAD_MAX: MediaTime = ms(100);
 const VIDEO_TIMEOUT: MediaTime = ms(1_000);
 /// The distance between the old source's last frame and unrelated content in buffered playout.
 const GAP: MediaTime = ms(20);
+const GAP_MAX: MediaTime = ms(250);
 /// A frame that arrives this much later than the fastest one is not live.
 const LATENESS_MAX: MediaTime = ms(50);
 /// In real-time playout, late audio fills a gap up to this long. More would remain in the receiver's jitter buffer as latency.
@@ -234,7 +235,7 @@ impl<P: Payload + Clone> Splicer<P> {
         let decoded = buffer.end()? - self.seek_entry_point(track)?;
         let video_pts = |frame: &Frame<P>| (frame.track == TrackId::VIDEO).then_some(frame.pts);
         let (last, first) = (buffer.frames_from(0).filter_map(video_pts).max(), self.held().find_map(video_pts));
-        Some(last.zip(first).map_or(decoded, |(last, first)| decoded.max(last - first)) + GAP)
+        Some(last.zip(first).map_or(decoded, |(last, first)| decoded.max(last - first)) + gap(buffer))
     }
 
     fn skip_late_audio(&mut self, end: MediaTime, live: MediaTime, offset: MediaTime) -> Option<Mapping> {
@@ -272,6 +273,15 @@ impl<P: Payload + Clone> Splicer<P> {
 
     fn finish(&mut self, mapping: Mapping, common: Option<(Frame<P>, Frame<P>)>) -> Splice<P> {
         Splice { mapping, common, frames: self.held.drain(..).map(|(frame, _)| frame).collect() }
+    }
+}
+
+/// Video without audio keeps its frame rate.
+fn gap<P: Payload>(buffer: &Buffer<P>) -> MediaTime {
+    let mut video = buffer.frames_from(0).rev().filter(|frame| frame.track == TrackId::VIDEO);
+    match (buffer.newest(TrackKind::Audio), video.next(), video.next()) {
+        (None, Some(last), Some(previous)) => (last.dts - previous.dts).clamp(GAP, GAP_MAX),
+        _ => GAP,
     }
 }
 

@@ -24,6 +24,7 @@ fn sequence_header(level: u8) -> Vec<u8> {
 async fn start() -> (World, FakeRtmp, Caller) {
     let (world, mut nodes) = World::with_rtmp(1, &[("EDGE_TRANSCODE_CORES", "off")]).await;
     nodes[0].manner(Manner::Relay);
+    world.truth.announce_protocol(proto::session::Protocol::Rtmp);
     let publisher = world.publish_rtmp().await;
     (world, nodes.remove(0), publisher)
 }
@@ -44,7 +45,11 @@ struct FlvViewer {
 
 impl FlvViewer {
     async fn join(world: &World, query: &str) -> Self {
-        let response = world.get(0, &format!("/live/cam.flv{query}")).await;
+        Self::join_at(world, 0, query).await
+    }
+
+    async fn join_at(world: &World, edge: usize, query: &str) -> Self {
+        let response = world.get(edge, &format!("/live/cam.flv{query}")).await;
         assert_eq!(response.status(), 200);
         Self { response, file: Vec::new() }
     }
@@ -70,9 +75,16 @@ impl FlvViewer {
 
 #[actix_web::test]
 async fn viewer_gets_every_frame_after_the_encoder_reconnects() {
-    let (world, node, mut publisher) = start().await;
+    assert_eq!(watch_a_reconnect(0).await.players(), 0, "the publisher's edge pulls nothing");
+    let node = watch_a_reconnect(1).await;
+    assert!((1..50_000).contains(&(node.segment_size() * 4)), "several segments must fit into the send buffer of SRS");
+}
+
+async fn watch_a_reconnect(edge: usize) -> FakeRtmp {
+    let (mut world, node, mut publisher) = start().await;
+    super::hls_cluster::add_peer(&mut world).await;
     send_gop(&mut publisher, 30, 0).await;
-    let mut viewer = FlvViewer::join(&world, "").await;
+    let mut viewer = FlvViewer::join_at(&world, edge, "").await;
     viewer.read_until(|viewer| viewer.frame_timestamps().len() == 10).await;
     send_gop(&mut publisher, 30, 400).await;
     viewer.read_until(|viewer| viewer.frame_timestamps().len() == 20).await;
@@ -82,7 +94,7 @@ async fn viewer_gets_every_frame_after_the_encoder_reconnects() {
     send_gop(&mut publisher, 30, 0).await;
     viewer.read_until(|viewer| viewer.frame_timestamps().len() == 30).await;
     assert_eq!(viewer.frame_timestamps(), (0..30).map(|frame| frame * 40).collect::<Vec<_>>());
-    assert!(node.segment_size() * 4 < 50_000, "several segments must fit into the send buffer of SRS");
+    node
 }
 
 #[actix_web::test]
@@ -151,7 +163,7 @@ async fn aggregate_messages_are_unpacked() {
 #[actix_web::test]
 async fn preview_is_not_reported_as_a_viewer() {
     let (world, _nodes) = World::with_rtmp(1, &[]).await;
-    let _publisher = world.publish_rtmp().await;
+    world.truth.live_on(world.node(), "cam", 1);
     let token = world.token_with("cam", Role::Play, |claims| claims.jti = TokenId::preview([7; 16]));
     let _preview = FlvViewer::join(&world, &format!("?token={token}")).await;
     let _viewer = FlvViewer::join(&world, "").await;

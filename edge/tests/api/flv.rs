@@ -4,7 +4,7 @@ use super::helpers::{
     World, header,
     live::{clip, decode, split},
     refused,
-    rtmp::{Caller, FakeRtmp, KEY_FRAME, Manner},
+    rtmp::{FakeRtmp, KEY_FRAME, Manner},
     until,
 };
 use media::format::flv::Tag;
@@ -19,10 +19,11 @@ use reqwest::{Method, Response};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-async fn live() -> (World, FakeRtmp, Caller) {
+/// The publisher is elsewhere, so the frames come from the node.
+async fn live() -> (World, FakeRtmp) {
     let (world, mut nodes) = World::with_rtmp(1, &[]).await;
-    let publisher = world.publish_rtmp().await;
-    (world, nodes.remove(0), publisher)
+    world.truth.live_on(world.node(), "cam", 1);
+    (world, nodes.remove(0))
 }
 
 async fn read(response: &mut Response, at_least: usize) -> Vec<u8> {
@@ -51,7 +52,7 @@ async fn read_through(response: &mut Response, sent: &[Tag], file: &mut Vec<u8>)
 
 #[actix_web::test]
 async fn viewers_share_what_the_node_sends_once() {
-    let (world, node, _publisher) = live().await;
+    let (world, node) = live().await;
     for path in ["/live/cam.flv", "/hls/cam.flv"] {
         let mut answer = world.get(0, path).await;
         assert_eq!((answer.status().as_u16(), header(&answer, "content-type")), (200, "video/x-flv".into()));
@@ -117,7 +118,7 @@ async fn frames_before_the_next_nodes_cached_gop_come_from_the_publishers_edge()
 
 #[actix_web::test]
 async fn a_private_stream_takes_a_token_that_the_node_never_sees() {
-    let (world, node, _publisher) = live().await;
+    let (world, node) = live().await;
     world.truth.add_stream("cam", Visibility::Private);
     refused(world.get(0, "/live/cam.flv").await, 401, "token-missing").await;
     let token = world.token("cam", Role::Play);
@@ -142,31 +143,30 @@ async fn what_is_not_live_is_not_found_and_what_says_nothing_is_late() {
 
 #[actix_web::test]
 async fn a_kick_cuts_it_within_a_second() {
-    let (world, _node, _publisher) = live().await;
-    let publishing = world.lease_ids(0);
+    let (world, _node) = live().await;
     let mut answer = world.get(0, "/live/cam.flv").await;
     read(&mut answer, 100).await;
-    let id = world.lease_ids(0).into_iter().find(|id| !publishing.contains(id)).unwrap();
+    let id = world.lease_ids(0)[0];
     let stream = StreamId::parse("cam").unwrap();
     world.truth.tell(&Event::SessionClosed { id, stream, owner: None, reason: EndReason::Kicked });
     let rest = async { while answer.chunk().await.unwrap().is_some() {} };
     tokio::time::timeout(Duration::from_secs(1), rest).await.expect("it is cut");
-    until("nothing is left", || async { world.lease_ids(0) == publishing }).await;
+    until("nothing is left", || async { world.lease_ids(0).is_empty() }).await;
 }
 
 #[actix_web::test]
 async fn the_session_of_a_viewer_that_hangs_up_is_over() {
-    let (world, _node, _publisher) = live().await;
+    let (world, _node) = live().await;
     let mut answer = world.get(0, "/live/cam.flv").await;
     read(&mut answer, 100).await;
-    assert_eq!(world.lease_ids(0).len(), 2);
+    assert_eq!(world.lease_ids(0).len(), 1);
     drop(answer);
-    until("the session is over", || async { world.lease_ids(0).len() == 1 }).await;
+    until("the session is over", || async { world.lease_ids(0).is_empty() }).await;
 }
 
 #[actix_web::test]
 async fn a_viewer_that_does_not_read_is_cut_and_holds_nobody_up() {
-    let (world, node, _publisher) = live().await;
+    let (world, node) = live().await;
     node.frame([&KEY_FRAME[..], &[0; 256 * 1024]].concat());
     let mut socket = tokio::net::TcpStream::connect(("127.0.0.1", world.port())).await.unwrap();
     socket.write_all(b"GET /live/cam.flv HTTP/1.1\r\nHost: edge\r\n\r\n").await.unwrap();
@@ -181,7 +181,7 @@ async fn a_viewer_that_does_not_read_is_cut_and_holds_nobody_up() {
     };
     tokio::select! {
         () = reads => {}
-        () = until("the session is cut", || async { world.lease_ids(0).len() == 2 }) => {}
+        () = until("the session is cut", || async { world.lease_ids(0).len() == 1 }) => {}
     }
     assert!(begun.elapsed() > Duration::from_secs(4), "not before it had its time");
 }

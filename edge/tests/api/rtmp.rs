@@ -86,7 +86,7 @@ async fn the_end_of_a_publisher_frees_its_stream() {
 #[actix_web::test]
 async fn players_share_what_the_node_sends_once() {
     let (world, nodes) = World::with_rtmp(1, &[]).await;
-    let _publisher = world.publish_rtmp().await;
+    world.truth.live_on(world.node(), "cam", 1);
     let mut players = Vec::new();
     for _ in 0..3 {
         let mut player = Caller::connect(world.rtmp(), Role::Play, TC_URL, "cam").await.accepted();
@@ -99,7 +99,7 @@ async fn players_share_what_the_node_sends_once() {
     assert_eq!(nodes[0].players(), 1);
     let metrics = world.http.get(world.url("/metrics")).send().await.unwrap().text().await.unwrap();
     assert!(metrics.contains("keystone_edge_rtmp_streams{role=\"play\"} 3"), "{metrics}");
-    assert!(metrics.contains("keystone_edge_rtmp_connections{transport=\"tcp\"} 4"));
+    assert!(metrics.contains("keystone_edge_rtmp_connections{transport=\"tcp\"} 3"));
 }
 
 #[actix_web::test]
@@ -173,6 +173,7 @@ async fn a_connection_may_publish_again_after_it_has_stopped() {
 async fn a_kick_cuts_both_within_a_second_and_says_so() {
     let (world, nodes) = World::with_rtmp(1, &[]).await;
     let mut publisher = world.publish_rtmp().await;
+    publisher.send(6, 0, kind::VIDEO, &KEY_FRAME).await.unwrap();
     let mut player = Caller::connect(world.rtmp(), Role::Play, TC_URL, "cam").await.accepted();
     let began = Instant::now();
     for id in world.lease_ids(0) {
@@ -192,7 +193,7 @@ async fn a_kick_cuts_both_within_a_second_and_says_so() {
 #[actix_web::test]
 async fn a_player_that_pauses_is_sent_nothing() {
     let (world, _nodes) = World::with_rtmp(1, &[]).await;
-    let _publisher = world.publish_rtmp().await;
+    world.truth.live_on(world.node(), "cam", 1);
     let mut player = Caller::connect(world.rtmp(), Role::Play, TC_URL, "cam").await.accepted();
     let pause = |pauses| Command::new("pause", 9.0, vec![Value::Null, Value::Boolean(pauses)]);
     player.command(&pause(true)).await;

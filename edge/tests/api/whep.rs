@@ -177,7 +177,7 @@ async fn a_pull_that_hangs_is_repeated_for_a_viewer_from_a_failed_edge() {
     let (mut world, nodes) = World::with_rtmp(1, &[]).await;
     world.truth.announce_protocol(Protocol::Rtmp);
     let other = world.add_edge().await;
-    let _publisher = world.publish_rtmp_at(other).await;
+    world.truth.live_on(world.node(), "cam", 1);
     // SRS confirms a player before it calls the hook, and sends nothing until the hook has responded.
     nodes[0].manner(Manner::Silent);
     let previous = world.play().await;

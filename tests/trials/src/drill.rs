@@ -22,8 +22,6 @@ use tokio::{
 const ROUND_TIMEOUT: Duration = Duration::from_secs(3 * 60);
 /// Marks a problem that is only a long gap.
 const NO_LOSS: &str = ": 0 lost frames and a gap of ";
-/// A larger loss is not the known defect.
-const NODE_MOVE_LOSS_MAX: u32 = 8;
 
 #[derive(Deserialize)]
 struct Report {
@@ -54,41 +52,12 @@ async fn play(cluster: &Cluster, keystone: &Path, rounds: u16) -> anyhow::Result
         let line = timeout(ROUND_TIMEOUT, reports.next_line()).await.context("the drill hangs")??;
         let report: Report = serde_json::from_str(&line.context("the drill has ended")?)?;
         let name = format!("round {round}");
-        // It shows only in some rounds.
-        let known = report.problems.iter().filter(|problem| is_lost_in_node_move(problem));
-        results.expected.extend(known.map(|problem| format!("{name}: {problem}")));
-        let others = report.problems.iter().filter(|problem| !is_lost_in_node_move(problem));
-        let violations: Vec<_> = others.cloned().map(classify).collect();
-        if report.problems.is_empty() || !violations.is_empty() {
-            results.add(&name, &violations, &[], interference.finish());
-        }
+        let violations: Vec<_> = report.problems.into_iter().map(classify).collect();
+        results.add(&name, &violations, &[], interference.finish());
     }
     Ok(results)
 }
 
-/// The known defect: WebRTC viewers lose a few frames when a keyframe coincides with a move to another node.
-fn is_lost_in_node_move(problem: &str) -> bool {
-    let has_lost_few = (1..=NODE_MOVE_LOSS_MAX).any(|lost| problem.contains(&format!(": {lost} lost frames ")));
-    has_lost_few && problem.starts_with("webrtc at ") && problem.ends_with(" in the step node")
-}
-
 fn classify(problem: String) -> Violation {
     if problem.contains(NO_LOSS) { Violation::Late(problem) } else { Violation::Wrong(problem) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_few_webrtc_frames_in_a_node_move_are_expected() {
-        let is_known = |protocol: &str, lost: u32, step: &str| {
-            is_lost_in_node_move(&format!("{protocol} at a: {lost} lost frames and a gap of 90 ms in the step {step}"))
-        };
-        assert!(is_known("webrtc", 3, "node"));
-        assert!(!is_known("webrtc", 0, "node"));
-        assert!(!is_known("webrtc", 13, "node"));
-        assert!(!is_known("webrtc", 3, "edge"));
-        assert!(!is_known("hls", 3, "node"));
-    }
 }

@@ -136,7 +136,7 @@ fn a_file_that_is_published_twice_is_written_twice_at_once() {
         edge.write(publisher, 0..3);
     }
     let times: Vec<_> = packager.frames().iter().map(|frame| frame.dts.millis()).collect();
-    assert_eq!(times, [0, 100, 200, 220, 320, 420]);
+    assert_eq!(times, [0, 100, 200, 300, 400, 500]);
 }
 
 #[test]

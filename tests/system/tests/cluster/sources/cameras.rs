@@ -65,20 +65,14 @@ async fn cameras_are_tested_imported_reported_and_deleted() {
 const GOP: usize = 200;
 
 #[tokio::test]
-async fn moving_a_camera_with_a_keyframe_every_20_seconds_costs_no_frame() {
-    let numbers = move_camera().await;
-    assert_none_lost(&numbers);
-    if !numbers.into_iter().eq((0..2 * GOP + 30).map(|number| number % GOP)) {
-        kit::testing::expected_failure("moving_a_camera", "a live viewer got the overlap twice");
-    }
+async fn moving_a_camera_with_a_keyframe_every_20_seconds_neither_loses_nor_repeats_a_frame() {
+    assert_continuous(&move_camera().await);
 }
 
-fn assert_none_lost(numbers: &[usize]) {
+#[track_caller]
+fn assert_continuous(numbers: &[usize]) {
     let jumps: Vec<_> = numbers.array_windows().filter(|[last, next]| (last + 1) % GOP != *next).collect();
-    assert!(
-        numbers.len() > 2 * GOP && matches!(jumps[..], [] | [[0..10, 0]]),
-        "only the overlap may repeat: {numbers:?}"
-    );
+    assert!(numbers.len() > 2 * GOP && jumps.is_empty(), "{} frames with the jumps {jumps:?}", numbers.len());
 }
 
 /// Drains a camera's edge, and checks the recording. Returns the numbers of a live viewer's frames.
@@ -117,7 +111,7 @@ async fn move_camera() -> Vec<usize> {
         frames.iter().map(|frame| live.iter().position(|it| it == frame).unwrap()).collect()
     };
     assert_eq!(up.complete(&stream).await.gaps, 0);
-    assert_none_lost(&numbers(&decode(&recording.mp4).await));
+    assert_continuous(&numbers(&decode(&recording.mp4).await));
     up.cluster.children().start_again(&format!("edge-{index}")).await.unwrap();
     up.stop().await;
     numbers(&live)
