@@ -3,7 +3,7 @@
 //! Keyframes carry their stamp and their time of receipt from edge to edge, and the frames in between are placed by their distance from the
 //! keyframe. A receiver that changes its source therefore knows exactly which frames it has had, and which viewers may see a cached GOP.
 
-use crate::{Frame, MediaTime, TrackId, format::wire::TIMESCALE};
+use crate::{Frame, MediaTime, TrackId, time::TIMESCALE};
 use bytes::Buf as _;
 use proto::{SessionId, secret::sha256};
 use std::collections::BTreeMap;

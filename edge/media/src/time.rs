@@ -6,8 +6,9 @@ use std::{
     time::Duration,
 };
 
-/// Divisible by 1,000, 90,000 and the common sample rates, so converting from and to their ticks is exact.
-const UNITS_PER_SECOND: i64 = 705_600_000;
+/// Divisible by 1,000, 90,000 and the common sample rates, so converting from and to their ticks is exact. Edges exchange times in it.
+pub(crate) const TIMESCALE: u32 = 705_600_000;
+const UNITS_PER_SECOND: i64 = TIMESCALE as i64;
 
 /// A timestamp, or the signed distance between two. It does not wrap; arithmetic saturates after 400 years.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]

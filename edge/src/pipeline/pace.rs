@@ -3,7 +3,7 @@
 //! Most of a stream's cost is in waking threads, so a stream that nobody waits for is read and pushed in batches. Whoever needs more holds an
 //! [`Urgency`], and the most urgent one decides. The timers of all streams fire at the same instants, so that a thread wakes once for them.
 
-use futures_util::StreamExt as _;
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use std::{
     future::poll_fn,
     pin::Pin,
@@ -18,7 +18,7 @@ use tokio::{
 use tokio_stream::wrappers::WatchStream;
 
 /// It stays well below the half second after which a pause counts as an outage.
-pub(crate) const BATCH_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const BATCH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How far each frame goes as soon as it arrives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -124,6 +124,12 @@ pub(crate) fn next_tick(interval: Duration) -> Instant {
     let now = Instant::now();
     let phase = now.duration_since(origin).as_nanos() % interval.as_nanos().max(1);
     now + interval - Duration::from_nanos(phase.try_into().unwrap_or(0))
+}
+
+/// Gives a future its own waker, so that it is not polled for every packet or tick that wakes its task.
+pub(crate) fn when_woken<F: Future>(future: F) -> impl Future<Output = F::Output> {
+    let mut set = FuturesUnordered::from_iter([future]);
+    async move { set.select_next_some().await }
 }
 
 #[cfg(test)]

@@ -3,7 +3,10 @@
 //! A record is its type and its body. Numbers are in network order, and a field of variable length follows that length as 4 bytes. A frame has
 //! the catalog that was sent last. Readers skip records of unknown types.
 
-use crate::{Catalog, Frame, Language, MediaTime, Sample, Track, TrackId, TrackKind, codec::Codec, cue::Cue, opus};
+use crate::{
+    Catalog, Frame, Language, MediaTime, Sample, Track, TrackId, TrackKind, codec::Codec, cue::Cue, opus,
+    time::TIMESCALE,
+};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use proto::api::Rendition;
 use std::{sync::Arc, time::Duration};
@@ -16,7 +19,6 @@ const CUE: u8 = 4;
 const STAMP: u8 = 5;
 const OPUS: u8 = 6;
 const RECORD_LEN_MAX: usize = 32 * 1024 * 1024;
-pub(crate) const TIMESCALE: u32 = 705_600_000;
 /// The codecs that ingest passes on. Their positions are their numbers, so new ones go at the end.
 const CODECS: [Codec; 6] = [Codec::H264, Codec::Aac, Codec::Mp3, Codec::Hevc, Codec::Av1, Codec::Vp9];
 

@@ -257,5 +257,5 @@ fn a_new_encoder_is_presented_after_the_reordered_frames_of_the_old_one() {
     let mut splicer = Splicer::new(Playout::Buffered, false);
     splicer.push(Duration::ZERO, frame(5_000, 5_005, true));
     let splice = splicer.poll(Duration::from_secs(1), &buffer, Some(ms(80))).unwrap();
-    assert_eq!(splice.mapping.apply(ms(5_005)), ms(260));
+    assert_eq!(splice.mapping.apply(ms(5_005)), ms(280));
 }

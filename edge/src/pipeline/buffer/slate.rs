@@ -6,6 +6,7 @@ use crate::{
     config::Ffmpeg,
     pipeline::{
         ffmpeg,
+        pace::Pace,
         stream::{Phase, Stream},
     },
 };
@@ -57,6 +58,8 @@ impl Slates {
     pub(crate) async fn cover_outages(&self, stream: &Stream, intake: &Mutex<Intake>) {
         let mut state = stream.state();
         while state.wait_for(|state| state.phase == Phase::Interrupted).await.is_ok() {
+            // A publisher that still sends must not look silent between two batches.
+            let _urgency = stream.pacing().require(Pace::Buffer);
             sleep(START_DELAY).await;
             let (buffer, left_at) = {
                 let intake = intake.lock();

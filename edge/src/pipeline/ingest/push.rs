@@ -21,6 +21,8 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+/// A node from which no edge pulls gets two batches in one write.
+const PUSH_INTERVAL: Duration = BATCH_INTERVAL.saturating_mul(2);
 /// Pings go out with the media. They are frequent while another edge depends on the node.
 const PING_INTERVAL: Duration = Duration::from_millis(100);
 const UNWATCHED_PING_INTERVAL: Duration = Duration::from_secs(1);
@@ -93,7 +95,7 @@ impl Push {
             self.lost.cancel();
             return None;
         }
-        self.next_batch_at = next_tick(BATCH_INTERVAL);
+        self.next_batch_at = next_tick(PUSH_INTERVAL);
         self.queue_frames();
         self.behind_since = (!self.opened.peer.has_room()).then(|| self.behind_since.unwrap_or(now));
         let interval = if pace == Pace::Node { PING_INTERVAL } else { UNWATCHED_PING_INTERVAL };

@@ -5,7 +5,7 @@ use crate::{
     clients::sessions::Session,
     error::ApiError,
     pipeline::{
-        pace::next_tick,
+        pace::{next_tick, when_woken},
         stream::{Demand, Stream},
     },
 };
@@ -37,7 +37,7 @@ impl Publisher {
         stream.clone().spawn(async move || {
             let task = Task { upstream, stream, session, standby, on_air, silence: RefCell::default() };
             tokio::select! {
-                () = task.publish(transport) => {}
+                () = when_woken(task.publish(transport)) => {}
                 () = task.report_silence() => {}
             }
             task.stream.refresh();

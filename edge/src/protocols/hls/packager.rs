@@ -22,6 +22,8 @@ use tokio::time::{Instant, sleep};
 
 /// A target duration. After this long without a frame, players get the frames that the segmenter still holds, and then a gap each time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A window without players or a recording may lag this much, so that it takes two batches at a time.
+const UNUSED_DELAY: MediaTime = MediaTime::from_millis(300);
 /// The renditions of a burst are packaged after at most this many frames.
 const BATCH_FRAMES_MAX: usize = 64;
 /// A replay is compared with the window once it has this many frames, which include all tracks.
@@ -103,10 +105,7 @@ impl<'a> Packager<'a> {
         let mut viewers_changed = pin!(viewers.becomes(self.urgency.is_none()));
         let mut idle = pin!(sleep(IDLE_TIMEOUT));
         loop {
-            // Renditions are later than their source, so any of their frames can end a part.
-            let due = self.segmenter.next_part_due().filter(|_| {
-                self.ladder.plan.wanted.is_empty() && !self.ladder.plan.is_copy_wanted && !self.has_own_ladder
-            });
+            let due = self.due();
             tokio::select! {
                 biased;
                 Ok(()) = self.input.ladder.status.changed() => self.update_plan(self.ladder.plan.is_copy_wanted),
@@ -118,7 +117,7 @@ impl<'a> Packager<'a> {
                     self.urgency = self.urgency.is_none().then(|| self.input.pacing.require(Pace::Buffer));
                     viewers_changed.set(viewers.becomes(self.urgency.is_none()));
                 }
-                () = self.input.reader.ready_at(due.unwrap_or(MediaTime::MIN)) => {}
+                () = self.input.reader.ready_at(due) => {}
                 () = &mut idle => {}
             }
             if let Some(written_ms) = self.input.reader.read_attributed(&mut self.batch) {
@@ -132,6 +131,19 @@ impl<'a> Packager<'a> {
                 self.segmenter.idle(&mut self.events);
             }
             self.publish()?;
+        }
+    }
+
+    /// The timestamp before which no frame is worth a wake-up.
+    fn due(&self) -> MediaTime {
+        // Renditions are later than their source, so any of their frames can end a part.
+        let has_renditions =
+            !self.ladder.plan.wanted.is_empty() || self.ladder.plan.is_copy_wanted || self.has_own_ladder;
+        let is_unused = self.input.pacing.current() == Pace::Batches && !self.channel.is_recorded();
+        match self.segmenter.next_part_due() {
+            Some(due) if !has_renditions && is_unused => due + UNUSED_DELAY,
+            Some(due) if !has_renditions => due,
+            Some(_) | None => MediaTime::MIN,
         }
     }
 

@@ -12,10 +12,10 @@ use crate::{
     metrics::Ended,
     pipeline::{
         ingest::{PacedEncoder, Publishing},
-        pace::{Pace, Pacing},
+        pace::{Pace, Pacing, when_woken},
     },
 };
-use futures_util::{StreamExt as _, future::join, stream::FuturesUnordered};
+use futures_util::future::join;
 use proto::{
     StreamId,
     api::SourceState,
@@ -300,10 +300,4 @@ impl Worker {
             }
         }
     }
-}
-
-/// Gives a future its own waker, so that it is not polled for every packet that wakes its task.
-fn when_woken<F: Future>(future: F) -> impl Future<Output = F::Output> {
-    let mut set = FuturesUnordered::from_iter([future]);
-    async move { set.select_next_some().await }
 }

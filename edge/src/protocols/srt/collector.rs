@@ -52,7 +52,7 @@ mod tests {
     #[test]
     fn an_urgent_caller_ends_the_pauses_and_a_default_buffer_shortens_them() {
         let mut collector = Collector::new(8 << 20);
-        for (millis, are_batched, expected) in [(0, true, 5), (5, false, 0), (6, true, 0), (205, true, 5)] {
+        for (millis, are_batched, expected) in [(0, true, 5), (5, false, 0), (6, true, 0), (255, true, 5)] {
             collector.plan(Duration::from_millis(millis), || are_batched);
             assert_eq!(NEXT_PAUSE.take(), Duration::from_millis(expected), "{millis}");
         }
