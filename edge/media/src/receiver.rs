@@ -128,6 +128,10 @@ impl Receiver {
         let stamp = frame.payload.stamp.filter(|_| frame.starts_gop());
         let has_rewound = self.splicer.is_none() && self.received > Some(frame.dts.wrapping_ticks(1_000));
         let continuity = match (&mut self.clock, stamp) {
+            // Another edge returns the frames of a local publisher, which have not passed the clock.
+            (Some(clock), Some(stamp)) if clock.stamp.publisher == stamp.publisher && clock.is_unused() => {
+                Some(Continuity::Overlapping)
+            }
             (Some(clock), Some(stamp)) if clock.stamp.publisher == stamp.publisher => {
                 if switch.is_some() {
                     clock.expect_replay();

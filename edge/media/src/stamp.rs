@@ -79,6 +79,10 @@ impl PublisherClock {
         Self { stamp, offset: MediaTime::ZERO, ends: BTreeMap::new(), repeats_until: BTreeMap::new() }
     }
 
+    pub(crate) fn is_unused(&self) -> bool {
+        self.ends.is_empty()
+    }
+
     /// The following frames may start in the past.
     pub(crate) fn expect_replay(&mut self) {
         self.repeats_until.clone_from(&self.ends);

@@ -112,11 +112,18 @@ impl Reader {
         self.cursor.set_not_before(unix_ms);
     }
 
-    /// Continues at this position, if that is still buffered.
+    /// Continues at the keyframe at this position, if that is still buffered.
+    ///
+    /// If the publisher has repeated it, the reader gets that copy, so that another edge has to join only one publisher to what it has.
     pub(super) fn seek(&mut self, position: u64) {
-        if self.buffer.read(|buffer| buffer.positions().contains(&position)) {
-            self.cursor.seek(position);
+        let contents = self.buffer.contents.read();
+        let Some(keyframe) = contents.frames.get(position) else { return };
+        if position >= contents.publisher_from || contents.overlap.is_empty() {
+            return self.cursor.seek(position);
         }
+        let copy = contents.overlap.iter().rposition(|frame| frame.starts_gop() && frame.dts <= keyframe.dts);
+        self.overlap = contents.publisher().map(|publisher| OverlapCursor { publisher, next: copy.unwrap_or(0) });
+        self.cursor.seek(contents.publisher_from);
     }
 
     /// Starts at the current publisher's oldest keyframe.

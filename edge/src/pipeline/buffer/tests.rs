@@ -3,9 +3,11 @@
 use super::*;
 use crate::metrics::Metrics;
 use futures_util::FutureExt as _;
-use media::{Budget, Demuxed, Frame, History, MediaTime, Selection, Track, TrackId, codec::Codec};
+use media::{
+    Budget, Buffer, Demuxed, Frame, History, MediaTime, Receiver, Selection, Stamp, Track, TrackId, codec::Codec,
+};
 use proto::SessionId;
-use std::ops::Range;
+use std::{ops::Range, time::Duration};
 
 const START_MS: u64 = 1_000_000;
 
@@ -90,6 +92,39 @@ fn a_twin_continues_for_viewers_and_gives_all_its_frames_to_the_packager() {
     edge.write(2, 0..42);
     assert!(numbers(&mut viewer).into_iter().eq(20..42));
     assert!(numbers(&mut edge.reader().for_packager(session(2))).into_iter().eq(0..42));
+}
+
+#[test]
+fn another_edge_gets_only_the_twins_copy_of_what_both_publishers_sent() {
+    let edge = Edge::new();
+    let _pull = edge.0.claim_for_pull();
+    edge.pull(20..38);
+    edge.0.begin(publish(2, 2), Some(session(1)));
+    edge.write(2, 0..42);
+    edge.0.mark_undelivered(at(4));
+    let mut reader = edge.reader();
+    edge.0.seek_undelivered(&mut reader);
+    let frames = reader.frames();
+    let of_twin = frames.iter().map(|frame| Some(frame.as_published_by(session(2).into())?.data()[0]));
+    assert!(of_twin.eq((20..42).map(Some)));
+}
+
+#[test]
+fn frames_of_a_local_publisher_that_return_from_another_edge_are_not_repeated() {
+    let stamp = |dts| Stamp { publisher: session(1).into(), overlaps: false, dts };
+    let stamped = |number| {
+        let mut frame = frame(number);
+        frame.payload.stamp = Some(stamp(frame.dts));
+        frame
+    };
+    let mut buffer = Buffer::new(Budget::new(1 << 30).share(1 << 30));
+    let mut receiver = Receiver::default();
+    receiver.begin_local(stamp(MediaTime::ZERO));
+    (20..30).for_each(|number| receiver.push_local(Duration::ZERO, stamped(number), &mut buffer));
+    receiver.switch_source();
+    (20..35).for_each(|number| receiver.push(Duration::ZERO, Demuxed::Frame(stamped(number)), &mut buffer));
+    let written = buffer.frames_from(0).map(|frame| (frame.data()[0], frame.dts));
+    assert!(written.eq((20..35).map(|number| (number, at(number)))));
 }
 
 #[test]
