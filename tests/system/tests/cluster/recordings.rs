@@ -210,17 +210,24 @@ async fn a_recording_admits_a_missing_track_but_not_one_that_was_never_sent() {
 }
 
 #[tokio::test]
-async fn a_recording_admits_what_was_sent_after_the_last_node_died() {
+async fn a_recording_has_what_was_sent_after_the_last_node_died() {
     let mut up = Up::start_default(&[]).await;
     let (stream, url) = up.recorded_stream().await;
     let mut publisher = publish(&url);
     let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
+    let began = Instant::now();
     up.grows(&recording, 2).await;
     for node in ["node-0", "node-1"] {
         up.cluster.children().kill(node).await.unwrap();
     }
+    let killed = Instant::now();
     eventually("the encoder is disconnected", async || publisher.try_wait().unwrap()).await;
-    assert_eq!(up.complete(&stream).await.gaps, 1);
+    let published = began.elapsed();
+    assert!(killed.elapsed() > LOST_MAX * 3 / 2, "the encoder sent too little without a node");
+    let ready = up.complete(&stream).await;
+    let frames = decode(&ready.mp4).await.len() as u64;
+    assert!(Duration::from_millis(frames * FRAME_MS) + LOST_MAX > published, "{frames} frames in {published:?}");
+    assert_eq!(ready.gaps, 0);
     for node in ["node-0", "node-1"] {
         up.cluster.children().start_again(node).await.unwrap();
     }
