@@ -127,6 +127,8 @@ async fn unwatched_streams_take_few_wake_ups_and_allocations() {
             until("all frames arrive", async || Ok(verify_frame_rate(&api, id, FRAME_RATE as f64).await.is_ok()))
                 .await?;
         }
+        // The first window is a warm-up, because an edge reads a new publisher frame by frame for 3 s.
+        count().await;
         let counts = count().await;
         clients.verify()?;
         Ok(counts)
