@@ -1,7 +1,7 @@
 //! The newest GOPs of a stream.
 //!
 //! The buffer knows nothing about its readers. Each has a [`Cursor`], and one that falls behind skips to the newest keyframe, so a slow reader holds
-//! no memory and delays no other reader. Only for those that must not skip is it told to [hold](Buffer::hold_from) frames.
+//! no memory and delays no other reader. It [holds](Buffer::hold_from) frames only for lossless readers.
 //! Ages are measured within one track, because the tracks of an RTP stream have unrelated clocks.
 
 mod budget;

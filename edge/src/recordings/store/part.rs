@@ -52,7 +52,7 @@ impl Part {
         playlist::render(&self.segments, options()) + &self.index
     }
 
-    /// The index comes first, so whoever reads only a part of these lines finds no segment that lacks its index.
+    /// The index comes first, so a partial read never returns a segment without its index.
     pub(super) fn render_continuation(&self) -> String {
         self.index.clone() + &playlist::render_continuation(&self.segments, options())
     }

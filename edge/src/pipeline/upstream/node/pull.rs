@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The stream's buffer. For as long as the demand lasts, it has the frames of whoever publishes.
+/// The stream's buffer. It receives the current publisher's frames while the demand is held.
 pub(crate) fn current_buffer(upstream: &Arc<Upstream>, stream: &Stream) -> (Arc<SharedBuffer>, Demand) {
     let pull = RtmpPull::hold(upstream, stream);
     (pull.buffer.frames.clone(), pull.demand)
