@@ -36,6 +36,7 @@ const RTMP_CPU_RATIO_MAX: f64 = 0.8;
 const CPU_RATIO_MAX: f64 = 1.0;
 const IDLE_CPU_RATIO_MAX: f64 = 0.4;
 const MEMORY_RATIO_MAX: f64 = 4.0;
+const HEVC_MEMORY_RATIO_MAX: f64 = 1.2;
 const MIB: f64 = 1_048_576.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -100,7 +101,8 @@ pub async fn run(part: Part, options: Options<'_>) -> anyhow::Result<Report> {
         report.add("Keystone: memory besides the pre-roll", ours.median(Sample::mib) - pre_roll, "MiB");
         let cpu_max = if matches!(part, Part::Rtmp | Part::Recorded) { RTMP_CPU_RATIO_MAX } else { CPU_RATIO_MAX };
         ours.compare(&peer, "CPU", |ours, theirs| ours.cpu() / theirs.cpu(), Some(cpu_max), &mut report);
-        ours.compare(&peer, "memory", |ours, theirs| ours.mib() / theirs.mib(), None, &mut report);
+        let hevc_max = matches!(part, Part::Hevc | Part::HevcHls).then_some(HEVC_MEMORY_RATIO_MAX);
+        ours.compare(&peer, "memory", |ours, theirs| ours.mib() / theirs.mib(), hevc_max, &mut report);
         let besides = |ours: &Sample, theirs: &Sample| (ours.mib() - pre_roll) / theirs.mib();
         let memory_max = (part == Part::Rtmp).then_some(MEMORY_RATIO_MAX);
         ours.compare(&peer, "memory besides the pre-roll", besides, memory_max, &mut report);
