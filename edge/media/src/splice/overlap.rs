@@ -1,6 +1,6 @@
 //! Finds where two sequences of frames overlap, by their content.
 
-use crate::{Frame, MediaTime, Payload, time::ms};
+use crate::{Frame, MediaTime, Payload, TrackId, time::ms};
 
 /// Media nodes round the timestamp of one frame differently.
 pub(crate) const ROUNDING: MediaTime = ms(5);
@@ -59,13 +59,21 @@ pub(crate) fn find<'a, P: Payload>(
 }
 
 /// `None` if the sequences have different frames at the same time. Either may have lost frames.
+///
+/// They may differ before a common keyframe, because the known one can have been joined to earlier media there.
 fn common_frames<P>(known: &[Fingerprinted<'_, P>], new: &[Fingerprinted<'_, P>], offset: MediaTime) -> Option<usize> {
-    new.iter().try_fold(0, |count, (fingerprint, frame)| {
+    let mut count = 0;
+    let mut has_common_keyframe = false;
+    for (fingerprint, frame) in new.iter().rev() {
         let start = known.partition_point(|(_, known)| known.dts < frame.dts + offset - ROUNDING);
         let end = known.partition_point(|(_, known)| known.dts <= frame.dts + offset + ROUNDING);
-        match known.get(start..end)? {
-            [] => Some(count),
-            simultaneous => simultaneous.iter().any(|(known, _)| known == fingerprint).then_some(count + 1),
+        let simultaneous = known.get(start..end)?;
+        if simultaneous.iter().any(|(known, _)| known == fingerprint) {
+            count += 1;
+            has_common_keyframe |= frame.keyframe && frame.track == TrackId::VIDEO;
+        } else if !simultaneous.is_empty() {
+            return has_common_keyframe.then_some(count);
         }
-    })
+    }
+    Some(count)
 }

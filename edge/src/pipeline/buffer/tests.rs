@@ -95,6 +95,20 @@ fn a_twin_continues_for_viewers_and_gives_all_its_frames_to_the_packager() {
 }
 
 #[test]
+fn a_twin_repeats_nothing_at_an_edge_that_still_buffers_an_earlier_publisher() {
+    let edge = Edge::new();
+    edge.0.begin(publish(1, 1), None);
+    edge.write(1, 0..30);
+    edge.0.end(session(1));
+    let _pull = edge.0.claim_for_pull();
+    let mut viewer = edge.reader();
+    edge.pull(100..112);
+    edge.0.begin(publish(3, 3), Some(session(2)));
+    edge.write(3, 80..115);
+    assert_eq!(numbers(&mut viewer), Vec::from_iter(100..115));
+}
+
+#[test]
 fn another_edge_gets_only_the_twins_copy_of_what_both_publishers_sent() {
     let edge = Edge::new();
     let _pull = edge.0.claim_for_pull();
