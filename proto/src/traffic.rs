@@ -79,7 +79,10 @@ impl Sample {
     pub fn decode(text: &str) -> Option<Self> {
         let mut parts = text.split(' ');
         let mut next = || parts.next()?.parse().ok();
-        let (received, sent, kbps, at_ms) = (next()?, next()?, next()?, next()?);
+        let received = next()?;
+        let sent = next()?;
+        let kbps = next()?;
+        let at_ms = next()?;
         let quality = Quality::of([(); 5].map(|()| parts.next()?.parse().ok()));
         Some(Self { received, sent, kbps, at_ms, quality, rendition: parts.next().and_then(Rendition::parse) })
     }
@@ -125,7 +128,8 @@ mod tests {
     #[test]
     fn the_newest_rendition_is_kept() {
         let of = |at_ms, rendition| Sample { at_ms, rendition, ..Sample::default() };
-        let (old, new) = (of(1, Some(Rendition::Source)), of(2, Some(Rendition::P480)));
+        let old = of(1, Some(Rendition::Source));
+        let new = of(2, Some(Rendition::P480));
         assert_eq!(new.encode(), "0 0 0 2 - - - - - 480p");
         assert_eq!(Sample::decode(&new.encode()), Some(new));
         assert_eq!(new.and(old, 3).and(of(3, None), 3).rendition, Some(Rendition::P480));
@@ -134,7 +138,8 @@ mod tests {
     #[test]
     fn newer_quality_values_win_and_older_ones_fill_gaps() {
         let of = |at_ms, numbers| Sample { at_ms, quality: Quality::of(numbers), ..Sample::default() };
-        let (old, new) = (of(1, [Some(1), Some(2), None, None, None]), of(2, [Some(3), None, Some(4), None, None]));
+        let old = of(1, [Some(1), Some(2), None, None, None]);
+        let new = of(2, [Some(3), None, Some(4), None, None]);
         let wanted = [Some(3), Some(2), Some(4), None, None];
         assert_eq!([old.and(new, 3), new.and(old, 3)].map(|sum| sum.quality.numbers()), [wanted; 2]);
     }

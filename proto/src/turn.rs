@@ -41,7 +41,8 @@ impl FromStr for TurnUrl {
 
 impl fmt::Display for TurnUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (scheme, transport) = (if self.tls { "turns" } else { "turn" }, if self.tcp { "tcp" } else { "udp" });
+        let scheme = if self.tls { "turns" } else { "turn" };
+        let transport = if self.tcp { "tcp" } else { "udp" };
         write!(f, "{scheme}:{}:{}?transport={transport}", self.host, self.port)
     }
 }

@@ -100,7 +100,8 @@ impl Viewer {
         if version != VERSION {
             return None;
         }
-        let (minted_at, expires_at) = (u32::from_be_bytes(at.take()?).into(), u32::from_be_bytes(at.take()?).into());
+        let minted_at = u32::from_be_bytes(at.take()?).into();
+        let expires_at = u32::from_be_bytes(at.take()?).into();
         let session = SessionId::from_bytes(at.take()?);
         let token = match at.take()? {
             [0] => None,

@@ -105,8 +105,8 @@ pub struct Schedule {
 impl Schedule {
     /// The index of the piece that is due at `now_ms`, and how far it has been played. `None` before the start and after the end.
     pub fn position(&self, durations_ms: &[u64], now_ms: u64) -> Option<(usize, u64)> {
-        let (elapsed, total) =
-            (now_ms.checked_sub(self.start_ms)?, durations_ms.iter().copied().fold(0, u64::saturating_add));
+        let elapsed = now_ms.checked_sub(self.start_ms)?;
+        let total = durations_ms.iter().copied().fold(0, u64::saturating_add);
         let mut offset = if self.repeats { elapsed.checked_rem(total)? } else { elapsed };
         let index = durations_ms
             .iter()

@@ -120,7 +120,8 @@ mod tests {
     proptest! {
         #[test]
         fn no_bytes_break_it(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
-            let (bare, signed) = (read(&bytes), read(&[SIGNATURE.as_slice(), &bytes].concat()));
+            let bare = read(&bytes);
+            let signed = read(&[SIGNATURE.as_slice(), &bytes].concat());
             prop_assert!(!matches!(bare, Ok(Front::Header(_))) && signed != Ok(Front::Absent));
         }
     }

@@ -55,7 +55,8 @@ impl Nack<'_> {
     pub fn numbers(&self) -> impl Iterator<Item = u16> {
         let words = self.words.chunks_exact(4).filter_map(|chunk| <[u8; 4]>::try_from(chunk).ok());
         words.flat_map(|[f0, f1, m0, m1]| {
-            let (first, mask) = (u16::from_be_bytes([f0, f1]), u16::from_be_bytes([m0, m1]));
+            let first = u16::from_be_bytes([f0, f1]);
+            let mask = u16::from_be_bytes([m0, m1]);
             let more = (0..16_u16).filter(move |bit| (mask >> bit) & 1 == 1);
             std::iter::once(first).chain(more.map(move |bit| first.wrapping_add(bit).wrapping_add(1)))
         })
@@ -225,7 +226,8 @@ pub fn transport_feedback(out: &mut Vec<u8>, ssrc: u32, source: u32, count: u8, 
     let ticks = |micros: u64| micros.checked_div(TICK_MICROS).unwrap_or_default();
     let step = ticks(began).checked_div(STEP_TICKS).unwrap_or_default();
     let mut at = step.saturating_mul(STEP_TICKS);
-    let (mut kinds, mut deltas) = ([0_u8; FEEDBACK_PACKETS_MAX], Vec::with_capacity(span));
+    let mut kinds = [0_u8; FEEDBACK_PACKETS_MAX];
+    let mut deltas = Vec::with_capacity(span);
     for (number, micros) in arrivals {
         let place = usize::from(number.wrapping_sub(first));
         let Some(kind) = kinds.get_mut(place).filter(|_| place < span) else { break };
@@ -285,7 +287,8 @@ mod tests {
     /// RFC 3550 section 6.4.1.
     #[test]
     fn a_sender_report_may_contain_report_blocks() {
-        let (mut out, mut other) = (Vec::new(), Vec::new());
+        let mut out = Vec::new();
+        let mut other = Vec::new();
         sender_report(&mut out, 1, (2, 3), (4, 5));
         let loss = Loss { ssrc: 2, fraction: 3, lost: 4, highest: 5, jitter: 6, last_report: (7, 8) };
         receiver_report(&mut other, 1, &[loss]);

@@ -126,7 +126,8 @@ impl Header {
 
     /// The same with one extension element of two bytes. `id` is from 1 to 14.
     pub fn with_extension(&self, id: u8, [high, low]: [u8; 2]) -> [u8; HEADER_BYTES + 8] {
-        let ([k0, k1], mut bytes) = (ONE_BYTE.to_be_bytes(), [0; HEADER_BYTES + 8]);
+        let [k0, k1] = ONE_BYTE.to_be_bytes();
+        let mut bytes = [0; HEADER_BYTES + 8];
         let (fixed, extension) = bytes.split_at_mut(HEADER_BYTES);
         fixed.copy_from_slice(&self.to_bytes());
         extension.copy_from_slice(&[k0, k1, 0, 1, (id << 4) | 1, high, low, 0]);
@@ -166,11 +167,14 @@ fn frame_length(bytes: &[u8]) -> Option<(usize, &[u8])> {
 /// Validates a code 3 packet, which has a frame count.
 fn many(toc: u8, rest: &[u8]) -> Option<()> {
     let (&head, mut rest) = rest.split_first()?;
-    let (varies, padded, count) = (head & 0x80 != 0, head & 0x40 != 0, usize::from(head & 63));
+    let varies = head & 0x80 != 0;
+    let padded = head & 0x40 != 0;
+    let count = usize::from(head & 63);
     if !(1..=OPUS_FRAMES_MAX).contains(&count) || quarters(toc).checked_mul(count)? > OPUS_MILLIS_MAX.checked_mul(4)? {
         return None;
     }
-    let (mut padding, mut goes_on) = (0_usize, padded);
+    let mut padding = 0_usize;
+    let mut goes_on = padded;
     while goes_on {
         let (&length, tail) = rest.split_first()?;
         rest = tail;

@@ -100,7 +100,8 @@ impl Packet {
         let short = PacketError::Short { got: datagram.len() };
         let header: &[u8; HEADER_BYTES] = datagram.first_chunk().ok_or(short)?;
         let [a, b, .., d0, d1, d2, d3] = *header;
-        let (first, destination) = (u16::from_be_bytes([a, b]), u32::from_be_bytes([d0, d1, d2, d3]));
+        let first = u16::from_be_bytes([a, b]);
+        let destination = u32::from_be_bytes([d0, d1, d2, d3]);
         if first & CONTROL_BIT == 0 {
             Ok(Self::Data { destination })
         } else {

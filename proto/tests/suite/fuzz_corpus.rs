@@ -122,7 +122,8 @@ fn parse_time_is_not_quadratic() {
     for (name, target) in targets::ALL {
         let mut seeds = seeds(name);
         seeds.sort_by_key(|(_, bytes)| std::cmp::Reverse(bytes.len()));
-        let (mut small, mut large) = (noise(SMALL_BYTES), noise(LARGE_BYTES));
+        let mut small = noise(SMALL_BYTES);
+        let mut large = noise(LARGE_BYTES);
         for (_, seed) in seeds.iter().take(SEEDS) {
             small.extend(grown(seed, SMALL_BYTES));
             large.extend(grown(seed, LARGE_BYTES));
@@ -147,7 +148,8 @@ fn a_target_of_quadratic_time_is_noticed() {
         assert_ne!(black_box(pairs), 1);
     };
     let linear: fn(&[u8]) = |data| assert_ne!(black_box(data.iter().filter(|byte| **byte == 7).count()), 1);
-    let (small, large) = (vec![0; SMALL_BYTES], vec![0; LARGE_BYTES]);
+    let small = vec![0; SMALL_BYTES];
+    let large = vec![0; LARGE_BYTES];
     assert!(growth(quadratic, &small, &large, ROUNDS) > GROWTH_MAX);
     assert!(growth(linear, &small, &large, ROUNDS) <= GROWTH_MAX);
 }

@@ -44,7 +44,8 @@ fn rewriting_makes_the_bytes_that_srs_accepted() {
         ("conclusion", "induction-answer", "conclusion-rewritten", "cam"),
         ("encrypted-conclusion", "", "encrypted-conclusion-rewritten", "enc"),
     ] {
-        let (asked, accepted) = (vector(asked), vector(accepted));
+        let asked = vector(asked);
+        let accepted = vector(accepted);
         let cookie = if answer.is_empty() {
             Handshake::read(&accepted).unwrap().cookie
         } else {
@@ -63,7 +64,8 @@ fn rewriting_makes_the_bytes_that_srs_accepted() {
 
 #[test]
 fn the_induction_response_matches_srs_except_for_the_cookie() {
-    let (asked, answer) = (vector("induction"), vector("induction-answer"));
+    let asked = vector("induction");
+    let answer = vector("induction-answer");
     let theirs = Handshake::read(&answer).unwrap();
     let mut ours = induction_reply(&Handshake::read(&asked).unwrap(), theirs.cookie);
     // The time since each side began.
@@ -80,7 +82,8 @@ fn the_state_machine_relays_a_captured_handshake() {
         packet[8..12].copy_from_slice(&timestamp.to_be_bytes());
         packet
     };
-    let (mut session, mut out) = (Session::new(ms(0), &vector("conclusion"), Role::Publish).unwrap(), Vec::new());
+    let mut session = Session::new(ms(0), &vector("conclusion"), Role::Publish).unwrap();
+    let mut out = Vec::new();
     session.handle(ms(1), Input::Dial(&rewritten("cam")), &mut out);
     let [Output::ToNode(induction)] = &out[..] else { panic!("{out:?}") };
     let captured = vector("induction");

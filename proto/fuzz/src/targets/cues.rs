@@ -20,7 +20,8 @@ pub(crate) fn sei(data: &[u8]) {
 /// A marker that is sent twice is passed on once.
 pub(crate) fn scte35(data: &[u8]) {
     let Some(Splice { pts, .. }) = Splice::parse(data) else { return };
-    let (mut scheduler, frame) = (Scheduler::default(), Frame::from_h264(MediaTime::ZERO, true, std::iter::empty()));
+    let mut scheduler = Scheduler::default();
+    let frame = Frame::from_h264(MediaTime::ZERO, true, std::iter::empty());
     let [_, fits] = [(); 2].map(|()| scheduler.push(Cue::new(CueKind::Scte35, data.to_vec()), pts));
     scheduler.place(&frame, pts.unwrap_or_default());
     assert_eq!(std::iter::from_fn(|| scheduler.pop(&frame, || None)).count(), usize::from(fits));

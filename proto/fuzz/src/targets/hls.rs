@@ -26,8 +26,11 @@ static KEYS: LazyLock<Keyring> =
 pub(crate) fn segmenter(mut data: &[u8]) {
     /// The work per frame grows until the segmenter's limits are reached.
     const TAGS_MAX: usize = 256;
-    let (mut demuxer, mut window, mut events) = (Demuxer::default(), Window::default(), Vec::new());
-    let (mut segmenter, mut now) = (Segmenter::new(0, &window), 0);
+    let mut demuxer = Demuxer::default();
+    let mut window = Window::default();
+    let mut events = Vec::new();
+    let mut segmenter = Segmenter::new(0, &window);
+    let mut now = 0;
     let tags = std::iter::from_fn(|| Tag::take(&mut data)).take(TAGS_MAX);
     for (run, tag) in (1..).zip(tags.chain([Tag { tag_type: 0, timestamp: 0, body: &[][..] }])) {
         now += tag.body.len() as u64 % 128 * 10;
@@ -48,7 +51,8 @@ pub(crate) fn segmenter(mut data: &[u8]) {
 
 /// Reads the input as events from another edge. An event that is written reads back the same.
 pub(crate) fn events(data: &[u8]) {
-    let (mut input, mut window) = (data.into(), Window::default());
+    let mut input = data.into();
+    let mut window = Window::default();
     while let Ok(Some(event)) = Event::decode(&mut input) {
         assert_eq!(Event::decode(&mut event.encode().into()).ok().flatten().as_ref(), Some(&event));
         any(window.apply(event));

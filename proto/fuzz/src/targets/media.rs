@@ -18,7 +18,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// Reads the input as FLV tags, and each tag's body also as an RTP payload.
 pub(crate) fn inspect(mut data: &[u8]) {
-    let (mut by_flv, mut by_rtp, mut now) = (Inspector::default(), Inspector::default(), Duration::ZERO);
+    let mut by_flv = Inspector::default();
+    let mut by_rtp = Inspector::default();
+    let mut now = Duration::ZERO;
     let mut demuxer = flv::Demuxer::default();
     while let Some(Tag { tag_type, timestamp, body }) = Tag::take(&mut data) {
         now += Duration::from_millis(body.len() as u64 * 10);
@@ -37,13 +39,18 @@ pub(crate) fn splice(mut data: &[u8]) {
     /// The splicer's work per frame grows until its limits are reached, which would look quadratic at the sizes that are compared.
     const TAGS_MAX: usize = 256;
     let budget = Budget::new(1 << 20);
-    let (mut by_flv, mut buffer) = (media::Receiver::default(), Buffer::new(budget.share(usize::MAX)));
-    let (mut by_rtp, mut stream) =
-        (PerTrack::from_fn(rtp::Receiver::from_node), rtp::Stream::new(budget.share(usize::MAX)));
-    let (mut gop, mut gaps, mut muxer) =
-        (rtp::CachedGop::default(), media::GapFiller::default(), flv::Muxer::default());
-    let (mut cursor, mut newest, mut now) = (buffer.cursor(), BTreeMap::new(), Duration::ZERO);
-    let (mut parser, mut items) = (flv::Parser::default(), Vec::new());
+    let mut by_flv = media::Receiver::default();
+    let mut buffer = Buffer::new(budget.share(usize::MAX));
+    let mut by_rtp = PerTrack::from_fn(rtp::Receiver::from_node);
+    let mut stream = rtp::Stream::new(budget.share(usize::MAX));
+    let mut gop = rtp::CachedGop::default();
+    let mut gaps = media::GapFiller::default();
+    let mut muxer = flv::Muxer::default();
+    let mut cursor = buffer.cursor();
+    let mut newest = BTreeMap::new();
+    let mut now = Duration::ZERO;
+    let mut parser = flv::Parser::default();
+    let mut items = Vec::new();
     for (index, Tag { tag_type, timestamp, body }) in
         (0..).zip(std::iter::from_fn(|| Tag::take(&mut data)).take(TAGS_MAX))
     {
@@ -58,7 +65,8 @@ pub(crate) fn splice(mut data: &[u8]) {
             any((gaps.fill(frame), gop.push(frame), stream.offer_cached_gop(gop.frames().to_vec())));
         }
         if let (Some(track), [_, jitter, _, _, _, _, _, _, _, payload @ ..]) = (tag.track(), body) {
-            let (sequence, marker) = (index + u64::from(*jitter), jitter & 1 != 0);
+            let sequence = index + u64::from(*jitter);
+            let marker = jitter & 1 != 0;
             let packet = rtp::Packet { sequence, timestamp, marker, keyframe: tag.is_keyframe(), payload, padding: 0 };
             by_rtp[track].push(now, 1, &packet, &mut stream, &mut rtp::Output::default());
         }
@@ -98,7 +106,8 @@ fn check_captions(sample: &[u8]) {
 
 /// A rewritten segment consists of whole packets.
 pub(crate) fn segment(data: &[u8]) {
-    let (frames, mut timeline) = (mpegts::frames(data), Timeline::new(Transport::MpegTs));
+    let frames = mpegts::frames(data);
+    let mut timeline = Timeline::new(Transport::MpegTs);
     let mut writer = mpegts::Writer::new(&frames.iter().map(|frame| frame.codec).collect());
     timeline.append(frames.iter().map(mpegts::Pes::timing));
     for frame in &frames {
@@ -110,7 +119,9 @@ pub(crate) fn segment(data: &[u8]) {
 
 /// Reads the input as an SRT publisher's datagrams, and takes it to a node and to both kinds of SRT viewer.
 pub(crate) fn live_stream(data: &[u8]) {
-    let (mut aligner, mut slicer, mut demuxed) = (mpegts::Aligner::default(), mpegts::Slicer::default(), Vec::new());
+    let mut aligner = mpegts::Aligner::default();
+    let mut slicer = mpegts::Slicer::default();
+    let mut demuxed = Vec::new();
     let mut demuxer = mpegts::Demuxer::new(Default::default());
     for (now, datagram) in (0..).map(|tick| Duration::from_millis(tick * 40)).zip(data.chunks(1_000)) {
         let Ok(packets) = aligner.push(datagram) else { break };
@@ -119,9 +130,13 @@ pub(crate) fn live_stream(data: &[u8]) {
         assert!(forwarded.eq(packets));
     }
     demuxer.finish(&mut demuxed);
-    let (mut timeline, mut pacer) = (Timeline::new(Transport::Rtmp), media::Pacer::default());
-    let (mut cataloger, mut muxer, mut out) = (media::Cataloger::default(), mpegts::LiveMuxer::default(), Vec::new());
-    let (mut normalizer, mut normalized) = (Normalizer::default(), Vec::new());
+    let mut timeline = Timeline::new(Transport::Rtmp);
+    let mut pacer = media::Pacer::default();
+    let mut cataloger = media::Cataloger::default();
+    let mut muxer = mpegts::LiveMuxer::default();
+    let mut out = Vec::new();
+    let mut normalizer = Normalizer::default();
+    let mut normalized = Vec::new();
     demuxed.into_iter().for_each(|item| normalizer.push(item, &mut normalized));
     for (now, item) in (0..).map(Duration::from_secs).zip(normalized) {
         let Demuxed::Frame(frame) = item else { continue };
@@ -135,7 +150,8 @@ pub(crate) fn live_stream(data: &[u8]) {
 
 /// Reads the input as a two-byte `AudioSpecificConfig` and a frame.
 pub(crate) fn aac(data: &[u8]) {
-    let (mut guard, (config, frame)) = (media::codec::aac::ChannelGuard::default(), data.split_at(data.len().min(2)));
+    let mut guard = media::codec::aac::ChannelGuard::default();
+    let (config, frame) = data.split_at(data.len().min(2));
     guard.configure(config);
     assert_eq!(guard.check(frame), guard.check(frame));
     any((guard.accepts_mp3(data), guard.needs_conversion(frame)));
@@ -143,9 +159,12 @@ pub(crate) fn aac(data: &[u8]) {
 
 /// Reads the input as FLV tags, converts their audio to Opus, and packetizes both tracks.
 pub(crate) fn bridge(data: &[u8]) {
-    let (mut rest, mut demuxer, mut bridge) = (data, flv::Demuxer::default(), rtp::Bridge::default());
+    let mut rest = data;
+    let mut demuxer = flv::Demuxer::default();
+    let mut bridge = rtp::Bridge::default();
     let mut converter = audio::OpusConverter::new().expect("the encoder's settings are valid");
-    let (mut stream, mut packets) = (rtp::Stream::new(media::Budget::new(1 << 20).share(1 << 20)), Vec::new());
+    let mut stream = rtp::Stream::new(media::Budget::new(1 << 20).share(1 << 20));
+    let mut packets = Vec::new();
     for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
         let now = Duration::from_millis(step * 20);
         let Some(frame) = demuxer.push(Tag::new(tag_type, timestamp, body.to_vec())) else { continue };
@@ -158,14 +177,19 @@ pub(crate) fn bridge(data: &[u8]) {
 
 /// Reads the input as FLV tags. Each is a frame to normalize, to wrap and to convert, an envelope, a message from another edge, and an RTP payload of H.264 and of VP8.
 pub(crate) fn transcode(data: &[u8]) {
-    let (mut rest, mut parser, mut packetizer) = (data, flv::Parser::default(), rtp::Packetizer::default());
-    let (mut normalizer, mut stills) = (Normalizer::default(), StillFiller::default());
+    let mut rest = data;
+    let mut parser = flv::Parser::default();
+    let mut packetizer = rtp::Packetizer::default();
+    let mut normalizer = Normalizer::default();
+    let mut stills = StillFiller::default();
     let (mut ladder, mut unwrapper, mut records) =
         <(media::EncoderLadder, envelope::Unwrapper, wire::Reader)>::default();
     let mut depacketizers = [rtp::VideoCodec::H264, rtp::VideoCodec::Vp8].map(rtp::Depacketizer::new);
     for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
-        let (now, tag) = (Duration::from_millis(step * 40), Tag::new(tag_type, timestamp, body.to_vec()));
-        let (mut items, mut normalized) = (Vec::new(), Vec::new());
+        let now = Duration::from_millis(step * 40);
+        let tag = Tag::new(tag_type, timestamp, body.to_vec());
+        let mut items = Vec::new();
+        let mut normalized = Vec::new();
         parser.push(tag.clone(), &mut items);
         for item in items {
             any(unwrapper.unwrap(item.clone()));
@@ -186,7 +210,9 @@ pub(crate) fn transcode(data: &[u8]) {
         if let Ok(Some(wire::Message::Frame { frame, .. })) = records.split_from(&mut body.into()) {
             any((frame.dimensions(), packetizer.push(now, &frame)));
         }
-        let (sequence, marker, keyframe) = (step + u64::from(tag_type >> 6), tag_type & 1 != 0, tag_type & 8 != 0);
+        let sequence = step + u64::from(tag_type >> 6);
+        let marker = tag_type & 1 != 0;
+        let keyframe = tag_type & 8 != 0;
         for depacketizer in &mut depacketizers {
             depacketizer.push(now, &rtp::Packet { sequence, timestamp, marker, keyframe, payload: body, padding: 0 });
             std::iter::from_fn(|| depacketizer.pop(now)).for_each(any);

@@ -24,7 +24,8 @@ pub(crate) fn handshake(data: &[u8]) {
     any(proxy::read(data));
     any(handshake::answer(data, &mut out));
     let whole = Accept::default().receive(data, &NOISE, &mut Vec::new());
-    let (mut accept, half) = (Accept::default(), data.len() / 2);
+    let mut accept = Accept::default();
+    let half = data.len() / 2;
     let first = accept.receive(&data[..half], &NOISE, &mut out);
     if let (Ok(whole), Ok(first)) = (whole, first) {
         let second = accept.receive(&data[first..], &NOISE, &mut out).expect("the version was checked");
@@ -46,7 +47,9 @@ pub(crate) fn chunk(data: &[u8]) {
 }
 
 fn messages(data: &[u8]) -> Result<Vec<Message>, ()> {
-    let (mut reader, mut rest, mut all) = (Reader::new(MESSAGE_LEN_MAX), data, Vec::new());
+    let mut reader = Reader::new(MESSAGE_LEN_MAX);
+    let mut rest = data;
+    let mut all = Vec::new();
     loop {
         let (used, message) = reader.next(rest).map_err(|_| ())?;
         rest = &rest[used..];

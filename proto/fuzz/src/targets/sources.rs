@@ -15,9 +15,11 @@ const READ_LEN: usize = 97;
 
 /// A camera's side of a connection. The first description with media sets up the tracks. Channels from 4 on stand for UDP.
 pub(super) fn rtsp(data: &[u8]) {
-    let (url, mut session) =
-        ("rtsp://camera.example/a?b".parse().expect("a URL"), Session::new(Some(("u".into(), "p".into()))));
-    let (mut reader, mut receiver, mut reorder) = (Reader::default(), None::<Receiver>, Reorder::default());
+    let url = "rtsp://camera.example/a?b".parse().expect("a URL");
+    let mut session = Session::new(Some(("u".into(), "p".into())));
+    let mut reader = Reader::default();
+    let mut receiver = None::<Receiver>;
+    let mut reorder = Reorder::default();
     let mut now = Duration::ZERO;
     for piece in data.chunks(READ_LEN) {
         reader.input.extend_from_slice(piece);
@@ -45,7 +47,8 @@ pub(super) fn rtsp(data: &[u8]) {
                     }
                 }
                 (Ok(Incoming::Packet(channel, packet)), Some(receiver)) => {
-                    let (mut packets, mut out) = (Vec::new(), Output::default());
+                    let mut packets = Vec::new();
+                    let mut out = Output::default();
                     now += Duration::from_millis(8 * u64::from(channel) + 10);
                     if channel < 4 {
                         packets.push(packet.to_vec())
@@ -80,7 +83,8 @@ pub(super) fn response(data: &[u8]) {
         len: usize,
         mut take: impl FnMut(&mut BytesMut) -> Result<Option<T>, pull::Error>,
     ) -> Vec<T> {
-        let (mut input, mut parts) = (BytesMut::new(), Vec::new());
+        let mut input = BytesMut::new();
+        let mut parts = Vec::new();
         for piece in data.chunks(len) {
             input.extend_from_slice(piece);
             parts.extend(std::iter::from_fn(|| take(&mut input).ok()?));
@@ -91,7 +95,8 @@ pub(super) fn response(data: &[u8]) {
     let frames = pull::mp4::Demuxer::new(data).map(|mut demuxer| demuxer.frames(data)).unwrap_or_default();
     assert!(frames.iter().map(|frame| frame.data().len()).sum::<usize>() <= data.len());
     let [small, whole] = [READ_LEN, usize::MAX].map(|len| {
-        let (mut images, mut fragments) = (Images::default(), Fragments::default());
+        let mut images = Images::default();
+        let mut fragments = Fragments::default();
         (
             parts(data, len, take_tag),
             parts(data, len, |input| images.take(input)),

@@ -40,7 +40,9 @@ pub(crate) fn stream_id(data: &[u8]) {
 pub(crate) fn session(data: &[u8]) {
     let (head, mut rest) = data.split_at(data.len().min(120));
     let Ok(mut session) = Session::new(Duration::ZERO, head, Role::Publish) else { return };
-    let (mut now, mut out, mut ended) = (Duration::ZERO, Vec::new(), 0);
+    let mut now = Duration::ZERO;
+    let mut out = Vec::new();
+    let mut ended = 0;
     session.handle(now, Input::Dial(SID), &mut out);
     while let Some((step, tail)) = rest.split_first() {
         now += Duration::from_millis(50);

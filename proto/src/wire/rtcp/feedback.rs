@@ -20,19 +20,22 @@ impl<'a> TransportFeedback<'a> {
     pub(super) fn parse(body: &'a [u8]) -> Option<Self> {
         let (&[f0, f1, c0, c1, r0, r1, r2, _], rest) = body.split_first_chunk::<8>()?;
         let count = usize::from(u16::from_be_bytes([c0, c1]));
-        let (mut chunks, mut covered) = (0_usize, 0_usize);
+        let mut chunks = 0_usize;
+        let mut covered = 0_usize;
         while covered < count {
             covered = covered.saturating_add(statuses(*rest.as_chunks().0.get(chunks)?).len());
             chunks = chunks.saturating_add(1);
         }
         let (chunks, deltas) = rest.split_at_checked(chunks.checked_mul(2)?)?;
-        let (first, reference) = (u16::from_be_bytes([f0, f1]), u32::from_be_bytes([0, r0, r1, r2]));
+        let first = u16::from_be_bytes([f0, f1]);
+        let reference = u32::from_be_bytes([0, r0, r1, r2]);
         Some(Self { first, count, reference, chunks: chunks.as_chunks().0, deltas })
     }
 
     /// Each packet's number, and its arrival in microseconds on the receiver's clock unless it is missing.
     pub fn arrivals(&self) -> impl Iterator<Item = (u16, Option<i64>)> + use<'a> {
-        let (mut next, mut deltas) = (self.first, self.deltas);
+        let mut next = self.first;
+        let mut deltas = self.deltas;
         let mut time = i64::from(self.reference).saturating_mul(REFERENCE_MICROS);
         self.chunks.iter().copied().flat_map(statuses).take(self.count.min(PACKETS_MAX)).map_while(move |status| {
             let ticks = match status {

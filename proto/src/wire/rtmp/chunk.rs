@@ -199,7 +199,8 @@ const AHEAD_MAX: usize = 64 * 1024;
 impl Message {
     /// Appends received bytes. The capacity never exceeds the message's final length.
     fn add(&mut self, bytes: &[u8]) {
-        let (has, whole) = (self.payload.len(), usize::try_from(self.header.len).unwrap_or(usize::MAX));
+        let has = self.payload.len();
+        let whole = usize::try_from(self.header.len).unwrap_or(usize::MAX);
         if self.payload.capacity().saturating_sub(has) < bytes.len() {
             let more = has.max(bytes.len()).max(AHEAD_MAX);
             self.payload.reserve_exact(more.min(whole.saturating_sub(has)));

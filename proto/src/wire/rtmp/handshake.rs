@@ -97,7 +97,8 @@ mod tests {
 
     #[test]
     fn handshake_completes_with_any_fragmentation() {
-        let (mut to_server, mut to_client) = (Vec::new(), Vec::new());
+        let mut to_server = Vec::new();
+        let mut to_client = Vec::new();
         push_hello(&[7; NOISE_LEN], &mut to_server);
         let mut server = Accept::default();
         assert_eq!(server.receive(&to_server[..HELLO_LEN - 1], &[9; NOISE_LEN], &mut to_client), Ok(0));
@@ -118,7 +119,8 @@ mod tests {
     fn pipelined_handshake_is_consumed_in_one_call() {
         let mut all = vec![VERSION];
         all.resize(HELLO_LEN + BLOCK_LEN, 1);
-        let (mut server, mut out) = (Accept::default(), Vec::new());
+        let mut server = Accept::default();
+        let mut out = Vec::new();
         assert_eq!(server.receive(&all, &[0; NOISE_LEN], &mut out), Ok(all.len()));
         assert_eq!(server, Accept::Done);
     }

@@ -65,9 +65,11 @@ impl Identity {
         let (app, stream) = path.rsplit_once('/').unwrap_or(("", path));
         // No name: it is the application's last segment.
         let (app, stream) = if stream.is_empty() { app.rsplit_once('/').unwrap_or((app, "")) } else { (app, stream) };
-        let (app, stream) = (app.trim_matches('/'), pasted::trim(stream));
+        let app = app.trim_matches('/');
+        let stream = pasted::trim(stream);
         let flag = |name| param(query, name).is_some_and(|value| matches!(value.trim_end_matches('/'), "1" | "true"));
-        let (takeover, backup) = (flag(TAKEOVER_PARAM), flag(BACKUP_PARAM));
+        let takeover = flag(TAKEOVER_PARAM);
+        let backup = flag(BACKUP_PARAM);
         let credential = CREDENTIAL_PARAMS.iter().find_map(|name| param(query, name)).map(str::to_owned);
         if credential.is_none()
             && let Some(id) = StreamKey::stream_of(stream)

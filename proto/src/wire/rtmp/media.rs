@@ -24,7 +24,8 @@ impl Frame {
     /// By the message type and its payload.
     pub fn of(kind: u8, payload: &[u8]) -> Self {
         let byte = |at: usize| payload.get(at).copied().unwrap_or(u8::MAX);
-        let (first, low) = (byte(0), byte(0) & 0x0F);
+        let first = byte(0);
+        let low = byte(0) & 0x0F;
         let header = match kind {
             kind::AUDIO => (first >> 4 == AAC && byte(1) == 0) || (first >> 4 == ENHANCED && low == 0),
             // Enhanced RTMP: the low nibble is the packet type, and 0 is the sequence header.

@@ -44,7 +44,9 @@ fn single(bytes: Cow<'_, [u8]>) -> Option<Payload<'_>> {
 
 fn fragment(payload: &[u8]) -> Option<Payload<'_>> {
     let (&[indicator, header], data) = payload.split_first_chunk::<2>()?;
-    let (start, end, kind) = (header & FU_START != 0, header & FU_END != 0, header & TYPE_MASK);
+    let start = header & FU_START != 0;
+    let end = header & FU_END != 0;
+    let kind = header & TYPE_MASK;
     if start && end {
         // SRS sends a NAL unit of 1,201 bytes this way, although RFC 6184 forbids it and its own depacketizer corrupts it.
         return single([&[(indicator & !TYPE_MASK) | kind], data].concat().into());
@@ -56,7 +58,8 @@ fn fragment(payload: &[u8]) -> Option<Payload<'_>> {
 }
 
 fn aggregate(payload: &[u8]) -> Option<Payload<'_>> {
-    let (mut keyframe, mut rest) = (false, payload.get(1..)?);
+    let mut keyframe = false;
+    let mut rest = payload.get(1..)?;
     // The payload without its empty units, once one was found. Browsers reject those.
     let mut rewritten: Option<Vec<u8>> = None;
     while !rest.is_empty() {

@@ -160,7 +160,8 @@ impl Builder<'_> {
     }
 
     fn media(&mut self, place: usize, offered: &Section) -> Section {
-        let (publishes, block) = (self.offer.role() == Role::Publish, &offered.block);
+        let publishes = self.offer.role() == Role::Publish;
+        let block = &offered.block;
         let payload_type = chosen(offered, self.offer.role());
         let mut format = Format {
             payload_type: payload_type.parse().unwrap_or_default(),
@@ -315,7 +316,8 @@ impl Host {
     /// preference begins with the direction (RFC 6544 section 4.2); the rest of the local preference makes each
     /// priority unique.
     fn line(&self, index: u32) -> String {
-        let (ip, port) = (self.at.ip(), self.at.port());
+        let ip = self.at.ip();
+        let port = self.at.port();
         let (kind, local, name, end) = match self.over {
             Over::Udp => (126_u32, 0xffff_u32.saturating_sub(index), "udp", ""),
             Over::Tcp => (90, (4_u32 << 13) | 0x1fff_u32.saturating_sub(index), "tcp", " tcptype passive"),

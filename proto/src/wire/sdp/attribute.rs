@@ -109,7 +109,10 @@ pub(super) fn candidate(value: &str) -> Option<Candidate<'_>> {
     words.next()?.parse::<u16>().ok()?;
     let transport = words.next()?;
     words.next()?.parse::<u32>().ok()?;
-    let (address, port, keyword, kind) = (words.next()?, words.next()?.parse().ok()?, words.next()?, words.next()?);
+    let address = words.next()?;
+    let port = words.next()?.parse().ok()?;
+    let keyword = words.next()?;
+    let kind = words.next()?;
     let fits =
         is_ice(foundation) && foundation.len() <= 32 && is_token(transport) && keyword == "typ" && is_token(kind);
     fits.then(|| Candidate { udp: transport.eq_ignore_ascii_case("udp"), address, port })

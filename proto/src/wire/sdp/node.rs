@@ -27,7 +27,8 @@ impl NodeOffer<'_> {
     pub fn text(&self) -> String {
         let media = [("audio", NODE_AUDIO, self.sources[0]), ("video", NODE_VIDEO, self.sources[1])];
         let wanted = media.into_iter().filter(|(_, _, source)| self.role == Role::Play || source.is_some());
-        let (mut sections, mut mids) = (String::new(), String::new());
+        let mut sections = String::new();
+        let mut mids = String::new();
         for (mid, (kind, pt, source)) in wanted.enumerate() {
             mids.push_str(&format!(" {mid}"));
             let codec = match kind {

@@ -232,7 +232,8 @@ pub(super) const DIRECTIONS: [&str; 4] = ["sendrecv", "sendonly", "recvonly", "i
 
 fn direction(text: &Description, section: usize, part: &Section, role: Role) -> Result<(), SdpError> {
     let named = |block: &Block| DIRECTIONS.into_iter().filter(|name| block.has(name)).collect::<Vec<_>>();
-    let (own, shared) = (named(&part.block), named(&text.session));
+    let own = named(&part.block);
+    let shared = named(&text.session);
     let direction = match (own.as_slice(), shared.as_slice()) {
         ([one], _) | ([], [one]) => *one,
         ([], []) => "sendrecv",

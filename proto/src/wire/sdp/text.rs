@@ -50,7 +50,9 @@ pub(super) struct Section {
 impl Section {
     fn parse(line: &str) -> Option<Self> {
         let mut words = line.split_ascii_whitespace();
-        let (media, port, protocol) = (words.next()?, words.next()?, words.next()?);
+        let media = words.next()?;
+        let port = words.next()?;
+        let protocol = words.next()?;
         let formats: Vec<String> = words.map(str::to_owned).collect();
         if !attribute::is_token(media) || formats.is_empty() || formats.len() > FORMATS_MAX {
             return None;

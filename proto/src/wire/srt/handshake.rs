@@ -101,7 +101,8 @@ impl<'a> Handshake<'a> {
         let version = fields.u32().ok_or(short)?;
         fields.skip(16);
         let kind = Kind::of(fields.u32().ok_or(short)?);
-        let (socket, cookie) = (fields.u32().ok_or(short)?, fields.u32().ok_or(short)?);
+        let socket = fields.u32().ok_or(short)?;
+        let cookie = fields.u32().ok_or(short)?;
         Ok(Self { head, extensions, destination: packet.destination(), version, kind, socket, cookie })
     }
 
@@ -323,7 +324,8 @@ pub fn conclude(request: &Handshake<'_>, cookie: u32, stream_id: &str) -> Result
     let mut fields = Fields(request.head.get(AT_EXTENSION..).unwrap_or_default());
     let flags = fields.u16().unwrap_or_default() | HAS_CONFIG;
     head.put(AT_EXTENSION, &flags.to_be_bytes()).put(AT_COOKIE, &cookie.to_be_bytes());
-    let (mut out, mut kept) = (head.0, 0_usize);
+    let mut out = head.0;
+    let mut kept = 0_usize;
     for extension in request.extensions() {
         let extension = extension?;
         if extension.kind != ExtensionKind::StreamId {

@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn a_cookie_is_valid_for_its_caller_for_one_to_two_minutes() {
-        let (keys, caller) = (keys("a", None), at("192.0.2.1:4000"));
+        let keys = keys("a", None);
+        let caller = at("192.0.2.1:4000");
         let cookie = keys.make(caller, 7, 600);
         assert!(keys.honour(cookie, caller, 7, 600) && keys.honour(cookie, caller, 7, 719));
         assert!(!keys.honour(cookie, caller, 7, 720), "two minutes later");

@@ -284,7 +284,8 @@ impl Session {
             && let Some(response) = held.take()
         {
             out.push(Output::ToCaller(delayed(&response, now.saturating_sub(*caller_at))));
-            (*caller_at, *node_at) = (now, now);
+            *caller_at = now;
+            *node_at = now;
         }
     }
 

@@ -149,7 +149,8 @@ fn offered_feedback_is_negotiated() {
 fn rtx_is_negotiated_with_a_publisher() {
     let taken = answer(&publish(&vector("chromium/pub.sdp")).unwrap());
     let video = taken.video.unwrap();
-    let (format, again) = (video.payload_type, video.retransmission.unwrap());
+    let format = video.payload_type;
+    let again = video.retransmission.unwrap();
     assert_eq!(lines(&taken.text, "m=video "), [format!("m=video 9 UDP/TLS/RTP/SAVPF {format} {again}")]);
     assert!(taken.text.contains(&format!("a=rtpmap:{again} rtx/90000\r\na=fmtp:{again} apt={format}\r\n")));
 }
@@ -157,7 +158,8 @@ fn rtx_is_negotiated_with_a_publisher() {
 #[test]
 fn a_viewer_gets_rtx_and_transport_wide_feedback_for_video() {
     let taken = answer(&play(&vector("chromium/play.sdp")).unwrap());
-    let (audio, video) = (taken.audio.unwrap(), taken.video.unwrap());
+    let audio = taken.audio.unwrap();
+    let video = taken.video.unwrap();
     assert!(video.retransmission.is_some() && video.transport_wide.is_some() && audio.transport_wide.is_none());
     let groups = lines(&taken.text, "a=ssrc-group:FID ");
     let sources: Vec<u32> = groups[0].split(' ').skip(1).map(|ssrc| ssrc.parse().unwrap()).collect();

@@ -41,7 +41,8 @@ fn drive(bytes: &[u8], role: Role) -> Result<(), TestCaseError> {
 fn damage(text: &str, edits: &[(prop::sample::Index, u8, prop::sample::Index)]) -> String {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     for (at, what, other) in edits {
-        let (at, other) = (at.index(lines.len()), other.index(lines.len()));
+        let at = at.index(lines.len());
+        let other = other.index(lines.len());
         match what % 6 {
             0 if lines.len() > 1 => drop(lines.remove(at)),
             1 => lines.insert(other, lines[at].clone()),

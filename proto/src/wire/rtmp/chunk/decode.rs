@@ -108,7 +108,8 @@ impl Decoder {
         if lane.begun > 0 && form == 0 {
             return Err(ChunkError::Interrupted { csid });
         }
-        let (before, previous) = (bytes.left(), lane.header);
+        let before = bytes.left();
+        let previous = lane.header;
         let Ok(mut lane) = fields(&mut bytes, form, lane) else { return Ok(None) };
         let extended = before.saturating_sub(bytes.left()) > fields_len(form);
         if lane.begun > 0 {

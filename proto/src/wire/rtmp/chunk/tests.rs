@@ -30,7 +30,8 @@ pub(in crate::wire::rtmp) fn messages() -> impl Strategy<Value = Vec<Message>> {
 }
 
 pub(in crate::wire::rtmp) fn encoded(messages: &[Message], chunk_size: u32) -> Vec<u8> {
-    let (mut encoder, mut bytes) = (Encoder::default(), Vec::new());
+    let mut encoder = Encoder::default();
+    let mut bytes = Vec::new();
     encoder.set_chunk_size(chunk_size);
     messages.iter().for_each(|message| encoder.push(message.header, &message.payload, &mut bytes));
     bytes
@@ -40,7 +41,9 @@ pub(in crate::wire::rtmp) fn encoded(messages: &[Message], chunk_size: u32) -> V
 pub(in crate::wire::rtmp) fn decoded(bytes: &[u8], chunk_size: u32, piece: usize) -> Result<Vec<Message>, ChunkError> {
     let mut decoder = Decoder::default();
     decoder.set_chunk_size(chunk_size)?;
-    let (mut reader, mut all, mut waiting) = (Reader::of(decoder, MESSAGE_LEN_MAX), Vec::new(), Vec::new());
+    let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
+    let mut all = Vec::new();
+    let mut waiting = Vec::new();
     for part in bytes.chunks(piece.max(1)) {
         waiting.extend_from_slice(part);
         loop {
@@ -92,8 +95,10 @@ fn headers_match_a_capture() {
 
 #[test]
 fn interleaved_messages_are_kept_apart() {
-    let (video, audio) = (vec![1_u8; 200], vec![2_u8; 150]);
-    let (v, a) = (header(6, 40, 200, kind::VIDEO, 1), header(4, 41, 150, kind::AUDIO, 1));
+    let video = vec![1_u8; 200];
+    let audio = vec![2_u8; 150];
+    let v = header(6, 40, 200, kind::VIDEO, 1);
+    let a = header(4, 41, 150, kind::AUDIO, 1);
     let mut bytes = Vec::new();
     push_head(&v, false, &mut bytes);
     bytes.extend_from_slice(&video[..128]);
@@ -180,7 +185,8 @@ fn an_aborted_message_is_discarded() {
 
 #[test]
 fn type_1_and_2_headers_may_continue_a_message() {
-    let (whole, mut start) = (header(6, 40, 130, kind::VIDEO, 1), Vec::new());
+    let whole = header(6, 40, 130, kind::VIDEO, 1);
+    let mut start = Vec::new();
     push_head(&whole, false, &mut start);
     start.extend_from_slice(&[7; 128]);
     let continued = |head: &[u8]| decoded(&[&start, head, &[7; 2]].concat(), 128, 1000);

@@ -80,7 +80,8 @@ fn a_refusal_arrives_with_its_reason() {
         pair.run();
         pair.server.refuse("NetStream.Publish.Denied", "ask the owner", &mut pair.to_client);
         pair.run();
-        let (code, description) = ("NetStream.Publish.Denied".to_owned(), "ask the owner".to_owned());
+        let code = "NetStream.Publish.Denied".to_owned();
+        let description = "ask the owner".to_owned();
         assert_eq!(pair.hearing, ClientProgress::Refused { code, description });
     }
 }

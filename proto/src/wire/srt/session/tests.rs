@@ -288,7 +288,10 @@ proptest! {
     #[test]
     fn every_order_of_events_keeps_the_promises(ops in proptest::collection::vec((0_u64..400, op()), 0..60)) {
         let mut session = Session::new(ms(0), &asked(), Role::Play).unwrap();
-        let (mut now, mut opened, mut ended, mut out) = (0, false, 0, Vec::new());
+        let mut now = 0;
+        let mut opened = false;
+        let mut ended = 0;
+        let mut out = Vec::new();
         for (wait, op) in ops {
             now += wait;
             let was_open = session.server().is_some();

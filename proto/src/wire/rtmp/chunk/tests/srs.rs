@@ -25,7 +25,9 @@ type Read = (u8, u32, Vec<u8>);
 
 /// All whole messages but empty ones, which SRS ignores.
 fn messages(mut bytes: &[u8]) -> Result<Vec<Read>, &'static str> {
-    let (mut lanes, mut chunk_size, mut all) = (HashMap::<u32, Lane>::new(), 128, Vec::new());
+    let mut lanes = HashMap::<u32, Lane>::new();
+    let mut chunk_size = 128;
+    let mut all = Vec::new();
     while !bytes.is_empty() {
         let (form, csid) = basic(&mut bytes);
         let lane = lanes.entry(csid).or_default();
@@ -87,7 +89,8 @@ fn head(lane: &mut Lane, form: u8, bytes: &mut &[u8]) -> Result<(), &'static str
         if !first && len != lane.len {
             return Err("the length changed within a message");
         }
-        (lane.len, lane.kind) = (len, take(bytes, 1)[0]);
+        lane.len = len;
+        lane.kind = take(bytes, 1)[0];
     }
     if form == 0 {
         take(bytes, 4);
