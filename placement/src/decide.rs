@@ -175,7 +175,8 @@ impl<'a> View<'a> {
         let mut open = self.order.iter().filter(|member| self.is_open(tier, member)).peekable();
         open.peek()?;
         let (streams, weights) = open.fold((1_u64, 0_u64), |(streams, weights), member| {
-            let (load, weight) = (self.load(member).units(), member.weight.get());
+            let load = self.load(member).units();
+            let weight = member.weight.get();
             (streams.saturating_add(load.into()), weights.saturating_add(weight.into()))
         });
         Some(Among { tier, streams, weights })

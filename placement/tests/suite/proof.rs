@@ -94,7 +94,8 @@ fn no_decision_breaks_the_bound_under_churn_with_zipf_names() {
     let mut loads: BTreeMap<NodeId, Load> = BTreeMap::new();
     let mut live: BTreeMap<usize, NodeId> = BTreeMap::new();
     let mut down: BTreeSet<NodeId> = BTreeSet::new();
-    let (mut decided, mut passed_over) = (0, 0);
+    let mut decided = 0;
+    let mut passed_over = 0;
     for step in 0..STEPS {
         if step % 20 == 0 {
             // A node is lost with all it carried, or one comes back empty.

@@ -122,7 +122,8 @@ fn shares_follow_weights() {
 fn no_node_strays_far_from_its_share() {
     let ring = Ring::build(&plain(20)).unwrap();
     let shares = shares(&ring, 100_000);
-    let (least, most) = (shares.values().min().unwrap(), shares.values().max().unwrap());
+    let least = shares.values().min().unwrap();
+    let most = shares.values().max().unwrap();
     assert!(*least > 3_750 && *most < 6_250, "{least} to {most} of 5000 each");
 }
 
