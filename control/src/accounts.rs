@@ -165,7 +165,8 @@ impl Accounts {
         hash: &str,
         client: &Client,
     ) -> Result<Granted, ApiError> {
-        let (family, token) = (Uuid::from_bytes(kit::random::bytes()), RefreshToken::from_bytes(kit::random::bytes()));
+        let family = Uuid::from_bytes(kit::random::bytes());
+        let token = RefreshToken::from_bytes(kit::random::bytes());
         if !store::insert_family(&transaction, family, user.id, hash).await? {
             // The password was changed, or the account disabled, during verification.
             return Err(ApiError::BadLogin);
@@ -257,7 +258,8 @@ impl Accounts {
         let mut user = users::update(&transaction, id, change).await?.ok_or(ApiError::UserNotFound)?;
         let mut transferred = Vec::new();
         if let Some(email) = &change.transfer_to {
-            (transferred, user.streams) = (transfer_all(&transaction, &self.quotas, (id, email), by).await?, None);
+            transferred = transfer_all(&transaction, &self.quotas, (id, email), by).await?;
+            user.streams = None;
         }
         let mut withdrawn = Withdrawn::default();
         if user.watch_only && change.watch_only.is_some() {

@@ -137,7 +137,8 @@ impl App {
         kit::process::raise_file_limit();
         let listener = std::net::TcpListener::bind(config.listen)?;
         let address = listener.local_addr()?;
-        let (url, config) = (config.advertised(address), Arc::new(config));
+        let url = config.advertised(address);
+        let config = Arc::new(config);
         let company = config.oidc.clone().map(Oidc::new).transpose()?;
         let parts = parts(jobs(ports(&config).await?, &config, url)?, company, config);
         if let Err(error) = parts.ports.secrets.load().await {
@@ -195,7 +196,8 @@ impl App {
             }
         };
         tasks.stop(SHUTDOWN_TIMEOUT).await;
-        let (ports, listed) = (&self.parts.ports, Duration::from_millis(cluster::problems::LOST_LISTED_MS));
+        let ports = &self.parts.ports;
+        let listed = Duration::from_millis(cluster::problems::LOST_LISTED_MS);
         let sign_off = kit::kv::Cmd::set(&proto::keys::control_stopped(&ports.id), "true", Some(listed));
         if let Err(error) = ports.kv.one(sign_off).await {
             tracing::warn!(%error, "cannot sign off; this control-api will be listed as lost");
@@ -231,7 +233,9 @@ async fn ports(config: &Config) -> anyhow::Result<Ports> {
 
 /// The cluster's coordination and background jobs. `url` is how edges reach this process.
 fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest::Error> {
-    let (health, fleet, journal) = (&ports.health, &ports.fleet, Arc::default());
+    let health = &ports.health;
+    let fleet = &ports.fleet;
+    let journal = Arc::default();
     let kicks = Arc::new(Kicks::new(ports.clone()));
     let claims = Arc::new(Claims::new(ports.clone(), Arc::clone(&kicks)));
     let hooks = Hooks::new(ports.clone(), Arc::clone(&claims), Arc::clone(health), Arc::clone(&journal));

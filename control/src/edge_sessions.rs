@@ -53,7 +53,8 @@ impl EdgeSessions {
         let deletable: Vec<_> =
             opened.iter().filter(|session| session.protocol == Protocol::Webrtc).map(|session| session.id).collect();
         let openings = opened.into_iter().map(|session| {
-            let (id, owner) = (session.id, owners.get(&session.stream).copied());
+            let id = session.id;
+            let owner = owners.get(&session.stream).copied();
             let edge = &edge;
             async move { (id, self.open(edge, session, owner).await) }
         });

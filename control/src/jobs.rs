@@ -144,7 +144,8 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     tasks.spawn("kicks", kick(Arc::clone(jobs), tasks.token()));
     // These can be cancelled at any point.
     let mut spawn_loop = |name: &'static str, run: for<'a> fn(&'a Jobs) -> BoxFuture<'a, ()>| {
-        let (jobs, stop) = (Arc::clone(jobs), tasks.token());
+        let jobs = Arc::clone(jobs);
+        let stop = tasks.token();
         tasks.spawn(name, async move { stop.run_until_cancelled(run(&jobs)).map(drop).await });
     };
     spawn_loop("clock", |jobs| Box::pin(keep_time(&jobs.ports)));
@@ -307,7 +308,8 @@ async fn renew_seals(ports: &Ports) -> Result<(), Failure> {
 }
 
 async fn measure_backlogs(ports: &Ports) -> Result<(), Failure> {
-    let (webhooks, restreams) = (diagnostics::webhooks(&ports.pg).await?, diagnostics::restreams(&ports.pg).await?);
+    let webhooks = diagnostics::webhooks(&ports.pg).await?;
+    let restreams = diagnostics::restreams(&ports.pg).await?;
     let metrics = &ports.metrics.media;
     metrics.webhook_pending.set(webhooks.pending.try_into()?);
     metrics.webhook_oldest.set(webhooks.oldest_pending_seconds.try_into()?);

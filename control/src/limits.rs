@@ -185,7 +185,8 @@ impl Limits {
 
     /// Milliseconds to wait, 0 when allowed.
     fn charge_locally(&self, rule: Rule, key: &str, charge: Charge) -> u64 {
-        let (mut wait_ms, now_ms) = (0, clock::unix_ms());
+        let mut wait_ms = 0;
+        let now_ms = clock::unix_ms();
         let rate = Rate { every: rule.every_ms, burst: rule.burst };
         let step = |free_at: u64| {
             let next = match charge {

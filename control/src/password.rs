@@ -35,7 +35,8 @@ pub struct Hasher {
 proto::debug_fields!(Hasher { turns });
 
 fn derive(argon2: &Argon2<'_>, password: &str, salt: &[u8], len: usize) -> Result<Vec<u8>, Error> {
-    let (mut memory, mut output) = (Vec::with_capacity(RESERVED_KIB), vec![0; len]);
+    let mut memory = Vec::with_capacity(RESERVED_KIB);
+    let mut output = vec![0; len];
     memory.resize(argon2.params().block_count(), Block::default());
     argon2.hash_password_into_with_memory(password.as_bytes(), salt, &mut output, &mut memory)?;
     Ok(output)

@@ -117,7 +117,8 @@ impl AccountQuotas {
         let live = store::live_streams(&self.pg, self.defaults != Quotas::default()).await?;
         for streams in live.chunk_by(|a, b| a.owner == b.owner) {
             let Some(first) = streams.first() else { continue };
-            let (owner, limits) = (first.owner, limits(&self.defaults, &first.overrides));
+            let owner = first.owner;
+            let limits = limits(&self.defaults, &first.overrides);
             if limits.stored_bytes.is_some()
                 && streams.iter().any(|live| live.recording)
                 && let Err(exceeded) = has_space(&limits, &store::usage(&self.pg, owner).await?)

@@ -20,10 +20,12 @@ impl Ports {
         if jobs.iter().all(|job| !offer.hands_over && job.edge.as_ref() == Some(edge)) {
             return Ok(Vec::new());
         }
-        let (edges, now_ms) = (self.edges().await, kit::clock::unix_ms());
+        let edges = self.edges().await;
+        let now_ms = kit::clock::unix_ms();
         let held = kind.held(&self.pg, edges.iter().map(|edge| edge.id.as_str()).collect()).await?;
         let fleet = edges.into_iter().filter_map(|EdgeInfo { id, zone, state, seen_at_ms, .. }| {
-            let (held, silent_ms) = (usize::try_from(*held.get(&id)?).ok()?, now_ms.saturating_sub(seen_at_ms));
+            let held = usize::try_from(*held.get(&id)?).ok()?;
+            let silent_ms = now_ms.saturating_sub(seen_at_ms);
             Some(Worker { id, zone, is_ready: state == EdgeState::Ready, silent_ms, held })
         });
         let Changes { take, give_up } = assign(edge, offer, &jobs, &fleet.collect::<Vec<_>>());

@@ -73,7 +73,8 @@ impl Sources {
         let transaction = self.ports.pg.begin().await?;
         authorize(&transaction, stream, by, Action::Manage).await?;
         let stored = store::lock(&transaction, stream).await?;
-        let (id, mode) = (stored.as_ref().map_or_else(Uuid::new_v4, |stored| stored.id), body.mode);
+        let id = stored.as_ref().map_or_else(Uuid::new_v4, |stored| stored.id);
+        let mode = body.mode;
         let empty = Settings { id, mode, backup, zone, ..Settings::default() };
         let settings = match (&body.url, &body.recordings, stored) {
             (Some(_), Some(_), _) => return invalid("url", "cannot be combined with `recordings`"),
@@ -203,8 +204,8 @@ impl Sources {
         }
         let mut work = Vec::new();
         for source in store::of_edge(pg, edge, request.draining).await? {
-            let (input, Leased { stream, settings, leaving, replaces, revision }) =
-                (self.input(&source).await?, source);
+            let input = self.input(&source).await?;
+            let Leased { stream, settings, leaving, replaces, revision } = source;
             match input {
                 Ok(input) => work.push(SourceWork {
                     stream,
@@ -215,7 +216,8 @@ impl Sources {
                     leaving,
                 }),
                 Err(error) => {
-                    let (state, error) = (SourceState::Failed, Some(error.to_owned()));
+                    let state = SourceState::Failed;
+                    let error = Some(error.to_owned());
                     store::report(pg, edge, &SourceReport { stream, state, error, unreadable: Vec::new() }).await?;
                 }
             }

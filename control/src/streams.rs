@@ -173,7 +173,8 @@ impl Streams {
         let became_private = was.0.visibility != Visibility::Private && changed.0.visibility == Visibility::Private;
         let may_exclude = became_private || body.audience.is_some();
         let lapsed = if may_exclude { tokens::revoke_lapsed(&transaction, Some(id), None).await? } else { Vec::new() };
-        let (title, fields) = (body.title.as_ref().map(|_| &changed.0.title), Vec::from_iter(settings.names()));
+        let title = body.title.as_ref().map(|_| &changed.0.title);
+        let fields = Vec::from_iter(settings.names());
         let detail = json!({ "title": title, "visibility": body.visibility, "fields": fields });
         audit::commit(transaction, by, action, ("stream", id), detail).await?;
         self.announce(&changed).await;
@@ -263,7 +264,8 @@ impl Streams {
         let counts = self.sessions.viewers(&live);
         let live = streams.iter_mut().filter_map(|stream| stream.live.as_mut());
         for (live, viewers) in live.zip(counts) {
-            (live.viewers, live.audience) = (viewers, viewers);
+            live.viewers = viewers;
+            live.audience = viewers;
         }
         streams
     }

@@ -59,7 +59,8 @@ impl Webhooks {
             None => EventType::ALL.into_iter().filter(|of| !of.is_opt_in() && is_available(*of, owner)).collect(),
         };
         let limit = if owner.is_some() { WEBHOOKS_PER_ACCOUNT_MAX } else { INSTALLATION_WEBHOOKS_MAX };
-        let (id, secret) = (Uuid::new_v4(), kit::random::bytes::<SECRET_BYTES>());
+        let id = Uuid::new_v4();
+        let secret = kit::random::bytes::<SECRET_BYTES>();
         let sealed = self.seal(id, &secret)?;
         let transaction = self.pg.begin().await?;
         let webhook = store::insert(&transaction, owner, (id, &sealed), &url, &events, limit).await?;

@@ -132,7 +132,9 @@ impl<P: MonitorPorts> Monitor<P> {
     }
 
     fn changed(&self, node: &NodeId, from: NodeState, to: NodeState, cause: Cause) {
-        let (before, now, why) = (from.as_str(), to.as_str(), cause.as_str());
+        let before = from.as_str();
+        let now = to.as_str();
+        let why = cause.as_str();
         if matches!(to, NodeState::Suspect | NodeState::Down) {
             tracing::warn!(%node, from = before, to = now, why, "a media node's state changed");
         } else {
@@ -154,7 +156,8 @@ impl<P: MonitorPorts> Monitor<P> {
     fn restarted(self: &Arc<Self>, node: &NodeId, service: ServiceId, now_ms: u64) {
         self.health.mark_dirty();
         self.report_restart(node, now_ms);
-        let (this, node) = (Arc::clone(self), node.clone());
+        let this = Arc::clone(self);
+        let node = node.clone();
         // One task per instance, so bounded by the rate of restarts.
         self.ports.spawn(async move {
             sleep(FAILOVER_TIMEOUT).await;
@@ -173,7 +176,8 @@ impl<P: MonitorPorts> Monitor<P> {
         if !self.health.begin_probe(node, now_ms) {
             return;
         }
-        let (this, node) = (Arc::clone(self), node.clone());
+        let this = Arc::clone(self);
+        let node = node.clone();
         // One task per node at a time, lasting at most a second.
         self.ports.spawn(async move {
             if let Some(answer) = this.ports.probe(&node).await {
@@ -195,7 +199,8 @@ impl<P: MonitorPorts> Monitor<P> {
     /// Ends a failed node's claims and sessions in the background, with one task per node at a time.
     fn end_if_due(self: &Arc<Self>, node: &NodeId, now_ms: u64) {
         let Some(service) = self.health.begin_end(node, now_ms) else { return };
-        let (this, node) = (Arc::clone(self), node.clone());
+        let this = Arc::clone(self);
+        let node = node.clone();
         self.ports.spawn(async move {
             if !this.journal.is_pending(&this.ports).await
                 && let Err(error) = this.claims.end_instance(&node, &service).await
@@ -209,7 +214,8 @@ impl<P: MonitorPorts> Monitor<P> {
     /// Disconnects a recovered node's orphaned clients in the background.
     fn end_orphans(self: &Arc<Self>, node: &NodeId) {
         let Some(service) = self.health.begin(node, Work::EndOrphans) else { return };
-        let (this, node) = (Arc::clone(self), node.clone());
+        let this = Arc::clone(self);
+        let node = node.clone();
         self.ports.spawn(async move {
             match this.end_orphans_of(&node, &service).await {
                 Ok(count) => this.feed(&node, Input::Stale(count > 0), this.ports.unix_ms()),
@@ -251,7 +257,8 @@ impl<P: MonitorPorts> Monitor<P> {
         let order = self.health.controls.order(node, now_ms);
         let Some((control, url)) = order.into_iter().find_map(|(id, url)| Some((id, url?))) else { return };
         let Some(service) = self.health.begin(node, Work::AskAnother) else { return };
-        let (this, node) = (Arc::clone(self), node.clone());
+        let this = Arc::clone(self);
+        let node = node.clone();
         self.ports.spawn(async move {
             match this.ports.request_probe(&control, &url, &node, service).await {
                 Ok(Some(NodeReport { service, met })) => {
@@ -298,7 +305,8 @@ impl<P: MonitorPorts> Monitor<P> {
     fn forward(self: &Arc<Self>, node: &NodeId, by: EdgeId, report: NodeReport, now_ms: u64) {
         let prober = self.health.controls.order(node, now_ms).into_iter().next();
         let Some((control, Some(url))) = prober else { return };
-        let (this, node) = (Arc::clone(self), node.clone());
+        let this = Arc::clone(self);
+        let node = node.clone();
         self.ports.spawn(async move {
             // Shares the limit on probes. A dropped report is repeated a second later.
             let Ok(_permit) = this.requests.try_acquire() else { return };

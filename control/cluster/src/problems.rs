@@ -24,7 +24,8 @@ pub fn silent_controls(controls: &[ControlInfo], now_ms: u64) -> Vec<(&ControlIn
     let is_replaced =
         |old: &ControlInfo| controls.iter().any(|next| next.url == old.url && next.seen_at_ms > old.seen_at_ms);
     let silent = controls.iter().filter_map(|control| {
-        let (url, age_ms) = (&control.url, now_ms.saturating_sub(control.seen_at_ms));
+        let url = &control.url;
+        let age_ms = now_ms.saturating_sub(control.seen_at_ms);
         let seconds = age_ms / 1_000;
         let detail =
             format!("the control-api at {url} has not reported for {seconds} s: it has failed, or cannot reach Redis");
@@ -50,7 +51,8 @@ pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
     let mut found = Vec::new();
     let mut add = |code: &str, subject: &str, detail| found.push(ClusterProblem::new(code, subject, detail));
     for edge in edges {
-        let (url, age_ms) = (&edge.url, now_ms.saturating_sub(edge.seen_at_ms));
+        let url = &edge.url;
+        let age_ms = now_ms.saturating_sub(edge.seen_at_ms);
         if is_alive(edge, now_ms) {
             for peer in edges.iter().filter(|peer| is_alive(peer, now_ms) && edge.unreachable_edges.contains(&peer.id))
             {
@@ -164,7 +166,8 @@ mod tests {
 
     #[test]
     fn broken_links_name_both_ends() {
-        let (mut first, second) = (edge("e1", "a", 0), edge("e2", "b", 0));
+        let mut first = edge("e1", "a", 0);
+        let second = edge("e2", "b", 0);
         first.unreachable_edges = vec![second.id.clone(), edge("gone", "c", 0).id];
         first.unreachable_nodes = vec![proto::NodeId::parse("srs-0").unwrap()];
         let details: Vec<_> = problems(&[first, second], NOW_MS).into_iter().map(|problem| problem.detail).collect();

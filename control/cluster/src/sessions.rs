@@ -92,8 +92,8 @@ mod tests {
     #[test]
     fn an_edge_is_lost_when_its_heartbeat_stops() {
         let mut leases = Leases::default();
-        let (holding, sign) =
-            ([edge("a"), edge("b")], |a: u64, b: u64| BTreeMap::from([(edge("a"), a), (edge("b"), b)]));
+        let holding = [edge("a"), edge("b")];
+        let sign = |a: u64, b: u64| BTreeMap::from([(edge("a"), a), (edge("b"), b)]);
         assert!(leases.lost_edges(&holding, &sign(1, 1), 0).is_empty());
         assert!(leases.lost_edges(&holding, &sign(2, 1), 10_000).is_empty());
         assert_eq!(leases.lost_edges(&holding, &sign(3, 1), 15_000), [edge("b")]);

@@ -78,7 +78,8 @@ impl Core {
         for (seq, what) in &taken {
             if what & RUN_BIT == 0 {
                 let Some(slot) = self.table.slots.get(*what) else { continue };
-                let (term, run) = (slot.stamp.term.saturating_add(1), slot.run);
+                let term = slot.stamp.term.saturating_add(1);
+                let run = slot.run;
                 nodes.extend(self.table.shared.runs.name(run).and_then(|run| run.node().cloned()));
                 let stamp = self.next(now, term);
                 self.table.stamp(*what, stamp);
@@ -106,7 +107,8 @@ impl Core {
 
     /// After a long partition, drops replicated entries, and marks our own as unconfirmed until the media nodes confirm them.
     pub(crate) fn drop_replica(&mut self) {
-        let (mut dropped, mut nodes) = (0_usize, BTreeSet::new());
+        let mut dropped = 0_usize;
+        let mut nodes = BTreeSet::new();
         let all: Vec<u32> = self.table.slots.iter().map(|(at, _)| at).collect();
         for at in all {
             let Some(slot) = self.table.slots.get(at) else { continue };

@@ -237,7 +237,8 @@ pub(crate) fn open(keys: &Keys, bytes: &[u8]) -> Result<Message, Error> {
         return Err(Error::Stranger);
     }
     let mut reader = Reader::new(signed);
-    let (format, needs) = (reader.byte()?, reader.byte()?);
+    let format = reader.byte()?;
+    let needs = reader.byte()?;
     if format < OLDEST {
         return Err(Error::TooOld { got: format });
     }

@@ -103,7 +103,8 @@ proptest! {
 
     #[test]
     fn an_entry_never_outgrows_its_bound(value in values()) {
-        let (mut out, mut names) = (Vec::new(), Names::default());
+        let mut out = Vec::new();
+        let mut names = Names::default();
         entry::write(&mut out, &mut names, &value, 0);
         prop_assert!(out.len() + names.len() <= ENTRY_BYTES_MAX);
     }

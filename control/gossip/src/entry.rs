@@ -176,7 +176,8 @@ fn id<T: std::str::FromStr>(reader: &mut Reader<'_>, names: &[&[u8]]) -> Result<
 }
 
 fn read_run(reader: &mut Reader<'_>, names: &[&[u8]]) -> Result<Run, Error> {
-    let (first, second) = (name(reader, names)?, name(reader, names)?);
+    let first = name(reader, names)?;
+    let second = name(reader, names)?;
     let text = |bytes| std::str::from_utf8(bytes).map_err(|_| Error::Damaged);
     if second.is_empty() {
         return Ok(Run::Edge(EdgeId::parse(text(first)?).map_err(|_| Error::Damaged)?));
@@ -187,7 +188,8 @@ fn read_run(reader: &mut Reader<'_>, names: &[&[u8]]) -> Result<Run, Error> {
 }
 
 fn read_known(reader: &mut Reader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Known, Error> {
-    let (flags, more) = (reader.byte()?, reader.byte()?);
+    let flags = reader.byte()?;
+    let more = reader.byte()?;
     let has = |flag: u8| flags & flag != 0;
     let node: NodeId = id(reader, names)?;
     let service: ServiceId = id(reader, names)?;

@@ -62,7 +62,8 @@ impl<T: Hash + Eq + Clone, D: Default> Names<T, D> {
 
     fn insert(&mut self, name: &T) -> u32 {
         let at = self.items.insert(Item { name: name.clone(), users: 0, data: D::default() });
-        let (items, seed) = (&self.items, self.seed);
+        let items = &self.items;
+        let seed = self.seed;
         let hash = |at: &u32| items.get(*at).map_or(0, |item| hash_of(&item.name, seed));
         self.index.insert_unique(hash_of(name, seed), at, hash);
         at
@@ -117,7 +118,8 @@ mod tests {
     #[test]
     fn a_name_is_kept_while_it_has_users() {
         let mut names: Names<String, u8> = Names::new(1);
-        let (a, b) = (names.take(&"a".into()), names.take(&"b".into()));
+        let a = names.take(&"a".into());
+        let b = names.take(&"b".into());
         assert_eq!(names.take(&"a".into()), a);
         names.release(a);
         assert_eq!(names.name(a).map(String::as_str), Some("a"));

@@ -52,7 +52,9 @@ impl Core {
         };
         self.table.shared.runs.release(run);
         let Some(slot) = self.table.slots.get(at) else { return Opened::Again };
-        let (age, before, unsure) = (slot.age, slot.session, slot.stamp.origin == NO_ORIGIN);
+        let age = slot.age;
+        let before = slot.session;
+        let unsure = slot.stamp.origin == NO_ORIGIN;
         // Peers may learn of the run's loss before we do.
         let era = era.max(age.era);
         let is_open = slot.life == Life::Open && age.era == era;
@@ -91,7 +93,8 @@ impl Core {
 
     fn close_at(&mut self, now: Now, at: u32, reason: EndReason) -> Option<Known> {
         let slot = self.table.slots.get(at).filter(|slot| slot.life == Life::Open)?;
-        let (age, id) = (slot.age, slot.session);
+        let age = slot.age;
+        let id = slot.session;
         let stamp = self.next(now, 0);
         self.table.close(at, age, stamp, (reason, now.unix_ms), now.mono_ms);
         self.emit(vec![Effect::Closed(id, reason, self.my)], true);

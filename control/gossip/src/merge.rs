@@ -136,7 +136,8 @@ impl Table {
     ) {
         let run = self.shared.runs.take(run);
         let Some(state) = self.shared.runs.data(run) else { return };
-        let (old_era, old) = (state.era, state.stamp);
+        let old_era = state.era;
+        let old = state.stamp;
         let rank = |era: u16, stamp: Stamp| (era, stamp.term, self.origins.name(stamp.origin), stamp.seq);
         let newer = rank(era, stamp) > rank(old_era, old);
         if !newer || era == 0 {
@@ -148,13 +149,18 @@ impl Table {
             self.origins.unindex(old.origin, old.seq);
         }
         if let Some(state) = self.shared.runs.data_mut(run) {
-            (state.era, state.stamp, state.at_ms, state.lost_ms) = (era, stamp, at_ms, received_ms);
+            state.era = era;
+            state.stamp = stamp;
+            state.at_ms = at_ms;
+            state.lost_ms = received_ms;
         }
         self.origins.index(stamp.origin, stamp.seq, run | RUN_BIT);
         let over: Vec<u32> = self.of_run(run).collect();
         for at in over {
             let Some(slot) = self.slots.get(at) else { continue };
-            let (age, id, of) = (slot.age, slot.session, slot.stamp.origin);
+            let age = slot.age;
+            let id = slot.session;
+            let of = slot.stamp.origin;
             if age.era < era {
                 // The loss covers all these sessions, so they are not replicated individually.
                 self.close(at, age, Stamp::NOBODY, (EndReason::NodeLost, at_ms), received_ms);
@@ -210,7 +216,8 @@ impl Table {
             });
         }
         let slot = self.slots.get(what)?;
-        let (age, term) = (slot.age, slot.stamp.term);
+        let age = slot.age;
+        let term = slot.stamp.term;
         match slot.life {
             Life::Open => Some(Value::Open { age, term, known: Box::new(self.known(what)?) }),
             Life::Closed(reason) | Life::Bare(reason) => Some(Value::Closed {

@@ -252,7 +252,8 @@ mod tests {
             adds.iter().for_each(|(after, upto)| seen.add(*after, *upto));
             seen.have()
         };
-        let (one, other) = (with(&[(0, 3), (4, 5), (8, 9)]), with(&[(0, 3), (6, 7), (8, 9)]));
+        let one = with(&[(0, 3), (4, 5), (8, 9)]);
+        let other = with(&[(0, 3), (6, 7), (8, 9)]);
         assert_eq!((one.upto, one.top, one.held), (other.upto, other.top, other.held));
         assert!(one.exceeds(other) && other.exceeds(one));
         assert!(!one.exceeds(one) && !with(&[(0, 9)]).exceeds(Have::all(9)));
@@ -261,7 +262,8 @@ mod tests {
     proptest! {
         #[test]
         fn ranges_hold_what_was_added_and_nothing_else(adds in proptest::collection::vec((0_u64..60, 0_u64..6), 0..40)) {
-            let (mut seen, mut truth) = (Ranges::default(), std::collections::BTreeSet::new());
+            let mut seen = Ranges::default();
+            let mut truth = std::collections::BTreeSet::new();
             for (after, len) in adds {
                 seen.add(after, after + len);
                 truth.extend(after + 1..=after + len);

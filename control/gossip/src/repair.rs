@@ -134,7 +134,8 @@ impl Core {
         lag_ms: u64,
     ) {
         self.record_peer(now, from);
-        let (mut changes, mut effects) = (0_usize, Vec::new());
+        let mut changes = 0_usize;
+        let mut effects = Vec::new();
         for section in sections {
             // This node is authoritative for its own changes.
             if section.origin == self.me {
@@ -174,7 +175,8 @@ impl Core {
             return;
         }
         // A response's messages can be reordered, so the missing changes may have arrived in an earlier one.
-        let (peer, held) = (pull.peer.clone(), pull.held);
+        let peer = pull.peer.clone();
+        let held = pull.held;
         self.pull = None;
         if self.held() == held && !self.wants(&peer).is_empty() {
             self.avoid(now, &peer);

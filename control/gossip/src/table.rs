@@ -105,7 +105,8 @@ impl Table {
     fn place(&mut self, slot: Slot) -> u32 {
         let hash = Self::key_hash(self.seed, slot.run, slot.client.as_bytes());
         let at = self.slots.insert(slot);
-        let (slots, seed) = (&self.slots, self.seed);
+        let slots = &self.slots;
+        let seed = self.seed;
         self.keys.insert_unique(hash, at, |at| {
             slots.get(*at).map_or(0, |slot| Self::key_hash(seed, slot.run, slot.client.as_bytes()))
         });
@@ -138,7 +139,8 @@ impl Table {
             self.origins.index(stamp.origin, stamp.seq, at);
         }
         // An entry without an origin is not replicated, so it is excluded from the digest.
-        let (was, is) = (old.origin != NO_ORIGIN, stamp.origin != NO_ORIGIN);
+        let was = old.origin != NO_ORIGIN;
+        let is = stamp.origin != NO_ORIGIN;
         if was != is && self.is_linked(at) {
             let fingerprint = self.fingerprint(at);
             self.digest =
@@ -200,7 +202,8 @@ impl Table {
         slot.closed_s = closed_s;
         if let Life::Closed(_) = slot.life {
             let hash = hash_of(slot.session.as_bytes(), self.seed);
-            let (slots, seed) = (&self.slots, self.seed);
+            let slots = &self.slots;
+            let seed = self.seed;
             self.closed
                 .insert_unique(hash, at, |at| slots.get(*at).map_or(0, |slot| hash_of(slot.session.as_bytes(), seed)));
         }
@@ -255,7 +258,10 @@ impl Table {
 
     fn link(&mut self, at: u32) {
         let Some(slot) = self.slots.get(at) else { return };
-        let (run, stream, id, viewer) = (slot.run, slot.stream, slot.session, slot.role == Role::Play);
+        let run = slot.run;
+        let stream = slot.stream;
+        let id = slot.session;
+        let viewer = slot.role == Role::Play;
         let confirmed = slot.stamp.origin != NO_ORIGIN;
         let before = self.open.get(&id).copied().filter(|before| *before != at);
         self.open.entry(id).or_insert(at);
@@ -283,8 +289,12 @@ impl Table {
 
     fn unlink(&mut self, at: u32) {
         let Some(slot) = self.slots.get(at) else { return };
-        let (run, stream, id, viewer) = (slot.run, slot.stream, slot.session, slot.role == Role::Play);
-        let (of_stream, of_run) = (slot.of_stream, slot.of_run);
+        let run = slot.run;
+        let stream = slot.stream;
+        let id = slot.session;
+        let viewer = slot.role == Role::Play;
+        let of_stream = slot.of_stream;
+        let of_run = slot.of_run;
         self.census.decrement(slot.role, slot.protocol);
         if slot.stamp.origin != NO_ORIGIN {
             self.digest = self.digest.wrapping_sub(self.fingerprint(at));

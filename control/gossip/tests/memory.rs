@@ -49,7 +49,8 @@ fn fixture() -> (Now, Core, Known) {
 
 #[test]
 fn the_compact_form_holds_a_session_of_a_year() {
-    let ((now, mut core, mut known), year) = (fixture(), time::Duration::days(365));
+    let (now, mut core, mut known) = fixture();
+    let year = time::Duration::days(365);
     known.session.opened_at += std::time::Duration::from_millis(now.unix_ms) - year;
     core.open(now, &known);
     core.close(now, known.session.id, EndReason::ClientLeft);

@@ -25,7 +25,8 @@ pub fn name(body: &CreateApiKey, role: UserRole) -> Result<String, Invalid> {
 /// A route's read and write scopes. `None` if API keys cannot use it, as with account and password routes.
 pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
     let mut parts = route.strip_prefix("/v1/")?.split(['/', ':']);
-    let (resource, part) = (parts.next()?, parts.nth(1).unwrap_or_default());
+    let resource = parts.next()?;
+    let part = parts.nth(1).unwrap_or_default();
     match (resource, part) {
         // A key must not give away more than its own scopes.
         ("streams", "managers" | "transfer") => None,

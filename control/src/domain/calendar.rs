@@ -35,7 +35,8 @@ pub fn file(stream: &Stream, link: &str) -> Option<String> {
 
 fn utc(at: OffsetDateTime) -> String {
     let at = at.to_offset(UtcOffset::UTC);
-    let ((year, month, day), (hour, minute, second)) = (at.to_calendar_date(), at.to_hms());
+    let (year, month, day) = at.to_calendar_date();
+    let (hour, minute, second) = at.to_hms();
     format!("{year:04}{:02}{day:02}T{hour:02}{minute:02}{second:02}Z", u8::from(month))
 }
 
@@ -45,7 +46,8 @@ fn escape(text: &str) -> String {
 }
 
 fn fold(line: &str) -> String {
-    let (mut folded, mut len) = (String::new(), 0);
+    let mut folded = String::new();
+    let mut len = 0;
     for c in line.chars() {
         if len + c.len_utf8() > LINE_BYTES_MAX {
             folded.push_str("\r\n ");

@@ -151,7 +151,9 @@ mod tests {
     #[test]
     fn pages_of_both_orders_leave_nothing_out() {
         for (sort, order) in [(Sort::Newest, "dbca"), (Sort::Viewers, "bdac")] {
-            let (listing, mut seen, mut after) = (listing(), String::new(), None);
+            let listing = listing();
+            let mut seen = String::new();
+            let mut after = None;
             while let Some(next) = listing.page(sort, &Search::default(), after.as_ref(), 1).pop() {
                 seen.push_str(next.id.as_str());
                 after = Some(place(&next));

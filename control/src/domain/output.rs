@@ -50,7 +50,8 @@ impl Destination {
     /// Applies a change. Secrets are write-only, so they do not follow the URL to another server.
     pub fn updated(&self, change: &UpdateOutput) -> Result<Self, Invalid> {
         let url = change.url.as_deref().unwrap_or(&self.url);
-        let (old, new) = (server(&self.url)?, server(url)?);
+        let old = server(&self.url)?;
+        let new = server(url)?;
         let passphrase = self.passphrase.as_deref().filter(|_| new.scheme() == "srt");
         if (old.scheme(), old.host(), old.port()) != (new.scheme(), new.host(), new.port()) {
             let rule = "must be entered again when the server changes";

@@ -75,7 +75,8 @@ impl Preview<'_> {
 
 /// The largest 16:9 size within the limits, at most [`FRAME`].
 fn fit(width_max: Option<u32>, height_max: Option<u32>) -> (u32, u32) {
-    let (width, height) = (width_max.unwrap_or(FRAME.0).min(FRAME.0), height_max.unwrap_or(FRAME.1).min(FRAME.1));
+    let width = width_max.unwrap_or(FRAME.0).min(FRAME.0);
+    let height = height_max.unwrap_or(FRAME.1).min(FRAME.1);
     if width * FRAME.1 > height * FRAME.0 {
         (height * FRAME.0 / FRAME.1, height)
     } else {
@@ -85,7 +86,8 @@ fn fit(width_max: Option<u32>, height_max: Option<u32>) -> (u32, u32) {
 
 /// The stream of a watch or embed URL, if the URL belongs to `origin`.
 pub fn stream_at(url: &str, origin: &str) -> Option<StreamId> {
-    let (url, origin) = (Url::parse(url).ok()?, Url::parse(origin).ok()?);
+    let url = Url::parse(url).ok()?;
+    let origin = Url::parse(origin).ok()?;
     let mut path = url.path_segments().filter(|_| url.host() == origin.host() && url.port() == origin.port())?;
     let stream = matches!(path.next()?, "watch" | "embed").then(|| path.next())??;
     let is_last = path.all(str::is_empty);

@@ -108,7 +108,9 @@ pub fn limits(defaults: &Quotas, overrides: &QuotaOverrides) -> Quotas {
 
 /// The broadcasts to end, given each one's kbit/s, oldest first. Older broadcasts have priority.
 pub fn excess<T>(limits: &Quotas, broadcasts: impl IntoIterator<Item = (T, u64)>) -> Vec<(T, Exceeded)> {
-    let (mut count, mut total_kbps, mut ended) = (0, 0_u64, Vec::new());
+    let mut count = 0;
+    let mut total_kbps = 0_u64;
+    let mut ended = Vec::new();
     for (broadcast, kbps) in broadcasts {
         let total = total_kbps.saturating_add(kbps);
         let discounted = total.saturating_mul(100) / (100 + INGEST_TOLERANCE_PERCENT);

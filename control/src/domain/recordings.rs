@@ -61,7 +61,8 @@ impl Recorded {
         spans.retain_mut(|span| {
             let len = span.end.saturating_sub(span.start);
             *span = span.start + skipped.min(len)..span.start + left.min(len);
-            (skipped, left) = (skipped.saturating_sub(len), left.saturating_sub(len));
+            skipped = skipped.saturating_sub(len);
+            left = left.saturating_sub(len);
             span.start = span.start.max(self.from_ms);
             span.start < span.end
         });
@@ -71,7 +72,8 @@ impl Recorded {
 
 /// The parts of the range that no span covers. Spans are ordered by start.
 pub fn gaps(spans: impl IntoIterator<Item = Range<u64>>, range: Range<u64>, now_ms: u64) -> Vec<Range<u64>> {
-    let (mut gaps, mut position) = (Vec::new(), range.start);
+    let mut gaps = Vec::new();
+    let mut position = range.start;
     for span in spans {
         gaps.push(position..span.start);
         position = position.max(span.end);

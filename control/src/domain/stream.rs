@@ -157,7 +157,8 @@ mod tests {
 
     #[test]
     fn strangers_see_nothing() {
-        let (owner, other) = (UserId::from_bytes([1; 16]), UserId::from_bytes([2; 16]));
+        let owner = UserId::from_bytes([1; 16]);
+        let other = UserId::from_bytes([2; 16]);
         assert!(may(Some(owner), (owner, UserRole::User)));
         assert!(!may(Some(owner), (other, UserRole::User)));
         assert!(!may(None, (other, UserRole::User)), "an unknown owner is nobody");

@@ -24,7 +24,8 @@ pub fn read(text: &str) -> Option<Vec<u8>> {
 pub fn uri(secret: &[u8], site: &str, email: &str) -> String {
     let encoded =
         |text: &str| url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20");
-    let (site, email) = (encoded(site), encoded(email));
+    let site = encoded(site);
+    let email = encoded(email);
     format!("otpauth://totp/{site}:{email}?secret={}&issuer={site}", shown(secret))
 }
 

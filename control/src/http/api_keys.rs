@@ -33,8 +33,10 @@ pub async fn list(user: User, pg: Data<Pg>) -> Result<web::Json<Page<ApiKey>>, A
 #[utoipa::path(post, path = "/v1/auth/api-keys", tag = "api keys", request_body = CreateApiKey, security(("bearer" = [])),
     responses((status = 201, body = NewApiKey), (status = 409, description = "too-many-api-keys"), (status = 422, description = "invalid-value")))]
 pub async fn create(user: User, body: Json<CreateApiKey>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    let (by, body) = (&user.by, &body.value);
-    let (name, key) = (name(body, user.identity.role)?, format!("{PREFIX}{}", kit::random::letters(SECRET_LEN)));
+    let by = &user.by;
+    let body = &body.value;
+    let name = name(body, user.identity.role)?;
+    let key = format!("{PREFIX}{}", kit::random::letters(SECRET_LEN));
     let transaction = pg.begin().await?;
     let hash = sha256_hex(key.as_bytes());
     let info = store::insert(&transaction, by.user, &hash, (&name, &body.scopes), KEYS_PER_ACCOUNT_MAX).await?;
@@ -56,7 +58,8 @@ pub async fn revoke(
     pg: Data<Pg>,
     accounts: Data<Accounts>,
 ) -> Result<HttpResponse, ApiError> {
-    let (by, id) = (&user.by, Uuid::parse_str(&path).map_err(|_| ApiError::ApiKeyNotFound)?);
+    let by = &user.by;
+    let id = Uuid::parse_str(&path).map_err(|_| ApiError::ApiKeyNotFound)?;
     let transaction = pg.begin().await?;
     if !store::delete(&transaction, by.user, id).await? {
         return Err(ApiError::ApiKeyNotFound);

@@ -81,7 +81,8 @@ pub async fn csv(
     query: Query<ExportQuery>,
     pg: Data<Pg>,
 ) -> Result<HttpResponse, ApiError> {
-    let (stream, ExportQuery { from, to, cursor }) = (&owner.stream.0.id, query.into_inner());
+    let stream = &owner.stream.0.id;
+    let ExportQuery { from, to, cursor } = query.into_inner();
     let people = read(&pg, stream, from..to, cursor, CSV_ROWS_MAX).await?;
     let file = csv_file(CSV_HEAD, people.items, line).await?;
     Ok(csv_response(&req, stream, "attendance", people.next_cursor.as_deref(), file))
@@ -103,7 +104,9 @@ async fn read(
 fn line(person: &Attendee) -> String {
     let [name, email] = [&person.name, &person.email].map(|text| text.as_deref().map(quoted).unwrap_or_default());
     let [first, last] = [person.first_seen_at, person.last_seen_at].map(|at| at.format(&Rfc3339).unwrap_or_default());
-    let (id, live, replay) = (quoted(&person.viewer_id), person.live_seconds, person.replay_seconds);
+    let id = quoted(&person.viewer_id);
+    let live = person.live_seconds;
+    let replay = person.replay_seconds;
     format!("{name},{email},{id},{live},{replay},{first},{last}\n")
 }
 
@@ -123,13 +126,15 @@ pub async fn report(
     limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let (now, ReportAttendance { token, spans }) = (crate::clock::now(), body.value);
+    let now = crate::clock::now();
+    let ReportAttendance { token, spans } = body.value;
     check(&spans)?;
     let stream = StreamId::parse(&path).map_err(|_| ApiError::StreamNotFound)?;
     let token = hooks.play_token(&token, &stream, anyone.ip).ok_or(ApiError::StreamNotFound)?;
     limits.take_for(REPORTS, &token.to_string()).await?;
     let _turn = limits.queue().await?;
-    let (pg, snapshots) = (&ports.pg, &ports.cache.snapshots);
+    let pg = &ports.pg;
+    let snapshots = &ports.cache.snapshots;
     let (snapshot, _) = snapshots.get(pg, &stream).await?.ok_or(ApiError::StreamNotFound)?;
     if snapshots.holder(pg, &snapshot, token).await?.is_none() {
         return Err(ApiError::StreamNotFound);

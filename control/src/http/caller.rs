@@ -210,7 +210,8 @@ pub struct Anyone {
 impl Guard for Anyone {
     const RIGHT: Right = Right::Anyone;
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
-        let (ip, identity) = (address(req), identity(req).await);
+        let ip = address(req);
+        let identity = identity(req).await;
         let who = identity.as_ref().ok().and_then(|identity| Some(identity.as_ref()?.user));
         if req.method().is_safe() {
             part::<Limits>(req).take_read(who, ip)?;

@@ -29,7 +29,8 @@ const SOURCES_TIMEOUT: Duration = Duration::from_secs(1);
 #[utoipa::path(get, path = "/v1/cluster", tag = "cluster", security(("bearer" = [])),
     responses((status = 200, description = "The current totals.", body = ClusterTotals), (status = 403, description = "forbidden")))]
 pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
-    let (edges, now_ms) = (entries::<EdgeInfo>(&ports.kv, keys::EDGES).await.ok(), kit::clock::unix_ms());
+    let edges = entries::<EdgeInfo>(&ports.kv, keys::EDGES).await.ok();
+    let now_ms = kit::clock::unix_ms();
     let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
     let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
     let mut problems = problems::of_services(&ports, edges.as_deref().unwrap_or_default()).await;

@@ -53,10 +53,13 @@ pub async fn create(
     transaction.commit().await?;
     streams.cache.stream_changed(&row.facts()).await;
 
-    let (stream, stream_key, bases) = (row.into_stream(), key.expose().to_owned(), public::bases(&req, &config));
+    let stream = row.into_stream();
+    let stream_key = key.expose().to_owned();
+    let bases = public::bases(&req, &config);
     let token = CreateToken { ttl_seconds: Some(TOKEN_TTL.as_secs()), ..CreateToken::new(Role::Play) };
     let play_token = Some(tokens.issue(&stream, &token, &admin.by).await?);
-    let (ingest, playback) = (bases.ingest(&stream.id, &stream_key), bases.playback(&stream.id));
+    let ingest = bases.ingest(&stream.id, &stream_key);
+    let playback = bases.playback(&stream.id);
     Ok(HttpResponse::Created().json(NewStream { stream, stream_key, ingest, playback, play_token }))
 }
 

@@ -89,7 +89,8 @@ pub async fn metrics(_: Probe, ports: Data<Ports>, config: Data<Config>) -> Resu
 fn read_gauges(ports: &Ports, allow_unknown_srs: bool) {
     ports.metrics.stores(ports.pg.in_use(), ports.kv.connected());
     ports.sessions.size_at_scrape();
-    let (now_ms, nodes) = (clock::unix_ms(), ports.nodes.all());
+    let now_ms = clock::unix_ms();
+    let nodes = ports.nodes.all();
     let infos = nodes.iter().filter_map(|(_, info)| info.as_ref());
     let versions: Vec<_> = infos.map(|info| version(&info.version, allow_unknown_srs).0).collect();
     ports.metrics.nodes.count_versions(&versions);
@@ -103,6 +104,7 @@ fn read_gauges(ports: &Ports, allow_unknown_srs: bool) {
         (publishers.get(node).copied().unwrap_or_default(), age_ms)
     });
     let version = ports.fleet.membership().version;
-    let (sessions, busiest) = (ports.sessions.open_by(), ports.sessions.busiest(RANKED));
+    let sessions = ports.sessions.open_by();
+    let busiest = ports.sessions.busiest(RANKED);
     ports.metrics.cluster.set(sessions, busiest, version, &load.collect::<Vec<_>>());
 }

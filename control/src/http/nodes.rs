@@ -64,7 +64,8 @@ impl NodeList {
 
     async fn shown(&self, nodes: Vec<(NodeId, Option<NodeInfo>)>) -> Result<Vec<Node>, ApiError> {
         let live = self.ports.pg.live(None).await?;
-        let (enrolled, probers) = (self.ports.nodes.enrolments(), &self.ports.health.controls);
+        let enrolled = self.ports.nodes.enrolments();
+        let probers = &self.ports.health.controls;
         let rejections = self.ports.kv.one(Cmd::hgetall(keys::NODE_REJECTIONS)).await.and_then(|reply| reply.map());
         let show = |(id, info): (NodeId, Option<NodeInfo>)| {
             let enrolment = enrolled.get(&id)?;
@@ -132,7 +133,8 @@ pub(super) async fn alive<T: DeserializeOwned>(
     hash: &str,
     seen_at_ms: impl Fn(&T) -> u64,
 ) -> Result<Vec<T>, ApiError> {
-    let (mut all, now_ms) = (entries(kv, hash).await?, clock::unix_ms());
+    let mut all = entries(kv, hash).await?;
+    let now_ms = clock::unix_ms();
     all.retain(|entry| now_ms.saturating_sub(seen_at_ms(entry)) < FLEET_ALIVE_MS);
     Ok(all)
 }

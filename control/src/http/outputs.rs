@@ -26,7 +26,8 @@ fn output_in_path(req: &HttpRequest) -> Result<Uuid, ApiError> {
     responses((status = 200, body = Page<Output>), (status = 404, description = "stream-not-found")))]
 pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<Output>>, ApiError> {
     let stream = &owner.stream.0.id;
-    let (outputs, health) = (store::list(&**pg, stream).await?, stream_health::get(&**pg, stream).await?);
+    let outputs = store::list(&**pg, stream).await?;
+    let health = stream_health::get(&**pg, stream).await?;
     let items =
         outputs.into_iter().map(|output| Output { warnings: platform_rules::warnings(&output, &health), ..output });
     Ok(web::Json(Page { items: items.collect(), next_cursor: None }))

@@ -279,7 +279,8 @@ pub async fn update(
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let (stream, id) = (&owner.stream.0.id, recording_in_path(&req)?);
+    let stream = &owner.stream.0.id;
+    let id = recording_in_path(&req)?;
     let changes = UpdateRecording { title: body.value.title.as_deref().map(title).transpose()?, ..body.value };
     let (transaction, _) = streams.lock(stream, &owner.by).await?;
     if !store::update(&transaction, stream, id, changes.title.as_deref(), changes.keep).await? {
@@ -318,7 +319,8 @@ pub async fn update(
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
     responses((status = 204), (status = 404, description = "stream-not-found, recording-not-found")))]
 pub async fn delete(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
-    let (stream, id) = (&owner.stream.0.id, recording_in_path(&req)?);
+    let stream = &owner.stream.0.id;
+    let id = recording_in_path(&req)?;
     let (transaction, _) = streams.lock(stream, &owner.by).await?;
     let title = store::delete(&transaction, stream, id).await?.ok_or(ApiError::RecordingNotFound)?;
     let detail = json!({ "recording": id, "title": title });
@@ -342,7 +344,8 @@ pub async fn storage(_: Admin, pg: Data<Pg>, config: Data<Config>) -> Result<web
 #[utoipa::path(post, path = "/v1/recordings/storage:adopt", tag = "recordings", request_body = AdoptStore, security(("bearer" = [])),
     responses((status = 204), (status = 404, description = "edge-not-found")))]
 pub async fn adopt_store(admin: Admin, body: Json<AdoptStore>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    let (edge, transaction) = (&body.value.edge, pg.begin().await?);
+    let edge = &body.value.edge;
+    let transaction = pg.begin().await?;
     if !reports::adopt(&transaction, edge).await? {
         return Err(ApiError::EdgeNotFound);
     }

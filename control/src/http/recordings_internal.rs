@@ -29,7 +29,8 @@ pub async fn exchange(
     caller: &EdgeId,
     request: RecordingsRequest,
 ) -> Result<RecordingsResponse, ApiError> {
-    let (RecordingsRequest { edge, room, finished, deleted, mut status }, pg) = (request, &ports.pg);
+    let RecordingsRequest { edge, room, finished, deleted, mut status } = request;
+    let pg = &ports.pg;
     if edge != *caller {
         return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }

@@ -149,8 +149,10 @@ pub async fn create(
             Visibility::Private => Some(tokens.issue(&stream, &CreateToken::new(Role::Play), &user.by).await?),
             Visibility::Public | Visibility::Unlisted => None,
         };
-        let (bases, stream_key) = (public::bases(&req, &config), key.expose().to_owned());
-        let (ingest, playback) = (bases.ingest(&stream.id, &stream_key), bases.playback(&stream.id));
+        let bases = public::bases(&req, &config);
+        let stream_key = key.expose().to_owned();
+        let ingest = bases.ingest(&stream.id, &stream_key);
+        let playback = bases.playback(&stream.id);
         let location = format!("{}/v1/streams/{}", config.public_path, stream.id);
         StoredResponse::created(&NewStream { stream, stream_key, ingest, playback, play_token }, Some(location))
     };
@@ -165,7 +167,8 @@ pub async fn create(
         (status = 404, description = "stream-not-found")))]
 pub async fn get(anyone: Anyone, req: HttpRequest, streams: Data<Streams>) -> Result<web::Json<Stream>, ApiError> {
     let (snapshot, relation) = visible(anyone, &req).await?;
-    let (row, snapshots) = (snapshot.status.stream.clone(), &streams.cache.snapshots);
+    let row = snapshot.status.stream.clone();
+    let snapshots = &streams.cache.snapshots;
     let row = if relation >= Relation::Manager { row } else { row.seen_by(relation) };
     let mut stream = streams.with_viewers(vec![row]).pop().ok_or(ApiError::StreamNotFound)?;
     stream.recordings_version = Some(snapshot.status.recordings_version(relation).to_owned());

@@ -112,7 +112,8 @@ pub async fn csv(
     query: Query<ExportQuery>,
     pg: Data<Pg>,
 ) -> Result<HttpResponse, ApiError> {
-    let (stream, ExportQuery { from, to, cursor }) = (&owner.stream.0.id, query.into_inner());
+    let stream = &owner.stream.0.id;
+    let ExportQuery { from, to, cursor } = query.into_inner();
     let after = PageQuery { cursor, limit: None }.after::<ByTime<SessionId>>()?.map(|place| (place.at, place.id));
     let metadata =
         owner.stream.0.metadata.as_ref().map_or_else(String::new, |metadata| quoted(&json!(metadata).to_string()));

@@ -32,7 +32,8 @@ pub async fn exchange(
     let parts = report.value.into_iter().filter(|(_, request)| !request.is_null());
     let results = parts
         .map(async |(name, request)| run(&req, &caller.edge, &name, request).await.map(|response| (name, response)));
-    let (mut response, mut failure) = (Map::new(), None);
+    let mut response = Map::new();
+    let mut failure = None;
     for result in periodic(futures_util::future::join_all(results)).await {
         response.extend(result.map_err(|error| failure = Some(error)));
     }
@@ -55,7 +56,8 @@ fn read<T: DeserializeOwned>(request: Value) -> Result<T, ApiError> {
 }
 
 async fn run(req: &HttpRequest, edge: &EdgeId, name: &str, request: Value) -> Result<Value, ApiError> {
-    let (ports, config) = (part::<Ports>(req), part::<Config>(req));
+    let ports = part::<Ports>(req);
+    let config = part::<Config>(req);
     Ok(match name {
         "sources" => json!(part::<Sources>(req).work(edge, &read(request)?).await?),
         "outputs" => json!(part::<Outputs>(req).work(&ports, edge, &read(request)?).await?),

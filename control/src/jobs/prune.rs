@@ -8,7 +8,8 @@ use crate::{
 
 /// Runs every step, also after one has failed, and returns the first error.
 pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
-    let (pg, mut results) = (&ports.pg, Vec::new());
+    let pg = &ports.pg;
+    let mut results = Vec::new();
     if let Some(oidc) = &config.oidc {
         results.push(users::adopt_issuer(pg, oidc.issuer.trim_end_matches('/')).await);
     }

@@ -48,7 +48,8 @@ async fn take(ports: &Ports) -> Result<Vec<Point>, Failure> {
         }
     }
     // A node's own figures for viewers and outgoing bitrate describe the edges' pulls.
-    let (outgoing, at_ms) = (traffic::egress(&ports.kv).await?, clock::unix_ms());
+    let outgoing = traffic::egress(&ports.kv).await?;
+    let at_ms = clock::unix_ms();
     let streams: Vec<StreamId> = match ports.pg.live(None).await {
         Ok(live) => live.into_iter().map(|held| held.stream).collect(),
         Err(_) => incoming.keys().cloned().collect(),

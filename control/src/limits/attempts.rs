@@ -101,7 +101,8 @@ impl Limits {
         address: IpAddr,
         check: impl Future<Output = Result<T, ApiError>>,
     ) -> Result<T, ApiError> {
-        let (links, link) = (&self.attempts.valid_links, (stream.clone(), code_hash(code)));
+        let links = &self.attempts.valid_links;
+        let link = (stream.clone(), code_hash(code));
         let result = if links.contains_key(&link) {
             self.take_at(LINK.all, address).await?;
             check.await

@@ -61,7 +61,10 @@ impl Presence {
         }
         let mut replies = self.ports.kv.run(commands).await?.into_iter().skip(1);
         let mut next = || replies.next().ok_or("no answer");
-        let (controls, nodes, hooks, membership) = (next()?.map()?, next()?.map()?, next()?.map()?, next()?.json()?);
+        let controls = next()?.map()?;
+        let nodes = next()?.map()?;
+        let hooks = next()?.map()?;
+        let membership = next()?.json()?;
         let controls: Vec<ControlInfo> =
             controls.values().filter_map(|value| serde_json::from_slice(value).ok()).collect();
         self.forget(&controls, now_ms).await?;

@@ -112,7 +112,8 @@ mod tests {
     #[test]
     fn a_heartbeat_flood_is_limited_per_node() {
         let checks = Checks::default();
-        let (one, two) = (NodeId::parse("n1").unwrap(), NodeId::parse("n2").unwrap());
+        let one = NodeId::parse("n1").unwrap();
+        let two = NodeId::parse("n2").unwrap();
         let taken = (0..10_000).filter(|at| checks.beat(&one, 1_000_000 + at / 10).is_ok()).count();
         assert_eq!(taken, 20 + 19, "20 at once and one each 50 ms");
         assert_eq!(checks.beat(&two, 1_000_999), Ok(()));

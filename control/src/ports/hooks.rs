@@ -150,7 +150,9 @@ impl HookPorts for Ports {
         let mut commands = vec![Cmd::get(&keys::placement(stream)), Cmd::get(&keys::stream(stream))];
         commands.extend(session.map(|id| Cmd::get(&keys::session(&id))));
         let mut replies = self.kv.run(commands).await.unwrap_or_default().into_iter();
-        let (placement, known, opened) = (replies.next(), replies.next(), replies.next());
+        let placement = replies.next();
+        let known = replies.next();
+        let opened = replies.next();
         Playing {
             placement: placement.and_then(|reply| reply.json().ok().flatten()),
             stream: known.and_then(|reply| reply.json().ok().flatten()),

@@ -61,7 +61,8 @@ impl MonitorPorts for Ports {
     }
 
     async fn probe(&self, node: &NodeId) -> Option<Result<ServiceId, ProbeOutcome>> {
-        let (api, began) = (self.nodes.api(node)?, Instant::now());
+        let api = self.nodes.api(node)?;
+        let began = Instant::now();
         let answer = self.srs.probe(&api, node).await;
         let outcome = answer.as_ref().map_or_else(|outcome| *outcome, |_| ProbeOutcome::Answered);
         self.metrics.nodes.probes.with_label_values(&[outcome.as_str()]).observe(began.elapsed().as_secs_f64());

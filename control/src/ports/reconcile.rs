@@ -126,8 +126,8 @@ const COMMANDS_MAX: usize = 1_000;
 impl Ports {
     /// Refreshes recently changed streams and keys, for which Redis may still have stale entries.
     async fn refill_changes(&self) -> Result<(), Failure> {
-        let (changed, ended) =
-            (streams::recently_changed(&self.pg).await?, stream_keys::recently_expired(&self.pg).await?);
+        let changed = streams::recently_changed(&self.pg).await?;
+        let ended = stream_keys::recently_expired(&self.pg).await?;
         let stream = |(facts, deleted): &(Facts, bool)| {
             if *deleted { Cmd::del(&keys::stream(&facts.id)) } else { cache::stream(facts) }
         };
@@ -141,7 +141,8 @@ impl Ports {
 
     /// Restores all unexpired tokens, and returns their number.
     async fn refill_tokens(&self, lost: bool, complete_ms: u64) -> Result<usize, Failure> {
-        let (mut after, mut count) = (None, 0_usize);
+        let mut after = None;
+        let mut count = 0_usize;
         loop {
             let rows = tokens::unexpired(&self.pg, after, BATCH).await?;
             let Some(last) = rows.last() else { return Ok(count) };

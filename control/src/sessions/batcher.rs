@@ -20,7 +20,8 @@ pub(super) struct Batcher {
 impl Batcher {
     /// A failed pipeline fails all of its requests.
     pub(super) fn wrap(kv: Kv) -> Kv {
-        let ((requests, mut queue), inner) = (mpsc::channel(REQUESTS_MAX), kv.clone());
+        let (requests, mut queue) = mpsc::channel(REQUESTS_MAX);
+        let inner = kv.clone();
         tokio::spawn(async move {
             let mut batch = Vec::new();
             while let count @ 1.. = queue.recv_many(&mut batch, REQUESTS_MAX).await {
@@ -36,7 +37,8 @@ impl Batcher {
 }
 
 async fn send(kv: Kv, batch: Vec<Request>) {
-    let (mut all, mut callers) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut callers = Vec::new();
     for (commands, caller) in batch {
         callers.push((commands.len(), caller));
         all.extend(commands);

@@ -125,7 +125,10 @@ pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Re
             .iter()
             .filter_map(|known| {
                 let session = &known.session;
-                let (id, stream, owner, reason) = (session.id, session.stream.clone(), known.owner, session.reason?);
+                let id = session.id;
+                let stream = session.stream.clone();
+                let owner = known.owner;
+                let reason = session.reason?;
                 Some(event_for(
                     audience(session, carried.is_some()),
                     &Event::SessionClosed { id, stream, owner, reason },

@@ -218,7 +218,8 @@ impl Task<'_> {
         if outputs.is_empty() {
             return;
         }
-        let (mut send, mut ended) = (Vec::new(), Vec::new());
+        let mut send = Vec::new();
+        let mut ended = Vec::new();
         for output in outputs {
             match output {
                 Output::Publish(bytes) => send.push(self.published(keys::GOSSIP, &bytes)),

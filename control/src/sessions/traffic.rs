@@ -47,7 +47,8 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
     let tokens: Vec<TokenId> = viewers.iter().copied().filter_map(token_of).collect();
     let (samples, issued) = join(samples(kv, &asked), issuers_viewer_ids(kv, &tokens)).await;
     let view = |session: &Session, token: Option<TokenId>| {
-        let (counted, own) = (samples.get(&session.id).copied().unwrap_or_default(), carried.unwrap_or_default());
+        let counted = samples.get(&session.id).copied().unwrap_or_default();
+        let own = carried.unwrap_or_default();
         let quality = own.quality.or(counted.quality);
         Some(View {
             id: session.id,
@@ -147,7 +148,8 @@ async fn samples(kv: &Kv, sessions: &[&Session]) -> HashMap<SessionId, Sample> {
     };
     let reads: Vec<_> = sessions.iter().flat_map(reads).collect();
     let replies = if reads.is_empty() { Vec::new() } else { kv.run(reads).await.unwrap_or_default() };
-    let (mut replies, now_ms) = (replies.into_iter(), clock::unix_ms());
+    let mut replies = replies.into_iter();
+    let now_ms = clock::unix_ms();
     let sum = |session: &&Session| {
         let mut by_edge = replies.next()?.map().unwrap_or_default();
         if let Some(edge) = &session.edge {

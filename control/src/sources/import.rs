@@ -82,7 +82,8 @@ impl Sources {
         let identity = |source: &Settings| Some((self.open(source)?.url, source.zone.clone()));
         let known: HashMap<_, _> =
             owned.iter().filter_map(|(id, title, source)| Some((identity(source.as_ref()?)?, (id, title)))).collect();
-        let (mut rows, mut new) = (Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut new = Vec::new();
         for Row { line, title, camera } in list.rows {
             let server = camera.as_ref().ok().map(|camera| camera.server.clone());
             let camera = camera.and_then(|camera| {
@@ -111,7 +112,8 @@ impl Sources {
         for (row, Camera { stream, address, server, mode, zone }) in
             rows.iter_mut().filter(|row| row.outcome == ImportOutcome::New).zip(new)
         {
-            let (stream, id) = (streams.create_in(&transaction, &stream, by).await?.0.facts(), Uuid::new_v4());
+            let stream = streams.create_in(&transaction, &stream, by).await?.0.facts();
+            let id = Uuid::new_v4();
             let detail = json!({ "server": server, "mode": mode });
             let source = Settings {
                 id,

@@ -141,7 +141,8 @@ impl Snapshots {
             let mut slot = slot.lock();
             let budget = READS.take(slot.free_at, self.now_ms());
             if let Ok(free_at) = budget {
-                (slot.free_at, slot.latest) = (free_at, Arc::default());
+                slot.free_at = free_at;
+                slot.latest = Arc::default();
             }
             (Arc::clone(&slot.latest), budget.is_err())
         };

@@ -55,7 +55,8 @@ impl Tokens {
     ) -> Result<u64, ApiError> {
         let rule = "must have 1 to 128 visible characters without control or text direction characters";
         let viewer_id = valid_viewer_id(viewer_id).ok_or(Invalid { field: "viewer_id", rule })?;
-        let (mut revoked, account) = (foreign_tokens(ports, stream, &viewer_id).await?, account_of(&viewer_id));
+        let mut revoked = foreign_tokens(ports, stream, &viewer_id).await?;
+        let account = account_of(&viewer_id);
         let transaction = self.pg.begin().await?;
         authorize(&transaction, stream, by, Action::Manage).await?;
         if let Some(user) = account {
@@ -89,7 +90,8 @@ async fn foreign_tokens(ports: &Ports, stream: &StreamId, viewer_id: &str) -> Re
         return Ok(Vec::new());
     }
     let holders = ports.kv.run(ids.iter().map(|id| Cmd::get(&keys::viewer_id(id))).collect()).await?;
-    let (created_at, expires_at) = (at(clock::unix())?, at(clock::unix() + TTL_MAX_SECONDS)?);
+    let created_at = at(clock::unix())?;
+    let expires_at = at(clock::unix() + TTL_MAX_SECONDS)?;
     let token = |id| Token {
         id,
         action: Role::Play,

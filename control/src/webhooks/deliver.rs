@@ -51,7 +51,8 @@ impl Webhooks {
     pub async fn run(&self) {
         let mut ticks = interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut sending, mut busy) = (FuturesUnordered::new(), HashMap::new());
+        let mut sending = FuturesUnordered::new();
+        let mut busy = HashMap::new();
         loop {
             tokio::select! {
                 Some(id) = sending.next() => {
@@ -135,7 +136,8 @@ impl Webhooks {
         let Sealed { current, previous } = &event.secrets;
         let secrets = [Some(current), previous.as_ref()].into_iter().flatten().map(open).collect::<Result<Vec<_>, _>>();
         let secrets = secrets.map_err(|error| error.to_string())?;
-        let (id, now) = (event.id.to_string(), clock::unix().to_string());
+        let id = event.id.to_string();
+        let now = clock::unix().to_string();
         let signatures: Vec<_> = secrets.iter().map(|secret| sign(secret, &id, &now, &body)).collect();
         let headers = [("webhook-id", id), ("webhook-timestamp", now), ("webhook-signature", signatures.join(" "))];
         let header = |(name, value): (&'static str, String)| {

@@ -72,7 +72,8 @@ async fn current_password_attempts_are_rate_limited_like_sign_ins() {
 async fn a_reset_code_works_once_and_expires_after_a_day() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let reset = async |code: &str| {
         control.post("/v1/auth/password:reset", None, json!({ "code": code, "password": OTHER })).await
     };
@@ -145,7 +146,9 @@ async fn a_disabled_account_neither_signs_in_nor_publishes() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let root = control.admin("root").await;
-    let (owner, node, edge) = (&scene.owner, &scene.node, &scene.edge);
+    let owner = &scene.owner;
+    let node = &scene.node;
+    let edge = &scene.edge;
     scene.live("pub1").await;
     assert_eq!(scene.play("rtmp", "view1", "").await, 0);
     node.connect("view1", scene.stream.as_str(), false, 1);
@@ -183,7 +186,8 @@ async fn a_disabled_account_neither_signs_in_nor_publishes() {
 async fn admins_change_roles_but_cannot_demote_themselves() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let role = async |by: &Session, of_whom: &Session, role: &str| {
         control.patch(&of(of_whom), Some(by), json!({ "role": role })).await
     };
@@ -210,7 +214,8 @@ async fn admins_change_roles_but_cannot_demote_themselves() {
 async fn no_concurrent_sign_in_survives_a_password_change() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     for _ in 0..4 {
         let disable = async { control.patch(&of(&ann), Some(&root), json!({ "disabled": true })).await.is(200) };
         let came = join_all((0..2).map(|_| login(control, &ann.email, PASSWORD)));
@@ -229,7 +234,8 @@ async fn no_concurrent_sign_in_survives_a_password_change() {
 async fn a_change_does_not_overwrite_a_reset() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let code = code_for(control, &root, &ann).await;
     let mut holder = test.database.client().await;
     // Both have verified their credentials when they wait for the account's row lock, which is granted in order.
@@ -261,7 +267,8 @@ async fn common_passwords_are_refused() {
     let body = json!({ "email": "ann@example.org", "password": "Password123" });
     let refused = control.post("/v1/auth/register", None, body).await;
     assert_eq!(refused.is_problem(422, "common-password").body["field"], "password");
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let body = json!({ "current_password": PASSWORD, "password": "qwertyuiop" });
     control.post("/v1/auth/password", Some(&ann), body).await.is_problem(422, "common-password");
     let code = code_for(control, &root, &ann).await;

@@ -53,7 +53,8 @@ async fn promoting_an_existing_account_ends_its_sign_ins() {
 #[actix_web::test]
 async fn admin_create_revokes_the_previous_holders_keys_and_links() {
     let test = Test::start().await;
-    let (control, squatter) = (&test.control, test.control.user("boss").await);
+    let control = &test.control;
+    let squatter = test.control.user("boss").await;
     let key = async |scope| {
         control.post("/v1/auth/api-keys", Some(&squatter), json!({ "name": "k", "scopes": [scope] })).await
     };

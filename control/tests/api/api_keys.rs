@@ -14,9 +14,10 @@ async fn by(control: &Control, key: &str, method: Method, path: &str, body: Valu
 async fn a_key_acts_as_its_account_within_its_scopes_until_it_is_revoked() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
-    let (mine, other) =
-        (control.stream(&ann, "private").await.stream.id, control.stream(&bob, "private").await.stream.id);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
+    let mine = control.stream(&ann, "private").await.stream.id;
+    let other = control.stream(&bob, "private").await.stream.id;
     let body = json!({ "name": " Booking system ", "scopes": ["streams:read", "tokens:write"] });
     let made = control.post("/v1/auth/api-keys", Some(&ann), body.clone()).await.is(201).body;
     let key = made["key"].as_str().unwrap();
@@ -60,12 +61,14 @@ async fn a_key_acts_as_its_account_within_its_scopes_until_it_is_revoked() {
 async fn event_streams_end_with_their_key_and_keys_with_their_account() {
     let test = Test::start().await;
     let control = &test.control;
-    let (admin, ann) = (control.admin("admin").await, control.user("ann").await);
+    let admin = control.admin("admin").await;
+    let ann = control.user("ann").await;
     let make = async || {
         let body = json!({ "name": "Watcher", "scopes": ["events:read", "sessions:read"] });
         control.post("/v1/auth/api-keys", Some(&ann), body).await.is(201).body
     };
-    let (first, second) = (make().await, make().await);
+    let first = make().await;
+    let second = make().await;
     let open = async |key: &Value| {
         control.request(Method::GET, "/v1/events").bearer_auth(key["key"].as_str().unwrap()).send().await.unwrap()
     };

@@ -45,7 +45,8 @@ async fn list(scene: &Scene, query: &str) -> Page<Attendee> {
 async fn reloads_and_tabs_count_once_and_names_stay_text() {
     let scene = town_hall().await;
     let control = scene.control();
-    let (bob, cy) = (control.user("bob").await, control.user("cy").await);
+    let bob = control.user("bob").await;
+    let cy = control.user("cy").await;
     control.patch("/v1/auth/me", Some(&bob), json!({ "display_name": "=Bob, \"Zoë\"" })).await.is(200);
     let spans = [(900, 100, false), (700, 100, false), (850, 200, false), (400, 34, false), (100, 20, true)];
     report(control, &scene, &join(&scene, &bob).await, &spans).await.is(204);
@@ -77,7 +78,9 @@ async fn reloads_and_tabs_count_once_and_names_stay_text() {
 #[actix_web::test]
 async fn invalid_anonymous_and_unwanted_reports_are_not_stored() {
     let scene = town_hall().await;
-    let (control, owner, span) = (scene.control(), Some(&scene.owner), [(10, 10, false)]);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let span = [(10, 10, false)];
     let bob = control.user("bob").await;
     let token = join(&scene, &bob).await;
     for spans in [&[(10, 11, false)][..], &[(3_601, 1, false)], &[span[0]; 21]] {
@@ -101,7 +104,8 @@ async fn invalid_anonymous_and_unwanted_reports_are_not_stored() {
 #[actix_web::test]
 async fn other_players_count_by_their_sessions_until_the_last_request() {
     let scene = town_hall().await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     write_heartbeat(&scene).await;
     scene.live("c1").await;
     let body = json!({ "action": "play", "viewer_id": "guest-7", "name": "Press" });

@@ -26,8 +26,10 @@ fn with_token(scene: &Scene, rest: &str, token: &Value) -> String {
 #[actix_web::test]
 async fn viewers_share_reads_and_the_owner_does_not() {
     let scene = Scene::start("private").await;
-    let (control, database) = (scene.control(), &scene.test.database);
-    let (path, bob) = (with_token(&scene, "", &issue(&scene, false).await), control.user("bob").await);
+    let control = scene.control();
+    let database = &scene.test.database;
+    let path = with_token(&scene, "", &issue(&scene, false).await);
+    let bob = control.user("bob").await;
     // Every statement now sees another name, so the names count the reads.
     let view = "ALTER TABLE users RENAME TO stored_users; ALTER TABLE stored_users DROP display_name CASCADE;
                 CREATE VIEW users AS SELECT *, random()::text AS display_name FROM stored_users";
@@ -44,7 +46,9 @@ async fn viewers_share_reads_and_the_owner_does_not() {
 #[actix_web::test]
 async fn a_crowd_loses_its_rights_at_once() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path(""));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("");
     let tokens = [issue(&scene, false).await, issue(&scene, false).await, issue(&scene, false).await];
     let [revoked, unannounced, kept] = tokens.each_ref().map(|token| with_token(&scene, "", token));
     let id = |index: usize| tokens[index]["id"].as_str().unwrap();
@@ -72,7 +76,9 @@ async fn a_crowd_loses_its_rights_at_once() {
 #[actix_web::test]
 async fn the_status_counts_who_waited_and_versions_the_visible_recordings() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path(""));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("");
     scene.test.database.run("UPDATE streams SET record = true").await;
     let holder = with_token(&scene, "", &issue(&scene, false).await);
     let version = async |path: &str| control.get(path, None).await.is(200).body["recordings_version"].clone();
@@ -94,7 +100,8 @@ async fn the_status_counts_who_waited_and_versions_the_visible_recordings() {
 #[actix_web::test]
 async fn a_thousand_open_a_link_beside_colleagues_with_a_wrong_one() {
     let scene = Scene::start("private").await;
-    let (path, link) = (scene.path("/tokens:open"), issue(&scene, true).await);
+    let path = scene.path("/tokens:open");
+    let link = issue(&scene, true).await;
     let open = async |code: Value| scene.control().post(&path, None, json!({ "code": code })).await;
     open(link["code"].clone()).await.is(200);
     let pair = async |_| {

@@ -6,7 +6,8 @@ use serde_json::json;
 async fn admins_see_who_did_what() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let id = control.stream(&ann, "public").await.stream.id;
     control.patch(&format!("/v1/streams/{id}"), Some(&ann), json!({ "title": "New" })).await.is(200);
     let tokens = format!("/v1/streams/{id}/tokens");

@@ -126,8 +126,9 @@ async fn logout_here_and_everywhere() {
     let test = Test::start().await;
     let control = &test.control;
     let user = control.user("ann").await;
-    let (a, b, c) =
-        (control.login(&user.email).await, control.login(&user.email).await, control.login(&user.email).await);
+    let a = control.login(&user.email).await;
+    let b = control.login(&user.email).await;
+    let c = control.login(&user.email).await;
     let body = |session: &Session| json!({ "refresh_token": refresh_token(session) });
     control.post("/v1/auth/logout", None, body(&a)).await.is(204);
     control.post("/v1/auth/logout", None, body(&a)).await.is(204);

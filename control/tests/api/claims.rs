@@ -36,7 +36,8 @@ async fn one_of_fifty_concurrent_reservations_on_two_control_apis_wins() {
 #[actix_web::test]
 async fn a_released_or_expired_reservation_frees_the_stream() {
     let scene = Scene::start("public").await;
-    let (control, edge) = (scene.control(), &scene.edge);
+    let control = scene.control();
+    let edge = &scene.edge;
     let first = edge.admit(control, &scene.stream, &scene.node, &scene.key).await;
     let give_up = |epoch: u64| json!({ "stream": scene.stream, "session": first.session, "epoch": epoch });
     edge.post(control, "/internal/v1/claims:release", &give_up(first.epoch + 1)).await.is(204);
@@ -75,7 +76,9 @@ async fn a_release_without_an_epoch_frees_only_its_own_unconfirmed_reservation()
 #[actix_web::test]
 async fn a_leftover_publisher_is_kicked_before_its_reservation_is_released() {
     let scene = Scene::start("public").await;
-    let (control, edge, node) = (scene.control(), &scene.edge, &scene.node);
+    let control = scene.control();
+    let edge = &scene.edge;
+    let node = &scene.node;
     let first = edge.admit(control, &scene.stream, node, &scene.key).await;
     node.connect("old", "other", true, 0);
     let refused = |epoch: u64| {
@@ -107,7 +110,9 @@ async fn an_old_leftover_that_never_sent_anything_is_kicked_when_it_blocks_a_pub
 #[actix_web::test]
 async fn a_reservation_waits_until_the_node_has_released_the_previous_publisher() {
     let scene = Scene::start("public").await;
-    let (control, edge, node) = (scene.control(), &scene.edge, &scene.node);
+    let control = scene.control();
+    let edge = &scene.edge;
+    let node = &scene.node;
     let first = edge.admit(control, &scene.stream, node, &scene.key).await;
     node.connect("c1", scene.stream.as_str(), true, 1);
     assert_eq!(node.hook(control, &node.publish(&first, "c1")).await, 0);
@@ -148,7 +153,8 @@ async fn a_repeated_reservation_is_idempotent() {
 #[actix_web::test]
 async fn concurrent_duplicates_of_a_publish_hook_are_both_accepted() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.edge.admit(control, &scene.stream, node, &scene.key).await;
     let hook = node.publish(&admitted, "c1");
     // Both statements have begun before either is done.
@@ -167,7 +173,8 @@ async fn concurrent_duplicates_of_a_publish_hook_are_both_accepted() {
 #[actix_web::test]
 async fn a_takeover_ends_the_old_publisher_first() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let old = scene.live("c1").await;
     scene.edge.reserve(control, &scene.stream, node, &scene.key).await.is_problem(409, "stream-busy");
     let new = scene.edge.admit_with(control, &scene.stream, node, &scene.key, true).await;
@@ -191,7 +198,9 @@ async fn a_takeover_ends_the_old_publisher_first() {
 #[actix_web::test]
 async fn a_reconnecting_publisher_replaces_its_own_session_at_once() {
     let scene = Scene::start("public").await;
-    let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
+    let control = scene.control();
+    let node = &scene.node;
+    let edge = &scene.edge;
     let old = scene.live("c1").await;
     // The web UI uses a new token each time.
     let token = Credential::Token { jti: proto::TokenId::from_bytes([1; 16]) };
@@ -228,7 +237,9 @@ async fn in_open_mode_there_is_no_takeover() {
 #[actix_web::test]
 async fn the_same_key_replaces_only_a_lost_or_silent_publisher() {
     let scene = Scene::start("public").await;
-    let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
+    let control = scene.control();
+    let node = &scene.node;
+    let edge = &scene.edge;
     scene.live("c1").await;
     edge.reserve(control, &scene.stream, node, &scene.key).await.is_problem(409, "stream-busy");
     // Simulates a sample taken 7 s ago.
@@ -264,7 +275,8 @@ async fn a_dead_node_does_not_block_the_next_publisher() {
 #[actix_web::test]
 async fn a_failed_reservation_gives_its_reason() {
     let scene = Scene::start("public").await;
-    let (control, edge) = (scene.control(), &scene.edge);
+    let control = scene.control();
+    let edge = &scene.edge;
     let stranger = Node::quiet("n9", "x");
     let held = control.parts.ports.health.hold().await;
     control.parts.ports.fleet.learn(Membership { version: LATER, members: vec![member(&scene.node, NodeState::Down)] });
@@ -289,7 +301,8 @@ async fn a_failed_reservation_gives_its_reason() {
 #[actix_web::test]
 async fn deleting_a_stream_ends_its_publisher_and_prevents_claims() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     node.connect("v1", scene.stream.as_str(), false, 0);
@@ -306,7 +319,8 @@ async fn deleting_a_stream_ends_its_publisher_and_prevents_claims() {
 #[actix_web::test]
 async fn edges_ask_for_keys_streams_routes_and_sessions() {
     let scene = Scene::start("unlisted").await;
-    let (control, edge) = (scene.control(), &scene.edge);
+    let control = scene.control();
+    let edge = &scene.edge;
     let Credential::StreamKey { hash } = key_of(&scene.made) else { unreachable!() };
     let found = edge.post(control, "/internal/v1/keys:verify", &json!({ "hash": hash })).await.is(200);
     assert_eq!(found.body["stream"], json!(scene.stream));

@@ -134,10 +134,12 @@ async fn two_hundred_concurrent_reservations_on_two_control_apis_respect_the_bou
     }
     let streams = Arc::new(streams);
     let tasks = (0..4).map(|task| {
-        let (parts, streams) = (controls[task % 2].clone(), Arc::clone(&streams));
+        let parts = controls[task % 2].clone();
+        let streams = Arc::clone(&streams);
         tokio::spawn(async move {
             let asks = (task..STREAMS).step_by(4).map(|n| {
-                let (parts, stream) = (&parts, &streams[n]);
+                let parts = &parts;
+                let stream = &streams[n];
                 async move { parts.jobs.claims.reserve(&ask(stream)).await.unwrap() }
             });
             // Concurrency stays far below the pool size, so that no request times out on the pool, even on a slow
@@ -171,7 +173,8 @@ async fn loads_are_correct_after_concurrent_claims_moves_and_ends() {
     let (test, streams) = set_up().await;
     let pg = pool(&test.database);
     let turns = (0..6).map(|task| {
-        let (pg, streams) = (pg.clone(), streams.clone());
+        let pg = pg.clone();
+        let streams = streams.clone();
         tokio::spawn(async move {
             for round in 0..20_usize {
                 let stream = &streams[(task * 7 + round * 3) % 24];

@@ -45,7 +45,8 @@ async fn the_edges_proposal_is_used_if_eligible_and_otherwise_our_own_order() {
     let two = Node::second(control).await;
     let held = control.parts.ports.health.hold().await;
     let learn = |n, members| control.parts.ports.fleet.learn(Membership { version: LATER + n, members });
-    let (one, up) = (&scene.node, NodeState::Up);
+    let one = &scene.node;
+    let up = NodeState::Up;
     learn(1, vec![member(one, up), member(&two, up)]);
     assert_eq!(reserved(&scene, &[&two, one]).await.as_deref(), Ok("n2"));
     learn(2, vec![member(one, up), Member { draining: true, ..member(&two, up) }]);
@@ -116,7 +117,9 @@ async fn a_node_over_its_bound_is_skipped() {
 async fn a_node_whose_heartbeats_show_it_full_is_skipped() {
     let scene = Scene::start("public").await;
     let control = scene.control();
-    let (one, two, up) = (&scene.node, Node::second(control).await, NodeState::Up);
+    let one = &scene.node;
+    let two = Node::second(control).await;
+    let up = NodeState::Up;
     let held = control.parts.ports.health.hold().await;
     let learn = |n, members| control.parts.ports.fleet.learn(Membership { version: LATER + n, members });
     let limits = NodeLimits { clients: Some(50), bandwidth_kbps: Some(8_000), ..NodeLimits::default() };

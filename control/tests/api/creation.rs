@@ -6,9 +6,11 @@ use serde_json::{Value, json};
 #[actix_web::test]
 async fn a_new_stream_comes_with_its_urls_and_a_private_one_with_a_play_token() {
     let test = Test::start_with(&[("RTMP_BASE_URL", "rtmp://ingest.example")]).await;
-    let (control, ann) = (&test.control, test.control.user("ann").await);
+    let control = &test.control;
+    let ann = test.control.user("ann").await;
     let created = control.post("/v1/streams", Some(&ann), json!({ "title": "Lesson" })).await.is(201).body;
-    let (id, key) = (created["stream"]["id"].as_str().unwrap(), created["stream_key"].as_str().unwrap());
+    let id = created["stream"]["id"].as_str().unwrap();
+    let key = created["stream_key"].as_str().unwrap();
     let path = format!("/v1/streams/{id}");
 
     assert_eq!(created["ingest"]["rtmp"], format!("rtmp://ingest.example/live/{id}?token={key}"));

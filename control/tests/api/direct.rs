@@ -21,7 +21,8 @@ async fn publish(scene: &Scene, client: &str, param: &str) -> i64 {
 #[actix_web::test]
 async fn a_stream_key_publishes_its_own_stream_only() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let key = &scene.made.stream_key;
     assert_eq!(publish(&scene, "c0", "").await, 401);
     assert_eq!(publish(&scene, "c0", &format!("?token={key}x")).await, 403);
@@ -40,7 +41,8 @@ async fn a_stream_key_publishes_its_own_stream_only() {
 #[actix_web::test]
 async fn a_rotated_key_can_no_longer_publish() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let old = format!("?token={}", scene.made.stream_key);
     assert_eq!(publish(&scene, "c1", &old).await, 0);
     node.connect("c1", scene.stream.as_str(), true, 1);
@@ -55,7 +57,9 @@ async fn a_rotated_key_can_no_longer_publish() {
 #[actix_web::test]
 async fn a_token_is_limited_by_action_stream_address_and_single_use() {
     let scene = Scene::start("public").await;
-    let (control, node, owner) = (scene.control(), &scene.node, &scene.owner);
+    let control = scene.control();
+    let node = &scene.node;
+    let owner = &scene.owner;
     let (play, _) = token(&scene, owner, json!({ "action": "play" })).await;
     assert_eq!(publish(&scene, "c1", &format!("?token={play}")).await, 403);
     let (elsewhere, _) = token(&scene, owner, json!({ "action": "publish", "ip": "203.0.113.1" })).await;
@@ -70,7 +74,8 @@ async fn a_token_is_limited_by_action_stream_address_and_single_use() {
 #[actix_web::test]
 async fn a_single_use_token_is_restored_if_the_stream_was_busy() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("c1").await;
     let (once, _) = token(&scene, &scene.owner, json!({ "action": "publish", "single_use": true })).await;
     assert_eq!(publish(&scene, "c2", &format!("?token={once}")).await, 409);
@@ -82,7 +87,9 @@ async fn a_single_use_token_is_restored_if_the_stream_was_busy() {
 #[actix_web::test]
 async fn revoking_a_token_ends_its_sessions() {
     let scene = Scene::start("private").await;
-    let (control, node, owner) = (scene.control(), &scene.node, &scene.owner);
+    let control = scene.control();
+    let node = &scene.node;
+    let owner = &scene.owner;
     let (publisher, publisher_id) = token(&scene, owner, json!({ "action": "publish" })).await;
     let (viewer, viewer_id) = token(&scene, owner, json!({ "action": "play" })).await;
     assert_eq!(publish(&scene, "c1", &format!("?token={publisher}")).await, 0);
@@ -135,7 +142,8 @@ async fn a_private_stream_requires_a_play_token() {
 #[actix_web::test]
 async fn a_play_ticket_binds_its_first_client() {
     let scene = Scene::start("private").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("c1").await;
     let session = new_session();
     let ticket = scene.edge.ticket(control, &scene.stream, session, node, 1, Role::Play);

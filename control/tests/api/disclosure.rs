@@ -8,7 +8,8 @@ use serde_json::json;
 #[actix_web::test]
 async fn a_disabled_accounts_streams_are_hidden_until_it_is_enabled() {
     let scene = Scene::start("public").await;
-    let (control, root) = (scene.control(), scene.control().admin("root").await);
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
     let user = format!("/v1/users/{}", scene.owner.token.user.id);
     for (disabled, status) in [(true, 404), (false, 200)] {
         control.patch(&user, Some(&root), json!({ "disabled": disabled })).await.is(200);
@@ -37,7 +38,8 @@ async fn a_share_link_does_not_reveal_its_name() {
 #[actix_web::test]
 async fn edges_learn_until_when_a_stream_had_private_media() {
     let scene = Scene::start("private").await;
-    let (control, key) = (scene.control(), keys::stream(&scene.stream));
+    let control = scene.control();
+    let key = keys::stream(&scene.stream);
     let cached = async || control.parts.ports.kv.json::<StreamAccess>(&key).await.unwrap().unwrap();
     let change = async |body| {
         control.patch(&scene.path(""), Some(&scene.owner), body).await.is(200);
@@ -64,7 +66,9 @@ async fn edges_learn_until_when_a_stream_had_private_media() {
 async fn a_recording_whose_last_segment_reaches_into_private_media_is_private() {
     for (seconds_later, is_live, private) in [(0, true, 1), (4, true, 0), (0, false, 0)] {
         let scene = Scene::start("public").await;
-        let (control, owner, database) = (scene.control(), Some(&scene.owner), &scene.test.database);
+        let control = scene.control();
+        let owner = Some(&scene.owner);
+        let database = &scene.test.database;
         database.run("UPDATE streams SET record = true").await;
         scene.live("c1").await;
         if !is_live {
@@ -83,7 +87,8 @@ async fn a_recording_whose_last_segment_reaches_into_private_media_is_private() 
 #[actix_web::test]
 async fn allowed_sites_reach_edges_and_the_iframe_but_not_guests() {
     let scene = Scene::start("public").await;
-    let (control, path) = (scene.control(), scene.path(""));
+    let control = scene.control();
+    let path = scene.path("");
     let set = async |sites| control.patch(&path, Some(&scene.owner), json!({ "allowed_sites": sites })).await;
     let allows = async |origin: &str| {
         control.get(&scene.path(&format!("/site-check?origin={origin}")), None).await.is(200).body["allowed"] == true

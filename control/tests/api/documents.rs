@@ -43,7 +43,8 @@ fn the_errors_page_lists_every_code_with_its_status() {
         .lines()
         .filter_map(|line| {
             let mut cells = line.strip_prefix("| `")?.split(" | ");
-            let (code, status) = (cells.next()?, cells.next()?);
+            let code = cells.next()?;
+            let status = cells.next()?;
             Some((status.to_owned(), code.trim_end_matches('`').to_owned()))
         })
         .collect();
@@ -70,7 +71,8 @@ fn the_catalog_lists_every_setting() {
         .map(str::to_owned)
         .collect();
     let listed = |reader| names(&[reader]).map(str::to_owned).collect::<BTreeSet<_>>();
-    let (shared, mut own) = (listed(Reader::Both), listed(Reader::Control));
+    let shared = listed(Reader::Both);
+    let mut own = listed(Reader::Control);
     // Documented with the command line, because only `keystone up` sets it.
     own.extend(listed(Reader::Cli).take("KEYSTONE_LOCAL_TOKEN"));
     let missing: Vec<_> = read.iter().filter(|name| !shared.contains(*name) && !own.contains(*name)).collect();
@@ -129,7 +131,9 @@ fn the_web_uis_openapi_copy_is_current() {
 async fn every_route_enforces_its_declared_right() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, eve, root) = (control.user("ann").await, control.user("eve").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let eve = control.user("eve").await;
+    let root = control.admin("root").await;
     let stream = control.stream(&ann, "public").await.stream.id;
     for row in table() {
         let path = row.path.replace("{stream}", stream.as_str()).replace("{node}", "n1").replace("{file:.*}", "");

@@ -7,10 +7,13 @@ use serde_json::json;
 #[actix_web::test]
 async fn only_drills_are_moved_muted_and_cleaned_up() {
     let scene = Scene::start("public").await;
-    let (control, database) = (scene.control(), &scene.test.database);
+    let control = scene.control();
+    let database = &scene.test.database;
     let admin = control.admin("admin").await;
     let create = async || control.post("/v1/drills", Some(&admin), json!({})).await.is(201).read::<NewStream>();
-    let (idle, running, ordinary) = (create().await, create().await, control.stream(&admin, "private").await);
+    let idle = create().await;
+    let running = create().await;
+    let ordinary = control.stream(&admin, "private").await;
     control.get(&format!("/v1/streams/{}", idle.stream.id), None).await.is(404);
 
     scene.live("ordinary").await;

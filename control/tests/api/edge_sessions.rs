@@ -64,10 +64,12 @@ pub(crate) async fn write_heartbeat(scene: &Scene) {
 #[actix_web::test]
 async fn edge_sessions_are_listed_counted_and_ended_like_others() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     write_heartbeat(&scene).await;
     scene.live("c1").await;
-    let (one, two) = (new_session(), new_session());
+    let one = new_session();
+    let two = new_session();
     assert_eq!(
         report_sessions(&scene, json!({ "opened": [viewer(&scene, one), viewer(&scene, two)] })).await,
         SessionsAnswer::default()
@@ -130,7 +132,8 @@ async fn a_delete_at_another_edge_may_overtake_the_report_of_its_session() {
     let scene = Scene::start("public").await;
     write_heartbeat(&scene).await;
     scene.live("c1").await;
-    let (gone, stays) = (new_session(), new_session());
+    let gone = new_session();
+    let stays = new_session();
     scene.control().parts.ports.kv.one(Cmd::set(&keys::session_deleted(&gone), "1", None)).await.unwrap();
     report_sessions(&scene, json!({ "closed": [{ "id": gone, "reason": "client_left" }] })).await;
     let mut opened = [gone, stays].map(|id| viewer(&scene, id));
@@ -144,7 +147,8 @@ async fn a_delete_at_another_edge_may_overtake_the_report_of_its_session() {
 #[actix_web::test]
 async fn a_viewer_is_listed_with_its_share_link() {
     let scene = Scene::start("private").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     write_heartbeat(&scene).await;
     let link = json!({ "action": "play", "link": true, "name": "Press" });
     let link = control.post(&scene.path("/tokens"), owner, link).await.is(201).body;
@@ -160,7 +164,8 @@ async fn a_viewer_is_listed_with_its_share_link() {
 #[actix_web::test]
 async fn a_kick_reaches_the_edge_without_a_request_to_the_node() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     write_heartbeat(&scene).await;
     scene.live("c1").await;
     let one = new_session();
@@ -226,10 +231,12 @@ async fn oversized_batches_and_unknown_streams_are_rejected() {
 #[actix_web::test]
 async fn views_are_kept_while_postgres_is_unavailable() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     write_heartbeat(&scene).await;
     scene.live("c1").await;
-    let (good, poor) = (new_session(), new_session());
+    let good = new_session();
+    let poor = new_session();
     report_sessions(&scene, json!({ "opened": [viewer(&scene, good), viewer(&scene, poor)] })).await;
     scene.test.database.close().await;
     let quality = |first_picture_ms| Quality {

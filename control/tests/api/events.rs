@@ -125,7 +125,8 @@ async fn event_streams_end_when_rights_or_sign_ins_change() {
     let test = Test::start().await;
     let other = test.another(&[]).await;
     let control = &test.control;
-    let (root, eve) = (control.admin("root").await, control.admin("eve").await);
+    let root = control.admin("root").await;
+    let eve = control.admin("eve").await;
     let of_eve = format!("/v1/users/{}", eve.token.user.id);
     let mut bystander = Events::open(&other, &root, "").await;
     let logout = |who: &Session| send(signed(control.request(Method::POST, "/v1/auth/logout"), Some(who)));
@@ -167,7 +168,8 @@ async fn event_streams_end_when_rights_or_sign_ins_change() {
 async fn event_streams_are_limited_per_account() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let mut open = join_all((0..20).map(|_| Events::open(control, &ann, ""))).await;
     let refused = control.get("/v1/events", Some(&ann)).await;
     refused.is_problem(409, "too-many-event-streams");

@@ -23,7 +23,8 @@ async fn has_viewers(control: &Control, scene: &Scene, count: usize) -> Vec<Stri
 
 async fn equal(one: &Control, other: &Control) {
     until("the tables are equal", async || {
-        let (a, b) = (&one.parts.ports.sessions, &other.parts.ports.sessions);
+        let a = &one.parts.ports.sessions;
+        let b = &other.parts.ports.sessions;
         (a.digest() == b.digest() && a.size().open == b.size().open).then_some(())
     })
     .await;
@@ -36,7 +37,8 @@ async fn ready(control: &Control) {
 #[actix_web::test]
 async fn a_session_opened_at_one_is_seen_counted_and_closed_at_the_other() {
     let scene = Scene::start("public").await;
-    let (a, b) = (scene.control(), scene.test.another(&[]).await);
+    let a = scene.control();
+    let b = scene.test.another(&[]).await;
     ready(a).await;
     ready(&b).await;
     scene.live("c1").await;

@@ -18,7 +18,8 @@ async fn wait_for_draining(scene: &Scene, node: &Node, draining: bool) {
 #[actix_web::test]
 async fn a_cordoned_node_keeps_its_streams_and_accepts_no_new_ones() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admin = control.admin("admin").await;
     let two = Node::second(control).await;
     scene.live("c1").await;
@@ -54,7 +55,8 @@ async fn a_cordoned_node_keeps_its_streams_and_accepts_no_new_ones() {
 #[actix_web::test]
 async fn remaining_streams_move_at_the_drain_deadline() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admin = control.admin("admin").await;
     let two = Node::second(control).await;
     let admitted = scene.live("c1").await;

@@ -94,7 +94,8 @@ async fn an_edges_report_counts_at_any_control_api() {
 #[actix_web::test]
 async fn a_node_that_only_misses_probes_is_suspect_and_keeps_its_streams() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("c1").await;
     node.unresponsive(true);
     node.is(control, NodeState::Suspect).await;
@@ -116,7 +117,8 @@ async fn a_node_that_only_misses_probes_is_suspect_and_keeps_its_streams() {
 #[actix_web::test]
 async fn a_restarted_node_loses_its_sessions_and_rejoins() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("c1").await;
     let mut events = control.parts.jobs.events.listen().unwrap();
     node.restart("run2");
@@ -140,7 +142,8 @@ async fn a_restarted_node_loses_its_sessions_and_rejoins() {
 #[actix_web::test]
 async fn a_recovered_node_does_not_reclaim_its_streams() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let two = Node::second(control).await;
     scene.live("c1").await;
     node.connect("v1", scene.stream.as_str(), false, 1);

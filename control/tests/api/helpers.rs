@@ -241,7 +241,8 @@ pub(crate) fn signed(request: RequestBuilder, who: Option<&Session>) -> RequestB
 /// Sends a request and reads the response.
 pub(crate) async fn send(request: RequestBuilder) -> TestResponse {
     let response = request.send().await.unwrap();
-    let (status, headers) = (response.status(), response.headers().clone());
+    let status = response.status();
+    let headers = response.headers().clone();
     let body = response.bytes().await.unwrap();
     TestResponse { status, headers, body: serde_json::from_slice(&body).unwrap_or(Value::Null) }
 }

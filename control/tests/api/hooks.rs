@@ -11,7 +11,8 @@ use serde_json::json;
 #[actix_web::test]
 async fn a_publisher_is_reserved_confirmed_listed_and_ended() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.edge.admit(control, &scene.stream, node, &scene.key).await;
     assert!(scene.route().await.is_null(), "a reservation is not a placement");
 
@@ -45,7 +46,9 @@ async fn a_publisher_is_reserved_confirmed_listed_and_ended() {
 #[actix_web::test]
 async fn a_lost_publisher_ends_its_broadcast_as_connection_lost() {
     let scene = Scene::start("public").await;
-    let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
+    let control = scene.control();
+    let node = &scene.node;
+    let edge = &scene.edge;
     let reason = async || {
         let broadcasts = control.get(&scene.path("/broadcasts"), Some(&scene.owner)).await.is(200).body;
         broadcasts["items"][0]["reason"].clone()
@@ -78,7 +81,8 @@ async fn a_lost_publisher_ends_its_broadcast_as_connection_lost() {
 #[actix_web::test]
 async fn an_unauthenticated_hook_never_gets_a_response_that_srs_accepts() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let body = node.body("on_connect", "rtmp", "c1", scene.stream.as_str(), "");
     for path in
         ["/v1/hooks/srs/n1/wrong-secret", "/v1/hooks/srs/n2/node-one-secret", "/v1/hooks/heartbeat/n9/node-one-secret"]
@@ -117,7 +121,8 @@ async fn a_forward_hook_gets_a_url_list() {
 #[actix_web::test]
 async fn a_replayed_ticket_with_another_client_is_refused_and_kicked() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.live("c1").await;
     node.connect("c2", scene.stream.as_str(), true, 1);
     assert_eq!(node.hook(control, &node.publish(&admitted, "c2")).await, 403);
@@ -131,7 +136,8 @@ async fn a_replayed_ticket_with_another_client_is_refused_and_kicked() {
 #[actix_web::test]
 async fn a_rejected_whip_has_its_kick_queued_before_the_response() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let queued_kicks = async || {
         let client = control.parts.ports.pg.get().await.unwrap();
         let row = client.query_typed_one("SELECT count(*) FROM owed_kicks", &[]).await.unwrap();
@@ -172,7 +178,8 @@ async fn another_control_api_executes_a_queued_kick() {
 #[actix_web::test]
 async fn only_the_holders_end_frees_the_stream() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.live("c1").await;
     for body in [
         node.unpublish(&scene.stream, "zombie"),
@@ -191,7 +198,8 @@ async fn only_the_holders_end_frees_the_stream() {
 #[actix_web::test]
 async fn a_republish_on_the_same_connection_is_a_new_epoch_of_the_same_session() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.live("c1").await;
     assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "c1")).await, 0);
     assert_eq!(node.hook(control, &node.publish(&admitted, "c1")).await, 0);
@@ -207,7 +215,9 @@ async fn a_republish_on_the_same_connection_is_a_new_epoch_of_the_same_session()
 #[actix_web::test]
 async fn a_ticket_is_bound_to_its_role_expiry_scope_and_ufrag() {
     let scene = Scene::start("public").await;
-    let (control, node, edge) = (scene.control(), &scene.node, &scene.edge);
+    let control = scene.control();
+    let node = &scene.node;
+    let edge = &scene.edge;
     let admitted = edge.admit(control, &scene.stream, node, &scene.key).await;
     let play = edge.ticket(control, &scene.stream, admitted.session, node, 1, Role::Play);
     assert_eq!(node.hook(control, &node.publish(&play, "c1")).await, 403);
@@ -236,7 +246,9 @@ async fn a_ticket_is_bound_to_its_role_expiry_scope_and_ufrag() {
 #[actix_web::test]
 async fn gateway_only_parameters_require_a_ticket() {
     let scene = Scene::start("public").await;
-    let (control, node, stream) = (scene.control(), &scene.node, scene.stream.as_str());
+    let control = scene.control();
+    let node = &scene.node;
+    let stream = scene.stream.as_str();
     let key = &scene.made.stream_key;
     let param = format!("app=live&stream={stream}&token={key}&ice-ufrag=mine1234&ice-pwd=0123456789abcdef0123456789");
     assert_eq!(node.hook(control, &node.body("on_publish", "webrtc", "c1", stream, &param)).await, 403);
@@ -249,7 +261,8 @@ async fn gateway_only_parameters_require_a_ticket() {
 #[actix_web::test]
 async fn a_name_that_srs_aliases_is_refused_from_the_first_hook_on() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let key = &scene.made.stream_key;
     for name in ["cam.evil", "a/b", "%20", ""] {
         for action in ["on_connect", "on_publish", "on_play"] {
@@ -285,7 +298,8 @@ async fn every_captured_hook_gets_a_well_formed_response() {
 #[actix_web::test]
 async fn a_node_restart_ends_all_its_sessions() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     node.restart("run2");
@@ -313,7 +327,8 @@ async fn publishers_and_viewers_are_admitted_without_redis() {
     let mut scene = Scene::start("public").await;
     let admitted = scene.edge.admit(scene.control(), &scene.stream, &scene.node, &scene.key).await;
     scene.test.redis.kill();
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     assert_eq!(node.hook(control, &node.publish(&admitted, "c1")).await, 0);
     assert_eq!(scene.route().await["epoch"], 1);
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);

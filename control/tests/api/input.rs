@@ -62,7 +62,8 @@ async fn json_may_start_with_a_byte_order_mark() {
 #[actix_web::test]
 async fn names_are_visible_and_keep_the_text_direction() {
     let test = Test::start().await;
-    let (control, ann) = (&test.control, test.control.user("ann").await);
+    let control = &test.control;
+    let ann = test.control.user("ann").await;
     let refused = ["a\u{202e}b", "a\u{2067}b", "\u{200b}", "\u{3164} \u{feff}"].map(|name| (name, 422));
     let accepted = ["👩\u{200d}🚀", "می\u{200c}روم", "שלום"].map(|name| (name, 200));
     let stream = format!("/v1/streams/{}", control.stream(&ann, "public").await.stream.id);

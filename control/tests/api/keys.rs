@@ -92,7 +92,8 @@ async fn rotation_replaces_the_main_key_only() {
 async fn names_and_numbers_of_keys_have_limits() {
     let scene = Scene::start("public").await;
     let control = scene.control();
-    let (path, other) = (scene.path("/keys"), control.user("other").await);
+    let path = scene.path("/keys");
+    let other = control.user("other").await;
     let create = async |name: &str| control.post(&path, Some(&scene.owner), json!({ "name": name })).await;
     assert_eq!(create(" ").await.is_problem(422, "invalid-value").body["field"], "name");
     control.post(&path, Some(&other), json!({ "name": "Mine" })).await.is_problem(403, "forbidden");

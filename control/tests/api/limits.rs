@@ -132,7 +132,8 @@ async fn an_unknown_email_costs_as_much_as_a_wrong_password() {
 async fn writes_are_rate_limited_per_user() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let id = control.stream(&ann, "public").await.stream.id;
     let body = json!({ "title": "x" });
     let path = format!("/v1/streams/{id}");

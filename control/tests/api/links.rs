@@ -13,14 +13,15 @@ async fn a_link_opens_its_stream_until_it_is_revoked_or_expires() {
     let test = Test::start().await;
     let control = &test.control;
     let ann = control.user("ann").await;
-    let (id, other) =
-        (control.stream(&ann, "private").await.stream.id, control.stream(&ann, "private").await.stream.id);
+    let id = control.stream(&ann, "private").await.stream.id;
+    let other = control.stream(&ann, "private").await.stream.id;
     let tokens = format!("/v1/streams/{id}/tokens");
     let make = async || -> IssuedToken {
         let body = json!({ "action": "play", "ttl_seconds": 86_400, "link": true, "name": " Press " });
         control.post(&tokens, Some(&ann), body).await.is(201).read()
     };
-    let (link, expiring) = (make().await, make().await);
+    let link = make().await;
+    let expiring = make().await;
     let code = link.code.clone().unwrap();
     assert_eq!(code.len(), 16);
     let listed = control.get(&tokens, Some(&ann)).await.is(200).body;

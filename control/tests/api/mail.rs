@@ -143,7 +143,9 @@ async fn a_forgotten_password_reveals_no_account_and_keeps_the_second_factor() {
     let (mut server, address) = Server::start(&["off"]).await;
     let test = Test::start_with(&[SITE, ("SMTP_URL", &format!("smtp://{address}?tls=off"))]).await;
     let control = &test.control;
-    let (ann, gone, sso) = (control.user("ann").await, control.user("gone").await, control.user("sso").await);
+    let ann = control.user("ann").await;
+    let gone = control.user("gone").await;
+    let sso = control.user("sso").await;
     test.database.run("UPDATE users SET disabled_at = now() WHERE email LIKE 'gone@%'").await;
     test.database.run("UPDATE users SET company_subject = 'x' WHERE email LIKE 'sso@%'").await;
     for email in ["nobody@example.org", &gone.email, &sso.email] {
@@ -170,7 +172,8 @@ async fn a_forgotten_password_reveals_no_account_and_keeps_the_second_factor() {
 #[actix_web::test]
 async fn without_mail_a_company_accepts_whole_links_from_one_address() {
     let test = Test::start_with(&[("EDGE_BASE_URL", SITE.1)]).await;
-    let (control, root) = (&test.control, test.control.admin("root").await);
+    let control = &test.control;
+    let root = test.control.admin("root").await;
     forgot(control, &root.email).await.is_problem(404, "route-not-found");
     let path = format!("/v1/users/{}:reset-password", control.user("ann").await.token.user.id);
     for _ in 0..30 {

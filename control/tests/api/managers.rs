@@ -41,7 +41,9 @@ impl Scene {
 #[actix_web::test]
 async fn every_route_of_a_stream_is_open_to_its_managers_only() {
     let scene = Scene::start("private").await;
-    let (control, manager, former) = (scene.control(), scene.manager("max").await, scene.manager("fay").await);
+    let control = scene.control();
+    let manager = scene.manager("max").await;
+    let former = scene.manager("fay").await;
     scene.dismiss(&former).await;
     control.patch(&scene.path(""), Some(&scene.owner), json!({ "audience": { "signed_in": true } })).await.is(200);
     let mut refused = Vec::new();
@@ -76,7 +78,8 @@ async fn every_route_of_a_stream_is_open_to_its_managers_only() {
 #[actix_web::test]
 async fn removing_a_manager_ends_what_they_made_and_nothing_else() {
     let scene = Scene::start("private").await;
-    let (control, max) = (scene.control(), scene.manager("max").await);
+    let control = scene.control();
+    let max = scene.manager("max").await;
     let mut made = Vec::new();
     for who in [&max, &scene.owner] {
         scene
@@ -120,7 +123,9 @@ async fn removing_a_manager_ends_what_they_made_and_nothing_else() {
 #[actix_web::test]
 async fn a_live_stream_is_handed_over_with_its_recordings() {
     let scene = Scene::start("private").await;
-    let (control, owner, max) = (scene.control(), Some(&scene.owner), scene.manager("max").await);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let max = scene.manager("max").await;
     scene.test.database.run("UPDATE streams SET record = true; UPDATE stream_keys SET made_by = NULL").await;
     scene.live("pub").await;
     let transfer = async |email: &str| control.post(&scene.path(":transfer"), owner, json!({ "email": email })).await;
@@ -141,8 +146,10 @@ async fn a_live_stream_is_handed_over_with_its_recordings() {
 #[actix_web::test]
 async fn invitations_outlast_the_organiser_who_left() {
     let scene = Scene::start("private").await;
-    let (control, account) = (scene.control(), format!("/v1/users/{}", scene.owner.token.user.id));
-    let (root, bob) = (control.admin("root").await, control.user("bob").await);
+    let control = scene.control();
+    let account = format!("/v1/users/{}", scene.owner.token.user.id);
+    let root = control.admin("root").await;
+    let bob = control.user("bob").await;
     let invitation = scene.make(&scene.owner, "/tokens", json!({ "action": "play", "invitation": true })).await;
     let preview = scene.make(&scene.owner, "/tokens", json!({ "action": "play", "preview": true })).await;
     let disable =
@@ -161,7 +168,8 @@ async fn invitations_outlast_the_organiser_who_left() {
 #[actix_web::test]
 async fn a_watch_only_account_runs_nothing() {
     let scene = Scene::start("private").await;
-    let (control, max) = (scene.control(), scene.manager("max").await);
+    let control = scene.control();
+    let max = scene.manager("max").await;
     let root = control.admin("root").await;
     let limit = async |who: &Session| {
         control.patch(&format!("/v1/users/{}", who.token.user.id), Some(&root), json!({ "watch_only": true })).await

@@ -22,7 +22,8 @@ impl Scene {
 async fn a_narrower_audience_disconnects_the_others() {
     let scene = Scene::start("private").await;
     let control = scene.control();
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     scene.join(&ann).await.is_problem(404, "stream-not-found");
     scene
         .configure(json!({ "audience": { "signed_in": true }, "description": "Notes", "summary": "Agenda" }))
@@ -36,7 +37,8 @@ async fn a_narrower_audience_disconnects_the_others() {
     );
     scene.live("pub").await;
     for who in [&ann, &bob] {
-        let (token, name) = (scene.join(who).await.is(200).body, &who.token.user.display_name);
+        let token = scene.join(who).await.is(200).body;
+        let name = &who.token.user.display_name;
         assert_eq!((&scene.join(who).await.body["id"], &token["identified"]), (&token["id"], &json!(true)));
         assert_eq!(scene.play("rtmp", name, &format!("?token={}", token["token"].as_str().unwrap())).await, 0);
         scene.node.connect(name, scene.stream.as_str(), false, 0);
@@ -60,9 +62,10 @@ async fn a_narrower_audience_disconnects_the_others() {
 #[actix_web::test]
 async fn typing_a_listed_email_makes_nobody_a_member() {
     let scene = Scene::start("private").await;
-    let (control, sso) = (scene.control(), Sso::start(&scene.test, &[]).await);
-    let (renamed, listed) =
-        (control.user("eve").await, json!({ "audience": { "users": ["ann@example.org", "ceo@example.org"] } }));
+    let control = scene.control();
+    let sso = Sso::start(&scene.test, &[]).await;
+    let renamed = control.user("eve").await;
+    let listed = json!({ "audience": { "users": ["ann@example.org", "ceo@example.org"] } });
     scene.configure(listed.clone()).await.is(200);
     let registered = control.user("ann").await;
     control
@@ -94,7 +97,9 @@ async fn groups_are_those_of_the_latest_sign_in() {
 #[actix_web::test]
 async fn access_is_revoked_by_viewer_id() {
     let scene = Scene::start("private").await;
-    let (control, owner, ann) = (scene.control(), Some(&scene.owner), scene.control().user("ann").await);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let ann = scene.control().user("ann").await;
     scene.configure(json!({ "audience": { "signed_in": true } })).await.is(200);
     let mut tokens = vec![scene.join(&ann).await.body];
     for (viewer, link) in [("7", false), ("7", true), ("77", false)] {

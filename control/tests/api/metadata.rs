@@ -12,9 +12,11 @@ use serde_json::{Map, Value, json};
 #[actix_web::test]
 async fn only_the_owner_sees_and_searches_a_streams_own_data() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path(""));
-    let (eve, data) =
-        (control.user("eve").await, json!({ "description": "Secret\nnotes", "metadata": { "course": "secret:7" } }));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("");
+    let eve = control.user("eve").await;
+    let data = json!({ "description": "Secret\nnotes", "metadata": { "course": "secret:7" } });
     control.patch(&path, owner, data.clone()).await.is(200);
     let renamed = control.patch(&path, owner, json!({ "title": "Lesson" })).await.is(200).body;
     assert_eq!((&renamed["description"], &renamed["metadata"]), (&data["description"], &data["metadata"]));
@@ -60,7 +62,9 @@ async fn live_scene() -> Scene {
 #[actix_web::test]
 async fn a_viewer_id_is_in_sessions_views_exports_and_events() {
     let scene = live_scene().await;
-    let (control, owner, id) = (scene.control(), Some(&scene.owner), "=SUM(1,\"2\")");
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let id = "=SUM(1,\"2\")";
     let tokens = scene.path("/tokens");
     control
         .post(&tokens, owner, json!({ "action": "publish", "viewer_id": id }))
@@ -77,7 +81,8 @@ async fn a_viewer_id_is_in_sessions_views_exports_and_events() {
 
 #[actix_web::test]
 async fn the_viewer_id_of_another_issuer_is_in_the_same_places() {
-    let (scene, id) = (live_scene().await, "=SUM(1,\"2\")");
+    let scene = live_scene().await;
+    let id = "=SUM(1,\"2\")";
     let jti = proto::TokenId::foreign([7; 32]);
     // This is what an edge does when it admits the viewer.
     scene.control().parts.ports.kv.one(kit::kv::Cmd::set(&proto::keys::viewer_id(&jti), id, None)).await.unwrap();
@@ -86,7 +91,9 @@ async fn the_viewer_id_of_another_issuer_is_in_the_same_places() {
 }
 
 async fn watch_and_find(scene: &Scene, jti: &serde_json::Value, id: &str) {
-    let (control, owner, session) = (scene.control(), Some(&scene.owner), new_session());
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let session = new_session();
     control.patch(&scene.path(""), owner, json!({ "metadata": { "course": "4,2" } })).await.is(200);
     let mut report = viewer(scene, session);
     report["credential"] = json!({ "by": "token", "jti": jti });

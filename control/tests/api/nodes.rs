@@ -17,7 +17,8 @@ async fn an_admin_sees_nodes_edges_and_controls() {
     scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     let nodes = control.get("/v1/nodes", Some(&admin)).await.is(200).body;
-    let (one, two) = (&nodes["items"][0], &nodes["items"][1]);
+    let one = &nodes["items"][0];
+    let two = &nodes["items"][1];
     assert_eq!(
         (&one["id"], &one["state"], &one["streams"], &one["sessions"]),
         (&json!("n1"), &json!("up"), &json!(1), &json!(2))
@@ -54,7 +55,8 @@ async fn an_admin_sees_nodes_edges_and_controls() {
 #[actix_web::test]
 async fn an_unknown_viewer_on_another_node_than_its_stream_is_kicked() {
     let scene = Scene::start("public").await;
-    let (control, second) = (scene.control(), Node::second(scene.control()).await);
+    let control = scene.control();
+    let second = Node::second(scene.control()).await;
     scene.live("c1").await;
     second.connect("stranded", scene.stream.as_str(), false, 1);
     until("the viewer is kicked", async || {
@@ -69,7 +71,8 @@ async fn an_unknown_viewer_on_another_node_than_its_stream_is_kicked() {
 #[actix_web::test]
 async fn reconciliation_ends_a_publisher_and_a_viewer_that_srs_lost() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let admitted = scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     node.disconnect("c1");
@@ -107,7 +110,8 @@ async fn a_node_known_to_one_control_is_known_to_all() {
 #[actix_web::test]
 async fn a_flushed_redis_is_refilled() {
     let scene = Scene::start("private").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     let issue = async |body| control.post(&scene.path("/tokens"), owner, body).await.is(201).body;
     let play = issue(json!({ "action": "play" })).await;
     let gone = issue(json!({ "action": "play" })).await;
@@ -146,7 +150,8 @@ async fn a_flushed_redis_is_refilled() {
 #[actix_web::test]
 async fn viewer_and_bitrate_samples_are_stored_including_those_queued_in_redis() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     let waited = json!({ "stream": scene.stream, "at_ms": clock::unix_ms() - 60_000, "viewers": 7, "kbps_in": 1, "kbps_out": 2 });
@@ -196,7 +201,8 @@ async fn viewer_and_bitrate_samples_are_stored_including_those_queued_in_redis()
 async fn only_peer_routes_of_listed_edges_are_forwarded() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let scene = Scene::start("public").await;
-    let (control, listener) = (scene.control(), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let control = scene.control();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let edge =
         json!({ "id": "e1", "listen": "x", "url": url, "version": "1", "sessions": 0, "seen_at_ms": clock::unix_ms() });
@@ -208,7 +214,8 @@ async fn only_peer_routes_of_listed_edges_are_forwarded() {
     forward("e2", "/healthz").await.is_problem(404, "edge-not-found");
     forward("e1", "/internal/v1/hls/../../../metrics").await.is(400);
     let serve = async {
-        let (mut socket, mut request) = (listener.accept().await.unwrap().0, String::new());
+        let mut socket = listener.accept().await.unwrap().0;
+        let mut request = String::new();
         while !request.ends_with("\r\n\r\n") {
             request.push(socket.read_u8().await.unwrap().into());
         }

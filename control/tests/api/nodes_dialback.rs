@@ -54,7 +54,8 @@ async fn a_node_whose_api_reports_another_identity_does_not_join() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
-    let (node, other) = (Node::quiet("n1", "node-one-secret"), Node::quiet("n2", "node-two-secret"));
+    let node = Node::quiet("n1", "node-one-secret");
+    let other = Node::quiet("n2", "node-two-secret");
     let mut body = node.beat_body(1);
     body["service"] = json!("other");
     beat(control, &body).await;

@@ -94,7 +94,8 @@ async fn a_removed_node_is_soon_rejected() {
 #[actix_web::test]
 async fn an_admin_enrols_changes_rotates_and_removes_a_node() {
     let test = Test::start().await;
-    let (control, other) = (&test.control, test.another(&[]).await);
+    let control = &test.control;
+    let other = test.another(&[]).await;
     let admin = control.admin("admin").await;
     let body = json!({ "id": "m1", "at": { "api": "10.0.0.5:1985", "rtmp": "10.0.0.5:1935" }, "public": ["192.0.2.5"],
         "weight": 3, "zone": "a", "limits": { "streams": 50 }, "hooks_to": "10.0.0.9:8082" });

@@ -39,7 +39,8 @@ async fn assert_unchanged(control: &Control) {
 async fn unauthenticated_and_impersonating_heartbeats_change_nothing() {
     let test = Test::start().await;
     let control = &test.control;
-    let (one, two) = (Node::quiet("n1", "node-one-secret"), Node::quiet("n2", "node-two-secret"));
+    let one = Node::quiet("n1", "node-one-secret");
+    let two = Node::quiet("n2", "node-two-secret");
     let body = one.beat_body(1);
     for path in
         ["/v1/hooks/heartbeat/n1/node-two-secret", "/v1/hooks/heartbeat/n1/x", "/v1/hooks/heartbeat/n9/node-one-secret"]
@@ -180,7 +181,8 @@ async fn a_flood_of_heartbeats_is_rate_limited() {
     let body = node.beat_body(1).to_string();
     let began = clock::unix_ms();
     let flood = (0..10).map(|_| async {
-        let (mut taken, mut refused) = (0_u32, 0_u32);
+        let mut taken = 0_u32;
+        let mut refused = 0_u32;
         for _ in 0..250 {
             let request = control.request(Method::POST, PATH).header("content-type", "application/json");
             let answer = send(request.body(body.clone())).await;
@@ -249,7 +251,8 @@ async fn srs_5_0_213_uses_enrolled_addresses() {
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;
-    let (node, other) = (Node::quiet("n1", "node-one-secret"), Node::quiet("n2", "node-two-secret"));
+    let node = Node::quiet("n1", "node-one-secret");
+    let other = Node::quiet("n2", "node-two-secret");
     control.patch("/v1/nodes/n1", Some(&admin), json!({ "at": { "api": api_address(&node) } })).await.is(200);
     post(control, PATH, &legacy_beat(api_address(&other), 1)).await.is(200);
     node.has_joined(control).await;
@@ -259,9 +262,11 @@ async fn srs_5_0_213_uses_enrolled_addresses() {
 #[actix_web::test]
 async fn every_control_api_shows_why_a_heartbeat_is_unusable() {
     let test = Test::start().await;
-    let (control, peer) = (&test.control, test.another(&[]).await);
+    let control = &test.control;
+    let peer = test.another(&[]).await;
     let admin = control.admin("admin").await;
-    let (node, other) = (Node::quiet("n1", "node-one-secret"), Node::quiet("n2", "node-two-secret"));
+    let node = Node::quiet("n1", "node-one-secret");
+    let other = Node::quiet("n2", "node-two-secret");
     let reason = async |control: &Control| {
         let node: proto::api::Node = control.get("/v1/nodes/n1", Some(&admin)).await.is(200).read();
         node.checks.into_iter().find(|check| check.check == "heartbeat" && !check.ok).map(|check| check.why)

@@ -12,7 +12,8 @@ async fn post(control: &Control, who: &Session, path: &str, key: &str, body: &Va
 async fn a_repeated_request_gets_the_same_response_from_any_control_api() {
     let test = Test::start().await;
     let other = test.another(&[]).await;
-    let (ann, bob) = (test.control.user("ann").await, test.control.user("bob").await);
+    let ann = test.control.user("ann").await;
+    let bob = test.control.user("bob").await;
     let body = json!({ "title": "x" });
     let first = post(&test.control, &ann, "/v1/streams", "k1", &body).await.is(201);
     let again = post(&other, &ann, "/v1/streams", "k1", &body).await.is(201);

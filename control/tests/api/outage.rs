@@ -30,7 +30,8 @@ fn entry(node: &Node, hook: &Value, at_ms: u64) -> Value {
 #[actix_web::test]
 async fn without_postgres_a_stream_stays_at_its_home_and_is_persisted_later() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let two = Node::second(control).await;
     let first = scene.live("c1").await;
     assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "c1")).await, 0);
@@ -67,7 +68,8 @@ async fn without_postgres_a_stream_stays_at_its_home_and_is_persisted_later() {
 #[actix_web::test]
 async fn without_postgres_a_key_publishes_only_at_home_and_its_end_is_journaled() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let two = Node::second(control).await;
     let param = format!("?token={}", scene.made.stream_key);
     let publish = |node: &Node, client: &str| node.body("on_publish", "rtmp", client, scene.stream.as_str(), &param);
@@ -91,7 +93,8 @@ async fn without_postgres_a_key_publishes_only_at_home_and_its_end_is_journaled(
 #[actix_web::test]
 async fn a_publisher_admitted_without_postgres_ends_when_its_key_is_revoked() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.test.database.close().await;
     // Reserved at a control-api that is gone: this one learns of the publisher by its ticket alone.
     let of = (1, Role::Publish, kit::clock::unix() + 30);
@@ -108,7 +111,8 @@ async fn a_publisher_admitted_without_postgres_ends_when_its_key_is_revoked() {
 #[actix_web::test]
 async fn a_publisher_whose_key_was_revoked_before_replay_is_kicked() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     control.post(&scene.path(":rotate-key"), Some(&scene.owner), json!({})).await.is(200);
     let of = (1, Role::Publish, kit::clock::unix() + 30);
     let admitted = scene.edge.ticket_by(control, &scene.stream, new_session(), node, of, Some(scene.key.clone()));
@@ -123,7 +127,8 @@ async fn a_publisher_whose_key_was_revoked_before_replay_is_kicked() {
 #[actix_web::test]
 async fn a_disabled_accounts_publisher_is_kicked_when_postgres_recovers() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let param = format!("?token={}", scene.made.stream_key);
     let publish = |client: &str| node.body("on_publish", "rtmp", client, scene.stream.as_str(), &param);
     assert_eq!(node.hook(control, &publish("c1")).await, 0);
@@ -146,7 +151,8 @@ async fn the_older_of_two_publishers_wins_after_an_outage_of_both_stores() {
     scene.node.beat(&other).await;
     scene.test.database.close().await;
     scene.test.redis.kill();
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
     let older = scene.edge.admit(control, &scene.stream, node, &scene.key).await;
     assert_eq!(node.hook(control, &node.publish(&older, "old")).await, 0);
@@ -177,7 +183,8 @@ async fn the_older_of_two_publishers_wins_after_an_outage_of_both_stores() {
 #[actix_web::test]
 async fn the_older_publisher_wins_when_both_are_replayed_concurrently() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("before").await;
     assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "before")).await, 0);
     let now_ms = kit::clock::unix_ms();
@@ -187,7 +194,8 @@ async fn the_older_publisher_wins_when_both_are_replayed_concurrently() {
         node.connect(client, scene.stream.as_str(), true, 1);
         json!({ "entries": [entry(node, &node.publish(&admitted, client), at_ms)] })
     };
-    let (younger, older) = (journal("new", now_ms), journal("old", now_ms - 1_000));
+    let younger = journal("new", now_ms);
+    let older = journal("old", now_ms - 1_000);
     // Both statements start before either finishes, and the newer publisher gets the claim first.
     let mut holder = scene.test.database.client().await;
     let held = holder.transaction().await.unwrap();
@@ -231,7 +239,8 @@ async fn an_older_publisher_that_has_left_evicts_nobody() {
 #[actix_web::test]
 async fn a_failover_that_is_written_after_its_session_ended_is_kicked() {
     let scene = Scene::start("public").await;
-    let (control, second) = (scene.control(), Node::second(scene.control()).await);
+    let control = scene.control();
+    let second = Node::second(scene.control()).await;
     let session = scene.live("c1").await.session;
     let failover = published(&scene, &second, session, 2, "c2", kit::clock::unix_ms() - 1_000);
     second.connect("c2", scene.stream.as_str(), true, 1);
@@ -245,8 +254,10 @@ async fn a_failover_that_is_written_after_its_session_ended_is_kicked() {
 #[actix_web::test]
 async fn a_claim_is_not_freed_while_its_failover_waits_in_the_journal() {
     let scene = Scene::start("public").await;
-    let (control, second) = (scene.control(), Node::second(scene.control()).await);
-    let (ports, session) = (&control.parts.ports, scene.live("c1").await.session);
+    let control = scene.control();
+    let second = Node::second(scene.control()).await;
+    let ports = &control.parts.ports;
+    let session = scene.live("c1").await.session;
     assert!(ports.lease("journal", std::time::Duration::from_secs(60)).await);
     let failover = published(&scene, &second, session, 2, "c2", kit::clock::unix_ms());
     ports.append_hook(failover.to_string().as_bytes()).await.unwrap();
@@ -265,7 +276,8 @@ async fn a_claim_is_not_freed_while_its_failover_waits_in_the_journal() {
 #[actix_web::test]
 async fn replaying_a_journal_twice_changes_nothing() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let now_ms = kit::clock::unix_ms() - 20_000;
     let ticket = |epoch, until| {
         scene.edge.ticket_until(control, &scene.stream, new_session(), node, (epoch, Role::Publish), until)
@@ -320,7 +332,8 @@ async fn without_both_stores_a_signature_suffices_except_for_single_use_tokens()
     control.delete(&scene.path(&format!("/tokens/{id}")), Some(&scene.owner)).await.is(204);
     scene.test.database.close().await;
     scene.test.redis.kill();
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
     for (token, wanted) in [(&once, 503), (&revoked, 403), (&good, 0)] {
         let param = format!("?token={}", token["token"].as_str().unwrap());
@@ -336,7 +349,8 @@ async fn without_both_stores_a_signature_suffices_except_for_single_use_tokens()
 #[actix_web::test]
 async fn a_move_ends_the_sessions_on_the_old_node() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let two = Node::second(control).await;
     scene.live("c1").await;
     for viewer in ["v1", "v2"] {

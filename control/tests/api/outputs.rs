@@ -24,7 +24,9 @@ async fn work(control: &Control, edge: &Edge, reports: Value) -> Vec<OutputWork>
 #[actix_web::test]
 async fn edges_are_given_the_outputs_of_live_streams_with_their_keys() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path("/outputs"));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("/outputs");
     let stranger = control.user("stranger").await;
     control.get(&path, Some(&stranger)).await.is_problem(403, "forbidden");
     for (url, key) in [
@@ -99,7 +101,9 @@ async fn edges_are_given_the_outputs_of_live_streams_with_their_keys() {
 #[actix_web::test]
 async fn a_changed_destination_reaches_the_edge_while_live() {
     let scene = Scene::start("public").await;
-    let (control, owner, edge) = (scene.control(), Some(&scene.owner), Edge::named("edge-2"));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let edge = Edge::named("edge-2");
     let made: Output = control.post(&scene.path("/outputs"), owner, output(URL, "wrong")).await.is(201).read();
     let path = scene.path(&format!("/outputs/{}", made.id));
     scene.live("pub").await;
@@ -140,7 +144,9 @@ async fn a_key_pasted_into_the_url_stays_secret() {
 #[actix_web::test]
 async fn an_unreadable_key_fails_only_its_own_output() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path("/outputs"));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("/outputs");
     let broken: Output = control.post(&path, owner, output(URL, "one")).await.is(201).read();
     scene.test.database.run("UPDATE outputs SET stream_key = 'damaged'").await;
     control.post(&path, owner, output(URL, "two")).await.is(201);
@@ -156,7 +162,9 @@ async fn an_unreadable_key_fails_only_its_own_output() {
 #[actix_web::test]
 async fn running_rtmp_outputs_warn_of_audio_that_platforms_reject() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path("/outputs"));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("/outputs");
     for url in [URL, SRT] {
         control.post(&path, owner, output(url, "k")).await.is(201);
     }

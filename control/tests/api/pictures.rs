@@ -19,7 +19,8 @@ pub(crate) async fn put(control: &Control, path: &str, who: Option<&Session>, pi
 async fn account_and_stream_pictures_are_set_replaced_and_deleted() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let stream = control.stream(&ann, "public").await.stream.id;
     let path = format!("/v1/streams/{stream}/picture");
     put(control, &path, None, png(16, 9, 99)).await.is_problem(401, "unauthenticated");

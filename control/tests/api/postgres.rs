@@ -81,7 +81,8 @@ async fn an_abandoned_statement_is_cancelled() {
 async fn a_panic_during_a_statement_does_not_poison_the_pool() {
     let database = Database::empty().await;
     let pg = Pg::new(&database.url.clone().into(), 1).unwrap();
-    let (shared, beyond_utc) = (pg.clone(), time::macros::datetime!(9999-12-31 23:59:59 -5));
+    let shared = pg.clone();
+    let beyond_utc = time::macros::datetime!(9999-12-31 23:59:59 -5);
     let outcome = actix_web::rt::spawn(async move { shared.run("SELECT $1", &[&beyond_utc]).await }).await;
     assert!(!matches!(outcome, Ok(Ok(_))), "{outcome:?}");
     pg.ping().await.unwrap();
@@ -91,7 +92,8 @@ async fn a_panic_during_a_statement_does_not_poison_the_pool() {
 #[actix_web::test]
 async fn a_read_only_database_serves_reads_and_leaves_no_connection_behind() {
     let test = Test::start().await;
-    let (control, admin) = (&test.control, test.database.client().await);
+    let control = &test.control;
+    let admin = test.database.client().await;
     let user = control.user("ann").await;
     let set_read_only = async |value| {
         let alter =

@@ -19,7 +19,8 @@ async fn delete(control: &Control, who: &Session, password: &str) -> TestRespons
 async fn changing_the_email_requires_the_password_but_the_name_does_not() {
     let test = Test::start().await;
     let control = &test.control;
-    let (here, root) = (control.user("ann").await, control.admin("root").await);
+    let here = control.user("ann").await;
+    let root = control.admin("root").await;
     let there = control.login(&here.email).await;
     let change = async |body: Value| control.patch(ME, Some(&here), body).await;
     assert_eq!(change(json!({ "display_name": " Ann B " })).await.is(200).body["display_name"], "Ann B");
@@ -53,7 +54,9 @@ async fn changing_the_email_requires_the_password_but_the_name_does_not() {
 #[actix_web::test]
 async fn deleting_an_account_deletes_its_streams_keys_and_tokens() {
     let scene = Scene::start("public").await;
-    let (control, owner, node) = (scene.control(), &scene.owner, &scene.node);
+    let control = scene.control();
+    let owner = &scene.owner;
+    let node = &scene.node;
     let root = control.admin("root").await;
     scene.live("pub1").await;
     assert_eq!(scene.play("rtmp", "view1", "").await, 0);
@@ -97,7 +100,8 @@ async fn deleting_an_account_deletes_its_streams_keys_and_tokens() {
 async fn the_last_admin_cannot_be_deleted() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.admin("ann").await, control.admin("root").await);
+    let ann = control.admin("ann").await;
+    let root = control.admin("root").await;
     // With concurrent deletions, one admin must remain.
     let (first, second) = futures_util::join!(delete(control, &ann, PASSWORD), delete(control, &root, PASSWORD));
     let (gone, stays, left) = if first.status == 204 { (first, second, &root) } else { (second, first, &ann) };

@@ -27,9 +27,11 @@ async fn own(scene: &Scene) -> Value {
 async fn restreams_are_limited_across_streams_unless_overridden() {
     let test = Test::start_with(&[("QUOTA_RESTREAMS", "1"), ("QUOTA_STORAGE_GB", "2")]).await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let outputs = async || format!("/v1/streams/{}/outputs", control.stream(&ann, "public").await.stream.id);
-    let (first, second) = (outputs().await, outputs().await);
+    let first = outputs().await;
+    let second = outputs().await;
     let body = json!({ "name": "Copy", "url": "rtmp://example.com/live", "stream_key": "k" });
     let add = async |path: &str| control.post(path, Some(&ann), body.clone()).await;
     let output = format!("{first}/{}", add(&first).await.is(201).body["id"].as_str().unwrap());
@@ -51,7 +53,8 @@ async fn restreams_are_limited_across_streams_unless_overridden() {
 #[actix_web::test]
 async fn live_streams_are_limited_also_when_a_publisher_bypasses_the_edge() {
     let scene = Scene::start("public").await;
-    let (control, root) = (scene.control(), scene.control().admin("root").await);
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
     assert_eq!(own(&scene).await["limits"], json!({}), "unlimited by default");
     set(&scene, &root, json!({ "live_streams": 1 })).await;
     scene.live("first").await;
@@ -59,7 +62,8 @@ async fn live_streams_are_limited_also_when_a_publisher_bypasses_the_edge() {
     let refused = scene.edge.reserve(control, &second.stream.id, &scene.node, &key_of(&second)).await;
     assert_refused(&refused, "live_streams", "is 1");
 
-    let (name, param) = (second.stream.id.as_str(), format!("?token={}", second.stream_key));
+    let name = second.stream.id.as_str();
+    let param = format!("?token={}", second.stream_key);
     scene.node.hook(control, &scene.node.body("on_publish", "rtmp", "second", name, &param)).await;
     scene.node.has_kicked("second").await;
     assert_eq!(own(&scene).await["usage"]["live_streams"], 1);
@@ -71,7 +75,8 @@ async fn live_streams_are_limited_also_when_a_publisher_bypasses_the_edge() {
 #[actix_web::test]
 async fn a_broadcast_above_the_ingest_limit_ends_and_cannot_reconnect_at_once() {
     let scene = Scene::start("public").await;
-    let (control, root) = (scene.control(), scene.control().admin("root").await);
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
     scene.live("pub").await;
     cluster::claims::ports::Leases::release(&**control.parts.ports, "samples").await;
     control::jobs::samples::run_once(&control.parts.ports).await.unwrap();
@@ -91,7 +96,8 @@ async fn a_broadcast_above_the_ingest_limit_ends_and_cannot_reconnect_at_once() 
 async fn full_storage_stops_the_recording_but_not_the_broadcast() {
     let scene = Scene::start("public").await;
     let control = scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await;
-    let (owner, database) = (Some(&scene.owner), &scene.test.database);
+    let owner = Some(&scene.owner);
+    let database = &scene.test.database;
     set(&scene, &control.admin("root").await, json!({ "stored_bytes": 1_500_000_000 })).await;
     let cover =
         async |bytes| pictures::put(&control, &scene.path("/picture"), owner, pictures::png(16, 9, bytes)).await;

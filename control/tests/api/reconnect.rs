@@ -131,7 +131,9 @@ async fn a_lost_encoder_resumes_its_broadcast_recording_and_restream() {
 #[actix_web::test]
 async fn the_broadcast_and_its_viewers_survive_a_lost_node() {
     let scene = Scene::start("public").await;
-    let (control, edge, viewer) = (scene.control(), Edge::named("edge-2"), new_session());
+    let control = scene.control();
+    let edge = Edge::named("edge-2");
+    let viewer = new_session();
     scene.live("c1").await;
     let opened = json!({ "edge": edge.id(), "opened": [super::edge_sessions::viewer(&scene, viewer)] });
     edge.post(control, "/internal/v1/sessions", &opened).await.is(200);
@@ -208,7 +210,8 @@ async fn a_clean_stop_ends_the_broadcast_and_only_whip_ends_the_outputs() {
 #[actix_web::test]
 async fn ending_kicking_or_revoking_closes_the_window() {
     let scene = Scene::with_outputs().await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     for (action, reason) in [("end", "kicked"), ("kick", "kicked"), ("rotate", "revoked"), ("delete", "revoked")] {
         let session = scene.live(action).await.session;
         assert_eq!(scene.outputs_run().await, (true, true));
@@ -248,7 +251,8 @@ async fn the_same_credential_replaces_a_publisher_after_two_seconds_of_silence()
 #[actix_web::test]
 async fn silence_reports_count_while_a_publisher_is_without_its_claim() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let publisher = scene.live("c1").await;
     let stalled = async || scene.show("").await["live"].as_object().unwrap().contains_key("stalled");
     for silent_ms in [Some(2_000), None, Some(2_000)] {
@@ -301,7 +305,8 @@ async fn a_publisher_that_bypasses_the_edges_starts_a_new_broadcast() {
 #[actix_web::test]
 async fn replaying_the_hooks_of_earlier_encoders_changes_nothing() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let mut entries = Vec::new();
     let entry = |hook: Value| json!({ "node": node.name, "body": hook.to_string(), "at_ms": kit::clock::unix_ms() });
     for client in ["c1", "c2"] {

@@ -74,7 +74,9 @@ async fn work(control: &Control, edge: &Edge, more: Value) -> Vec<RecordingWork>
 #[actix_web::test]
 async fn a_broadcast_is_recorded_by_one_edge_until_another_takes_it() {
     let scene = Scene::start("public").await;
-    let (control, owner, other) = (scene.control(), Some(&scene.owner), Edge::named("edge-2"));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let other = Edge::named("edge-2");
     let recording = scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await;
     recording.patch(&scene.path(""), owner, json!({ "record": true })).await.is(200);
     recording.stop().await;
@@ -110,9 +112,10 @@ async fn a_broadcast_is_recorded_by_one_edge_until_another_takes_it() {
 #[actix_web::test]
 async fn owners_start_stop_rename_and_delete_recordings() {
     let scene = Scene::start("private").await;
-    let (recording, owner) =
-        (scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await, Some(&scene.owner));
-    let (control, all) = (&recording, scene.path("/recordings"));
+    let recording = scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await;
+    let owner = Some(&scene.owner);
+    let control = &recording;
+    let all = scene.path("/recordings");
     scene.control().post(&all, owner, json!({})).await.is_problem(409, "recordings-off");
     scene.control().patch(&scene.path(""), owner, json!({ "record": true })).await.is_problem(409, "recordings-off");
     control.post(&all, owner, json!({})).await.is_problem(409, "stream-not-live");

@@ -13,7 +13,9 @@ async fn items(scene: &Scene, path: &str) -> usize {
 #[actix_web::test]
 async fn a_public_stream_in_rehearsal_is_offline_everywhere() {
     let scene = Scene::start("public").await;
-    let (control, owner, database) = (scene.control(), Some(&scene.owner), &scene.test.database);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let database = &scene.test.database;
     let output = json!({ "name": "Elsewhere", "url": "rtmp://example.com/live", "stream_key": "k" });
     control.post(&scene.path("/outputs"), owner, output).await.is(201);
     database.run("UPDATE streams SET record = true").await;
@@ -53,7 +55,9 @@ async fn a_public_stream_in_rehearsal_is_offline_everywhere() {
 #[actix_web::test]
 async fn a_recording_is_a_draft_until_it_is_the_replay() {
     let scene = Scene::start("private").await;
-    let (control, owner, ann) = (scene.control(), Some(&scene.owner), scene.control().user("ann").await);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let ann = scene.control().user("ann").await;
     let earlier = "INSERT INTO recordings (stream_id, title, stopped_at, finished_at, duration_ms) SELECT id, title, now(), now(), 60000 FROM streams";
     scene.test.database.run(earlier).await;
     scene.configure(json!({ "audience": { "signed_in": true } })).await.is(200);
@@ -85,7 +89,8 @@ async fn a_recording_is_a_draft_until_it_is_the_replay() {
 #[actix_web::test]
 async fn an_invitation_outlasts_a_distant_event_and_gives_its_calendar_file() {
     let scene = Scene::start("private").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     control.get(&scene.path("/calendar.ics"), owner).await.is_problem(409, "not-scheduled");
     let start = (OffsetDateTime::now_utc() + Duration::days(300)).date().with_hms(9, 30, 0).unwrap().assume_utc();
     let summary = format!("{}\nEND:VEVENT", "ü".repeat(100));
@@ -98,14 +103,16 @@ async fn an_invitation_outlasts_a_distant_event_and_gives_its_calendar_file() {
     assert!(issued.info.expires_at > start + Duration::days(365));
 
     control.get(&scene.path("/calendar.ics"), None).await.is(404);
-    let (path, code) = (scene.path(&format!("/calendar.ics?token={}&k=", issued.token)), issued.code.unwrap());
+    let path = scene.path(&format!("/calendar.ics?token={}&k=", issued.token));
+    let code = issued.code.unwrap();
     control.get(&format!("{path}a%0D%0Ab"), None).await.is(400);
     let file = control.request(Method::GET, &format!("{path}{code}")).send().await.unwrap().text().await.unwrap();
     assert!(
         file.split("\r\n").all(|line| line.len() <= 75 && !line.contains('\n')) && !file.contains("Notes"),
         "{file}"
     );
-    let (unfolded, day) = (file.replace("\r\n ", ""), start.date().to_string().replace('-', ""));
+    let unfolded = file.replace("\r\n ", "");
+    let day = start.date().to_string().replace('-', "");
     for line in [
         r"SUMMARY:Q3\; plans\, a\\b",
         &format!("DTSTART:{day}T093000Z"),

@@ -10,7 +10,8 @@ use serde_json::json;
 /// A live stream with a row in every table of history.
 async fn with_history() -> Scene {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     let output = json!({ "name": "Personal", "url": "rtmp://example.com/live", "stream_key": "k" });
     control.post(&scene.path("/outputs"), owner, output).await.is(201);
     control.post(&scene.path("/tokens"), owner, json!({ "action": "play", "name": "Personal" })).await.is(201);
@@ -84,7 +85,9 @@ async fn every_growing_table_has_a_retention_setting() {
 #[actix_web::test]
 async fn deleting_an_account_erases_its_text_from_every_table_once_events_are_delivered() {
     let scene = with_history().await;
-    let (control, database, owner) = (scene.control(), &scene.test.database, Some(&scene.owner));
+    let control = scene.control();
+    let database = &scene.test.database;
+    let owner = Some(&scene.owner);
     let paused = "INSERT INTO webhooks (url, events, secret, paused_until)
                   VALUES ('https://webhooks.invalid/', '{stream.ended,session.ended}', '', now() + interval '1 hour')";
     database.run(paused).await;

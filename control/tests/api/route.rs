@@ -25,7 +25,8 @@ async fn the_route_shows_the_current_and_the_hypothetical_placement() {
     );
     let learn =
         |at: u64, members| assert!(control.parts.ports.fleet.learn(Membership { version: LATER + at, members }));
-    let (one, up) = (&scene.node, NodeState::Up);
+    let one = &scene.node;
+    let up = NodeState::Up;
     let limits = NodeLimits { bandwidth_kbps: Some(1_000_000), ..NodeLimits::default() };
     learn(
         1,
@@ -37,7 +38,8 @@ async fn the_route_shows_the_current_and_the_hypothetical_placement() {
     assert_eq!((route.membership, route.bound_percent), (Some(LATER + 1), Some(125)));
     assert!(route.why.unwrap().starts_with("would go to n1, "));
     let of = |node: &Node, route: &[proto::api::RouteNode]| route.iter().find(|n| n.node == node.id()).unwrap().clone();
-    let (first, second) = (of(one, &route.nodes), of(&two, &route.nodes));
+    let first = of(one, &route.nodes);
+    let second = of(&two, &route.nodes);
     assert_eq!(
         (first.verdict, first.bound, first.weight, first.zone.as_deref()),
         (RouteVerdict::Chosen, Some(2), 3, Some("east"))
@@ -99,7 +101,8 @@ async fn the_explanation_matches_the_actual_reservation() {
 async fn a_route_requires_access_a_known_stream_and_a_valid_query() {
     let scene = Scene::start("private").await;
     let control = scene.control();
-    let (admin, other) = (control.admin("admin").await, control.user("other").await);
+    let admin = control.admin("admin").await;
+    let other = control.user("other").await;
     let path = scene.path("/route?explain=1");
     control.get(&path, Some(&admin)).await.is(200);
     control.get(&path, Some(&other)).await.is_problem(404, "stream-not-found");

@@ -121,7 +121,8 @@ async fn resealing_finishes_despite_a_blocked_cleanup_and_a_damaged_value() {
         secrets::{reseal, seal::Sealer},
     };
     let test = Test::start().await;
-    let (control, root) = (&test.control, test.control.admin("root").await);
+    let control = &test.control;
+    let root = test.control.admin("root").await;
     let outputs = format!("/v1/streams/{}/outputs", control.stream(&root, "public").await.stream.id);
     for name in ["good", "damaged"] {
         let body = json!({ "name": name, "url": "rtmp://example.com/live", "stream_key": "k" });

@@ -10,7 +10,8 @@ fn ids(page: &Value) -> Vec<&str> {
 #[actix_web::test]
 async fn owners_see_their_streams_sessions_and_other_users_none() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     let admitted = scene.live("c1").await;
     for client in ["v1", "v2", "v3"] {
         assert_eq!(scene.play("flv", client, "").await, 0);
@@ -52,7 +53,8 @@ async fn owners_see_their_streams_sessions_and_other_users_none() {
 #[actix_web::test]
 async fn invalid_query_parameters_are_named() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     control.get("/v1/sessions?limit=0", owner).await.is_problem(422, "invalid-value");
     for query in ["cursor=x", "colour=red", "role=dance"] {
         control.get(&format!("/v1/sessions?{query}"), owner).await.is_problem(400, "bad-request");
@@ -66,7 +68,9 @@ async fn invalid_query_parameters_are_named() {
 #[actix_web::test]
 async fn a_kick_ends_a_viewer_and_a_publisher() {
     let scene = Scene::start("public").await;
-    let (control, node, owner) = (scene.control(), &scene.node, Some(&scene.owner));
+    let control = scene.control();
+    let node = &scene.node;
+    let owner = Some(&scene.owner);
     let admitted = scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     node.connect("v1", scene.stream.as_str(), false, 0);
@@ -92,7 +96,9 @@ async fn a_kick_ends_a_viewer_and_a_publisher() {
 #[actix_web::test]
 async fn a_kick_right_after_a_publisher_was_lost_counts() {
     let scene = Scene::start("public").await;
-    let (control, node, owner) = (scene.control(), &scene.node, Some(&scene.owner));
+    let control = scene.control();
+    let node = &scene.node;
+    let owner = Some(&scene.owner);
     let admitted = scene.live("c1").await;
     assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "c1")).await, 0);
     let last = async || control.get(&scene.path("/broadcasts"), owner).await.is(200).body["items"][0].clone();
@@ -107,7 +113,8 @@ async fn a_kick_right_after_a_publisher_was_lost_counts() {
 #[actix_web::test]
 async fn a_viewer_that_leaves_is_no_longer_counted() {
     let scene = Scene::start("public").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     scene.live("c1").await;
     for client in ["v1", "v2"] {
         assert_eq!(scene.play("rtmp", client, "").await, 0);

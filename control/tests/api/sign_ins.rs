@@ -23,11 +23,13 @@ async fn by_phone(control: &Control, email: &str) -> Session {
 async fn each_sign_in_is_listed_and_can_be_ended_individually() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let phone = by_phone(control, &ann.email).await;
     let found = list(control, &ann).await;
     assert_eq!(found.len(), 2, "{found:?}");
-    let (on_phone, here) = (&found[0], &found[1]);
+    let on_phone = &found[0];
+    let here = &found[1];
     assert_eq!((&on_phone["current"], &here["current"]), (&json!(false), &json!(true)));
     assert_eq!([&on_phone["browser"], &on_phone["system"], &on_phone["ip"]], ["Safari", "iOS", "127.0.0.1"]);
     assert_eq!(here.get("browser"), None, "the test client identifies no browser");
@@ -63,7 +65,8 @@ async fn each_sign_in_is_listed_and_can_be_ended_individually() {
 async fn all_other_sign_ins_can_be_ended_at_once() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let others = [control.login(&ann.email).await, by_phone(control, &ann.email).await];
     let first = control.get(&format!("{PATH}?limit=2"), Some(&ann)).await.is(200).body;
     let rest = format!("{PATH}?limit=2&cursor={}", first["next_cursor"].as_str().unwrap());

@@ -12,8 +12,11 @@ const URL: &str = "rtsp://admin:p@ss#w%rd@camera.example.com/main?token=hidden";
 #[actix_web::test]
 async fn administrators_set_a_source_whose_address_only_its_edge_gets() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path("/source"));
-    let (root, stranger) = (control.admin("root").await, control.user("stranger").await);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("/source");
+    let root = control.admin("root").await;
+    let stranger = control.user("stranger").await;
     control.get(&path, owner).await.is_problem(404, "source-not-found");
     control.put(&path, owner, json!({ "url": URL })).await.is_problem(403, "sources-restricted");
     for body in [
@@ -54,7 +57,8 @@ async fn administrators_set_a_source_whose_address_only_its_edge_gets() {
 #[actix_web::test]
 async fn viewers_learn_whether_the_owner_asks_for_real_time() {
     let scene = Scene::start("public").await;
-    let (control, path) = (scene.control(), scene.path(""));
+    let control = scene.control();
+    let path = scene.path("");
     for (wanted, shown) in [(true, json!(true)), (false, json!(null))] {
         control.patch(&path, Some(&scene.owner), json!({ "real_time": wanted })).await.is(200);
         assert_eq!(control.get(&path, None).await.is(200).body["real_time"], shown);
@@ -65,7 +69,9 @@ async fn viewers_learn_whether_the_owner_asks_for_real_time() {
 #[actix_web::test]
 async fn a_slate_is_a_setting_of_the_owner_and_needs_an_interrupted_broadcast() {
     let scene = Scene::start("public").await;
-    let (control, path, on) = (scene.control(), scene.path(""), json!({ "slate": true }));
+    let control = scene.control();
+    let path = scene.path("");
+    let on = json!({ "slate": true });
     let stranger = control.user("stranger").await;
     control.patch(&path, Some(&stranger), on.clone()).await.is_problem(403, "forbidden");
     assert_eq!(control.patch(&path, Some(&scene.owner), on).await.is(200).body["slate"], true);
@@ -77,7 +83,8 @@ async fn a_slate_is_a_setting_of_the_owner_and_needs_an_interrupted_broadcast() 
 #[actix_web::test]
 async fn a_watched_on_demand_source_outlasts_a_database_outage() {
     let scene = Scene::start("public").await;
-    let (control, root) = (scene.control(), scene.control().admin("root").await);
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
     control.put(&scene.path("/source"), Some(&root), json!({ "url": URL, "mode": "on_demand" })).await.is(200);
     scene.edge.post(control, "/internal/v1/sources:demand", &json!(scene.stream)).await.is(200);
     let request = json!(SourcesRequest::default());

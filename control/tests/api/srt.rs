@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 #[actix_web::test]
 async fn passphrase_is_sealed_shown_once_and_given_to_edges() {
     let scene = Scene::start("public").await;
-    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path("/srt-passphrase"));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let path = scene.path("/srt-passphrase");
     let at_edge = async || scene.edge.get(control, &format!("/internal{path}")).await;
     let is_set = async || control.get(&scene.path("/ingest"), owner).await.is(200).body["srt_passphrase_set"] == true;
     at_edge().await.is(404);
@@ -32,8 +34,10 @@ async fn passphrase_is_sealed_shown_once_and_given_to_edges() {
 
 #[actix_web::test]
 async fn second_node_failure_under_a_stream_names_it() {
-    let (scene, session) = (Scene::start("public").await, new_session());
-    let (control, root) = (scene.control(), scene.control().admin("webhooks").await);
+    let scene = Scene::start("public").await;
+    let session = new_session();
+    let control = scene.control();
+    let root = scene.control().admin("webhooks").await;
     control
         .post("/v1/webhooks", Some(&root), json!({ "url": control.url, "events": ["stream.crash_suspected"] }))
         .await

@@ -146,7 +146,8 @@ async fn the_tokens_of_common_providers_sign_in() {
 #[actix_web::test]
 async fn identity_is_issuer_plus_subject() {
     let test = Test::start().await;
-    let (sso, root) = (Sso::start(&test, &[]).await, test.control.admin("root").await);
+    let sso = Sso::start(&test, &[]).await;
+    let root = test.control.admin("root").await;
     let id = sso.sign_in(json!({})).await.unwrap().token.user.id;
     assert_eq!(sso.sign_in(json!({ "sub": "b" })).await.unwrap_err(), "sso-account-conflict");
     assert_eq!(sso.sign_in(json!({ "email": "renamed@example.org" })).await.unwrap().token.user.id, id);
@@ -172,14 +173,16 @@ async fn a_link_without_an_issuer_adopts_the_configured_one() {
 #[actix_web::test]
 async fn linking_needs_a_verified_email_and_revokes_sharing() {
     let test = Test::start().await;
-    let (control, squatter) = (&test.control, test.control.user("ann").await);
+    let control = &test.control;
+    let squatter = test.control.user("ann").await;
     let id = control.stream(&squatter, "private").await.stream.id;
     let path = |rest: &str| format!("/v1/streams/{id}/{rest}");
     let link = control.post(&path("tokens"), Some(&squatter), json!({ "action": "play", "link": true })).await.is(201);
     let output = json!({ "name": "Copy", "url": "rtmp://example.com/live", "stream_key": "k" });
     control.post(&path("outputs"), Some(&squatter), output).await.is(201);
 
-    let (sso, unverified) = (Sso::start(&test, &[]).await, json!({ "sub": "a", "email": "ann@example.org" }));
+    let sso = Sso::start(&test, &[]).await;
+    let unverified = json!({ "sub": "a", "email": "ann@example.org" });
     let another_email = json!({ "email": "eve@example.org", "email_verified": true });
     assert_eq!(sso.sign_in_with(unverified.clone(), another_email).await.unwrap_err(), "email-unverified");
     let owner = sso.sign_in_with(with(unverified, json!({ "xms_edov": true })), json!({})).await.unwrap();
@@ -211,7 +214,8 @@ async fn an_email_that_is_marked_unverified_never_signs_in() {
 #[actix_web::test]
 async fn a_verified_owner_wins_over_an_unverified_link() {
     let test = Test::start().await;
-    let (control, sso) = (&test.control, Sso::start(&test, &[]).await);
+    let control = &test.control;
+    let sso = Sso::start(&test, &[]).await;
     let unmarked = async |subject: &str| sso.sign_in(json!({ "sub": subject, "email_verified": null })).await;
     let stranger = unmarked("stranger").await.unwrap();
     let path = format!("/v1/streams/{}", control.stream(&stranger, "private").await.stream.id);
@@ -258,7 +262,8 @@ async fn domains_and_groups_are_checked_at_every_sign_in() {
 #[actix_web::test]
 async fn google_creates_no_accounts_under_closed_registration_without_a_domain() {
     let test = Test::start_with(&[("REGISTRATION", "closed")]).await;
-    let (accounts, client) = (&test.control.parts.accounts, Client::new([127, 0, 0, 1].into(), b""));
+    let accounts = &test.control.parts.accounts;
+    let client = Client::new([127, 0, 0, 1].into(), b"");
     let identify =
         |policy: &Policy, changes| policy.identify("https://accounts.google.com", ann(changes).as_object().unwrap());
     let anyone = identify(&Policy::default(), json!({})).unwrap();

@@ -29,7 +29,8 @@ async fn totals_equal_the_rows_for_any_period() {
     for (from, to) in
         [("00:00", "23:00"), ("01:00", "03:00"), ("01:17", "04:43"), ("02:10", "02:20"), ("03:10", "02:50")]
     {
-        let (from, to) = (format!("2126-01-01T{from}Z"), format!("2126-01-01T{to}Z"));
+        let from = format!("2126-01-01T{from}Z");
+        let to = format!("2126-01-01T{to}Z");
         let summary = test.control.get(&format!("{path}/summary?from={from}&to={to}"), Some(&ann)).await.is(200).body;
         let sql = format!(
             "SELECT count(*) AS views, count(DISTINCT ip) AS addresses, sum(bytes)::int8 AS bytes,
@@ -71,7 +72,8 @@ async fn large_summaries_and_exports_declare_their_limits() {
 #[actix_web::test]
 async fn audit_search_finds_old_entries_by_any_part() {
     let test = Test::start().await;
-    let (control, root) = (&test.control, test.control.admin("root").await);
+    let control = &test.control;
+    let root = test.control.admin("root").await;
     control.post("/v1/streams", Some(&root), json!({ "title": "Evening show" })).await.is(201);
     test.database
         .run("INSERT INTO audit_log (action, target) SELECT 'other', 'stream/x' || n FROM generate_series(1, 3000) n")

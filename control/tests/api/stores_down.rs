@@ -82,11 +82,13 @@ async fn without_redis_the_api_works_and_rate_limits_still_apply() {
 #[actix_web::test]
 async fn a_redis_rollback_restores_no_revoked_or_spent_credential() {
     let mut scene = Scene::start("private").await;
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let issue = async |body| -> IssuedToken {
         control.post(&scene.path("/tokens"), Some(&scene.owner), body).await.is(201).read()
     };
-    let (revoked, good) = (issue(json!({ "action": "play" })).await, issue(json!({ "action": "play" })).await);
+    let revoked = issue(json!({ "action": "play" })).await;
+    let good = issue(json!({ "action": "play" })).await;
     let used = issue(json!({ "action": "play", "single_use": true })).await;
     scene.live("c1").await;
     let other = control.stream(&scene.owner, "public").await;
@@ -112,7 +114,8 @@ async fn a_redis_rollback_restores_no_revoked_or_spent_credential() {
     control.post(&rotate, Some(&scene.owner), json!({})).await.is(200);
     scene.test.redis.kill();
     scene.test.redis.revive();
-    let (control, node) = (scene.control(), &scene.node);
+    let control = scene.control();
+    let node = &scene.node;
     let kv = &control.parts.ports.kv;
     until("the revocation is in Redis again", async || {
         let listed = kv.one(Cmd::on("ZSCORE", keys::REVOKED).arg(revoked.info.id.to_string())).await.ok()?;

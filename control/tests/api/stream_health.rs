@@ -49,7 +49,8 @@ async fn health_belongs_to_the_current_broadcast() {
 #[actix_web::test]
 async fn webhook_fires_when_the_warnings_change() {
     let scene = Scene::start("public").await;
-    let (control, admin) = (scene.control(), scene.control().admin("operator").await);
+    let control = scene.control();
+    let admin = scene.control().admin("operator").await;
     let receiver = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let body = json!({ "url": format!("http://{}", receiver.local_addr().unwrap()), "events": ["stream.health"] });
     let made: Value = control.post("/v1/webhooks", Some(&admin), body).await.is(201).read();

@@ -31,7 +31,8 @@ async fn every_account_gets_a_unique_handle_from_its_name() {
 async fn the_previous_handle_still_resolves_after_a_change() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     control.stream(&ann, "public").await;
     let change = async |who, to: &str| control.post("/v1/auth/handle", Some(who), json!({ "handle": to })).await;
     let shown = async |handle: &str| control.get(&format!("/v1/streamers/{handle}"), None).await;

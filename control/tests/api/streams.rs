@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 async fn create_show_change_delete() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let made = control.stream(&ann, "private").await;
     let id = made.stream.id.clone();
     let path = format!("/v1/streams/{id}");
@@ -76,7 +77,8 @@ async fn bad_names_and_bodies_are_refused() {
 async fn lists_are_paginated() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let mut ids = Vec::new();
     for _ in 0..5 {
         ids.insert(0, control.stream(&ann, "private").await.stream.id.to_string());
@@ -109,7 +111,8 @@ async fn lists_are_paginated() {
 async fn invalid_cursors_never_reach_the_database() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, root) = (control.user("ann").await, control.admin("root").await);
+    let ann = control.user("ann").await;
+    let root = control.admin("root").await;
     let stream = control.stream(&ann, "public").await.stream.id;
     let of_stream = |list: &str| format!("/v1/streams/{stream}/{list}?");
     let lists = [
@@ -158,7 +161,8 @@ async fn the_directory_shows_live_public_streams() {
     assert_eq!(page["items"][0]["id"], public.as_str());
     assert_eq!(page["items"][0]["live"]["protocol"], "webrtc");
     let path = format!("/v1/streams/{public}");
-    let (bob, root) = (control.user("bob").await, control.admin("root").await);
+    let bob = control.user("bob").await;
+    let root = control.admin("root").await;
     let one = async |who| control.get(&path, who).await.is(200).body["live"].clone();
     for own in [one(Some(&ann)).await, one(Some(&root)).await] {
         assert_eq!((&own["node"], own["session"].is_string()), (&json!("n1"), true));
@@ -173,7 +177,8 @@ async fn the_directory_shows_live_public_streams() {
 async fn the_directory_is_searched_and_sorted() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     for (who, title, visibility) in [
         (&ann, "Chess for all", "public"),
         (&bob, "Cooking", "public"),
@@ -223,7 +228,8 @@ async fn check_secret(test: &Test) -> Vec<u8> {
 async fn keys_rotate_with_overlap() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let made: NewStream = control.stream(&ann, "public").await;
     let path = format!("/v1/streams/{}:rotate-key", made.stream.id);
     let secret = check_secret(&test).await;
@@ -255,7 +261,8 @@ async fn keys_rotate_with_overlap() {
 async fn addresses_come_from_settings_or_from_the_request() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let id = control.stream(&ann, "public").await.stream.id;
     let ingest = format!("/v1/streams/{id}/ingest");
     let playback = format!("/v1/streams/{id}/playback");

@@ -35,11 +35,13 @@ async fn an_edge_finds_all_it_needs_in_redis() {
 async fn list_and_revoke() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let id = control.stream(&ann, "public").await.stream.id;
     let other = control.stream(&ann, "public").await.stream.id;
     let play = json!({ "action": "play" });
-    let (a, b) = (issue(control, &ann, &id, play.clone()).await, issue(control, &ann, &id, play).await);
+    let a = issue(control, &ann, &id, play.clone()).await;
+    let b = issue(control, &ann, &id, play).await;
     let list = format!("/v1/streams/{id}/tokens");
     let ids = |answer: &Value| -> Vec<String> {
         answer["items"].as_array().unwrap().iter().map(|t| t["id"].as_str().unwrap().to_owned()).collect()
@@ -84,7 +86,8 @@ async fn list_and_revoke() {
 async fn a_play_token_shows_the_private_stream_that_it_plays() {
     let test = Test::start().await;
     let control = &test.control;
-    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    let ann = control.user("ann").await;
+    let bob = control.user("bob").await;
     let id = control.stream(&ann, "private").await.stream.id;
     let other = control.stream(&ann, "private").await.stream.id;
     let play = issue(control, &ann, &id, json!({ "action": "play" })).await;
@@ -167,7 +170,8 @@ async fn a_revocation_completes_although_the_client_disconnects() {
 #[actix_web::test]
 async fn the_revocation_of_an_expired_token_outlasts_its_sessions() {
     let scene = crate::media::Scene::start("private").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     let issued = control.post(&scene.path("/tokens"), owner, json!({ "action": "play" })).await.is(201).body;
     let id = issued["id"].as_str().unwrap();
     scene.test.database.run("UPDATE tokens SET expires_at = now() - interval '2 hours'").await;

@@ -13,7 +13,8 @@ async fn login(control: &Control, code: Option<&str>) -> TestResponse {
 #[actix_web::test]
 async fn a_code_is_required_and_works_only_once() {
     let test = Test::start().await;
-    let (control, path) = (&test.control, "/v1/auth/totp");
+    let control = &test.control;
+    let path = "/v1/auth/totp";
     let ann = control.user("ann").await;
     let made: NewTotp = control.post(path, Some(&ann), json!({})).await.is(200).read();
     assert!(made.uri.contains(&made.secret) && made.uri.contains("ann%40example.org"), "{}", made.uri);
@@ -49,7 +50,8 @@ async fn a_code_is_required_and_works_only_once() {
 #[actix_web::test]
 async fn enabling_ends_other_sign_ins_and_disabling_needs_a_code() {
     let test = Test::start().await;
-    let (control, path) = (&test.control, "/v1/auth/totp");
+    let control = &test.control;
+    let path = "/v1/auth/totp";
     let ann = control.user("ann").await;
     let other = control.login(&ann.email).await;
     let made: NewTotp = control.post(path, Some(&ann), json!({})).await.is(200).read();

@@ -13,7 +13,8 @@ const POLICY: &str = "/internal/v1/transcoding";
 #[actix_web::test]
 async fn a_stream_has_its_own_ladder_or_the_default() {
     let test = Test::start_with(&[("DEFAULT_LADDER", "240p,720p")]).await;
-    let (control, edge) = (&test.control, Edge::new());
+    let control = &test.control;
+    let edge = Edge::new();
     let owner = control.user("ann").await;
     assert_eq!(control.get("/v1/site", None).await.is(200).body["default_ladder"], json!(["720p", "240p"]));
     let create =
@@ -23,7 +24,8 @@ async fn a_stream_has_its_own_ladder_or_the_default() {
     let stream = create(json!(["144p", "1080p", "480p", "144p"])).await.is(201).body["stream"].clone();
     assert_eq!(stream["ladder"], json!(["1080p", "480p", "144p"]));
 
-    let (id, path) = (&stream["id"], format!("/v1/streams/{}", stream["id"].as_str().unwrap()));
+    let id = &stream["id"];
+    let path = format!("/v1/streams/{}", stream["id"].as_str().unwrap());
     let policies = async || edge.post(control, POLICY, &json!({ "streams": [id, "unknown"] })).await.is(200).body;
     control.patch(&path, Some(&owner), json!({ "ladder": ["source"] })).await.is_problem(422, "invalid-value");
     for (change, own, effective) in [
@@ -45,7 +47,8 @@ async fn a_stream_has_its_own_ladder_or_the_default() {
 #[actix_web::test]
 async fn a_stream_has_its_own_latency_or_the_default() {
     let test = Test::start_with(&[("DEFAULT_LATENCY", "mobile")]).await;
-    let (control, edge) = (&test.control, Edge::new());
+    let control = &test.control;
+    let edge = Edge::new();
     let owner = control.user("ann").await;
     assert_eq!(control.get("/v1/site", None).await.is(200).body["default_latency"], "mobile");
     let body = json!({ "title": "t", "latency": "standard" });
@@ -97,7 +100,9 @@ async fn report(scene: &Scene, publishers: &[&Admitted], active: bool) {
 async fn active_streams_keep_their_share_of_the_quota() {
     let scene = Scene::start("public").await;
     let control = scene.test.another(&[("QUOTA_TRANSCODED_STREAMS", "2")]).await;
-    let (a, b, c) = (broadcast(&scene, "a").await, broadcast(&scene, "b").await, broadcast(&scene, "c").await);
+    let a = broadcast(&scene, "a").await;
+    let b = broadcast(&scene, "b").await;
+    let c = broadcast(&scene, "c").await;
     let root = control.admin("root").await;
     let foreign = control.stream(&root, "public").await.stream.id;
     // Each stream is asked for alone, as if it were on its own edge.

@@ -105,7 +105,8 @@ async fn create(control: &Control, admin: &Session, body: Value) -> NewWebhook {
 #[actix_web::test]
 async fn a_streams_events_arrive_signed_and_in_order() {
     let scene = Scene::start("public").await;
-    let (control, receiver) = (scene.control(), Receiver::start(0, FINE));
+    let control = scene.control();
+    let receiver = Receiver::start(0, FINE);
     let admin = control.admin("admin").await;
     let made =
         create(control, &admin, json!({ "url": receiver.url(), "events": ["stream.live", "stream.ended"] })).await;
@@ -162,7 +163,8 @@ async fn a_streams_events_arrive_signed_and_in_order() {
 #[actix_web::test]
 async fn viewer_events_go_to_subscribers_without_the_address() {
     let scene = Scene::start("public").await;
-    let (control, receiver) = (scene.control(), Receiver::start(0, FINE));
+    let control = scene.control();
+    let receiver = Receiver::start(0, FINE);
     let admin = control.admin("admin").await;
     let view = |id: &str| {
         format!(
@@ -172,7 +174,8 @@ async fn viewer_events_go_to_subscribers_without_the_address() {
         )
     };
     create(control, &admin, json!({ "url": receiver.url(), "events": ["stream.ended"] })).await;
-    let (unasked, asked) = ("00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002");
+    let unasked = "00000000-0000-0000-0000-000000000001";
+    let asked = "00000000-0000-0000-0000-000000000002";
     scene.test.database.run(&view(unasked)).await;
     create(control, &admin, json!({ "url": receiver.url(), "events": ["session.ended"] })).await;
     scene.test.database.run(&view(asked)).await;
@@ -189,7 +192,8 @@ async fn viewer_events_go_to_subscribers_without_the_address() {
 #[actix_web::test]
 async fn a_viewer_joining_and_leaving_gives_two_ordered_events() {
     let scene = Scene::start("public").await;
-    let (control, receiver) = (scene.control(), Receiver::start(0, FINE));
+    let control = scene.control();
+    let receiver = Receiver::start(0, FINE);
     let admin = control.admin("admin").await;
     create(control, &admin, json!({ "url": receiver.url(), "events": ["session.started", "session.ended"] })).await;
     scene.live("pub").await;
@@ -210,7 +214,8 @@ async fn a_viewer_joining_and_leaving_gives_two_ordered_events() {
 #[actix_web::test]
 async fn nodes_joining_and_failing_produce_events() {
     let test = Test::start().await;
-    let (control, receiver) = (&test.control, Receiver::start(0, FINE));
+    let control = &test.control;
+    let receiver = Receiver::start(0, FINE);
     let admin = control.admin("admin").await;
     create(control, &admin, json!({ "url": receiver.url() })).await;
     let other = test.another(&[]).await;
@@ -229,7 +234,8 @@ async fn nodes_joining_and_failing_produce_events() {
 async fn private_networks_and_bad_input_are_refused() {
     let test = Test::start().await;
     let control = &test.control;
-    let (admin, user) = (control.admin("admin").await, control.user("user").await);
+    let admin = control.admin("admin").await;
+    let user = control.user("user").await;
     let body = json!({ "url": "https://example.com/hook/private-part" });
     for (url, events) in [
         ("http://10.0.0.1/", json!(["stream.live"])),
@@ -357,8 +363,10 @@ async fn nothing_is_missing_or_reordered_despite_failures() {
 #[actix_web::test]
 async fn gone_disables_a_webhook_and_retry_after_pauses_it() {
     let test = Test::start().await;
-    let (control, admin) = (&test.control, test.control.admin("admin").await);
-    let (gone, busy) = (Receiver::start(0, |_| (410, Duration::ZERO)), Receiver::start(0, |_| (429, Duration::ZERO)));
+    let control = &test.control;
+    let admin = test.control.admin("admin").await;
+    let gone = Receiver::start(0, |_| (410, Duration::ZERO));
+    let busy = Receiver::start(0, |_| (429, Duration::ZERO));
     let mut ids = Vec::new();
     for receiver in [&gone, &busy] {
         let id = create(control, &admin, json!({ "url": receiver.url() })).await.webhook.id;

@@ -280,7 +280,8 @@ impl Homes {
         credential: Option<Credential>,
     ) {
         let hold = Hold::Live { session, from: from.clone() };
-        let (node, service) = (from.node.clone(), from.service.clone());
+        let node = from.node.clone();
+        let service = from.service.clone();
         self.learn(stream, Home { node, service, epoch, hold, credential, owner: None });
     }
 

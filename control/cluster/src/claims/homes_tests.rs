@@ -112,7 +112,8 @@ fn direct_publishers_are_accepted_only_at_home() {
 #[test]
 fn reconciling_ends_unlisted_claims_but_keeps_concurrent_ones() {
     let mut homes = Homes::default();
-    let (one, two) = (StreamId::parse("one").unwrap(), StreamId::parse("two").unwrap());
+    let one = StreamId::parse("one").unwrap();
+    let two = StreamId::parse("two").unwrap();
     homes.learn(&one, live("n1", "c1", 3));
     let before = homes.live();
     homes.learn(&two, live("n1", "c2", 1));
@@ -147,7 +148,8 @@ proptest! {
     #[test]
     fn epochs_never_fall(steps in proptest::collection::vec((0_u8..6, 1_u8..4, 0_u64..6), 1..60)) {
         let mut homes = Homes::default();
-        let (mut epoch, mut holders) = (0, HashMap::<u64, ConnectionId>::new());
+        let mut epoch = 0;
+        let mut holders = HashMap::<u64, ConnectionId>::new();
         for (step, who, number) in steps {
             let from = owner(if who == 1 { "n1" } else { "n2" }, &format!("c{who}"));
             match step {

@@ -100,7 +100,8 @@ impl<P: Ports> Kicks<P> {
     /// would find that busy. A failed kick stays queued and is retried.
     pub async fn kick_now(self: &Arc<Self>, client: &ConnectionId) {
         self.ports.count_kick("queued");
-        let (this, client) = (Arc::clone(self), client.clone());
+        let this = Arc::clone(self);
+        let client = client.clone();
         let down = self.ports.state(&client.node) == Some(NodeState::Down);
         let kick = async move { this.kick_queued(&client).await };
         if down {

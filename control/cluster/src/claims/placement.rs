@@ -273,7 +273,8 @@ mod tests {
         ];
         let decided = with(members, &[("n4", 10)]);
         let room = decided.room(&id("n1")).unwrap();
-        let (mut among, wanted) = (room.among, vec![id("n1"), id("n2")]);
+        let mut among = room.among;
+        let wanted = vec![id("n1"), id("n2")];
         among.sort();
         assert_eq!((among, room.weight, room.weights, room.limit), (wanted, 3, 4, Some(10)));
         assert_eq!(decided.room(&id("n3")), None, "draining");

@@ -222,7 +222,8 @@ struct Stream {
 
 impl Stream {
     fn take(&mut self, by: &ClaimAttempt, epoch: u64) {
-        let (node, service) = (node(1), service(self.run));
+        let node = node(1);
+        let service = service(self.run);
         let until_ms = self.now_ms + 10_000;
         let state = State::Reserved { session: by.session, node, service, until_ms };
         self.claim = Some(Claim { epoch, state, credential: by.credential.clone() });

@@ -223,7 +223,8 @@ mod tests {
 
     #[test]
     fn a_session_keeps_its_client() {
-        let (a, b) = (ClientId::parse("a").unwrap(), ClientId::parse("b").unwrap());
+        let a = ClientId::parse("a").unwrap();
+        let b = ClientId::parse("b").unwrap();
         assert_eq!(bound_to(None, &a), Ok(()));
         assert_eq!(bound_to(Some(&a), &a), Ok(()));
         assert_eq!(bound_to(Some(&a), &b), Err(Refusal::TicketReplayed));

@@ -109,7 +109,8 @@ struct Admitted {
 /// Groups hooks by stream, in order, and counts invalid entries. A hook without a stream joins its client's group.
 fn by_stream(entries: &[JournalEntry]) -> (Vec<Vec<PendingHook>>, usize) {
     let mut groups: Vec<Vec<PendingHook>> = Vec::new();
-    let (mut streams, mut clients) = (HashMap::new(), HashMap::new());
+    let mut streams = HashMap::new();
+    let mut clients = HashMap::new();
     let mut invalid = 0_usize;
     for entry in entries {
         let Some(waiting) = read(entry) else {

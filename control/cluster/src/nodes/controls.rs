@@ -142,7 +142,8 @@ mod tests {
 
     #[test]
     fn every_node_has_one_prober_and_is_reassigned_when_that_dies() {
-        let (a, b) = (Controls::new(ControlId::parse("a").unwrap()), Controls::new(ControlId::parse("b").unwrap()));
+        let a = Controls::new(ControlId::parse("a").unwrap());
+        let b = Controls::new(ControlId::parse("b").unwrap());
         let nodes: Vec<NodeId> = (0..20).map(|n| NodeId::parse(&format!("n{n}")).unwrap()).collect();
         for now in [10_000, 11_000] {
             for controls in [&a, &b] {

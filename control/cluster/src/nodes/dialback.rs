@@ -153,7 +153,8 @@ mod tests {
 
     #[test]
     fn the_api_must_belong_to_the_instance_that_sends_heartbeats() {
-        let (node, run) = (NodeId::parse("n1").unwrap(), ServiceId::parse("s1").unwrap());
+        let node = NodeId::parse("n1").unwrap();
+        let run = ServiceId::parse("s1").unwrap();
         let head = |code, server: &str, service: &str| Head {
             code,
             server: server.into(),

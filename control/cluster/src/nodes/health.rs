@@ -129,7 +129,8 @@ impl Health {
     pub fn set_prober(&mut self, is_prober: bool) {
         if is_prober && !self.is_prober {
             self.reports.remove(&Witness::Prober);
-            (self.successes, self.missing_since) = (0, None);
+            self.successes = 0;
+            self.missing_since = None;
         }
         self.is_prober = is_prober;
     }
@@ -144,7 +145,8 @@ impl Health {
             Input::RelayedHeartbeat(service) => self.relayed_heartbeat(service, now_ms, &mut out),
             Input::Hook(service) => {
                 if self.service.as_ref() == Some(&service) {
-                    (self.last_seen_ms, self.hooks.heard_ms) = (now_ms, now_ms);
+                    self.last_seen_ms = now_ms;
+                    self.hooks.heard_ms = now_ms;
                     if self.state == NodeState::Down {
                         out.push(Output::Probe);
                     }
@@ -168,7 +170,9 @@ impl Health {
         if self.retired.contains(&service) {
             return;
         }
-        (self.has_heartbeat, self.last_seen_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
+        self.has_heartbeat = true;
+        self.last_seen_ms = now_ms;
+        self.hooks.heard_ms = now_ms;
         if self.service.as_ref() != Some(&service) {
             self.new_instance(service, out);
         } else if matches!(self.state, NodeState::Down | NodeState::Suspect) {
@@ -181,7 +185,9 @@ impl Health {
         match &self.service {
             None => {
                 self.set_instance(service);
-                (self.has_heartbeat, self.last_seen_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
+                self.has_heartbeat = true;
+                self.last_seen_ms = now_ms;
+                self.hooks.heard_ms = now_ms;
                 out.push(Output::Probe);
             }
             Some(known) if *known == service => self.beat(service, now_ms, out),
@@ -252,7 +258,8 @@ impl Health {
             self.state = state;
         }
         if matches!(state, NodeState::Up | NodeState::Suspect) {
-            (self.has_heartbeat, self.checked) = (true, true);
+            self.has_heartbeat = true;
+            self.checked = true;
         }
     }
 
@@ -264,8 +271,12 @@ impl Health {
             self.retired.push_back(before);
         }
         self.reports.clear();
-        (self.successes, self.missing_since) = (0, None);
-        (self.checked, self.stale, self.returned, self.confirmed) = (false, false, false, false);
+        self.successes = 0;
+        self.missing_since = None;
+        self.checked = false;
+        self.stale = false;
+        self.returned = false;
+        self.confirmed = false;
     }
 
     /// Handles the first instance, or a new one after a restart. It has no leftover clients.
@@ -314,7 +325,9 @@ impl Health {
             }
             NodeState::Down => {
                 if self.successes > 0 && (self.has_heartbeat || !self.hooks.are_missing(now_ms)) {
-                    (self.successes, self.returned, self.stale) = (0, true, true);
+                    self.successes = 0;
+                    self.returned = true;
+                    self.stale = true;
                     self.change(NodeState::Joining, Cause::Back, out);
                     self.clear(now_ms, out);
                 }

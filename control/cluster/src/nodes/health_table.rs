@@ -108,7 +108,8 @@ impl HealthTable {
         if entry.health.service() != Some(service) {
             return;
         }
-        (entry.hooked_ms, entry.alive_ms) = (now_ms, now_ms);
+        entry.hooked_ms = now_ms;
+        entry.alive_ms = now_ms;
         self.record_contact(now_ms);
         let outputs = entry.health.step(Input::Hook(service.clone()), now_ms);
         if outputs.contains(&Output::Probe) {
@@ -135,10 +136,12 @@ impl HealthTable {
 
     /// Steps one node's state machine. Returns its outputs, and the milliseconds since its last sign of life.
     pub fn step(&self, node: &NodeId, input: Input, now_ms: u64) -> (Vec<Output>, Option<u64>) {
-        let (is_isolated, all_relay) = (self.is_isolated(now_ms), self.controls.all_relay(now_ms));
+        let is_isolated = self.is_isolated(now_ms);
+        let all_relay = self.controls.all_relay(now_ms);
         let mut nodes = self.nodes.lock();
         let is_up = |(other, entry): &(&NodeId, &Entry)| *other != node && entry.health.state() == NodeState::Up;
-        let (up, all) = (nodes.iter().filter(is_up).count(), nodes.len());
+        let up = nodes.iter().filter(is_up).count();
+        let all = nodes.len();
         let others_arrive = nodes.iter().filter(is_up).any(|(_, entry)| entry.health.hooks.are_arriving(now_ms));
         let Some(entry) = nodes.get_mut(node) else { return (Vec::new(), None) };
         entry.health.compare(2 * up >= all);
@@ -312,8 +315,8 @@ mod tests {
     #[test]
     fn an_outdated_membership_does_not_retire_the_running_instance() {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
-        let (node, [old, new]) =
-            (NodeId::parse("n1").unwrap(), ["run1", "run2"].map(|id| ServiceId::parse(id).unwrap()));
+        let node = NodeId::parse("n1").unwrap();
+        let [old, new] = ["run1", "run2"].map(|id| ServiceId::parse(id).unwrap());
         table.ensure(&node);
         table.step(&node, Input::Heartbeat(new.clone()), 1_000);
         for service in [&old, &new, &old] {
@@ -325,7 +328,8 @@ mod tests {
     /// Two nodes that were up at 1 s. Until 30 s, the first is silent and the second does what `second` says.
     fn state_of_silent_node(second: impl Fn(u64) -> ProbeOutcome) -> NodeState {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
-        let (nodes, service) = (["n1", "n2"].map(|id| NodeId::parse(id).unwrap()), ServiceId::parse("run1").unwrap());
+        let nodes = ["n1", "n2"].map(|id| NodeId::parse(id).unwrap());
+        let service = ServiceId::parse("run1").unwrap();
         let probed = |outcome| Input::Report(Witness::Prober, service.clone(), outcome);
         for node in &nodes {
             table.ensure(node);
@@ -354,7 +358,8 @@ mod tests {
     /// The changes of the first of two nodes that always answer probes. `heard` says whose heartbeat arrives in which second.
     fn changes_with_heartbeats(heard: impl Fn(usize, u64) -> bool) -> Vec<(u64, NodeState)> {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
-        let (nodes, service) = (["n1", "n2"].map(|id| NodeId::parse(id).unwrap()), ServiceId::parse("run1").unwrap());
+        let nodes = ["n1", "n2"].map(|id| NodeId::parse(id).unwrap());
+        let service = ServiceId::parse("run1").unwrap();
         let mut states = Vec::new();
         for second in 1..90 {
             for (index, node) in nodes.iter().enumerate() {
@@ -386,7 +391,8 @@ mod tests {
     #[test]
     fn a_hook_relayed_by_a_slower_clock_is_a_sign_of_life() {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
-        let (node, service) = (NodeId::parse("n1").unwrap(), ServiceId::parse("run1").unwrap());
+        let node = NodeId::parse("n1").unwrap();
+        let service = ServiceId::parse("run1").unwrap();
         table.ensure(&node);
         table.set_prober(&node, true, 0);
         table.step(&node, Input::Heartbeat(service.clone()), 1_000);

@@ -320,7 +320,9 @@ proptest! {
     ) {
         let mut health = Health::default();
         let mut now_ms = 1_000_000;
-        let (mut last_seen_ms, mut refused, mut bad) = (0, BTreeMap::new(), BTreeMap::new());
+        let mut last_seen_ms = 0;
+        let mut refused = BTreeMap::new();
+        let mut bad = BTreeMap::new();
         for (input, pause) in steps {
             now_ms += pause;
             let present = health.service().cloned();

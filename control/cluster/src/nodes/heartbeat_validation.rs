@@ -163,7 +163,8 @@ fn numbers(beat: &Heartbeat) -> Result<(), InvalidHeartbeat> {
         return wrong("`ip` is not an IP address; check SRS_DEVICE_IP and `stats.network`");
     }
     let Some(summaries) = &beat.summaries else { return Ok(()) };
-    let (process, system) = (&summaries.data.process, &summaries.data.system);
+    let process = &summaries.data.process;
+    let system = &summaries.data.system;
     if process.version.len() > VERSION_BYTES_MAX || !process.version.bytes().all(|b| b.is_ascii_graphic()) {
         return wrong("`version` is invalid");
     }

@@ -304,7 +304,8 @@ mod tests {
 
     #[test]
     fn a_publisher_is_kicked_only_after_staying_unclaimed() {
-        let (instance, other) = (ServiceId::parse("s1").unwrap(), ServiceId::parse("s2").unwrap());
+        let instance = ServiceId::parse("s1").unwrap();
+        let other = ServiceId::parse("s2").unwrap();
         let id = |text: &str| ClientId::parse(text).unwrap();
         let all = Unclaimed::default();
         let observe = |at: u64, ids: &[&str]| all.observe(&instance, ids.iter().map(|text| id(text)).collect(), at);

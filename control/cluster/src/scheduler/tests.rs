@@ -78,9 +78,14 @@ impl World {
         self.edges[me].pulls.clear();
         for (number, row) in self.rows.iter_mut().enumerate() {
             if take.contains(&number) {
-                (row.edge, row.since, row.until) = (Some(me), now, now + LEASE_MS);
+                row.edge = Some(me);
+                row.since = now;
+                row.until = now + LEASE_MS;
             } else if give_up.contains(&number) {
-                (row.edge, row.until, row.previous, row.released_at) = (None, now, Some(me), now);
+                row.edge = None;
+                row.until = now;
+                row.previous = Some(me);
+                row.released_at = now;
             }
             if row.edge == Some(me) || (row.previous == Some(me) && now < row.released_at + HANDOVER_MS) {
                 self.edges[me].pulls.insert(number, row.edge != Some(me));
@@ -91,7 +96,8 @@ impl World {
     fn step(&mut self) {
         self.now += STEP_MS;
         for me in 0..self.edges.len() {
-            let (now, edge) = (self.now, &mut self.edges[me]);
+            let now = self.now;
+            let edge = &mut self.edges[me];
             if !edge.is_dead && (now + edge.phase).is_multiple_of(3_000) {
                 edge.signed_at = now;
             }
@@ -122,7 +128,8 @@ fn exactly_one_edge_pulls_each_source_and_they_end_up_spread_evenly() {
             let running: Vec<_> = (0..world.edges.len())
                 .filter(|at| !world.edges[*at].is_dead && !world.edges[*at].is_draining)
                 .collect();
-            let (now, fault) = (world.now, if running.len() < 2 { 0 } else { random(5) });
+            let now = world.now;
+            let fault = if running.len() < 2 { 0 } else { random(5) };
             let victim = running.get(usize::try_from(random(2)).unwrap()).copied().unwrap_or_default();
             match fault {
                 0 => world.edges.push(Edge { phase: random(30) * STEP_MS, signed_at: now, ..Edge::default() }),

@@ -202,7 +202,8 @@ impl World {
     /// One hook, to any control node.
     fn hook(&mut self) {
         let Some(at) = self.some_node() else { return };
-        let (now, dice) = (self.now(), self.dice.roll(100));
+        let now = self.now();
+        let dice = self.dice.roll(100);
         if dice < 60 {
             let client = if self.fresh { format!("k{}", self.made) } else { format!("k{}", self.dice.roll(200)) };
             let known = self.known(&client);
@@ -410,7 +411,8 @@ fn a_session_keeps_its_connection() {
 fn a_publisher_moves_to_another_node_in_whichever_order_it_arrives() {
     let (mut world, viewer) = pair();
     let mut known = world.known("p");
-    (known.session.role, known.session.epoch) = (Role::Publish, 1);
+    known.session.role = Role::Publish;
+    known.session.epoch = 1;
     let mut moved = known.clone();
     moved.session.client_id = ClientId::parse("q").unwrap();
     moved.session.epoch = 2;
@@ -434,11 +436,13 @@ fn a_publisher_moves_to_another_node_in_whichever_order_it_arrives() {
 #[test]
 fn a_publisher_fails_over_after_its_previous_connection_has_ended() {
     let (mut world, _) = pair();
-    let (mut known, now) = (world.known("p"), world.now());
+    let mut known = world.known("p");
+    let now = world.now();
     known.session.role = Role::Publish;
     let core = world.nodes[0].as_mut().unwrap();
     for (epoch, client) in [(1, "p"), (2, "q"), (3, "r")] {
-        (known.session.epoch, known.session.client_id) = (epoch, ClientId::parse(client).unwrap());
+        known.session.epoch = epoch;
+        known.session.client_id = ClientId::parse(client).unwrap();
         assert_eq!(core.open(now, &known), Opened::Open);
         core.close(now, known.session.id, EndReason::NodeLost).unwrap();
         assert_eq!(core.get(known.session.id).unwrap().session.epoch, epoch);
@@ -559,7 +563,8 @@ fn a_new_node_is_ready_when_it_has_everything_or_is_alone() {
     world.start(1);
     assert!(!world.nodes[1].as_ref().unwrap().ready(), "it knows nothing yet");
     world.run(1_500, 5);
-    let (old, new) = (world.nodes[0].as_ref().unwrap(), world.nodes[1].as_ref().unwrap());
+    let old = world.nodes[0].as_ref().unwrap();
+    let new = world.nodes[1].as_ref().unwrap();
     assert_eq!((new.ready(), new.size().open, new.digest()), (true, 20_000, old.digest()));
 }
 

@@ -112,7 +112,8 @@ pub fn parse(bytes: &[u8]) -> Result<List, ListError> {
         }
         columns.insert(name, at);
     }
-    let (mut rows, mut lines) = (Vec::new(), HashMap::new());
+    let mut rows = Vec::new();
+    let mut lines = HashMap::new();
     for (line, cells) in records.filter(|(_, cells)| *cells != header).take(ROWS_MAX + 1) {
         let cell = |name: &str| columns.get(name).and_then(|at| cells.get(*at)).map_or("", String::as_str);
         let camera = if cells.iter().any(|cell| cell.lines().skip(1).any(|line| line.contains("://"))) {

@@ -71,7 +71,8 @@ fn field(name: &str) -> Value {
 
 /// The path item of an event, and the name and schema of its payload.
 pub(super) fn describe(event: EventType) -> (Value, (String, Value)) {
-    let ((summary, required, optional), name) = (shape(event), format!("{event:?}Event"));
+    let (summary, required, optional) = shape(event);
+    let name = format!("{event:?}Event");
     let properties: Map<_, _> =
         required.iter().chain(&optional).map(|name| ((*name).to_owned(), field(name))).collect();
     let mut data = json!({ "type": "object", "required": required, "properties": properties });

@@ -55,7 +55,9 @@ pub async fn download_captions(
     secrets: Data<SharedSecrets>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let (stream, id, language) = (&owner.stream.0.id, recording_in_path(&req)?, language_in_path(&req)?);
+    let stream = &owner.stream.0.id;
+    let id = recording_in_path(&req)?;
+    let language = language_in_path(&req)?;
     recordings::get(&**pg, stream, Relation::Manager, id).await?.ok_or(ApiError::RecordingNotFound)?;
     let query = download_query(&owner, id, DOWNLOAD_SECONDS, &pg, &secrets).await?;
     let base = public::bases(&req, &config).hls;

@@ -107,7 +107,8 @@ pub async fn get_timeline(
     limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<web::Json<Timeline>, ApiError> {
-    let (now_ms, pg) = (kit::clock::unix_ms(), &**pg);
+    let now_ms = kit::clock::unix_ms();
+    let pg = &**pg;
     let range = query.range(now_ms)?;
     let ip = anyone.ip;
     let (snapshot, relation) = visible(anyone, &req).await?;

@@ -206,7 +206,8 @@ impl ClaimStore for Pg {
         let ConnectionId { node, service, client } = from;
         let params: [&dyn Param; 8] = [stream, &session, node, service, client, &epoch, &broadcast, &late];
         self.urgent(CONFIRM, &params).await?.one(|row| {
-            let (epoch, broadcast) = (column(row, "taken_epoch")?, column(row, "taken_broadcast")?);
+            let epoch = column(row, "taken_epoch")?;
+            let broadcast = column(row, "taken_broadcast")?;
             read!(row, Confirmed { epoch: epoch, broadcast: broadcast, claim: claim(row)?, owner, now_ms })
         })
     }
@@ -241,11 +242,18 @@ impl ClaimStore for Pg {
         let owe = matches!(reason, EndReason::Kicked | EndReason::Revoked | EndReason::StreamMoved)
             || matches!(which, Which::Session(_));
         let forget = !matches!(which, Which::Connection(..));
-        let (mut stream, mut session, mut node, mut service, mut client) = (None, None, None, None, None);
-        let (mut credential, mut other_run) = (None, None);
+        let mut stream = None;
+        let mut session = None;
+        let mut node = None;
+        let mut service = None;
+        let mut client = None;
+        let mut credential = None;
+        let mut other_run = None;
         match which {
             Which::Connection(from, _) | Which::Client(from) => {
-                (node, service, client) = (Some(&from.node), Some(&from.service), Some(&from.client));
+                node = Some(&from.node);
+                service = Some(&from.service);
+                client = Some(&from.client);
                 if let Which::Connection(_, of) = which {
                     stream = of;
                 }
@@ -253,8 +261,14 @@ impl ClaimStore for Pg {
             Which::Session(id) => session = Some(id),
             Which::Stream(id) => stream = Some(id),
             Which::Credential(by) => credential = Some(credential_columns(by)),
-            Which::Node(id, run) => (node, other_run) = (Some(id), run),
-            Which::Run(id, run) => (node, service) = (Some(id), Some(run)),
+            Which::Node(id, run) => {
+                node = Some(id);
+                other_run = run;
+            }
+            Which::Run(id, run) => {
+                node = Some(id);
+                service = Some(run);
+            }
         }
         let (kind, credential) = credential.unzip();
         let params: [&dyn Param; 12] = [

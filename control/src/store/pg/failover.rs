@@ -132,7 +132,8 @@ impl Failover {
 impl deadpool_postgres::Connect for Failover {
     fn connect(&self, _: &Config) -> BoxFuture<'_, Result<(Client, JoinHandle<()>), Error>> {
         Box::pin(async {
-            let (mut primary, known) = (self.primary.subscribe(), *self.primary.borrow());
+            let mut primary = self.primary.subscribe();
+            let known = *self.primary.borrow();
             let replaced = primary.wait_for(|now| known.is_some() && *now != known).map(drop);
             // An attempt at the previous primary would hold its place in the pool until it times out.
             tokio::select! {

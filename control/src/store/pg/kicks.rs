@@ -16,8 +16,10 @@ const GIVE_UP_SECONDS: i64 = 600;
 impl KickQueue for Pg {
     async fn enqueue_kicks(&self, clients: &[ConnectionId], reason: &str, delay: Duration) -> StoreResult<()> {
         let column = |text: fn(&ConnectionId) -> &str| clients.iter().map(text).collect::<Vec<_>>();
-        let (nodes, services) = (column(|of| of.node.as_str()), column(|of| of.service.as_str()));
-        let (ids, delay_ms) = (column(|of| of.client.as_str()), i64::try_from(delay.as_millis()).unwrap_or(i64::MAX));
+        let nodes = column(|of| of.node.as_str());
+        let services = column(|of| of.service.as_str());
+        let ids = column(|of| of.client.as_str());
+        let delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
         let sql = "INSERT INTO owed_kicks (node, service, client_id, reason, next_at)
                    SELECT n, s, c, $4, now() + make_interval(secs => $5 / 1000.0) FROM unnest($1, $2, $3) AS u (n, s, c)
                    ON CONFLICT (node, service, client_id) DO NOTHING";

@@ -86,7 +86,8 @@ impl Kind {
                  FROM {from} s LEFT JOIN claims c ON c.stream_id = s.stream_id AND c.state = 'live'"
             )
         };
-        let (own, all) = (select("own"), select(table));
+        let own = select("own");
+        let all = select(table);
         let sql = format!(
             "WITH own AS (
                  UPDATE {table} s SET {set}, edge = CASE WHEN {wanted} THEN edge END,

@@ -103,7 +103,8 @@ pub async fn list(
                WHERE user_id = $1 AND revoked_at IS NULL AND used_at > $2
                  AND ($3::timestamptz IS NULL OR (created_at, id) < ($3, $4))
                ORDER BY created_at DESC, id DESC LIMIT $5";
-    let ((at, id), oldest) = (after.unzip(), crate::clock::now() - REFRESH_TTL);
+    let (at, id) = after.unzip();
+    let oldest = crate::clock::now() - REFRESH_TTL;
     let answer = db.run(sql, &[&user, &oldest, &at, &id, &rows_max, &current]).await?;
     answer.all(|row| read!(row, SignIn { id, current, browser, system, ip, created_at, last_used_at }))
 }

@@ -22,8 +22,10 @@ pub async fn insert(pg: &Pg, points: &[Point]) -> StoreResult<()> {
     let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let numbers = |read: &dyn Fn(&Point) -> i64| points.iter().map(read).collect::<Vec<_>>();
     let streams: Vec<&str> = points.iter().map(|point| point.stream.as_str()).collect();
-    let (at, viewers) = (numbers(&|point| signed(point.at_ms)), numbers(&|point| signed(point.viewers)));
-    let (kbps_in, kbps_out) = (numbers(&|point| point.kbps_in), numbers(&|point| point.kbps_out));
+    let at = numbers(&|point| signed(point.at_ms));
+    let viewers = numbers(&|point| signed(point.viewers));
+    let kbps_in = numbers(&|point| point.kbps_in);
+    let kbps_out = numbers(&|point| point.kbps_out);
     let sql = "WITH given AS (
                    SELECT u.s, to_timestamp(u.t / 1000.0) AS t, u.v, u.i, u.o
                    FROM unnest($1, $2, $3, $4, $5) AS u (s, t, v, i, o) JOIN streams ON streams.id = u.s AND streams.deleted_at IS NULL

@@ -149,8 +149,8 @@ pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Set
         zone,
         made_by,
     } = source;
-    let ([recordings, consented, withdrawn], mode) =
-        ([recordings, consented, withdrawn].map(Vec::as_slice), mode.as_str());
+    let [recordings, consented, withdrawn] = [recordings, consented, withdrawn].map(Vec::as_slice);
+    let mode = mode.as_str();
     db.run(
         sql,
         &[

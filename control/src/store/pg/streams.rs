@@ -84,16 +84,24 @@ impl StreamRow {
             stream.replay = None;
         }
         let rehearsed_until = self.1.rehearsal_media_at;
-        (stream.description, stream.metadata, stream.allowed_sites) = (None, None, None);
-        (stream.can_manage, stream.review_recordings) = (false, false);
+        stream.description = None;
+        stream.metadata = None;
+        stream.allowed_sites = None;
+        stream.can_manage = false;
+        stream.review_recordings = false;
         stream.max_viewers = None;
         stream.expected_viewers = None;
         if std::mem::take(&mut stream.rehearsal) {
-            (stream.live, stream.reconnecting, stream.ended, stream.on_demand) = (None, None, None, false);
+            stream.live = None;
+            stream.reconnecting = None;
+            stream.ended = None;
+            stream.on_demand = false;
         }
         stream.ended.take_if(|ended| Some(ended.at) <= rehearsed_until);
         if let Some(live) = &mut stream.live {
-            (live.node, live.session, live.health) = (None, None, None);
+            live.node = None;
+            live.session = None;
+            live.health = None;
             live.since = rehearsed_until.map_or(live.since, |at| at.max(live.since));
         }
         self

@@ -48,7 +48,8 @@ pub struct Ended {
 }
 
 pub async fn store(pg: &Pg, rows: Vec<Viewing>) -> StoreResult<()> {
-    let (mut started, mut ended) = (Vec::new(), Vec::new());
+    let mut started = Vec::new();
+    let mut ended = Vec::new();
     for row in rows {
         match row {
             Viewing::Started { .. } => started.push(row),

@@ -42,7 +42,8 @@ impl Scene {
     /// Moves to a new stream, with the kind of credential that the change affects.
     async fn prepare(&mut self, change: Change) {
         self.made = self.control().stream(&self.owner, "public").await;
-        (self.stream, self.key) = (self.made.stream.id.clone(), crate::edge::key_of(&self.made));
+        self.stream = self.made.stream.id.clone();
+        self.key = crate::edge::key_of(&self.made);
         if matches!(change, Change::TokenExpired | Change::TokenRevoked | Change::TokenExpiredThenRevoked) {
             let body = json!({ "action": "publish" });
             let issued = self.control().post(&self.path("/tokens"), Some(&self.owner), body).await.is(201).body;
@@ -51,7 +52,9 @@ impl Scene {
     }
 
     async fn apply(&self, change: Change) {
-        let (control, owner, database) = (self.control(), Some(&self.owner), &self.test.database);
+        let control = self.control();
+        let owner = Some(&self.owner);
+        let database = &self.test.database;
         let rotate = async |seconds: u32| {
             control.post(&self.path(":rotate-key"), owner, json!({ "overlap_seconds": seconds })).await.is(200);
         };
@@ -79,7 +82,8 @@ impl Scene {
                 control.patch(&self.path(""), owner, json!({ "visibility": "private" })).await.is(200);
             }
             Change::OwnerDisabled => {
-                let (root, user) = (control.admin("root").await, format!("/v1/users/{}", self.owner.token.user.id));
+                let root = control.admin("root").await;
+                let user = format!("/v1/users/{}", self.owner.token.user.id);
                 control.patch(&user, Some(&root), json!({ "disabled": true })).await.is(200);
             }
         }
@@ -104,10 +108,12 @@ impl Scene {
 
 #[actix_web::test]
 async fn every_encoder_follows_every_change_of_its_credential() {
-    let (mut scene, mut wrong) = (Scene::start("public").await, Vec::new());
+    let mut scene = Scene::start("public").await;
+    let mut wrong = Vec::new();
     for (index, (change, stays, is_valid)) in EXPECTED.into_iter().enumerate() {
         scene.prepare(change).await;
-        let (active, standby) = (scene.live(&format!("c{index}")).await.session, new_session());
+        let active = scene.live(&format!("c{index}")).await.session;
+        let standby = new_session();
         assert_eq!(scene.standby_with(standby, json!({})).await, StandbyAnswer::Wait);
         assert_eq!(scene.renew(standby).await, StandbyAnswer::Wait);
         scene.apply(change).await;

@@ -31,7 +31,9 @@ async fn one_of_many_deletes_is_granted_and_a_failed_one_is_retried() {
 #[actix_web::test]
 async fn nothing_kicks_a_session_that_an_edge_is_deleting() {
     let scene = Scene::start("public").await;
-    let (control, owner, node) = (scene.control(), Some(&scene.owner), &scene.node);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let node = &scene.node;
     for rival in ["closed", "kick", "end", "revoke", "node"] {
         let session = scene.live(rival).await.session;
         scene.begin_delete(session).await;
@@ -93,7 +95,8 @@ async fn a_delete_is_refused_after_a_kick_or_takeover() {
 #[actix_web::test]
 async fn a_delete_that_races_a_kick_has_one_winner() {
     let scene = Scene::start("public").await;
-    let (session, database) = (scene.live("c1").await.session, &scene.test.database);
+    let session = scene.live("c1").await.session;
+    let database = &scene.test.database;
     scene.node.keep_kicked(true);
     let mut client = database.client().await;
     let lock = client.transaction().await.unwrap();

@@ -70,7 +70,8 @@ async fn the_backup_takes_over_and_hands_back_within_one_broadcast() {
 #[actix_web::test]
 async fn a_standby_with_its_lease_replaces_only_the_publisher_that_it_has_seen_stall() {
     let scene = Scene::start("public").await;
-    let (primary, twin) = (scene.live("c1").await.session, scene.ready_standby(true).await);
+    let primary = scene.live("c1").await.session;
+    let twin = scene.ready_standby(true).await;
     assert_eq!(scene.show("/health").await["standby"].get("twin"), None);
     let report = |stalled| json!({ "state": "ready", "twin": true, "stalled": stalled });
     assert_eq!(scene.standby_with(twin, report(new_session())).await, Wait);
@@ -86,7 +87,8 @@ async fn a_stream_has_one_standby() {
     let database = &scene.test.database;
     scene.live("c1").await;
     assert_eq!(scene.standby_with(new_session(), json!({ "backup": false })).await, End, "a second primary");
-    let (first, second) = (scene.ready_standby(true).await, new_session());
+    let first = scene.ready_standby(true).await;
+    let second = new_session();
     assert_eq!(scene.standby(second, "connecting").await, End);
 
     database.run("UPDATE standbys SET lease_until = now()").await;
@@ -119,7 +121,8 @@ async fn an_ended_standby_does_not_take_over() {
     let stranger = scene.control().user("stranger").await;
     scene.live_with("c1", new_session(), json!({ "credential": other_credential() })).await;
     for action in ["close", "delete", "kick", "revoke", "end"] {
-        let (control, owner) = (scene.control(), Some(&scene.owner));
+        let control = scene.control();
+        let owner = Some(&scene.owner);
         let backup = scene.ready_standby(true).await;
         let path = format!("/v1/sessions/{backup}");
         control.delete(&path, Some(&stranger)).await.is_problem(404, "session-not-found");
@@ -173,7 +176,8 @@ async fn a_stalled_byte_count_replaces_no_publisher_whose_edge_is_running() {
     scene.live_with("c1", new_session(), json!({ "protocol": "rtmp" })).await;
     let backup = scene.ready_standby(true).await;
     for (edge_age_ms, status) in [(0, 409), (7_000, 200)] {
-        let (id, now_ms) = (scene.edge.id(), kit::clock::unix_ms());
+        let id = scene.edge.id();
+        let now_ms = kit::clock::unix_ms();
         let edge = json!({ "id": id, "listen": "", "version": "1", "sessions": 1, "seen_at_ms": now_ms - edge_age_ms });
         let writes = vec![
             kit::kv::Cmd::hset(proto::keys::EDGES, id.as_str(), edge.to_string()),

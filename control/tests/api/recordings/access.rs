@@ -24,7 +24,9 @@ async fn play_token(scene: &Scene) -> Value {
 async fn a_recording_made_in_private_stays_private_until_it_is_published() {
     for at_start in ["private", "public"] {
         let (scene, id) = Scene::recorded(at_start).await;
-        let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path(&format!("/recordings/{id}")));
+        let control = scene.control();
+        let owner = Some(&scene.owner);
+        let path = scene.path(&format!("/recordings/{id}"));
         for visibility in ["private", "public"] {
             control.patch(&scene.path(""), owner, json!({ "visibility": visibility })).await.is(200);
         }
@@ -48,7 +50,8 @@ async fn a_recording_made_in_private_stays_private_until_it_is_published() {
 async fn a_recording_that_reaches_back_into_private_media_is_private() {
     for (seconds_later, private) in [(0, true), (41, false)] {
         let scene = Scene::start("private").await;
-        let (control, owner) = (scene.control(), Some(&scene.owner));
+        let control = scene.control();
+        let owner = Some(&scene.owner);
         scene.live("pub").await;
         control.patch(&scene.path(""), owner, json!({ "visibility": "public" })).await.is(200);
         let backdate = format!("UPDATE streams SET private_media_at = private_media_at - interval '{seconds_later} s'");
@@ -63,7 +66,8 @@ async fn a_recording_that_reaches_back_into_private_media_is_private() {
 #[actix_web::test]
 async fn edges_learn_of_revoked_tokens_disabled_owners_and_deletions() {
     let (scene, id) = Scene::recorded("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     play_token(&scene).await;
     let token = control.get(&scene.path("/tokens"), owner).await.body["items"][0]["id"].clone();
     let now = async || access(&scene, scene.stream.as_str(), id, &token).await;
@@ -88,7 +92,8 @@ async fn edges_learn_of_revoked_tokens_disabled_owners_and_deletions() {
 #[actix_web::test]
 async fn an_api_key_lists_and_downloads_its_accounts_recordings() {
     let (scene, id) = Scene::recorded("private").await;
-    let (control, eve) = (scene.control(), scene.control().user("eve").await);
+    let control = scene.control();
+    let eve = scene.control().user("eve").await;
     let body = json!({ "name": "Archive", "scopes": ["streams:read"] });
     let key = control.post("/v1/auth/api-keys", Some(&scene.owner), body).await.is(201).body;
     let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
@@ -114,8 +119,10 @@ async fn an_api_key_lists_and_downloads_its_accounts_recordings() {
 #[actix_web::test]
 async fn downloads_end_with_the_sign_in_key_or_role_that_requested_them() {
     let (scene, id) = Scene::recorded("private").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
-    let (other, admin) = (control.login(&scene.owner.email).await, control.admin("admin").await);
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let other = control.login(&scene.owner.email).await;
+    let admin = control.admin("admin").await;
     let key = control.post("/v1/auth/api-keys", owner, json!({ "name": "A", "scopes": ["streams:read"] })).await.body;
     let [own, other, admin] = [&scene.owner, &other, &admin].map(|who| who.token.access_token.as_str());
     let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();

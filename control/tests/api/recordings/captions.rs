@@ -13,7 +13,8 @@ const FILE: &str = "1\r\n00:00:01,000 --> 00:00:02,500\r\n<i>„Gruß“ für 5 
 #[actix_web::test]
 async fn a_file_in_any_usual_encoding_replaces_the_captions_and_a_bad_one_nothing() {
     let (scene, id) = Scene::recorded("private").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     let path = |language: &str| scene.path(&format!("/recordings/{id}/captions/{language}"));
     let upload =
         |language: &str, body: Vec<u8>| send(signed(control.request(Method::PUT, &path(language)), owner).body(body));
@@ -22,7 +23,8 @@ async fn a_file_in_any_usual_encoding_replaces_the_captions_and_a_bad_one_nothin
     let revision = async || access(&scene, scene.stream.as_str(), id, &Value::Null).await.captions_revision;
     let expected =
         json!({ "languages": ["de"], "captions": [{ "start_ms": 1_000, "end_ms": 2_500, "text": "„Gruß“ für 5 €" }] });
-    let (marked, windows) = (format!("\u{feff}{FILE}"), encoding_rs::WINDOWS_1252.encode(FILE).0.into_owned());
+    let marked = format!("\u{feff}{FILE}");
+    let windows = encoding_rs::WINDOWS_1252.encode(FILE).0.into_owned();
     let utf16 = [FILE, &marked].map(|text| {
         [u16::to_le_bytes, u16::to_be_bytes].map(|order| text.encode_utf16().flat_map(order).collect::<Vec<_>>())
     });

@@ -32,7 +32,8 @@ impl Scene {
 #[actix_web::test]
 async fn the_oldest_recordings_expire_unless_they_are_kept() {
     let scene = Scene::with_history(100).await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let control = scene.control();
+    let owner = Some(&scene.owner);
     let all = control.get(&scene.path("/recordings?limit=100"), owner).await.is(200).body;
     let kept = scene.path(&format!("/recordings/{}", all["items"][90]["id"].as_str().unwrap()));
     assert_eq!(control.patch(&kept, owner, json!({ "keep": true })).await.is(200).body["keep"], true);
@@ -50,7 +51,8 @@ async fn the_oldest_recordings_expire_unless_they_are_kept() {
 #[actix_web::test]
 async fn a_streams_days_replace_the_default() {
     let scene = Scene::with_history(100).await;
-    let (client, one_day) = (scene.control().parts.ports.pg.clone(), std::num::NonZeroU32::new(1));
+    let client = scene.control().parts.ports.pg.clone();
+    let one_day = std::num::NonZeroU32::new(1);
     for (limits, default_days, left) in
         [(json!({}), None, 100), (json!({ "days": 3 }), one_day, 72), (json!({}), one_day, 24)]
     {

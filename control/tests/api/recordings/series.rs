@@ -55,7 +55,8 @@ async fn only_the_lease_holder_rolls_over_and_only_once() {
     }
     let [new, old] = scene.recordings().await.try_into().unwrap();
     assert_eq!((old.next, old.keep, new.series_started_at), (Some(new.id), false, Some(old.started_at)));
-    let (ended, started) = (scene.details(first).await, scene.details(new.id).await);
+    let ended = scene.details(first).await;
+    let started = scene.details(new.id).await;
     assert_eq!(
         json!([ended["stopped_ms"], started["started_ms"], started["bounds"]["continues"]]),
         json!([cut_ms, cut_ms, true])
@@ -97,7 +98,8 @@ async fn the_endless_recording_of_an_earlier_release_is_kept() {
 #[actix_web::test]
 async fn the_setting_takes_effect_at_once_and_survives_a_deletion() {
     let scene = Scene::start("public").await;
-    let (control, owner) = (scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await, Some(&scene.owner));
+    let control = scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await;
+    let owner = Some(&scene.owner);
     scene.live("pub").await;
     control.patch(&scene.path(""), owner, json!({ "record": true })).await.is(200);
     let first = scene.own_recording().await;

@@ -21,7 +21,9 @@ fn request(stream: &StreamId, draining: bool, error: Option<&str>) -> Value {
 #[actix_web::test]
 async fn an_import_adds_all_new_cameras_or_none() {
     let scene = Scene::start("public").await;
-    let (control, root, database) = (scene.control(), scene.control().admin("root").await, &scene.test.database);
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
+    let database = &scene.test.database;
     let import = async |who, query: &str, csv: &str| {
         send(
             signed(control.request(Method::POST, &format!("/v1/sources:import{query}")), Some(who))
@@ -87,7 +89,8 @@ async fn a_second_import_corrects_names_on_request() {
 #[actix_web::test]
 async fn owners_and_operators_learn_of_a_failing_source() {
     let scene = Scene::start("public").await;
-    let (control, root) = (scene.control(), scene.control().admin("root").await);
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
     control.put(&scene.path("/source"), Some(&root), json!({ "url": URL })).await.is(200);
     let shows = async |error: Option<&str>| {
         assert_eq!(
@@ -115,7 +118,9 @@ async fn owners_and_operators_learn_of_a_failing_source() {
 #[actix_web::test]
 async fn an_edge_pulls_until_the_next_is_on_air_and_keeps_what_that_cannot_pull() {
     let scene = Scene::start("public").await;
-    let (control, root, next) = (scene.control(), scene.control().admin("root").await, Edge::named("edge-2"));
+    let control = scene.control();
+    let root = scene.control().admin("root").await;
+    let next = Edge::named("edge-2");
     control.put(&scene.path("/source"), Some(&root), json!({ "url": URL })).await.is(200);
     scene.live("pub").await;
     let given_up = format!(

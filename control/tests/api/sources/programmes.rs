@@ -60,7 +60,8 @@ impl Channel {
     }
 
     async fn schedule(&self) -> Schedule {
-        let (scene, request) = (&self.scene, json!(SourcesRequest::default()));
+        let scene = &self.scene;
+        let request = json!(SourcesRequest::default());
         let work = async || {
             scene.edge.post(scene.control(), "/internal/v1/sources", &request).await.read::<Vec<SourceWork>>().pop()
         };
@@ -111,7 +112,8 @@ async fn a_private_stream_plays_private_recordings_until_it_becomes_public() {
 #[actix_web::test]
 async fn a_recording_of_a_private_programme_is_private_but_not_one_of_an_encoder() {
     let channel = Channel::start("public").await;
-    let (scene, [id]) = (&channel.scene, channel.recordings().await);
+    let scene = &channel.scene;
+    let [id] = channel.recordings().await;
     channel.set_private(id, true).await;
     channel.put(json!({ "recordings": [id], "role": "backup", "allow_private": true })).await.is(200);
     scene.test.database.run("UPDATE streams SET record = true").await;

@@ -20,8 +20,10 @@ async fn emit_events(test: &Test, kind: &str, stream: &StreamId) {
 #[actix_web::test]
 async fn an_account_gets_the_events_of_its_own_streams_only() {
     let scene = Scene::start("public").await;
-    let (control, database) = (scene.control(), &scene.test.database);
-    let (eve, admin) = (control.user("eve").await, control.admin("admin").await);
+    let control = scene.control();
+    let database = &scene.test.database;
+    let eve = control.user("eve").await;
+    let admin = control.admin("admin").await;
     let [own, other, all] = [(); 3].map(|()| Receiver::start(0, FINE));
     create(control, &scene.owner, json!({ "url": own.url() })).await;
     create(control, &admin, json!({ "url": all.url(), "events": ["stream.live"] })).await;
@@ -53,11 +55,14 @@ async fn an_account_gets_the_events_of_its_own_streams_only() {
 #[actix_web::test]
 async fn an_account_manages_only_its_own_webhooks_within_its_limit() {
     let test = Test::start().await;
-    let (control, receiver) = (&test.control, Receiver::start(0, FINE));
-    let (ann, eve, admin) = (control.user("ann").await, control.user("eve").await, control.admin("admin").await);
+    let control = &test.control;
+    let receiver = Receiver::start(0, FINE);
+    let ann = control.user("ann").await;
+    let eve = control.user("eve").await;
+    let admin = control.admin("admin").await;
     let body = json!({ "url": receiver.url() });
-    let (anns, installations) =
-        (create(control, &ann, body.clone()).await, create(control, &admin, body.clone()).await);
+    let anns = create(control, &ann, body.clone()).await;
+    let installations = create(control, &admin, body.clone()).await;
     assert!(!anns.webhook.events.contains(&EventType::NodeUp) && installations.webhook.owner.is_none());
     for id in [anns.webhook.id, installations.webhook.id] {
         let path = format!("/v1/webhooks/{id}");
@@ -82,8 +87,8 @@ async fn an_account_manages_only_its_own_webhooks_within_its_limit() {
     ] {
         assert_eq!(control.get(path, Some(who)).await.is(200).body["items"], expected, "{path} as {}", who.email);
     }
-    let (path, nodes) =
-        (format!("/v1/webhooks/{}", anns.webhook.id), json!({ "url": receiver.url(), "events": ["node.down"] }));
+    let path = format!("/v1/webhooks/{}", anns.webhook.id);
+    let nodes = json!({ "url": receiver.url(), "events": ["node.down"] });
     control.post("/v1/webhooks", Some(&ann), nodes.clone()).await.is_problem(422, "invalid-value");
     control.patch(&path, Some(&admin), nodes).await.is_problem(422, "invalid-value");
     control.post(&format!("{path}:test"), Some(&ann), json!({})).await.is(200);
@@ -101,7 +106,9 @@ async fn an_account_manages_only_its_own_webhooks_within_its_limit() {
 #[actix_web::test]
 async fn an_api_key_needs_the_scope() {
     let test = Test::start().await;
-    let (control, receiver, ann) = (&test.control, Receiver::start(0, FINE), test.control.user("ann").await);
+    let control = &test.control;
+    let receiver = Receiver::start(0, FINE);
+    let ann = test.control.user("ann").await;
     for (scope, read, write) in [("streams:write", 403, 403), ("webhooks:read", 200, 403), ("webhooks:write", 200, 201)]
     {
         let key =
@@ -117,8 +124,11 @@ async fn an_api_key_needs_the_scope() {
 #[actix_web::test]
 async fn webhooks_pause_while_their_account_is_disabled_and_are_deleted_with_it() {
     let test = Test::start().await;
-    let (control, receiver) = (&test.control, Receiver::start(0, FINE));
-    let (ann, admin, pg) = (control.user("ann").await, control.admin("admin").await, &control.parts.ports.pg);
+    let control = &test.control;
+    let receiver = Receiver::start(0, FINE);
+    let ann = control.user("ann").await;
+    let admin = control.admin("admin").await;
+    let pg = &control.parts.ports.pg;
     let stream = control.stream(&ann, "public").await.stream.id;
     let id = create(control, &ann, json!({ "url": receiver.url() })).await.webhook.id;
     let account = format!("/v1/users/{}", ann.token.user.id);
@@ -140,9 +150,12 @@ async fn webhooks_pause_while_their_account_is_disabled_and_are_deleted_with_it(
 #[actix_web::test]
 async fn an_account_cannot_reach_the_networks_that_are_allowed_for_administrators() {
     let test = Test::start_with(&[("WEBHOOK_NETWORKS_FOR_USERS", "127.0.0.2")]).await;
-    let (control, receiver) = (&test.control, Receiver::start(0, FINE));
-    let (ann, admin) = (control.user("ann").await, control.admin("admin").await);
-    let (by_address, by_name) = (json!({ "url": receiver.url() }), receiver.url().replace("127.0.0.1", "localhost"));
+    let control = &test.control;
+    let receiver = Receiver::start(0, FINE);
+    let ann = control.user("ann").await;
+    let admin = control.admin("admin").await;
+    let by_address = json!({ "url": receiver.url() });
+    let by_name = receiver.url().replace("127.0.0.1", "localhost");
     // This leaves an open connection to the receiver.
     let allowed = create(control, &admin, json!({ "url": by_name })).await.webhook.id;
     control.post(&format!("/v1/webhooks/{allowed}:test"), Some(&admin), json!({})).await;

@@ -82,7 +82,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
 
     fn session(&self, instance: Instance<'_>, watched: Watched, client: &Client) -> Option<Known> {
         let now_ms = self.ports.unix_ms();
-        let (id, from) = (session_id(now_ms, self.ports.random()), instance.client(ClientId::parse(&client.id).ok()?));
+        let id = session_id(now_ms, self.ports.random());
+        let from = instance.client(ClientId::parse(&client.id).ok()?);
         let session = viewer(id, from, watched.stream, protocol(&client.kind)?, watched.epoch, now_ms);
         let session = Session { ip: client.ip.parse().ok(), ..session };
         Some(Known { session, owner: watched.owner, credential: None })

@@ -186,6 +186,7 @@ fn closed_window(row: &Row) -> StoreResult<ClosedWindow> {
 fn lease(row: &Row) -> StoreResult<Option<StandbyLease>> {
     let Some(session) = column(row, "standby")? else { return Ok(None) };
     let credential = credential_in(row, "standby_credential_kind", "standby_credential")?;
-    let (silent_ms, expired) = (column(row, "standby_silent_ms")?, column(row, "expired")?);
+    let silent_ms = column(row, "standby_silent_ms")?;
+    let expired = column(row, "expired")?;
     Ok(Some(StandbyLease { session, credential, silent_ms, expired }))
 }

@@ -36,7 +36,8 @@ pub(super) fn credential_in(row: &Row, kind: &str, value: &str) -> StoreResult<C
 pub(super) fn claim(row: &Row) -> StoreResult<Option<Claim>> {
     let Some(epoch) = column(row, "epoch")? else { return Ok(None) };
     let state: String = column(row, "state")?;
-    let (session, client) = (column(row, "session")?, column(row, "client")?);
+    let session = column(row, "session")?;
+    let client = column(row, "client")?;
     let state = match (state.as_str(), session, column(row, "node")?, column(row, "service")?, client) {
         ("reserved", Some(session), Some(node), Some(service), _) => {
             State::Reserved { session, node, service, until_ms: column(row, "until_ms")? }
@@ -60,9 +61,12 @@ pub(super) fn held(row: &Row) -> StoreResult<Option<LiveClaim>> {
     };
     // An unknown protocol from a newer version counts as RTMP, the simplest case.
     let protocol = column(row, "protocol").unwrap_or(Protocol::Rtmp);
-    let (stream, ip, edge, owner) =
-        (column(row, "stream")?, column(row, "ip")?, column(row, "edge")?, column(row, "owner")?);
-    let (broadcast, since_ms) = (column(row, "broadcast")?, column(row, "since_ms")?);
+    let stream = column(row, "stream")?;
+    let ip = column(row, "ip")?;
+    let edge = column(row, "edge")?;
+    let owner = column(row, "owner")?;
+    let broadcast = column(row, "broadcast")?;
+    let since_ms = column(row, "since_ms")?;
     Ok(Some(LiveClaim { stream, epoch, session, from, protocol, ip, edge, credential, broadcast, since_ms, owner }))
 }
 
@@ -87,10 +91,15 @@ pub(super) fn asked(row: &Row) -> StoreResult<ClaimResult> {
         }
         None => None,
     };
-    let (before, claim, left) = (held(row)?, claim(row)?, left(row)?);
+    let before = held(row)?;
+    let claim = claim(row)?;
+    let left = left(row)?;
     let evicted = if column(row, "evicted")? { Some(read!(row, Evicted { owns_kick, reconnect_ms })?) } else { None };
-    let (status, broadcast) = (status(row)?, column(row, "taken_broadcast")?);
-    let (owner, seen, now_ms) = (column(row, "owner")?, column(row, "seen")?, column(row, "now_ms")?);
+    let status = status(row)?;
+    let broadcast = column(row, "taken_broadcast")?;
+    let owner = column(row, "owner")?;
+    let seen = column(row, "seen")?;
+    let now_ms = column(row, "now_ms")?;
     Ok(ClaimResult { owner, taken, before, claim, left, evicted, status, broadcast, seen, now_ms })
 }
 

@@ -113,7 +113,8 @@ pub async fn status(db: &impl Db, edge: &EdgeId, status: &RecorderStatus) -> Sto
         INSERT INTO recording_edges (edge, problem, segments_waiting, free_bytes, marker, store_room_bytes) VALUES ($1, $2, $3, $4, $5, $6)
         ON CONFLICT (edge) DO UPDATE SET problem = $2, segments_waiting = $3, free_bytes = $4, marker = $5, store_room_bytes = $6,
             reported_at = now()";
-    let (problem, marker) = (status.problem.map(StorageProblem::as_str), status.marker.as_deref());
+    let problem = status.problem.map(StorageProblem::as_str);
+    let marker = status.marker.as_deref();
     db.run(sql, &[edge, &problem, &status.segments_waiting, &status.free_bytes, &marker, &status.store_room_bytes])
         .await
         .map(drop)
