@@ -49,7 +49,9 @@ pub struct Playlist {
 impl Playlist {
     pub fn parse(text: &str) -> anyhow::Result<Self> {
         ensure!(text.starts_with("#EXTM3U"), "not a playlist");
-        let (mut playlist, mut init, mut gap) = (Self::default(), None, false);
+        let mut playlist = Self::default();
+        let mut init = None;
+        let mut gap = false;
         for line in text.lines().filter(|line| !line.is_empty()) {
             let media = |uri: &str| Media { uri: uri.to_owned(), init: init.clone() };
             match line.split_once(':').unwrap_or((line, "")) {

@@ -32,7 +32,8 @@ pub(crate) async fn handle(node: Node, call: Call) -> HandlerResult {
         Some(_) | None => None,
     };
     let (name, value) = {
-        let (registry, query) = (node.registry(), Query::parse(&call.query));
+        let registry = node.registry();
+        let query = Query::parse(&call.query);
         match path.strip_prefix("/api/v1/").unwrap_or_default() {
             "versions" => ("data", versions()),
             "streams" => ("streams", page(registry.streams.iter(), &query, |one| stream(&registry, one))),
@@ -101,7 +102,8 @@ fn stream(registry: &Registry, (url, stream): (&String, &Stream)) -> Value {
 
 fn client(node: &Node, registry: &Registry, client: &Client) -> Value {
     let subject = &client.subject;
-    let ((received, sent), (kbps_in, kbps_out)) = (client.traffic.totals(), client.kbps());
+    let (received, sent) = client.traffic.totals();
+    let (kbps_in, kbps_out) = client.kbps();
     json!({
         "id": subject.client_id, "vhost": VHOST,
         "stream": registry.streams.get(&subject.url).map_or("", |stream| stream.id.as_str()),

@@ -21,7 +21,8 @@ impl Default for Fanout {
 impl Fanout {
     /// Discards the previous publisher's clock and frames.
     pub(crate) fn begin(&mut self) {
-        (self.origin, self.buffer) = (PerTrack::default(), frame::buffer());
+        self.origin = PerTrack::default();
+        self.buffer = frame::buffer();
     }
 
     /// Buffers a publisher's frame, and returns it with the stream's timestamp.

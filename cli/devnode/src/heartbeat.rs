@@ -22,7 +22,8 @@ pub(crate) async fn run(node: Node, http: reqwest::Client, url: String, interval
 /// The fields of SRS's summaries that control-api reads. Ports use SRS's syntax: a bare RTMP port, `ip:port`,
 /// `udp://ip:port`. There is no `srt` key, because this node has no SRT.
 fn body(node: &Node) -> Value {
-    let (identity, ends) = (&node.identity, &node.endpoints);
+    let identity = &node.identity;
+    let ends = &node.endpoints;
     let clients = node.registry().clients.len();
     json!({
         "device_id": identity.server_id, "ip": ends.rtc.ip().to_string(),

@@ -72,7 +72,8 @@ impl Hooks {
 
     /// Queues a hook whose response does not matter.
     pub(crate) fn enqueue(&self, hook: Hook) {
-        let (action, client_id) = (hook.action, hook.client_id.clone());
+        let action = hook.action;
+        let client_id = hook.client_id.clone();
         if self.target.is_some() && self.queue.try_send(hook).is_err() {
             tracing::error!(action = action.as_str(), client.id = client_id, "hook queue is full, dropped");
         }

@@ -99,7 +99,8 @@ where
     F: Future<Output = HandlerResult> + Send + 'static,
 {
     let service = service_fn(move |request: Request<Incoming>| {
-        let (software, handler) = (software.clone(), handler.clone());
+        let software = software.clone();
+        let handler = handler.clone();
         async move {
             let mut response = answer(request, peer.ip(), handler).await?;
             if let Ok(software) = HeaderValue::from_str(&software) {
@@ -127,7 +128,8 @@ where
 {
     let (parts, body) = request.into_parts();
     let body = Limited::new(body, BODY_BYTES_MAX).collect().await.map_err(|_| Hangup)?.to_bytes();
-    let (path, query) = (parts.uri.path().to_owned(), parts.uri.query().unwrap_or_default().to_owned());
+    let path = parts.uri.path().to_owned();
+    let query = parts.uri.query().unwrap_or_default().to_owned();
     let call = Call { method: parts.method, path, query, headers: parts.headers, body, peer };
     // A handler that panicked is an error like any other to the client.
     tokio::spawn(handler(call)).await.unwrap_or(Err(Hangup))

@@ -130,7 +130,8 @@ pub async fn run(args: Devnode, config: Config) -> anyhow::Result<ExitCode> {
     kit::telemetry::start(LogFormat::Text, config.log_filter.as_deref(), None).map_err(anyhow::Error::msg)?;
     let cancel = cancel_on_signal()?;
     let (Devnode { id, host, rtmp, api, rtc, .. }, urls) = (args, HookUrls::from_process());
-    let (hook_url, heartbeat_url) = (urls.hooks, urls.heartbeats);
+    let hook_url = urls.hooks;
+    let heartbeat_url = urls.heartbeats;
     let settings = DevNodeConfig { host, rtmp, api, rtc, hook_url, heartbeat_url, ..DevNodeConfig::local(id) };
     let node = start(settings).await?;
     tracing::info!(listens = ?node.endpoints(), "media node is up");
@@ -166,7 +167,9 @@ pub async fn start(config: DevNodeConfig) -> anyhow::Result<DevNode> {
     });
     let mut tasks = JoinSet::new();
     let at = || Arc::clone(&node);
-    let (hooked, swept, served) = (at(), at(), at());
+    let hooked = at();
+    let swept = at();
+    let served = at();
     tasks.spawn(async move { hooked.hooks.send_queued(jobs).await });
     tasks.spawn(sfu::Sfu::new(at(), rtc).run(commands));
     tasks.spawn(http::serve(api, node.identity.software(), move |call| api_call(Arc::clone(&served), call)));

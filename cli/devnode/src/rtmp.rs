@@ -87,7 +87,8 @@ struct Session {
 impl Session {
     async fn run(&mut self, stream: TcpStream) -> Result<(), Fault> {
         let mut wire = Wire::accept(stream).await?;
-        let (mut app, mut page) = (None, String::new());
+        let mut app = None;
+        let mut page = String::new();
         loop {
             wire.flush().await?;
             let message = timeout(COMMAND_TIMEOUT, wire.next()).await??;

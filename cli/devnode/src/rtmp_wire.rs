@@ -56,7 +56,8 @@ pub(crate) struct Wire {
 
 impl Wire {
     pub(crate) async fn accept(stream: TcpStream) -> Result<Self, Fault> {
-        let (reader, mut acks) = (Reader::new(MESSAGE_LEN_MAX), Acks::default());
+        let reader = Reader::new(MESSAGE_LEN_MAX);
+        let mut acks = Acks::default();
         acks.window(WINDOW);
         let mut wire = Self { stream, input: BytesMut::new(), reader, acks, out: Vec::new() };
         timeout(HANDSHAKE_TIMEOUT, wire.handshake()).await??;
@@ -64,7 +65,8 @@ impl Wire {
     }
 
     async fn handshake(&mut self) -> Result<(), Fault> {
-        let (mut handshake, noise) = (Accept::default(), kit::random::bytes());
+        let mut handshake = Accept::default();
+        let noise = kit::random::bytes();
         while handshake != Accept::Done {
             self.read().await?;
             let used = handshake.receive(&self.input, &noise, &mut self.out)?;

@@ -65,7 +65,8 @@ struct Stream {
 
 impl Stream {
     fn unpublish(&mut self) {
-        (self.publisher, self.to_rtmp) = (None, None);
+        self.publisher = None;
+        self.to_rtmp = None;
         self.fanout.begin();
     }
 }
@@ -218,12 +219,14 @@ impl Sfu {
             Event::MediaAdded(added) => peer.track_added(added.kind, added.mid),
             Event::Connected => {
                 peer.connected = true;
-                let (url, role) = (peer.url.clone(), peer.role);
+                let url = peer.url.clone();
+                let role = peer.role;
                 self.connected(client_id, &url, role);
             }
             Event::MediaData(data) if peer.role == Role::Publish => {
                 let Some(frame) = frame_of(peer, &data) else { return };
-                let (url, lost) = (peer.url.clone(), !data.contiguous && frame.kind() == TrackKind::Video);
+                let url = peer.url.clone();
+                let lost = !data.contiguous && frame.kind() == TrackKind::Video;
                 if lost {
                     self.ask_keyframe(&url);
                 }

@@ -64,7 +64,8 @@ impl Taps {
     pub(crate) fn watch(&self, url: &str) -> Watch {
         let mut taps = self.lock();
         let tap = taps.entry(url.to_owned()).or_default();
-        let (mut muxer, mut pending) = (Muxer::absolute(), VecDeque::new());
+        let mut muxer = Muxer::absolute();
+        let mut pending = VecDeque::new();
         if let Some((_, buffer)) = &tap.publisher {
             let send = |frame| {
                 muxer.push(frame, &mut pending);

@@ -67,7 +67,8 @@ impl Transcoder {
     pub(crate) fn push(&mut self, timestamp_ms: u64, input: Vec<u8>, now: Duration) -> Vec<Packet> {
         self.process.take_if(|process| process.last_input_ms.abs_diff(timestamp_ms) > GAP_MS_MAX);
         if self.process.is_none() && now >= self.earliest_start {
-            (self.process, self.earliest_start) = (Some(self.start(timestamp_ms)), now + RESTART_INTERVAL);
+            self.process = Some(self.start(timestamp_ms));
+            self.earliest_start = now + RESTART_INTERVAL;
         }
         let Some(process) = &mut self.process else { return Vec::new() };
         process.last_input_ms = timestamp_ms;
@@ -84,8 +85,8 @@ impl Transcoder {
     }
 
     fn start(&self, timestamp_ms: u64) -> Process {
-        let ((input, from_caller), (to_caller, output)) =
-            (mpsc::channel(QUEUE_PACKETS_MAX), mpsc::channel(QUEUE_PACKETS_MAX));
+        let (input, from_caller) = mpsc::channel(QUEUE_PACKETS_MAX);
+        let (to_caller, output) = mpsc::channel(QUEUE_PACKETS_MAX);
         let ffmpeg = run(self.header.clone(), from_caller, to_caller);
         let task = tokio::spawn(async move {
             if let Err(error) = ffmpeg.await {

@@ -110,7 +110,8 @@ async fn delete(node: &Node, query: &Query) -> HandlerResult {
 
 /// The gateway's credentials, else random ones; also random when the pair is in use already, as at SRS.
 fn credentials(node: &Node, query: &Query, remote_ufrag: &str) -> Result<IceCreds, Hangup> {
-    let (ufrag, pass) = (query.get("ice-ufrag"), query.get("ice-pwd"));
+    let ufrag = query.get("ice-ufrag");
+    let pass = query.get("ice-pwd");
     let wrong = ufrag.is_some_and(|value| !UFRAG_LENGTH.contains(&value.len()))
         || pass.is_some_and(|value| !PWD_LENGTH.contains(&value.len()));
     if wrong {
@@ -138,7 +139,8 @@ fn rtc(node: &Node, creds: IceCreds) -> Result<Rtc, Hangup> {
 }
 
 fn client(node: &Node, call: &Call, query: &Query, role: Role, session: String) -> Client {
-    let (app, stream) = (query.app().to_owned(), query.stream().to_owned());
+    let app = query.app().to_owned();
+    let stream = query.stream().to_owned();
     let url = stream_url(&app, &stream);
     let subject = Subject {
         client_id: kit::random::letters(8),
@@ -159,7 +161,8 @@ fn client(node: &Node, call: &Call, query: &Query, role: Role, session: String) 
 
 /// Path only, always `/rtc/v1/whip/`, nothing escaped.
 fn location(query: &Query, client: &Client) -> Result<HeaderValue, header::InvalidHeaderValue> {
-    let (app, stream) = (query.app(), query.stream());
+    let app = query.app();
+    let stream = query.stream();
     HeaderValue::try_from(format!(
         "/rtc/v1/whip/?action=delete&token={}&app={app}&stream={stream}&session={}",
         client.delete_token, client.session

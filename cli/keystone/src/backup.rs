@@ -93,7 +93,8 @@ async fn start(
     database: Option<&Database>,
     recordings: bool,
 ) -> anyhow::Result<(Writer, Manifest, Vec<String>)> {
-    let (mut store_marker, mut missing) = (None, Vec::new());
+    let mut store_marker = None;
+    let mut missing = Vec::new();
     if let Some(store) = &layout.store {
         let url = database.map(Database::url).or(layout.external_database(secrets)).context("there is no database")?;
         let inventory = Inventory::open(url, store).await?;

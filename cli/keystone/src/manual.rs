@@ -38,7 +38,8 @@ mod tests {
             command.get_arguments().filter(|arg| !arg.is_hide_set() && !is_shared(arg)).map(item).collect();
         let children = command.get_subcommands().filter(|child| !child.is_hide_set());
         let children: String = children.map(|child| section(child, &format!("{path} {}", child.get_name()))).collect();
-        let (level, gap) = ("#".repeat(path.split(' ').count()), if arguments.is_empty() { "" } else { "\n" });
+        let level = "#".repeat(path.split(' ').count());
+        let gap = if arguments.is_empty() { "" } else { "\n" };
         format!("{level} {path}\n\n{}.\n\n{arguments}{gap}{children}", text(command.get_about()))
     }
 

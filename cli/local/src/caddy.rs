@@ -186,7 +186,8 @@ mod tests {
             let public = Public { domain: domain.map(str::to_owned), ..Public::default() };
             written(&Options { public: Some(public), ..options() })
         };
-        let (named, any) = (at(Some("media.example")), at(None));
+        let named = at(Some("media.example"));
+        let any = at(None);
         assert!(named.contains("\nmedia.example {\n") && named.contains("connect-src 'self' https://media.example;"));
         assert!(any.contains("\n:80 {\n") && !any.contains("bind 127.0.0.1\n\n"), "{any}");
     }

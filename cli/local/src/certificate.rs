@@ -117,7 +117,8 @@ mod tests {
         let pem = include_str!("../../../tests/fixtures/unused-root.pem").replace('\n', "\r\n");
         let period = first_certificate(&pem).unwrap().validity;
         let certificate = Certificate { chain: "tls.crt".into(), key: "tls.key".into(), validity: Some(period) };
-        let (first, last) = (period.not_before.to_system_time(), period.not_after.to_system_time());
+        let first = period.not_before.to_system_time();
+        let last = period.not_after.to_system_time();
         assert_eq!([first, last].map(|now| certificate.warning(now)), [None, None]);
         assert!(certificate.warning(first - Duration::from_secs(1)).unwrap().contains("tls.crt is not valid before 2"));
         assert!(certificate.warning(last + Duration::from_secs(1)).unwrap().contains("tls.crt expired at 2"));

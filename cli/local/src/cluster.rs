@@ -104,7 +104,8 @@ fn admin_of(plan: &Plan) -> Admin {
         Some(_) => format!("http://127.0.0.1:{}", plan.ports.control(0)),
         None => format!("{}/api", plan.origin()),
     };
-    let (token, web) = (Some(plan.local_token.clone()), Some(plan.web_origin()));
+    let token = Some(plan.local_token.clone());
+    let web = Some(plan.web_origin());
     Admin { api, token, web, ..Admin::before_start(&plan.secrets.admin) }
 }
 

@@ -72,7 +72,9 @@ impl EnvFile {
     /// Parses UTF-8, or UTF-16 with a byte order mark.
     pub fn parse(bytes: &[u8]) -> Self {
         let text = decode(bytes).replace("\r\n", "\n").replace('\r', "\n");
-        let (mut file, mut rest, mut line) = (Self::default(), text.as_str(), 1);
+        let mut file = Self::default();
+        let mut rest = text.as_str();
+        let mut line = 1;
         while !rest.is_empty() {
             let (first, mut next) = split_line(rest);
             let content = first.trim_start_matches(is_blank);
@@ -201,7 +203,8 @@ fn single_quoted(mut text: &str) -> Result<(String, &str), LineError> {
 
 /// A backslash escapes the same characters as in a shell.
 fn double_quoted(text: &str) -> Result<(String, &str), LineError> {
-    let (mut value, mut letters) = (String::new(), text.chars());
+    let mut value = String::new();
+    let mut letters = text.chars();
     loop {
         if EXPANSIONS.iter().any(|expansion| letters.as_str().starts_with(expansion)) {
             return Err(LineError::Expansion);

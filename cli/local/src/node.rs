@@ -69,7 +69,8 @@ impl Node {
 
     /// Its entry in `SRS_UPSTREAM`.
     pub fn upstream(&self) -> String {
-        let (p, k) = (self.ports, self.index);
+        let p = self.ports;
+        let k = self.index;
         format!(
             "{}?id={}&rtmp={}&http={}&rtc={}&srt={}{}",
             self.api_url(),
@@ -94,7 +95,8 @@ impl Node {
 
     /// SRS's whole configuration.
     fn srs_conf(&self) -> Result<String, TemplateError> {
-        let (p, k) = (self.ports, self.index);
+        let p = self.ports;
+        let k = self.index;
         let has_srt = self.srt_passphrase.is_some();
         // SRS rejects a directive without a value, so the whole line is optional.
         let encryption = if has_srt { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
@@ -125,7 +127,8 @@ impl Node {
 
     /// The node's process specification, derived from `base`.
     pub fn spec(&self, media: &MediaChoice, mut base: Spec) -> Spec {
-        let (p, k) = (self.ports, self.index);
+        let p = self.ports;
+        let k = self.index;
         let (program, args, vars) = match media {
             MediaChoice::Srs { program, .. } => (
                 program,
@@ -181,7 +184,8 @@ mod tests {
 
     #[test]
     fn a_node_can_have_the_settings_of_0_2() {
-        let (current, previous) = (node(0).srs_conf().unwrap(), Node { converts: true, ..node(0) }.srs_conf().unwrap());
+        let current = node(0).srs_conf().unwrap();
+        let previous = Node { converts: true, ..node(0) }.srs_conf().unwrap();
         for (new, old) in SETTINGS_OF_0_2 {
             assert!(current.contains(new) && previous.contains(old) && !previous.contains(new), "{new}");
         }

@@ -29,7 +29,8 @@ const GRAFANA_HOME: &str = "/usr/share/grafana";
 pub fn specs(plan: &Plan, config: &Config) -> Result<Vec<Spec>, ClusterError> {
     let program = tools::system(config, "prometheus", "prometheus")?;
     let spec = plan.spec("prometheus");
-    let (ports, shape) = (plan.ports, plan.options.shape);
+    let ports = plan.ports;
+    let shape = plan.options.shape;
     let services = [
         ("CONTROLS", on_loopback(shape.controls, |i| ports.control(i), ", ")),
         ("EDGES", on_loopback(shape.edges, |i| ports.edge_http(i), ", ")),
@@ -64,7 +65,8 @@ fn nodes(plan: &Plan) -> String {
 fn grafana(plan: &Plan, program: PathBuf) -> Result<Spec, ClusterError> {
     let mut spec = plan.spec("grafana");
     let dir = spec.dir.clone();
-    let (provisioning, shown) = (dir.join("provisioning"), dir.join("dashboards"));
+    let provisioning = dir.join("provisioning");
+    let shown = dir.join("dashboards");
     for (name, text) in DASHBOARDS {
         write(&shown.join(name), text)?;
     }

@@ -328,7 +328,8 @@ fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortE
             let usual = Ports::new(shift)?;
             let ports = if external.has_postgres() { usual } else { usual.avoiding_outgoing_connections() };
             if ports != usual {
-                let (taken, spare) = (usual.postgres(), ports.postgres());
+                let taken = usual.postgres();
+                let spare = ports.postgres();
                 say::note(&format!("An outgoing connection occupies port {taken}, so PostgreSQL uses port {spare}."));
             }
             let other = || free_shift(FREE_STEP, wanted).map(|(ports, _)| ports.shift());

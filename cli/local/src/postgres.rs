@@ -131,7 +131,8 @@ impl Postgres {
 
     /// Upgrades the files of PostgreSQL `found`. The old ones are kept for a rollback, for example as `pg-15`.
     async fn upgrade(&self, found: &str) -> Result<(), PostgresError> {
-        let (dir, fresh) = (self.dir(), self.init().await?);
+        let dir = self.dir();
+        let fresh = self.init().await?;
         // `pg_upgrade` requires a clean shutdown, so a killed server must run once more.
         let last_run = Spec {
             name: "postgres-single".to_owned(),

@@ -13,7 +13,8 @@ pub(crate) fn pipe(secret: String, log: impl Write + Send + 'static) -> io::Resu
 }
 
 fn copy(output: impl Read, secret: &str, mut log: impl Write) -> io::Result<()> {
-    let (mut output, mut line) = (BufReader::new(output), Vec::new());
+    let mut output = BufReader::new(output);
+    let mut line = Vec::new();
     while output.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
         // Keep reading if the log fails, or the child would get SIGPIPE.
         log.write_all(String::from_utf8_lossy(&line).replace(secret, "REDACTED").as_bytes()).ok();
@@ -28,7 +29,8 @@ mod tests {
 
     #[test]
     fn secret_is_replaced_even_if_it_arrives_in_two_writes() {
-        let (output, mut log) = (b"on_play /node-0/hun".chain(&b"ter2, url=/hunter2\n\xff\nlast"[..]), Vec::new());
+        let output = b"on_play /node-0/hun".chain(&b"ter2, url=/hunter2\n\xff\nlast"[..]);
+        let mut log = Vec::new();
         copy(output, "hunter2", &mut log).unwrap();
         assert_eq!(String::from_utf8(log).unwrap(), "on_play /node-0/REDACTED, url=/REDACTED\n\u{fffd}\nlast");
     }

@@ -50,14 +50,16 @@ pub fn json(cluster: &Cluster) -> serde_json::Value {
 }
 
 fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
-    let (ports, shape) = (plan.ports, plan.options.shape);
+    let ports = plan.ports;
+    let shape = plan.options.shape;
     rows.push(("web".into(), origin.to_owned()));
     rows.extend(Some(plan.site_origin()).filter(|site| site != origin).map(|site| ("site".into(), site)));
     rows.extend(plan.options.https_origin(ports).map(|origin| ("HTTPS".into(), origin)));
     rows.push(("API".into(), format!("{origin}/api/v1/streams   (docs: {origin}/api/docs)")));
     rows.push(("WHIP, WHEP".into(), format!("{origin}/rtc/v1/whip/STREAM   {origin}/rtc/v1/whep/STREAM")));
     let at = |port| std::net::SocketAddr::new(plan.options.host, port);
-    let (has_rtmp, has_srt) = (!is_off(plan, "EDGE_RTMP_LISTEN"), !is_off(plan, "EDGE_SRT_LISTEN"));
+    let has_rtmp = !is_off(plan, "EDGE_RTMP_LISTEN");
+    let has_srt = !is_off(plan, "EDGE_SRT_LISTEN");
     if has_rtmp {
         let rtmp = at(ports.edge_rtmp(0));
         rows.push(("RTMP".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY")));
@@ -74,7 +76,8 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     }
     for i in 0..shape.edges {
         let port = |is_on: bool, port: u16| if is_on { port.to_string() } else { "off".to_owned() };
-        let (rtmp, srt) = (port(has_rtmp, ports.edge_rtmp(i)), port(has_srt, ports.edge_srt(i)));
+        let rtmp = port(has_rtmp, ports.edge_rtmp(i));
+        let srt = port(has_srt, ports.edge_srt(i));
         let media = format!("webrtc {}, rtmp {rtmp}, srt {srt}", at(ports.edge_rtc(i)));
         rows.push((format!("edge-{i}"), format!("http://127.0.0.1:{}   {media}", ports.edge_http(i))));
     }
@@ -122,7 +125,8 @@ fn nodes(plan: &Plan, rows: &mut Vec<(String, String)>) {
     };
     rows.push(("media nodes".into(), kind));
     for node in &plan.nodes {
-        let (p, k) = (plan.ports, node.index);
+        let p = plan.ports;
+        let k = node.index;
         let mut ports = vec![format!("rtmp {}", p.node_rtmp(k)), format!("webrtc {}", p.node_rtc(k))];
         if matches!(plan.media, MediaChoice::Srs { .. }) {
             ports.push(format!("http {}", p.node_http(k)));

@@ -52,7 +52,8 @@ fn base_url(plan: &Plan, origin: &str) -> Var {
 
 /// All settings of control-api but its listen address. `origin` is where clients reach everything.
 pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
-    let (public, nodes) = (plan.options.public.as_ref(), &plan.nodes);
+    let public = plan.options.public.as_ref();
+    let nodes = &plan.nodes;
     let base = |scheme: &str, port| match public {
         Some(public) => public.base(scheme, port),
         None => format!("{scheme}://{}", SocketAddr::new(plan.options.host, port)),

@@ -140,7 +140,8 @@ pub fn select(sources: &[(&str, Vars)], target: Target) -> Selection {
     for (index, (origin, vars)) in sources.iter().enumerate() {
         let given = || vars.iter().filter(|(_, value)| !value.is_empty());
         let other_cluster = given().any(|(name, _)| STORE_ADDRESSES.contains(&without_file_suffix(name)));
-        let (mut used, mut ignored) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut used = Vec::new();
+        let mut ignored = BTreeMap::<_, Vec<_>>::new();
         for (name, value) in given().filter(|(name, _)| !sources.iter().skip(index + 1).any(|(_, v)| has(v, name))) {
             if is_bucket_credential(name) {
                 credentials.insert(name.clone(), value.clone());

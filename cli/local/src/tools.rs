@@ -35,7 +35,8 @@ pub enum ToolError {
 
 /// Merges failed lookups into one error with one install command.
 pub(crate) fn require_all(lookups: impl IntoIterator<Item = Result<PathBuf, ToolError>>) -> Result<(), ToolError> {
-    let (mut programs, mut packages) = (Vec::new(), Vec::new());
+    let mut programs = Vec::new();
+    let mut packages = Vec::new();
     for error in lookups.into_iter().filter_map(Result::err) {
         let ToolError::Missing { programs: names, packages: providers } = error else { return Err(error) };
         programs.extend(names);

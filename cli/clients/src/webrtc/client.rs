@@ -182,7 +182,8 @@ fn redirected(sdp: &str, via: SocketAddr) -> String {
     let kept = sdp.lines().filter(|line| !line.starts_with("a=candidate:"));
     let lines = kept.map(|line| match line.strip_prefix("a=end-of-candidates") {
         Some(_) => {
-            let (ip, port) = (via.ip(), via.port());
+            let ip = via.ip();
+            let port = via.port();
             format!("a=candidate:0 1 udp 2130706431 {ip} {port} typ host\r\n{line}\r\n")
         }
         None => format!("{line}\r\n"),

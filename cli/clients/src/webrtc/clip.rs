@@ -50,7 +50,8 @@ impl Clip {
         command.args(["-c:v", "libx264", "-profile:v", "baseline", "-pix_fmt", "yuv420p"]);
         command.args(["-x264-params", "aud=1:repeat-headers=1:sliced-threads=0", "-f", "h264", "pipe:1"]);
         let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await.map_err(|error| missing(&error))?;
-        let (mut units, mut pictures) = (AccessUnits::default(), Vec::<Arc<[u8]>>::new());
+        let mut units = AccessUnits::default();
+        let mut pictures = Vec::<Arc<[u8]>>::new();
         units.push(&output.stdout);
         // A frame is complete only when the next delimiter arrives.
         units.push(&[0, 0, 0, 1, 9, 0xf0]);
@@ -106,7 +107,8 @@ mod tests {
     #[test]
     fn every_packet_of_a_repeated_frame_is_unique() {
         let picture: Vec<u8> = (0..5_000_u32).map(|at| u8::try_from(at % 251).unwrap()).collect();
-        let (one, other) = (marked(&picture, 1), marked(&picture, 1 + 60 * 250));
+        let one = marked(&picture, 1);
+        let other = marked(&picture, 1 + 60 * 250);
         assert_eq!(one[..100], picture[..100]);
         assert!(one.chunks(1_000).zip(other.chunks(1_000)).all(|(one, other)| one != other));
         assert_eq!(marked(&picture[..50], 1)[..], picture[..50]);

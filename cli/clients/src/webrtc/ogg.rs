@@ -85,7 +85,8 @@ mod tests {
         let mut bytes = page(&[3, 255, 45], &[&[1, 2, 3], long.as_slice()].concat());
         bytes.extend(page(&[255], &[9; 255]));
         bytes.extend(page(&[1, 0], &[8]));
-        let (mut ogg, mut got) = (OggPackets::default(), Vec::new());
+        let mut ogg = OggPackets::default();
+        let mut got = Vec::new();
         for byte in bytes {
             ogg.push(&[byte]);
             while let Some(packet) = ogg.next_packet().unwrap() {

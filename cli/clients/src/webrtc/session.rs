@@ -67,7 +67,8 @@ impl Numbers {
     /// Returns the change in the loss count, and the ticks since the payload type's first packet. `None` if truncated.
     fn take(&mut self, packet: &[u8]) -> Option<(i64, i32)> {
         let &[_, kind, high, low, t3, t2, t1, t0, ..] = packet else { return None };
-        let (number, ticks) = (u16::from_be_bytes([high, low]), u32::from_be_bytes([t3, t2, t1, t0]));
+        let number = u16::from_be_bytes([high, low]);
+        let ticks = u32::from_be_bytes([t3, t2, t1, t0]);
         let Some((newest, began)) = self.0.get_mut(&(kind & 127)) else {
             self.0.insert(kind & 127, (number, ticks));
             return Some((0, 0));
@@ -169,13 +170,15 @@ impl Session {
     }
 
     fn coalesced(&self, deadline: Instant) -> Instant {
-        let (now, is_playing) = (Instant::now(), self.first_video.get().is_some());
+        let now = Instant::now();
+        let is_playing = self.first_video.get().is_some();
         if is_playing && deadline > now { deadline.max(now + VIEWER_TIMER_INTERVAL) } else { deadline }
     }
 
     /// Waits for the next event, and updates the counters.
     async fn wait(&mut self, deadline: Instant, buffer: &mut [u8], cancel: &CancellationToken) -> Wake {
-        let (mut stopped, mut timer) = (pin!(cancel.cancelled()), pin!(tokio::time::sleep_until(deadline.into())));
+        let mut stopped = pin!(cancel.cancelled());
+        let mut timer = pin!(tokio::time::sleep_until(deadline.into()));
         loop {
             let frame = async {
                 match &mut self.running {

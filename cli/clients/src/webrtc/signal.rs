@@ -108,7 +108,8 @@ impl Endpoint {
         // A relative reference is resolved against the URL that answered, after redirects.
         let session = response.url().join(location).map_err(|error| MediaError::Answer(error.to_string()))?;
         let header = |name| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
-        let (edge, id) = (header("x-keystone-edge"), header("x-keystone-session"));
+        let edge = header("x-keystone-edge");
+        let id = header("x-keystone-session");
         let sdp = response.text().await.map_err(MediaError::no_answer)?;
         Ok(Answer { sdp, session, edge, id })
     }

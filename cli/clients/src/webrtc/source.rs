@@ -107,7 +107,9 @@ impl Source {
             Self::TestPicture(picture) => picture,
             Self::Encoded { h264, ogg_opus, fps } => {
                 let (tx, frames) = mpsc::channel(QUEUE_FRAMES);
-                let (video, audio, fps) = (h264.clone(), ogg_opus.clone(), *fps);
+                let video = h264.clone();
+                let audio = ogg_opus.clone();
+                let fps = *fps;
                 let task = tokio::spawn(async move {
                     tokio::join!(pump_video(Some(&video[..]), fps, &tx), pump_audio(Some(&audio[..]), &tx));
                 });
@@ -121,9 +123,10 @@ impl Source {
         let filter = picture.filter(fonts().await?);
         let (tx, frames) = mpsc::channel(QUEUE_FRAMES);
         let fps = picture.fps;
-        let (mut video, mut audio) =
-            (ffmpeg(&picture.video_args(), Some(&filter))?, ffmpeg(&picture.audio_args(), None)?);
-        let (video_out, audio_out) = (video.stdout.take(), audio.stdout.take());
+        let mut video = ffmpeg(&picture.video_args(), Some(&filter))?;
+        let mut audio = ffmpeg(&picture.audio_args(), None)?;
+        let video_out = video.stdout.take();
+        let audio_out = audio.stdout.take();
         let audio_tx = tx.clone();
         let tasks = vec![
             tokio::spawn(async move {
@@ -206,7 +209,8 @@ async fn pump(
 ) -> String {
     let Some(mut pipe) = pipe else { return "has no pipe".to_owned() };
     let mut buffer = vec![0; READ_BYTES];
-    let (mut number, mut start) = (0_u64, None);
+    let mut number = 0_u64;
+    let mut start = None;
     loop {
         let read = match pipe.read(&mut buffer).await {
             Ok(0) => return "ended".into(),

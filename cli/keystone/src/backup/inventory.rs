@@ -21,7 +21,8 @@ pub(super) struct Inventory<'a> {
 
 impl<'a> Inventory<'a> {
     pub(super) async fn open(url: &str, store: &'a Path) -> anyhow::Result<Self> {
-        let (client, path) = (connect(url).await?, store.join(MARKER));
+        let client = connect(url).await?;
+        let path = store.join(MARKER);
         let expected = column(&client, "SELECT marker FROM recording_store").await?.pop_first();
         // A failed disk must not prevent a backup of the database.
         let marker = existing(std::fs::read_to_string(&path)).unwrap_or_else(|error| {

@@ -37,7 +37,8 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
     ensure!(!args.data.is_file(), "{} is a file, not a data directory", args.data.display());
     let mut backup = open(&args)?;
     let manifest = backup.manifest.clone();
-    let (contents, version) = (manifest.contents(), &manifest.version);
+    let contents = manifest.contents();
+    let version = &manifest.version;
     let (date, (hour, minute, _)) = (manifest.created_at.date(), manifest.created_at.to_hms());
     let print = if args.json { say::note } else { say::out };
     print(&format!(
@@ -45,7 +46,8 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
     ));
     let data = DataDir::open_for_restore(&args.data)?;
     let own = own_secrets(&data)?;
-    let (root, stores) = (data.root(), data.stores(&own.cluster)?);
+    let root = data.root();
+    let stores = data.stores(&own.cluster)?;
     // Not the last start's settings: in a copy of a data directory, those name the original's folders.
     let layout = match &args.env_file {
         Some(file) => Layout::of_file(root, file)?,
@@ -254,7 +256,8 @@ mod tests {
             let layout = Layout::new(Path::new("/data"), settings).unwrap();
             check_settings(&Manifest { external_database, ..manifest() }, &layout, true).is_ok()
         };
-        let (database, rotated) = (("DATABASE_URL", "postgres://db"), ("JWT_SECRET", "newer"));
+        let database = ("DATABASE_URL", "postgres://db");
+        let rotated = ("JWT_SECRET", "newer");
         assert!(is_accepted(false, &[]) && is_accepted(true, &[database]));
         assert!(!is_accepted(true, &[]) && !is_accepted(false, &[database]));
         assert!(!is_accepted(false, &[("RECORDINGS_URL", "s3://bucket")]));

@@ -40,8 +40,8 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         }
         AccessCommand::RevokeViewer { stream, viewer_id } => {
             let done = client.post(&path(&stream, "/tokens:revoke"), &json!({ "viewer_id": viewer_id })).await?;
-            let (is_unknown, shown) =
-                (done["revoked"] == 0, CommandOutput::line(format!("Revoked tokens: {}.", done["revoked"]), done));
+            let is_unknown = done["revoked"] == 0;
+            let shown = CommandOutput::line(format!("Revoked tokens: {}.", done["revoked"]), done);
             let hint =
                 "No token has this viewer id. That of an account is `user:` and its id, as the attendance lists it.";
             return Ok(if is_unknown { shown.with_note(hint) } else { shown });

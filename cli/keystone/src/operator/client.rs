@@ -111,7 +111,8 @@ impl ApiClient {
         let folder = folder(args, config);
         let (base, again) = match (&config.api, &config.token) {
             (Some(base), Some(token)) => {
-                let (token, base) = (bare_token(token)?, find_api(base).await?);
+                let token = bare_token(token)?;
+                let base = find_api(base).await?;
                 return Ok(Self { api: Api::new(&base).with_bearer(token), base, again: Renewal::Never, folder });
             }
             (None, Some(_)) => return Err(ClientError::NoAddress),
@@ -172,7 +173,8 @@ impl ApiClient {
 
     /// All items of a list, page by page, and whether there were more than `limit`.
     pub(crate) async fn all(&mut self, path: &str, limit: usize) -> Result<(Vec<Value>, bool), ClientError> {
-        let (mut items, mut cursor) = (Vec::new(), None::<String>);
+        let mut items = Vec::new();
+        let mut cursor = None::<String>;
         loop {
             let page = match &cursor {
                 None => self.get(path).await?,
@@ -351,7 +353,9 @@ mod tests {
     #[test]
     fn a_missing_scope_is_distinguished_from_a_missing_role() {
         let explained = |body: &str| {
-            let (method, url, body) = (Method::GET, String::new(), body.to_owned());
+            let method = Method::GET;
+            let url = String::new();
+            let body = body.to_owned();
             explain("", ApiError::Status { method, url, status: StatusCode::FORBIDDEN, body }).to_string()
         };
         assert!(explained(r#"{"code":"forbidden"}"#).contains("administrators only"));

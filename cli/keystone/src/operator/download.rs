@@ -55,7 +55,8 @@ async fn write(url: &str, token: &str, partial: &Path, quiet: bool) -> Result<u6
         return Err(refused(answer.status(), &answer.text().await.unwrap_or_default()));
     }
     let mut file = File::create(partial).await.map_err(failed)?;
-    let (mut bytes, mut shown) = (0, String::new());
+    let mut bytes = 0;
+    let mut shown = String::new();
     while let Some(piece) = answer.chunk().await.map_err(ended)? {
         file.write_all(&piece).await.map_err(failed)?;
         bytes += piece.len() as u64;
@@ -75,10 +76,13 @@ async fn write(url: &str, token: &str, partial: &Path, quiet: bool) -> Result<u6
 
 /// A proxy can turn a broken response into a clean end. A complete MP4 ends with a whole `mdat` box or, if it is fragmented, `mfra` box.
 async fn is_complete(path: &Path, len: u64) -> io::Result<bool> {
-    let (mut file, mut offset, mut last_kind) = (File::open(path).await?, 0_u64, *b"mdat");
+    let mut file = File::open(path).await?;
+    let mut offset = 0_u64;
+    let mut last_kind = *b"mdat";
     while offset.saturating_add(16) <= len {
         file.seek(io::SeekFrom::Start(offset)).await?;
-        let (size, kind) = (file.read_u32().await?, file.read_u32().await?.to_be_bytes());
+        let size = file.read_u32().await?;
+        let kind = file.read_u32().await?.to_be_bytes();
         let size = if size == 1 { file.read_u64().await? } else { size.into() };
         offset = offset.saturating_add(size);
         if size < 8 || kind == last_kind {

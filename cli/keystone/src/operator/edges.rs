@@ -41,7 +41,8 @@ pub(crate) async fn drain(
 
 /// Prints a line whenever the number of sessions, that of waiting segments or the deadline changes. Returns the segments left at the deadline.
 async fn wait_for_exit(client: &mut ApiClient, edge: &str, quiet: bool) -> Result<u64, ClientError> {
-    let (mut shown, mut stranded) = (None, 0);
+    let mut shown = None;
+    let mut stranded = 0;
     loop {
         let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
         let Some(info) = edges.iter().find(|info| info["id"] == edge) else { return Ok(stranded) };

@@ -20,7 +20,8 @@ pub(crate) fn profile_file(args: &ApiArgs, config: &Config) -> Result<PathBuf, C
 }
 
 pub(crate) async fn login(args: &Login, config: &Config) -> Result<CommandOutput, ClientError> {
-    let (base, file) = (find_api(&args.url).await?, profile_file(&args.api, config)?);
+    let base = find_api(&args.url).await?;
+    let file = profile_file(&args.api, config)?;
     let email = match &args.email {
         Some(email) => email.clone(),
         None => answer("Email: ", true)?,
@@ -36,7 +37,8 @@ pub(crate) async fn login(args: &Login, config: &Config) -> Result<CommandOutput
         signed_in = api.login(&email, &password, Some(code)).await;
     }
     let signed_in = signed_in.map_err(|error| explain(&base, error))?;
-    let (is_admin, name) = (signed_in.user.role == UserRole::Admin, file.file_stem().unwrap_or_default().to_owned());
+    let is_admin = signed_in.user.role == UserRole::Admin;
+    let name = file.file_stem().unwrap_or_default().to_owned();
     let profile = Profile::create(&base, signed_in, file)?;
     let mut shown = CommandOutput::line(
         format!("Signed in to {base} as {}.", profile.email),

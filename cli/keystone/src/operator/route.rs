@@ -12,7 +12,8 @@ pub(crate) fn lines(stream: &str, explained: &Value) -> Vec<String> {
     let first = match (live, explained["choice"].as_str()) {
         (Some(placement), _) => {
             let age = number(placement, &["/age_ms"]).map_or_else(|| "-".to_owned(), span);
-            let (node, epoch) = (text(placement, &["/node"]), text(placement, &["/epoch"]));
+            let node = text(placement, &["/node"]);
+            let epoch = text(placement, &["/epoch"]);
             format!("{stream} is live on {node} ({}, epoch {epoch}, uptime {age})", text(placement, &["/protocol"]))
         }
         (None, Some(choice)) => format!("{stream} is offline and would be placed on {choice}"),

@@ -155,7 +155,8 @@ pub(crate) async fn import(
         let renaming = if rename { "&rename=true" } else { "" };
         report = client.upload(&format!("/v1/sources:import?dry_run=false{renaming}{retention}"), &csv).await?;
     }
-    let (rows, mut table) = (rows(&report), Table::new(&["line", "result", "stream", "server", "title"]));
+    let rows = rows(&report);
+    let mut table = Table::new(&["line", "result", "stream", "server", "title"]);
     for row in &rows {
         table.row(["/line", "/outcome", "/stream", "/server", "/title"].map(|field| text(row, &[field])).into());
     }

@@ -39,7 +39,8 @@ pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<
     // An older control-api rejects fields that it does not know, even null ones.
     body.retain(|_, value| !value.is_null());
     let created = client.post(&format!("/v1/streams/{stream}/tokens"), &body.into()).await?;
-    let (id, expiry) = (text(&created, &["/id"]), text(&created, &["/expires_at"]));
+    let id = text(&created, &["/id"]);
+    let expiry = text(&created, &["/expires_at"]);
     // Standard output has only the token, for scripts.
     Ok(CommandOutput::line(text(&created, &["/token"]), created)
         .with_note(format!("The {action} token with the id {id} expires at {expiry}. It is shown only once:")))

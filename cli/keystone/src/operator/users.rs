@@ -24,7 +24,8 @@ pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, Client
 fn table(users: &[Value], now_ms: u64) -> Table {
     let mut table = Table::new(&["email", "name", "role", "disabled", "signed up", "id"]);
     for user in users {
-        let (of, at) = (|field| text(user, &[field]), |field| since(user, field, now_ms));
+        let of = |field| text(user, &[field]);
+        let at = |field| since(user, field, now_ms);
         table.row(vec![
             of("/email"),
             of("/display_name"),

@@ -55,7 +55,8 @@ impl Feed {
 }
 
 async fn connect(server: &Url, name: String) -> anyhow::Result<Box<dyn Socket>> {
-    let (host, is_tls) = (server.host_str().unwrap_or_default().trim_matches(['[', ']']), server.scheme() == "rtmps");
+    let host = server.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    let is_tls = server.scheme() == "rtmps";
     let tcp = TcpStream::connect((host, server.port().unwrap_or(if is_tls { 443 } else { 1935 }))).await?;
     tcp.set_nodelay(true)?;
     let mut socket: Box<dyn Socket> = if is_tls {
@@ -70,7 +71,8 @@ async fn connect(server: &Url, name: String) -> anyhow::Result<Box<dyn Socket>> 
         flash_ver: format!("keystone-drill/{}", kit::VERSION),
         ..Connect::default()
     };
-    let (mut input, mut output) = (Vec::new(), Vec::new());
+    let mut input = Vec::new();
+    let mut output = Vec::new();
     let mut client = Client::new(Plan { role: Role::Publish, name, connect }, &kit::random::bytes(), &mut output);
     loop {
         flush(&mut socket, &mut output).await?;
@@ -87,7 +89,8 @@ async fn connect(server: &Url, name: String) -> anyhow::Result<Box<dyn Socket>> 
 
 /// Ends when the connection does.
 async fn run(socket: Box<dyn Socket>, started: Instant, frozen: CancellationToken) {
-    let ((mut reader, writer), mut ignored) = (tokio::io::split(socket), tokio::io::sink());
+    let (mut reader, writer) = tokio::io::split(socket);
+    let mut ignored = tokio::io::sink();
     tokio::select! {
         _ = tokio::io::copy(&mut reader, &mut ignored) => {}
         Some(_) = frozen.run_until_cancelled(send(writer, started)) => {}
@@ -95,7 +98,8 @@ async fn run(socket: Box<dyn Socket>, started: Instant, frozen: CancellationToke
 }
 
 async fn send(mut socket: impl AsyncWrite + Unpin, started: Instant) -> std::io::Result<()> {
-    let (first, mut output) = (frames::next(started.elapsed()).next_multiple_of(GOP_FRAMES), Vec::new());
+    let first = frames::next(started.elapsed()).next_multiple_of(GOP_FRAMES);
+    let mut output = Vec::new();
     message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, &mut output);
     push(kind::VIDEO, 0, &frames::VIDEO_CONFIG, &mut output);
     push(kind::AUDIO, 0, &frames::AUDIO_CONFIG, &mut output);

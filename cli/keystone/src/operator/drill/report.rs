@@ -42,7 +42,8 @@ impl Measurement {
 
 /// The longest wait for one of the frames `sent`, without the time that it takes to fill a part or segment.
 fn longest_gap(arrivals: &[Arrival], sent: &Range<u32>, now: Duration) -> Duration {
-    let (mut longest, mut previous) = (Duration::ZERO, frames::due(sent.start));
+    let mut longest = Duration::ZERO;
+    let mut previous = frames::due(sent.start);
     for batch in arrivals.chunk_by(|a, b| a.at == b.at) {
         let Some((last, others)) = batch.split_last() else { continue };
         if last.frame >= sent.start {

@@ -71,7 +71,8 @@ impl TestStream {
     }
 
     async fn connect(&mut self, args: &Drill) -> anyhow::Result<Feed> {
-        let (ingest, is_standby) = (&self.created.ingest, self.feed.is_some());
+        let ingest = &self.created.ingest;
+        let is_standby = self.feed.is_some();
         self.uses_backup_address = is_standby && !self.uses_backup_address;
         let server = match (self.uses_backup_address, &args.backup_rtmp) {
             (true, Some(url)) => url.clone(),
@@ -151,7 +152,8 @@ impl<'a> Round<'a> {
         ensure!(!edges.is_empty(), "no edge is ready");
         let mut missing = edges.clone();
         for _ in 0..VIEWER_BATCHES_MAX {
-            let (stream, before) = (&*self.stream, missing.len());
+            let stream = &*self.stream;
+            let before = missing.len();
             let batch =
                 edges.iter().map(|_| Viewer::webrtc(&stream.created.playback.whep, stream.token(), stream.started));
             for viewer in join_all(batch).await {

@@ -64,8 +64,10 @@ impl Viewer {
         let on_video = move |data: &[u8]| frames.send_modify(|received| received.add(data, started.elapsed()));
         let session = webrtc::observe(url, token, on_video).await.with_context(|| format!("cannot play {url}"))?;
         let address = Vec::from_iter(session.candidates().iter().map(ToString::to_string)).join(",");
-        let (edge, id) = (session.edge().map(str::to_owned), session.id().map(str::to_owned));
-        let (mut stats, owner) = (session.watch(), sender.clone());
+        let edge = session.edge().map(str::to_owned);
+        let id = session.id().map(str::to_owned);
+        let mut stats = session.watch();
+        let owner = sender.clone();
         tokio::spawn(async move {
             owner.closed().await;
             // Without the DELETE, the edge times the session out.
@@ -152,7 +154,8 @@ async fn get(http: &Client, url: &str) -> anyhow::Result<Vec<u8>> {
     let hide = |error: reqwest::Error| anyhow!(error.without_url());
     let mut response = http.get(url).send().await.map_err(hide)?;
     let edge = response.headers().get("x-keystone-edge").and_then(|edge| edge.to_str().ok());
-    let (status, path) = (response.status(), response.url().path());
+    let status = response.status();
+    let path = response.url().path();
     ensure!(status.is_success(), "{status} for {path} from {}", edge.unwrap_or("a proxy"));
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(hide)? {
