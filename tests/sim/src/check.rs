@@ -168,7 +168,9 @@ fn moved(w: &mut World, grant: &Grant) {
     let unreachable_at = w.fault_ms.max(w.control_down_ms.unwrap_or_default());
     let stalled = stalled_at.is_some_and(|at| w.now - at.max(unreachable_at) <= CUT_COUNTS_MS);
     if !cut && !stalled {
-        let (stream, from, to) = (&grant.stream, &old.node, &grant.node);
+        let stream = &grant.stream;
+        let from = &old.node;
+        let to = &grant.node;
         w.fail(format!("{stream} went from {from} to {to} though its publisher {} is there and sends", old.client));
     }
 }

@@ -66,7 +66,9 @@ async fn straight(sim: &Sim, like: &Publisher, takeover: bool) -> Option<At> {
     let param = format!("token={}{}", like.secret, if takeover { "&takeover=1" } else { "" });
     let entered = Arc::new(OnceLock::new());
     let work = {
-        let (task, stream, entered) = (sim.clone(), like.stream.clone(), Arc::clone(&entered));
+        let task = sim.clone();
+        let stream = like.stream.clone();
+        let entered = Arc::clone(&entered);
         async move { srs::come(task, n, stream, Role::Publish, param, &entered).await }
     };
     match sim.call(Proc::Out, Proc::N(n), GIVE_UP_MS, work).await {
@@ -135,7 +137,10 @@ async fn stay(sim: &Sim, (n, service, client): &At, longest_ms: u64) {
         dark_since = dark.then(|| dark_since.unwrap_or_else(|| sim.now()));
         let tired = dark_since.is_some_and(|at| sim.now().saturating_sub(at) >= DARK_MS);
         if tired || (busy && sim.now() >= until) {
-            let (task, run, client, n) = (sim.clone(), service.clone(), *client, *n);
+            let task = sim.clone();
+            let run = service.clone();
+            let client = *client;
+            let n = *n;
             sim.spawn(Proc::N(n), async move {
                 if task.w().nodes[n].service == run {
                     srs::leave(&task, n, client);

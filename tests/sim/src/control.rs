@@ -64,7 +64,8 @@ pub(crate) fn start(sim: &Sim, c: usize) {
         let skew_ms = w.controls.get(c).map_or(0, |control| control.skew_ms);
         let now = w.now;
         let table = table::fresh(&id, life, c, (EPOCH_MS + now).saturating_add_signed(skew_ms), now);
-        let (health, fleet) = (Arc::new(HealthTable::new(Controls::new(id.clone()))), Arc::new(Fleet::default()));
+        let health = Arc::new(HealthTable::new(Controls::new(id.clone())));
+        let fleet = Arc::new(Fleet::default());
         let claims = Arc::new(Claims::new(outside.clone(), Arc::clone(&kicks)));
         let journal = Arc::new(Journal::default());
         let hooks = Hooks::new(outside.clone(), Arc::clone(&claims), Arc::clone(&health), Arc::clone(&journal));

@@ -120,7 +120,8 @@ async fn refresh(sim: &Sim, e: usize, whole: bool) -> bool {
     let edge = &mut w.edges[e];
     if let Some(placements) = placements {
         edge.placements.replace(placements.into_iter());
-        (edge.missed, edge.last_number) = (false, events);
+        edge.missed = false;
+        edge.last_number = events;
     } else if events > edge.last_number && !raw {
         // Something was told that did not arrive; what is still under way shows up as a gap the next time.
         edge.missed = true;
@@ -307,9 +308,13 @@ async fn open(
 ) -> Option<At> {
     let n = sim.w().node_index(node)?;
     let sealed = ticket.seal(&KEYRING.current, Scope { node, service, stream });
-    let (role, param) = (ticket.role, format!("{}={sealed}&ice-ufrag={UFRAG}", ticket::PARAM));
+    let role = ticket.role;
+    let param = format!("{}={sealed}&ice-ufrag={UFRAG}", ticket::PARAM);
     let entered = Arc::new(OnceLock::new());
-    let (task, name, there, run) = (sim.clone(), stream.clone(), Arc::clone(&entered), service.clone());
+    let task = sim.clone();
+    let name = stream.clone();
+    let there = Arc::clone(&entered);
+    let run = service.clone();
     let life = sim.w().life(Proc::E(e));
     let opened = sim.call(Proc::E(e), Proc::N(n), NODE_MS, async move {
         // A ticket is good for one run only.
@@ -347,12 +352,16 @@ async fn open(
 }
 
 fn report(sim: &Sim, e: usize, node: &NodeId, service: &ServiceId, met: ProbeOutcome) {
-    let (task, node) = (sim.clone(), node.clone());
+    let task = sim.clone();
+    let node = node.clone();
     let report = NodeReport { service: service.clone(), met };
     let edge = id(e);
     sim.spawn(Proc::E(e), async move {
         for c in forward::order(&task) {
-            let (there, edge, node, report) = (task.clone(), edge.clone(), node.clone(), report.clone());
+            let there = task.clone();
+            let edge = edge.clone();
+            let node = node.clone();
+            let report = report.clone();
             let work = async move { routes::report(&there, c, &edge, &node, report) };
             if task.call(Proc::E(e), Proc::C(c), CONTROL_MS, work).await.is_ok() {
                 return;

@@ -182,7 +182,8 @@ async fn link(sim: &Sim, fault: Fault) {
         let mut w = sim.w();
         let mut servers = w.servers();
         w.dice.shuffle(&mut servers);
-        let (from, to) = (servers[0], servers[1]);
+        let from = servers[0];
+        let to = servers[1];
         w.note(|| format!("{fault:?} from {from:?} to {to:?}"));
         (from, to, w.now + w.dice.between(2_000, 30_000))
     };
@@ -268,7 +269,8 @@ fn revive_node(sim: &Sim, n: usize) {
         let Ok(service) = ServiceId::parse(&format!("n{n}run{life}")) else { return };
         let now = w.now;
         let node = &mut w.nodes[n];
-        (node.service, node.began) = (service, now);
+        node.service = service;
+        node.began = now;
         node.clients.clear();
         node.names.clear();
         w.note(|| format!("node {n} begins"));
@@ -323,12 +325,15 @@ async fn bad_channel(sim: &Sim) {
         let mut w = sim.w();
         w.seen("bad channel");
         w.disturbed = (0..w.nodes.len()).collect();
-        (w.lost_percent, w.twice_percent, w.slow_percent) =
-            (w.dice.between(1, 30), w.dice.between(0, 20), w.dice.between(0, 30));
+        w.lost_percent = w.dice.between(1, 30);
+        w.twice_percent = w.dice.between(0, 20);
+        w.slow_percent = w.dice.between(0, 30);
     }
     for_a_while(sim, 5_000, 30_000).await;
     let mut w = sim.w();
-    (w.lost_percent, w.twice_percent, w.slow_percent) = (0, 0, 0);
+    w.lost_percent = 0;
+    w.twice_percent = 0;
+    w.slow_percent = 0;
 }
 
 /// Makes everything whole, for the quiet at the end.

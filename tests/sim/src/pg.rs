@@ -112,7 +112,8 @@ impl Pg {
     }
 
     pub(crate) fn held(&self, stream: &StreamId) -> Option<LiveClaim> {
-        let (claim, row) = (self.claims.get(stream)?, self.rows.get(stream)?);
+        let claim = self.claims.get(stream)?;
+        let row = self.rows.get(stream)?;
         let State::Live { session, owner } = &claim.state else { return None };
         Some(LiveClaim {
             stream: stream.clone(),
@@ -130,7 +131,8 @@ impl Pg {
     }
 
     fn asked(&self, stream: &StreamId, now_ms: u64) -> ClaimResult {
-        let (before, claim) = (self.held(stream), self.claims.get(stream).cloned());
+        let before = self.held(stream);
+        let claim = self.claims.get(stream).cloned();
         let last = claim.as_ref().and_then(|claim| match &claim.state {
             State::Free { last: Some((_, from)) } => Some(from.clone()),
             State::Free { last: None } | State::Reserved { .. } | State::Live { .. } => None,
@@ -173,7 +175,9 @@ impl Pg {
         };
         let next = before.as_ref().map_or(1, |claim| claim.epoch + 1);
         let Some(epoch) = granted.or_else(|| fenced.then_some(next)) else { return Some(asked) };
-        let (session, node, service) = (by.session, by.node.clone(), by.service.clone());
+        let session = by.session;
+        let node = by.node.clone();
+        let service = by.service.clone();
         let state = match live {
             None => State::Reserved { session, node, service, until_ms: now + RESERVED_MS },
             Some((client, _)) => State::Live { session, owner: ConnectionId { node, service, client: client.clone() } },
@@ -184,7 +188,8 @@ impl Pg {
             let given_up = |node: &NodeId| u64::from(from_node.as_ref() == Some(node));
             let own = self.streams(by.node);
             let total: u64 = room.among.iter().map(|node| self.streams(node) - given_up(node)).sum();
-            let (weight, weights) = (u64::from(room.weight), u64::from(room.weights));
+            let weight = u64::from(room.weight);
+            let weights = u64::from(room.weights);
             let bound = (125 * (total + 1) * weight).div_ceil(100 * weights);
             if (room.limit.is_some_and(|limit| own >= u64::from(limit)) || own >= bound) && !self.no_bound {
                 return None;
@@ -223,7 +228,8 @@ impl Pg {
         late: bool,
         now_ms: u64,
     ) -> Confirmed {
-        let (claim, old) = (self.claims.get(stream).cloned(), self.held(stream));
+        let claim = self.claims.get(stream).cloned();
+        let old = self.held(stream);
         let epoch = match rules::confirm(claim.as_ref(), session, epoch, from) {
             Confirm::Live { epoch } => {
                 let again = claim.as_ref().is_some_and(|claim| matches!(claim.state, State::Free { .. }));
@@ -283,7 +289,8 @@ impl Pg {
 
     /// Frees the stream of a connection that ended by `at_ms`.
     pub(crate) fn end(&mut self, from: &ConnectionId, stream: &StreamId, at_ms: u64) -> Vec<Ended> {
-        let (broken, forgets) = (self.anybody_ends, self.forgets_epochs);
+        let broken = self.anybody_ends;
+        let forgets = self.forgets_epochs;
         let later = self.rows.get(stream).is_some_and(|row| row.since_ms > at_ms);
         let Some(claim) = self.claims.get_mut(stream).filter(|claim| !later && (rules::ends(claim, from) || broken))
         else {
@@ -376,6 +383,8 @@ fn ended(stream: &StreamId, claim: &Claim) -> Option<Ended> {
         State::Reserved { session, node, service, .. } => (*session, false, node, service, None),
         State::Live { session, owner } => (*session, true, &owner.node, &owner.service, Some(owner.client.clone())),
     };
-    let (stream, node, service) = (stream.clone(), node.clone(), service.clone());
+    let stream = stream.clone();
+    let node = node.clone();
+    let service = service.clone();
     Some(Ended { stream, epoch: claim.epoch, session, live, node, service, client, owner: OWNER, reconnect_ms: 0 })
 }

@@ -88,7 +88,8 @@ impl Sim {
                 if !w.linked(proc, Proc::Redis) {
                     continue;
                 }
-                let (lost, twice) = (w.lost_percent, w.twice_percent);
+                let lost = w.lost_percent;
+                let twice = w.twice_percent;
                 if w.dice.percent(lost) {
                     w.seen("message lost");
                     0
@@ -105,7 +106,8 @@ impl Sim {
                     let slow = w.slow_percent;
                     if w.dice.percent(slow) { w.dice.between(10, 1_500) } else { w.dice.between(1, 5) }
                 };
-                let (sim, message) = (self.clone(), message.clone());
+                let sim = self.clone();
+                let message = message.clone();
                 self.spawn(proc, async move {
                     sim.timer(proc, late).await;
                     // What was under way when the connection broke is lost with it.

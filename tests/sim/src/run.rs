@@ -136,7 +136,8 @@ fn people(sim: &Sim, streams: u64) {
             let takeover = if w.dice.percent(40) { 25 } else { 0 };
             (direct, w.dice.percent(30), w.dice.percent(20), takeover, w.dice.between(2_000, 40_000))
         };
-        let (secret, credential) = (key.expose().to_owned(), Credential::StreamKey { hash: key.hash() });
+        let secret = key.expose().to_owned();
+        let credential = Credential::StreamKey { hash: key.hash() };
         let like = Publisher {
             stream,
             secret,
@@ -156,7 +157,8 @@ fn people(sim: &Sim, streams: u64) {
         if rival {
             let bytes = sim.w().dice.bytes16();
             let jti = TokenId::from_bytes(bytes);
-            let (secret, credential) = (format!("{jti}.{}", like.stream), Credential::Token { jti });
+            let secret = format!("{jti}.{}", like.stream);
+            let credential = Credential::Token { jti };
             clients::publisher(sim, Publisher { secret, credential, takeover_percent: 0, ..like.clone() });
         }
         clients::publisher(sim, like);
@@ -175,7 +177,8 @@ pub type Failed = Vec<(u64, String)>;
 ///
 /// Unless it is to `keep_going`, only what comes before a failure is run after it, so that the first of them is the lowest.
 pub fn run_many(from: u64, seeds: u64, broken: Broken, keep_going: bool) -> (Failed, BTreeMap<&'static str, u64>) {
-    let (next, stop) = (AtomicU64::new(from), AtomicU64::new(from.saturating_add(seeds)));
+    let next = AtomicU64::new(from);
+    let stop = AtomicU64::new(from.saturating_add(seeds));
     let all = Mutex::new((Vec::new(), BTreeMap::new()));
     let work = || {
         loop {

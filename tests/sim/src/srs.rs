@@ -111,7 +111,8 @@ fn enter(w: &mut World, n: usize, stream: &StreamId, role: Role, param: &str, no
     if role == Role::Publish {
         node.names.insert(stream.clone(), id);
     }
-    let (stream, param) = (stream.clone(), param.to_owned());
+    let stream = stream.clone();
+    let param = param.to_owned();
     node.clients.insert(
         id,
         Client {

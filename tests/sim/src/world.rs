@@ -125,7 +125,8 @@ impl World {
 
     /// All server processes and stores, whether up or not.
     pub(crate) fn servers(&self) -> Vec<Proc> {
-        let (controls, edges) = ((0..self.controls.len()).map(Proc::C), (0..self.edges.len()).map(Proc::E));
+        let controls = (0..self.controls.len()).map(Proc::C);
+        let edges = (0..self.edges.len()).map(Proc::E);
         controls.chain(edges).chain((0..self.nodes.len()).map(Proc::N)).chain([Proc::Pg, Proc::Redis]).collect()
     }
 
@@ -190,7 +191,9 @@ impl World {
         self.open_directions.clear();
         self.draining.clear();
         self.overloaded.clear();
-        (self.lost_percent, self.twice_percent, self.slow_percent) = (0, 0, 0);
+        self.lost_percent = 0;
+        self.twice_percent = 0;
+        self.slow_percent = 0;
     }
 
     /// Notes who is cut off from whom right now, so that the checks know it a while longer.

@@ -72,7 +72,8 @@ fn a_lost_hook_leaves_no_second_publisher() {
 #[test]
 fn the_same_seed_is_the_same_run() {
     for seed in [3, 8] {
-        let (one, other) = (run(seed, Broken::Nothing, false), run(seed, Broken::Nothing, true));
+        let one = run(seed, Broken::Nothing, false);
+        let other = run(seed, Broken::Nothing, true);
         assert_eq!((one.steps, one.fingerprint, &one.seen), (other.steps, other.fingerprint, &other.seen));
         assert!(one.trace.is_empty() && !other.trace.is_empty());
     }

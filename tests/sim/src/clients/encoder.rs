@@ -70,7 +70,8 @@ pub(super) async fn publish(sim: &Sim, like: &Publisher, takeover: bool) -> Opti
 
 /// The owner ends the broadcast at about the moment that the encoder stops.
 fn end_broadcast(sim: &Sim, stream: StreamId) {
-    let (c, task) = (crate::forward::order(sim)[0], sim.clone());
+    let c = crate::forward::order(sim)[0];
+    let task = sim.clone();
     sim.spawn(Proc::C(c), async move {
         let delay = task.w().dice.below(100);
         task.sleep(delay).await;

@@ -185,7 +185,8 @@ impl KickQueue for Ports {
 
 impl Announcer for Ports {
     async fn stream_live(&self, claim: &LiveClaim, moved: bool) {
-        let (me, placement) = (Proc::C(self.c), claim.placement());
+        let me = Proc::C(self.c);
+        let placement = claim.placement();
         self.sim.w().note(|| format!("control {}: {} is live on {}", self.c, claim.stream, claim.from.node));
         if self.redis(|redis, _| redis.place(&placement)).await.is_ok() {
             self.sim.tell(me, Event::StreamLive { placement, owner: claim.owner, moved }).await;

@@ -84,7 +84,8 @@ fn perform(sim: &Sim, c: usize, output: Output) {
 
 fn publish(sim: &Sim, c: usize, to: Option<ControlId>, bytes: Vec<u8>) {
     let only = to.map(|id| sim.w().controls.iter().position(|control| control.id == id));
-    let (task, looped) = (sim.clone(), sim.w().broken == Broken::AdoptWhileDown && only.is_none());
+    let task = sim.clone();
+    let looped = sim.w().broken == Broken::AdoptWhileDown && only.is_none();
     sim.spawn(Proc::C(c), async move {
         let sent = task.redis(Proc::C(c), |_, _| ()).await.is_ok();
         if sent {
@@ -122,7 +123,8 @@ fn happened(sim: &Sim, c: usize, event: &Event) {
     let mut w = sim.w();
     match event {
         Event::Adopted { from, entries } => {
-            let (life, now) = (w.controls[c].watched.cut_since, w.now);
+            let life = w.controls[c].watched.cut_since;
+            let now = w.now;
             w.note(|| format!("control {c}: adopts {entries} sessions of {from}"));
             w.seen("adoption");
             let others_cut = w.controls.iter().any(|control| control.watched.cut_since.is_some());

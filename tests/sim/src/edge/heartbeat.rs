@@ -20,7 +20,8 @@ pub(super) async fn watch(sim: &Sim, e: usize, standby: SessionId) {
 }
 
 fn tick(w: &mut World, e: usize, standby: SessionId) -> Option<()> {
-    let (now, own) = (w.now, w.edges[e].ingests.get(&standby)?);
+    let now = w.now;
+    let own = w.edges[e].ingests.get(&standby)?;
     let live = w.edges[e].placements.get(&own.stream).map(|at| at.session).filter(|session| *session != standby);
     let publisher = live.or(own.monitor.as_ref().map(|(publisher, _)| *publisher))?;
     let mark = Mark { dts: MediaTime::from_millis(now.cast_signed()), fingerprint: now };

@@ -46,7 +46,8 @@ pub(super) async fn probe(sim: &Sim, e: usize, instance: &Instance) {
     sim.w().edges[e].liveness.record_failover(sim.elapsed());
     sim.w().note(|| format!("edge {e}: {} has failed ({outcome:?})", instance.service));
     super::report(sim, e, &instance.node, &instance.service, outcome);
-    let (task, service) = (sim.clone(), instance.service.clone());
+    let task = sim.clone();
+    let service = instance.service.clone();
     sim.spawn(Proc::E(e), async move {
         loop {
             task.timer(Proc::E(e), RECOVERY_INTERVAL_MS).await;
@@ -59,10 +60,13 @@ pub(super) async fn probe(sim: &Sim, e: usize, instance: &Instance) {
 }
 
 async fn find_failure(sim: &Sim, e: usize, n: usize, service: &ServiceId) -> Option<ProbeOutcome> {
-    let (sent, nodes) = (sim.now(), sim.w().nodes.len());
-    let (response, witness) = (Arc::new(OnceLock::new()), Arc::new(OnceLock::new()));
+    let sent = sim.now();
+    let nodes = sim.w().nodes.len();
+    let response = Arc::new(OnceLock::new());
+    let witness = Arc::new(OnceLock::new());
     for asked in 0..nodes {
-        let (task, slot) = (sim.clone(), Arc::clone(if asked == n { &response } else { &witness }));
+        let task = sim.clone();
+        let slot = Arc::clone(if asked == n { &response } else { &witness });
         sim.spawn(Proc::E(e), async move {
             let result = identify(&task, e, asked).await;
             let responded = result.is_ok();

@@ -33,9 +33,11 @@ fn status(w: &mut World, e: usize, stream: &StreamId, takeover: Option<Term>) ->
 }
 
 async fn survey(sim: &Sim, e: usize, stream: &StreamId, takeover: Option<Term>) -> Survey {
-    let (edges, mut survey) = (sim.w().edges.len(), Survey::default());
+    let edges = sim.w().edges.len();
+    let mut survey = Survey::default();
     for other in (0..edges).filter(|other| *other != e) {
-        let (task, stream) = (sim.clone(), stream.clone());
+        let task = sim.clone();
+        let stream = stream.clone();
         let respond = async move { status(&mut task.w(), other, &stream, takeover) };
         match sim.call(Proc::E(e), Proc::E(other), STATUS_TIMEOUT_MS, respond).await {
             Ok(status) => survey.responses.push((super::id(other), status)),

@@ -65,7 +65,8 @@ enum Rejected {
 
 /// Accepts an encoder's connection. It stays in the edge's `ingests` until it is rejected or ends.
 pub(crate) fn accept(sim: &Sim, e: usize, request: ReserveRequest) {
-    let (stream, silence) = (request.stream.clone(), Silence::default());
+    let stream = request.stream.clone();
+    let silence = Silence::default();
     let ingest = Ingest {
         stream,
         paused_since: None,
@@ -217,7 +218,8 @@ impl Publisher {
                 }
                 Some(StandbyAnswer::Wait) | None => {}
             }
-            let (due, stalled) = (self.sim.now() + millis(STANDBY_INTERVAL), self.stalled());
+            let due = self.sim.now() + millis(STANDBY_INTERVAL);
+            let stalled = self.stalled();
             while self.sim.now() < due && self.stalled() == stalled {
                 self.sim.timer(Proc::E(self.e), POLL_INTERVAL_MS).await;
             }
@@ -238,7 +240,8 @@ impl Publisher {
 
     async fn renew(&self, state: StandbyState) -> Option<StandbyAnswer> {
         let ReserveRequest { stream, session, edge, protocol, credential, backup, .. } = self.request.clone();
-        let (twin, stalled) = (self.monitor(Monitor::is_twin) == Some(true), self.stalled());
+        let twin = self.monitor(Monitor::is_twin) == Some(true);
+        let stalled = self.stalled();
         let client = Ipv4Addr::LOCALHOST.into();
         let request =
             StandbyRequest { stream, session, edge, protocol, credential, client, backup, state, twin, stalled };
@@ -277,7 +280,9 @@ impl Publisher {
 
     /// Watches the node for one interval. An overloaded edge reads late, which looks like silence.
     async fn loses_connection(&self, instance: &Instance) -> bool {
-        let (sim, edge, last_read) = (&self.sim, Proc::E(self.e), self.sim.now());
+        let sim = &self.sim;
+        let edge = Proc::E(self.e);
+        let last_read = self.sim.now();
         sim.timer(edge, POLL_INTERVAL_MS).await;
         let Some((n, service, client)) = self.ingest(|ingest| ingest.push.clone()) else { return true };
         let reachable = sim.w().linked(edge, Proc::N(n));
@@ -324,7 +329,8 @@ impl Publisher {
 
     /// Never returns.
     async fn report_silence(&self) {
-        let (sim, muted) = (&self.sim, self.sim.w().broken == Broken::SilenceUnreported);
+        let sim = &self.sim;
+        let muted = self.sim.w().broken == Broken::SilenceUnreported;
         loop {
             sim.timer(Proc::E(self.e), millis(Silence::SAMPLE_INTERVAL)).await;
             let sending = self.forward_media();

@@ -71,7 +71,9 @@ async fn pull_from_node(sim: &Sim, e: usize, instance: &Instance) -> Option<Inpu
 }
 
 async fn subscribe(sim: &Sim, e: usize, at: Placement) -> Option<Input> {
-    let (other, task, publisher) = (publishers_edge(&sim.w(), &at)?, sim.clone(), at.session);
+    let other = publishers_edge(&sim.w(), &at)?;
+    let task = sim.clone();
+    let publisher = at.session;
     let serves = async move { task.w().edges[other].ingests.contains_key(&publisher) };
     sim.call(Proc::E(e), Proc::E(other), SUBSCRIBE_TIMEOUT_MS, serves).await.ok().filter(|serves| *serves)?;
     sim.w().seen("pull from the publisher's edge");

@@ -56,7 +56,8 @@ impl Part {
 
     fn close(&mut self) -> Option<ClosedWindow> {
         self.interrupted = false;
-        let (stream, epoch) = (self.stream.clone(), self.ended_epoch);
+        let stream = self.stream.clone();
+        let epoch = self.ended_epoch;
         Some(ClosedWindow { stream, epoch, owner: OWNER, reason: self.reason?, reconnect_ms: 0 })
     }
 }
@@ -106,7 +107,9 @@ impl Pg {
         let guess = if reason == EndReason::ClientLeft && row.edge.is_some() { EndReason::Reconciled } else { reason };
         let reason = part.reason.filter(|_| is_guess).unwrap_or(guess);
         let waits = if self.no_window { Waits::Nothing } else { waits(reason, row.protocol(), has_successor) };
-        (part.ended_ms, part.ended_epoch, part.reason) = (Some(at_ms), epoch, Some(reason));
+        part.ended_ms = Some(at_ms);
+        part.ended_epoch = epoch;
+        part.reason = Some(reason);
         part.interrupted = waits == Waits::Broadcast;
         if waits == Waits::Nothing { 0 } else { WINDOW_MS }
     }

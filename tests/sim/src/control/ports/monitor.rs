@@ -74,7 +74,8 @@ impl MonitorPorts for Ports {
         service: ServiceId,
     ) -> Result<Option<NodeReport>, ControlUnavailable> {
         let other = index(url)?;
-        let (sim, node) = (self.sim.clone(), node.clone());
+        let sim = self.sim.clone();
+        let node = node.clone();
         let probed = async move { monitor(&sim, other).probe_for_another(&node, service).await };
         self.sim.call(Proc::C(self.c), Proc::C(other), ANSWER_MS, probed).await.map_err(|_| ControlUnavailable)
     }
@@ -88,7 +89,9 @@ impl MonitorPorts for Ports {
         report: NodeReport,
     ) -> Result<(), ControlUnavailable> {
         let other = index(url)?;
-        let (sim, node, by) = (self.sim.clone(), node.clone(), by.clone());
+        let sim = self.sim.clone();
+        let node = node.clone();
+        let by = by.clone();
         let taken = async move { monitor(&sim, other).reported(&node, &by, report, true) };
         self.sim.call(Proc::C(self.c), Proc::C(other), ANSWER_MS, taken).await.map_err(|_| ControlUnavailable)
     }

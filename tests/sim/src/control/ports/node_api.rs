@@ -24,7 +24,8 @@ impl Ports {
         work: impl FnOnce(&Sim, usize) -> T + Send + 'static,
     ) -> Result<T, NodeError> {
         let n = self.sim.w().node_index(node).ok_or(NodeError::Gone)?;
-        let (sim, run) = (self.sim.clone(), service.clone());
+        let sim = self.sim.clone();
+        let run = service.clone();
         let response = self.sim.call(Proc::C(self.c), Proc::N(n), API_TIMEOUT_MS, async move {
             let same = sim.w().nodes[n].service == run;
             same.then(|| work(&sim, n))
@@ -69,7 +70,9 @@ impl NodeApi for Ports {
     }
 
     async fn kick(&self, client: &ConnectionId) -> Result<(), NodeError> {
-        let (c, id, node) = (self.c, client.client.clone(), client.node.clone());
+        let c = self.c;
+        let id = client.client.clone();
+        let node = client.node.clone();
         let number = srs::client_number(&id).ok_or(NodeError::Gone)?;
         let end = move |sim: &Sim, n: usize| srs::close(sim, n, number, srs::Closer::Arbitrated);
         let kicked = self.ask(&node, &client.service, end).await;
