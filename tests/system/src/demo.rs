@@ -80,7 +80,8 @@ async fn show(args: &Demo, cluster: &mut Cluster, cancel: &CancellationToken) ->
 
 /// Where to go, and what to try there.
 fn introduction(cluster: &mut Cluster) -> Vec<String> {
-    let (admin, origin) = (cluster.admin(), cluster.origin());
+    let admin = cluster.admin();
+    let origin = cluster.origin();
     let node = cluster.children().running().into_iter().find(|(name, _)| name.starts_with("node-"));
     let mut lines = vec![
         format!("Keystone is running: {origin}"),

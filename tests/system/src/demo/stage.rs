@@ -87,7 +87,8 @@ impl Held {
     fn is_over(&mut self, seen: impl Fn(Stats) -> u64) -> bool {
         let stats = self.session.stats();
         if seen(stats) != self.seen {
-            (self.seen, self.since) = (seen(stats), Instant::now());
+            self.seen = seen(stats);
+            self.since = Instant::now();
         }
         stats.state.ended() || self.since.elapsed() > PATIENCE
     }
@@ -318,7 +319,8 @@ async fn make(api: &Api, title: &str) -> anyhow::Result<(StreamId, String)> {
         let rotated: RotatedKey = serde_json::from_value(api.value(Method::POST, &path, Some(&json!({}))).await?)?;
         return Ok((known.id, rotated.stream_key));
     }
-    let (title, visibility) = (title.to_owned(), Visibility::Public);
+    let title = title.to_owned();
+    let visibility = Visibility::Public;
     let body = CreateStream { title, visibility, record: true, ..CreateStream::default() };
     let made = api.create_stream(&body).await?;
     Ok((made.stream.id, made.stream_key))

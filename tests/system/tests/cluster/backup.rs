@@ -31,9 +31,11 @@ async fn restore(file: &Path, data: &Path, flags: &[&str]) -> Result<String, Str
 
 #[tokio::test]
 async fn backup_of_a_live_cluster_plays_after_a_restore() {
-    let (folder, target) = (Scratch::new("backup"), Scratch::new("restored"));
-    let (file, source, data) =
-        (folder.path().join("backup.zip"), folder.path().join("source.flv"), target.path().join("data"));
+    let folder = Scratch::new("backup");
+    let target = Scratch::new("restored");
+    let file = folder.path().join("backup.zip");
+    let source = folder.path().join("source.flv");
+    let data = target.path().join("data");
     let encode = "-f lavfi -i testsrc2=s=160x90:r=25 -t 90 -c:v libx264 -preset ultrafast -g 25";
     assert!(ffmpeg(encode).arg(&source).status().await.unwrap().success());
     let publish = |url: &str| ffmpeg("-re -i").arg(&source).args(["-c", "copy", "-f", "flv", url]).spawn().unwrap();

@@ -21,8 +21,8 @@ pub(crate) async fn behind_one_address(up: &Up) {
     let balancer = Balancer::start(SocketAddr::from((Ipv4Addr::LOCALHOST, ports.edge_rtc(1)))).await;
     let url = |what| format!("http://127.0.0.1:{}/rtc/v1/{what}/{stream}", ports.edge_http(0));
 
-    let (adopted, sent) =
-        ("keystone_edge_webrtc_adopted_total", "keystone_edge_webrtc_packets_total{direction=\"sent\"}");
+    let adopted = "keystone_edge_webrtc_adopted_total";
+    let sent = "keystone_edge_webrtc_packets_total{direction=\"sent\"}";
     let before = (metric(ports.edge_http(1), adopted).await, metric(ports.edge_http(0), sent).await);
     let via = Some(balancer.address);
     let options = PublishOptions {

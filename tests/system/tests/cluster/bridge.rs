@@ -79,8 +79,10 @@ async fn unusual_audio_plays_through_real_srs_with_the_settings_of_0_2() {
         feed.extend(ffmpeg(&format!("{INPUT} {CODECS} {options} -f mpegts -")).output().await.unwrap().stdout);
     }
     std::fs::write(folder.path().join("feed.ts"), feed).unwrap();
-    let (listed, changing) = (up.stream(Visibility::Public).await.id, up.stream(Visibility::Public).await.id);
-    let (port, token) = (up.cluster.plan().ports.edge_srt(0), up.token(&changing, Role::Publish).await.token);
+    let listed = up.stream(Visibility::Public).await.id;
+    let changing = up.stream(Visibility::Public).await.id;
+    let port = up.cluster.plan().ports.edge_srt(0);
+    let token = up.token(&changing, Role::Publish).await.token;
     let srt = format!("srt://127.0.0.1:{port}?streamid=%23!::r=live/{changing},m=publish,token={token}");
     let commands = [
         (listed.clone(), format!("-re {INPUT} {CODECS} -ac 2 -aac_pce 1 -f flv {}", rtmp_url(&up, &listed).await)),
@@ -88,7 +90,8 @@ async fn unusual_audio_plays_through_real_srs_with_the_settings_of_0_2() {
     ];
     let play = async |(stream, command): &(StreamId, String)| {
         let mut encoder = ffmpeg(command).current_dir(folder.path()).spawn().unwrap();
-        let (node, viewer) = (up.live(stream).await.node, up.play_whep(1, stream).await);
+        let node = up.live(stream).await.node;
+        let viewer = up.play_whep(1, stream).await;
         for _ in 0..4 {
             keeps_playing(&viewer).await;
         }

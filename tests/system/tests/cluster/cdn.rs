@@ -99,7 +99,8 @@ impl Cache {
 
     /// Many viewers request `uri` at once. One request reaches an edge, and all get its body.
     async fn get_shared(&self, uri: &str) -> Vec<u8> {
-        let (mut misses, mut bodies) = (0, Vec::new());
+        let mut misses = 0;
+        let mut bodies = Vec::new();
         for response in join_all((0..VIEWERS).map(|_| self.get(uri))).await {
             assert_eq!(response.status(), 200, "{uri}");
             misses += usize::from(response.headers()["x-cache"] != "HIT");

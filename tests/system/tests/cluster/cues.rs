@@ -65,7 +65,9 @@ async fn follow_hls(port: u16, stream: StreamId) -> Cues {
         let text = String::from_utf8(get(name).await?.into()).unwrap();
         Some(text.lines().filter(|line| !line.starts_with('#')).map(str::to_owned).collect::<Vec<_>>())
     };
-    let (mut cues, mut loaded, mut ticks) = (Cues::new(), BTreeSet::new(), interval(Duration::from_millis(200)));
+    let mut cues = Cues::new();
+    let mut loaded = BTreeSet::new();
+    let mut ticks = interval(Duration::from_millis(200));
     let mut variant = String::new();
     while !cues.iter().any(|cue| cue.1.starts_with("last")) {
         ticks.tick().await;
@@ -90,7 +92,8 @@ struct Viewer(watch::Receiver<Cues>, SessionHandle);
 impl Viewer {
     async fn start(up: &Up, edge: u16, stream: &StreamId) -> Self {
         let url = format!("http://127.0.0.1:{}/rtc/v1/whep/{stream}", up.cluster.plan().ports.edge_http(edge));
-        let ((sender, cues), token) = (watch::channel(Cues::new()), up.token(stream, Role::Play).await.token);
+        let (sender, cues) = watch::channel(Cues::new());
+        let token = up.token(stream, Role::Play).await.token;
         let on_video = move |frame: &[u8]| {
             for cue in media::nal_units(frame).filter(|unit| unit.starts_with(&[6, 5])).filter_map(read_sei).flatten() {
                 sender.send_modify(|seen| seen.extend(seen.iter().all(|(id, _)| *id != cue.0).then_some(cue)));
@@ -119,7 +122,8 @@ struct Poster {
 
 impl Poster {
     async fn new(up: &Up) -> Self {
-        let (new, ports) = (trial::stream(&up.user, "Cues").await.unwrap(), &up.cluster.plan().ports);
+        let new = trial::stream(&up.user, "Cues").await.unwrap();
+        let ports = &up.cluster.plan().ports;
         let urls =
             [0, 1].map(|edge| format!("http://127.0.0.1:{}/rtc/v1/cues/{}", ports.edge_http(edge), new.stream.id));
         Self { stream: new.stream.id, key: new.stream_key, urls }
@@ -131,10 +135,13 @@ impl Poster {
 
     /// Posts five cues a second at alternating edges, until `count` are accepted and `is_done`.
     async fn run(&self, label: &str, count: usize, is_done: impl Fn() -> bool) -> Cues {
-        let (mut accepted, mut ticks, mut refusals) = (Cues::new(), interval(Duration::from_millis(200)), 0);
+        let mut accepted = Cues::new();
+        let mut ticks = interval(Duration::from_millis(200));
+        let mut refusals = 0;
         while accepted.len() < count || !is_done() {
             ticks.tick().await;
-            let (url, text) = (&self.urls[accepted.len() % 2], format!("{label} {} ü", accepted.len()));
+            let url = &self.urls[accepted.len() % 2];
+            let text = format!("{label} {} ü", accepted.len());
             match post(url, &self.key, json!({ "kind": "caption", "data": text, "language": "de" })).await {
                 Ok(id) => accepted.push((id, text)),
                 Err(code) => {
@@ -172,7 +179,8 @@ async fn survive_failures(mut up: Up, count: usize) {
     let posters = [Poster::new(&up).await, Poster::new(&up).await, Poster::new(&up).await];
     let (encoders, browser) = publish(&up, &posters).await;
     let start = |poster: usize| join_all([0, 1].map(|edge| Viewer::start(&up, edge, &posters[poster].stream)));
-    let (viewers, is_done) = (join_all([0, 1, 2].map(start)).await, std::cell::Cell::new(false));
+    let viewers = join_all([0, 1, 2].map(start)).await;
+    let is_done = std::cell::Cell::new(false);
     let port = up.cluster.plan().ports.edge_http(1);
     let hls = posters.each_ref().map(|poster| tokio::spawn(follow_hls(port, poster.stream.clone())));
     let failures = async {
@@ -206,7 +214,8 @@ async fn survive_failures(mut up: Up, count: usize) {
     let (accepted, publishers) =
         tokio::join!(join_all(posters.iter().map(|poster| poster.run("cue", count, || is_done.get()))), failures);
     for (index, (mut accepted, hls)) in accepted.into_iter().zip(hls).enumerate() {
-        let (protocol, viewers) = (["RTMP", "SRT", "WHIP"][index], &viewers[index]);
+        let protocol = ["RTMP", "SRT", "WHIP"][index];
+        let viewers = &viewers[index];
         accepted.extend(posters[index].run("last", 1, || true).await);
         for (edge, viewer) in viewers.iter().enumerate() {
             assert_eq!(viewer.until(&accepted.last().unwrap().1).await, accepted, "{protocol} at edge {edge}");
@@ -226,10 +235,11 @@ async fn accepted_cues_arrive_once_and_in_order_across_killed_nodes_and_reconnec
 #[tokio::test]
 async fn refusals_say_why_and_a_rehearsal_stays_private() {
     let up = Up::start_default(&[]).await;
-    let (poster, radio, cue) =
-        (Poster::new(&up).await, Poster::new(&up).await, json!({ "kind": "metadata", "data": { "slide": 2 } }));
-    let (Poster { stream, key, urls }, radio_encoder) =
-        (&poster, encode(&format!("-vn -f flv {}", radio.rtmp(&up, 0))));
+    let poster = Poster::new(&up).await;
+    let radio = Poster::new(&up).await;
+    let cue = json!({ "kind": "metadata", "data": { "slide": 2 } });
+    let Poster { stream, key, urls } = &poster;
+    let radio_encoder = encode(&format!("-vn -f flv {}", radio.rtmp(&up, 0)));
     let once = up
         .user
         .create_token(stream, &CreateToken { single_use: true, ..CreateToken::new(Role::Publish) })
@@ -296,16 +306,18 @@ mod all_only {
             children.set_env(edge, "EDGE_REGION_LISTEN", "127.0.0.1:0").unwrap();
             children.start_again(edge).await.unwrap();
         }
-        let (far, name) =
-            (up.cluster.plan().ports.edge_http(1), r#"keystone_edge_region_bytes_total{direction="received"}"#);
+        let far = up.cluster.plan().ports.edge_http(1);
+        let name = r#"keystone_edge_region_bytes_total{direction="received"}"#;
         let is_linked = async || (crate::support::metric(far, name).await > 100_000).then_some(());
         tokio::join!(Box::pin(survive_failures(up, 500)), eventually("media crosses the link", is_linked));
     }
 
     #[tokio::test]
     async fn the_encoders_captions_arrive_once_when_its_twin_takes_over() {
-        let (mut up, folder) = (Up::start_default(&[]).await, Scratch::new("cues"));
-        let (poster, file) = (Poster::new(&up).await, folder.path().join("captions.srt"));
+        let mut up = Up::start_default(&[]).await;
+        let folder = Scratch::new("cues");
+        let poster = Poster::new(&up).await;
+        let file = folder.path().join("captions.srt");
         let caption = |n: usize| format!("{n}\n00:00:{0:02},{1}00 --> 00:00:{0:02},{1}90\n{n}\n\n", n / 5, n % 5 * 2);
         std::fs::write(&file, (0..300).map(caption).collect::<String>()).unwrap();
         let outputs = format!(

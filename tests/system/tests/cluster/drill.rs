@@ -75,7 +75,8 @@ fn distinct<'a>(list: &'a Value, field: &str) -> BTreeSet<&'a str> {
 async fn it_moves_its_own_stream_and_no_other() {
     let up = Up::start_default(&[]).await;
     let other = up.stream(Visibility::Public).await.id;
-    let (_publisher, viewer) = (up.publish_whip(0, &other).await, up.play_whep(1, &other).await);
+    let _publisher = up.publish_whip(0, &other).await;
+    let viewer = up.play_whep(1, &other).await;
     let before = up.live(&other).await;
 
     let report = run(&up).await;
@@ -94,8 +95,8 @@ async fn it_moves_its_own_stream_and_no_other() {
 
 #[tokio::test]
 async fn on_one_server_it_says_what_cannot_move_and_leaves_nothing_behind() {
-    let (media, shape) =
-        (if has_srs() { Media::Srs } else { Media::Builtin }, Shape { controls: 1, edges: 1, nodes: 1 });
+    let media = if has_srs() { Media::Srs } else { Media::Builtin };
+    let shape = Shape { controls: 1, edges: 1, nodes: 1 };
     let up = Up::launch(media, &[crate::support::SHORT_RECONNECT_WINDOW], |options| Options { shape, ..options }).await;
     let as_user = [("KEYSTONE_API", &*up.cluster.admin().api), ("KEYSTONE_TOKEN", up.user.bearer().unwrap())];
     let refused = drill(&up).envs(as_user).output().await.unwrap();

@@ -29,14 +29,16 @@ async fn is_asked_to_move(session_url: &str) -> bool {
 #[tokio::test]
 async fn drained_edge_hands_over_its_work_and_exits_when_its_last_viewer_leaves() {
     let mut up = Up::start_default(&[]).await;
-    let (stream, copy) = (up.stream(Visibility::Public).await.id, up.stream(Visibility::Public).await.id);
+    let stream = up.stream(Visibility::Public).await.id;
+    let copy = up.stream(Visibility::Public).await.id;
     let key = format!("{copy}?token={}", up.token(&copy, Role::Publish).await.token);
     let server = format!("rtmp://127.0.0.1:{}/live", up.cluster.plan().ports.edge_rtmp(0));
     let output = json!({ "name": "Copy", "url": server, "stream_key": key });
     up.user.value(Method::POST, &format!("/v1/streams/{stream}/outputs"), Some(&output)).await.unwrap();
     let _encoder = publish(&format!("{}?token={}", up.rtmp(0, &stream), up.token(&stream, Role::Publish).await.token));
     up.live(&stream).await;
-    let (staying, leaving) = (up.play_whep(0, &stream).await, up.play_whep(1, &stream).await);
+    let staying = up.play_whep(0, &stream).await;
+    let leaving = up.play_whep(1, &stream).await;
     let outputs_at = async |edge| metric(up.cluster.plan().ports.edge_http(edge), "keystone_edge_outputs").await;
     eventually("the edge without the publisher restreams", async || (outputs_at(1).await == 1).then_some(())).await;
     up.live(&copy).await;

@@ -81,7 +81,8 @@ impl Watched {
         )
         .await;
         let url = self.up.cluster.plan().postgres.url(local::services::DATABASE);
-        let (mut holder, watcher) = (postgres::connect(&url).await.unwrap(), postgres::connect(&url).await.unwrap());
+        let mut holder = postgres::connect(&url).await.unwrap();
+        let watcher = postgres::connect(&url).await.unwrap();
         let lock = holder.transaction().await.unwrap();
         lock.batch_execute("LOCK TABLE claims, streams IN ACCESS EXCLUSIVE MODE").await.unwrap();
         let enough = i64::try_from(come.len()).unwrap();
@@ -145,8 +146,8 @@ impl Watched {
     /// An edge is left few descriptors, and clients that say nothing take most of them.
     async fn few_descriptors(&mut self) {
         let plan = self.up.cluster.plan();
-        let (rtmp, metrics) =
-            (plan.ports.edge_rtmp(1), format!("http://127.0.0.1:{}/metrics", plan.ports.edge_http(1)));
+        let rtmp = plan.ports.edge_rtmp(1);
+        let metrics = format!("http://127.0.0.1:{}/metrics", plan.ports.edge_http(1));
         let running = self.up.cluster.children().running();
         let (_, pid) = *running.iter().find(|(name, _)| *name == "edge-1").unwrap();
         // Counted now: the last scrape may be of a busier moment.

@@ -71,7 +71,8 @@ async fn played(url: &str) -> (u64, u64) {
 
 pub(crate) async fn hls_plays_and_is_a_session(up: &Up) {
     let made = new_stream(up, Visibility::Private).await;
-    let (id, origin) = (&made.stream.id, up.cluster.origin());
+    let id = &made.stream.id;
+    let origin = up.cluster.origin();
     let mut publisher = publish(up, &made);
     let bare = format!("{origin}/live/{id}.m3u8");
     eventually("it is live", async || up.admin.stream(id).await.unwrap().live).await;
@@ -118,7 +119,8 @@ pub(crate) async fn hls_plays_and_is_a_session(up: &Up) {
 
 pub(crate) async fn flv_and_pictures(up: &Up) {
     let made = new_stream(up, Visibility::Public).await;
-    let (id, origin) = (&made.stream.id, up.cluster.origin());
+    let id = &made.stream.id;
+    let origin = up.cluster.origin();
     let mut publisher = publish(up, &made);
     eventually("it is live", async || up.admin.stream(id).await.unwrap().live).await;
     let (frames, packets) = played(&format!("{origin}/live/{id}.flv")).await;

@@ -106,7 +106,10 @@ impl Viewer {
         let mut playlist = String::new();
         for edge in edges {
             playlist = checked(String::from_utf8(get(edge, &self.uri).await).unwrap());
-            let (mut number, mut init, mut discontinuity, mut seconds) = (media_sequence(&playlist), "", false, 0.0);
+            let mut number = media_sequence(&playlist);
+            let mut init = "";
+            let mut discontinuity = false;
+            let mut seconds = 0.0;
             let mut is_gap = false;
             for line in playlist.lines() {
                 init = tag_uri(line, "#EXT-X-MAP").unwrap_or(init);
@@ -121,7 +124,8 @@ impl Viewer {
                 if let Some(known) = self.segments.get(&number) {
                     assert_eq!(known.uri, line, "segment {number} changed: {playlist}");
                 } else if !is_gap {
-                    let (init, data) = (get_identical(edges, init).await, get_identical(edges, line).await);
+                    let init = get_identical(edges, init).await;
+                    let data = get_identical(edges, line).await;
                     self.segments.insert(number, Segment { uri: line.to_owned(), discontinuity, seconds, init, data });
                 }
                 (number, discontinuity, is_gap) = (number + 1, discontinuity && is_gap, false);

@@ -34,7 +34,8 @@ async fn a_publisher_whose_edge_died_is_live_at_another_at_once() {
     up.cluster.children().kill("edge-0").await.unwrap();
     let stranger = media::publish(again.clone()).await;
     assert!(matches!(&stranger, Err(MediaError::Refused { status: 409, .. })), "the old session has it: {stranger:?}");
-    let (replaces, began) = (Some(publisher.session_url().to_owned()), Instant::now());
+    let replaces = Some(publisher.session_url().to_owned());
+    let began = Instant::now();
     let mut back = media::publish(PublishOptions { replaces, ..again.clone() }).await.unwrap();
     let posted = began.elapsed();
     let before = viewer.stats().frames_video;
@@ -44,8 +45,8 @@ async fn a_publisher_whose_edge_died_is_live_at_another_at_once() {
 
     // The old client still sends checks to where its edge was. The new process has not its keys, and must not take the session.
     up.cluster.children().start_again("edge-0").await.unwrap();
-    let (unknown, adopted) =
-        ("keystone_edge_webrtc_dropped_total{reason=\"unknown\"}", "keystone_edge_webrtc_adopted_total");
+    let unknown = "keystone_edge_webrtc_dropped_total{reason=\"unknown\"}";
+    let adopted = "keystone_edge_webrtc_adopted_total";
     eventually("the checks reach the new process", async || {
         (metric(ports.edge_http(0), unknown).await > 3).then_some(())
     })

@@ -109,7 +109,8 @@ impl Watched {
     /// Waits until each of these alerts was pending or firing for [`HOLDS`].
     pub(crate) async fn rises(&self, names: &[&str]) {
         let mut left: BTreeSet<&str> = names.iter().copied().collect();
-        let (began, mut since) = (Instant::now(), BTreeMap::new());
+        let began = Instant::now();
+        let mut since = BTreeMap::new();
         while !left.is_empty() {
             assert!(began.elapsed() < RISES_WITHIN, "never rose, or not for {HOLDS:?}: {left:?}");
             let answer = self.ask("alerts", &[]).await;
@@ -213,8 +214,10 @@ impl Watched {
     /// Asks every query of every panel over the whole run.
     async fn empty_panels(&self) -> Vec<String> {
         let now = kit::clock::unix();
-        let (start, end) = (now.saturating_sub(600).to_string(), now.to_string());
-        let (mut empty, mut asked) = (Vec::new(), 0);
+        let start = now.saturating_sub(600).to_string();
+        let end = now.to_string();
+        let mut empty = Vec::new();
+        let mut asked = 0;
         for entry in std::fs::read_dir(repository().join("deploy/grafana")).unwrap() {
             let file = entry.unwrap().path();
             if file.extension().is_none_or(|extension| extension != "json") {

@@ -20,7 +20,8 @@ const FRAMES: usize = 50;
 async fn a_stream_goes_on_to_another_platform_until_its_output_is_switched_off() {
     let mut up = Up::start_default(&[]).await;
     let new = async |title: &str| {
-        let (title, visibility) = (title.to_owned(), Visibility::Public);
+        let title = title.to_owned();
+        let visibility = Visibility::Public;
         up.user.create_stream(&CreateStream { title, visibility, ..CreateStream::default() }).await.unwrap()
     };
     let (NewStream { stream, stream_key, .. }, there) = (new("Here").await, new("There").await);
@@ -32,7 +33,8 @@ async fn a_stream_goes_on_to_another_platform_until_its_output_is_switched_off()
         serde_json::from_value::<Output>(made).unwrap()
     };
     let output = async |id| output(&up, &path, id).await;
-    let (good, wrong) = (add("Good", &there.stream_key).await, add("Wrong", "sk_wrong").await);
+    let good = add("Good", &there.stream_key).await;
+    let wrong = add("Wrong", "sk_wrong").await;
     assert_eq!(good.state, OutputState::Off);
 
     let _publisher = publish(&format!("{server}/{}?token={stream_key}", stream.id));
@@ -99,12 +101,12 @@ pub(crate) async fn restreams_by_encrypted_srt(up: &Up) {
     let new = async || {
         up.user.create_stream(&CreateStream { title: "SRT".to_owned(), ..CreateStream::default() }).await.unwrap()
     };
-    let (here, there) = (new().await, new().await);
-    let (ports, path) = (up.cluster.plan().ports, format!("/v1/streams/{}/outputs", here.stream.id));
-    let (server, stream_id) = (
-        format!("srt://127.0.0.1:{}", ports.edge_srt(0)),
-        format!("#!::r=live/{},m=publish,token={}", there.stream.id, there.stream_key),
-    );
+    let here = new().await;
+    let there = new().await;
+    let ports = up.cluster.plan().ports;
+    let path = format!("/v1/streams/{}/outputs", here.stream.id);
+    let server = format!("srt://127.0.0.1:{}", ports.edge_srt(0));
+    let stream_id = format!("#!::r=live/{},m=publish,token={}", there.stream.id, there.stream_key);
     let add = async |passphrase: &str| {
         let body = json!({ "name": "SRT", "url": server, "stream_key": stream_id, "passphrase": passphrase });
         let made = up.user.value(Method::POST, &path, Some(&body)).await.unwrap();

@@ -14,7 +14,8 @@ use std::{
 use trials::trial::Place;
 
 async fn start(dir: &Scratch) -> Result<Cluster, ClusterError> {
-    let (place, shape) = (Place::new(dir, &[]).unwrap(), Shape { controls: 1, edges: 1, nodes: 1 });
+    let place = Place::new(dir, &[]).unwrap();
+    let shape = Shape { controls: 1, edges: 1, nodes: 1 };
     place.start(Options { shape, media: Some(Media::Builtin), durable: false, ..place.options() }).await
 }
 

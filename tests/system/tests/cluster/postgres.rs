@@ -60,7 +60,8 @@ async fn fail_over(addressing: Addressing, failure: Failure) {
     let mut servers = Servers::start().await;
     let up = Up::start_default(&[("DATABASE_URL", &servers.url(addressing).await)]).await;
     let (stream, ingest) = up.recorded_stream().await;
-    let (id, new_stream) = (&stream.id, CreateStream { title: "New".to_owned(), ..CreateStream::default() });
+    let id = &stream.id;
+    let new_stream = CreateStream { title: "New".to_owned(), ..CreateStream::default() };
     let platform = up.user.create_stream(&new_stream).await.unwrap();
     let server = format!("rtmp://127.0.0.1:{}/live", up.cluster.plan().ports.edge_rtmp(0));
     let output = json!({ "name": "Platform", "url": server, "stream_key": platform.stream_key });
@@ -68,7 +69,8 @@ async fn fail_over(addressing: Addressing, failure: Failure) {
     let _encoder = encoder(&ingest, LEVEL);
     let viewer = up.play_whep(1, id).await;
     let epochs = async || [up.live(id).await.epoch, up.live(&platform.stream.id).await.epoch];
-    let (before, http) = (epochs().await, reqwest::Client::new());
+    let before = epochs().await;
+    let http = reqwest::Client::new();
     keeps_playing(&viewer).await;
 
     let failover = async {
@@ -135,7 +137,8 @@ struct Servers {
 
 impl Servers {
     async fn start() -> Self {
-        let (config, folders) = (Config::from_process().unwrap(), ["primary", "standby"].map(Scratch::new));
+        let config = Config::from_process().unwrap();
+        let folders = ["primary", "standby"].map(Scratch::new);
         let password = local::secrets::random_text();
         let server = |folder: &Scratch| Postgres {
             bin: local::tools::postgres_bin(&config).unwrap(),
@@ -148,7 +151,8 @@ impl Servers {
             durable: false,
         };
         server(&folders[0]).prepare().await.unwrap();
-        let (primary, mut supervisor) = (server(&folders[0]), Supervisor::default());
+        let primary = server(&folders[0]);
+        let mut supervisor = Supervisor::default();
         supervisor.start(vec![primary.spec()]).await.unwrap();
         let standby = server(&folders[1]);
         standby.user.make_dir(&standby.dir()).unwrap();
@@ -173,7 +177,8 @@ impl Servers {
         if matches!(addressing, Addressing::HostList) {
             return self.standby.url("postgres").replace('@', &format!("@127.0.0.1:{},", self.primary.port));
         }
-        let (listener, target) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), self.target.subscribe());
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let target = self.target.subscribe();
         let port = listener.local_addr().unwrap().port();
         tokio::spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {

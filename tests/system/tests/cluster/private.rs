@@ -39,7 +39,8 @@ impl Viewer {
 }
 
 async fn watch(up: &Up, by: &str, id: &StreamId, token: Option<&str>) -> Viewer {
-    let (ports, query) = (&up.cluster.plan().ports, token.map(|token| format!("?token={token}")).unwrap_or_default());
+    let ports = &up.cluster.plan().ports;
+    let query = token.map(|token| format!("?token={token}")).unwrap_or_default();
     let url = match by {
         "rtmp" => format!("rtmp://127.0.0.1:{}/live/{id}{query}", ports.edge_rtmp(1)),
         "flv" => format!("{}/live/{id}.flv{query}", up.cluster.origin()),
@@ -85,7 +86,8 @@ pub(crate) async fn becomes_private(up: &Up, (format, address): (&str, &str), ki
     assert_eq!(reqwest::get(&segment).await.unwrap().status(), 200);
 
     let token = up.token(&id, Role::Play).await.token;
-    let (mut strangers, mut known) = (Vec::new(), Vec::new());
+    let mut strangers = Vec::new();
+    let mut known = Vec::new();
     for kind in kinds {
         strangers.push(watch(up, kind, &id, None).await);
         known.push(watch(up, kind, &id, Some(&token)).await);

@@ -41,7 +41,8 @@ impl Up {
 
     /// A stream whose broadcasts are recorded, and its RTMP URL at the first edge.
     pub(crate) async fn recorded_stream(&self) -> (Stream, String) {
-        let (title, visibility) = ("Recorded".to_owned(), Visibility::Public);
+        let title = "Recorded".to_owned();
+        let visibility = Visibility::Public;
         let body = CreateStream { title, visibility, record: true, ..CreateStream::default() };
         let NewStream { stream, stream_key, .. } = self.user.create_stream(&body).await.unwrap();
         let url = format!("{}?token={stream_key}", self.rtmp(0, &stream.id));

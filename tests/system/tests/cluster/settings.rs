@@ -42,7 +42,8 @@ async fn settings_reach_the_services_and_other_stores_are_not_used() {
     }
     assert!(!table.is_empty(), "{:?}", child.wait_with_output().await);
     let url = |row: &str| table.iter().find_map(|line| line.strip_prefix(row)?.split_whitespace().next()).unwrap();
-    let (api, http) = (format!("{}/api/v1", url("web ")), reqwest::Client::builder().no_proxy().build().unwrap());
+    let api = format!("{}/api/v1", url("web "));
+    let http = reqwest::Client::builder().no_proxy().build().unwrap();
     let get = async |url: String| http.get(url).send().await.unwrap();
 
     assert_eq!(get(format!("{api}/site")).await.json::<Value>().await.unwrap()["name"], "Acme Live");

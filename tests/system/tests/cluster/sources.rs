@@ -45,14 +45,16 @@ async fn sources_are_pulled_from_allowed_networks_and_move_with_their_edge() {
     let (camera, ingest) = up.recorded_stream().await;
     let _encoder = encoder(&ingest, CAMERA);
     up.live(&camera.id).await;
-    let (origin, ports) = (up.cluster.origin(), up.cluster.plan().ports);
+    let origin = up.cluster.origin();
+    let ports = up.cluster.plan().ports;
     let by_rtmp = up.sourced(json!({ "url": up.rtmp(0, &camera.id), "mode": "on_demand" })).await;
     let by_hls = up.sourced(json!({ "url": format!("{origin}/live/{}.m3u8", camera.id) })).await;
     let srt = format!("srt://127.0.0.1:{}?streamid=#!::r=live/{},m=request", ports.edge_srt(0), camera.id);
     let by_srt = up.sourced(json!({ "url": srt })).await;
 
     let forbidden = TcpListener::bind("127.0.0.2:0").await.unwrap();
-    let (allowed, target) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), forbidden.local_addr().unwrap());
+    let allowed = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let target = forbidden.local_addr().unwrap();
     let server = allowed.local_addr().unwrap();
     tokio::spawn(async move {
         loop {
@@ -110,10 +112,12 @@ async fn sources_are_pulled_from_allowed_networks_and_move_with_their_edge() {
 async fn a_slate_covers_the_reconnect_window_and_does_not_extend_it() {
     let up = Up::start_default(&[("RECONNECT_WINDOW_SECONDS", "10")]).await;
     let (stream, ingest) = up.recorded_stream().await;
-    let (id, origin) = (stream.id, up.cluster.origin());
+    let id = stream.id;
+    let origin = up.cluster.origin();
     let image =
         format!("-f lavfi -i color=0x{COVER:02x}{COVER:02x}{COVER:02x}:s=320x180 -frames:v 1 -c:v png -f image2pipe -");
-    let (cover, login) = (ffmpeg(&image).output().await.unwrap().stdout, up.user.bearer().unwrap());
+    let cover = ffmpeg(&image).output().await.unwrap().stdout;
+    let login = up.user.bearer().unwrap();
     let upload = reqwest::Client::new().put(format!("{origin}/api/v1/streams/{id}/picture")).bearer_auth(login);
     upload.header("content-type", "image/png").body(cover).send().await.unwrap().error_for_status().unwrap();
     up.user.value(Method::PATCH, &format!("/v1/streams/{id}"), Some(&json!({ "slate": true }))).await.unwrap();

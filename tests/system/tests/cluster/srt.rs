@@ -133,7 +133,9 @@ async fn latency_follows_the_round_trip_and_not_a_lost_handshake_packet() {
 
 /// Relays all datagrams but the client's `lost`th.
 async fn relay_without(lost: usize, socket: UdpSocket, server: SocketAddr) {
-    let (mut buffer, mut client, mut count) = ([0; 1_500], server, 0);
+    let mut buffer = [0; 1_500];
+    let mut client = server;
+    let mut count = 0;
     loop {
         let (len, from) = socket.recv_from(&mut buffer).await.unwrap();
         if from == server {

@@ -106,7 +106,8 @@ impl Up {
     ) -> Self {
         let options = Options { media: Some(media), rate_limits: true, durable: false, ..place.options() };
         let cluster = place.start(change(options)).await.unwrap_or_else(|error| panic!("{error}"));
-        let (admin, user) = (trial::admin(&cluster).await.unwrap(), trial::account(&cluster).await.unwrap());
+        let admin = trial::admin(&cluster).await.unwrap();
+        let user = trial::account(&cluster).await.unwrap();
         Self { cluster, admin, user, _dir: dir }
     }
 
@@ -186,7 +187,8 @@ impl Up {
         let options = self.cluster.plan().options.clone();
         assert_eq!(self.cluster.stop().await, [""; 0], "these had to be killed");
         let cluster = Place::new(&self._dir, &[]).unwrap().start(options).await.unwrap();
-        let (admin, user) = (trial::admin(&cluster).await.unwrap(), trial::admin(&cluster).await.unwrap());
+        let admin = trial::admin(&cluster).await.unwrap();
+        let user = trial::admin(&cluster).await.unwrap();
         Self { cluster, admin, user, _dir: self._dir }
     }
 

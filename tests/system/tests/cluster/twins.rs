@@ -100,11 +100,14 @@ pub(crate) async fn active_edge(up: &Up, id: &StreamId) -> u16 {
 async fn a_frozen_and_a_killed_edge_cost_no_frame() {
     let mut up = Up::start_default(&[]).await;
     let (stream, rtmp) = up.recorded_stream().await;
-    let (id, port, key) = (&stream.id, up.cluster.plan().ports.edge_srt(1), rtmp.split_once('?').unwrap().1);
+    let id = &stream.id;
+    let port = up.cluster.plan().ports.edge_srt(1);
+    let key = rtmp.split_once('?').unwrap().1;
     let srt = format!("srt://127.0.0.1:{port}?streamid=%23!::r=live/{id},m=publish,{key},backup=1");
     let twins = Twins::start(&format!("[f=flv:onfail=ignore]{rtmp}|[f=mpegts:onfail=ignore]{srt}")).await;
     let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
-    let (mut watched, mut name) = (0, String::new());
+    let mut watched = 0;
+    let mut name = String::new();
     // Each edge fails in turn, so one fault hits the edge that also records.
     for is_killed in [false, false, true] {
         let edge = active_edge(&up, id).await;
@@ -170,13 +173,16 @@ async fn a_revocation_ends_only_its_own_feed_and_that_does_not_return() {
 async fn a_rehearsal_stays_closed_after_a_takeover_and_a_drain_costs_no_frame() {
     let mut up = Up::start_default(&[]).await;
     let (stream, rtmp) = up.recorded_stream().await;
-    let (id, key, path) = (&stream.id, rtmp.split_once('?').unwrap().1, format!("/v1/streams/{}", stream.id));
+    let id = &stream.id;
+    let key = rtmp.split_once('?').unwrap().1;
+    let path = format!("/v1/streams/{}", stream.id);
     let rehearse = |is_on: bool| json!({ "rehearsal": is_on, "review_recordings": false });
     up.user.value(Method::PATCH, &path, Some(&rehearse(true))).await.unwrap();
     let outputs = format!("[f=flv:onfail=ignore]{rtmp}|[f=flv:onfail=ignore]{}?{key}&backup=1", up.rtmp(1, id));
     let twins = Twins::start(&outputs).await;
     let first = active_edge(&up, id).await;
-    let (second, before) = (1 - first, up.live(id).await.session);
+    let second = 1 - first;
+    let before = up.live(id).await.session;
     up.cluster.children().signal(&format!("edge-{first}"), Signal::STOP).unwrap();
     eventually("the twin takes over", async || (up.live(id).await.session != before).then_some(())).await;
     up.cluster.children().signal(&format!("edge-{first}"), Signal::CONT).unwrap();

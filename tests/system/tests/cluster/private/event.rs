@@ -117,7 +117,8 @@ impl<'a> Event<'a> {
 
     /// `output` is a protocol, or what follows the stream's id in an HTTP URL.
     async fn watch(&self, output: &str, token: Option<&str>, frames: u32) -> String {
-        let (id, cluster) = (&self.stream.id, &self.up.cluster);
+        let id = &self.stream.id;
+        let cluster = &self.up.cluster;
         let (url, joint) = match output {
             "whep" => return self.whep(token).await,
             "rtmp" => (self.up.rtmp(1, id), '?'),
@@ -162,7 +163,8 @@ impl<'a> Event<'a> {
                 .format(&time::format_description::well_known::Rfc3339)
                 .unwrap()
         };
-        let (from, to) = (at(0), at(15));
+        let from = at(0);
+        let to = at(15);
         let range = format!("?from={from}&to={to}");
         [
             format!("/{id}.m3u8"),
@@ -174,7 +176,8 @@ impl<'a> Event<'a> {
     }
 
     async fn run(&self, platform: &Stream, color: &Cell<[u8; 3]>, sent: &Cell<u32>) -> String {
-        let (up, id) = (self.up, &self.stream.id);
+        let up = self.up;
+        let id = &self.stream.id;
         let publisher = up.live(id).await.session;
         self.table("rehearsal", (&live_outputs(), 1), "", &["red"]).await;
         assert!(up.recording(&self.stream).await.is_none() && up.recording(platform).await.is_none());
@@ -197,7 +200,8 @@ impl<'a> Event<'a> {
         assert_eq!(colors(&up.complete(platform).await.mp4, u32::MAX).await, "green", "the whole restream");
 
         color.set(BLUE);
-        let (talk_starts, last) = (went_live.elapsed().as_secs() + 2, sent.get() + 6 * GOP_FRAMES);
+        let talk_starts = went_live.elapsed().as_secs() + 2;
+        let last = sent.get() + 6 * GOP_FRAMES;
         eventually("the talk is over", async || (sent.get() > last).then_some(())).await;
         assert_eq!(up.live(id).await.session, publisher, "the encoder never reconnected");
         format!("{talk_starts}s")
@@ -218,7 +222,9 @@ async fn each_person_sees_only_their_part_of_an_event() {
     let mut event = Event::new(&up, stream);
     event.invite().await;
     event.post(&up.user, "/outputs", json!({ "name": "Platform", "url": server, "stream_key": key })).await.unwrap();
-    let (url, color, sent) = (format!("{server}/{stream_key}"), Cell::new(RED), Cell::new(0));
+    let url = format!("{server}/{stream_key}");
+    let color = Cell::new(RED);
+    let sent = Cell::new(0);
     let talk_starts = tokio::select! {
         () = publish("flv", &url, &color, &sent) => unreachable!(),
         at = Box::pin(event.run(&platform, &color, &sent)) => at,
@@ -245,7 +251,8 @@ async fn each_person_sees_only_their_part_of_an_event() {
 async fn a_rehearsal_disconnects_those_who_were_watching() {
     let up = Up::start_default(&[]).await;
     let (stream, url) = up.recorded_stream().await;
-    let (id, _publisher) = (stream.id.clone(), super::publish("flv", &url));
+    let id = stream.id.clone();
+    let _publisher = super::publish("flv", &url);
     up.live(&id).await;
     let token = up.token(&id, Role::Play).await.token;
     let mut viewers = join_all(["rtmp", "flv", "srt", "whep"].map(|by| super::watch(&up, by, &id, Some(&token)))).await;

@@ -30,7 +30,8 @@ pub(super) async fn publish(format: &str, url: &str, color: &Cell<[u8; 3]>, sent
     );
     let mut command = Command::new("ffmpeg");
     let mut child = command.args(args.split_whitespace()).stdin(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
-    let (mut input, mut pace) = (child.stdin.take().unwrap(), tokio::time::interval(Duration::from_millis(40)));
+    let mut input = child.stdin.take().unwrap();
+    let mut pace = tokio::time::interval(Duration::from_millis(40));
     loop {
         pace.tick().await;
         input.write_all(&color.get().repeat(64 * 64)).await.unwrap();
@@ -63,7 +64,10 @@ async fn goes_public(up: &Up, format: &str, address: &str) {
     let body =
         CreateStream { title: "Rehearsal".to_owned(), visibility: Visibility::Private, ..CreateStream::default() };
     let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
-    let (id, ports, color, sent) = (stream.id, &up.cluster.plan().ports, Cell::new(RED), Cell::new(0));
+    let id = stream.id;
+    let ports = &up.cluster.plan().ports;
+    let color = Cell::new(RED);
+    let sent = Cell::new(0);
     let watch = async {
         up.live(&id).await;
         assert!(starts_red(&format!("{}?token={}", up.rtmp(0, &id), up.token(&id, Role::Play).await.token)).await);

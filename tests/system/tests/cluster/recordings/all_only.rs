@@ -60,8 +60,8 @@ async fn numbered_frames_are_complete_across_100_rollovers() {
     let [from, to] =
         [0, 3_600].map(|seconds| (first.media_from.unwrap() + Duration::from_secs(seconds)).format(&Rfc3339).unwrap());
     let [staying, leaving] = [0, 1].map(|edge| up.cluster.plan().ports.edge_http(edge));
-    let (url, mut playlist) =
-        (format!("http://127.0.0.1:{staying}/live/{}/timeline.m3u8?from={from}", stream.id), String::new());
+    let url = format!("http://127.0.0.1:{staying}/live/{}/timeline.m3u8?from={from}", stream.id);
+    let mut playlist = String::new();
 
     follow(&up, &stream, &url, 30, &mut playlist).await;
     assert!(

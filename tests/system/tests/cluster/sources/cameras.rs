@@ -27,7 +27,8 @@ async fn cameras_are_tested_imported_reported_and_deleted() {
         .unwrap()
     };
     let clip = Clip::encode(H264, Some(AAC)).await.unwrap();
-    let (door, gate) = (camera(clip.clone()).await, camera(Clip::encode(HEVC, None).await.unwrap()).await);
+    let door = camera(clip.clone()).await;
+    let gate = camera(Clip::encode(HEVC, None).await.unwrap()).await;
     for url in [door.url(), gate.url()] {
         let result = test(&url).await;
         assert!(result.jpeg.as_ref().is_some_and(|base64| base64.starts_with("/9j/")), "{result:?}");

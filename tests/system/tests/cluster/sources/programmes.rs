@@ -85,7 +85,8 @@ async fn making_a_recording_private_takes_it_off_the_air_and_hides_its_copy() {
     let up = Up::start_default(&[]).await;
     let (first, second) = tokio::join!(up.recording_of(FIRST), up.recording_of(SECOND));
     let (channel, _) = up.recorded_stream().await;
-    let (id, recordings) = (&channel.id, [vec![first.id; 50], vec![second.id]].concat());
+    let id = &channel.id;
+    let recordings = [vec![first.id; 50], vec![second.id]].concat();
     let source = json!({ "recordings": recordings, "loop": true });
     up.admin.value(Method::PUT, &format!("/v1/streams/{id}/source"), Some(&source)).await.unwrap();
     up.live(id).await;

@@ -21,7 +21,8 @@ async fn fault(url: &str, name: &str) -> Option<String> {
     });
     let (video, audio) = tokio::join!(video, audio);
     let errors = String::from_utf8_lossy(&[video.stderr, audio.stderr].concat()).into_owned();
-    let (video, audio) = (video.stdout, audio.stdout);
+    let video = video.stdout;
+    let audio = audio.stdout;
     let frames: std::collections::HashSet<_> = video.chunks(160 * 96).collect();
     let periods = |samples: &[u8]| samples.windows(2).filter(|pair| pair[0] >= 0x80 && pair[1] < 0x80).count();
     let parts: Vec<_> = audio
@@ -71,7 +72,8 @@ async fn health_names_audio_that_is_left_out_and_shows_a_reconnect() {
     let up = Up::start_default(&[("SOURCE_NETWORKS", "127.0.0.1/32")]).await;
     let clip = Clip::encode(H264, Some(AAC)).await.unwrap();
     let camera = Camera::start(([127, 0, 0, 1], 0).into(), clip.clone(), &[Quirk::UnknownAudio]).await.unwrap();
-    let (id, at) = (up.sourced(json!({ "url": camera.url() })).await, camera.address());
+    let id = up.sourced(json!({ "url": camera.url() })).await;
+    let at = camera.address();
     let first =
         eventually("health names the codec", async || Some(health(&up, &id).await).filter(|it| it.contains("G.729")))
             .await;

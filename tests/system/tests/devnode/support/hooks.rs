@@ -25,10 +25,12 @@ impl HookServer {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/v1/hooks/srs/node-a/secret", listener.local_addr().unwrap());
         let (tx, seen) = watch::channel(Vec::new());
-        let (tx, reply) = (Arc::new(tx), Arc::new(reply));
+        let tx = Arc::new(tx);
+        let reply = Arc::new(reply);
         let task = tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                let (tx, reply) = (Arc::clone(&tx), Arc::clone(&reply));
+                let tx = Arc::clone(&tx);
+                let reply = Arc::clone(&reply);
                 tokio::spawn(async move {
                     let _ = one(stream, &tx, reply.as_ref()).await;
                 });
@@ -67,7 +69,8 @@ async fn one(
     reply: &(dyn Fn(&Value) -> &'static str + Send + Sync),
 ) -> std::io::Result<()> {
     let mut stream = BufReader::new(stream);
-    let (mut line, mut length) = (String::new(), 0);
+    let mut line = String::new();
+    let mut length = 0;
     loop {
         line.clear();
         stream.read_line(&mut line).await?;

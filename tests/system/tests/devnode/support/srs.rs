@@ -29,7 +29,10 @@ pub async fn start(hook_url: Option<&str>) -> Option<Srs> {
     }
     let dir = std::env::temp_dir().join(format!("keystone-srs-{}", uuid::Uuid::new_v4().simple()));
     std::fs::create_dir_all(dir.join("html")).unwrap();
-    let (rtmp, api, http, rtc) = (tcp_port(), tcp_port(), tcp_port(), udp_port());
+    let rtmp = tcp_port();
+    let api = tcp_port();
+    let http = tcp_port();
+    let rtc = udp_port();
     let hooks = hook_url.map_or(String::new(), |url| {
         let each = ["on_connect", "on_close", "on_publish", "on_unpublish", "on_play", "on_stop"]
             .map(|action| format!("{action} {url}; "));
