@@ -20,7 +20,8 @@ pub(crate) async fn with_browser<T>(
     tabs: u16,
     measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let (root, dir) = (root()?, Scratch::new("browser"));
+    let root = root()?;
+    let dir = Scratch::new("browser");
     ensure!(
         root.join("tests/clients/node/node_modules").exists(),
         "the browser's driver is missing: run `tests/clients/setup node`"

@@ -173,7 +173,8 @@ impl RtmpViewer {
 
     /// The longest time between two video frames, until the first frame after `duration`.
     pub(crate) async fn longest_gap(&mut self, duration: Duration) -> std::io::Result<Duration> {
-        let (started, mut longest) = (Instant::now(), Duration::ZERO);
+        let started = Instant::now();
+        let mut longest = Duration::ZERO;
         while started.elapsed() < duration {
             let last = Instant::now();
             while read_video(&mut self.tags).await?.get(1) != Some(&AVC_KEYFRAME[1]) {}

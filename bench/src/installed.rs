@@ -47,7 +47,8 @@ pub enum Part {
 
 /// Runs this program again in new namespaces, where it calls [`measure`] and prints the report.
 pub async fn run(part: Part) -> anyhow::Result<()> {
-    let (dir, name) = (Scratch::new("bench"), part.to_possible_value().context("the part has no name")?);
+    let dir = Scratch::new("bench");
+    let name = part.to_possible_value().context("the part has no name")?;
     let status = timeout(PART_TIMEOUT, in_namespaces(&dir.path().join(name.get_name()))?.status()).await;
     ensure!(status.context("it timed out")??.success(), "logs are in {}", dir.keep().display());
     Ok(())

@@ -64,8 +64,10 @@ pub(crate) async fn closed(target: Target<'_>, until: Until, first: u64, source:
     let began = Instant::now();
     let mut workers = JoinSet::new();
     for _ in 0..target.connections {
-        let (next, source) = (Arc::clone(&next), Arc::clone(source));
-        let (mut conn, wanted) = (Conn::with_tls(target.to, target.tls.cloned()), target.wanted);
+        let next = Arc::clone(&next);
+        let source = Arc::clone(source);
+        let mut conn = Conn::with_tls(target.to, target.tls.cloned());
+        let wanted = target.wanted;
         workers.spawn(async move {
             let mut run = Run::default();
             loop {

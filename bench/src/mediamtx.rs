@@ -71,7 +71,8 @@ impl MediaMtx {
         let [rtmp, hls, whep] =
             [free_port(), free_port(), free_port()].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let srt = free_udp_address()?;
-        let (config, log) = (dir.path().join("mediamtx.yml"), dir.path().join("mediamtx.log"));
+        let config = dir.path().join("mediamtx.yml");
+        let log = dir.path().join("mediamtx.log");
         let settings = format!(
             "logLevel: error\nsrtAddress: {srt}\nrtmpAddress: {rtmp}\nhlsAddress: {hls}\n\
              webrtcAddress: {whep}\n{settings}\npaths:\n  all_others: {path}\n"

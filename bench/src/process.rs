@@ -68,7 +68,8 @@ impl Process {
 impl Drop for Process {
     /// Asks first: a master that is killed leaves its workers behind.
     fn drop(&mut self) {
-        let (pid, term) = (rustix::process::Pid::from_child(&self.child), rustix::process::Signal::TERM);
+        let pid = rustix::process::Pid::from_child(&self.child);
+        let term = rustix::process::Signal::TERM;
         // One that has ended by itself cannot be asked; the look below finds that out.
         rustix::process::kill_process(pid, term).ok();
         let asked = Instant::now();

@@ -65,16 +65,19 @@ pub async fn run(most: usize) -> anyhow::Result<Report> {
         let settings = edge_settings(cluster);
         let kv =
             Redis::connect(&RedisConfig::read(&mut Env::new(settings.clone()))).await.map_err(anyhow::Error::msg)?;
-        let (mut fleet, mut report, mut previous) =
-            (Fleet::default(), Report::new("Simulated sessions"), None::<[f64; 3]>);
+        let mut fleet = Fleet::default();
+        let mut report = Report::new("Simulated sessions");
+        let mut previous = None::<[f64; 3]>;
         let _stop = fleet.stop.clone().drop_guard();
         for sessions in
             std::iter::successors(Some(SESSIONS_MIN), |count| Some(count * 10)).take_while(|count| *count <= most)
         {
             fleet.grow(sessions, cluster, api, &settings).await?;
-            let (before, traffic) = (usage(cluster)?, redis_total(&kv, REDIS_BYTES).await?);
+            let before = usage(cluster)?;
+            let traffic = redis_total(&kv, REDIS_BYTES).await?;
             fleet.churn().await?;
-            let (after, traffic) = (usage(cluster)?, redis_total(&kv, REDIS_BYTES).await? - traffic);
+            let after = usage(cluster)?;
+            let traffic = redis_total(&kv, REDIS_BYTES).await? - traffic;
             let listed = viewers(api).await?;
             ensure!(listed.abs_diff(sessions) * 100 <= sessions, "control-api lists {listed} of {sessions} viewers");
             let cores = [0, 1, 2].map(|index| (after[index].0 - before[index].0) / SAMPLE_DURATION.as_secs_f64());
@@ -163,7 +166,8 @@ impl Fleet {
         while self.edges.len() < sessions / SESSIONS_PER_EDGE {
             self.edges.push(start_edge(Config::read(Env::new(settings.to_vec()))?, self.stop.clone()).await?);
         }
-        let (mut listed, mut advanced_at) = (0, Instant::now());
+        let mut listed = 0;
+        let mut advanced_at = Instant::now();
         while listed < sessions {
             for number in self.viewers.len()..sessions.min(listed + JOINING_MAX) {
                 self.join(number / SESSIONS_PER_EDGE, self.streams[number / SESSIONS_PER_STREAM].clone())?;
@@ -207,7 +211,8 @@ impl Fleet {
     /// Redis's commands during [`POLLS`] pairs of polls, less those of an equally long time without.
     async fn commands_per_poll(&self, anonymous: &Api, kv: &Kv) -> anyhow::Result<f64> {
         let commands = async || redis_total(kv, &["total_commands_processed"]).await;
-        let (started, before) = (Instant::now(), commands().await?);
+        let started = Instant::now();
+        let before = commands().await?;
         let polls = stream::iter(self.viewers.iter().take(POLLS)).map(anyhow::Ok);
         polls
             .try_for_each_concurrent(CONCURRENT_POLLS, |(_, viewer, edge)| async move {
@@ -223,13 +228,17 @@ impl Fleet {
     /// Replaces viewers at the rate of their visits, and counts their bytes.
     async fn churn(&mut self) -> anyhow::Result<()> {
         let mut requests = JoinSet::new();
-        let (mut ticks, started, mut replaced, mut second) = (interval(CHURN_INTERVAL), Instant::now(), 0, 0);
+        let mut ticks = interval(CHURN_INTERVAL);
+        let started = Instant::now();
+        let mut replaced = 0;
+        let mut second = 0;
         while started.elapsed() < SAMPLE_DURATION {
             ticks.tick().await;
             while replaced * VISIT.as_millis() < self.viewers.len() as u128 * started.elapsed().as_millis() {
                 let (lease, leaving, edge) = self.viewers.pop_front().context("there are no viewers")?;
                 let joining = self.join(edge, leaving.stream.clone())?;
-                let (own, other) = (self.edges[edge].clone(), self.other_edge(edge).clone());
+                let own = self.edges[edge].clone();
+                let other = self.other_edge(edge).clone();
                 requests.spawn(async move {
                     other.request(Method::DELETE, &leaving, "").await?;
                     drop(lease);
@@ -262,7 +271,8 @@ async fn create_streams(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
 }
 
 pub(crate) async fn start_edge(config: Config, stop: CancellationToken) -> anyhow::Result<Edge> {
-    let ((built, edge), http) = (oneshot::channel(), reqwest::Client::builder().no_proxy().build()?);
+    let (built, edge) = oneshot::channel();
+    let http = reqwest::Client::builder().no_proxy().build()?;
     std::thread::spawn(move || {
         actix_web::rt::System::new().block_on(async {
             let app = App::build(config).await?;

@@ -32,11 +32,13 @@ pub async fn run(minutes: u32) -> anyhow::Result<Report> {
 
 async fn measure(cluster: &mut Cluster, api: &Api, duration: Duration) -> anyhow::Result<Report> {
     let pids = SERVICES.iter().map(|name| pid(cluster, name)).collect::<anyhow::Result<Vec<_>>>()?;
-    let (cluster, edges) = (&*cluster, &pids[..SHAPE.edges.into()]);
+    let cluster = &*cluster;
+    let edges = &pids[..SHAPE.edges.into()];
     let encoders = try_join_all(Ingest::ALL.map(|ingest| Encoder::new(api, ingest))).await?;
     let idle = Resources::read(cluster, api, edges).await?;
 
-    let (visits, mut memory) = (Output::ALL.map(|_| Visits::default()), vec![Vec::new(); SERVICES.len()]);
+    let visits = Output::ALL.map(|_| Visits::default());
+    let mut memory = vec![Vec::new(); SERVICES.len()];
     let publish = join_all(encoders.iter().map(|encoder| encoder.run(cluster)));
     let watch =
         join_all(Output::ALL.iter().zip(&visits).map(|(output, visits)| output.churn(cluster, &encoders, visits)));

@@ -57,13 +57,15 @@ fn connections(rtsp: SocketAddr) -> anyhow::Result<usize> {
 }
 
 pub(crate) async fn source(api: &Api, method: &str, id: &StreamId, body: Option<&Value>) -> anyhow::Result<Value> {
-    let (method, path) = (method.parse::<reqwest::Method>()?, format!("/v1/streams/{id}/source"));
+    let method = method.parse::<reqwest::Method>()?;
+    let path = format!("/v1/streams/{id}/source");
     paced(async || api.value(method.clone(), &path, body).await).await
 }
 
 /// The index of the edge that pulls it.
 async fn puller(cluster: &Cluster, api: &Api, id: &StreamId) -> anyhow::Result<u16> {
-    let (source, edges) = (source(api, "GET", id, None).await?, api.edges().await?.items);
+    let source = source(api, "GET", id, None).await?;
+    let edges = api.edges().await?.items;
     let edge = edges
         .iter()
         .find(|edge| source["edge"] == edge.id.as_str())
@@ -76,9 +78,12 @@ fn rtmp_url(cluster: &Cluster, edge: u16, name: impl std::fmt::Display) -> Strin
 }
 
 pub async fn run() -> anyhow::Result<Report> {
-    let (dir, rtsp) = (Scratch::new("sources"), SocketAddr::from((Ipv4Addr::LOCALHOST, free_port())));
-    let (clip, server) = (Clip::encode(&dir, 1).await?, MediaMtx::as_camera(&root()?, rtsp).await?);
-    let (encoder, keyframes) = (clip.publish(&server.ingest_url(0))?, clip.keyframes().await?);
+    let dir = Scratch::new("sources");
+    let rtsp = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
+    let clip = Clip::encode(&dir, 1).await?;
+    let server = MediaMtx::as_camera(&root()?, rtsp).await?;
+    let encoder = clip.publish(&server.ingest_url(0))?;
+    let keyframes = clip.keyframes().await?;
     let mut camera = Camera { server, rtsp, clip, keyframes, encoder };
     with_settings(SHAPE, &[("SOURCE_NETWORKS", "127.0.0.0/8")], async |cluster, api| {
         let mut report = Report::new("RTSP sources from MediaMTX, 1 Mbit/s with a GOP of 2 s");
@@ -91,7 +96,8 @@ pub async fn run() -> anyhow::Result<Report> {
 }
 
 async fn failures(cluster: &mut Cluster, api: &Api, camera: &mut Camera, report: &mut Report) -> anyhow::Result<()> {
-    let (id, gop) = (public_stream(api).await?.stream.id, KEYFRAME_INTERVAL.as_secs_f64());
+    let id = public_stream(api).await?.stream.id;
+    let gop = KEYFRAME_INTERVAL.as_secs_f64();
     api.value("PATCH".parse()?, &format!("/v1/streams/{id}"), Some(&json!({ "record": true }))).await?;
     source(api, "PUT", &id, Some(&json!({ "url": camera.url() }))).await?;
     until_live(api, &id).await?;
@@ -99,8 +105,8 @@ async fn failures(cluster: &mut Cluster, api: &Api, camera: &mut Camera, report:
         let mut gaps = Vec::new();
         for _ in 0..ROUNDS {
             let edge = puller(cluster, api, &id).await?;
-            let (name, mut viewer) =
-                (format!("edge-{edge}"), RtmpViewer::open(&rtmp_url(cluster, 1 - edge, &id)).await?);
+            let name = format!("edge-{edge}");
+            let mut viewer = RtmpViewer::open(&rtmp_url(cluster, 1 - edge, &id)).await?;
             viewer.until(&camera.keyframes).await?;
             let fail = async {
                 random_phase().await;
@@ -148,7 +154,8 @@ async fn on_demand(cluster: &Cluster, api: &Api, camera: &Camera, report: &mut R
             .await??;
         anyhow::Ok(started.elapsed().as_secs_f64())
     };
-    let (mut own, mut theirs) = (Vec::new(), Vec::new());
+    let mut own = Vec::new();
+    let mut theirs = Vec::new();
     for round in 0..4 * ROUNDS {
         let id = camera.add(api, "on_demand").await?;
         random_phase().await;
@@ -172,14 +179,17 @@ async fn cost(cluster: &mut Cluster, api: &Api, camera: &Camera, report: &mut Re
         }
         sleep(2 * KEYFRAME_INTERVAL).await;
         let used = || edges.into_iter().map(cpu_seconds).sum::<anyhow::Result<f64>>();
-        let (before, started, mut readers) = (used()?, Instant::now(), 0);
+        let before = used()?;
+        let started = Instant::now();
+        let mut readers = 0;
         while started.elapsed() < 2 * OBSERVATION {
             readers = connections(camera.rtsp)?.max(readers);
             sleep(Duration::from_secs(1)).await;
         }
         anyhow::Ok(((used()? - before) / started.elapsed().as_secs_f64() * 100.0, readers))
     };
-    let (mut ids, mut on_first) = (Vec::new(), 0_usize);
+    let mut ids = Vec::new();
+    let mut on_first = 0_usize;
     for _ in 0..SOURCES {
         ids.push(camera.add(api, "always").await?);
     }

@@ -28,7 +28,9 @@ impl Srs {
         let MediaChoice::Srs { program, .. } = tools::media(&Config::from_process()?, Media::Srs)? else {
             anyhow::bail!("there is no srs on the PATH");
         };
-        let (rtmp, api, rtc) = (free_port(), free_port(), free_port());
+        let rtmp = free_port();
+        let api = free_port();
+        let rtc = free_port();
         let conf = format!(
             "server_id {NODE};\nlisten 127.0.0.1:{rtmp};\nmax_connections 1000;\ndaemon off;\npid {at}/srs.pid;\nsrs_log_tank console;\n\
              srs_log_level error;\nff_log_dir /dev/null;\nquery_latest_version off;\nhttp_api {{ enabled on; listen 127.0.0.1:{api}; }}\n\
@@ -37,7 +39,8 @@ impl Srs {
              rtc {{ enabled on; rtmp_to_rtc on; rtc_to_rtmp off; nack on; twcc on; }} }}\n",
             at = dir.display()
         );
-        let (path, log) = (dir.join("srs.conf"), dir.join("srs.log"));
+        let path = dir.join("srs.conf");
+        let log = dir.join("srs.log");
         std::fs::write(&path, conf)?;
         let process = Process::start(&program, &["-c", &path.display().to_string()], &[], &log)?;
         let versions = answers(([127, 0, 0, 1], api).into(), "/api/v1/versions", &log).await?;

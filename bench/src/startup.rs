@@ -34,7 +34,8 @@ struct Sample {
 
 pub async fn run() -> anyhow::Result<Report> {
     let dir = Scratch::new("startup");
-    let (clip, srs) = (Clip::encode(&dir, 1).await?, Srs::start(dir.path()).await?);
+    let clip = Clip::encode(&dir, 1).await?;
+    let srs = Srs::start(dir.path()).await?;
     let _encoder = clip.publish(&srs.rtmp_url(SRS_STREAM))?;
     let samples = with_cluster(SHAPE, async |cluster, api| {
         let mut samples = Vec::new();
@@ -101,9 +102,12 @@ async fn visit(url: &str) -> anyhow::Result<Duration> {
 
 /// The longest wait for a video frame up to the viewer's second keyframe.
 async fn longest_gap(viewer: &SessionHandle) -> anyhow::Result<Duration> {
-    let (mut stats, mut longest, deadline) = (viewer.stats(), Duration::ZERO, Instant::now() + FRAME_TIMEOUT);
+    let mut stats = viewer.stats();
+    let mut longest = Duration::ZERO;
+    let deadline = Instant::now() + FRAME_TIMEOUT;
     while stats.keyframes < 2 {
-        let (since, frames) = (Instant::now(), stats.frames_video);
+        let since = Instant::now();
+        let frames = stats.frames_video;
         stats = viewer.until(deadline.saturating_duration_since(since), |stats| stats.frames_video > frames).await?;
         longest = longest.max(since.elapsed());
     }

@@ -30,9 +30,12 @@ impl Sample {
         viewers: &[SessionHandle],
         duration: Duration,
     ) -> anyhow::Result<Self> {
-        let (before, threads, started) = (seen(viewers), process.thread_times()?, Instant::now());
+        let before = seen(viewers);
+        let threads = process.thread_times()?;
+        let started = Instant::now();
         tokio::time::sleep(duration).await;
-        let (after, cpu) = (seen(viewers), process.thread_times()?.since(&threads));
+        let after = seen(viewers);
+        let cpu = process.thread_times()?.since(&threads);
         let seconds = started.elapsed().as_secs_f64();
         ensure!(after.0 > before.0, "no packets arrived");
         Ok(Self {

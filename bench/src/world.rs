@@ -74,7 +74,8 @@ impl World {
         srs: &Srs,
         settings: &[(&str, &str)],
     ) -> anyhow::Result<(Self, Vec<String>)> {
-        let (dir, redis) = (Scratch::new("edge"), TestRedis::start());
+        let dir = Scratch::new("edge");
+        let redis = TestRedis::start();
         let mut pairs = vec![(keys::SECRETS.to_owned(), secrets()?), (keys::FILLED.to_owned(), "1".to_owned())];
         let streams: Vec<_> = (0..count).map(|number| format!("bench{number:07}")).collect();
         for stream in &streams {

@@ -55,7 +55,8 @@ impl Tally {
         sleep(SETTLE).await;
         let start = now_ms();
         sleep(MEASURED).await;
-        let (span, recording) = (start..now_ms(), viewer.close().await?);
+        let span = start..now_ms();
+        let recording = viewer.close().await?;
         let numbered = || recording.frames(&span).iter().filter_map(|frame| Some((frame, frame.number?)));
         let ((first, from), (last, to)) = numbered().next().zip(numbered().next_back()).context("the video stopped")?;
         self.sent += (to + CLIP_FRAMES - from) % CLIP_FRAMES;

@@ -56,7 +56,8 @@ impl Recording {
             lost_packets,
             video_lead_ms,
         };
-        let (frames, audio) = (frames.into_iter().map(frame).collect(), audio.into_iter().map(stats).collect());
+        let frames = frames.into_iter().map(frame).collect();
+        let audio = audio.into_iter().map(stats).collect();
         Ok(Self { frames, audio, beeps, failures })
     }
 
@@ -143,7 +144,8 @@ mod tests {
             number: None,
             received_at: None,
         });
-        let (recording, span) = (Recording { frames: frames.into(), ..Recording::default() }, 0.0..2_000.0);
+        let recording = Recording { frames: frames.into(), ..Recording::default() };
+        let span = 0.0..2_000.0;
         assert_eq!(recording.longest_freeze(&span), 1_960.0);
         assert_eq!(
             [240, 144].map(|wanted| recording.time_until(&span, |height| height == wanted)),

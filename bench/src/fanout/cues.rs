@@ -27,8 +27,12 @@ pub(super) async fn run() -> anyhow::Result<Report> {
 
 async fn measure(cluster: &mut Cluster, api: &Api) -> anyhow::Result<Report> {
     let dir = Scratch::new("cues");
-    let (clip, edge, process) = (clip_720p(&dir).await?, first_edge(cluster), pid(cluster, "edge-0")?);
-    let (plain, captioned, mut encoders) = (public_stream(api).await?, public_stream(api).await?, Vec::new());
+    let clip = clip_720p(&dir).await?;
+    let edge = first_edge(cluster);
+    let process = pid(cluster, "edge-0")?;
+    let plain = public_stream(api).await?;
+    let captioned = public_stream(api).await?;
+    let mut encoders = Vec::new();
     for new in [&plain, &captioned] {
         let port = cluster.plan().ports.edge_rtmp(0);
         encoders
@@ -43,7 +47,8 @@ async fn measure(cluster: &mut Cluster, api: &Api) -> anyhow::Result<Report> {
 }
 
 async fn post(url: String, key: &str) -> reqwest::Error {
-    let (http, mut ticks) = (reqwest::Client::new(), interval(CUE_INTERVAL));
+    let http = reqwest::Client::new();
+    let mut ticks = interval(CUE_INTERVAL);
     loop {
         ticks.tick().await;
         let request =
@@ -62,7 +67,8 @@ async fn compare(edge: u32, urls: &[String; 2]) -> anyhow::Result<Report> {
         sleep(SAMPLE_DURATION).await;
         anyhow::Ok(thread_times(edge)?.since(&before).div_duration_f64(SAMPLE_DURATION))
     };
-    let (_first_viewers, mut costs) = (crowd(urls, urls.len()).await?, [Vec::new(), Vec::new()]);
+    let _first_viewers = crowd(urls, urls.len()).await?;
+    let mut costs = [Vec::new(), Vec::new()];
     for _ in 0..TURNS {
         for (url, costs) in urls.chunks(1).zip(&mut costs) {
             let base = cores().await?;
@@ -71,7 +77,8 @@ async fn compare(edge: u32, urls: &[String; 2]) -> anyhow::Result<Report> {
             leave(viewers).await?;
         }
     }
-    let ([without, with], mut report) = (costs, Report::new("cues"));
+    let [without, with] = costs;
+    let mut report = Report::new("cues");
     let ratios: Vec<_> = with.iter().zip(&without).map(|(with, without)| with / without).collect();
     report.add("CPU per viewer without cues", median(&without), "µs/s");
     report.add("CPU per viewer with 5 cues a second", median(&with), "µs/s");

@@ -25,14 +25,18 @@ const LOSS_MAX_PERCENT: f64 = 0.1;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
     let dir = Scratch::new("limit");
-    let (clip, srs) = (clip_720p(&dir).await?, Srs::start(dir.path()).await?);
-    let (mut report, mut encoder) = (Report::new("twice the viewers that an edge admits"), None);
+    let clip = clip_720p(&dir).await?;
+    let srs = Srs::start(dir.path()).await?;
+    let mut report = Report::new("twice the viewers that an edge admits");
+    let mut encoder = None;
     for (name, value) in LIMITS {
         let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[(name, value)]).await?;
         if encoder.is_none() {
             encoder = Some(clip.publish(&srs.rtmp_url(&stream))?);
         }
-        let (mut viewers, mut refused, mut arrivals) = (Vec::new(), 0, interval(ARRIVAL_INTERVAL));
+        let mut viewers = Vec::new();
+        let mut refused = 0;
+        let mut arrivals = interval(ARRIVAL_INTERVAL);
         arrivals.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let started = Instant::now();
         while refused < viewers.len() || started.elapsed() < ARRIVALS_DURATION_MIN {

@@ -48,7 +48,8 @@ struct Server<'a> {
 pub(super) async fn run(input: &Input, baseline: Option<&Path>) -> anyhow::Result<Report> {
     let dir = Scratch::new("fanout");
     let clip = Clip::encode_with(&dir, 1, "1280x720", "2M", input.x264).await?;
-    let (srs, mediamtx) = (Srs::start(dir.path()).await?, MediaMtx::for_whep(&root()?).await?);
+    let srs = Srs::start(dir.path()).await?;
+    let mediamtx = MediaMtx::for_whep(&root()?).await?;
     let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[]).await?;
     let baseline = match baseline {
         Some(program) => Some(World::with_program(&program.canonicalize()?, &srs, &[]).await?.0),

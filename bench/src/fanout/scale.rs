@@ -33,7 +33,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     let srs = Srs::start(second.path()).await?;
     let clip = Clip::moving(20).await?;
     let publishers = try_join_all(streams.iter().map(async |one| {
-        let (url, source) = (srs.url("whip", one), Source::Clip(clip.clone()));
+        let url = srs.url("whip", one);
+        let source = Source::Clip(clip.clone());
         let publisher = media::publish(PublishOptions { url, source, ..PublishOptions::default() }).await?;
         publisher.until(PATIENCE, |stats| stats.frames_video > 1).await?;
         anyhow::Ok(publisher)

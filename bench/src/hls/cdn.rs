@@ -39,7 +39,8 @@ type Parsed = Mutex<HashMap<String, (String, Arc<Playlist>)>>;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
     trials::hostile::raise_files()?;
-    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx"));
+    let programme = Programme::start(&root()?, VIDEO).await?;
+    let dir = Scratch::new("nginx");
     with_settings(SHAPE, &[("EDGE_HLS_CDN", "true")], async |cluster, api| {
         let edge = first_edge(cluster);
         let cache = SocketAddr::new(edge.ip(), free_port());
@@ -47,7 +48,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
         let broadcast = Broadcast::start(cluster, api, &programme).await?;
         answers(cache, &format!("/live/{}", broadcast.playlist()), &dir.path().join("nginx.log")).await?;
         sleep(WARM_UP).await;
-        let (mut report, mut totals) = (Report::new("HLS behind nginx"), Vec::new());
+        let mut report = Report::new("HLS behind nginx");
+        let mut totals = Vec::new();
         for viewers in [1, VIEWERS] {
             let before = origin_requests(edge).await?;
             let parts_per_second = audience(cache, &broadcast.playlist(), viewers).await?;
@@ -80,9 +82,12 @@ async fn origin_requests(edge: SocketAddr) -> anyhow::Result<f64> {
 
 /// Returns the lowest rate at which a viewer loaded parts.
 async fn audience(cache: SocketAddr, playlist: &str, viewers: u32) -> anyhow::Result<f64> {
-    let (start, parsed, mut tasks) = (Instant::now(), Arc::<Parsed>::default(), JoinSet::new());
+    let start = Instant::now();
+    let parsed = Arc::<Parsed>::default();
+    let mut tasks = JoinSet::new();
     for number in 0..viewers {
-        let (viewer, playlist) = (Viewer { conn: Conn::new(cache), parsed: Arc::clone(&parsed) }, playlist.to_owned());
+        let viewer = Viewer { conn: Conn::new(cache), parsed: Arc::clone(&parsed) };
+        let playlist = playlist.to_owned();
         tasks.spawn(async move {
             sleep_until(start + PERIOD / 2 * number / viewers).await;
             viewer.watch(&playlist, start + PERIOD).await
@@ -107,7 +112,9 @@ impl Viewer {
         for uri in segment.init.iter().chain([&segment.uri]).chain(open.iter().map(|part| &part.uri)) {
             fetch(&mut self.conn, uri).await?;
         }
-        let (mut position, mut parts, joined) = (first.end(), 0_u32, Instant::now());
+        let mut position = first.end();
+        let mut parts = 0_u32;
+        let joined = Instant::now();
         while Instant::now() < end {
             let playlist = self.playlist(&position.blocking(&uri)).await?;
             // A viewer whose next part is not listed any more skips to the live edge, which lowers its rate.

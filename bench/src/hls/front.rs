@@ -26,10 +26,12 @@ const RATIO_MAX: f64 = 0.3;
 const REQUESTS: usize = 30;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx"));
+    let programme = Programme::start(&root()?, VIDEO).await?;
+    let dir = Scratch::new("nginx");
     let tls = certificate(dir.path()).await?;
     with_settings(SHAPE, &[("EDGE_HLS_CDN", "true")], async |cluster, api| {
-        let (edge, edge_pid) = (first_edge(cluster), pid(cluster, "edge-0")?);
+        let edge = first_edge(cluster);
+        let edge_pid = pid(cluster, "edge-0")?;
         let edges: Vec<_> = (0..SHAPE.edges)
             .map(|edge| SocketAddr::new(first_edge(cluster).ip(), cluster.plan().ports.edge_http(edge)))
             .collect();
@@ -39,7 +41,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
         let broadcast = Broadcast::start(cluster, api, &programme).await?;
         tokio::time::sleep(WARM_UP).await;
 
-        let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+        let mut ours = Vec::new();
+        let mut theirs = Vec::new();
         for _ in 0..ROUNDS {
             let parts = broadcast.follow(cluster).await?.reload().await?;
             let request = get(&format!("/live/{}", parts.last().context("no part is listed")?.uri));
@@ -92,7 +95,8 @@ async fn certificate(dir: &Path) -> anyhow::Result<TlsConnector> {
 }
 
 fn start_caddy(listen: SocketAddr, edge: SocketAddr, dir: &Path) -> anyhow::Result<Process> {
-    let (at, file) = (dir.display().to_string(), dir.join("Caddyfile"));
+    let at = dir.display().to_string();
+    let file = dir.join("Caddyfile");
     let site = format!(
         ":{} {{\nbind {}\ntls {at}/site.pem {at}/site.key\nreverse_proxy {edge}\n}}",
         listen.port(),

@@ -45,9 +45,11 @@ const WORKLOADS: [Workload; 3] = [
 ];
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx"));
+    let programme = Programme::start(&root()?, VIDEO).await?;
+    let dir = Scratch::new("nginx");
     with_cluster(SHAPE, async |cluster, api| {
-        let (edge, edge_pid) = (first_edge(cluster), pid(cluster, "edge-0")?);
+        let edge = first_edge(cluster);
+        let edge_pid = pid(cluster, "edge-0")?;
         let cache = SocketAddr::new(edge.ip(), free_port());
         let nginx = nginx::start_cache(cache.port(), edge, std::thread::available_parallelism()?.get(), dir.path())?;
         ready(cache, &dir.path().join("nginx.log")).await?;
@@ -55,7 +57,9 @@ pub(super) async fn run() -> anyhow::Result<Report> {
         tokio::time::sleep(WARM_UP).await;
         let mut report = Report::new("HLS requests per CPU second");
         for workload @ Workload { name, .. } in &WORKLOADS {
-            let (mut ours, mut theirs, mut sizes) = (Vec::new(), Vec::new(), Vec::new());
+            let mut ours = Vec::new();
+            let mut theirs = Vec::new();
+            let mut sizes = Vec::new();
             for _ in 0..ROUNDS {
                 let (source, bytes) = workload.requests(broadcast.follow(cluster).await?).await?;
                 sizes.push(bytes as f64 / 1_024.0);

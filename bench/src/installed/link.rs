@@ -25,12 +25,15 @@ const AUDIO_TRACK: usize = 1;
 pub(super) async fn gigabit(installation: &Installation, audience: Option<u32>) -> anyhow::Result<Report> {
     let mut report = Report::new("WHEP viewers of 2 Mbit/s on 1 Gbit/s");
     report.add("socket buffer", installation.socket_buffer().await?.into(), "bytes");
-    let (browser, broadcast) = (browser(installation, 1).await?, Broadcast::start(installation, VIDEO, false).await?);
-    let (mut viewers, mut invited) = (Vec::new(), 0);
+    let browser = browser(installation, 1).await?;
+    let broadcast = Broadcast::start(installation, VIDEO, false).await?;
+    let mut viewers = Vec::new();
+    let mut invited = 0;
     for count in audience.map_or(AUDIENCES.to_vec(), |count| vec![count]) {
         viewers.extend(admitted(broadcast.join(count - invited, JOIN_INTERVAL, PLAY_TIMEOUT).await)?);
         invited = count;
-        let (mut runs, mut shown) = (Vec::new(), Vec::new());
+        let mut runs = Vec::new();
+        let mut shown = Vec::new();
         for _ in 0..RUNS {
             let mut page = WatchPage::open(&browser, &broadcast.invitation).await?;
             page.until_playing(PLAY_TIMEOUT).await?;
@@ -60,7 +63,8 @@ pub(super) async fn gigabit(installation: &Installation, audience: Option<u32>) 
 pub(super) async fn full(installation: &Installation) -> anyhow::Result<Report> {
     installation.set_link(SMALL_LINK_MBIT).await?;
     let broadcast = Broadcast::start(installation, VIDEO, false).await?;
-    let (mut runs, mut latecomers) = (Vec::new(), Vec::new());
+    let mut runs = Vec::new();
+    let mut latecomers = Vec::new();
     for _ in 0..RUNS {
         // Waits until the edge has recovered from the previous run.
         Viewer::join(&broadcast.invitation, RECOVERY_TIMEOUT).await?.leave().await?;

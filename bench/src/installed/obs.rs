@@ -36,8 +36,10 @@ struct Run {
 }
 
 pub(super) async fn run(installation: &Installation) -> anyhow::Result<Report> {
-    let (peer, browser) = (MediaMtx::start(&installation.root).await?, browser(installation, 2).await?);
-    let (mut idle, mut runs) = (Vec::new(), Vec::new());
+    let peer = MediaMtx::start(&installation.root).await?;
+    let browser = browser(installation, 2).await?;
+    let mut idle = Vec::new();
+    let mut runs = Vec::new();
     for _ in 0..RUNS {
         idle.push(costs(installation, &peer, IDLE).await?);
     }
@@ -96,7 +98,8 @@ async fn watch(
 }
 
 async fn costs(installation: &Installation, peer: &MediaMtx, period: Duration) -> anyhow::Result<[Cost; 2]> {
-    let (ours, theirs) = (installation.usage()?, Usage::of(peer.process.id())?);
+    let ours = installation.usage()?;
+    let theirs = Usage::of(peer.process.id())?;
     sleep(period).await;
     let costs = [installation.usage()?.since(&ours), Usage::of(peer.process.id())?.since(&theirs)];
     say::note(&format!("{}; {}", costs[0], costs[1]));

@@ -32,7 +32,8 @@ pub(super) async fn run(installation: &Installation, count: Option<u32>) -> anyh
     browser.stop().await?;
     let first = Viewer::join(&broadcast.invitation, PLAY_TIMEOUT).await?;
     let open = async |count: u32| {
-        let (mut pages, mut arrivals) = (Vec::new(), interval(PERIOD / count));
+        let mut pages = Vec::new();
+        let mut arrivals = interval(PERIOD / count);
         for _ in 0..count {
             arrivals.tick().await;
             pages.push(LightPage::without_video(&broadcast.invitation, &files, &first)?);
@@ -82,9 +83,11 @@ impl Load {
         sleep(SETTLE).await;
         let mut runs = Vec::new();
         for _ in 0..RUNS {
-            let (statements, usage) = (installation.statements()?, installation.usage()?);
+            let statements = installation.statements()?;
+            let usage = installation.usage()?;
             sleep(PERIOD).await;
-            let (statements, cost) = (installation.statements()? - statements, installation.usage()?.since(&usage));
+            let statements = installation.statements()? - statements;
+            let cost = installation.usage()?.since(&usage);
             say::note(&format!("{name}: {statements} statements; {cost}"));
             runs.push([cost.cores(), cost.mib(), statements as f64 / PERIOD.as_secs_f64()]);
         }

@@ -22,7 +22,8 @@ impl Edge {
     pub(super) async fn admit(&self, viewer: &EdgeSession) -> anyhow::Result<()> {
         let ask = Ask { stream: &viewer.stream, credential: None, client: viewer.client, session: viewer.id };
         self.broker.admission.play(ask, false).await?;
-        let (key, ttl) = (keys::webrtc_session(&viewer.id), Duration::from_secs(keys::DESCRIPTION_TTL_SECONDS));
+        let key = keys::webrtc_session(&viewer.id);
+        let ttl = Duration::from_secs(keys::DESCRIPTION_TTL_SECONDS);
         for value in ["x".repeat(DESCRIPTION_LEN), "connected".to_owned()] {
             self.broker.cluster.kv.one(Cmd::set(&key, value, Some(ttl))).await?;
         }
@@ -32,7 +33,8 @@ impl Edge {
     /// Sends a request to the viewer's session URL at this edge.
     pub(super) async fn request(&self, method: Method, viewer: &EdgeSession, query: &str) -> anyhow::Result<()> {
         let EdgeSession { id: session, stream, node, service, epoch, client, .. } = viewer.clone();
-        let (role, (client_ufrag_hash, srs_session, srs_token)) = (Role::Play, Default::default());
+        let role = Role::Play;
+        let (client_ufrag_hash, srs_session, srs_token) = Default::default();
         let handle = Handle { session, role, stream, node, service, epoch, client_ufrag_hash, srs_session, srs_token };
         let secrets = self.broker.cluster.replica.secrets().context("an edge lacks the cluster secret")?;
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes())?;

@@ -120,7 +120,8 @@ impl Encoder {
                 exit(clip.publish_with(&TS_OFFSET, &url)?).await
             }
             Input::Whip(clip) => {
-                let (url, source) = (format!("{}/rtc/v1/whip/{stream}", cluster.origin()), Source::Clip(clip.clone()));
+                let url = format!("{}/rtc/v1/whip/{stream}", cluster.origin());
+                let source = Source::Clip(clip.clone());
                 let options = PublishOptions {
                     url,
                     token: Some(key.clone()),

@@ -85,7 +85,8 @@ impl Output {
 
     async fn visit(self, cluster: &Cluster, Encoder { stream, .. }: &Encoder, until: Instant) -> anyhow::Result<()> {
         let [random] = kit::random::bytes();
-        let (origin, edge) = (cluster.origin(), edge_address(cluster, u16::from(random) % SHAPE.edges));
+        let origin = cluster.origin();
+        let edge = edge_address(cluster, u16::from(random) % SHAPE.edges);
         match self {
             Self::Whep => whep(format!("{origin}/rtc/v1/whep/{stream}"), until, random.is_multiple_of(4)).await,
             Self::Hls => hls(origin, &format!("{stream}.m3u8"), until).await,
@@ -110,7 +111,8 @@ async fn whep(url: String, until: Instant, abandons: bool) -> anyhow::Result<()>
 }
 
 async fn hls(origin: String, playlist: &str, until: Instant) -> anyhow::Result<()> {
-    let (mut follower, mut loaded) = (Follower::open(vec![origin], playlist).await?, Instant::now());
+    let mut follower = Follower::open(vec![origin], playlist).await?;
+    let mut loaded = Instant::now();
     while Instant::now() < until {
         if let Some(newest) = follower.reload().await?.pop() {
             follower.get(0, &newest.uri).await?;

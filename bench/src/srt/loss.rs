@@ -67,7 +67,8 @@ pub(super) async fn run(cluster: &Cluster, api: &Api, clip: &Clip, runs: u16) ->
 /// One run with both receivers at once. Returns what the edge and `srt-live-transmit` missed.
 async fn missed(edge: SocketAddr, api: &Api, media: &[u8], seed: u16) -> anyhow::Result<[u32; 2]> {
     let created = public_stream(api).await?;
-    let (peer, inputs) = (free_udp_address()?, [free_udp_address()?, free_udp_address()?]);
+    let peer = free_udp_address()?;
+    let inputs = [free_udp_address()?, free_udp_address()?];
     let sinks = [UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?, UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?];
     let [edge_sink, peer_sink] = [sinks[0].local_addr()?, sinks[1].local_addr()?].map(|sink| format!("udp://{sink}"));
     let links = [(); 2].map(|()| Link::new(Conditions::REMOTE, seed));
@@ -123,7 +124,8 @@ fn markers(datagram: &[u8]) -> impl Iterator<Item = u32> {
 }
 
 async fn count_missing(sink: &UdpSocket, end: Instant) -> anyhow::Result<u32> {
-    let (mut buffer, mut seen) = (vec![0; DATAGRAM_BYTES_MAX], BTreeSet::new());
+    let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
+    let mut seen = BTreeSet::new();
     while let Ok(length) = timeout_at(end, sink.recv(&mut buffer)).await {
         seen.extend(markers(&buffer[..length?]));
     }

@@ -47,7 +47,8 @@ pub(super) async fn run(minutes: u32) -> anyhow::Result<Report> {
 async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, minutes: u32) -> anyhow::Result<Report> {
     let mut links = vec![Link::remote(FAST_KBPS, 0)];
     let whep = Viewer::whep(browser, cluster, &broadcast.whep, links.first(), true).await?;
-    let (mut players, mut steady) = (Vec::new(), Vec::new());
+    let mut players = Vec::new();
+    let mut steady = Vec::new();
     for (name, settings) in PLAYERS {
         let link = Link::remote(FAST_KBPS, 0);
         players.push((
@@ -64,7 +65,8 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
         ));
     }
     sleep(SETTLE).await;
-    let (start, mut rounds) = (now_ms(), Vec::new());
+    let start = now_ms();
+    let mut rounds = Vec::new();
     for _ in 0..minutes {
         random_phase().await;
         rounds.push(Round {
@@ -72,7 +74,8 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
             fast: hold(&links, FAST_KBPS, FAST_PERIOD).await,
         });
     }
-    let (span, mut report) = (start..now_ms(), Report::new("Adaptive bitrate in Chromium"));
+    let span = start..now_ms();
+    let mut report = Report::new("Adaptive bitrate in Chromium");
     report.add("drops from 5 to 0.6 Mbit/s", minutes.into(), "");
     add_whep(&mut report, &whep.close().await?, &rounds, &span);
     for (name, player) in players {

@@ -34,7 +34,8 @@ const RATIO_MAX: f64 = 1.15;
 pub(super) async fn run() -> anyhow::Result<Report> {
     let programme = noisy_programme().await?;
     with_edge(1, async |cluster, api| {
-        let (edge, mut report) = (pid(cluster, "edge-0")?, Report::new("CPU of transcoding and adaptation"));
+        let edge = pid(cluster, "edge-0")?;
+        let mut report = Report::new("CPU of transcoding and adaptation");
         let ladder = Broadcast::start(cluster, api, &programme).await?;
         sleep(WARM_UP).await;
         let [before] = cores([edge], LADDER_PERIOD).await?;
@@ -58,7 +59,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
 
 /// The share of a core that each process uses during the same period.
 async fn cores<const N: usize>(pids: [u32; N], period: Duration) -> anyhow::Result<[f64; N]> {
-    let (start, before) = (Instant::now(), pids.map(thread_times));
+    let start = Instant::now();
+    let before = pids.map(thread_times);
     sleep(period).await;
     let mut shares = [0.0; N];
     for ((share, pid), before) in shares.iter_mut().zip(pids).zip(before) {
@@ -90,7 +92,8 @@ async fn add_packet_costs(report: &mut Report, edge: u32, urls: [&str; 2]) -> an
     // With one viewer of each stream, the baseline includes what all viewers share.
     let first = try_join_all(urls.map(watch)).await?;
     let [shared] = cores([edge], 2 * PACKET_PERIOD).await?;
-    let (mut costs, mut rates) = ([Vec::new(), Vec::new()], [Vec::new(), Vec::new()]);
+    let mut costs = [Vec::new(), Vec::new()];
+    let mut rates = [Vec::new(), Vec::new()];
     // The order is AB, BA, AB and so on, which cancels a drift in the machine's speed.
     for index in (0..PAIRS).flat_map(|pair| [pair % 2, 1 - pair % 2]) {
         let viewers = try_join_all([urls[index]; VIEWERS].map(watch)).await?;

@@ -28,7 +28,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
 }
 
 async fn measure(browser: &Browser, cluster: &mut Cluster, api: &Api, broadcast: &Broadcast) -> anyhow::Result<Report> {
-    let (url, pinned) = (&broadcast.whep, format!("{}?rendition={}", broadcast.whep, LADDER[0]));
+    let url = &broadcast.whep;
+    let pinned = format!("{}?rendition={}", broadcast.whep, LADDER[0]);
     let mut viewers = Vec::new();
     for (name, url, kbps) in [
         ("WHEP at 5 Mbit/s", url, FAST_KBPS),
@@ -60,7 +61,8 @@ async fn measure(browser: &Browser, cluster: &mut Cluster, api: &Api, broadcast:
     sleep(PERIOD).await;
     transcoder(cluster).context("after the node was killed")?;
 
-    let (end, mut report) = (now_ms(), Report::new("A ladder whose FFmpeg and media node are killed"));
+    let end = now_ms();
+    let mut report = Report::new("A ladder whose FFmpeg and media node are killed");
     for (name, inspected, viewer) in viewers {
         let recording = viewer.close().await?;
         report.add(
@@ -79,8 +81,8 @@ async fn measure(browser: &Browser, cluster: &mut Cluster, api: &Api, broadcast:
             if inspected {
                 let times = recording.switches(&span).chain([span.start, span.start.midpoint(span.end)]);
                 let offsets: Vec<_> = times.filter_map(|at| recording.sync_after(at)).collect();
-                let (sent, played) =
-                    (offsets.iter().map(|one| one.sent.abs()), offsets.iter().map(|one| one.played.abs()));
+                let sent = offsets.iter().map(|one| one.sent.abs());
+                let played = offsets.iter().map(|one| one.played.abs());
                 report.add_wanted(format!("{name}: A/V offset as sent"), worst(sent), "ms", SYNC_MAX_MS);
                 report.add(format!("{name}: A/V offset as played"), worst(played), "ms");
             }

@@ -16,8 +16,10 @@ const ADDED_MAX_MS: f64 = 250.0;
 const MISSING_MAX_PERCENT: f64 = 2.0;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    let (defaults, baseline) = (Source::start(DEFAULTS).await?, Source::start(BASELINE).await?);
-    let (mut converted, mut direct) = (Tally::default(), Tally::default());
+    let defaults = Source::start(DEFAULTS).await?;
+    let baseline = Source::start(BASELINE).await?;
+    let mut converted = Tally::default();
+    let mut direct = Tally::default();
     with_edge(1, async |cluster, api| {
         let (with_b_frames, without) = try_join!(
             Broadcast::start(cluster, api, &defaults.programme),

@@ -43,8 +43,10 @@ impl History {
         for part in fs::read_dir(template.join("parts"))? {
             parts += &fs::read_to_string(part?.path())?;
         }
-        let (index, mut tags) = (fs::read_to_string(template.join("index.m3u8"))?, HashMap::new());
-        let (mut segments, mut inits) = (Vec::new(), Vec::new());
+        let index = fs::read_to_string(template.join("index.m3u8"))?;
+        let mut tags = HashMap::new();
+        let mut segments = Vec::new();
+        let mut inits = Vec::new();
         for line in index.lines() {
             if let Some(init) = line.strip_prefix("#EXT-X-MAP:URI=").map(|uri| uri.trim_matches('"')) {
                 inits.push((init.to_owned(), fs::read(template.join(init))?));
@@ -102,7 +104,9 @@ impl History {
         }
         fs::create_dir_all(folder.join("parts"))?;
         self.inits.iter().try_for_each(|(name, data)| fs::write(folder.join(name), data))?;
-        let (mut index, mut parts, mut originals) = ("#EXTM3U\n".to_owned(), Vec::<String>::new(), Vec::new());
+        let mut index = "#EXTM3U\n".to_owned();
+        let mut parts = Vec::<String>::new();
+        let mut originals = Vec::new();
         for (number, (offset, segment)) in self.hour().enumerate() {
             let checksums = segment.name.splitn(3, '-').last().unwrap_or_default();
             let name = format!("0-{}-{checksums}", hour * HOUR_MS + number as u64);
@@ -115,7 +119,8 @@ impl History {
             if number.is_multiple_of(self.segments.len()) {
                 index += "#EXT-X-DISCONTINUITY\n";
             }
-            let (date, part) = (self.from_ms + hour * HOUR_MS + offset, number / PART_SEGMENTS);
+            let date = self.from_ms + hour * HOUR_MS + offset;
+            let part = number / PART_SEGMENTS;
             index += &format!("#KEYSTONE-SEGMENT:{date},{},{hour:08x}{part:08x}\n", segment.details);
             index += &format!("#EXTINF:{}.{:03},\n{name}\n", segment.duration_ms / 1_000, segment.duration_ms % 1_000);
             parts.resize(part + 1, String::new());

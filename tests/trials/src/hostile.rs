@@ -135,7 +135,8 @@ impl Stage {
         let url = format!("{}/rtc/v1/whep/{}", at_edge.http, web.stream.id);
         let viewer = PlayOptions { url, local_ip, ..Default::default() };
         let viewer = until(async || Ok(media::play(viewer.clone()).await?)).await.context("watching by WHEP")?;
-        let (http, url) = (reqwest::Client::builder().no_proxy().build()?, format!("{}/live/{live}.flv", at_edge.http));
+        let http = reqwest::Client::builder().no_proxy().build()?;
+        let url = format!("{}/live/{live}.flv", at_edge.http);
         let response = until(async || Ok(http.get(&url).send().await?.error_for_status()?));
         let response = response.await.context("watching by HTTP-FLV")?;
         let target = Target {
@@ -148,15 +149,19 @@ impl Stage {
             live,
             own: format!("{}?token={}", own.stream.id, own.stream_key),
         };
-        let (webrtc, flv) = (Watch::webrtc(viewer), Watch::flv(response));
+        let webrtc = Watch::webrtc(viewer);
+        let flv = Watch::flv(response);
         Ok(Self { target, edge, publisher, _encoder: encoder, webrtc, flv })
     }
 
     /// Measures the streams during `attack`, or the baseline for `None`.
     async fn look(&self, attack: Option<Attack>, lasts: Duration) -> Row {
-        let (stop, done) = (CancellationToken::new(), Arc::new(Done::default()));
+        let stop = CancellationToken::new();
+        let done = Arc::new(Done::default());
         drop((self.webrtc.take(), self.flv.take()));
-        let (before, stall, began) = (self.memory(), trial::stall(), Instant::now());
+        let before = self.memory();
+        let stall = trial::stall();
+        let began = Instant::now();
         let task = attack.map(|attack| tokio::spawn(attack.run(self.target.clone(), Arc::clone(&done), stop.clone())));
         let mut most = before;
         while began.elapsed() < lasts {
@@ -164,7 +169,9 @@ impl Stage {
             most = most.max(self.memory());
         }
         let text = attack.map_or_else(|| "–".to_owned(), |_| done.text(began.elapsed()));
-        let (webrtc, flv, stall) = (self.webrtc.take(), self.flv.take(), *stall.read());
+        let webrtc = self.webrtc.take();
+        let flv = self.flv.take();
+        let stall = *stall.read();
         stop.cancel();
         if let Some(task) = task {
             // An attack reports its own errors, so the task's result is not needed.

@@ -148,7 +148,8 @@ async fn prepare(args: &cli::Matrix, place: &Place, outcome: &mut Outcome) -> an
 
 /// Plays the cases, `jobs` at a time.
 async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<Row>> {
-    let (slots, starting) = (Semaphore::new(jobs.into()), Mutex::new(()));
+    let slots = Semaphore::new(jobs.into());
+    let starting = Mutex::new(());
     let play_case = async |case: &Case| {
         let slot = slots.acquire_many(if case.setting.is_exclusive() { jobs.into() } else { 1 }).await?;
         let turn = starting.lock().await;

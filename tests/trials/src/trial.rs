@@ -139,7 +139,8 @@ pub(crate) async fn command(
 ) -> anyhow::Result<ExitCode> {
     let scratch = std::env::temp_dir().join(format!("keystone-{name}-{}", std::process::id()));
     let keep = data.is_some();
-    let (root, cancel) = (repository(&std::env::current_dir()?), cancel_on_signal()?);
+    let root = repository(&std::env::current_dir()?);
+    let cancel = cancel_on_signal()?;
     let place = Place { root, data: data.unwrap_or(scratch), config, cancel };
     let (page, results) = match run(&place).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Cancelled)) => {
@@ -183,7 +184,8 @@ pub async fn admin(cluster: &Cluster) -> Result<Api, ApiError> {
 /// A new user of a cluster.
 pub async fn account(cluster: &Cluster) -> Result<Api, ApiError> {
     let anyone = Api::new(&cluster.admin().api);
-    let (email, password) = (format!("{}@keystone.local", uuid::Uuid::new_v4().simple()), random_text());
+    let email = format!("{}@keystone.local", uuid::Uuid::new_v4().simple());
+    let password = random_text();
     anyone.register(&email, &password, "Trial").await?;
     anyone.sign_in(&email, &password).await
 }

@@ -92,7 +92,8 @@ impl Client {
         let local_ip = Some(*local_ip);
         match &self.key {
             Some(key) => {
-                let (url, token) = (format!("{origin}/rtc/v1/whip/{}", self.stream), Some(key.clone()));
+                let url = format!("{origin}/rtc/v1/whip/{}", self.stream);
+                let token = Some(key.clone());
                 let source = Source::Clip(still.clone());
                 media::publish(PublishOptions { url, token, local_ip, source, ..Default::default() }).await
             }
@@ -110,13 +111,15 @@ impl Client {
             return false;
         }
         self.tell(What::Flowing);
-        let (mut seen, mut since) = (0, Instant::now());
+        let mut seen = 0;
+        let mut since = Instant::now();
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             let stats = session.stats();
             let received = if self.key.is_some() { stats.datagrams } else { stats.frames_video };
             if received != seen {
-                (seen, since) = (received, Instant::now());
+                seen = received;
+                since = Instant::now();
             }
             if stats.state == State::Lost || since.elapsed() > PATIENCE {
                 self.tell(What::Lost);

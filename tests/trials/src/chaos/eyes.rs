@@ -187,7 +187,8 @@ impl Control {
     }
 
     async fn sessions(&self) -> Option<Vec<Value>> {
-        let (mut items, mut cursor) = (Vec::new(), String::new());
+        let mut items = Vec::new();
+        let mut cursor = String::new();
         loop {
             let page = self.get(&format!("/v1/sessions?limit=200{cursor}")).await?;
             items.extend(page["items"].as_array()?.iter().cloned());
@@ -221,7 +222,8 @@ fn differ(a: &BTreeSet<Pair>, b: &BTreeSet<Pair>) -> String {
 
 /// Polls continuously for duplicate publishers.
 pub(crate) fn watch(eyes: &Eyes) -> Notes<Doubles> {
-    let (eyes, began) = (eyes.clone(), Instant::now());
+    let eyes = eyes.clone();
+    let began = Instant::now();
     Notes::start(async move |doubles: Arc<Mutex<Doubles>>| {
         let mut looks = tokio::time::interval(DOUBLES_EVERY);
         loop {

@@ -55,8 +55,8 @@ impl Transport {
 
     /// FFmpeg's arguments: for a publisher with a `key`, otherwise for a viewer that prints a line per video frame.
     fn arguments(self, edge: &EdgeAddress, stream: &str, key: Option<&str>) -> String {
-        let (rtmp, srt) =
-            (format!("rtmp://{}/live/{stream}", edge.rtmp), format!("srt://{}?streamid=#!::r=live/{stream}", edge.srt));
+        let rtmp = format!("rtmp://{}/live/{stream}", edge.rtmp);
+        let srt = format!("srt://{}?streamid=#!::r=live/{stream}", edge.srt);
         let publish = format!("-re -stream_loop -1 -i {CLIP} -c copy");
         let play =
             |url| format!("-analyzeduration 1500000 -i {url} -map 0:v -c copy -flush_packets 1 -f framecrc pipe:1");
@@ -123,11 +123,13 @@ impl Feeds {
             anyhow::bail!("no node carries both an RTMP and an SRT publisher");
         };
         let index = self.clients.iter().filter(|client| client.publishes).count();
-        let (ingest, first_edge) = (Transport::ALL[index % 2], index / 2);
+        let ingest = Transport::ALL[index % 2];
+        let first_edge = index / 2;
         let roles = [(ingest, Some(key.as_str())), (Transport::Rtmp, None), (Transport::Srt, None)];
         for (offset, (transport, key)) in roles.into_iter().enumerate() {
             let role = if key.is_some() { "publisher".to_owned() } else { format!("{}-viewer", transport.name()) };
-            let (name, record) = (format!("{}-feed-{index}-{role}", ingest.name()), Arc::default());
+            let name = format!("{}-feed-{index}-{role}", ingest.name());
+            let record = Arc::default();
             let mut attempts: Vec<_> = self.edges.iter().map(|edge| transport.arguments(edge, &stream, key)).collect();
             attempts.rotate_left((first_edge + offset) % self.edges.len());
             let publishes = key.is_some();

@@ -363,7 +363,8 @@ mod tests {
 
     #[test]
     fn rtmp_and_srt_clients_may_reconnect_only_when_edges_go() {
-        let (gap, viewer) = (Duration::from_secs(11), "viewer".to_owned());
+        let gap = Duration::from_secs(11);
+        let viewer = "viewer".to_owned();
         let interrupted = FeedLosses {
             disconnected: vec![viewer.clone()],
             longest_gap: Some((gap, viewer.clone())),

@@ -176,7 +176,8 @@ impl Stage<'_> {
             had_to = (0..self.audience.size()).collect();
         }
         let began = self.audience.scene.began;
-        let (doubles, stall) = (watch(&self.eyes), stall());
+        let doubles = watch(&self.eyes);
+        let stall = stall();
         let publish = probe(&self.audience.scene, self.spare_streams());
         let view = probe(&self.audience.scene, self.untouched(&touched));
         // Let the probes' first attempts finish before the fault.

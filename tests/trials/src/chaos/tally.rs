@@ -89,7 +89,10 @@ pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses
         match event.what {
             What::Flowing => one.flowing = true,
             What::Opened => one.opened(event.at.saturating_sub(from)),
-            What::Lost if one.before && !one.lost => (one.lost, one.flowing) = (true, false),
+            What::Lost if one.before && !one.lost => {
+                one.lost = true;
+                one.flowing = false;
+            }
             What::Lost => {
                 one.flowing = false;
                 losses.lost_again += 1;

@@ -218,7 +218,8 @@ async fn flood(target: SocketAddr, make: fn(&mut Dice) -> Vec<u8>, done: Arc<Don
         let sockets = sockets.collect::<Result<Vec<_>, _>>()?;
         let mut dice = Dice(7);
         let made: Vec<_> = (0..MADE).map(|_| make(&mut dice)).collect();
-        let (began, mut sent) = (Instant::now(), 0_u64);
+        let began = Instant::now();
+        let mut sent = 0_u64;
         while !stop.is_cancelled() {
             let due = began.elapsed().as_secs_f64() * f64::from(FLOOD_PER_SECOND);
             while u32::try_from(sent).map_or(f64::MAX, f64::from) < due && !stop.is_cancelled() {

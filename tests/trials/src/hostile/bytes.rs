@@ -23,8 +23,10 @@ impl Dice {
 
 /// A browser's STUN binding request, with random credentials.
 pub(crate) fn stun(dice: &mut Dice) -> Vec<u8> {
-    let (name, key) = (format!("{:016x}:{:08x}", dice.roll(), dice.roll() >> 32), format!("{:032x}", dice.roll()));
-    let (mut out, mut transaction) = (Vec::new(), [0; 12]);
+    let name = format!("{:016x}:{:08x}", dice.roll(), dice.roll() >> 32);
+    let key = format!("{:032x}", dice.roll());
+    let mut out = Vec::new();
+    let mut transaction = [0; 12];
     transaction[..8].copy_from_slice(&dice.roll().to_be_bytes());
     Writer::binding(Class::Request, &transaction, &mut out)
         .attribute(kind::USERNAME, name.as_bytes())
@@ -141,12 +143,14 @@ impl FlvReader {
         const FILE_HEADER: usize = 13;
         const AROUND: usize = 15;
         self.buffer.extend_from_slice(piece);
-        let (mut at, mut pictures) = (0, 0);
+        let mut at = 0;
+        let mut pictures = 0;
         if !self.begun {
             if self.buffer.len() < FILE_HEADER {
                 return 0;
             }
-            (self.begun, at) = (true, FILE_HEADER);
+            self.begun = true;
+            at = FILE_HEADER;
         }
         while let [kind, a, b, c, ..] = self.buffer[at..] {
             let end = at + AROUND + usize::try_from(u32::from_be_bytes([0, a, b, c])).unwrap_or(0);

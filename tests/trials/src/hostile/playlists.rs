@@ -24,11 +24,14 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Runs until `stop`, beside a viewer who must be able to follow the playlist.
 pub(super) async fn block(target: Target, done: Arc<Done>, stop: CancellationToken) -> anyhow::Result<()> {
     let open = async || Follower::open(vec![format!("http://{}", target.http)], &format!("{}.m3u8", target.live)).await;
-    let (mut viewer, uri) = (open().await?, open().await?.uri().to_owned());
+    let mut viewer = open().await?;
+    let uri = open().await?.uri().to_owned();
     viewer.reload().await?;
     let open_segment = watch::Sender::new(viewer.playlist().end().sequence);
     let requests = crowd(CONNECTIONS, Arc::clone(&done), stop, |n| {
-        let (uri, open_segment, done) = (uri.clone(), open_segment.subscribe(), Arc::clone(&done));
+        let uri = uri.clone();
+        let open_segment = open_segment.subscribe();
+        let done = Arc::clone(&done);
         async move {
             done.fail_on(repeat(target.http, n, &uri, open_segment, &done).await);
             Ok(())
@@ -60,7 +63,8 @@ async fn repeat(
         if n.is_multiple_of(TOO_FAR_STRIDE) { (TOO_FAR_SEGMENTS, &[400, 429]) } else { (1, &[200, 429, 503]) };
     loop {
         let uri = Position { sequence: *open_segment.borrow_and_update() + ahead, part: 2 }.blocking(uri);
-        let (mut socket, mut head) = (connect(edge, n).await?, *b"HTTP/1.1 000");
+        let mut socket = connect(edge, n).await?;
+        let mut head = *b"HTTP/1.1 000";
         socket.write_all(format!("GET /live/{uri} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes()).await?;
         timeout(RESPONSE_TIMEOUT, socket.read_exact(&mut head)).await.context("a request stays blocked")??;
         let status = str::from_utf8(&head[9..])?.parse()?;

@@ -65,7 +65,8 @@ pub(super) struct Broadcast {
 
 impl Lab {
     pub(super) async fn start(programs: Programs, mode: Mode, logs: &Path, config: &Config) -> anyhow::Result<Self> {
-        let (network, root) = (Network::build().await?, repository(&std::env::current_dir()?));
+        let network = Network::build().await?;
+        let root = repository(&std::env::current_dir()?);
         let deployment = Box::pin(Deployment::start(programs, mode, &root, logs, config)).await?;
         Ok(Self { network, deployment, root, logs: logs.to_owned() })
     }
@@ -140,7 +141,8 @@ impl Lab {
         let mut child = ffmpeg::spawn(command.stdout(Stdio::piped()), &self.logs.join("players.log"))?;
         let mut pipe = child.stdout.take().context("no pipe from FFmpeg")?;
         let progress = Notes::<Progress>::start(async move |progress| {
-            let (mut pixels, mut previous) = ([0; FRAME_BYTES], None);
+            let mut pixels = [0; FRAME_BYTES];
+            let mut previous = None;
             while pipe.read_exact(&mut pixels).await.is_ok() {
                 let Some(number) = signal::frame_number(&pixels) else { continue };
                 let mut progress = locked(&progress);
@@ -220,7 +222,9 @@ impl Player {
     pub(super) async fn longest_gap(&self, duration: Duration) -> Duration {
         const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
         let start = Instant::now();
-        let (mut frames, mut advanced_at, mut longest) = (self.progress().frames, start, Duration::ZERO);
+        let mut frames = self.progress().frames;
+        let mut advanced_at = start;
+        let mut longest = Duration::ZERO;
         while start.elapsed() < duration {
             sleep(SAMPLE_INTERVAL).await;
             longest = longest.max(advanced_at.elapsed());

@@ -174,12 +174,14 @@ impl Deployment {
             durable: self.mode == Mode::Installed,
         };
         postgres.prepare().await?;
-        let (mut spec, ip) = (postgres.spec(), Host::Stores.private());
+        let mut spec = postgres.spec();
+        let ip = Host::Stores.private();
         spec.args.extend(["-c".into(), format!("listen_addresses={ip}").into()]);
         fs::write(postgres.dir().join("pg_hba.conf"), "host all all all scram-sha-256\n")?;
         self.run(Host::Stores, Spec { ready: Ready::Running, ..spec }).await?;
 
-        let (program, password) = (self.programs.redis.clone(), random_text());
+        let program = self.programs.redis.clone();
+        let password = random_text();
         let redis = Redis {
             program,
             dir: "/run/redis".into(),
@@ -225,7 +227,8 @@ impl Deployment {
 
     /// `more` are lines for its environment file.
     pub(super) async fn start_edge(&mut self, edge: Host, more: &str) -> anyhow::Result<()> {
-        let (name, [private, public]) = (edge.name(), [edge.private(), edge.public()].map(|ip| ip.to_string()));
+        let name = edge.name();
+        let [private, public] = [edge.private(), edge.public()].map(|ip| ip.to_string());
         let addresses = [(SHIPPED_ADDRESSES[0], private.as_str()), (SHIPPED_ADDRESSES[1], public.as_str())];
         let settings = self.shipped("edge.env.example", &addresses)?
             + &format!("REDIS_URL={}\nRECORDINGS_SPOOL=/run/{name}-spool\n{more}\n", self.redis_url);
@@ -234,7 +237,8 @@ impl Deployment {
     }
 
     async fn start_node(&mut self, node: Host) -> anyhow::Result<()> {
-        let (name, ip) = (node.name(), node.private().to_string());
+        let name = node.name();
+        let ip = node.private().to_string();
         let enrolled = self.keystone(&format!(
             "nodes add {name} --api {ip}:1985 --http {ip}:8080 --rtmp {ip}:11935 --srt {ip}:20080 --rtc {ip}:18000 --hooks-to 127.0.0.1:8881"
         ))

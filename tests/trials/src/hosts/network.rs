@@ -180,7 +180,8 @@ impl Network {
 
     /// Sends the client's WebRTC to one edge by UDP and to another by TCP, whichever edge it addresses.
     pub(super) async fn split_webrtc(&self, udp: Host, tcp: Host) -> anyhow::Result<()> {
-        let (udp, tcp) = (udp.public(), tcp.public());
+        let udp = udp.public();
+        let tcp = tcp.public();
         let rules = format!(
             "add chain ip nat split {{ type nat hook prerouting priority -100; }}
              add rule ip nat split udp dport 8000 dnat to {udp}; add rule ip nat split tcp dport 8000 dnat to {tcp}"
@@ -190,7 +191,8 @@ impl Network {
 
     /// Drops all packets to and from the host, which keeps running.
     pub(super) async fn isolate(&self, host: Host) -> anyhow::Result<()> {
-        let (table, port) = (format!("inet {}", host.name()), host.port());
+        let table = format!("inet {}", host.name());
+        let port = host.port();
         shell(None, &format!(
             "nft 'add table {table}
              add chain {table} from {{ type filter hook prerouting priority 0; }}; add rule {table} from iifname {port} drop
@@ -201,7 +203,8 @@ impl Network {
 
     /// Drops the packets from `from` to `to`, and not those of the other direction.
     pub(super) async fn cut_one_way(&self, from: Host, to: Host) -> anyhow::Result<()> {
-        let (from, to) = (from.port(), to.port());
+        let from = from.port();
+        let to = to.port();
         shell(
             None,
             &format!(

@@ -50,7 +50,8 @@ pub(super) struct Shown {
 
 impl Shown {
     fn between(start: &Samples, end: &Samples) -> anyhow::Result<Self> {
-        let (mut playback, mut newest) = (Playback::default(), None);
+        let mut playback = Playback::default();
+        let mut newest = None;
         end.append_to(&mut playback)?;
         unroll(&mut playback.frames);
         playback.frames.retain(|frame| {

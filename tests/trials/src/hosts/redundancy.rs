@@ -53,7 +53,8 @@ impl Redundant {
         let share = serde_json::from_value(json!({ "action": "play", "link": true }))?;
         let issued = api.create_token(&created.stream.id, &share).await?;
         let link = format!("{}?k={}", created.stream.id, issued.code.context("the link has no code")?);
-        let (primary, backup) = (ingest_url(&created, Host::EdgeA), ingest_url(&created, Host::EdgeB) + "&backup=1");
+        let primary = ingest_url(&created, Host::EdgeA);
+        let backup = ingest_url(&created, Host::EdgeB) + "&backup=1";
         let encode = |programme: &Programme, output: String| {
             let args = format!(
                 "-loglevel warning -analyzeduration 500000 -f flv -i pipe:0 -map 0:v -map 0:a -c copy {output}"
@@ -107,7 +108,8 @@ impl Redundant {
         const TAIL: Duration = Duration::from_secs(3);
         /// The clip's loop has one silent AAC frame, which also spoils the blocks around it.
         const SILENCE_MAX: Duration = Duration::from_millis(65);
-        let (sent, id) = (self.programme.frames_sent(), self.recording(lab).await?.id);
+        let sent = self.programme.frames_sent();
+        let id = self.recording(lab).await?.id;
         sleep(TAIL).await;
         self.call(lab, Method::POST, &format!("recordings/{id}:stop")).await?;
         let ready =
@@ -118,11 +120,14 @@ impl Redundant {
         fs::write(lab.logs.join("recording.mp4"), download.bytes().await?)?;
         let mut playback = ffmpeg::decode("recording.mp4", &lab.logs, "recording").await?;
         unroll(&mut playback.frames);
-        let (mut next, mut jumps, mut end_ms) = (0, Vec::new(), 0.0);
+        let mut next = 0;
+        let mut jumps = Vec::new();
+        let mut end_ms = 0.0;
         for (number, at_ms) in playback.frames.iter().filter_map(|frame| Some((frame.number?, frame.at_ms))) {
             if next < sent {
                 jumps.extend((number != next).then_some(next..number));
-                (next, end_ms) = (number + 1, at_ms);
+                next = number + 1;
+                end_ms = at_ms;
             }
         }
         let silence = longest_silence(playback.frames.first().map_or(0.0, |frame| frame.at_ms), &playback, end_ms)?;

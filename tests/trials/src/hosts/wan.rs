@@ -32,7 +32,8 @@ impl Wan {
         let (ours, theirs) = std::os::unix::net::UnixDatagram::pair()?;
         ours.set_nonblocking(true)?;
         let mut socat = ffmpeg::program("socat", &format!("FD:0 TUN,tun-name={DEVICE},iff-no-pi"));
-        let (socat, socket) = (socat.stdin(OwnedFd::from(theirs)).spawn()?, UnixDatagram::from_std(ours)?);
+        let socat = socat.stdin(OwnedFd::from(theirs)).spawn()?;
+        let socket = UnixDatagram::from_std(ours)?;
         Ok(Self { routes: Notes::start(|routes| carry(socket, routes)), _socat: socat })
     }
 
@@ -43,7 +44,9 @@ impl Wan {
 
 /// Reads while it waits to write, because socat does only one of the two at a time.
 async fn carry(socket: UnixDatagram, routes: Arc<Mutex<Vec<Route>>>) {
-    let (mut buffer, mut in_flight, mut arrived) = ([0; PACKET_BYTES_MAX], InFlight::new(), None::<Vec<u8>>);
+    let mut buffer = [0; PACKET_BYTES_MAX];
+    let mut in_flight = InFlight::new();
+    let mut arrived = None::<Vec<u8>>;
     loop {
         tokio::select! {
             packet = in_flight.next(), if arrived.is_none() => arrived = Some(packet),
@@ -59,8 +62,8 @@ async fn carry(socket: UnixDatagram, routes: Arc<Mutex<Vec<Route>>>) {
 fn arrival(routes: &[Route], packet: &[u8]) -> Option<Instant> {
     let (source, destination) = addresses(packet)?;
     let (link, direction) = routes.iter().find_map(|Route { ends: [a, b], link }| {
-        let (up, down) =
-            (a.contains(&source) && b.contains(&destination), b.contains(&source) && a.contains(&destination));
+        let up = a.contains(&source) && b.contains(&destination);
+        let down = b.contains(&source) && a.contains(&destination);
         (up || down).then_some((link, if up { Direction::Up } else { Direction::Down }))
     })?;
     link.send(direction, packet.len(), Instant::now())

@@ -55,7 +55,8 @@ impl Drop for Relay {
 
 /// A datagram that the socket refuses is lost, as on any link.
 async fn relay_datagrams(socket: UdpSocket, server: SocketAddr, link: Link) {
-    let (mut buffer, mut client) = (vec![0; DATAGRAM_BYTES_MAX], None);
+    let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
+    let mut client = None;
     let mut in_flight = InFlight::<(Vec<u8>, SocketAddr)>::new();
     loop {
         tokio::select! {
@@ -81,7 +82,8 @@ async fn relay_connection(mut client: TcpStream, server: SocketAddr, link: Link)
     let mut server = TcpStream::connect(server).await?;
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
-    let ((mut from_client, mut to_client), (mut from_server, mut to_server)) = (client.split(), server.split());
+    let (mut from_client, mut to_client) = client.split();
+    let (mut from_server, mut to_server) = server.split();
     let requests = async {
         let mut chunk = vec![0; CHUNK_BYTES];
         while let length @ 1.. = from_client.read(&mut chunk).await? {
@@ -112,7 +114,9 @@ mod tests {
     #[tokio::test]
     async fn datagrams_are_delayed_in_both_directions() {
         let bind = async || UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let (client, server, mut buffer) = (bind().await, bind().await, [0; 4]);
+        let client = bind().await;
+        let server = bind().await;
+        let mut buffer = [0; 4];
         let relay = Relay::udp(server.local_addr().unwrap(), Link::remote(1_000, 0)).await.unwrap();
         let sent = Instant::now();
         client.send_to(b"ping", relay.address).await.unwrap();

@@ -64,7 +64,8 @@ impl Browser {
 
     /// Opens a watch page with an empty cache, and returns the time until its video moves.
     pub async fn time_to_video(&self, url: &str, timeout: Duration) -> anyhow::Result<Duration> {
-        let (tab, mut first) = (self.open(&json!({ "role": "page", "url": url, "fresh": true })).await?, None);
+        let tab = self.open(&json!({ "role": "page", "url": url, "fresh": true })).await?;
+        let mut first = None;
         let moved = poll(timeout, async || {
             let mut frames = tab.take().await.ok()?.frames.into_iter();
             frames.find(|(.., pixels)| first.get_or_insert_with(|| pixels.clone()) != pixels)

@@ -287,7 +287,8 @@ fn dropouts() -> Vec<Case> {
             .window(if dropout.backup { 14..19 } else { 16..21 })
             .check(Check::Continuity)
     };
-    let (killed, frozen) = (Dropout { freezes: false, backup: false }, Dropout { freezes: true, backup: false });
+    let killed = Dropout { freezes: false, backup: false };
+    let frozen = Dropout { freezes: true, backup: false };
     let lost = |new: fn(&str, &str) -> Case| {
         fails(new("reconnect-lost", "it is killed, and returns through another edge"), killed)
     };

@@ -193,7 +193,8 @@ fn compare_warnings(health: &Value, expected: &[&str]) -> anyhow::Result<()> {
 async fn sessions(stream: &Stream<'_>) -> anyhow::Result<()> {
     let case = stream.case;
     let route = stream.accounts.admin.value(Method::GET, &format!("/v1/streams/{}/route", stream.id), None).await?;
-    let (node, open) = (route["placement"]["node"].as_str().context("no placement")?, stream.open_sessions().await?);
+    let node = route["placement"]["node"].as_str().context("no placement")?;
+    let open = stream.open_sessions().await?;
     let mut expected = vec![(Role::Publish, case.protocol, 1)];
     // These cases have ideal input, so every viewer is playing, and the page by WebRTC.
     if case.checks(Check::Aiortc) {
@@ -206,7 +207,8 @@ async fn sessions(stream: &Stream<'_>) -> anyhow::Result<()> {
         ]);
     }
     for (role, protocol, count) in expected {
-        let (role, protocol) = (role.as_str(), protocol.as_str());
+        let role = role.as_str();
+        let protocol = protocol.as_str();
         let matching = open.iter().filter(|session| session["role"] == role && session["protocol"] == protocol);
         let nodes: Vec<_> = matching.map(|session| session["node"].as_str().unwrap_or_default()).collect();
         ensure!(nodes == vec![node; count], "expected {count} {protocol} {role} sessions on {node}, found {nodes:?}");
@@ -229,7 +231,8 @@ async fn continuity(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<(
         let count = stream.get(&format!("/{list}")).await?["items"].as_array().map_or(0, Vec::len);
         ensure!(count == 1, "{count} {list}");
     }
-    let (outputs, health) = (stream.get("/outputs").await?, stream.get("/health").await?);
+    let outputs = stream.get("/outputs").await?;
+    let health = stream.get("/health").await?;
     ensure!(outputs["items"][0]["state"] == "live", "the restream is {}", outputs["items"][0]["state"]);
     let backup = stream.case.dropout().is_some_and(|dropout| dropout.backup);
     ensure!((health["active_encoder"] == "backup") == backup, "the active encoder is {}", health["active_encoder"]);
@@ -248,7 +251,8 @@ async fn hls_js(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdi
     if stream.case.checks(Check::Still) {
         verdict.faults.extend(judge::still(&playback, &STILL, &Clip { audio: None, ..stream.case.clip }));
     }
-    let (path, layout) = (stream.dir.join("hls.js.trace"), stream.case.clip.layout);
+    let path = stream.dir.join("hls.js.trace");
+    let layout = stream.case.clip.layout;
     tokio::task::spawn_blocking(move || std::fs::write(path, trace(&playback, layout))).await??;
     Ok(verdict)
 }
@@ -256,7 +260,8 @@ async fn hls_js(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdi
 /// An edge's first WHEP viewer must get a keyframe at once, and every frame up to the next.
 async fn startup(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdict> {
     sleep_until(schedule.start + STARTUP_PHASE).await;
-    let (local_ip, started) = (Some(stream.lab.ingest_rtc.ip()), Instant::now());
+    let local_ip = Some(stream.lab.ingest_rtc.ip());
+    let started = Instant::now();
     let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
     viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 0).await?;
     let wait_ms = started.elapsed().as_secs_f64() * 1_000.0;
@@ -302,7 +307,8 @@ async fn segments(stream: &Stream<'_>, format: &str, schedule: Schedule) -> anyh
 }
 
 async fn aiortc(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdict> {
-    let (file, seconds) = (stream.dir.join("aiortc.json"), (schedule.end - Instant::now()).as_secs() + 2);
+    let file = stream.dir.join("aiortc.json");
+    let seconds = (schedule.end - Instant::now()).as_secs() + 2;
     let args = format!(
         "tests/clients/python/aiortc_client.py play {} --seconds {seconds} --wait 2 --samples",
         stream.whep_url()

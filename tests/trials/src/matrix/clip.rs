@@ -63,14 +63,16 @@ impl Clip {
     }
 
     async fn encode(&self, dir: &Path, name: &str) -> anyhow::Result<()> {
-        let (rate, channels) = (self.frame_rate, self.layout.channels());
+        let rate = self.frame_rate;
+        let channels = self.layout.channels();
         let (frames, samples) = self.raw();
         fs::write(dir.join("video"), frames)?;
         fs::write(dir.join("audio"), samples)?;
         // With audio in batches, `ffmpeg -re` would send video in bursts, as no live encoder does.
         let muxer = if name.ends_with(".ts") { "-pes_payload_size 0" } else { "" };
         let encode = async |video: Option<&str>| {
-            let (video, audio) = (video.unwrap_or("-vn"), self.audio.unwrap_or("-an"));
+            let video = video.unwrap_or("-vn");
+            let audio = self.audio.unwrap_or("-an");
             let mut command = ffmpeg::command(&format!(
                 "-f rawvideo -pixel_format gray -video_size {WIDTH}x{HEIGHT} -framerate {rate} -i video \
                  -f s16le -ar {SAMPLE_RATE} -ac {channels} -i audio \

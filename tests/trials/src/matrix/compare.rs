@@ -41,13 +41,15 @@ pub(crate) fn compare(playback: &Playback, reference: &Playback, in_browser: boo
 fn video(playback: &Playback, reference: &Playback, in_browser: bool, verdict: &mut Verdict) {
     let Some(last) = playback.frames.last() else { return verdict.faults.push(Fault::NoVideo) };
     let first = playback.frames.iter().rposition(|frame| frame.at_ms <= last.at_ms - JUDGED_MS).map_or(0, |at| at + 1);
-    let (frames, images) = (&playback.frames[first..], &playback.images[first..]);
+    let frames = &playback.frames[first..];
+    let images = &playback.images[first..];
 
     let steps =
         |frames: &[Frame]| -> Vec<f64> { frames.windows(2).map(|pair| pair[1].at_ms - pair[0].at_ms).collect() };
     let source_steps = steps(&reference.frames);
     let rate = (1_000.0 * source_steps.len() as f64 / source_steps.iter().sum::<f64>()).min(FRAME_RATE_MAX);
-    let (shown, expected) = (frames.iter().map(|frame| 1 + frame.uninspected).sum::<u32>(), rate * JUDGED_MS / 1_000.0);
+    let shown = frames.iter().map(|frame| 1 + frame.uninspected).sum::<u32>();
+    let expected = rate * JUDGED_MS / 1_000.0;
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is small and not negative")]
     let expected = (expected as u32).max(1);
     verdict.frames_percent = Some((100 * shown / expected).min(100));
@@ -102,7 +104,8 @@ fn audio(heard: &[f64], reference: &[f64]) -> Option<Fault> {
     let looped: Vec<_> = reference.iter().cycle().take(reference.len() + BLOCKS_PER_SECOND).copied().collect();
     let dot = |a: &[f64], b: &[f64]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>();
     let is_alike = |a: &[f64], b: &[f64]| {
-        let (own, other) = (dot(a, a).sqrt(), dot(b, b).sqrt());
+        let own = dot(a, a).sqrt();
+        let other = dot(b, b).sqrt();
         dot(a, b) >= SIMILARITY_MIN * own * other && (1.0 / GAIN_MAX..=GAIN_MAX).contains(&(own / other))
     };
     let is_known = |second: &&[f64]| looped.windows(BLOCKS_PER_SECOND).any(|other| is_alike(second, other));

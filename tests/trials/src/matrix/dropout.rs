@@ -31,8 +31,8 @@ impl Dropout {
 
     /// Judges the video from just before the failure up to `window`, and the latency at the end of `window`.
     pub(crate) fn judge(self, frames: &[Frame], rate: u32, window: &Range<u32>) -> Vec<Fault> {
-        let (failure_ms, [start_ms, end_ms]) =
-            (FAILURE.as_secs_f64() * 1_000.0, [window.start, window.end].map(|second| f64::from(second) * 1_000.0));
+        let failure_ms = FAILURE.as_secs_f64() * 1_000.0;
+        let [start_ms, end_ms] = [window.start, window.end].map(|second| f64::from(second) * 1_000.0);
         // Clip time and presentation time. Repeated frames count as a freeze.
         let mut shown: Vec<(f64, f64)> = frames
             .iter()

@@ -97,7 +97,9 @@ pub(crate) async fn case(path: &Path, dir: &Path) -> anyhow::Result<Case> {
     // An SRT viewer that joins later may number the tracks differently, but their PIDs stay.
     let map = |track: &&Track| if is_ts { format!("-map 0:i:{}", track.id) } else { format!("-map 0:{}", track.index) };
     let maps = tracks.iter().map(map).collect::<Vec<_>>().join(" ");
-    let (mut pace, mut selection, mut bytes) = (Vec::new(), String::new(), std::fs::read(&path)?);
+    let mut pace = Vec::new();
+    let mut selection = String::new();
+    let mut bytes = std::fs::read(&path)?;
     if is_ts {
         let options = format!("-of csv=p=0 -select_streams {} -show_entries packet=dts_time,pos", first.index);
         pace = pace_of(&String::from_utf8(ffprobe(&options, &path).await?)?, bytes.len());
@@ -129,9 +131,12 @@ fn pace_of(packets: &str, file_bytes: usize) -> Vec<(Range<usize>, Duration)> {
         Some((fields.next()?.parse::<f64>().ok()?, fields.next()?.parse::<usize>().ok()?))
     };
     let packets: Vec<_> = packets.lines().filter_map(parse).collect();
-    let (mut pace, mut start, mut step) = (Vec::new(), 0, Duration::ZERO);
+    let mut pace = Vec::new();
+    let mut start = 0;
+    let mut step = Duration::ZERO;
     for pair in packets.windows(2) {
-        let (seconds, end) = (pair[1].0 - pair[0].0, pair[1].1.clamp(start, file_bytes));
+        let seconds = pair[1].0 - pair[0].0;
+        let end = pair[1].1.clamp(start, file_bytes);
         step = Duration::from_secs_f64(if (0.0..=STEP_MAX_SECONDS).contains(&seconds) { seconds } else { 0.0 });
         pace.push((start..end, step));
         start = end;
@@ -143,7 +148,8 @@ fn pace_of(packets: &str, file_bytes: usize) -> Vec<(Range<usize>, Duration)> {
 impl MediaFile {
     /// Writes the transport stream in real time, again and again.
     pub(crate) async fn send(self: Arc<Self>, mut pipe: tokio::process::ChildStdin) -> std::io::Result<()> {
-        let (bytes, mut due) = (tokio::fs::read(&self.path).await?, tokio::time::Instant::now());
+        let bytes = tokio::fs::read(&self.path).await?;
+        let mut due = tokio::time::Instant::now();
         for (range, duration) in self.pace.iter().cycle() {
             pipe.write_all(bytes.get(range.clone()).ok_or(std::io::ErrorKind::UnexpectedEof)?).await?;
             due += *duration;

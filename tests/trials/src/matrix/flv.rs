@@ -54,7 +54,8 @@ impl Tag {
 
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let [extended, timestamp @ ..] = self.timestamp.to_be_bytes();
-        let (size, total) = (length(self.body.len()), length(self.body.len() + TAG_HEADER_BYTES));
+        let size = length(self.body.len());
+        let total = length(self.body.len() + TAG_HEADER_BYTES);
         [&[self.kind][..], &size[1..], &timestamp, &[extended, 0, 0, 0], &self.body, &total].concat()
     }
 }

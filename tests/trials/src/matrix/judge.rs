@@ -165,8 +165,12 @@ fn video(frames: &[Frame], window: &Range<u32>, rate: u32, verdict: &mut Verdict
         verdict.faults.push(Fault::NoVideo);
         return Vec::new();
     };
-    let (mut shown, mut newest) = (Vec::new(), None::<u32>);
-    let (mut count, mut damaged, mut reordered, mut previous_gap) = (0, 0, 0, 0);
+    let mut shown = Vec::new();
+    let mut newest = None::<u32>;
+    let mut count = 0;
+    let mut damaged = 0;
+    let mut reordered = 0;
+    let mut previous_gap = 0;
     for frame in &frames[first..=last] {
         match frame.number {
             None => damaged += 1,

@@ -106,7 +106,8 @@ pub(crate) struct Stream<'a> {
 
 impl<'a> Stream<'a> {
     pub(crate) async fn create(lab: &'a Lab<'a>, case: &'a Case) -> anyhow::Result<Self> {
-        let (title, record) = (case.name.clone(), case.plays(Output::Recording) || case.plays(Output::Mp4));
+        let title = case.name.clone();
+        let record = case.plays(Output::Recording) || case.plays(Output::Mp4);
         let ladder = case
             .rendition()
             .filter(|_| case.publisher != Publisher::Chromium(BrowserVideo::Simulcast))

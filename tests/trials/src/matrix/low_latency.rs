@@ -40,7 +40,8 @@ impl Sections {
     }
 
     pub(crate) async fn follow(mut follower: Follower, deadline: Instant) -> anyhow::Result<Self> {
-        let (mut sections, mut init) = (Vec::new(), None);
+        let mut sections = Vec::new();
+        let mut init = None;
         while let Ok(listed) = timeout_at(deadline, follower.reload()).await {
             for media in listed? {
                 if let Some(uri) = media.init.filter(|uri| Some(uri) != init.as_ref()) {

@@ -47,7 +47,8 @@ impl Programme {
         let file = tokio::fs::read(clip.file(&root.join(CLIP_CACHE), "flv").await?).await?;
         let (headers, mut frames): (Vec<_>, Vec<_>) = flv::tags(&file).partition(Tag::is_header);
         let first = |track: fn(&Tag) -> bool| frames.iter().find(|tag| track(tag)).map_or(0, |tag| tag.timestamp);
-        let (video_ms, audio_ms) = (first(Tag::is_video_frame), first(Tag::is_audio));
+        let video_ms = first(Tag::is_video_frame);
+        let audio_ms = first(Tag::is_audio);
         // The AAC encoder's delay adds a frame, which would overlap the next loop.
         frames.retain(|tag| tag.is_video_frame() || tag.is_audio() && tag.timestamp < audio_ms + LOOP_MS - 1);
         Ok(Self {
@@ -104,7 +105,8 @@ impl Programme {
 
     async fn send(self, mut pipe: ChildStdin) -> std::io::Result<()> {
         pipe.write_all(&self.headers).await?;
-        let (joined, mut origin) = (Instant::now(), None);
+        let joined = Instant::now();
+        let mut origin = None;
         for offset in (0..u32::MAX - 2 * LOOP_MS).step_by(LOOP_MS as usize) {
             for tag in self.frames.iter() {
                 let timestamp = offset + tag.timestamp;
@@ -141,7 +143,8 @@ impl Programme {
 
 /// Makes frame numbers count on where the clip starts over.
 pub(crate) fn unroll(frames: &mut [Frame]) {
-    let (length, mut previous) = (clip::SECONDS * FRAME_RATE, 0);
+    let length = clip::SECONDS * FRAME_RATE;
+    let mut previous = 0;
     for number in frames.iter_mut().flat_map(|frame| &mut frame.number) {
         *number += (previous + length / 2).saturating_sub(*number) / length * length;
         previous = *number;

@@ -42,7 +42,8 @@ const LOG: &str = "publisher.log";
 
 /// The files that a case publishes, encoded now if they are not cached.
 pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBuf>> {
-    let (clip, container) = (case.clip, if case.protocol == Protocol::Srt { "ts" } else { "flv" });
+    let clip = case.clip;
+    let container = if case.protocol == Protocol::Srt { "ts" } else { "flv" };
     let wanted = match &case.publisher {
         Publisher::Pulled(Server::GstreamerCamera) => vec![(clip, "mov")],
         Publisher::Edited(_) | Publisher::Pulled(_) => vec![(clip, "flv")],
@@ -115,7 +116,8 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
             run(copy_tracks(stream, "-stream_loop -1", &file.path, &file.tracks)).await
         }
         Publisher::File(file) => {
-            let (identity, url) = (identity(stream) + &file.selection, stream.srt_url(&stream.lab.ingest));
+            let identity = identity(stream) + &file.selection;
+            let url = stream.srt_url(&stream.lab.ingest);
             let mut command =
                 ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -srt_streamid {identity} {url}"));
             command.stdin(Stdio::piped());
@@ -194,7 +196,8 @@ fn rtmp_url(stream: &Stream<'_>) -> String {
 fn sender(stream: &Stream<'_>, edge: &EdgeAddress, backup: bool) -> Command {
     let identity = identity(stream);
     ffmpeg::command(&if stream.case.protocol == Protocol::Srt {
-        let (url, role) = (stream.srt_url(edge), if backup { ",backup=1" } else { "" });
+        let url = stream.srt_url(edge);
+        let role = if backup { ",backup=1" } else { "" };
         format!(
             "-analyzeduration 1 -fpsprobesize 0 -f flv -i pipe:0 -c copy -f mpegts -srt_streamid {identity}{role} {url}"
         )
@@ -253,7 +256,8 @@ fn spawn_sender(
     stop: &CancellationToken,
 ) -> anyhow::Result<Child> {
     let mut child = ffmpeg::spawn(command.stdin(Stdio::piped()), &stream.dir.join(LOG))?;
-    let (mut pipe, file) = (child.stdin.take().context("no pipe to FFmpeg")?, std::fs::read(file)?);
+    let mut pipe = child.stdin.take().context("no pipe to FFmpeg")?;
+    let file = std::fs::read(file)?;
     let send = async move {
         pipe.write_all(&file[..flv::HEADER_BYTES]).await?;
         // A delayed tag waits here while later ones of the file pass it.
@@ -317,7 +321,8 @@ fn gstreamer(stream: &Stream<'_>, file: &Path) -> Command {
 }
 
 async fn srt_live_transmit(stream: &Stream<'_>, file: &Path, stop: &CancellationToken) -> anyhow::Result<()> {
-    let (udp, log) = (std::net::UdpSocket::bind("127.0.0.1:0")?.local_addr()?, stream.dir.join(LOG));
+    let udp = std::net::UdpSocket::bind("127.0.0.1:0")?.local_addr()?;
+    let log = stream.dir.join(LOG);
     let url = format!("{}&streamid={}", stream.srt_url(&stream.lab.ingest), identity(stream));
     let mut transmit = ffmpeg::program("srt-live-transmit", &format!("-q -autoreconnect:no udp://{udp} {url}"));
     let transmit = ffmpeg::spawn(&mut transmit, &log)?;

@@ -38,7 +38,8 @@ pub(crate) async fn play(lab: &Lab<'_>, case: &Case, slot: SemaphorePermit<'_>) 
         Err(error) => return Row::aborted(case, &Fault::Other(format!("{error:#}"))),
     };
     drop(slot);
-    let (mut player, mut verdicts) = (Player::default(), Vec::new());
+    let mut player = Player::default();
+    let mut verdicts = Vec::new();
     for (subject, observation) in case.subjects.iter().zip(observations) {
         if let Observation::Captured(Output::Page, Capture::Played(_, state)) = &observation {
             player = state.clone();
@@ -57,7 +58,8 @@ async fn broadcast(stream: &Stream<'_>) -> anyhow::Result<Vec<Observation>> {
     if stream.case.checks(Check::Tracks(tracks::Check::NoTranscoder)) {
         tracks::until_no_jobs(stream.lab).await?;
     }
-    let (stop, offline) = (CancellationToken::new(), CancellationToken::new());
+    let stop = CancellationToken::new();
+    let offline = CancellationToken::new();
     let publisher = async {
         let _offline = offline.drop_guard_ref();
         publish(stream, &stop).await.context("the publisher failed")?;

@@ -47,13 +47,15 @@ impl<'a> Screen<'a> {
 
     /// Updates the public fields.
     pub async fn refresh(&mut self) -> anyhow::Result<()> {
-        let (samples, mut playback) = (self.tab.take().await?, Playback::default());
+        let samples = self.tab.take().await?;
+        let mut playback = Playback::default();
         samples.append_to(&mut playback)?;
         self.frames.extend(playback.frames.iter().filter_map(|frame| {
             let unix_ms = samples.time_origin + frame.at_ms;
             Some(Presented { unix_ms, latency_ms: self.programme.age_ms(frame.number?, unix_ms) })
         }));
-        (self.opened_ms, self.errors) = (samples.time_origin + samples.opened, samples.errors);
+        self.opened_ms = samples.time_origin + samples.opened;
+        self.errors = samples.errors;
         Ok(())
     }
 

@@ -62,7 +62,8 @@ impl Layout {
 pub(crate) fn draw(number: u32) -> Vec<u8> {
     let gray_code = number ^ (number >> 1);
     let pixel = |index: usize| {
-        let (x, y) = (index % WIDTH, index / WIDTH);
+        let x = index % WIDTH;
+        let y = index / WIDTH;
         let light = if y < NUMBER_ROWS {
             gray_code >> (x / 2) & 1 == 1
         } else {
@@ -131,7 +132,10 @@ pub(crate) struct Block {
 }
 
 pub(crate) fn analyse<'a>(chunks: impl IntoIterator<Item = &'a Chunk>, layout: Layout) -> Vec<Block> {
-    let (mut blocks, mut sides, mut filled, mut at_ms) = (Vec::new(), [[0.0; BLOCK_SAMPLES]; 2], 0, 0.0);
+    let mut blocks = Vec::new();
+    let mut sides = [[0.0; BLOCK_SAMPLES]; 2];
+    let mut filled = 0;
+    let mut at_ms = 0.0;
     for chunk in chunks {
         for (index, [left, right]) in chunk.samples.iter().enumerate() {
             if filled == 0 {
@@ -167,7 +171,8 @@ fn block(at_ms: f64, sides: &[[f64; BLOCK_SAMPLES]; 2], layout: Layout) -> Block
 /// Mean square of one frequency's component, by the Goertzel algorithm.
 fn power(samples: &[f64; BLOCK_SAMPLES], hz: f64) -> f64 {
     let coefficient = 2.0 * (TAU * hz / f64::from(SAMPLE_RATE)).cos();
-    let (mut last, mut before) = (0.0, 0.0);
+    let mut last = 0.0;
+    let mut before = 0.0;
     for sample in samples {
         (last, before) = (sample + coefficient * last - before, last);
     }

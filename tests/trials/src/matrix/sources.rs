@@ -71,7 +71,8 @@ pub(super) async fn serve(
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
     let listeners = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
-    let (rtmp, tcp) = (listeners[0].local_addr()?, listeners[1].local_addr()?);
+    let rtmp = listeners[0].local_addr()?;
+    let tcp = listeners[1].local_addr()?;
     drop(listeners);
     let certificate = camera::Certificate::new()?;
     std::fs::write(stream.dir.join("tls.pem"), certificate.to_pem()?)?;
@@ -108,7 +109,8 @@ pub(super) async fn serve(
             (command, format!("rtsp://{USER}:{PASSWORD}@{tcp}/camera"))
         }
     };
-    let (log, is_fed) = (stream.dir.join("server.log"), server != Server::GstreamerCamera);
+    let log = stream.dir.join("server.log");
+    let is_fed = server != Server::GstreamerCamera;
     let mut process = ffmpeg::spawn(command.current_dir(&stream.dir), &log)?;
     let listens =
         async || TcpStream::connect(if is_fed && server != Server::MediaMtxBridge { rtmp } else { tcp }).await.ok();
@@ -145,7 +147,8 @@ fn udp_port() -> anyhow::Result<u16> {
 
 /// Also returns the address to pull.
 fn mediamtx_settings(server: Server, rtmp: SocketAddr, tcp: SocketAddr) -> anyhow::Result<(String, String)> {
-    let (udp, clip) = (udp_port()?, format!("{USER}:{PASSWORD}@{tcp}/live/clip"));
+    let udp = udp_port()?;
+    let clip = format!("{USER}:{PASSWORD}@{tcp}/live/clip");
     let tls = |of, mode| format!("{of}Encryption: {mode}\n{of}ServerKey: tls.pem\n{of}ServerCert: tls.pem");
     let hls = format!("hlsAddress: {tcp}\nhlsAlwaysRemux: true");
     let (listener, url) = match server {

@@ -118,7 +118,8 @@ async fn hashes(stream: &Stream<'_>) -> anyhow::Result<()> {
 /// From `second` to the end of the window, `files` must decode to exactly the encoder's frames.
 async fn equals_clip(stream: &Stream<'_>, files: &[PathBuf], second: u32) -> anyhow::Result<()> {
     let clip = publish::clips(stream.case, stream.lab.root).await?.pop().context("the case has no clip")?;
-    let (sent, mut received) = (frame_hashes(stream, &clip).await?, Vec::new());
+    let sent = frame_hashes(stream, &clip).await?;
+    let mut received = Vec::new();
     for file in files {
         received.extend(frame_hashes(stream, file).await?);
     }
@@ -144,7 +145,8 @@ async fn frame_hashes(stream: &Stream<'_>, file: &Path) -> anyhow::Result<Vec<St
 }
 
 async fn rendition(stream: &Stream<'_>, index: usize, schedule: Schedule) -> anyhow::Result<()> {
-    let ((name, height), expected) = (RENDITIONS[index], stream.case.expected(Output::Whep));
+    let (name, height) = RENDITIONS[index];
+    let expected = stream.case.expected(Output::Whep);
     let query = format!("?rendition={name}");
     let (whep, hls) = tokio::join!(by_whep(stream, &query, schedule), by_hls(stream, "", index, name, schedule));
     let (whep, shown) = whep?;
@@ -217,7 +219,8 @@ async fn by_hls(
 
 /// Saves the bytes that an RTMP or HTTP-FLV viewer receives.
 async fn save(stream: &Stream<'_>, url: &str, file: &str, schedule: Schedule) -> anyhow::Result<PathBuf> {
-    let (path, command) = (stream.dir.join(file), ffmpeg::command(&format!("{RAW_INPUT} {url} {RAW_OUTPUT}")));
+    let path = stream.dir.join(file);
+    let command = ffmpeg::command(&format!("{RAW_INPUT} {url} {RAW_OUTPUT}"));
     let mut command = stream.lab.with_recent_ffmpeg(&command).await?;
     sleep_until(schedule.join).await;
     let mut viewer = ffmpeg::spawn(command.arg(&path), &path.with_extension("log"))?;

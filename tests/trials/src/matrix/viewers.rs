@@ -46,7 +46,8 @@ pub(crate) struct Schedule {
 impl Schedule {
     /// For a stream that has just gone live.
     pub(crate) fn from_now(stream: &Stream<'_>) -> Self {
-        let (now, case) = (Instant::now(), stream.case);
+        let now = Instant::now();
+        let case = stream.case;
         let (join, delay) = if case.publisher == Publisher::Hesitant {
             (now, HESITATION)
         } else if matches!(case.publisher, Publisher::Reconnecting { .. }) {
@@ -159,8 +160,10 @@ async fn save(stream: &Stream<'_>, output: Output, input: &str, schedule: Schedu
 }
 
 async fn receive(mut pipe: ChildStdout, schedule: Schedule) -> io::Result<(Vec<Vec<u8>>, [Duration; 2])> {
-    let (mut chunks, mut buffer) = (Vec::new(), vec![0; READ_BYTES]);
-    let (mut previous, mut longest_waits) = (schedule.lead_in, [Duration::ZERO; 2]);
+    let mut chunks = Vec::new();
+    let mut buffer = vec![0; READ_BYTES];
+    let mut previous = schedule.lead_in;
+    let mut longest_waits = [Duration::ZERO; 2];
     let periods = [(schedule.lead_in, schedule.start), (schedule.start, schedule.end)];
     loop {
         let length = timeout_at(schedule.deadline(), pipe.read(&mut buffer)).await.unwrap_or(Ok(0))?;
@@ -205,7 +208,8 @@ pub(crate) async fn finish_recording(stream: &Stream<'_>) -> anyhow::Result<Valu
 
 /// Judges a capture after the broadcast. An error means that the output was unplayable.
 pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Capture) -> anyhow::Result<Verdict> {
-    let (name, mut faults) = (capture_file(output), Vec::new());
+    let name = capture_file(output);
+    let mut faults = Vec::new();
     let path = stream.dir.join(&name);
     let in_browser = matches!(capture, Capture::Played(..));
     let tracks = match stream.case.file().filter(|file| !file.pace.is_empty()) {
@@ -226,10 +230,8 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
         Capture::Played(playback, _) => playback,
         Capture::Parts(sections) => sections.decode(stream, &name).await?,
         Capture::Saved(longest_waits) => {
-            let (bytes, log) = (
-                tokio::fs::read(&path).await.unwrap_or_default(),
-                std::fs::read_to_string(path.with_extension("log"))?,
-            );
+            let bytes = tokio::fs::read(&path).await.unwrap_or_default();
+            let log = std::fs::read_to_string(path.with_extension("log"))?;
             ensure!(!bytes.is_empty(), "nothing arrived: {}", ffmpeg::last_message(&log));
             let [dropout_ms, wait_ms] = longest_waits.map(|wait| wait.as_secs_f64() * 1_000.0);
             let exceeded = stream.case.dropout().filter(|dropout| dropout_ms > dropout.allowance_ms());
@@ -260,7 +262,8 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
     if stream.case.checks(Check::Still) {
         faults.extend(judge::still(&playback, &STILL, &stream.case.clip));
     }
-    let (expected, layout) = (stream.case.expected(output), stream.case.clip.layout);
+    let expected = stream.case.expected(output);
+    let layout = stream.case.clip.layout;
     tokio::task::spawn_blocking(move || {
         let mut verdict = judge::judge(&playback, &expected);
         verdict.faults.extend(faults);

@@ -20,7 +20,8 @@ pub(super) async fn publish(
         Some(_) => ffmpeg::run(ffmpeg::command("-i").arg(file).args(options.split(' '))).await,
         None => Ok(Vec::new()),
     };
-    let (clip, edge) = (stream.case.clip, stream.lab.ingest_rtc);
+    let clip = stream.case.clip;
+    let edge = stream.lab.ingest_rtc;
     let source = media::Source::Encoded {
         h264: extract(clip.video, "-c copy -bsf:v h264_mp4toannexb,h264_metadata=aud=insert -f h264 pipe:1")
             .await?
@@ -28,7 +29,8 @@ pub(super) async fn publish(
         ogg_opus: extract(clip.audio, "-vn -c copy -f ogg pipe:1").await?.into(),
         fps: clip.frame_rate,
     };
-    let (relay, lossy) = (UdpSocket::bind((edge.ip(), 0)).await?, lost_hellos > 0);
+    let relay = UdpSocket::bind((edge.ip(), 0)).await?;
+    let lossy = lost_hellos > 0;
     let options = PublishOptions {
         url: whip_url(stream),
         token: Some(stream.key.clone()),
@@ -57,7 +59,8 @@ pub(super) async fn publish(
 
 /// Relays datagrams between a client and the edge, except for the edge's first `ClientHello` messages.
 async fn lose_hellos(socket: &UdpSocket, edge: SocketAddr, to_lose: &mut u32) -> anyhow::Result<()> {
-    let (mut buffer, mut client) = (vec![0; DATAGRAM_BYTES_MAX], None);
+    let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
+    let mut client = None;
     loop {
         let (length, from) = socket.recv_from(&mut buffer).await?;
         let datagram = &buffer[..length];

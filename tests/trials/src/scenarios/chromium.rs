@@ -69,7 +69,8 @@ impl<'a> WatchPage<'a> {
 
     /// What was played since the last call of this or of [`Self::until_playing`].
     pub async fn shown(&mut self, programme: &Programme) -> anyhow::Result<Shown> {
-        let ((since, (concealed, received)), mut playback) = (self.last, Playback::default());
+        let (since, (concealed, received)) = self.last;
+        let mut playback = Playback::default();
         let samples = self.take().await?;
         samples.append_to(&mut playback)?;
         let frames = playback.frames.iter();

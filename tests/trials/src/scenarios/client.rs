@@ -110,7 +110,8 @@ impl Client {
         *self.record().requests.entry(kind.clone()).or_default() += 1;
         let failed = |error: reqwest::Error| anyhow::Error::new(error.without_url()).context(format!("`{kind}`"));
         let mut head = self.http.execute(request).await.map_err(failed)?;
-        let (status, headers) = (head.status(), std::mem::take(head.headers_mut()));
+        let status = head.status();
+        let headers = std::mem::take(head.headers_mut());
         let response = Response { headers, body: head.bytes().await.map_err(failed)? };
         if status.is_success() {
             return Ok(response);

@@ -56,8 +56,10 @@ pub(super) async fn play_timeline(
     client.get(&piece(from, "all")).await?;
     let mut loader =
         Loader { client, playlist: url, playout: |record| &mut record.rewound, init: None, video_track: 0 };
-    let (mut cursor, mut queue) = (OffsetDateTime::parse(from, &Rfc3339)?, VecDeque::<Listed>::new());
-    let (mut loaded_until, mut captions) = (cursor, Captions { client, url: captions_url, last: None });
+    let mut cursor = OffsetDateTime::parse(from, &Rfc3339)?;
+    let mut queue = VecDeque::<Listed>::new();
+    let mut loaded_until = cursor;
+    let mut captions = Captions { client, url: captions_url, last: None };
     let buffered =
         || client.record().rewound.video.buffered_until.map_or(Duration::ZERO, |until| until - Instant::now());
     loop {
@@ -93,7 +95,8 @@ impl Captions<'_> {
         let needed = listed_until.min(playhead + CAPTION_PREFETCH);
         if self.last.is_none_or(|(at, until)| needed > until && at.elapsed() >= CAPTION_INTERVAL) {
             self.last = Some((Instant::now(), listed_until));
-            let (from, to) = ((playhead - CAPTION_LOOKBACK).format(&Rfc3339)?, listed_until.format(&Rfc3339)?);
+            let from = (playhead - CAPTION_LOOKBACK).format(&Rfc3339)?;
+            let to = listed_until.format(&Rfc3339)?;
             self.client.get(&format!("{}&from={from}&to={to}", self.url)).await?;
         }
         Ok(())
@@ -108,8 +111,10 @@ struct Listed {
 
 fn listed(text: &str) -> anyhow::Result<Vec<Listed>> {
     let playlist = Playlist::parse(text)?;
-    let (mut media, mut segments, mut next_date, mut duration) =
-        (playlist.segments(), Vec::new(), None, Duration::ZERO);
+    let mut media = playlist.segments();
+    let mut segments = Vec::new();
+    let mut next_date = None;
+    let mut duration = Duration::ZERO;
     for line in text.lines().filter(|line| !line.is_empty()) {
         if let Some(date) = line.strip_prefix("#EXT-X-PROGRAM-DATE-TIME:") {
             next_date = Some(OffsetDateTime::parse(date, &Rfc3339)?);
@@ -153,7 +158,8 @@ impl Loader<'_> {
 
     async fn read(&mut self, uri: &str) -> anyhow::Result<()> {
         let response = self.client.get(&resolve(self.playlist, uri)?).await?;
-        let (mut boxes, mut record) = (&*response.body, self.client.record());
+        let mut boxes = &*response.body;
+        let mut record = self.client.record();
         let Playout { video, audio } = (self.playout)(&mut record);
         while let Some(atom) = Any::decode_maybe(&mut boxes)? {
             if let Any::Moov(moov) = &atom {

@@ -178,7 +178,8 @@ impl Installation {
     /// Runs a statement in Keystone's database.
     pub(super) async fn sql(&self, statement: &str) -> anyhow::Result<()> {
         let secrets = Secrets::read(Path::new(DATA))?.context("the installation has no secrets")?;
-        let (port, user) = (Ports::new(0)?.postgres(), local::postgres::USER);
+        let port = Ports::new(0)?.postgres();
+        let user = local::postgres::USER;
         let mut psql = on_server(&format!("psql -v ON_ERROR_STOP=1 -h 127.0.0.1 -p {port} -U {user} keystone"));
         psql.args(["-c", statement]);
         ffmpeg::run(psql.env("PGPASSWORD", secrets.postgres)).await.map(drop)
@@ -201,7 +202,8 @@ pub(super) async fn connect() -> anyhow::Result<()> {
              {ip} route add default via {peer} dev eth0 onlink congctl cubic"
         )
     };
-    let (clients, server) = (side("ip", CLIENTS, SERVER), side("ip -n server", SERVER, CLIENTS));
+    let clients = side("ip", CLIENTS, SERVER);
+    let server = side("ip -n server", SERVER, CLIENTS);
     let script = format!(
         "ip netns add server; ip link add eth0 type veth peer name eth0 netns server; {clients}; {server}
          echo 0 | nsenter --net=/run/netns/server tee /proc/sys/net/ipv4/ip_unprivileged_port_start"

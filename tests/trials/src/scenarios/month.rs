@@ -88,8 +88,8 @@ pub(super) async fn run(
     checks: &mut Vec<Check>,
 ) -> anyhow::Result<()> {
     connect().await?;
-    let (clips, mut cameras) =
-        ([Clip::encode(H264, Some(AAC)).await?, Clip::encode(HEVC, Some(AAC)).await?], Vec::new());
+    let clips = [Clip::encode(H264, Some(AAC)).await?, Clip::encode(HEVC, Some(AAC)).await?];
+    let mut cameras = Vec::new();
     for index in 0..args.cameras.into() {
         cameras.push(Some(power_on(index, &clips).await?));
     }
@@ -99,7 +99,8 @@ pub(super) async fn run(
         ROLLOVER.as_secs(),
         storage.settings
     );
-    let (installation, started) = (Installation::start_with(&args.build, logs, &settings).await?, now());
+    let installation = Installation::start_with(&args.build, logs, &settings).await?;
+    let started = now();
     let rows: String = cameras
         .iter()
         .flatten()
@@ -114,7 +115,8 @@ pub(super) async fn run(
     month.resumes("import", checks).await?;
     let max_bytes = month.prepare_history().await?;
 
-    let (from, mut incidents) = (now(), Vec::new());
+    let from = now();
+    let mut incidents = Vec::new();
     cameras.iter_mut().step_by(2).for_each(|camera| *camera = None);
     sleep(OUTAGE).await;
     for (index, camera) in cameras.iter_mut().enumerate().step_by(2) {
@@ -128,7 +130,8 @@ pub(super) async fn run(
         reasons: &[GapReason::Offline],
     });
 
-    let (name, from) = ("disk-full", now());
+    let name = "disk-full";
+    let from = now();
     storage::set_full(true).await?;
     sleep(4 * OUTAGE).await;
     storage::set_full(false).await?;
@@ -142,7 +145,8 @@ pub(super) async fn run(
     month.steady_state(checks).await?;
     checks.extend(month.retention(max_bytes).await);
 
-    let (name, from) = ("server-restart", now());
+    let name = "server-restart";
+    let from = now();
     month.installation.stop().await?;
     month.installation.start_again()?;
     let reasons = &[GapReason::Offline, GapReason::Missing];
@@ -200,7 +204,8 @@ impl Month {
     /// Returns the last camera's limit.
     async fn prepare_history(&mut self) -> anyhow::Result<u64> {
         sleep(TEMPLATE_DURATION).await;
-        let (first, last) = (&self.streams[0], &self.streams[self.streams.len() - 1]);
+        let first = &self.streams[0];
+        let last = &self.streams[self.streams.len() - 1];
         let id = self.timeline(first).await?.spans.first().context("nothing is recorded")?.recording;
         self.call(Method::PATCH, first, "", Some(json!({ "record": false }))).await?;
         let is_ready = async || {
@@ -256,12 +261,15 @@ impl Month {
 
     /// At most the retention and one period are stored, and nothing within the retention is deleted.
     async fn retention(&self, max_bytes: u64) -> [Check; 2] {
-        let (limit, all, mut right) = (now() - RETENTION_DAYS.days(), self.with_history().len(), 0);
+        let limit = now() - RETENTION_DAYS.days();
+        let all = self.with_history().len();
+        let mut right = 0;
         for stream in self.with_history() {
             let oldest = self.timeline(stream).await.ok().and_then(|timeline| timeline.oldest);
             right += usize::from(oldest.is_some_and(|oldest| (limit - 1.hours()..=limit).contains(&oldest)));
         }
-        let (last, mut stored) = (&self.streams[self.streams.len() - 1], 0);
+        let last = &self.streams[self.streams.len() - 1];
+        let mut stored = 0;
         let is_level = async || {
             let sizes = self.storage.sizes(last.as_str());
             stored = sizes.iter().sum();
@@ -280,7 +288,9 @@ impl Month {
 
     /// Each incident is a gap with its reason, there is no other gap, and what lies between them decodes.
     async fn holes(&self, incidents: &[Incident], checks: &mut Vec<Check>) -> anyhow::Result<()> {
-        let (mut faults, mut worst, end) = (Vec::new(), [0.0; 2], (now() - SEGMENT_MAX).truncate_to_second());
+        let mut faults = Vec::new();
+        let mut worst = [0.0; 2];
+        let end = (now() - SEGMENT_MAX).truncate_to_second();
         let explains = |Incident { time, .. }: &Incident, gap: &TimelineGap| {
             gap.from + SEGMENT_MAX >= time.start && gap.to <= time.end
         };

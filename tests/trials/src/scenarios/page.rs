@@ -294,7 +294,8 @@ impl Page {
     }
 
     async fn play_live(&self, token: &str, by_hls: bool, session: &mut Option<String>) {
-        let (mut tries, mut peer) = (0, None);
+        let mut tries = 0;
+        let mut peer = None;
         loop {
             let had_started = has_tracks(&self.status.borrow());
             self.load_files().await;
@@ -371,7 +372,8 @@ fn has_tracks(status: &Value) -> bool {
 
 /// The choice of "Automatic", for an audience that does not shrink.
 fn prefers_hls(status: &Value) -> bool {
-    let (live, media) = (&status["live"], &status["live"]["media"]);
+    let live = &status["live"];
+    let media = &status["live"]["media"];
     let is_small = live["audience"].as_u64().unwrap_or(0) < media["webrtc_from_viewers"].as_u64().unwrap_or(0);
     media["webrtc"] == false || (is_small && status["real_time"] != true)
 }

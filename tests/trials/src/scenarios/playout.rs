@@ -102,7 +102,8 @@ impl RtpFrames {
 
     pub(super) fn receive(&mut self, packet: &[u8], now: Instant, track: &mut Track) {
         let &[_, marker, s1, s0, t3, t2, t1, t0, ..] = packet else { return };
-        let (sequence, timestamp) = (u16::from_be_bytes([s1, s0]), u32::from_be_bytes([t3, t2, t1, t0]));
+        let sequence = u16::from_be_bytes([s1, s0]);
+        let timestamp = u32::from_be_bytes([t3, t2, t1, t0]);
         let expected = *self.expected.get_or_insert(sequence);
         let ahead = |sequence: u16| sequence.wrapping_sub(expected).cast_signed();
         if ahead(sequence) >= 0
@@ -146,7 +147,9 @@ mod tests {
 
     /// Sends ten seconds of video with two packets per frame, and returns the percentage that is missing.
     fn missing(is_sent: fn(u32) -> bool, arrives: fn(u32) -> bool, delay_s: fn(u32) -> u64) -> f64 {
-        let (start, mut frames, mut track) = (Instant::now(), RtpFrames::new(true), Track::default());
+        let start = Instant::now();
+        let mut frames = RtpFrames::new(true);
+        let mut track = Track::default();
         let mut sequence = u16::MAX - 9;
         for (packet, frame) in (0..600).map(|packet| (packet, packet / 2)).filter(|(_, frame)| is_sent(*frame)) {
             sequence = sequence.wrapping_add(1);
@@ -163,7 +166,9 @@ mod tests {
 
     #[test]
     fn joined_opus_frames_are_played_and_lost_ones_are_missing() {
-        let (now, mut frames, mut track) = (Instant::now(), RtpFrames::new(false), Track::default());
+        let now = Instant::now();
+        let mut frames = RtpFrames::new(false);
+        let mut track = Track::default();
         for (sequence, frame) in [(0, 0), (1, 2), (2, 5), (4, 7), (5, 17)] {
             frames.count(Header { sequence, timestamp: frame * 960, marker: false, arrived: now }, &mut track);
         }
@@ -172,7 +177,9 @@ mod tests {
 
     #[test]
     fn reordered_and_repeated_packets_are_not_lost() {
-        let (now, mut frames, mut track) = (Instant::now(), RtpFrames::new(false), Track::default());
+        let now = Instant::now();
+        let mut frames = RtpFrames::new(false);
+        let mut track = Track::default();
         for sequence in [1, 4, 3, 3, 2, 1, 5] {
             frames.receive(&[0x80, 0, 0, sequence, 0, 0, 0, 0], now, &mut track);
         }

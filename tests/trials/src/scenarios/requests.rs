@@ -36,7 +36,8 @@ pub(super) fn differences(real: &Requests, light: &[Requests]) -> Vec<String> {
     let exceeds = |a: u32, b: u32| a > b + b / 4 + u32::from(b > 0);
     let difference = |kind: &String| {
         let count = |requests: &Requests| requests.get(kind).copied().unwrap_or(0);
-        let (least, most) = (light.iter().map(count).min().unwrap_or(0), light.iter().map(count).max().unwrap_or(0));
+        let least = light.iter().map(count).min().unwrap_or(0);
+        let most = light.iter().map(count).max().unwrap_or(0);
         let real = count(real);
         (exceeds(real, most) || exceeds(least, real))
             .then(|| format!("`{kind}`: Chromium {real} times, light pages {least} to {most}"))

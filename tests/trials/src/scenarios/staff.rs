@@ -76,7 +76,8 @@ pub(super) async fn attendance(
 }
 
 async fn list(installation: &Installation, invitation: &Invitation) -> anyhow::Result<Vec<Attendee>> {
-    let (mut people, mut rest) = (Vec::new(), Some(String::new()));
+    let mut people = Vec::new();
+    let mut rest = Some(String::new());
     while let Some(cursor) = rest {
         let path = format!("/v1/streams/{}/attendance?limit=200{cursor}", invitation.id());
         let page: Page<Attendee> = serde_json::from_value(installation.api.value(Method::GET, &path, None).await?)?;
@@ -95,7 +96,9 @@ fn judge(people: &[Attendee], watched: &BTreeMap<&str, Duration>) -> Check {
         )
     };
     let errors: Vec<_> = watched.keys().copied().filter_map(error).collect();
-    let (right, rows, all) = (errors.iter().filter(|error| **error <= ERROR_MAX).count(), people.len(), watched.len());
+    let right = errors.iter().filter(|error| **error <= ERROR_MAX).count();
+    let rows = people.len();
+    let all = watched.len();
     let worst = errors.iter().max().copied().unwrap_or_default();
     let chromium = error(CHROMIUM_EMAIL).map_or_else(|| "missing".to_owned(), |error| format!("off by {error:.1?}"));
     let figure = format!(

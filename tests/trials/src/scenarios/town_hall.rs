@@ -48,7 +48,8 @@ pub(super) async fn run_signed_in(
     viewers: u16,
     checks: &mut Vec<Check>,
 ) -> anyhow::Result<()> {
-    let (invitation, mut phases) = (installation.invite(true).await?, Phases::start(installation)?);
+    let invitation = installation.invite(true).await?;
+    let mut phases = Phases::start(installation)?;
     let staff = staff::sign_in(installation, &invitation, viewers).await?;
     phases.end("signing in")?;
     play(installation, &invitation, viewers, &staff, checks).await
@@ -75,7 +76,8 @@ async fn play(
     let (loaded, files) = watch::channel(real.files().await?);
     let mut phases = Phases::start(installation)?;
 
-    let (mut pages, mut arrivals) = (Vec::new(), interval(ARRIVING / u32::from(viewers)));
+    let mut pages = Vec::new();
+    let mut arrivals = interval(ARRIVING / u32::from(viewers));
     for index in 0..usize::from(viewers) {
         arrivals.tick().await;
         pages.push(LightPage::open(invitation, &files, staff.get(index))?);
@@ -86,7 +88,8 @@ async fn play(
     checks.push(measure("waiting", open == pages.len(), &format!("{open} of {viewers} pages are open")));
     phases.end("waiting")?;
 
-    let (programme, started) = (Programme::start(&installation.root, VIDEO).await?, Instant::now());
+    let programme = Programme::start(&installation.root, VIDEO).await?;
+    let started = Instant::now();
     let _encoder = programme.publish(&invitation.stream.ingest.rtmp)?;
     let mut waited = start("chromium.live.start", &mut real, &programme, started, checks).await?;
     let all_play = async || pages.iter().all(|page| page.live().video.started.is_some()).then_some(());
@@ -190,7 +193,8 @@ fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
 /// Each viewer comes with the times from and until which it should have played.
 fn played(name: &str, viewers: &[(Playout, Instant, Instant)]) -> [Check; 2] {
     let waits = || viewers.iter().filter_map(|(playout, from, _)| Some(playout.video.started? - *from));
-    let (in_time, all) = (waits().filter(|wait| *wait <= PLAY_TIMEOUT).count(), viewers.len());
+    let in_time = waits().filter(|wait| *wait <= PLAY_TIMEOUT).count();
+    let all = viewers.len();
     let last = waits().max().unwrap_or_default();
     let start = format!("{in_time} of {all} play within {PLAY_TIMEOUT:?}; the longest wait was {last:.1?}");
     let missing =

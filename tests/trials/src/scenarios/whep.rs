@@ -109,7 +109,9 @@ impl Peer {
     async fn run(mut self, client: Arc<Client>) -> anyhow::Result<Self> {
         let codecs: Vec<_> = self.rtc.codec_config().params().iter().map(|it| (*it.pt(), it.spec().codec)).collect();
         let was_connected = self.rtc.is_connected();
-        let (started, mut timer, mut buffer) = (Instant::now(), Instant::now(), vec![0; DATAGRAM_BYTES_MAX]);
+        let started = Instant::now();
+        let mut timer = Instant::now();
+        let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
         loop {
             let now = Instant::now();
             while let Some((length, source)) = self.read(&mut buffer)? {
@@ -186,7 +188,9 @@ impl Viewer {
     /// # Errors
     /// The last [`Refusal`] if the edge does not admit it.
     pub async fn join(invitation: &Invitation, patience: Duration) -> anyhow::Result<Self> {
-        let (client, mut peer, started) = (Arc::new(Client::new()?), Peer::new()?, Instant::now());
+        let client = Arc::new(Client::new()?);
+        let mut peer = Peer::new()?;
+        let started = Instant::now();
         let session = loop {
             let error = match peer.offer(&client, &invitation.id(), &invitation.token).await {
                 Ok(session) => break session,

@@ -47,15 +47,18 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const SECONDS: u32 = 20;
     /// Keyframes alone would fit, and come every 2 s.
     const FREEZE_MAX: Duration = Duration::from_secs(5);
-    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let browser = lab.browser().await?;
     let links = lab.network.set_access(Conditions::REMOTE).await?;
     let page = smooth_page(&browser, &broadcast.id).await?;
     // The queue holds 250 ms.
     lab.network.set_access(Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
     let sent = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
-    let (before, shown) = (sent(), page.watch(Duration::from_secs(SECONDS.into())).await?);
-    let (freeze, concealed, banner) =
-        (shown.longest_freeze, shown.concealed_percent, shown.limitation.unwrap_or_default());
+    let before = sent();
+    let shown = page.watch(Duration::from_secs(SECONDS.into())).await?;
+    let freeze = shown.longest_freeze;
+    let concealed = shown.concealed_percent;
+    let banner = shown.limitation.unwrap_or_default();
     let load = (sent() - before) as f64 * 8.0 / f64::from(KBPS * 1_000 * SECONDS);
     Ok(vec![
         // The stream itself has 1.7 times that rate.
@@ -81,7 +84,8 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const BURSTS: u32 = 5;
     /// For the jitter buffer to grow.
     const ADAPTATION: Duration = Duration::from_secs(3);
-    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let browser = lab.browser().await?;
     lab.network.set_access(DISTANT).await?;
     let page = smooth_page(&browser, &broadcast.id).await?;
     let mut checks = Vec::new();
@@ -126,14 +130,17 @@ async fn interrupt(lab: &mut Lab, outage: Duration) -> anyhow::Result<()> {
 
 fn resumes(client: &str, outage: Duration, freeze: Duration) -> anyhow::Result<Check> {
     ensure!(freeze > outage / 2, "the outage did not stop the video");
-    let (name, delay) = (format!("{client} resumes soon after an outage of {outage:?}"), freeze.saturating_sub(outage));
+    let name = format!("{client} resumes soon after an outage of {outage:?}");
+    let delay = freeze.saturating_sub(outage);
     Ok(timed(&name, delay <= RESUME_MAX, &format!("video returns {delay:.1?} after the network")))
 }
 
 pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
-    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let browser = lab.browser().await?;
     lab.network.set_access(Conditions::REMOTE).await?;
-    let (page, mut checks) = (smooth_page(&browser, &broadcast.id).await?, Vec::new());
+    let page = smooth_page(&browser, &broadcast.id).await?;
+    let mut checks = Vec::new();
     for outage in OUTAGES {
         checks.push(resumes("the watch page", outage, page.during(interrupt(lab, outage)).await?.longest_freeze)?);
     }
@@ -166,7 +173,8 @@ pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     // The edge that answers the offer also gets TCP, which then has a head start.
     lab.network.cut(Host::Balancer, Host::EdgeB).await?;
     lab.network.split_webrtc(Host::EdgeB, Host::EdgeA).await?;
-    let (browser, mut checks) = (lab.browser().await?, Vec::new());
+    let browser = lab.browser().await?;
+    let mut checks = Vec::new();
     for (ms, hold) in [(6, HOLD), (20, SAMPLE_DURATION), (80, HOLD)] {
         lab.network.set_access(Conditions { round_trip: Duration::from_millis(ms), ..Conditions::PERFECT }).await?;
         let stream = lab.stream().await?;
@@ -190,7 +198,8 @@ pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const FALLBACK_MAX: Duration = Duration::from_secs(3);
     const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
-    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let browser = lab.browser().await?;
     let open = Page::open(&browser, &broadcast.id).await?;
     let usual_startup = open.startup;
     ensure!(!open.uses_hls, too_slow("the watch page does not use WebRTC, even without the fault"));
@@ -250,10 +259,13 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
         poll(HEALTHY_TIMEOUT, is_ready).await.context("an edge does not start")?;
     }
     lab.network.allow_only_https().await?;
-    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let browser = lab.browser().await?;
     lab.network.set_access(Conditions::REMOTE).await?;
     let page = Page::open(&browser, &broadcast.id).await?;
-    let (percent, uses_hls, startup) = (page.watch(SAMPLE_DURATION).await?.frames_percent, page.uses_hls, page.startup);
+    let percent = page.watch(SAMPLE_DURATION).await?.frames_percent;
+    let uses_hls = page.uses_hls;
+    let startup = page.startup;
     page.close().await?;
     let (_studio, stream) = lab.studio(&browser).await?;
     let publishes = studio_viewer(stream.stream.id.as_str()).await?.advances(PLAY_TIMEOUT).await;
@@ -283,7 +295,8 @@ fn srt_url(edge: IpAddr, stream: &str) -> String {
 
 pub(super) async fn ipv6(lab: &Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
-    let (ipv4, ipv6) = (IpAddr::from(Host::EdgeA.public()), IpAddr::from(Host::EdgeA.ipv6()));
+    let ipv4 = IpAddr::from(Host::EdgeA.public());
+    let ipv6 = IpAddr::from(Host::EdgeA.ipv6());
     let mut connect = Host::Client.command("socat", &format!("-u /dev/null TCP6:[{ipv6}]:8000,connect-timeout=10"));
     ensure!(connect.status().await?.success(), "the client does not reach the edge's WebRTC port by IPv6");
     let mut checks = Vec::new();
@@ -297,7 +310,8 @@ pub(super) async fn ipv6(lab: &Lab) -> anyhow::Result<Vec<Check>> {
 
 pub(super) async fn small_mtu(lab: &Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
-    let (edge, id) = (Host::EdgeA.public().into(), &broadcast.id);
+    let edge = Host::EdgeA.public().into();
+    let id = &broadcast.id;
     lab.player(Some(Host::Client), &srt_url(edge, id))?.playing("SRT").await?;
     lab.network.set_client_mtu(1_280).await?;
     let mut checks = Vec::new();

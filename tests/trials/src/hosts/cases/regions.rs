@@ -134,9 +134,13 @@ async fn sample(links: &[Link], audiences: &[Audience]) -> (f64, [f64; 3]) {
     let players = || audiences.iter().flat_map(|it| &it.players);
     let leads = async || join_all(players().map(|player| lead(player, started))).await;
     let missed = || players().map(|player| player.progress().missed).collect::<Vec<_>>();
-    let (first, missed_before, before, since) = (leads().await, missed(), crossed(), Instant::now());
+    let first = leads().await;
+    let missed_before = missed();
+    let before = crossed();
+    let since = Instant::now();
     sleep(SAMPLE_DURATION.saturating_sub(LEAD_DURATION)).await;
-    let (last, mut least) = (leads().await, [100.0_f64; 3]);
+    let last = leads().await;
+    let mut least = [100.0_f64; 3];
     let frames = since.elapsed().as_secs_f64() * f64::from(FRAME_RATE);
     for (index, missed) in missed().into_iter().enumerate() {
         let behind = first[index] - last[index] - DRIFT_FRAMES_MAX[index % 3];
@@ -148,7 +152,8 @@ async fn sample(links: &[Link], audiences: &[Audience]) -> (f64, [f64; 3]) {
 
 /// How far a player's count of frames is ahead of the clock at best. That falls by the frames it misses, but not by jitter.
 async fn lead(player: &Player, started: Instant) -> f64 {
-    let (until, mut best) = (Instant::now() + LEAD_DURATION, f64::MIN);
+    let until = Instant::now() + LEAD_DURATION;
+    let mut best = f64::MIN;
     while Instant::now() < until {
         best = best.max(player.progress().frames as f64 - started.elapsed().as_secs_f64() * f64::from(FRAME_RATE));
         sleep(Duration::from_millis(20)).await;

@@ -48,7 +48,8 @@ pub(super) async fn dead_node(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 pub(super) async fn dead_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const REQUESTS: u32 = 10;
     const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
-    let (broadcast, http) = (lab.broadcast(Host::EdgeA, VIDEO).await?, http()?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let http = http()?;
     let url = format!("https://{SITE}/live/{}.m3u8", broadcast.id);
     let failures = async || {
         let results = join_all((0..REQUESTS).map(async |index| {
@@ -137,7 +138,8 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const AFTERMATH: Duration = Duration::from_secs(15);
     let mut broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let viewer = flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?;
-    let (by_key, mut by_token) = (lab.stream().await?, lab.stream().await?);
+    let by_key = lab.stream().await?;
+    let mut by_token = lab.stream().await?;
     let publish = serde_json::from_value(serde_json::json!({ "action": "publish", "single_use": false }))?;
     by_token.stream_key = lab.deployment.api.create_token(&by_token.stream.id, &publish).await?.token;
     let browser = lab.viewers_browser("video").await?;
@@ -176,7 +178,8 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const SHIFT_SECONDS: i32 = -180;
     const READY_TIMEOUT: Duration = Duration::from_secs(15);
-    let (broadcast, http) = (lab.broadcast(Host::EdgeA, VIDEO).await?, http()?);
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let http = http()?;
     Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?;
     let before = clock_finding(lab).await?;
     ensure!(before["verdict"] == "ok", "the doctor finds a wrong clock, even without the fault: {before}");
@@ -201,7 +204,8 @@ pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
             Some(viewer) => viewer.advances(RECOVERY_TIMEOUT).await,
             None => false,
         };
-    let (works, finding) = (plays || is_ready().await.is_none(), clock_finding(lab).await?);
+    let works = plays || is_ready().await.is_none();
+    let finding = clock_finding(lab).await?;
     Player::whep(Host::EdgeA, &broadcast.id).await?.playing("WHEP at the other edge").await?;
     Ok(vec![
         check(

@@ -121,7 +121,8 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
         lab.broadcast_on(Host::EdgeB, Host::NodeB),
         lab.viewers_browser("sampled")
     )?;
-    let (mut broadcasts, mut viewers) = ([(Host::EdgeA, first), (Host::EdgeB, second)], Vec::new());
+    let mut broadcasts = [(Host::EdgeA, first), (Host::EdgeB, second)];
+    let mut viewers = Vec::new();
     let healthy_edges = || Host::EDGES.into_iter().filter(|edge| Some(*edge) != fault.victim());
     for (source, broadcast) in broadcasts.iter().filter(|(edge, _)| Some(*edge) != fault.victim()) {
         for edge in healthy_edges() {
@@ -178,7 +179,8 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
 
 /// The error is the last thing that it said instead.
 async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<(), String>> {
-    let (deadline, mut said) = (hosts.first().map(|_| Instant::now() + STATUS_TIMEOUT)?, String::new());
+    let deadline = hosts.first().map(|_| Instant::now() + STATUS_TIMEOUT)?;
+    let mut said = String::new();
     while Instant::now() < deadline {
         said = lab.deployment.status().await.unwrap_or_else(|error| error.to_string());
         let names = |host: Host| {

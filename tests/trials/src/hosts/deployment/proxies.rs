@@ -31,7 +31,8 @@ impl Deployment {
     pub(super) async fn start_balancer(&mut self) -> anyhow::Result<()> {
         let web = self.programs.web.display().to_string();
         // With a certificate of its own, Caddy asks no authority for one.
-        let (site, with_tls) = (format!("{SITE} {{"), format!("{SITE} {{\ntls {CERTIFICATE} {KEY}"));
+        let site = format!("{SITE} {{");
+        let with_tls = format!("{SITE} {{\ntls {CERTIFICATE} {KEY}");
         let caddyfile = replace(self.caddyfile("").await?, &[("/usr/share/keystone/web", &web), (&site, &with_tls)])?;
         let ready = Ready::Http { url: format!("https://{SITE}/api/healthz") };
         self.run(Host::Balancer, Spec { ready, ..self.caddy("caddy", &caddyfile)? }).await?;
@@ -43,7 +44,8 @@ impl Deployment {
 
     /// Starts coturn, and returns the edges' settings for it.
     pub(in crate::hosts) async fn start_turn(&mut self) -> anyhow::Result<String> {
-        let (secret, [first, second]) = (random_text(), Host::EDGES.map(Host::public));
+        let secret = random_text();
+        let [first, second] = Host::EDGES.map(Host::public);
         let changes = [
             (SHIPPED_ADDRESSES[1], &*format!("{first}\nallowed-peer-ip={second}")),
             ("=SECRET", &format!("={secret}")),

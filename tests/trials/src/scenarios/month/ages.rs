@@ -28,13 +28,15 @@ struct Visit {
 
 impl Month {
     pub(super) async fn compare_ages(&self, checks: &mut Vec<Check>) -> anyhow::Result<()> {
-        let (stream, mut until, mut baseline) = (&self.streams[0], self.started, None);
+        let stream = &self.streams[0];
+        let mut until = self.started;
+        let mut baseline = None;
         let link =
             format!("{ORIGIN}/watch/{stream}?k={}", self.link(stream).await?.code.context("the link has no code")?);
         for (age, hours) in AGES {
             let from = self.started - i64::from(hours).hours();
-            let (history, times) =
-                (self.add_history(stream, from..until).await?, SEEKS.map(|share| from + (until - from) * share));
+            let history = self.add_history(stream, from..until).await?;
+            let times = SEEKS.map(|share| from + (until - from) * share);
             for time in times {
                 tokio::task::block_in_place(|| history.write_hour(unix_ms(time)))?;
             }
@@ -67,7 +69,8 @@ impl Month {
         node.current_dir(&self.installation.root)
             .args([link, &rfc3339(now())])
             .args(times.iter().copied().map(rfc3339));
-        let (mut output, mut peak_mib) = (Box::pin(ffmpeg::run(&mut node)), 0.0);
+        let mut output = Box::pin(ffmpeg::run(&mut node));
+        let mut peak_mib = 0.0;
         loop {
             peak_mib = self.installation.usage()?.mib_of("edge-gateway").context("the edge has exited")?.max(peak_mib);
             if let Ok(output) = tokio::time::timeout(SAMPLE_INTERVAL, &mut output).await {

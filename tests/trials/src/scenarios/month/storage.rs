@@ -53,7 +53,8 @@ impl Storage {
         poll(START_TIMEOUT, async || TcpStream::connect(S3_SERVER).await.ok())
             .await
             .context("rclone does not serve S3")?;
-        let (listener, puts) = (TcpListener::bind((CLIENTS, 0)).await?, Puts::default());
+        let listener = TcpListener::bind((CLIENTS, 0)).await?;
+        let puts = Puts::default();
         let settings = format!(
             "{spool} RECORDINGS_URL=s3://recordings AWS_ENDPOINT_URL=http://{} AWS_ALLOW_HTTP=true AWS_REGION=us-east-1 \
              AWS_ACCESS_KEY_ID={S3_KEY} AWS_SECRET_ACCESS_KEY={S3_KEY}",
@@ -96,7 +97,8 @@ pub(super) async fn set_full(is_full: bool) -> anyhow::Result<()> {
 async fn forward(mut client: TcpStream, puts: Puts) -> std::io::Result<()> {
     let mut server = TcpStream::connect(S3_SERVER).await?;
     client.set_nodelay(true).and(server.set_nodelay(true))?;
-    let ((mut requests, mut to_client), (mut responses, mut to_server)) = (client.split(), server.split());
+    let (mut requests, mut to_client) = client.split();
+    let (mut responses, mut to_server) = server.split();
     let upload = async {
         let mut buffer = vec![0; 64 * 1024];
         while let length @ 1.. = requests.read(&mut buffer).await? {
