@@ -324,9 +324,9 @@ services:
       - |
         # SRS logs the URL of a failed hook, which ends with the node's secret. The shell stays, so that SRS's last lines are written too.
         set -o pipefail
-        ./objs/srs -c conf/keystone.conf 2>&1 | sed -uE 's|(/v1/hooks/[a-z]+/[^/]+/)[^ ,]+|\1REDACTED|g' &
         trap 'kill $$(jobs -p); wait $$!; exit' TERM
-        wait $$!
+        # On a line of its own, `wait` would miss the status of an SRS that has already failed.
+        ./objs/srs -c conf/keystone.conf 2>&1 | sed -uE 's|(/v1/hooks/[a-z]+/[^/]+/)[^ ,]+|\1REDACTED|g' & wait $$!
     environment:
       SRS_SERVER_ID: srs-0
       SRS_HEARTBEAT_DEVICE_ID: srs-0@172.28.65.30

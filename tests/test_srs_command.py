@@ -10,6 +10,8 @@ import yaml
 
 DEPLOY = Path(__file__).resolve().parent.parent / "deploy"
 FAILED_HOOK = "on_play http://10.0.0.1:8082/v1/hooks/srs/srs-0/{0}, url=/v1/hooks/heartbeat/srs-0/{0}\n"
+# On a busy machine, SRS can run ahead of the shell that started it. Nothing is written to the shell's input.
+SLOW_SHELL = 'trap() { read -rt 0.2 || true; builtin trap "$@"; }\n'
 
 
 def scripts():
@@ -29,12 +31,13 @@ class Command(unittest.TestCase):
         (work / "objs").mkdir()
         (work / "objs/srs").write_text(f"#!/bin/bash\n{srs}")
         (work / "objs/srs").chmod(0o755)
-        return self.enterContext(subprocess.Popen(["bash", "-c", script], cwd=work, stdout=subprocess.PIPE, text=True))
+        command = ["bash", "-c", SLOW_SHELL + script]
+        return self.enterContext(subprocess.Popen(command, cwd=work, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
 
     def test_failure_is_logged_without_the_secret(self):
         for script in scripts():
             container = self.start(script, f"printf '{FAILED_HOOK.format('s3cret')}' >&2; exit 3")
-            self.assertEqual((container.communicate()[0], container.returncode), (FAILED_HOOK.format("REDACTED"), 3), script)
+            self.assertEqual((container.stdout.read(), container.wait()), (FAILED_HOOK.format("REDACTED"), 3), script)
 
     def test_sigterm_reaches_srs(self):
         for script in scripts():

@@ -71,9 +71,9 @@ spec:
               export SRS_HEARTBEAT_DEVICE_ID="$SRS_SERVER_ID@$SRS_DEVICE_IP,rtc=${SRS_RTC_SERVER_LISTEN:-8000}"
               # SRS logs the URL of a failed hook, which ends with the node's secret. The shell stays, so that SRS's last lines are written too.
               set -o pipefail
-              ./objs/srs -c conf/keystone/srs.conf 2>&1 | sed -uE 's|(/v1/hooks/[a-z]+/[^/]+/)[^ ,]+|\1REDACTED|g' &
               trap 'kill $(jobs -p); wait $!; exit' TERM
-              wait $!
+              # On a line of its own, `wait` would miss the status of an SRS that has already failed.
+              ./objs/srs -c conf/keystone/srs.conf 2>&1 | sed -uE 's|(/v1/hooks/[a-z]+/[^/]+/)[^ ,]+|\1REDACTED|g' & wait $!
           ports:
             - { name: rtmp, containerPort: 1935 }
             - { name: api, containerPort: 1985 }
