@@ -21,6 +21,7 @@ COLOUR = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
 OUTCOMES = {"pass": "passed", "fail": "failed", "exec failed": "failed", "timed out": "failed"}
 # nextest calls the tests outside its filter skipped. Those belong to other parts.
 NEXTEST = re.compile(r"(\d+) (passed|failed|exec failed|timed out)")
+FAILED_CHECK = re.compile(r" *FAIL(?:ED)? +(?:\[.*?\] \(.*?\) )?(.+)")
 COUNT = re.compile(r"(\d+) (passed|failed|skipped)")
 
 
@@ -93,6 +94,12 @@ def excerpt(log: list[str]) -> list[str]:
     return [*log[:half], f"[{omitted} lines omitted]", *log[-half:]] if omitted > 0 else log
 
 
+def failed_checks(log: list[str]) -> list[str]:
+    """They are named again at the end, because CI may keep only the last lines."""
+    matches = [FAILED_CHECK.match(line) for line in log]
+    return sorted({match[1] for match in matches if match})
+
+
 def describe(counts: Counter[str]) -> str:
     outcomes = ["passed", "failed", "skipped"]
     if counts["inconclusive"]:
@@ -119,6 +126,7 @@ def main(folder: Path, names: list[str]) -> int:
     if refused:
         out += ["", "FAILED: tests were skipped, and KEYSTONE_TEST_STRICT is set"]
     out += [line for part in parts for line in part.remarks]
+    out += [f"failed in {part.name}: {name}" for part in parts for name in failed_checks(part.log)]
     out += ["", "Time by part (min:s); some overlap"]
     out += [row(name, seconds) for name, (seconds, _) in times.items() if name not in names]
     out += [row(part.name, part.seconds, part.describe()) for part in parts]

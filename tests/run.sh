@@ -46,7 +46,7 @@ part_selected() { nextest default "not $slow" "$@"; }
 part_unit() { nextest default "not $slow & not $long & not $system" --config "$one_root" "$@"; }
 part_smoke() { nextest cluster "$smoke" "$@"; }
 part_ui() { npm --prefix web run --silent test; }
-part_deploy() { nice tests/deploy.sh; }
+part_deploy() { tests/deploy.sh; }
 part_runner() { python3 -B tests/test_run.py; }
 
 part_system() { nextest cluster "not $slow & $system" "$@"; }
@@ -123,12 +123,7 @@ for part in $parts; do
 done
 [ -f "$logs/start" ] || tests/stage.sh --reset
 for part in $parts; do
-    case $part in
-    # This uses the CPU time that the following parts leave.
-    deploy) run deploy & ;;
-    *) run "$part" "$@" ;;
-    esac
+    run "$part" "$@"
 done
-wait
 # shellcheck disable=SC2086 # a list of names
 exec python3 tests/report.py "$logs" $parts

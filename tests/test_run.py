@@ -72,6 +72,12 @@ class Runner(unittest.TestCase):
         self.assertLess(lines.index("broken"), lines.index("skipped b: why"))
         self.assertNotIn("quiet", lines)
 
+    def test_the_summary_names_the_failed_checks_of_every_part(self) -> None:
+        twice = "   FAIL [   0.204s] (  9/120) edge::api srt::a\n" * 2
+        _, lines = run(deploy="echo 'FAILED alert rules'; false", packages=f"echo '{twice}'; false")
+        named = [line for line in lines if line.startswith("failed in ")]
+        self.assertEqual(named, ["failed in deploy: alert rules", "failed in packages: edge::api srt::a"])
+
     def test_progress_counts_each_test_once(self) -> None:
         failure = "        FAIL [   0.204s] (  9/120) edge::api srt::a"
         log = [failure, "        SLOW [> 60.000s] (───────) edge::api b", "        PASS [  61.011s] ( 10/120) edge::api b", failure]
