@@ -10,7 +10,7 @@ use crate::{
     ffmpeg::{Clip, KEYFRAME_INTERVAL},
     process::Process,
     report::Report,
-    viewers::{PATIENCE, Sample},
+    viewers::{MEDIA_TIMEOUT, Sample},
 };
 use std::{path::Path, time::Duration};
 use tokio::time::sleep;
@@ -57,7 +57,7 @@ async fn clip_720p(dir: &Scratch) -> anyhow::Result<Clip> {
 /// Measures `process` once every viewer has had a keyframe and has caught up.
 async fn sample(process: &Process, viewers: &[SessionHandle]) -> anyhow::Result<Sample> {
     for viewer in viewers {
-        viewer.until(PATIENCE, |stats| stats.late_ms[1] != 0).await?;
+        viewer.until(MEDIA_TIMEOUT, |stats| stats.late_ms[1] != 0).await?;
     }
     sleep(KEYFRAME_INTERVAL).await;
     Sample::measure(process, viewers, SAMPLE_DURATION).await

@@ -12,7 +12,7 @@ use std::{
 use tokio::task::JoinSet;
 
 /// An answer later than this counts as none.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Makes the n-th request.
 pub(crate) type Source = Arc<dyn Fn(u64) -> Vec<u8> + Send + Sync>;
@@ -88,7 +88,7 @@ pub(crate) async fn closed(target: Target<'_>, until: Until, first: u64, source:
 }
 
 async fn one(conn: &mut Conn, request: &[u8], wanted: Wanted, run: &mut Run) {
-    let failure = match tokio::time::timeout(PATIENCE, conn.ask(request)).await {
+    let failure = match tokio::time::timeout(REQUEST_TIMEOUT, conn.request(request)).await {
         Ok(Ok(answer)) if wanted(answer.status, answer.body) => {
             run.done += 1;
             return;

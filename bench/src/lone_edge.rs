@@ -32,14 +32,14 @@ use trials::trial::Scratch;
 
 /// Stopped when dropped.
 #[derive(Debug)]
-pub(crate) struct World {
+pub(crate) struct LoneEdge {
     edge: SocketAddr,
     pub(crate) process: Process,
     _dir: Scratch,
     _redis: TestRedis,
 }
 
-impl World {
+impl LoneEdge {
     /// An edge with `count` public streams that are placed on `srs`. They have the same names every time.
     pub(crate) async fn with_streams(count: usize, srs: &Srs) -> anyhow::Result<(Self, Vec<String>)> {
         Self::start(&beside("edge-gateway")?, count, srs, &[]).await
@@ -51,8 +51,8 @@ impl World {
         srs: &Srs,
         settings: &[(&str, &str)],
     ) -> anyhow::Result<(Self, String)> {
-        let (world, mut streams) = Self::start(program, 1, srs, settings).await?;
-        Ok((world, streams.pop().context("no stream")?))
+        let (lone_edge, mut streams) = Self::start(program, 1, srs, settings).await?;
+        Ok((lone_edge, streams.pop().context("no stream")?))
     }
 
     pub(crate) fn whep(&self, stream: &str) -> String {

@@ -8,7 +8,7 @@ pub(crate) struct Metrics(pub(crate) String);
 
 impl Metrics {
     pub(crate) async fn scrape(edge: SocketAddr) -> anyhow::Result<Self> {
-        Ok(Self(text(Conn::new(edge).ask(&get("/metrics")).await?.body)?.to_owned()))
+        Ok(Self(text(Conn::new(edge).request(&get("/metrics")).await?.body)?.to_owned()))
     }
 
     /// The sum of a metric's series whose labels contain `labels`. `None` if the edge does not export the metric.

@@ -1,4 +1,4 @@
-//! Children under measurement: started without a parent's environment, ended with us, and asked of the kernel what they used.
+//! Starts the processes that a benchmark measures, and reads their usage from `/proc`. They inherit no environment, and end with the benchmark.
 
 use anyhow::{Context as _, bail};
 use local::{config::Config, tools};
@@ -15,18 +15,17 @@ use std::{
 const TICKS: f64 = 100.0;
 
 /// How long a child may take to end when asked to, before it is killed.
-const END_WITHIN: Duration = Duration::from_secs(3);
-/// Between two looks whether it has.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A child; gone when dropped.
+/// A child process, which is stopped when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Process {
     child: Child,
 }
 
 impl Process {
-    /// Starts a program with these arguments and only this environment. Its words go to `log`.
+    /// Starts a program with these arguments and only this environment. Its output goes to `log`.
     pub(crate) fn start(program: &Path, args: &[&str], env: &[(&str, String)], log: &Path) -> anyhow::Result<Self> {
         let out = fs::File::create(log).with_context(|| log.display().to_string())?;
         let child = Command::new("setpriv")
@@ -44,7 +43,7 @@ impl Process {
         Ok(Self { child })
     }
 
-    /// CPU seconds, user and system, of it and its children that live.
+    /// CPU seconds, user and system, of it and its running children.
     pub(crate) fn cpu_seconds(&self) -> anyhow::Result<f64> {
         let pids = std::iter::once(self.child.id()).chain(children(self.child.id()));
         pids.map(cpu_seconds).sum()
@@ -66,16 +65,16 @@ impl Process {
 }
 
 impl Drop for Process {
-    /// Asks first: a master that is killed leaves its workers behind.
+    /// Sends `SIGTERM` first, because a master that is killed leaves its workers behind.
     fn drop(&mut self) {
         let pid = rustix::process::Pid::from_child(&self.child);
         let term = rustix::process::Signal::TERM;
-        // One that has ended by itself cannot be asked; the look below finds that out.
+        // This fails if the process has already exited, which the loop below detects.
         rustix::process::kill_process(pid, term).ok();
         let asked = Instant::now();
-        while asked.elapsed() < END_WITHIN {
+        while asked.elapsed() < STOP_TIMEOUT {
             match self.child.try_wait() {
-                Ok(None) => std::thread::sleep(LOOK_EVERY),
+                Ok(None) => std::thread::sleep(POLL_INTERVAL),
                 Ok(Some(_)) | Err(_) => return,
             }
         }

@@ -80,12 +80,13 @@ pub async fn run(most: usize) -> anyhow::Result<Report> {
             let traffic = redis_total(&kv, REDIS_BYTES).await? - traffic;
             let listed = viewers(api).await?;
             ensure!(listed.abs_diff(sessions) * 100 <= sessions, "control-api lists {listed} of {sessions} viewers");
-            let cores = [0, 1, 2].map(|index| (after[index].0 - before[index].0) / SAMPLE_DURATION.as_secs_f64());
+            let cores = [0, 1, 2]
+                .map(|index| (after[index].cpu_seconds - before[index].cpu_seconds) / SAMPLE_DURATION.as_secs_f64());
             for (index, service) in SERVICES.into_iter().enumerate() {
                 report.add(format!("{sessions}: CPU of {service}"), 100.0 * cores[index], "% of a core");
                 report.add(
                     format!("{sessions}: memory of {service}"),
-                    after[index].1 as f64 / f64::from(1 << 20),
+                    after[index].resident_bytes as f64 / f64::from(1 << 20),
                     "MiB",
                 );
                 if let Some(previous) = previous {
@@ -141,7 +142,7 @@ struct Fleet {
     edges: Vec<Edge>,
     streams: Vec<StreamId>,
     /// Oldest first, each with its edge.
-    viewers: VecDeque<(Lease, EdgeSession, usize)>,
+    viewers: VecDeque<SimulatedViewer>,
     node: Option<(proto::NodeId, proto::ServiceId)>,
     stop: CancellationToken,
 }
@@ -179,7 +180,7 @@ impl Fleet {
             ensure!(advanced_at.elapsed() < JOIN_TIMEOUT, "control-api lists only {listed} of {sessions} viewers");
         }
         // Viewers leave at all edges, and not in the order of their joining.
-        self.viewers.make_contiguous().sort_by_key(|(lease, ..)| lease.session.id());
+        self.viewers.make_contiguous().sort_by_key(|viewer| viewer.lease.session.id());
         // The history of the joins is stored meanwhile.
         sleep(SAMPLE_DURATION / 3).await;
         Ok(())
@@ -199,7 +200,7 @@ impl Fleet {
             opened_ms: kit::clock::unix_ms(),
         };
         let lease = self.edges[edge].broker.cluster.replica.sessions.simulate_viewer(record.clone());
-        self.viewers.push_back((lease, record.clone(), edge));
+        self.viewers.push_back(SimulatedViewer { lease, record: record.clone(), edge });
         Ok(record)
     }
 
@@ -215,7 +216,7 @@ impl Fleet {
         let before = commands().await?;
         let polls = stream::iter(self.viewers.iter().take(POLLS)).map(anyhow::Ok);
         polls
-            .try_for_each_concurrent(CONCURRENT_POLLS, |(_, viewer, edge)| async move {
+            .try_for_each_concurrent(CONCURRENT_POLLS, |SimulatedViewer { record: viewer, edge, .. }| async move {
                 anonymous.stream(&viewer.stream).await?;
                 self.other_edge(*edge).request(Method::GET, viewer, "?check=drain").await
             })
@@ -235,7 +236,8 @@ impl Fleet {
         while started.elapsed() < SAMPLE_DURATION {
             ticks.tick().await;
             while replaced * VISIT.as_millis() < self.viewers.len() as u128 * started.elapsed().as_millis() {
-                let (lease, leaving, edge) = self.viewers.pop_front().context("there are no viewers")?;
+                let SimulatedViewer { lease, record: leaving, edge } =
+                    self.viewers.pop_front().context("there are no viewers")?;
                 let joining = self.join(edge, leaving.stream.clone())?;
                 let own = self.edges[edge].clone();
                 let other = self.other_edge(edge).clone();
@@ -247,7 +249,7 @@ impl Fleet {
                 replaced += 1;
             }
             if started.elapsed().as_secs() >= second {
-                self.viewers.iter().for_each(|(lease, ..)| lease.count_sent(3 * BYTES_PER_SECOND));
+                self.viewers.iter().for_each(|viewer| viewer.lease.count_sent(3 * BYTES_PER_SECOND));
                 second += 3;
             }
         }
@@ -288,8 +290,20 @@ async fn viewers(api: &Api) -> anyhow::Result<usize> {
     Ok(totals["viewers"].as_u64().context("the cluster has no count of viewers")?.try_into()?)
 }
 
-/// The CPU seconds and resident bytes of the [`SERVICES`].
-fn usage(cluster: &mut Cluster) -> anyhow::Result<[(f64, u64); 3]> {
+struct SimulatedViewer {
+    lease: Lease,
+    record: EdgeSession,
+    /// The index of its edge.
+    edge: usize,
+}
+
+struct ServiceUsage {
+    cpu_seconds: f64,
+    resident_bytes: u64,
+}
+
+/// The usage of each of the [`SERVICES`].
+fn usage(cluster: &mut Cluster) -> anyhow::Result<[ServiceUsage; 3]> {
     let postgres = pid(cluster, "postgres")?;
     let groups = [
         vec![pid(cluster, "control-0")?, pid(cluster, "control-1")?],
@@ -297,8 +311,10 @@ fn usage(cluster: &mut Cluster) -> anyhow::Result<[(f64, u64); 3]> {
         process::children(postgres),
     ];
     // A backend of PostgreSQL may end at any time.
-    let usage = |pid: &u32| process::cpu_seconds(*pid).ok().zip(process::resident(*pid).ok());
-    Ok(groups.map(|pids| pids.iter().filter_map(usage).fold((0.0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))))
+    Ok(groups.map(|pids| ServiceUsage {
+        cpu_seconds: pids.iter().filter_map(|pid| process::cpu_seconds(*pid).ok()).sum(),
+        resident_bytes: pids.iter().filter_map(|pid| process::resident(*pid).ok()).sum(),
+    }))
 }
 
 /// The sum of these counters of `INFO stats`.

@@ -1,6 +1,6 @@
 //! A real SRS without hooks: its API takes everybody.
 
-use crate::{process::Process, wire::answers};
+use crate::{process::Process, wire::until_ok};
 use anyhow::Context as _;
 use kit::testing::free_port;
 use local::{
@@ -43,7 +43,7 @@ impl Srs {
         let log = dir.join("srs.log");
         std::fs::write(&path, conf)?;
         let process = Process::start(&program, &["-c", &path.display().to_string()], &[], &log)?;
-        let versions = answers(([127, 0, 0, 1], api).into(), "/api/v1/versions", &log).await?;
+        let versions = until_ok(([127, 0, 0, 1], api).into(), "/api/v1/versions", &log).await?;
         let versions: serde_json::Value = serde_json::from_slice(&versions)?;
         let service = versions["service"].as_str().context("SRS does not name its run")?.to_owned();
         let upstream = format!("http://127.0.0.1:{api}?id={NODE}&http={api}&rtc={rtc}&rtmp=127.0.0.1:{rtmp}");

@@ -83,7 +83,7 @@ impl Broadcast {
         api.value("PATCH".parse()?, &format!("/v1/streams/{}", self.id), Some(&json!({ "ladder": LADDER }))).await?;
         until("the playlist lists the ladder", async || {
             let mut connection = Conn::new(first_edge(cluster));
-            let answer = connection.ask(&get(&self.playlist())).await?;
+            let answer = connection.request(&get(&self.playlist())).await?;
             Ok(String::from_utf8_lossy(answer.body).matches("#EXT-X-STREAM-INF").count() > LADDER.len())
         })
         .await

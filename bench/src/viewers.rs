@@ -9,12 +9,22 @@ use trials::media::{self, PlayOptions, SessionHandle};
 /// Concurrent POSTs.
 const AT_ONCE: usize = 8;
 /// The longest wait for a connection or a frame.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const MEDIA_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The packets that all viewers received, and those that they lost.
-pub(crate) fn seen(viewers: &[SessionHandle]) -> (u64, u64) {
-    let stats = viewers.iter().map(SessionHandle::stats);
-    stats.fold((0, 0), |(datagrams, gaps), one| (datagrams + one.datagrams, gaps + one.gaps))
+#[derive(Default)]
+pub(crate) struct Packets {
+    pub(crate) received: u64,
+    pub(crate) lost: u64,
+}
+
+/// The totals of all viewers.
+pub(crate) fn count_packets(viewers: &[SessionHandle]) -> Packets {
+    let mut packets = Packets::default();
+    for stats in viewers.iter().map(SessionHandle::stats) {
+        packets.received += stats.datagrams;
+        packets.lost += stats.gaps;
+    }
+    packets
 }
 
 /// What a server spent on its viewers, and what they got.
@@ -30,18 +40,18 @@ impl Sample {
         viewers: &[SessionHandle],
         duration: Duration,
     ) -> anyhow::Result<Self> {
-        let before = seen(viewers);
+        let before = count_packets(viewers);
         let threads = process.thread_times()?;
         let started = Instant::now();
         tokio::time::sleep(duration).await;
-        let after = seen(viewers);
+        let after = count_packets(viewers);
         let cpu = process.thread_times()?.since(&threads);
         let seconds = started.elapsed().as_secs_f64();
         ensure!(after.0 > before.0, "no packets arrived");
         Ok(Self {
             cores: cpu.as_secs_f64() / seconds,
-            packets_per_second: (after.0 - before.0) as f64 / seconds,
-            lost: after.1.saturating_sub(before.1),
+            packets_per_second: (after.received - before.received) as f64 / seconds,
+            lost: after.lost.saturating_sub(before.lost),
         })
     }
 }
@@ -52,7 +62,7 @@ pub(crate) async fn crowd(urls: &[String], count: usize) -> anyhow::Result<Vec<S
         let options = PlayOptions { url: url.clone(), light: true, ..PlayOptions::default() };
         async {
             let viewer = media::play(options).await?;
-            viewer.connected(PATIENCE).await?;
+            viewer.connected(MEDIA_TIMEOUT).await?;
             anyhow::Ok(viewer)
         }
     };

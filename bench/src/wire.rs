@@ -1,5 +1,5 @@
-//! HTTP/1.1 as a load generator needs it: whole requests out, status and body in, one after another on a kept connection. Raw, so that the
-//! generator costs as little of the shared machine as it can.
+//! A minimal HTTP/1.1 client for load generators, which must take as little of the shared machine as possible.
+//! It sends one request at a time on a persistent connection.
 
 use anyhow::bail;
 use std::{
@@ -26,16 +26,16 @@ pub(crate) struct Conn {
     buffer: Vec<u8>,
 }
 
-/// An answer; borrowed from the connection.
+/// A response, which borrows from its connection.
 #[derive(Debug)]
-pub(crate) struct Answer<'a> {
+pub(crate) struct Response<'a> {
     pub(crate) status: u16,
     pub(crate) head: &'a str,
     pub(crate) body: &'a [u8],
 }
 
 impl Conn {
-    /// Connects when first asked.
+    /// Connects with the first request.
     pub(crate) fn new(to: SocketAddr) -> Self {
         Self::with_tls(to, None)
     }
@@ -44,8 +44,8 @@ impl Conn {
         Self { to, tls, socket: None, buffer: Vec::new() }
     }
 
-    /// Sends one request and reads its answer. Connects again when the last answer closed the connection.
-    pub(crate) async fn ask(&mut self, request: &[u8]) -> io::Result<Answer<'_>> {
+    /// Sends one request and reads its response. It connects again if the last response closed the connection.
+    pub(crate) async fn request(&mut self, request: &[u8]) -> io::Result<Response<'_>> {
         let mut socket = match self.socket.take() {
             Some(socket) => socket,
             None => {
@@ -75,23 +75,23 @@ impl Conn {
             self.socket = Some(socket);
         }
         let body = self.buffer.get(head_len..).ok_or_else(|| bad("short answer"))?;
-        Ok(Answer { status, head: text(&self.buffer[..head_len])?, body })
+        Ok(Response { status, head: text(&self.buffer[..head_len])?, body })
     }
 }
 
 /// Waits for `/readyz` to say 200.
 pub(crate) async fn ready(at: SocketAddr, log: &std::path::Path) -> anyhow::Result<()> {
-    answers(at, "/readyz", log).await.map(drop)
+    until_ok(at, "/readyz", log).await.map(drop)
 }
 
 /// Waits for a path to answer 200, and gives its body.
-pub(crate) async fn answers(at: SocketAddr, path: &str, log: &std::path::Path) -> anyhow::Result<Vec<u8>> {
+pub(crate) async fn until_ok(at: SocketAddr, path: &str, log: &std::path::Path) -> anyhow::Result<Vec<u8>> {
     let deadline = Instant::now() + READY_TIMEOUT;
     while Instant::now() < deadline {
-        if let Ok(answer) = Conn::new(at).ask(&get(path)).await
-            && answer.status == 200
+        if let Ok(response) = Conn::new(at).request(&get(path)).await
+            && response.status == 200
         {
-            return Ok(answer.body.to_vec());
+            return Ok(response.body.to_vec());
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

@@ -8,10 +8,16 @@ use std::time::Duration;
 use tokio::time::sleep;
 use trials::matrix::{Browser, Programme};
 
-/// FFmpeg's options, and the timestamp of the clip's first video frame. A clip starts with its earliest packet: without B-frames that is
-/// the AAC encoder's priming frame.
-pub(crate) const DEFAULTS: (&str, f64) = ("-s 640x360 -c:v libx264", 0.0);
-pub(crate) const BASELINE: (&str, f64) = ("-s 640x360 -c:v libx264 -profile:v baseline -g 60", 1_024.0 / 48.0);
+pub(crate) struct Encoding {
+    /// FFmpeg's options.
+    video: &'static str,
+    /// The timestamp of the first video frame. A clip starts with its earliest packet: without B-frames, that is the AAC encoder's priming frame.
+    first_frame_ms: f64,
+}
+
+pub(crate) const DEFAULTS: Encoding = Encoding { video: "-s 640x360 -c:v libx264", first_frame_ms: 0.0 };
+pub(crate) const BASELINE: Encoding =
+    Encoding { video: "-s 640x360 -c:v libx264 -profile:v baseline -g 60", first_frame_ms: 1_024.0 / 48.0 };
 const CLIP_FRAMES: u32 = 48 * 30;
 /// How long Chromium's jitter buffer gets to settle.
 const SETTLE: Duration = Duration::from_secs(8);
@@ -24,7 +30,7 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    pub(crate) async fn start((video, first_frame_ms): (&'static str, f64)) -> anyhow::Result<Self> {
+    pub(crate) async fn start(Encoding { video, first_frame_ms }: Encoding) -> anyhow::Result<Self> {
         let programme = Programme::start(&root()?, video).await?;
         Ok(Self { programme, origin: now_ms() + first_frame_ms })
     }

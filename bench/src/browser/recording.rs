@@ -30,6 +30,12 @@ struct AudioStats {
     video_lead_ms: Option<f64>,
 }
 
+/// What Chromium concealed, and the packets that it never got.
+pub(crate) struct AudioDamage {
+    pub(crate) concealed_ms: f64,
+    pub(crate) lost_packets: f64,
+}
+
 /// How far video is ahead of audio, in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Offset {
@@ -91,12 +97,15 @@ impl Recording {
         self.frames(span).windows(2).filter(|pair| pair[0].height != pair[1].height).map(|pair| pair[1].at)
     }
 
-    /// Milliseconds that Chromium concealed, and packets that it never got.
-    pub(crate) fn audio_damage(&self, span: &Range<f64>) -> (f64, f64) {
+    pub(crate) fn audio_damage(&self, span: &Range<f64>) -> AudioDamage {
         let at = |time| self.audio.iter().rfind(|stats| stats.at <= time);
-        at(span.start).zip(at(span.end)).map_or((f64::NAN, f64::NAN), |(first, last)| {
-            (last.concealed_ms - first.concealed_ms, last.lost_packets - first.lost_packets)
-        })
+        match (at(span.start), at(span.end)) {
+            (Some(first), Some(last)) => AudioDamage {
+                concealed_ms: last.concealed_ms - first.concealed_ms,
+                lost_packets: last.lost_packets - first.lost_packets,
+            },
+            _ => AudioDamage { concealed_ms: f64::NAN, lost_packets: f64::NAN },
+        }
     }
 
     /// Whether the session failed, or showed nothing in the last second before `end`.
@@ -108,11 +117,13 @@ impl Recording {
     /// The A/V offset after `time`. `None` if no audio marker falls within decoded video.
     pub(crate) fn sync_after(&self, time: f64) -> Option<Offset> {
         let beeps = self.beeps.iter().filter(|beep| (time..time + SYNC_WINDOW_MS).contains(beep));
-        let (played, sent): (Vec<_>, Vec<_>) = beeps.filter_map(|beep| self.offset_at(*beep)).unzip();
+        let offsets: Vec<_> = beeps.filter_map(|beep| self.offset_at(*beep)).collect();
+        let played: Vec<_> = offsets.iter().map(|offset| offset.played).collect();
+        let sent: Vec<_> = offsets.iter().map(|offset| offset.sent).collect();
         (!sent.is_empty()).then(|| Offset { played: median(&played), sent: median(&sent) })
     }
 
-    fn offset_at(&self, beep: f64) -> Option<(f64, f64)> {
+    fn offset_at(&self, beep: f64) -> Option<Offset> {
         let half = BEEP_INTERVAL_MS / 2.0;
         let near = beep - half..beep + half;
         let leads: Vec<_> = self
@@ -127,7 +138,11 @@ impl Recording {
             Some((position - lead + half).rem_euclid(BEEP_INTERVAL_MS) - half)
         };
         let offsets: Vec<_> = self.frames(&near).iter().filter_map(offset).collect();
-        (!offsets.is_empty()).then(|| median(&offsets)).map(|sent| (sent + lead, sent))
+        if offsets.is_empty() {
+            return None;
+        }
+        let sent = median(&offsets);
+        Some(Offset { played: sent + lead, sent })
     }
 }
 

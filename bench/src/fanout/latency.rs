@@ -9,7 +9,7 @@ use crate::{
     mediamtx::MediaMtx,
     report::{Report, median, worst},
     viewers::{crowd, leave},
-    wire::answers,
+    wire::until_ok,
 };
 use anyhow::ensure;
 use local::{cluster::Cluster, ports::Shape};
@@ -33,7 +33,7 @@ pub(super) async fn opus() -> anyhow::Result<Report> {
     let mut ours = Tally::default();
     let mut theirs = Tally::default();
     with_stream(&programme, async |browser, cluster, url| {
-        answers(mediamtx.hls, &MediaMtx::playlist_path(0), &mediamtx.log).await?;
+        until_ok(mediamtx.hls, &MediaMtx::playlist_path(0), &mediamtx.log).await?;
         for _ in 0..SESSIONS {
             try_join!(ours.watch(browser, cluster, url, origin), theirs.watch(browser, cluster, &peer_url, origin))?;
         }

@@ -2,11 +2,11 @@
 
 use super::{clip_720p, sample};
 use crate::{
+    lone_edge::LoneEdge,
     process::beside,
     report::Report,
     srs::Srs,
-    viewers::{leave, seen},
-    world::World,
+    viewers::{Packets, count_packets, leave},
 };
 use anyhow::{bail, ensure};
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     let mut report = Report::new("twice the viewers that an edge admits");
     let mut encoder = None;
     for (name, value) in LIMITS {
-        let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[(name, value)]).await?;
+        let (edge, stream) = LoneEdge::with_program(&beside("edge-gateway")?, &srs, &[(name, value)]).await?;
         if encoder.is_none() {
             encoder = Some(clip.publish(&srs.rtmp_url(&stream))?);
         }
@@ -49,7 +49,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
             }
         }
         let cores = sample(&edge.process, &viewers).await?.cores;
-        let (packets, lost) = seen(&viewers);
+        let Packets { received: packets, lost } = count_packets(&viewers);
         report.add(format!("{name}={value}: viewers admitted"), viewers.len() as f64, "");
         report.add(format!("{name}={value}: refused with 503 and Retry-After"), refused as f64, "");
         report.add(format!("{name}={value}: CPU"), cores * 100.0, "% of a core");

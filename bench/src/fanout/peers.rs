@@ -4,12 +4,12 @@ use super::{Sample, sample};
 use crate::{
     cluster::{root, until},
     ffmpeg::Clip,
+    lone_edge::LoneEdge,
     mediamtx::MediaMtx,
     process::{Process, beside},
     report::{Report, median},
     srs::Srs,
     viewers::{crowd, leave},
-    world::World,
 };
 use std::path::Path;
 use trials::{media::SessionHandle, trial::Scratch};
@@ -50,9 +50,9 @@ pub(super) async fn run(input: &Input, baseline: Option<&Path>) -> anyhow::Resul
     let clip = Clip::encode_with(&dir, 1, "1280x720", "2M", input.x264).await?;
     let srs = Srs::start(dir.path()).await?;
     let mediamtx = MediaMtx::for_whep(&root()?).await?;
-    let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[]).await?;
+    let (edge, stream) = LoneEdge::with_program(&beside("edge-gateway")?, &srs, &[]).await?;
     let baseline = match baseline {
-        Some(program) => Some(World::with_program(&program.canonicalize()?, &srs, &[]).await?.0),
+        Some(program) => Some(LoneEdge::with_program(&program.canonicalize()?, &srs, &[]).await?.0),
         None => None,
     };
     let _encoders = [clip.publish(&srs.rtmp_url(&stream))?, clip.publish_with(&OPUS, &mediamtx.srt_url(0))?];

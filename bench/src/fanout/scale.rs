@@ -2,10 +2,10 @@
 
 use super::{clip_720p, sample};
 use crate::{
+    lone_edge::LoneEdge,
     report::Report,
     srs::Srs,
-    viewers::{PATIENCE, crowd, leave},
-    world::World,
+    viewers::{MEDIA_TIMEOUT, crowd, leave},
 };
 use futures_util::future::try_join_all;
 use trials::{
@@ -21,48 +21,62 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     let dir = Scratch::new("scale");
     let srs = Srs::start(dir.path()).await?;
     let mut report = Report::new("an edge at ten times the viewers, and at ten times the streams");
-    let streams = World::with_streams(STREAMS[1], &srs).await?.1;
+    let streams = LoneEdge::with_streams(STREAMS[1], &srs).await?.1;
 
     let encoder = clip_720p(&dir).await?.publish(&srs.rtmp_url(&streams[0]))?;
-    let costs = [cost(&srs, 1, VIEWERS[0]).await?, cost(&srs, 1, VIEWERS[1]).await?];
-    add(&mut report, "viewer", VIEWERS, costs);
+    let few = cost(&srs, 1, VIEWERS[0]).await?;
+    let many = cost(&srs, 1, VIEWERS[1]).await?;
+    add(&mut report, "viewer", &few, &many);
     drop(encoder);
 
     // The first SRS may not have noticed yet that its publisher has left.
     let second = Scratch::new("scale");
     let srs = Srs::start(second.path()).await?;
     let clip = Clip::moving(20).await?;
-    let publishers = try_join_all(streams.iter().map(async |one| {
-        let url = srs.url("whip", one);
+    let publishers = try_join_all(streams.iter().map(async |stream| {
+        let url = srs.url("whip", stream);
         let source = Source::Clip(clip.clone());
         let publisher = media::publish(PublishOptions { url, source, ..PublishOptions::default() }).await?;
-        publisher.until(PATIENCE, |stats| stats.frames_video > 1).await?;
+        publisher.until(MEDIA_TIMEOUT, |stats| stats.frames_video > 1).await?;
         anyhow::Ok(publisher)
     }))
     .await?;
-    let costs = [cost(&srs, STREAMS[0], STREAMS[0]).await?, cost(&srs, STREAMS[1], STREAMS[1]).await?];
-    add(&mut report, "stream", STREAMS, costs);
+    let few = cost(&srs, STREAMS[0], STREAMS[0]).await?;
+    let many = cost(&srs, STREAMS[1], STREAMS[1]).await?;
+    add(&mut report, "stream", &few, &many);
     leave(publishers).await?;
     Ok(report)
 }
 
-/// Thousandths of a core and KiB per viewer of a new edge, above its idle memory, and the packets lost.
-async fn cost(srs: &Srs, streams: usize, viewers: usize) -> anyhow::Result<([f64; 2], u64)> {
-    let (edge, streams) = World::with_streams(streams, srs).await?;
-    let urls: Vec<_> = streams.iter().map(|one| edge.whep(one)).collect();
+/// What each viewer costs a new edge.
+struct Cost {
+    viewers: usize,
+    millicores: f64,
+    /// Above the memory of the idle edge.
+    kib: f64,
+    /// The total of all viewers.
+    packets_lost: u64,
+}
+
+async fn cost(srs: &Srs, streams: usize, viewers: usize) -> anyhow::Result<Cost> {
+    let (edge, streams) = LoneEdge::with_streams(streams, srs).await?;
+    let urls: Vec<_> = streams.iter().map(|stream| edge.whep(stream)).collect();
     let idle = edge.process.resident()?;
     let all = crowd(&urls, viewers).await?;
     let sample = sample(&edge.process, &all).await?;
     let kib = edge.process.resident()?.saturating_sub(idle) as f64 / 1_024.0;
     leave(all).await?;
-    Ok(([sample.cores * 1_000.0, kib].map(|total| total / viewers as f64), sample.lost))
+    let count = viewers as f64;
+    Ok(Cost { viewers, millicores: sample.cores * 1_000.0 / count, kib: kib / count, packets_lost: sample.lost })
 }
 
-fn add(report: &mut Report, unit: &str, counts: [usize; 2], [(few, _), (many, lost)]: [([f64; 2], u64); 2]) {
-    for (index, (figure, measure)) in [("CPU", "‰ of a core"), ("memory", "KiB")].into_iter().enumerate() {
-        report.add(format!("{figure} per {unit} of {}", counts[0]), few[index], measure);
-        report.add(format!("{figure} per {unit} of {}", counts[1]), many[index], measure);
-        report.add_wanted(format!("{figure} per {unit}, ratio"), many[index] / few[index], "×", GROWTH_MAX);
-    }
-    report.add_wanted(format!("packets lost with {} {unit}s", counts[1]), lost as f64, "", 0.0);
+fn add(report: &mut Report, item: &str, few: &Cost, many: &Cost) {
+    let mut compare = |name: &str, unit, figure: fn(&Cost) -> f64| {
+        report.add(format!("{name} per {item} of {}", few.viewers), figure(few), unit);
+        report.add(format!("{name} per {item} of {}", many.viewers), figure(many), unit);
+        report.add_wanted(format!("{name} per {item}, ratio"), figure(many) / figure(few), "×", GROWTH_MAX);
+    };
+    compare("CPU", "‰ of a core", |cost| cost.millicores);
+    compare("memory", "KiB", |cost| cost.kib);
+    report.add_wanted(format!("packets lost with {} {item}s", many.viewers), many.packets_lost as f64, "", 0.0);
 }

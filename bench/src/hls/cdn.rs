@@ -6,7 +6,7 @@ use crate::{
     metrics::Metrics,
     nginx,
     report::Report,
-    wire::{Conn, answers, get, text},
+    wire::{Conn, get, text, until_ok},
 };
 use anyhow::{Context as _, ensure};
 use kit::testing::free_port;
@@ -46,7 +46,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
         let cache = SocketAddr::new(edge.ip(), free_port());
         let _nginx = nginx::start_cdn(cache, &[edge], None, &root()?, dir.path())?;
         let broadcast = Broadcast::start(cluster, api, &programme).await?;
-        answers(cache, &format!("/live/{}", broadcast.playlist()), &dir.path().join("nginx.log")).await?;
+        until_ok(cache, &format!("/live/{}", broadcast.playlist()), &dir.path().join("nginx.log")).await?;
         sleep(WARM_UP).await;
         let mut report = Report::new("HLS behind nginx");
         let mut totals = Vec::new();
@@ -140,7 +140,7 @@ impl Viewer {
 }
 
 async fn fetch<'a>(conn: &'a mut Conn, uri: &str) -> anyhow::Result<&'a [u8]> {
-    let response = conn.ask(&get(&format!("/live/{uri}"))).await?;
+    let response = conn.request(&get(&format!("/live/{uri}"))).await?;
     ensure!(response.status == 200, "{} for {uri}", response.status);
     Ok(response.body)
 }

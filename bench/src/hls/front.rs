@@ -79,7 +79,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
 async fn edges_reached(conn: &mut Conn, stream: impl Fn(usize) -> String) -> anyhow::Result<BTreeSet<String>> {
     let mut edges = BTreeSet::new();
     for number in 0..REQUESTS {
-        let response = conn.ask(&get(&format!("/rtc/v1/whep/{}", stream(number)))).await?;
+        let response = conn.request(&get(&format!("/rtc/v1/whep/{}", stream(number)))).await?;
         edges.insert(header(response.head, "x-keystone-edge").context("no edge has responded")?.to_owned());
     }
     Ok(edges)

@@ -106,7 +106,8 @@ struct Run {
 
 impl Run {
     async fn measure(installation: &Installation, viewers: &[Viewer]) -> anyhow::Result<Self> {
-        let (usage, before): (_, Vec<_>) = (installation.usage()?, viewers.iter().map(Viewer::counts).collect());
+        let usage = installation.usage()?;
+        let before: Vec<_> = viewers.iter().map(Viewer::counts).collect();
         sleep(MEASURED).await;
         let pairs = viewers.iter().map(Viewer::counts).zip(before);
         let counts = pairs.map(|(after, before)| std::array::from_fn(|i| after[i].since(before[i]))).collect();

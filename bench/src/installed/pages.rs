@@ -89,9 +89,16 @@ impl Load {
             let statements = installation.statements()? - statements;
             let cost = installation.usage()?.since(&usage);
             say::note(&format!("{name}: {statements} statements; {cost}"));
-            runs.push([cost.cores(), cost.mib(), statements as f64 / PERIOD.as_secs_f64()]);
+            runs.push(Self {
+                cores: cost.cores(),
+                mib: cost.mib(),
+                statements: statements as f64 / PERIOD.as_secs_f64(),
+            });
         }
-        let [cores, mib, statements] = std::array::from_fn(|figure| median_of(&runs, |run| run[figure]));
-        Ok(Self { cores, mib, statements })
+        Ok(Self {
+            cores: median_of(&runs, |run| run.cores),
+            mib: median_of(&runs, |run| run.mib),
+            statements: median_of(&runs, |run| run.statements),
+        })
     }
 }

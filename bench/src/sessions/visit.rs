@@ -20,8 +20,8 @@ pub(crate) struct Edge {
 impl Edge {
     /// Runs the edge's admission, and imitates its two writes that let another edge adopt the session.
     pub(super) async fn admit(&self, viewer: &EdgeSession) -> anyhow::Result<()> {
-        let ask = Ask { stream: &viewer.stream, credential: None, client: viewer.client, session: viewer.id };
-        self.broker.admission.play(ask, false).await?;
+        let request = Ask { stream: &viewer.stream, credential: None, client: viewer.client, session: viewer.id };
+        self.broker.admission.play(request, false).await?;
         let key = keys::webrtc_session(&viewer.id);
         let ttl = Duration::from_secs(keys::DESCRIPTION_TTL_SECONDS);
         for value in ["x".repeat(DESCRIPTION_LEN), "connected".to_owned()] {
@@ -34,8 +34,17 @@ impl Edge {
     pub(super) async fn request(&self, method: Method, viewer: &EdgeSession, query: &str) -> anyhow::Result<()> {
         let EdgeSession { id: session, stream, node, service, epoch, client, .. } = viewer.clone();
         let role = Role::Play;
-        let (client_ufrag_hash, srs_session, srs_token) = Default::default();
-        let handle = Handle { session, role, stream, node, service, epoch, client_ufrag_hash, srs_session, srs_token };
+        let handle = Handle {
+            session,
+            role,
+            stream,
+            node,
+            service,
+            epoch,
+            client_ufrag_hash: Default::default(),
+            srs_session: Default::default(),
+            srs_token: Default::default(),
+        };
         let secrets = self.broker.cluster.replica.secrets().context("an edge lacks the cluster secret")?;
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes())?;
         let request = self.http.request(method, format!("http://{}/rtc/v1/sessions/{sealed}{query}", self.address));

@@ -111,7 +111,8 @@ impl Encoder {
 
     /// Returns why the connection ended. Dropping it ends the encoder without a goodbye.
     async fn publish(&self, cluster: &Cluster, edge: u16) -> anyhow::Result<String> {
-        let (Self { stream, key, .. }, edge) = (self, edge_address(cluster, edge));
+        let Self { stream, key, .. } = self;
+        let edge = edge_address(cluster, edge);
         let exit = async |mut ffmpeg: Child| Ok(format!("FFmpeg's {}", ffmpeg.wait().await?));
         match &self.input {
             Input::Rtmp(programme) => exit(programme.publish(&format!("rtmp://{}/live/{key}", edge.rtmp))?).await,

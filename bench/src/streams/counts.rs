@@ -97,7 +97,7 @@ async fn replace_edge(cluster: &mut Cluster, stop: CancellationToken) -> anyhow:
     let settings = [services::edge(plan, &plan.origin()), services::edge_listen(plan, 0)].concat();
     start_edge(edge::Config::read(Env::new(services::with_settings(plan, settings)))?, stop).await?;
     let edge = first_edge(cluster);
-    until("the edge is ready", async || Ok(Conn::new(edge).ask(&get("/readyz")).await?.status == 200)).await
+    until("the edge is ready", async || Ok(Conn::new(edge).request(&get("/readyz")).await?.status == 200)).await
 }
 
 #[tokio::test]

@@ -19,15 +19,22 @@ use trials::{link::Link, matrix::Browser};
 const SETTLE: Duration = Duration::from_secs(20);
 const SLOW_PERIOD: Duration = Duration::from_secs(20);
 const FAST_PERIOD: Duration = Duration::from_secs(40);
-/// Name, kbit/s, percent of loss, and whether the source fits. The second link invites a step up that cannot last.
-const STEADY: [(&str, u32, u8, bool); 3] = [
-    ("steady 0.6 Mbit/s", SLOW_KBPS, 0, false),
-    ("steady 1.8 Mbit/s", 1_800, 0, false),
-    ("5 Mbit/s with 2% loss", FAST_KBPS, 2, true),
+/// The second link invites a step up that cannot last.
+const STEADY: [SteadyLink; 3] = [
+    SteadyLink { name: "steady 0.6 Mbit/s", kbps: SLOW_KBPS, loss_percent: 0, source_fits: false },
+    SteadyLink { name: "steady 1.8 Mbit/s", kbps: 1_800, loss_percent: 0, source_fits: false },
+    SteadyLink { name: "5 Mbit/s with 2% loss", kbps: FAST_KBPS, loss_percent: 2, source_fits: true },
 ];
 const STEP_DOWN_MAX_MS: f64 = 3_000.0;
 const FREEZE_MAX_MS: f64 = 2_000.0;
 const RECOVERY_MAX_MS: f64 = 15_000.0;
+
+struct SteadyLink {
+    name: &'static str,
+    kbps: u32,
+    loss_percent: u8,
+    source_fits: bool,
+}
 
 struct Round {
     slow: Range<f64>,
@@ -57,12 +64,9 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
         ));
         links.push(link);
     }
-    for (name, kbps, loss, fits) in STEADY {
-        steady.push((
-            name,
-            fits,
-            Viewer::whep(browser, cluster, &broadcast.whep, Some(&Link::remote(kbps, loss)), false).await?,
-        ));
+    for SteadyLink { kbps, loss_percent, .. } in STEADY {
+        let link = Link::remote(kbps, loss_percent);
+        steady.push(Viewer::whep(browser, cluster, &broadcast.whep, Some(&link), false).await?);
     }
     sleep(SETTLE).await;
     let start = now_ms();
@@ -81,11 +85,11 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
     for (name, player) in players {
         add_hls(&mut report, &name, &player.close().await?, &rounds, &span);
     }
-    for (name, fits, viewer) in steady {
+    for (SteadyLink { name, source_fits, .. }, viewer) in STEADY.into_iter().zip(steady) {
         let recording = viewer.close().await?;
         report.add_wanted(format!("{name}: switches"), recording.switches(&span).count() as f64, "", 0.0);
         let height = recording.height_at(span.end).unwrap_or_default();
-        if fits {
+        if source_fits {
             report.add_wanted(format!("{name}: ends below the top"), (height < SOURCE_HEIGHT).into(), "", 0.0);
         } else {
             report.add(format!("{name}: height at the end"), height.into(), "px");
@@ -93,7 +97,7 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
         report.add(format!("{name}: longest freeze"), recording.longest_freeze(&span), "ms");
         report.add(
             format!("{name}: audio concealed"),
-            100.0 * recording.audio_damage(&span).0 / (span.end - start),
+            100.0 * recording.audio_damage(&span).concealed_ms / (span.end - start),
             "%",
         );
     }
@@ -120,7 +124,8 @@ fn recoveries(recording: &Recording, rounds: &[Round]) -> Vec<f64> {
 }
 
 fn add_whep(report: &mut Report, recording: &Recording, rounds: &[Round], span: &Range<f64>) {
-    let (concealed, lost): (Vec<_>, Vec<_>) = rounds.iter().map(|round| recording.audio_damage(&round.slow)).unzip();
+    let concealed: Vec<_> = rounds.iter().map(|round| recording.audio_damage(&round.slow).concealed_ms).collect();
+    let lost: Vec<_> = rounds.iter().map(|round| recording.audio_damage(&round.slow).lost_packets).collect();
     let freezes = rounds.iter().map(|round| recording.longest_freeze(&(round.slow.start..round.fast.end))).collect();
     let offsets: Vec<_> = recording.switches(span).filter_map(|at| recording.sync_after(at)).collect();
     for (what, values, unit, most) in [

@@ -6,7 +6,7 @@ use crate::{
     ffmpeg::ffmpeg,
     process::thread_times,
     report::{Report, median},
-    viewers::{PATIENCE, leave, seen},
+    viewers::{MEDIA_TIMEOUT, count_packets, leave},
 };
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
@@ -73,7 +73,7 @@ async fn cores<const N: usize>(pids: [u32; N], period: Duration) -> anyhow::Resu
 async fn job_alone(programme: &Programme, arguments: &[String]) -> anyhow::Result<(Child, Child)> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let feeder = programme.publish(&format!("tcp://{}", listener.local_addr()?))?;
-    let input = timeout(PATIENCE, listener.accept()).await??.0.into_std()?;
+    let input = timeout(MEDIA_TIMEOUT, listener.accept()).await??.0.into_std()?;
     input.set_nonblocking(false)?;
     let arguments = arguments.iter().map(|argument| match argument.as_str() {
         "matroska" => "flv".to_owned(),
@@ -97,9 +97,10 @@ async fn add_packet_costs(report: &mut Report, edge: u32, urls: [&str; 2]) -> an
     // The order is AB, BA, AB and so on, which cancels a drift in the machine's speed.
     for index in (0..PAIRS).flat_map(|pair| [pair % 2, 1 - pair % 2]) {
         let viewers = try_join_all([urls[index]; VIEWERS].map(watch)).await?;
-        let (start, (before, _)) = (Instant::now(), seen(&viewers));
+        let start = Instant::now();
+        let before = count_packets(&viewers).received;
         let [total] = cores([edge], PACKET_PERIOD).await?;
-        let rate = (seen(&viewers).0 - before) as f64 / start.elapsed().as_secs_f64();
+        let rate = (count_packets(&viewers).received - before) as f64 / start.elapsed().as_secs_f64();
         costs[index].push((total - shared) * 1e6 / rate);
         rates[index].push(rate / VIEWERS as f64);
         leave(viewers).await?;
@@ -122,6 +123,6 @@ async fn add_packet_costs(report: &mut Report, edge: u32, urls: [&str; 2]) -> an
 /// A viewer that decrypts, and so sends transport-wide feedback.
 async fn watch(url: &str) -> anyhow::Result<SessionHandle> {
     let viewer = media::play(PlayOptions { url: url.to_owned(), ..PlayOptions::default() }).await?;
-    viewer.until(PATIENCE, |stats| stats.frames_video > WARM_UP_FRAMES).await?;
+    viewer.until(MEDIA_TIMEOUT, |stats| stats.frames_video > WARM_UP_FRAMES).await?;
     Ok(viewer)
 }
