@@ -6,8 +6,8 @@
 
 mod audience;
 mod client;
-mod eyes;
 mod feeds;
+mod observer;
 mod page;
 mod programs;
 mod row;
@@ -15,7 +15,9 @@ mod scenario;
 mod tally;
 
 pub use row::{HEAD, Kind, Limits, Row, seconds};
-pub use tally::{At, ClientId, Doubles, Event, FeedLosses, Losses, Try, What, longest_without, losses, percentile};
+pub use tally::{
+    At, Attempt, ClientId, Duplicates, Event, EventKind, FeedLosses, Losses, longest_admission_gap, losses, percentile,
+};
 
 use crate::{
     cli,
@@ -23,13 +25,13 @@ use crate::{
     media::Clip,
     trial::{self, Interference, Place},
 };
-use audience::{Audience, Keyed};
-use client::{Edges, Scene};
-use eyes::Eyes;
+use audience::{Audience, StreamWithKey};
+use client::{Edges, Shared};
 use feeds::Feeds;
 use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say, tools};
+use observer::Observer;
 use programs::Programs;
-use scenario::Stage;
+use scenario::Runner;
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
@@ -39,7 +41,7 @@ const SPARE: u16 = 8;
 const STREAMS_PER_USER: usize = 40;
 const FRAME_INTERVAL: Duration = Duration::from_millis(200);
 /// Timeout for all clients to receive their first media.
-const SEATED_WITHIN: Duration = Duration::from_secs(60);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Checks that are known to fail, named by the title of their fault.
 const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
@@ -50,7 +52,7 @@ pub struct Outcome {
     /// `SRS 5.0.216` or `the built-in node`.
     pub media: String,
     /// Clients that had media before the first fault.
-    pub seated: usize,
+    pub connected: usize,
     /// The duration of the run, including the cluster's startup.
     pub took: Duration,
 }
@@ -111,8 +113,8 @@ pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
         say::note(&format!("chaos: the cluster is up after {}, at {}", seconds(began.elapsed()), cluster.origin()));
         play(args, cluster, programs).await
     });
-    let ((rows, seated), media) = played.await?;
-    Ok(Outcome { rows, media, seated, took: began.elapsed() })
+    let ((rows, connected), media) = played.await?;
+    Ok(Outcome { rows, media, connected, took: began.elapsed() })
 }
 
 async fn play(
@@ -120,7 +122,7 @@ async fn play(
     cluster: &mut Cluster,
     programs: Option<Programs>,
 ) -> anyhow::Result<(Vec<Row>, usize)> {
-    let scene = Scene {
+    let shared = Shared {
         origin: cluster.origin(),
         local_ip: cluster.plan().options.host,
         still: Clip::still(FRAME_INTERVAL).await?,
@@ -131,24 +133,24 @@ async fn play(
     let mut streams = streams(cluster, usize::from(args.publishers + SPARE)).await?;
     let spare = streams.split_off(usize::from(args.publishers));
     let feeds = Feeds::start(cluster).await?;
-    let audience = Audience::start(scene, &streams, usize::from(args.viewers)).await;
-    let seated = audience.settled(SEATED_WITHIN).await;
-    let clock = audience.scene.began.elapsed();
-    say::note(&format!("chaos: {seated} of {} clients have media after {}", audience.size(), seconds(clock)));
-    feeds.settled(SEATED_WITHIN).await;
-    let eyes = Eyes::open(cluster).await?;
-    let mut stage =
-        Stage { cluster, eyes, audience: &audience, feeds, spare, redis_outage: args.redis_outage, programs };
+    let audience = Audience::start(shared, &streams, usize::from(args.viewers)).await;
+    let connected = audience.settled(CONNECT_TIMEOUT).await;
+    let clock = audience.shared.began.elapsed();
+    say::note(&format!("chaos: {connected} of {} clients have media after {}", audience.size(), seconds(clock)));
+    feeds.settled(CONNECT_TIMEOUT).await;
+    let observer = Observer::open(cluster).await?;
+    let mut runner =
+        Runner { cluster, observer, audience: &audience, feeds, spare, redis_outage: args.redis_outage, programs };
     let mut rows = Vec::new();
     let kinds = order(&args.only, args.upgrade_from.is_some());
     for kind in std::iter::repeat_n(&kinds, usize::from(args.runs)).flatten() {
         let interference = Interference::watch();
-        let mut row = stage.play(*kind).await;
+        let mut row = runner.play(*kind).await;
         row.machine = if args.full_load { Machine::Saturated } else { interference.finish() };
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
     }
-    Ok((rows, seated))
+    Ok((rows, connected))
 }
 
 /// An upgrade from another version comes first and the rollback last, so that the other faults test this version.
@@ -162,12 +164,12 @@ fn order(only: &[Kind], from_other_version: bool) -> Vec<Kind> {
     kinds
 }
 
-async fn streams(cluster: &Cluster, count: usize) -> anyhow::Result<Vec<Keyed>> {
+async fn streams(cluster: &Cluster, count: usize) -> anyhow::Result<Vec<StreamWithKey>> {
     let mut made = Vec::with_capacity(count);
     let mut user = trial::account(cluster).await?;
     for at in 1..=count {
         let new = trial::stream(&user, &format!("Chaos {at}")).await?;
-        made.push(Keyed { stream: new.stream.id, key: new.stream_key });
+        made.push(StreamWithKey { stream: new.stream.id, key: new.stream_key });
         if at % STREAMS_PER_USER == 0 {
             user = trial::account(cluster).await?;
         }

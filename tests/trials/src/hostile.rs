@@ -12,7 +12,7 @@ mod viewer;
 mod watch;
 
 pub use attack::{Attack, Done, Target};
-pub use row::{Flow, Row};
+pub use row::{Flow, Memory, Row};
 
 use crate::{
     cli,
@@ -33,11 +33,11 @@ use tokio_util::sync::CancellationToken;
 use watch::Watch;
 
 /// The timeout for a viewer to connect after the publishers start.
-const SEATED_WITHIN: Duration = Duration::from_secs(25);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(25);
 /// The interval between a viewer's attempts.
-const TRY_EVERY: Duration = Duration::from_millis(300);
+const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 /// The interval between samples of the edge's memory.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 /// A pause after each attack, so that it does not affect the next measurement.
 const REST: Duration = Duration::from_secs(2);
 /// File descriptors for 5,000 connections, here and in the edge, which inherits the limit.
@@ -82,23 +82,23 @@ pub fn raise_files() -> anyhow::Result<()> {
 }
 
 async fn play(args: &cli::Hostile, cluster: &mut Cluster) -> anyhow::Result<Vec<Row>> {
-    let stage = Box::pin(Stage::open(cluster)).await?;
+    let streams = Box::pin(Streams::open(cluster)).await?;
     let mut rows = Vec::new();
     for attack in std::iter::once(None).chain(trial::chosen(&args.only).iter().copied().map(Some)) {
         let interference = Interference::watch();
-        let mut row = stage.look(attack, args.lasts).await;
+        let mut row = streams.measure(attack, args.lasts).await;
         row.machine = interference.finish();
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
         tokio::time::sleep(REST).await;
     }
     // The cluster ends right after.
-    drop(stage.publisher.stop().await);
+    drop(streams.publisher.stop().await);
     Ok(rows)
 }
 
 /// The streams that are measured during the attacks.
-struct Stage {
+struct Streams {
     target: Target,
     edge: u32,
     publisher: SessionHandle,
@@ -107,7 +107,7 @@ struct Stage {
     flv: Watch,
 }
 
-impl Stage {
+impl Streams {
     async fn open(cluster: &mut Cluster) -> anyhow::Result<Self> {
         let edge = cluster.children().running().into_iter().find(|(name, _)| *name == "edge-0").map(|(_, pid)| pid);
         let edge = edge.context("edge-0 is not running")?;
@@ -155,7 +155,7 @@ impl Stage {
     }
 
     /// Measures the streams during `attack`, or the baseline for `None`.
-    async fn look(&self, attack: Option<Attack>, lasts: Duration) -> Row {
+    async fn measure(&self, attack: Option<Attack>, lasts: Duration) -> Row {
         let stop = CancellationToken::new();
         let done = Arc::new(Done::default());
         drop((self.webrtc.take(), self.flv.take()));
@@ -163,10 +163,10 @@ impl Stage {
         let stall = trial::stall();
         let began = Instant::now();
         let task = attack.map(|attack| tokio::spawn(attack.run(self.target.clone(), Arc::clone(&done), stop.clone())));
-        let mut most = before;
+        let mut peak = before;
         while began.elapsed() < lasts {
-            tokio::time::sleep(LOOK_EVERY).await;
-            most = most.max(self.memory());
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+            peak = peak.max(self.memory());
         }
         let text = attack.map_or_else(|| "–".to_owned(), |_| done.text(began.elapsed()));
         let webrtc = self.webrtc.take();
@@ -188,7 +188,7 @@ impl Stage {
             fault,
             webrtc,
             flv,
-            memory: (before, most, self.memory()),
+            memory: Memory { before, peak, after: self.memory() },
             stall,
             ..Row::default()
         }
@@ -205,10 +205,10 @@ impl Stage {
 
 /// Retries, because a stream becomes playable only shortly after its first packets.
 async fn until<T>(mut attempt: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let end = Instant::now() + SEATED_WITHIN;
+    let end = Instant::now() + CONNECT_TIMEOUT;
     loop {
         match tokio::time::timeout_at(end, attempt()).await.context("no response")? {
-            Err(_) if Instant::now() < end => tokio::time::sleep(TRY_EVERY).await,
+            Err(_) if Instant::now() < end => tokio::time::sleep(RETRY_INTERVAL).await,
             done => return done,
         }
     }

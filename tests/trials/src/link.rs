@@ -41,10 +41,10 @@ pub(crate) enum Direction {
 
 /// Clones share the link.
 #[derive(Debug, Clone)]
-pub struct Link(Arc<Mutex<State>>);
+pub struct Link(Arc<Mutex<LinkState>>);
 
 #[derive(Debug)]
-struct State {
+struct LinkState {
     conditions: Conditions,
     lanes: [Lane; 2],
 }
@@ -85,7 +85,7 @@ impl Link {
     /// Links with the same seed lose the same positions of each direction.
     pub fn new(conditions: Conditions, seed: u16) -> Self {
         let lanes = [0, 1].map(|direction| Lane { random: u64::from(seed) * 2 + direction, ..Lane::default() });
-        Self(Arc::new(Mutex::new(State { conditions, lanes })))
+        Self(Arc::new(Mutex::new(LinkState { conditions, lanes })))
     }
 
     /// A [`Conditions::REMOTE`] link with this rate and loss.
@@ -103,7 +103,7 @@ impl Link {
 
     /// When a packet that is sent `now` arrives, or `None` if it is dropped.
     pub(crate) fn send(&self, direction: Direction, bytes: usize, now: Instant) -> Option<Instant> {
-        let State { conditions, lanes } = &mut *locked(&self.0);
+        let LinkState { conditions, lanes } = &mut *locked(&self.0);
         let lane = &mut lanes[direction as usize];
         lane.offered_bytes += bytes as u64;
         let lost = conditions.loss_percent > 0 && lane.loses(conditions.loss_percent);
@@ -118,7 +118,7 @@ impl Link {
 
     /// When bytes of a response have left. Nothing is dropped, because the sender waits for that.
     fn reserve(&self, bytes: usize) -> Instant {
-        let State { conditions, lanes } = &mut *locked(&self.0);
+        let LinkState { conditions, lanes } = &mut *locked(&self.0);
         lanes[Direction::Down as usize].enqueue(bytes, conditions.kbps, Instant::now())
     }
 

@@ -31,7 +31,7 @@ mod viewers;
 mod whip;
 
 pub use browser::Browser;
-pub(crate) use browser::{Samples, Tab};
+pub(crate) use browser::{Concealment, Samples, Tab};
 pub(crate) use judge::Playback;
 pub(crate) use lab::poll;
 pub use local::encoder::{EdgeAddress, edge_address};

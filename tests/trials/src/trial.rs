@@ -37,7 +37,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 /// The interval at which scheduling delay is sampled.
-const STALL_LOOK: Duration = Duration::from_millis(50);
+const STALL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A temporary folder, removed when dropped.
 #[derive(Debug)]
@@ -214,32 +214,32 @@ pub(crate) fn list(lines: &[String], none: &str) -> String {
 }
 
 /// A row for a terminal, one line a column.
-pub(crate) fn upright(head: &[&str], cells: Vec<String>) -> Vec<String> {
+pub(crate) fn row_as_lines(head: &[&str], cells: Vec<String>) -> Vec<String> {
     let width = head.iter().map(|head| head.chars().count()).max().unwrap_or(0);
     head.iter().zip(cells).map(|(head, cell)| format!("{head:width$}  {cell}")).collect()
 }
 
 /// The samples that a task collects until this is dropped.
-pub(crate) struct Notes<T> {
-    notes: Arc<Mutex<T>>,
+pub(crate) struct Collector<T> {
+    samples: Arc<Mutex<T>>,
     task: JoinHandle<()>,
 }
 
-impl<T> Drop for Notes<T> {
+impl<T> Drop for Collector<T> {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl<T: Default + Send + 'static> Notes<T> {
+impl<T: Default + Send + 'static> Collector<T> {
     pub(crate) fn start<F: Future<Output = ()> + Send + 'static>(work: impl FnOnce(Arc<Mutex<T>>) -> F) -> Self {
-        let notes = Arc::new(Mutex::new(T::default()));
-        let task = tokio::spawn(work(Arc::clone(&notes)));
-        Self { notes, task }
+        let samples = Arc::new(Mutex::new(T::default()));
+        let task = tokio::spawn(work(Arc::clone(&samples)));
+        Self { samples, task }
     }
 
     pub(crate) fn read(&self) -> MutexGuard<'_, T> {
-        locked(&self.notes)
+        locked(&self.samples)
     }
 }
 
@@ -253,12 +253,12 @@ pub(crate) fn client_runtime(threads: usize) -> Runtime {
 }
 
 /// This process's longest scheduling delay. On an overloaded machine, the clients themselves drop media.
-pub(crate) fn stall() -> Notes<Duration> {
-    Notes::start(async |longest| {
+pub(crate) fn stall() -> Collector<Duration> {
+    Collector::start(async |longest| {
         loop {
             let asleep = Instant::now();
-            tokio::time::sleep(STALL_LOOK).await;
-            let late = asleep.elapsed().saturating_sub(STALL_LOOK);
+            tokio::time::sleep(STALL_INTERVAL).await;
+            let late = asleep.elapsed().saturating_sub(STALL_INTERVAL);
             let mut longest = locked(&longest);
             *longest = late.max(*longest);
         }

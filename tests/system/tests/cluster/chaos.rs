@@ -29,19 +29,19 @@ async fn sessions_that_can_live_outlive_a_node_and_an_edge_and_the_others_come_b
         data: None,
     };
     let place = Place::new(&dir, &[]).unwrap();
-    let Outcome { rows, seated, .. } = Box::pin(run(&args, &place)).await.unwrap();
-    assert_eq!(seated, 18, "everybody has media before anything is broken");
+    let Outcome { rows, connected, .. } = Box::pin(run(&args, &place)).await.unwrap();
+    assert_eq!(connected, 18, "everybody has media before anything is broken");
     let [node, edge] = rows.as_slice() else { panic!("{rows:?}") };
     assert_eq!((node.losses.watched, node.losses.lost), (18, 0), "nobody notices that a node is gone: {node:?}");
     assert!(
-        edge.losses.needless.is_empty(),
+        edge.losses.unexpected.is_empty(),
         "who was on the edge, who watches somebody on it, and nobody else: {edge:?}"
     );
     for row in &rows {
         assert!(row.failed.is_none() && row.detect.is_some(), "done, and known: {row:?}");
-        assert!(row.losses.out.is_empty(), "who lost a session has media again: {row:?}");
-        assert!(row.equal.is_ok(), "the tables of both control-apis and of the nodes are equal again: {row:?}");
-        let brief = row.doubles.seen().values().all(Duration::is_zero);
+        assert!(row.losses.unrecovered.is_empty(), "who lost a session has media again: {row:?}");
+        assert!(row.converged.is_ok(), "the tables of both control-apis and of the nodes are equal again: {row:?}");
+        let brief = row.duplicates.seen().values().all(Duration::is_zero);
         assert!(brief, "no stream had two publishers at two looks in a row: {row:?}");
     }
 }

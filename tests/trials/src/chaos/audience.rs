@@ -1,10 +1,10 @@
 //! The long-lived clients of a run, and the probes that keep opening new sessions.
 
 use super::{
-    client::{Client, Scene},
-    tally::{At, ClientId, Event, Try, What},
+    client::{Client, Shared},
+    tally::{At, Attempt, ClientId, Event, EventKind},
 };
-use crate::trial::{self, Notes, locked};
+use crate::trial::{self, Collector, locked};
 use proto::ids::StreamId;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,31 +14,31 @@ use std::{
 use tokio::{runtime::Runtime, task::JoinSet, time::Instant};
 
 /// Clients start at 40 a second, because more handshakes would saturate two cores.
-const START_EVERY: Duration = Duration::from_millis(25);
+const START_INTERVAL: Duration = Duration::from_millis(25);
 /// The interval between a probe's requests.
-const PROBE_EVERY: Duration = Duration::from_millis(250);
+const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 /// The timeout of a probe's request.
-const PROBE_WITHIN: Duration = Duration::from_secs(8);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Hundreds of clients that reconnect at once must not delay the tasks that inject and observe the fault.
 static CLIENTS: LazyLock<Runtime> = LazyLock::new(|| trial::client_runtime(2));
 
 /// The longest delay of the clients' own threads.
-pub(crate) fn stall() -> Notes<Duration> {
+pub(crate) fn stall() -> Collector<Duration> {
     let _runtime = CLIENTS.enter();
     trial::stall()
 }
 
 /// A stream to publish.
 #[derive(Clone)]
-pub(crate) struct Keyed {
+pub(crate) struct StreamWithKey {
     pub(crate) stream: StreamId,
     pub(crate) key: String,
 }
 
 /// All clients. Dropping it aborts them without closing their sessions.
 pub(crate) struct Audience {
-    pub(crate) scene: Scene,
+    pub(crate) shared: Shared,
     streams: Vec<StreamId>,
     publishers: usize,
     _tasks: JoinSet<()>,
@@ -46,7 +46,7 @@ pub(crate) struct Audience {
 
 impl Audience {
     /// Starts a publisher for each of `streams`, and distributes `viewers` viewers among them.
-    pub(crate) async fn start(scene: Scene, streams: &[Keyed], viewers: usize) -> Self {
+    pub(crate) async fn start(shared: Shared, streams: &[StreamWithKey], viewers: usize) -> Self {
         let mut tasks = JoinSet::new();
         let publishers = streams.iter().map(|keyed| (keyed.stream.clone(), Some(keyed.key.clone())));
         let watched = (0..viewers).filter_map(|at| streams.get(at % streams.len().max(1)));
@@ -54,15 +54,15 @@ impl Audience {
         let mut all = Vec::new();
         for (id, (stream, key)) in publishers.chain(watched).enumerate() {
             all.push(stream.clone());
-            tasks.spawn_on(Client { id, stream, key, scene: scene.clone() }.run(), CLIENTS.handle());
-            tokio::time::sleep(START_EVERY).await;
+            tasks.spawn_on(Client { id, stream, key, shared: shared.clone() }.run(), CLIENTS.handle());
+            tokio::time::sleep(START_INTERVAL).await;
         }
-        Self { scene, streams: all, publishers: streams.len(), _tasks: tasks }
+        Self { shared, streams: all, publishers: streams.len(), _tasks: tasks }
     }
 
     /// Everything that happened so far.
     pub(crate) fn events(&self) -> Vec<Event> {
-        locked(&self.scene.events).clone()
+        locked(&self.shared.events).clone()
     }
 
     /// The number of clients. Publishers have the lowest ids.
@@ -86,18 +86,18 @@ impl Audience {
 
     /// The streams whose publishers are connected to an edge.
     pub(crate) fn streams_through(&self, edge: &str) -> BTreeSet<String> {
-        let publishers = self.scene.edges.on(edge).into_iter().filter(|client| self.is_publisher(*client));
+        let publishers = self.shared.edges.on(edge).into_iter().filter(|client| self.is_publisher(*client));
         publishers.filter_map(|client| Some(self.stream_of(client)?.to_string())).collect()
     }
 
     /// How many have media now.
     pub(crate) fn flowing(&self) -> usize {
         let mut flows: BTreeMap<ClientId, bool> = BTreeMap::new();
-        for event in locked(&self.scene.events).iter() {
-            match event.what {
-                What::Flowing => drop(flows.insert(event.client, true)),
-                What::Lost | What::Empty => drop(flows.insert(event.client, false)),
-                What::Opened | What::Refused { .. } => {}
+        for event in locked(&self.shared.events).iter() {
+            match event.kind {
+                EventKind::Flowing => drop(flows.insert(event.client, true)),
+                EventKind::Lost | EventKind::Empty => drop(flows.insert(event.client, false)),
+                EventKind::Opened | EventKind::Refused { .. } => {}
             }
         }
         flows.values().filter(|flows| **flows).count()
@@ -118,15 +118,15 @@ impl Audience {
 
 /// Opens and closes a session on each stream in turn, and records every attempt with its status. Streams with a key are
 /// published, and the others are played.
-pub(crate) fn probe(scene: &Scene, streams: Vec<(StreamId, Option<String>)>) -> Notes<Vec<(Try, u16)>> {
-    let scene = scene.clone();
+pub(crate) fn probe(shared: &Shared, streams: Vec<(StreamId, Option<String>)>) -> Collector<Vec<Attempt>> {
+    let shared = shared.clone();
     let _runtime = CLIENTS.enter();
-    Notes::start(async move |tries: Arc<Mutex<Vec<_>>>| {
+    Collector::start(async move |attempts: Arc<Mutex<Vec<_>>>| {
         for (stream, key) in streams.into_iter().cycle() {
-            let one = Client { id: ClientId::MAX, stream, key, scene: scene.clone() };
-            let sent: At = scene.began.elapsed();
-            let result = tokio::time::timeout(PROBE_WITHIN, one.open()).await;
-            let done: At = scene.began.elapsed();
+            let client = Client { id: ClientId::MAX, stream, key, shared: shared.clone() };
+            let sent: At = shared.began.elapsed();
+            let result = tokio::time::timeout(PROBE_TIMEOUT, client.open()).await;
+            let done: At = shared.began.elapsed();
             let status = match result {
                 Ok(Ok(session)) => {
                     tokio::spawn(async move { drop(session.stop().await) });
@@ -135,8 +135,8 @@ pub(crate) fn probe(scene: &Scene, streams: Vec<(StreamId, Option<String>)>) -> 
                 Ok(Err(error)) => super::client::status(&error),
                 Err(_) => 0,
             };
-            locked(&tries).push((Try { sent, done, good: status == 201 }, status));
-            tokio::time::sleep(PROBE_EVERY).await;
+            locked(&attempts).push(Attempt { sent, done, status });
+            tokio::time::sleep(PROBE_INTERVAL).await;
         }
     })
 }

@@ -1,6 +1,6 @@
 //! A client that publishes or plays, and reconnects when media stops.
 
-use super::tally::{At, ClientId, Event, What};
+use super::tally::{At, ClientId, Event, EventKind};
 use crate::{
     media::{self, Clip, MediaError, PlayOptions, PublishOptions, SessionHandle, Source, State},
     trial::locked,
@@ -15,20 +15,21 @@ use std::{
 use tokio::time::Instant;
 
 /// The timeout from a 201 to media. A viewer's first keyframe normally arrives within one frame interval.
-const MEDIA_WITHIN: Duration = Duration::from_secs(6);
+const MEDIA_TIMEOUT: Duration = Duration::from_secs(6);
 /// The initial and maximum delay of the exponential backoff, before jitter.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(400), Duration::from_secs(2));
+const BACKOFF_MIN: Duration = Duration::from_millis(400);
+const BACKOFF_MAX: Duration = Duration::from_secs(2);
 /// A client abandons its session after this long without a frame, or for a publisher, without a datagram.
-const PATIENCE: Duration = Duration::from_secs(3);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often a client checks that media still arrives.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The id of each client's edge.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Edges(Arc<Mutex<BTreeMap<ClientId, String>>>);
 
 impl Edges {
-    fn note(&self, client: ClientId, edge: Option<&str>) {
+    fn set(&self, client: ClientId, edge: Option<&str>) {
         let mut edges = locked(&self.0);
         match edge {
             Some(edge) => drop(edges.insert(client, edge.to_owned())),
@@ -45,7 +46,7 @@ impl Edges {
 
 /// What every client needs.
 #[derive(Clone)]
-pub(crate) struct Scene {
+pub(crate) struct Shared {
     /// `http://127.0.0.1:8880`.
     pub(crate) origin: String,
     pub(crate) local_ip: IpAddr,
@@ -62,33 +63,33 @@ pub(crate) struct Client {
     pub(crate) stream: StreamId,
     /// A publisher has the key.
     pub(crate) key: Option<String>,
-    pub(crate) scene: Scene,
+    pub(crate) shared: Shared,
 }
 
 impl Client {
     /// Reconnects until it is aborted.
     pub(crate) async fn run(self) {
-        let mut wait = BACKOFF.0;
+        let mut wait = BACKOFF_MIN;
         loop {
             match self.open().await {
                 Ok(session) => {
-                    self.scene.edges.note(self.id, session.edge());
-                    self.tell(What::Opened);
+                    self.shared.edges.set(self.id, session.edge());
+                    self.record(EventKind::Opened);
                     if self.hold(&session).await {
-                        wait = BACKOFF.0;
+                        wait = BACKOFF_MIN;
                     }
                     // Like a closing page, it sends the DELETE without waiting for the response.
                     tokio::spawn(async move { drop(session.stop().await) });
                 }
-                Err(error) => self.tell(What::Refused { status: status(&error) }),
+                Err(error) => self.record(EventKind::Refused { status: status(&error) }),
             }
             tokio::time::sleep(jittered(wait)).await;
-            wait = (wait * 2).min(BACKOFF.1);
+            wait = (wait * 2).min(BACKOFF_MAX);
         }
     }
 
     pub(crate) async fn open(&self) -> Result<SessionHandle, MediaError> {
-        let Scene { origin, local_ip, still, .. } = &self.scene;
+        let Shared { origin, local_ip, still, .. } = &self.shared;
         let local_ip = Some(*local_ip);
         match &self.key {
             Some(key) => {
@@ -106,31 +107,31 @@ impl Client {
 
     /// Holds a session until media stops. Returns whether any arrived.
     async fn hold(&self, session: &SessionHandle) -> bool {
-        if session.until(MEDIA_WITHIN, |stats| stats.frames_video > 0).await.is_err() {
-            self.tell(What::Empty);
+        if session.until(MEDIA_TIMEOUT, |stats| stats.frames_video > 0).await.is_err() {
+            self.record(EventKind::Empty);
             return false;
         }
-        self.tell(What::Flowing);
+        self.record(EventKind::Flowing);
         let mut seen = 0;
         let mut since = Instant::now();
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let stats = session.stats();
             let received = if self.key.is_some() { stats.datagrams } else { stats.frames_video };
             if received != seen {
                 seen = received;
                 since = Instant::now();
             }
-            if stats.state == State::Lost || since.elapsed() > PATIENCE {
-                self.tell(What::Lost);
+            if stats.state == State::Lost || since.elapsed() > SILENCE_TIMEOUT {
+                self.record(EventKind::Lost);
                 return true;
             }
         }
     }
 
-    fn tell(&self, what: What) {
-        let at: At = self.scene.began.elapsed();
-        locked(&self.scene.events).push(Event { at, client: self.id, what });
+    fn record(&self, kind: EventKind) {
+        let at: At = self.shared.began.elapsed();
+        locked(&self.shared.events).push(Event { at, client: self.id, kind });
     }
 }
 
@@ -155,6 +156,6 @@ mod tests {
         let drawn: Vec<_> = (0..100).map(|_| jittered(wait)).collect();
         assert!(drawn.iter().all(|drawn| (wait / 2..=wait).contains(drawn)));
         assert!(drawn.windows(2).any(|pair| pair[0] != pair[1]));
-        assert!(jittered(BACKOFF.0) >= Duration::from_millis(200));
+        assert!(jittered(BACKOFF_MIN) >= Duration::from_millis(200));
     }
 }

@@ -1,6 +1,6 @@
 //! FFmpeg processes that publish and play by RTMP and SRT. A feed is one publisher, with one viewer of each protocol.
 
-use super::{eyes::Eyes, tally::FeedLosses};
+use super::{observer::Observer, tally::FeedLosses};
 use crate::{
     matrix::{EdgeAddress, edge_address, ffmpeg},
     trial::{self, locked},
@@ -141,8 +141,8 @@ impl Feeds {
     }
 
     /// Adds feeds until a node carries publishers of both protocols.
-    pub(crate) async fn gather(&mut self, eyes: &Eyes) -> anyhow::Result<()> {
-        while self.nodes_with_both(&eyes.placements().await).is_empty() {
+    pub(crate) async fn gather(&mut self, observer: &Observer) -> anyhow::Result<()> {
+        while self.nodes_with_both(&observer.placements().await).is_empty() {
             self.add()?;
             ensure!(self.settled(START_TIMEOUT).await, "RTMP or SRT viewers have no video");
         }
@@ -190,7 +190,7 @@ impl Feeds {
             on_node: self.clients.iter().filter(|client| on_node(&client.stream)).count(),
             disconnected: names(|client| locked(&client.record).disconnected),
             longest_gap: self.clients.iter().filter_map(gap).max(),
-            out: names(Client::lacks_video),
+            unrecovered: names(Client::lacks_video),
         }
     }
 }

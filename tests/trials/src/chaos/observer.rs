@@ -1,7 +1,7 @@
 //! Queries each control-api and media node directly for its view of the cluster.
 
-use super::tally::Doubles;
-use crate::trial::{Notes, locked};
+use super::tally::Duplicates;
+use crate::trial::{Collector, locked};
 use local::{
     api::{Api, ApiError},
     cluster::Cluster,
@@ -17,9 +17,9 @@ use std::{
 use tokio::time::Instant;
 
 /// The request timeout, so that a frozen process cannot block the checks.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval between polls for duplicate publishers.
-const DOUBLES_EVERY: Duration = Duration::from_secs(1);
+const DUPLICATES_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of clients requested from a media node.
 const CLIENTS_MAX: u32 = 100_000;
 
@@ -48,13 +48,13 @@ pub(crate) struct Srs {
 
 /// The processes that can be queried.
 #[derive(Clone)]
-pub(crate) struct Eyes {
+pub(crate) struct Observer {
     pub(crate) controls: Vec<Control>,
     pub(crate) nodes: Vec<Srs>,
     http: reqwest::Client,
 }
 
-impl Eyes {
+impl Observer {
     pub(crate) async fn open(cluster: &Cluster) -> Result<Self, ApiError> {
         let plan = cluster.plan();
         let admin = cluster.admin();
@@ -65,7 +65,7 @@ impl Eyes {
             controls.push(Control { name: format!("control-{i}"), base, api });
         }
         let nodes = plan.nodes.iter().map(|node| Srs { id: node.id(), base: node.api_url() }).collect();
-        let http = reqwest::Client::builder().no_proxy().pool_max_idle_per_host(0).timeout(ANSWER_WITHIN).build();
+        let http = reqwest::Client::builder().no_proxy().pool_max_idle_per_host(0).timeout(REQUEST_TIMEOUT).build();
         Ok(Self { controls, nodes, http: http.unwrap_or_default() })
     }
 
@@ -78,12 +78,12 @@ impl Eyes {
 
     /// Each control-api's response to a GET; `None` if it failed.
     pub(crate) async fn each(&self, path: &str) -> Vec<Option<Value>> {
-        let asks = self.controls.iter().map(async |control| control.get(path).await);
-        futures_util::future::join_all(asks).await
+        let requests = self.controls.iter().map(async |control| control.get(path).await);
+        futures_util::future::join_all(requests).await
     }
 
     /// Whether every control-api responds, and its view of `node` satisfies `holds`.
-    pub(crate) async fn all_say(&self, node: &str, holds: impl Fn(&Value) -> bool) -> bool {
+    pub(crate) async fn all_report(&self, node: &str, holds: impl Fn(&Value) -> bool) -> bool {
         let answers = self.each(&format!("/v1/nodes/{node}")).await;
         !answers.is_empty() && answers.iter().all(|answer| answer.as_ref().is_some_and(&holds))
     }
@@ -107,7 +107,7 @@ impl Eyes {
     }
 
     /// Describes how the control-apis' session tables differ from each other or from the nodes'; `None` if they agree.
-    pub(crate) async fn unequal(&self) -> Option<String> {
+    pub(crate) async fn table_difference(&self) -> Option<String> {
         let tables =
             futures_util::future::join_all(self.controls.iter().map(async |control| control.table().await)).await;
         let mut first: Option<(&str, Table)> = None;
@@ -141,7 +141,7 @@ impl Eyes {
     /// Streams with more than one publisher, across all nodes that respond.
     ///
     /// Nodes respond at different times, so a moving publisher can appear at two. A duplicate counts only if a second poll confirms it.
-    async fn doubles(&self) -> BTreeSet<String> {
+    async fn duplicates(&self) -> BTreeSet<String> {
         let seen = self.published_twice().await;
         if seen.is_empty() { seen } else { &seen & &self.published_twice().await }
     }
@@ -174,7 +174,7 @@ impl Eyes {
 
 impl Control {
     pub(crate) async fn get(&self, path: &str) -> Option<Value> {
-        tokio::time::timeout(ANSWER_WITHIN, self.api.value(Method::GET, path, None)).await.ok()?.ok()
+        tokio::time::timeout(REQUEST_TIMEOUT, self.api.value(Method::GET, path, None)).await.ok()?.ok()
     }
 
     pub(crate) async fn post(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
@@ -221,15 +221,15 @@ fn differ(a: &BTreeSet<Pair>, b: &BTreeSet<Pair>) -> String {
 }
 
 /// Polls continuously for duplicate publishers.
-pub(crate) fn watch(eyes: &Eyes) -> Notes<Doubles> {
-    let eyes = eyes.clone();
+pub(crate) fn watch(observer: &Observer) -> Collector<Duplicates> {
+    let observer = observer.clone();
     let began = Instant::now();
-    Notes::start(async move |doubles: Arc<Mutex<Doubles>>| {
-        let mut looks = tokio::time::interval(DOUBLES_EVERY);
+    Collector::start(async move |duplicates: Arc<Mutex<Duplicates>>| {
+        let mut polls = tokio::time::interval(DUPLICATES_INTERVAL);
         loop {
-            looks.tick().await;
-            let seen = eyes.doubles().await;
-            locked(&doubles).look(began.elapsed(), &seen);
+            polls.tick().await;
+            let seen = observer.duplicates().await;
+            locked(&duplicates).record(began.elapsed(), &seen);
         }
     })
 }

@@ -15,20 +15,20 @@ pub(crate) fn lines(row: &Row) -> Vec<String> {
         [answers(&row.answers), answers(&losses.refused), losses.lost_again.to_string(), losses.empty.to_string()];
     let more_head = ["probe responses", "rejected reconnects", "lost again", "201 without media"];
     let head = [&HEAD[..], &more_head, &FEEDS_HEAD[1..]].concat();
-    let mut lines = trial::upright(&head, [row.cells(), more.to_vec(), row.feed_cells().split_off(1)].concat());
-    lines.extend(row.broken().into_iter().map(|why| format!("MISSED: {why}")));
+    let mut lines = trial::row_as_lines(&head, [row.cells(), more.to_vec(), row.feed_cells().split_off(1)].concat());
+    lines.extend(row.problems().into_iter().map(|why| format!("MISSED: {why}")));
     lines.push(String::new());
     lines
 }
 
 /// The last lines of a run.
 pub(crate) fn sum(outcome: &Outcome) -> Vec<String> {
-    let broken: usize = outcome.rows.iter().map(|row| row.broken().len()).sum();
+    let problems: usize = outcome.rows.iter().map(|row| row.problems().len()).sum();
     let mut lines = repeated(&outcome.rows);
     lines.push(format!(
-        "{} faults with {} clients on {}, {} in total: {broken} checks did not hold",
+        "{} faults with {} clients on {}, {} in total: {problems} checks did not hold",
         outcome.rows.len(),
-        outcome.seated,
+        outcome.connected,
         outcome.media,
         seconds(outcome.took)
     ));
@@ -85,7 +85,7 @@ pub(crate) fn markdown(args: &cli::Chaos, outcome: &Outcome, hardware: &str) -> 
         outcome.media,
         args.publishers,
         args.viewers,
-        outcome.seated,
+        outcome.connected,
         seconds(outcome.took),
         trial::table(&HEAD, outcome.rows.iter().map(Row::cells)),
         trial::table(&FEEDS_HEAD, outcome.rows.iter().map(Row::feed_cells)),
@@ -108,7 +108,7 @@ mod tests {
         Outcome {
             rows: vec![row(900), row(1_200)],
             media: "SRS 5.0.216".into(),
-            seated: 3,
+            connected: 3,
             took: Duration::from_secs(9),
         }
     }

@@ -1,6 +1,6 @@
 //! The two versions of an upgrade, and the folder from which the cluster runs one of them.
 
-use super::{eyes::Eyes, row::Kind};
+use super::{observer::Observer, row::Kind};
 use anyhow::{Context as _, ensure};
 use std::{
     path::{Path, PathBuf},
@@ -35,20 +35,20 @@ impl Programs {
     }
 
     /// Fails unless every control-api and edge reports the installed version.
-    pub(super) async fn check_running(&self, eyes: &Eyes) -> anyhow::Result<()> {
+    pub(super) async fn check_running(&self, observer: &Observer) -> anyhow::Result<()> {
         let output = Command::new(self.installed.join("control-api")).arg("--version").output().await?;
         let output = String::from_utf8(output.stdout)?;
         let version = output.split_whitespace().nth(1).context("control-api prints no version")?;
-        let control = eyes.controls.first().context("there is no control-api")?;
+        let control = observer.controls.first().context("there is no control-api")?;
         for path in ["/v1/controls", "/v1/edges"] {
-            let is_replaced = async |_: &Eyes| {
+            let is_replaced = async |_: &Observer| {
                 let list = control.get(path).await.unwrap_or_default();
                 let runs_it =
                     |item: &serde_json::Value| item["version"].as_str().is_some_and(|it| it.starts_with(version));
                 list["items"].as_array().is_some_and(|items| !items.is_empty() && items.iter().all(runs_it))
             };
             ensure!(
-                eyes.until(LISTING_TIMEOUT, is_replaced).await.is_some(),
+                observer.until(LISTING_TIMEOUT, is_replaced).await.is_some(),
                 "{path} lists a version other than {version}"
             );
         }

@@ -1,11 +1,11 @@
 //! One row of the report: a fault, its impact, and the checks that failed. Pure.
 
-use super::tally::{Doubles, FeedLosses, Losses, percentile};
+use super::tally::{Duplicates, FeedLosses, Losses, percentile};
 use crate::expected::{Machine, Violation};
 use std::{collections::BTreeMap, time::Duration};
 
 /// How long a process stays frozen. It exceeds the timeouts of its peers.
-pub(super) const CUT: Duration = Duration::from_secs(15);
+pub(super) const FREEZE: Duration = Duration::from_secs(15);
 /// The deadline of a node's drain.
 pub(super) const DRAIN: Duration = Duration::from_secs(10);
 
@@ -61,7 +61,7 @@ impl Kind {
     pub(super) const fn duration(self, redis_outage: Duration) -> Duration {
         match self {
             Self::Redis => redis_outage,
-            Self::Partition | Self::Freeze => CUT,
+            Self::Partition | Self::Freeze => FREEZE,
             Self::Drain => DRAIN,
             Self::Postgres
             | Self::Node
@@ -76,8 +76,14 @@ impl Kind {
     pub fn limits(self) -> Limits {
         let s = Duration::from_secs;
         // Caddy retries other processes for 3 s, and the POST itself takes well under 1 s.
-        let usual =
-            Limits { publish: s(3), watch: s(3), reopened: s(10), equal: s(15), detect: None, video_gap: Some(s(5)) };
+        let usual = Limits {
+            publish: s(3),
+            watch: s(3),
+            reopened: s(10),
+            converged: s(15),
+            detect: None,
+            video_gap: Some(s(5)),
+        };
         match self {
             // Marked down within 3 s (docs/cluster.md). Until then a new stream may try the dead node first.
             Self::Node => Limits { publish: s(5), detect: Some(s(3)), ..usual },
@@ -105,7 +111,7 @@ pub struct Limits {
     /// Until every disconnected client has a new session. Measured from a drain's deadline, or an upgrade's end.
     pub reopened: Duration,
     /// Until the session tables converge. Measured from an outage's end.
-    pub equal: Duration,
+    pub converged: Duration,
     /// Until every running control-api reports the fault.
     pub detect: Option<Duration>,
     /// Longest time without video for an RTMP or SRT viewer. `None` if RTMP and SRT clients may have to reconnect.
@@ -113,7 +119,7 @@ pub struct Limits {
 }
 
 /// How long duplicate publishers are tolerated (docs/cluster.md).
-const DOUBLE_MAX: Duration = Duration::from_secs(5);
+const DUPLICATE_MAX: Duration = Duration::from_secs(5);
 
 /// Clients that stall for longer miss media that was delivered, which invalidates the measurement.
 const STALL_MAX: Duration = Duration::from_secs(1);
@@ -137,9 +143,9 @@ pub struct Row {
     /// The duration of a temporary fault.
     pub lasted: Duration,
     /// The time from the end of the fault until the session tables converged, or their difference at the timeout.
-    pub equal: Result<Duration, String>,
+    pub converged: Result<Duration, String>,
     /// Streams that had two publishers.
-    pub doubles: Doubles,
+    pub duplicates: Duplicates,
     /// The probes' responses by status; 0 means no response.
     pub answers: BTreeMap<u16, usize>,
     /// The longest scheduling delay of the clients.
@@ -160,8 +166,8 @@ impl Row {
             publish: None,
             watch: None,
             lasted: Duration::ZERO,
-            equal: Ok(Duration::ZERO),
-            doubles: Doubles::default(),
+            converged: Ok(Duration::ZERO),
+            duplicates: Duplicates::default(),
             answers: BTreeMap::new(),
             stall: Duration::ZERO,
             machine: Machine::Quiet,
@@ -177,23 +183,23 @@ impl Row {
     }
 
     /// A message for each violation.
-    pub fn broken(&self) -> Vec<String> {
+    pub fn problems(&self) -> Vec<String> {
         self.violations().iter().map(ToString::to_string).collect()
     }
 
     /// What has not recovered long after every limit, and streams with two publishers.
     fn wrong(&self) -> Vec<String> {
         let mut wrong = Vec::new();
-        if !self.losses.out.is_empty() {
-            wrong.push(format!("{} clients had no media at the end", self.losses.out.len()));
+        if !self.losses.unrecovered.is_empty() {
+            wrong.push(format!("{} clients had no media at the end", self.losses.unrecovered.len()));
         }
-        if !self.feeds.out.is_empty() {
-            wrong.push(format!("without video at the end: {}", self.feeds.out.join(", ")));
+        if !self.feeds.unrecovered.is_empty() {
+            wrong.push(format!("without video at the end: {}", self.feeds.unrecovered.join(", ")));
         }
-        if let Err(why) = &self.equal {
+        if let Err(why) = &self.converged {
             wrong.push(format!("session tables did not converge: {why}"));
         }
-        let long = self.doubles.seen().iter().filter(|(_, time)| **time > DOUBLE_MAX);
+        let long = self.duplicates.seen().iter().filter(|(_, time)| **time > DUPLICATE_MAX);
         wrong.extend(long.map(|(stream, time)| format!("{stream} had two publishers for {}", seconds(*time))));
         wrong
     }
@@ -201,49 +207,51 @@ impl Row {
     /// Missed time limits. A client also gives up its session when media is late.
     fn late(&self) -> Vec<String> {
         let limits = self.kind.limits();
-        let mut broken = Vec::new();
+        let mut problems = Vec::new();
         if self.stall > STALL_MAX {
-            broken.push(format!("the test clients stalled for {}", seconds(self.stall)));
+            problems.push(format!("the test clients stalled for {}", seconds(self.stall)));
         }
-        if !self.losses.needless.is_empty() {
-            let who = &self.losses.needless;
+        if !self.losses.unexpected.is_empty() {
+            let who = &self.losses.unexpected;
             let shown: Vec<_> = who.iter().take(8).map(ToString::to_string).collect();
-            broken.push(format!("{} sessions were lost unexpectedly (clients {})", who.len(), shown.join(", ")));
+            problems.push(format!("{} sessions were lost unexpectedly (clients {})", who.len(), shown.join(", ")));
         }
         let late = |what: &str, took: Option<Duration>, limit: Duration| match took {
             Some(took) if took <= limit => None,
             Some(took) => Some(format!("{what}: {} exceeds {}", seconds(took), seconds(limit))),
             None => Some(format!("{what}: not observed, expected within {}", seconds(limit))),
         };
-        broken.extend(limits.detect.and_then(|limit| late("fault detection", self.detect, limit)));
-        broken.extend(late("admission gap for a new publisher", self.publish, limits.publish));
-        broken.extend(late("admission gap for a new viewer", self.watch, limits.watch));
+        problems.extend(limits.detect.and_then(|limit| late("fault detection", self.detect, limit)));
+        problems.extend(late("admission gap for a new publisher", self.publish, limits.publish));
+        problems.extend(late("admission gap for a new viewer", self.watch, limits.watch));
         let deadline = if matches!(self.kind, Kind::Drain | Kind::Upgrade | Kind::Rollback) {
             self.lasted
         } else {
             Duration::ZERO
         };
         if let Some(last) = self.losses.reopened.last() {
-            broken.extend(late("last reconnect", Some(*last), limits.reopened + deadline));
+            problems.extend(late("last reconnect", Some(*last), limits.reopened + deadline));
         }
-        if let Ok(took) = self.equal {
-            broken.extend(late("session table convergence", Some(took), limits.equal));
+        if let Ok(took) = self.converged {
+            problems.extend(late("session table convergence", Some(took), limits.converged));
         }
-        broken.extend(self.broken_for_feeds(limits.video_gap));
-        broken
+        if let Some(gap_max) = limits.video_gap {
+            problems.extend(self.late_feeds(gap_max));
+        }
+        problems
     }
 
-    fn broken_for_feeds(&self, gap_max: Option<Duration>) -> impl Iterator<Item = String> {
-        let FeedLosses { disconnected, longest_gap, .. } = &self.feeds;
-        let too_long = longest_gap.as_ref().zip(gap_max).filter(|((gap, _), max)| gap > max);
-        let broken = [
-            (gap_max.is_some() && !disconnected.is_empty())
-                .then(|| format!("disconnected: {}", disconnected.join(", "))),
-            too_long.map(|((gap, name), max)| {
-                format!("{name} had no video for {}, more than {}", seconds(*gap), seconds(max))
-            }),
-        ];
-        broken.into_iter().flatten()
+    fn late_feeds(&self, gap_max: Duration) -> Vec<String> {
+        let mut problems = Vec::new();
+        if !self.feeds.disconnected.is_empty() {
+            problems.push(format!("disconnected: {}", self.feeds.disconnected.join(", ")));
+        }
+        if let Some((gap, name)) = &self.feeds.longest_gap
+            && *gap > gap_max
+        {
+            problems.push(format!("{name} had no video for {}, more than {}", seconds(*gap), seconds(gap_max)));
+        }
+        problems
     }
 
     /// The cells of the table of RTMP and SRT clients, under [`FEEDS_HEAD`].
@@ -271,13 +279,13 @@ impl Row {
             self.target.clone(),
             self.losses.watched.to_string(),
             self.losses.lost.to_string(),
-            self.losses.had_to.to_string(),
+            self.losses.expected.to_string(),
             or_dash(self.detect),
             or_dash(self.publish),
             or_dash(self.watch),
             reopened,
-            self.equal.as_ref().map_or_else(|_| "never".to_owned(), |took| seconds(*took)),
-            self.doubles.seen().len().to_string(),
+            self.converged.as_ref().map_or_else(|_| "never".to_owned(), |took| seconds(*took)),
+            self.duplicates.seen().len().to_string(),
             seconds(self.stall),
         ]
     }
@@ -325,39 +333,41 @@ mod tests {
     }
 
     #[test]
-    fn what_keeps_all_promises_breaks_none() {
+    fn a_row_within_all_limits_has_no_problem() {
         for kind in Kind::value_variants() {
             let kind = *kind;
-            assert_eq!(good(kind).broken(), Vec::<String>::new(), "{kind:?}");
+            assert_eq!(good(kind).problems(), Vec::<String>::new(), "{kind:?}");
             assert_eq!(good(kind).cells().len(), HEAD.len());
         }
     }
 
     #[test]
-    fn every_promise_can_be_broken() {
+    fn every_limit_is_checked() {
         let row = good(Kind::Node);
-        let broken = |row: Row| {
-            let broken = row.broken();
-            assert_eq!(broken.len(), 1, "{broken:?}");
-            broken[0].clone()
+        let problems = |row: Row| {
+            let problems = row.problems();
+            assert_eq!(problems.len(), 1, "{problems:?}");
+            problems[0].clone()
         };
-        assert!(broken(Row { failed: Some("no".into()), ..row.clone() }).contains("could not run"));
-        let needless = Losses { needless: vec![7], ..Losses::default() };
-        assert!(broken(Row { losses: needless, ..row.clone() }).contains("1 sessions were lost"));
-        assert!(broken(Row { detect: None, ..row.clone() }).contains("fault detection: not observed"));
-        assert!(broken(Row { publish: Some(Duration::from_secs(6)), ..row.clone() }).contains("6.00 s exceeds 5.00 s"));
-        assert!(broken(Row { watch: None, ..row.clone() }).contains("new viewer: not observed"));
+        assert!(problems(Row { failed: Some("no".into()), ..row.clone() }).contains("could not run"));
+        let unexpected = Losses { unexpected: vec![7], ..Losses::default() };
+        assert!(problems(Row { losses: unexpected, ..row.clone() }).contains("1 sessions were lost"));
+        assert!(problems(Row { detect: None, ..row.clone() }).contains("fault detection: not observed"));
+        assert!(
+            problems(Row { publish: Some(Duration::from_secs(6)), ..row.clone() }).contains("6.00 s exceeds 5.00 s")
+        );
+        assert!(problems(Row { watch: None, ..row.clone() }).contains("new viewer: not observed"));
         let late = Losses { reopened: vec![Duration::from_secs(11)], ..Losses::default() };
-        assert!(broken(Row { losses: late, ..row.clone() }).contains("last reconnect"));
-        assert!(broken(Row { stall: Duration::from_secs(2), ..row.clone() }).contains("stalled for 2.00 s"));
-        let out = Losses { out: vec![1], ..Losses::default() };
-        assert!(broken(Row { losses: out, ..row.clone() }).contains("1 clients had no media"));
-        assert!(broken(Row { equal: Err("a and b".into()), ..row.clone() }).contains("a and b"));
-        let mut doubles = Doubles::default();
+        assert!(problems(Row { losses: late, ..row.clone() }).contains("last reconnect"));
+        assert!(problems(Row { stall: Duration::from_secs(2), ..row.clone() }).contains("stalled for 2.00 s"));
+        let unrecovered = Losses { unrecovered: vec![1], ..Losses::default() };
+        assert!(problems(Row { losses: unrecovered, ..row.clone() }).contains("1 clients had no media"));
+        assert!(problems(Row { converged: Err("a and b".into()), ..row.clone() }).contains("a and b"));
+        let mut duplicates = Duplicates::default();
         for at in [0, 6] {
-            doubles.look(Duration::from_secs(at), &BTreeSet::from(["cam".to_owned()]));
+            duplicates.record(Duration::from_secs(at), &BTreeSet::from(["cam".to_owned()]));
         }
-        let violations = Row { doubles, ..row }.violations();
+        let violations = Row { duplicates, ..row }.violations();
         assert_eq!(violations, [Violation::Wrong("cam had two publishers for 6.00 s".into())]);
     }
 
@@ -370,17 +380,20 @@ mod tests {
             longest_gap: Some((gap, viewer.clone())),
             ..FeedLosses::default()
         };
-        let out = FeedLosses { out: vec![viewer], ..FeedLosses::default() };
+        let unrecovered = FeedLosses { unrecovered: vec![viewer], ..FeedLosses::default() };
         for kind in Kind::value_variants() {
-            let broken = |feeds: &FeedLosses| Row { feeds: feeds.clone(), ..good(*kind) }.broken().len();
+            let problems = |feeds: &FeedLosses| Row { feeds: feeds.clone(), ..good(*kind) }.problems().len();
             let expected = if matches!(kind, Kind::Edge | Kind::Upgrade | Kind::Rollback) { 0 } else { 2 };
-            assert_eq!((broken(&interrupted), broken(&out)), (expected, 1), "{kind:?}");
+            assert_eq!((problems(&interrupted), problems(&unrecovered)), (expected, 1), "{kind:?}");
         }
     }
 
     #[test]
     fn a_drain_is_given_its_deadline() {
         let losses = Losses { reopened: vec![Duration::from_secs(18)], ..Losses::default() };
-        assert_eq!(Row { losses, lasted: Duration::from_secs(10), ..good(Kind::Drain) }.broken(), Vec::<String>::new());
+        assert_eq!(
+            Row { losses, lasted: Duration::from_secs(10), ..good(Kind::Drain) }.problems(),
+            Vec::<String>::new()
+        );
     }
 }

@@ -14,12 +14,12 @@ pub type ClientId = usize;
 pub struct Event {
     pub at: At,
     pub client: ClientId,
-    pub what: What,
+    pub kind: EventKind,
 }
 
 /// What can happen to a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum What {
+pub enum EventKind {
     /// A POST was answered with 201.
     Opened,
     Flowing,
@@ -42,13 +42,13 @@ pub struct Losses {
     /// Those of them whose session was lost.
     pub lost: usize,
     /// Those of them that were expected to lose their session.
-    pub had_to: usize,
+    pub expected: usize,
     /// Clients that lost their session unexpectedly.
-    pub needless: Vec<ClientId>,
+    pub unexpected: Vec<ClientId>,
     /// The time from the start to each disconnected client's next 201, in ascending order.
     pub reopened: Vec<Duration>,
     /// Lost and without media at the end of the window.
-    pub out: Vec<ClientId>,
+    pub unrecovered: Vec<ClientId>,
     /// Sessions that began to carry media in the window and were lost too, such as on the next edge of an upgrade.
     pub lost_again: usize,
     /// Sessions that were opened and never carried media.
@@ -68,55 +68,55 @@ pub struct FeedLosses {
     /// The longest time for which a viewer received no video, and its name.
     pub longest_gap: Option<(Duration, String)>,
     /// The names of the viewers without video at the end.
-    pub out: Vec<String>,
+    pub unrecovered: Vec<String>,
 }
 
-/// Counts the events since `from`. `had_to` are the clients that are expected to lose their sessions.
-pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses {
-    let mut clients: BTreeMap<ClientId, One> = BTreeMap::new();
+/// Counts the events since `from`. `expected` are the clients that are expected to lose their sessions.
+pub fn losses(events: &[Event], from: At, expected: &BTreeSet<ClientId>) -> Losses {
+    let mut clients: BTreeMap<ClientId, ClientState> = BTreeMap::new();
     let mut losses = Losses::default();
     for event in events {
-        let one = clients.entry(event.client).or_default();
+        let state = clients.entry(event.client).or_default();
         if event.at < from {
-            one.flowing = match event.what {
-                What::Flowing => true,
-                What::Lost | What::Empty => false,
-                What::Opened | What::Refused { .. } => one.flowing,
+            state.flowing = match event.kind {
+                EventKind::Flowing => true,
+                EventKind::Lost | EventKind::Empty => false,
+                EventKind::Opened | EventKind::Refused { .. } => state.flowing,
             };
-            one.before = one.flowing;
+            state.before = state.flowing;
             continue;
         }
-        match event.what {
-            What::Flowing => one.flowing = true,
-            What::Opened => one.opened(event.at.saturating_sub(from)),
-            What::Lost if one.before && !one.lost => {
-                one.lost = true;
-                one.flowing = false;
+        match event.kind {
+            EventKind::Flowing => state.flowing = true,
+            EventKind::Opened => state.opened(event.at.saturating_sub(from)),
+            EventKind::Lost if state.before && !state.lost => {
+                state.lost = true;
+                state.flowing = false;
             }
-            What::Lost => {
-                one.flowing = false;
+            EventKind::Lost => {
+                state.flowing = false;
                 losses.lost_again += 1;
             }
-            What::Empty => {
-                one.flowing = false;
+            EventKind::Empty => {
+                state.flowing = false;
                 losses.empty += 1;
             }
-            What::Refused { status } => *losses.refused.entry(status).or_default() += 1,
+            EventKind::Refused { status } => *losses.refused.entry(status).or_default() += 1,
         }
     }
-    for (client, one) in clients.into_iter().filter(|(_, one)| one.before) {
+    for (client, state) in clients.into_iter().filter(|(_, state)| state.before) {
         losses.watched += 1;
-        losses.had_to += usize::from(had_to.contains(&client));
-        if !one.lost {
+        losses.expected += usize::from(expected.contains(&client));
+        if !state.lost {
             continue;
         }
         losses.lost += 1;
-        losses.reopened.extend(one.reopened);
-        if !had_to.contains(&client) {
-            losses.needless.push(client);
+        losses.reopened.extend(state.reopened);
+        if !expected.contains(&client) {
+            losses.unexpected.push(client);
         }
-        if !one.flowing {
-            losses.out.push(client);
+        if !state.flowing {
+            losses.unrecovered.push(client);
         }
     }
     losses.reopened.sort_unstable();
@@ -124,7 +124,7 @@ pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses
 }
 
 #[derive(Debug, Default)]
-struct One {
+struct ClientState {
     /// Media flowed at the start of the window.
     before: bool,
     flowing: bool,
@@ -132,7 +132,7 @@ struct One {
     reopened: Option<Duration>,
 }
 
-impl One {
+impl ClientState {
     fn opened(&mut self, after: Duration) {
         if self.lost {
             self.reopened.get_or_insert(after);
@@ -142,20 +142,21 @@ impl One {
 
 /// One POST of a probe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Try {
+pub struct Attempt {
     pub sent: At,
     /// When it was answered.
     pub done: At,
-    /// Whether the status was 201.
-    pub good: bool,
+    /// The HTTP status; 0 without a response.
+    pub status: u16,
 }
 
 /// The longest time without a successful POST, including the gaps at both ends of the window. `None` without an attempt.
-pub fn longest_without(tries: &[Try], from: At, until: At) -> Option<Duration> {
-    let inside = || tries.iter().filter(|one| one.done >= from && one.sent <= until);
+pub fn longest_admission_gap(attempts: &[Attempt], from: At, until: At) -> Option<Duration> {
+    let inside = || attempts.iter().filter(|attempt| attempt.done >= from && attempt.sent <= until);
     inside().next()?;
     // A request sent before the fault may also have been handled before it.
-    let good = inside().filter(|one| one.good && one.sent >= from).map(|one| one.done.min(until));
+    let good =
+        inside().filter(|attempt| attempt.status == 201 && attempt.sent >= from).map(|attempt| attempt.done.min(until));
     let mut last = from;
     let mut longest = Duration::ZERO;
     for at in good.chain(std::iter::once(until)) {
@@ -173,13 +174,13 @@ pub fn percentile(sorted: &[Duration], percent: usize) -> Option<Duration> {
 
 /// Tracks for how long streams had duplicate publishers, from successive polls.
 #[derive(Debug, Clone, Default)]
-pub struct Doubles {
+pub struct Duplicates {
     since: BTreeMap<String, At>,
     longest: BTreeMap<String, Duration>,
 }
 
-impl Doubles {
-    pub fn look(&mut self, at: At, seen: &BTreeSet<String>) {
+impl Duplicates {
+    pub fn record(&mut self, at: At, seen: &BTreeSet<String>) {
         self.since.retain(|stream, _| seen.contains(stream));
         for stream in seen {
             let since = *self.since.entry(stream.clone()).or_insert(at);
@@ -202,45 +203,54 @@ mod tests {
         Duration::from_millis(ms)
     }
 
-    fn event(at: u64, client: ClientId, what: What) -> Event {
-        Event { at: ms(at), client, what }
+    fn event(at: u64, client: ClientId, kind: EventKind) -> Event {
+        Event { at: ms(at), client, kind }
     }
 
     #[test]
     fn expected_losses_are_distinguished_from_others() {
-        let mut events: Vec<_> = (0..4).map(|client| event(1, client, What::Flowing)).collect();
+        let mut events: Vec<_> = (0..4).map(|client| event(1, client, EventKind::Flowing)).collect();
         events.extend([
-            event(100, 0, What::Lost),
-            event(150, 0, What::Refused { status: 409 }),
-            event(300, 1, What::Lost),
-            event(400, 0, What::Opened),
-            event(410, 0, What::Flowing),
-            event(500, 1, What::Opened),
-            event(900, 1, What::Empty),
+            event(100, 0, EventKind::Lost),
+            event(150, 0, EventKind::Refused { status: 409 }),
+            event(300, 1, EventKind::Lost),
+            event(400, 0, EventKind::Opened),
+            event(410, 0, EventKind::Flowing),
+            event(500, 1, EventKind::Opened),
+            event(900, 1, EventKind::Empty),
         ]);
         let found = losses(&events, ms(50), &BTreeSet::from([0, 3]));
-        assert_eq!((found.watched, found.lost, found.had_to, found.empty, found.lost_again), (4, 2, 2, 1, 0));
-        assert_eq!((found.needless, found.out), (vec![1], vec![1]));
+        assert_eq!((found.watched, found.lost, found.expected, found.empty, found.lost_again), (4, 2, 2, 1, 0));
+        assert_eq!((found.unexpected, found.unrecovered), (vec![1], vec![1]));
         assert_eq!(found.reopened, [ms(350), ms(450)]);
         assert_eq!(found.refused, BTreeMap::from([(409, 1)]));
     }
 
     #[test]
-    fn who_had_no_media_before_is_not_counted_as_lost() {
-        let events =
-            [event(1, 0, What::Opened), event(60, 0, What::Lost), event(1, 1, What::Flowing), event(2, 1, What::Lost)];
+    fn a_client_without_earlier_media_is_not_counted_as_lost() {
+        let events = [
+            event(1, 0, EventKind::Opened),
+            event(60, 0, EventKind::Lost),
+            event(1, 1, EventKind::Flowing),
+            event(2, 1, EventKind::Lost),
+        ];
         let found = losses(&events, ms(50), &BTreeSet::new());
         assert_eq!((found.watched, found.lost, found.empty, found.lost_again), (0, 0, 0, 1));
     }
 
     #[test]
     fn the_longest_time_without_a_good_answer_counts_the_edges_of_the_window() {
-        let one = |sent, done, good| Try { sent: ms(sent), done: ms(done), good };
-        let tries =
-            [one(0, 10, true), one(90, 110, true), one(120, 130, true), one(400, 900, false), one(950, 960, true)];
-        assert_eq!(longest_without(&tries, ms(100), ms(1_000)), Some(ms(830)));
-        assert_eq!(longest_without(&tries, ms(100), ms(2_000)), Some(ms(1_040)));
-        assert_eq!(longest_without(&[], ms(0), ms(1)), None);
+        let attempt = |sent, done, status| Attempt { sent: ms(sent), done: ms(done), status };
+        let attempts = [
+            attempt(0, 10, 201),
+            attempt(90, 110, 201),
+            attempt(120, 130, 201),
+            attempt(400, 900, 503),
+            attempt(950, 960, 201),
+        ];
+        assert_eq!(longest_admission_gap(&attempts, ms(100), ms(1_000)), Some(ms(830)));
+        assert_eq!(longest_admission_gap(&attempts, ms(100), ms(2_000)), Some(ms(1_040)));
+        assert_eq!(longest_admission_gap(&[], ms(0), ms(1)), None);
     }
 
     #[test]
@@ -251,13 +261,13 @@ mod tests {
     }
 
     #[test]
-    fn two_publishers_are_timed_from_look_to_look() {
-        let mut doubles = Doubles::default();
+    fn two_publishers_are_timed_from_poll_to_poll() {
+        let mut duplicates = Duplicates::default();
         let both = BTreeSet::from(["a".to_owned()]);
-        doubles.look(ms(0), &both);
-        doubles.look(ms(1_000), &both);
-        doubles.look(ms(2_000), &BTreeSet::new());
-        doubles.look(ms(3_000), &both);
-        assert_eq!(doubles.seen()["a"], ms(1_000));
+        duplicates.record(ms(0), &both);
+        duplicates.record(ms(1_000), &both);
+        duplicates.record(ms(2_000), &BTreeSet::new());
+        duplicates.record(ms(3_000), &both);
+        assert_eq!(duplicates.seen()["a"], ms(1_000));
     }
 }

@@ -17,22 +17,23 @@ const HOW: &str = include_str!("how.txt");
 
 /// One row for a terminal.
 pub(crate) fn lines(row: &Row) -> Vec<String> {
-    let mut lines = trial::upright(&HEAD, row.cells());
-    lines.extend(row.broken().into_iter().map(|why| format!("MISSED: {why}")));
+    let mut lines = trial::row_as_lines(&HEAD, row.cells());
+    lines.extend(row.problems().into_iter().map(|why| format!("MISSED: {why}")));
     lines.push(String::new());
     lines
 }
 
 pub(crate) fn markdown(outcome: &Outcome) -> String {
-    let broken = |row: &Row| row.broken().into_iter().map(|why| format!("{}: {why}", row.title)).collect::<Vec<_>>();
-    let broken: Vec<_> = outcome.rows.iter().flat_map(broken).collect();
+    let problems =
+        |row: &Row| row.problems().into_iter().map(|why| format!("{}: {why}", row.title)).collect::<Vec<_>>();
+    let problems: Vec<_> = outcome.rows.iter().flat_map(problems).collect();
     format!(
         "{TOP}One edge in front of {}; {} per attack, sent from the same machine.\n\n\
          {}\n## Failed checks\n\n{}{HOW}",
         outcome.media,
         seconds(outcome.lasts),
         trial::table(&HEAD, outcome.rows.iter().map(Row::cells)),
-        trial::list(&broken, "None."),
+        trial::list(&problems, "None."),
     )
 }
 

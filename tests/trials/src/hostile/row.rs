@@ -48,6 +48,14 @@ impl Flow {
     }
 }
 
+/// The edge's resident memory in bytes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Memory {
+    pub before: u64,
+    pub peak: u64,
+    pub after: u64,
+}
+
 /// One attack, or the baseline.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Row {
@@ -59,8 +67,7 @@ pub struct Row {
     pub fault: Option<String>,
     pub webrtc: Flow,
     pub flv: Flow,
-    /// The edge's resident memory in bytes: before, peak and after.
-    pub memory: (u64, u64, u64),
+    pub memory: Memory,
     /// The longest scheduling delay of this process.
     pub stall: Duration,
     pub machine: Machine,
@@ -68,36 +75,36 @@ pub struct Row {
 
 impl Row {
     /// A message for each violation.
-    pub fn broken(&self) -> Vec<String> {
+    pub fn problems(&self) -> Vec<String> {
         self.violations().iter().map(ToString::to_string).collect()
     }
 
     pub fn violations(&self) -> Vec<Violation> {
-        let mut broken = Vec::from_iter(self.fault.clone().map(Violation::Wrong));
+        let mut problems = Vec::from_iter(self.fault.clone().map(Violation::Wrong));
         if self.idle {
-            broken.push(Violation::Wrong("the attack did not start".to_owned()));
+            problems.push(Violation::Wrong("the attack did not start".to_owned()));
         }
         for (name, flow) in [("WebRTC", &self.webrtc), ("HTTP-FLV", &self.flv)] {
             if flow.ended || flow.gaps.is_empty() {
-                broken.push(Violation::Wrong(format!("{name} ended")));
+                problems.push(Violation::Wrong(format!("{name} ended")));
                 continue;
             }
             if flow.longest() > LONGEST_MAX {
-                broken.push(Violation::Late(format!("{name} froze for {} ms", flow.longest().as_millis())));
+                problems.push(Violation::Late(format!("{name} froze for {} ms", flow.longest().as_millis())));
             }
-            let pictures = u64::try_from(flow.gaps.len()).unwrap_or(u64::MAX);
-            if flow.lost * 1_000 > pictures * LOST_MAX_PER_MILLE {
-                broken.push(Violation::Late(format!("{name} lost {} of {pictures} frames", flow.lost)));
+            let frames = u64::try_from(flow.gaps.len()).unwrap_or(u64::MAX);
+            if flow.lost * 1_000 > frames * LOST_MAX_PER_MILLE {
+                problems.push(Violation::Late(format!("{name} lost {} of {frames} frames", flow.lost)));
             }
         }
-        let grown = self.memory.1.saturating_sub(self.memory.0);
+        let grown = self.memory.peak.saturating_sub(self.memory.before);
         if grown > GROWTH_MAX {
-            broken.push(Violation::Wrong(format!("the edge's memory grew by {} MiB", grown >> 20)));
+            problems.push(Violation::Wrong(format!("the edge's memory grew by {} MiB", grown >> 20)));
         }
         if self.stall > STALL_MAX {
-            broken.push(Violation::Late(format!("the measuring process stalled for {} ms", self.stall.as_millis())));
+            problems.push(Violation::Late(format!("the measuring process stalled for {} ms", self.stall.as_millis())));
         }
-        broken
+        problems
     }
 
     pub fn cells(&self) -> Vec<String> {
@@ -106,12 +113,12 @@ impl Row {
         let flow = |flow: &Flow| {
             [ms(flow.jitter()), ms(flow.p99()), ms(flow.longest()), format!("{} / {}", flow.lost, flow.gaps.len())]
         };
-        let (before, most, after) = self.memory;
+        let Memory { before, peak, after } = self.memory;
         [self.title.clone(), self.done.clone()]
             .into_iter()
             .chain(flow(&self.webrtc))
             .chain(flow(&self.flv).into_iter().take(3))
-            .chain([format!("{} / {} / {}", mib(before), mib(most), mib(after))])
+            .chain([format!("{} / {} / {}", mib(before), mib(peak), mib(after))])
             .collect()
     }
 }
@@ -144,7 +151,7 @@ mod tests {
         Row {
             webrtc: flow.clone(),
             flv: Flow { lost: 0, ..flow },
-            memory: (50 << 20, 60 << 20, 50 << 20),
+            memory: Memory { before: 50 << 20, peak: 60 << 20, after: 50 << 20 },
             ..Row::default()
         }
     }
@@ -158,15 +165,15 @@ mod tests {
 
     #[test]
     fn a_stutter_loss_an_end_and_growth_are_noticed() {
-        assert!(row(33, 0).broken().is_empty(), "{:?}", row(33, 0).broken());
-        assert_eq!(row(900, 0).broken().len(), 2, "both froze");
-        assert_eq!(row(33, 2).broken(), ["WebRTC lost 2 of 100 frames"]);
-        assert_eq!(Row { flv: Flow::default(), ..row(33, 0) }.broken(), ["HTTP-FLV ended"]);
-        let grown = Row { memory: (50 << 20, 500 << 20, 60 << 20), ..row(33, 0) };
-        assert_eq!(grown.broken(), ["the edge's memory grew by 450 MiB"]);
+        assert!(row(33, 0).problems().is_empty(), "{:?}", row(33, 0).problems());
+        assert_eq!(row(900, 0).problems().len(), 2, "both froze");
+        assert_eq!(row(33, 2).problems(), ["WebRTC lost 2 of 100 frames"]);
+        assert_eq!(Row { flv: Flow::default(), ..row(33, 0) }.problems(), ["HTTP-FLV ended"]);
+        let grown = Row { memory: Memory { before: 50 << 20, peak: 500 << 20, after: 60 << 20 }, ..row(33, 0) };
+        assert_eq!(grown.problems(), ["the edge's memory grew by 450 MiB"]);
         assert_eq!(row(33, 0).cells().len(), HEAD.len());
-        assert_eq!(Row { fault: Some("500".into()), ..row(33, 0) }.broken(), ["500"]);
-        assert_eq!(Row { idle: true, ..row(33, 0) }.broken().len(), 1);
-        assert_eq!(Row { stall: Duration::from_secs(1), ..row(33, 0) }.broken().len(), 1);
+        assert_eq!(Row { fault: Some("500".into()), ..row(33, 0) }.problems(), ["500"]);
+        assert_eq!(Row { idle: true, ..row(33, 0) }.problems().len(), 1);
+        assert_eq!(Row { stall: Duration::from_secs(1), ..row(33, 0) }.problems().len(), 1);
     }
 }

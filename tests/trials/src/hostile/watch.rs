@@ -3,7 +3,7 @@
 use super::{bytes::FlvReader, row::Flow};
 use crate::{
     media::SessionHandle,
-    trial::{Notes, locked},
+    trial::{Collector, locked},
 };
 use std::{
     sync::Mutex,
@@ -19,21 +19,22 @@ const SILENT_MAX: Duration = Duration::from_secs(5);
 struct Seen {
     arrivals: Vec<Duration>,
     /// The session's total losses by sequence number, and how many of them were already reported.
-    lost: (u64, u64),
+    lost: u64,
+    lost_reported: u64,
     ended: bool,
 }
 
 /// The arrival times of a stream's frames.
-pub(crate) struct Watch(Notes<Seen>);
+pub(crate) struct Watch(Collector<Seen>);
 
 impl Watch {
     pub(crate) fn webrtc(viewer: SessionHandle) -> Self {
         let began = Instant::now();
-        Self(Notes::start(async move |seen| {
-            let mut pictures = viewer.stats().frames_video;
-            while let Ok(stats) = viewer.until(SILENT_MAX, |stats| stats.frames_video > pictures).await {
-                note(&seen, began.elapsed(), stats.frames_video - pictures, stats.gaps + stats.frames_bad);
-                pictures = stats.frames_video;
+        Self(Collector::start(async move |seen| {
+            let mut frames = viewer.stats().frames_video;
+            while let Ok(stats) = viewer.until(SILENT_MAX, |stats| stats.frames_video > frames).await {
+                note(&seen, began.elapsed(), stats.frames_video - frames, stats.gaps + stats.frames_bad);
+                frames = stats.frames_video;
             }
             locked(&seen).ended = true;
         }))
@@ -42,7 +43,7 @@ impl Watch {
     /// Reads a streaming HTTP response.
     pub(crate) fn flv(mut response: reqwest::Response) -> Self {
         let began = Instant::now();
-        Self(Notes::start(async move |seen| {
+        Self(Collector::start(async move |seen| {
             let mut reader = FlvReader::default();
             while let Ok(Ok(Some(piece))) = tokio::time::timeout(SILENT_MAX, response.chunk()).await {
                 note(&seen, began.elapsed(), reader.push(&piece), 0);
@@ -57,19 +58,19 @@ impl Watch {
         let arrivals = std::mem::take(&mut seen.arrivals);
         // The next measurement starts where this one ended, so that no gap is missed.
         seen.arrivals.extend(arrivals.last());
-        let (in_all, reported) = seen.lost;
-        seen.lost = (in_all, in_all);
-        Flow::of(&arrivals, in_all.saturating_sub(reported), seen.ended)
+        let lost = seen.lost.saturating_sub(seen.lost_reported);
+        seen.lost_reported = seen.lost;
+        Flow::of(&arrivals, lost, seen.ended)
     }
 }
 
 /// Frames that arrive together are each recorded with the same time.
-fn note(seen: &Mutex<Seen>, at: Duration, pictures: u64, lost_in_all: u64) {
+fn note(seen: &Mutex<Seen>, at: Duration, frames: u64, lost_total: u64) {
     let mut seen = locked(seen);
-    for _ in 0..pictures {
+    for _ in 0..frames {
         if seen.arrivals.len() < ARRIVALS_MAX {
             seen.arrivals.push(at);
         }
     }
-    seen.lost.0 = lost_in_all;
+    seen.lost = lost_total;
 }

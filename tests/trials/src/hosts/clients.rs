@@ -11,7 +11,7 @@ use crate::{
         signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
     },
     media::{self, PlayOptions, SessionHandle},
-    trial::{self, Notes, locked},
+    trial::{self, Collector, locked},
 };
 use anyhow::{Context as _, ensure};
 use local::{config::Config, paths::repository};
@@ -140,7 +140,7 @@ impl Lab {
         let mut command = host.map_or_else(|| ffmpeg::program("ffmpeg", &args), |host| host.command("ffmpeg", &args));
         let mut child = ffmpeg::spawn(command.stdout(Stdio::piped()), &self.logs.join("players.log"))?;
         let mut pipe = child.stdout.take().context("no pipe from FFmpeg")?;
-        let progress = Notes::<Progress>::start(async move |progress| {
+        let progress = Collector::<Progress>::start(async move |progress| {
             let mut pixels = [0; FRAME_BYTES];
             let mut previous = None;
             while pipe.read_exact(&mut pixels).await.is_ok() {
@@ -193,7 +193,7 @@ pub(super) async fn whep_session(edge: Host, stream: &str) -> anyhow::Result<Ses
 
 /// A viewer without a browser.
 pub(super) enum Player {
-    Ffmpeg { progress: Notes<Progress>, _child: Box<Child> },
+    Ffmpeg { progress: Collector<Progress>, _child: Box<Child> },
     Whep(Box<SessionHandle>),
 }
 

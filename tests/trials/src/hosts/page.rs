@@ -72,8 +72,8 @@ impl Shown {
             deletions: end.player.deletions.saturating_sub(start.player.deletions),
             longest_freeze: longest_gap(start.now, times_ms, end.now)?,
             longest_silence: longest_silence(start.now, &playback, end.now)?,
-            concealed_percent: 100.0 * (end.concealment.0 - start.concealment.0)
-                / (end.concealment.1 - start.concealment.1),
+            concealed_percent: 100.0 * (end.concealment.concealed - start.concealment.concealed)
+                / (end.concealment.received - start.concealment.received),
             limitation: end.player.limitation.clone(),
             edge: Host::EDGES.into_iter().find(has_answered),
         })

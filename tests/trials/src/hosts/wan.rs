@@ -5,7 +5,7 @@
 use crate::{
     link::{Direction, InFlight, Link},
     matrix::ffmpeg,
-    trial::{Notes, locked},
+    trial::{Collector, locked},
 };
 use std::{
     net::IpAddr,
@@ -23,7 +23,7 @@ struct Route {
 }
 
 pub(super) struct Wan {
-    routes: Notes<Vec<Route>>,
+    routes: Collector<Vec<Route>>,
     _socat: Child,
 }
 
@@ -34,7 +34,7 @@ impl Wan {
         let mut socat = ffmpeg::program("socat", &format!("FD:0 TUN,tun-name={DEVICE},iff-no-pi"));
         let socat = socat.stdin(OwnedFd::from(theirs)).spawn()?;
         let socket = UnixDatagram::from_std(ours)?;
-        Ok(Self { routes: Notes::start(|routes| carry(socket, routes)), _socat: socat })
+        Ok(Self { routes: Collector::start(|routes| carry(socket, routes)), _socat: socat })
     }
 
     pub(super) fn add(&self, a: Vec<IpAddr>, b: Vec<IpAddr>, link: Link) {

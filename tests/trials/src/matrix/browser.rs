@@ -127,9 +127,8 @@ pub(crate) struct Samples {
     audio: Vec<(f64, String)>,
     #[serde(default)]
     skews: Vec<(f64, f64)>,
-    /// Concealed and all audio samples of the WebRTC session so far.
     #[serde(default)]
-    pub(crate) concealment: (f64, f64),
+    pub(crate) concealment: Concealment,
     #[serde(default)]
     pub(crate) player: Player,
     /// The Unix time from which the other milliseconds count.
@@ -143,6 +142,13 @@ pub(crate) struct Samples {
     pub(crate) opened: f64,
     #[serde(default)]
     pub(crate) errors: Vec<String>,
+}
+
+/// The audio samples of the WebRTC session so far. The probe sends them as an array, in this order.
+#[derive(Debug, Clone, Copy, Default, Deserialize)]
+pub(crate) struct Concealment {
+    pub(crate) concealed: f64,
+    pub(crate) received: f64,
 }
 
 /// The state of the watch page's player.

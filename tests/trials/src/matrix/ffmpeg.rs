@@ -79,7 +79,8 @@ fn parse(index: &str, mut video: &[u8], mut audio: &[u8]) -> Option<Playback> {
     let mut playback = Playback::default();
     for line in index.lines().filter(|line| !line.starts_with('#')) {
         let fields: Vec<&str> = line.split(',').map(str::trim).collect();
-        let (pts, size): (f64, usize) = (fields.get(2)?.parse().ok()?, fields.get(4)?.parse().ok()?);
+        let pts: f64 = fields.get(2)?.parse().ok()?;
+        let size: usize = fields.get(4)?.parse().ok()?;
         if has_video && fields[0] == "0" {
             let image = video.split_off(..size)?;
             playback.frames.push(Frame { at_ms: pts, number: signal::frame_number(image), uninspected: 0 });

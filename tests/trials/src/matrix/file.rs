@@ -85,7 +85,8 @@ async fn ffprobe(options: &str, path: &Path) -> anyhow::Result<Vec<u8>> {
 
 /// Decodes the file in `dir`. H.264 with AAC is published by RTMP, unless it is a transport stream; everything else by SRT.
 pub(crate) async fn case(path: &Path, dir: &Path) -> anyhow::Result<Case> {
-    let (path, name) = (path.canonicalize()?, path.file_name().context("no file name")?.to_string_lossy());
+    let name = path.file_name().context("no file name")?.to_string_lossy();
+    let path = path.canonicalize()?;
     let probe: Probe =
         serde_json::from_slice(&ffprobe("-of json -show_programs -show_streams -show_format", &path).await?)?;
     let program = probe.programs.iter().find(|program| usable(&program.streams)[0].is_some());

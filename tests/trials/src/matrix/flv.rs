@@ -75,9 +75,15 @@ pub(crate) fn tags(file: &[u8]) -> impl Iterator<Item = Tag> {
     })
 }
 
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct TrackKinds {
+    video: bool,
+    audio: bool,
+}
+
 /// Whether the header announces video and audio. Players such as mpegts.js wait for exactly these tracks.
-pub(crate) fn announced_tracks(file: &[u8]) -> Option<(bool, bool)> {
-    file.get(4).map(|flags| (flags & 1 != 0, flags & 4 != 0))
+pub(crate) fn announced_tracks(file: &[u8]) -> Option<TrackKinds> {
+    file.get(4).map(|flags| TrackKinds { video: flags & 1 != 0, audio: flags & 4 != 0 })
 }
 
 /// `file` with its first video frames replaced by those of `opening`, each part after its own sequence header.
@@ -248,8 +254,8 @@ fn rewrite_units(tag: &mut Tag, rewrite: impl Fn(&[u8]) -> Vec<u8>) {
 }
 
 /// Whether a file contains video and audio tags.
-pub(crate) fn present_tracks(file: &[u8]) -> (bool, bool) {
-    (tags(file).any(|tag| tag.kind == VIDEO), tags(file).any(|tag| tag.kind == AUDIO))
+pub(crate) fn present_tracks(file: &[u8]) -> TrackKinds {
+    TrackKinds { video: tags(file).any(|tag| tag.kind == VIDEO), audio: tags(file).any(|tag| tag.kind == AUDIO) }
 }
 
 #[cfg(test)]
@@ -270,7 +276,8 @@ mod tests {
         let bytes = file(std::slice::from_ref(&tag));
         assert_eq!(tags(&bytes).collect::<Vec<_>>(), [tag]);
         assert!((0..bytes.len()).all(|end| tags(&bytes[..end]).next().is_none()));
-        assert_eq!((announced_tracks(&bytes), present_tracks(&bytes)), (Some((true, true)), (true, false)));
+        assert_eq!(announced_tracks(&bytes), Some(TrackKinds { video: true, audio: true }));
+        assert_eq!(present_tracks(&bytes), TrackKinds { video: true, audio: false });
     }
 
     #[test]

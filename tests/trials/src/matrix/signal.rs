@@ -141,7 +141,8 @@ pub(crate) fn analyse<'a>(chunks: impl IntoIterator<Item = &'a Chunk>, layout: L
             if filled == 0 {
                 at_ms = chunk.at_ms + index as f64 * 1_000.0 / f64::from(SAMPLE_RATE);
             }
-            (sides[0][filled], sides[1][filled]) = (f64::from(*left), f64::from(*right));
+            sides[0][filled] = f64::from(*left);
+            sides[1][filled] = f64::from(*right);
             filled = (filled + 1) % BLOCK_SAMPLES;
             if filled == 0 {
                 blocks.push(block(at_ms, &sides, layout));
@@ -174,7 +175,9 @@ fn power(samples: &[f64; BLOCK_SAMPLES], hz: f64) -> f64 {
     let mut last = 0.0;
     let mut before = 0.0;
     for sample in samples {
-        (last, before) = (sample + coefficient * last - before, last);
+        let next = sample + coefficient * last - before;
+        before = last;
+        last = next;
     }
     2.0 * (last * last + before * before - coefficient * last * before) / (BLOCK_SAMPLES * BLOCK_SAMPLES) as f64
 }

@@ -90,7 +90,8 @@ async fn add_restream(stream: &Stream<'_>) -> anyhow::Result<SocketAddr> {
 }
 
 pub(crate) async fn watch(stream: &Stream<'_>, output: Output, schedule: Schedule) -> anyhow::Result<Capture> {
-    let (Stream { lab, id, .. }, edge) = (stream, &stream.lab.egress);
+    let Stream { lab, id, .. } = stream;
+    let edge = &lab.egress;
     if output != Output::Restream {
         sleep_until(schedule.join).await;
     }

@@ -6,7 +6,7 @@ use super::{
     staff,
 };
 use crate::matrix::{
-    Browser, Playback, Programme, Samples, Tab, ffmpeg, poll,
+    Browser, Concealment, Playback, Programme, Samples, Tab, ffmpeg, poll,
     signal::{self, BLOCK_MS, Layout, Tones},
     unroll,
 };
@@ -28,7 +28,8 @@ pub async fn browser(installation: &Installation, tabs: u16) -> anyhow::Result<B
 pub struct WatchPage<'a> {
     tab: Tab<'a>,
     /// The page's time and concealment at the last reading.
-    last: (f64, (f64, f64)),
+    read_at_ms: f64,
+    concealment: Concealment,
 }
 
 /// What the page played between two readings.
@@ -45,7 +46,7 @@ impl<'a> WatchPage<'a> {
     /// Follows the link with an empty cache.
     pub async fn open(browser: &'a Browser, invitation: &Invitation) -> anyhow::Result<Self> {
         let tab = browser.open(&json!({ "role": "page", "url": invitation.link(), "fresh": true })).await?;
-        Ok(Self { tab, last: (0.0, (0.0, 0.0)) })
+        Ok(Self { tab, read_at_ms: 0.0, concealment: Concealment::default() })
     }
 
     /// Signs in, and then opens the stream's own address with an empty cache.
@@ -54,7 +55,7 @@ impl<'a> WatchPage<'a> {
         let tab = browser
             .open(&json!({ "role": "page", "url": invitation.page(), "fresh": true, "account": account }))
             .await?;
-        Ok(Self { tab, last: (0.0, (0.0, 0.0)) })
+        Ok(Self { tab, read_at_ms: 0.0, concealment: Concealment::default() })
     }
 
     /// Waits until the video moves, and returns the time since the page was opened.
@@ -69,7 +70,8 @@ impl<'a> WatchPage<'a> {
 
     /// What was played since the last call of this or of [`Self::until_playing`].
     pub async fn shown(&mut self, programme: &Programme) -> anyhow::Result<Shown> {
-        let (since, (concealed, received)) = self.last;
+        let since = self.read_at_ms;
+        let Concealment { concealed, received } = self.concealment;
         let mut playback = Playback::default();
         let samples = self.take().await?;
         samples.append_to(&mut playback)?;
@@ -78,7 +80,8 @@ impl<'a> WatchPage<'a> {
             .filter_map(|frame| Some(programme.age_ms(frame.number?, samples.time_origin + frame.at_ms)))
             .collect();
         latencies.sort_by(f64::total_cmp);
-        let concealed = (samples.concealment.0 - concealed) / (samples.concealment.1 - received).max(1.0);
+        let concealed =
+            (samples.concealment.concealed - concealed) / (samples.concealment.received - received).max(1.0);
         Ok(Shown {
             video_missing_percent: 100.0 * video_missing(&mut playback, samples.now - since),
             audio_missing_percent: 100.0 * audio_missing(&playback, samples.now - since).max(concealed),
@@ -89,7 +92,8 @@ impl<'a> WatchPage<'a> {
 
     async fn take(&mut self) -> anyhow::Result<Samples> {
         let samples = self.tab.take().await?;
-        self.last = (samples.now, samples.concealment);
+        self.read_at_ms = samples.now;
+        self.concealment = samples.concealment;
         Ok(samples)
     }
 

@@ -276,7 +276,8 @@ impl Page {
     async fn play(&self, token: &str) {
         self.until_status(|status| !status.is_null()).await;
         while !self.rewind.is_cancelled() {
-            let (by_hls, mut session) = (prefers_hls(&self.status.borrow()), None);
+            let by_hls = prefers_hls(&self.status.borrow());
+            let mut session = None;
             select! {
                 biased;
                 () = self.until_status(|status| prefers_hls(status) != by_hls) => {}

@@ -39,23 +39,30 @@ impl Count {
     }
 }
 
+/// An interruption. Gaps are ordered by their length.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Gap {
+    pub(super) length: Duration,
+    /// Counted from the first frame.
+    pub(super) ended_after: Duration,
+}
+
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Track {
+pub(super) struct PlayedTrack {
     count: Count,
     pub(super) started: Option<Instant>,
-    /// The longest interruption, and how long after the start it ended.
-    pub(super) longest_gap: (Duration, Duration),
+    pub(super) longest_gap: Gap,
     /// When the buffer runs empty.
     pub(super) buffered_until: Option<Instant>,
 }
 
-impl Track {
+impl PlayedTrack {
     /// Buffers `length` of media, before which `skipped` is absent.
     pub(super) fn add(&mut self, now: Instant, skipped: Duration, length: Duration) {
         let started = *self.started.get_or_insert(now);
         let due = self.buffered_until.unwrap_or(now + LATENESS_MAX) + skipped;
         let gap = skipped + now.saturating_duration_since(due);
-        self.longest_gap = self.longest_gap.max((gap, now - started));
+        self.longest_gap = self.longest_gap.max(Gap { length: gap, ended_after: now - started });
         self.count.missing += gap;
         self.count.played += length;
         self.buffered_until = Some(due.max(now) + length);
@@ -70,8 +77,8 @@ impl Track {
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Playout {
-    pub(super) video: Track,
-    pub(super) audio: Track,
+    pub(super) video: PlayedTrack,
+    pub(super) audio: PlayedTrack,
 }
 
 /// Finds the complete frames of one RTP stream from its headers, which SRTP does not encrypt.
@@ -100,7 +107,7 @@ impl RtpFrames {
         Self { is_video, expected: None, waiting: VecDeque::new(), timestamp: None, damaged: false }
     }
 
-    pub(super) fn receive(&mut self, packet: &[u8], now: Instant, track: &mut Track) {
+    pub(super) fn receive(&mut self, packet: &[u8], now: Instant, track: &mut PlayedTrack) {
         let &[_, marker, s1, s0, t3, t2, t1, t0, ..] = packet else { return };
         let sequence = u16::from_be_bytes([s1, s0]);
         let timestamp = u32::from_be_bytes([t3, t2, t1, t0]);
@@ -119,7 +126,7 @@ impl RtpFrames {
         }
     }
 
-    fn count(&mut self, Header { sequence, timestamp, marker, arrived: now }: Header, track: &mut Track) {
+    fn count(&mut self, Header { sequence, timestamp, marker, arrived: now }: Header, track: &mut PlayedTrack) {
         let lost =
             self.expected.replace(sequence.wrapping_add(1)).map_or(0, |expected| sequence.wrapping_sub(expected));
         track.count.packets += 1;
@@ -149,7 +156,7 @@ mod tests {
     fn missing(is_sent: fn(u32) -> bool, arrives: fn(u32) -> bool, delay_s: fn(u32) -> u64) -> f64 {
         let start = Instant::now();
         let mut frames = RtpFrames::new(true);
-        let mut track = Track::default();
+        let mut track = PlayedTrack::default();
         let mut sequence = u16::MAX - 9;
         for (packet, frame) in (0..600).map(|packet| (packet, packet / 2)).filter(|(_, frame)| is_sent(*frame)) {
             sequence = sequence.wrapping_add(1);
@@ -168,7 +175,7 @@ mod tests {
     fn joined_opus_frames_are_played_and_lost_ones_are_missing() {
         let now = Instant::now();
         let mut frames = RtpFrames::new(false);
-        let mut track = Track::default();
+        let mut track = PlayedTrack::default();
         for (sequence, frame) in [(0, 0), (1, 2), (2, 5), (4, 7), (5, 17)] {
             frames.count(Header { sequence, timestamp: frame * 960, marker: false, arrived: now }, &mut track);
         }
@@ -179,7 +186,7 @@ mod tests {
     fn reordered_and_repeated_packets_are_not_lost() {
         let now = Instant::now();
         let mut frames = RtpFrames::new(false);
-        let mut track = Track::default();
+        let mut track = PlayedTrack::default();
         for sequence in [1, 4, 3, 3, 2, 1, 5] {
             frames.receive(&[0x80, 0, 0, sequence, 0, 0, 0, 0], now, &mut track);
         }

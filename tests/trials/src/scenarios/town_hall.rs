@@ -5,7 +5,7 @@ use super::{
     client::Record,
     installation::{Installation, Invitation},
     page::LightPage,
-    playout::Playout,
+    playout::{Gap, Playout},
     requests::{self, Requests},
     staff::{self, Employee},
 };
@@ -111,7 +111,8 @@ async fn play(
         page.rewind();
     }
     sleep(REWOUND).await;
-    let (ended, records): (_, Vec<_>) = (Instant::now(), pages.iter().map(LightPage::record).collect());
+    let ended = Instant::now();
+    let records: Vec<_> = pages.iter().map(LightPage::record).collect();
     checks.extend(judge(&records, started, ended));
     checks.push(alike(installation, &real.requests().await?, &records)?);
     checks.push(decoded("chromium.rewind.media", real.shown(&programme).await?));
@@ -173,10 +174,14 @@ fn decoded(name: &str, Shown { video_missing_percent: video, audio_missing_perce
 }
 
 fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
-    let live: Vec<_> =
-        records.iter().map(|record| (record.live, started, record.rewound_at.unwrap_or(ended))).collect();
-    let rewound: Vec<_> =
-        records.iter().filter_map(|record| Some((record.rewound, record.rewound_at?, ended))).collect();
+    let mut live = Vec::new();
+    let mut rewound = Vec::new();
+    for record in records {
+        live.push(Viewing { playout: record.live, from: started, until: record.rewound_at.unwrap_or(ended) });
+        if let Some(from) = record.rewound_at {
+            rewound.push(Viewing { playout: record.rewound, from, until: ended });
+        }
+    }
     let mut failures = Requests::new();
     for (failure, count) in records.iter().flat_map(|record| &record.failures) {
         *failures.entry(failure.clone()).or_default() += count;
@@ -190,21 +195,31 @@ fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
     played("live", &live).into_iter().chain(played("rewind", &rewound)).chain([refusals]).collect()
 }
 
-/// Each viewer comes with the times from and until which it should have played.
-fn played(name: &str, viewers: &[(Playout, Instant, Instant)]) -> [Check; 2] {
-    let waits = || viewers.iter().filter_map(|(playout, from, _)| Some(playout.video.started? - *from));
+/// What a viewer received, and the period in which it should have played.
+struct Viewing {
+    playout: Playout,
+    from: Instant,
+    until: Instant,
+}
+
+fn played(name: &str, viewers: &[Viewing]) -> [Check; 2] {
+    let waits = || viewers.iter().filter_map(|Viewing { playout, from, .. }| Some(playout.video.started? - *from));
     let in_time = waits().filter(|wait| *wait <= PLAY_TIMEOUT).count();
     let all = viewers.len();
     let last = waits().max().unwrap_or_default();
     let start = format!("{in_time} of {all} play within {PLAY_TIMEOUT:?}; the longest wait was {last:.1?}");
-    let missing =
-        || viewers.iter().map(|(it, _, until)| [it.video, it.audio].map(|track| track.count(*until).missing_percent()));
+    let missing = || {
+        viewers.iter().map(|Viewing { playout, until, .. }| {
+            [playout.video, playout.audio].map(|track| track.count(*until).missing_percent())
+        })
+    };
     let served = missing().filter(|[video, audio]| video.max(*audio) <= MISSING_PERCENT_MAX).count();
     let [video, audio] = [0, 1].map(|track| missing().map(|percent| percent[track]).fold(0.0, f64::max));
-    let (gap, at) = viewers.iter().map(|(playout, ..)| playout.video.longest_gap).max().unwrap_or_default();
+    let Gap { length, ended_after } =
+        viewers.iter().map(|viewing| viewing.playout.video.longest_gap).max().unwrap_or_default();
     let media = format!(
         "{served} of {all} get 99%; the worst miss {video:.2}% of frames and {audio:.2}% of audio; \
-         the longest gap in video was {gap:.1?}, until {at:.1?} after the first frame"
+         the longest gap in video was {length:.1?}, until {ended_after:.1?} after the first frame"
     );
     [timed(&format!("{name}.start"), in_time == all, &start), timed(&format!("{name}.media"), served == all, &media)]
 }

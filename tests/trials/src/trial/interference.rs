@@ -2,7 +2,7 @@
 //!
 //! This process, its descendants and kernel threads do not count, so overload that Keystone or its clients cause excuses nothing.
 
-use super::{Notes, locked, usage::Stat};
+use super::{Collector, locked, usage::Stat};
 use crate::expected::Machine;
 use std::{collections::HashMap, fs, io, process::ExitCode, time::Duration};
 
@@ -23,7 +23,7 @@ struct Sample {
 }
 
 /// Samples `/proc` until it is finished. Where that cannot be read, the machine counts as quiet, and lateness fails.
-pub(crate) struct Interference(Notes<Vec<Sample>>);
+pub(crate) struct Interference(Collector<Vec<Sample>>);
 
 impl Interference {
     pub(crate) fn watch() -> Self {
@@ -31,7 +31,7 @@ impl Interference {
     }
 
     fn watch_beside(own_pid: u32) -> Self {
-        Self(Notes::start(async move |samples| {
+        Self(Collector::start(async move |samples| {
             while let Ok(Some(sample)) = tokio::task::spawn_blocking(move || read_sample(own_pid)).await {
                 locked::<Vec<Sample>>(&samples).push(sample);
                 tokio::time::sleep(SAMPLE_INTERVAL).await;

@@ -10,13 +10,26 @@ const TICKS_PER_SECOND: f64 = 100.0;
 #[derive(Debug)]
 pub struct Usage {
     at: Instant,
-    /// CPU seconds and MiB of PSS, by program. The time of a process that has exited counts for its parent.
-    programs: BTreeMap<String, (f64, f64)>,
+    /// The time of a process that has exited counts for its parent.
+    programs: BTreeMap<String, ProgramUsage>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct ProgramUsage {
+    cpu_seconds: f64,
+    /// The proportional set size.
+    mib: f64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct ProgramCost {
+    cores: f64,
+    mib: f64,
 }
 
 /// The cores that each program used between two readings, and its MiB at the second.
 #[derive(Debug)]
-pub struct Cost(BTreeMap<String, (f64, f64)>);
+pub struct Cost(BTreeMap<String, ProgramCost>);
 
 impl Usage {
     pub fn of(root: u32) -> anyhow::Result<Self> {
@@ -34,11 +47,12 @@ impl Usage {
     /// `None` if the process has exited.
     fn add(&mut self, pid: &str) -> Option<()> {
         let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).ok();
-        let (name, seconds) = cpu_seconds(&read("stat")?)?;
+        let stat = Stat::parse(&read("stat")?)?;
         let memory = read("smaps_rollup")?;
         let kib: f64 = memory.split_once("\nPss:")?.1.split_whitespace().next()?.parse().ok()?;
-        let program = self.programs.entry(name).or_default();
-        *program = (program.0 + seconds, program.1 + kib / 1_024.0);
+        let program = self.programs.entry(stat.name.clone()).or_default();
+        program.cpu_seconds += stat.cpu_seconds();
+        program.mib += kib / 1_024.0;
         for thread in fs::read_dir(format!("/proc/{pid}/task")).ok()?.flatten() {
             for child in fs::read_to_string(thread.path().join("children")).unwrap_or_default().split_whitespace() {
                 self.add(child);
@@ -48,16 +62,17 @@ impl Usage {
     }
 
     pub(crate) fn mib_of(&self, program: &str) -> Option<f64> {
-        self.programs.get(program).map(|(_, mib)| *mib)
+        self.programs.get(program).map(|usage| usage.mib)
     }
 
     pub fn since(&self, earlier: &Self) -> Cost {
         let elapsed = (self.at - earlier.at).as_secs_f64();
         let mut programs = self.programs.clone();
-        for (name, (seconds, _)) in &earlier.programs {
-            programs.entry(name.clone()).or_default().0 -= seconds;
+        for (name, usage) in &earlier.programs {
+            programs.entry(name.clone()).or_default().cpu_seconds -= usage.cpu_seconds;
         }
-        Cost(programs.into_iter().map(|(name, (seconds, mib))| (name, (seconds / elapsed, mib))).collect())
+        let cost = |usage: ProgramUsage| ProgramCost { cores: usage.cpu_seconds / elapsed, mib: usage.mib };
+        Cost(programs.into_iter().map(|(name, usage)| (name, cost(usage))).collect())
     }
 }
 
@@ -87,12 +102,11 @@ impl Stat {
             reaped_ticks: field(16)? + field(17)?,
         })
     }
-}
 
-/// A process's name, and the user and system time of it and its reaped children.
-fn cpu_seconds(stat: &str) -> Option<(String, f64)> {
-    let stat = Stat::parse(stat)?;
-    Some((stat.name, (stat.ticks + stat.reaped_ticks) as f64 / TICKS_PER_SECOND))
+    /// The user and system time of the process and its reaped children.
+    fn cpu_seconds(&self) -> f64 {
+        (self.ticks + self.reaped_ticks) as f64 / TICKS_PER_SECOND
+    }
 }
 
 impl Cost {
@@ -101,18 +115,18 @@ impl Cost {
     }
 
     pub fn cores(&self) -> f64 {
-        self.0.values().map(|(cores, _)| cores).sum()
+        self.0.values().map(|cost| cost.cores).sum()
     }
 
     pub fn mib(&self) -> f64 {
-        self.0.values().map(|(_, mib)| mib).sum()
+        self.0.values().map(|cost| cost.mib).sum()
     }
 }
 
 impl fmt::Display for Cost {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let programs: Vec<_> =
-            self.0.iter().map(|(name, (cores, mib))| format!("{name} {cores:.3}, {mib:.0}")).collect();
+            self.0.iter().map(|(name, ProgramCost { cores, mib })| format!("{name} {cores:.3}, {mib:.0}")).collect();
         write!(f, "{:.3} cores, {:.0} MiB ({})", self.cores(), self.mib(), programs.join("; "))
     }
 }
@@ -125,7 +139,9 @@ mod tests {
     #[test]
     fn a_child_that_exits_between_two_readings_counts_once() {
         let usage = |at, stats: &[&str]| {
-            let programs = stats.iter().map(|stat| cpu_seconds(stat).unwrap()).map(|(name, cpu)| (name, (cpu, 0.0)));
+            let stats = stats.iter().map(|stat| Stat::parse(stat).unwrap());
+            let programs =
+                stats.map(|stat| (stat.name.clone(), ProgramUsage { cpu_seconds: stat.cpu_seconds(), mib: 0.0 }));
             Usage { at, programs: programs.collect() }
         };
         let first = ["1 (a) b) S 0 0 0 0 0 0 0 0 0 0 50 50 0 0 20", "2 (ffmpeg) S 1 0 0 0 0 0 0 0 0 0 300 0 0 0 20"];
