@@ -56,7 +56,8 @@ fn create(password: &str) -> Result<String, Error> {
 /// Uses the parameters that the hash names.
 fn matches(password: &str, hash: &str) -> Result<bool, Error> {
     let hash = PasswordHash::new(hash)?;
-    let (Some(salt), Some(expected)) = (&hash.salt, &hash.hash) else { return Ok(false) };
+    let Some(salt) = &hash.salt else { return Ok(false) };
+    let Some(expected) = &hash.hash else { return Ok(false) };
     let version = hash.version.map(Version::try_from).transpose()?.unwrap_or_default();
     let argon2 = Argon2::new(Algorithm::try_from(hash.algorithm.as_str())?, version, Params::try_from(&hash)?);
     let output = derive(&argon2, password, salt, expected.len())?;

@@ -129,7 +129,8 @@ impl DevNode {
 pub async fn run(args: Devnode, config: Config) -> anyhow::Result<ExitCode> {
     kit::telemetry::start(LogFormat::Text, config.log_filter.as_deref(), None).map_err(anyhow::Error::msg)?;
     let cancel = cancel_on_signal()?;
-    let (Devnode { id, host, rtmp, api, rtc, .. }, urls) = (args, HookUrls::from_process());
+    let Devnode { id, host, rtmp, api, rtc, .. } = args;
+    let urls = HookUrls::from_process();
     let hook_url = urls.hooks;
     let heartbeat_url = urls.heartbeats;
     let settings = DevNodeConfig { host, rtmp, api, rtc, hook_url, heartbeat_url, ..DevNodeConfig::local(id) };

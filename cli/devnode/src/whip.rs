@@ -93,7 +93,8 @@ async fn admit(node: &Node, client: Client, role: Role) -> Result<(), Hangup> {
 
 /// `DELETE` requires the session's token, and succeeds if the session no longer exists.
 async fn delete(node: &Node, query: &Query) -> HandlerResult {
-    let (Some(token), Some(session)) = (query.get("token"), query.get("session")) else { return Err(Hangup) };
+    let token = query.get("token").ok_or(Hangup)?;
+    let session = query.get("session").ok_or(Hangup)?;
     let found = {
         let registry = node.registry();
         registry.by_session(session).map(|client| (client.subject.client_id.clone(), client.delete_token == token))

@@ -116,7 +116,10 @@ pub fn excess<T>(limits: &Quotas, broadcasts: impl IntoIterator<Item = (T, u64)>
         let discounted = total.saturating_mul(100) / (100 + INGEST_TOLERANCE_PERCENT);
         let live = check(Quota::LiveStreams, limits.live_streams, count + 1);
         match live.and(check(Quota::IngestKbps, limits.ingest_kbps, discounted)) {
-            Ok(()) => (count, total_kbps) = (count + 1, total),
+            Ok(()) => {
+                count += 1;
+                total_kbps = total;
+            }
             Err(exceeded) => ended.push((broadcast, exceeded)),
         }
     }

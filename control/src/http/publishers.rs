@@ -62,7 +62,8 @@ pub async fn standby(
 
 /// `POST /internal/v1/publishers:node-failed`: 204. Names a publisher that successive failures have in common.
 pub async fn node_failed(_: Edge, body: Json<NodeFailure>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    let (nodes, NodeFailure { stream, session, .. }) = (node_failures::record(&**pg, &body.value).await?, &body.value);
+    let nodes = node_failures::record(&**pg, &body.value).await?;
+    let NodeFailure { stream, session, .. } = &body.value;
     if !nodes.is_empty() {
         let nodes = nodes.iter().map(proto::NodeId::as_str).collect::<Vec<_>>().join(", ");
         tracing::warn!(%stream, %session, nodes, "media nodes failed in succession while carrying this stream; its media may crash them");

@@ -162,7 +162,8 @@ impl Edge {
             edge: self.id.clone(),
             credential,
         };
-        let (node, service) = (node.id(), node.service());
+        let service = node.service();
+        let node = node.id();
         let secrets = control.parts.ports.secrets.get().unwrap();
         let ticket = ticket.seal(&secrets.keyring.current, Scope { node: &node, service: &service, stream });
         Admitted { stream: stream.clone(), session, epoch, ticket, ufrag }

@@ -293,7 +293,8 @@ mod tests {
         let loss = Loss { ssrc: 2, fraction: 3, lost: 4, highest: 5, jitter: 6, last_report: (7, 8) };
         receiver_report(&mut other, 1, &[loss]);
         out.extend_from_slice(&other[8..]);
-        (out[0], out[3]) = (out[0] + 1, out[3] + 6);
+        out[0] += 1;
+        out[3] += 6;
         let Some(Message::SenderReport { losses, .. }) = messages(&out).next() else { panic!("{out:?}") };
         assert_eq!(losses.all().collect::<Vec<_>>(), [loss]);
     }

@@ -185,7 +185,8 @@ fn many(toc: u8, rest: &[u8]) -> Option<()> {
     for _ in 1..count {
         if varies {
             let (one, tail) = frame_length(rest)?;
-            (rest, lengths) = (tail, lengths.checked_add(one)?);
+            lengths = lengths.checked_add(one)?;
+            rest = tail;
         }
     }
     let frames = rest.len().checked_sub(padding)?;

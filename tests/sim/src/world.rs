@@ -250,7 +250,8 @@ impl World {
 
     /// The ticket that a hook carries, if it is one of this cluster's edges.
     pub(crate) fn ticket(&self, hook: &Hook) -> Option<Ticket> {
-        let ((node, service, _), stream) = (hook.origin().ok()?, hook.stream().ok()?);
+        let (node, service, _) = hook.origin().ok()?;
+        let stream = hook.stream().ok()?;
         let scope = Scope { node: &node, service: &service, stream: &stream };
         Ticket::open(hook.param().get(ticket::PARAM)?, &KEYRING, scope).ok()
     }

@@ -61,7 +61,8 @@ pub fn is_keyframe(data: &[u8]) -> Option<bool> {
 /// Reads `first_mb_in_slice` and `slice_type`; the first slice of a picture begins at macroblock 0.
 fn slice_fits(payload: &[u8], first: bool) -> bool {
     let mut bits = Bits { data: payload, at: 0 };
-    let (Some(first_mb), Some(kind)) = (bits.exp_golomb(), bits.exp_golomb()) else { return false };
+    let Some(first_mb) = bits.exp_golomb() else { return false };
+    let Some(kind) = bits.exp_golomb() else { return false };
     kind <= 9 && (!first || first_mb == 0)
 }
 

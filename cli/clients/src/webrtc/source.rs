@@ -175,7 +175,8 @@ impl TestPicture {
     }
 
     fn video_args(&self) -> String {
-        let (Self { width, height, video_kbps, .. }, fps) = (self, self.fps.clamp(1, 60));
+        let Self { width, height, video_kbps, .. } = self;
+        let fps = self.fps.clamp(1, 60);
         let gop = fps * self.keyframe_seconds;
         format!(
             "-re -f lavfi -i testsrc2=size={width}x{height}:rate={fps} -c:v libx264 -preset ultrafast -tune zerolatency \

@@ -39,7 +39,8 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
     let manifest = backup.manifest.clone();
     let contents = manifest.contents();
     let version = &manifest.version;
-    let (date, (hour, minute, _)) = (manifest.created_at.date(), manifest.created_at.to_hms());
+    let date = manifest.created_at.date();
+    let (hour, minute, _) = manifest.created_at.to_hms();
     let print = if args.json { say::note } else { say::out };
     print(&format!(
         "The backup is intact. It has {contents} of {date} {hour:02}:{minute:02} UTC, from Keystone {version}."

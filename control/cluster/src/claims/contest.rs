@@ -63,7 +63,8 @@ impl<P: Ports> Claims<P> {
         let replaces = if let ClaimRequest::Reserve(_, replaces) = request { replaces } else { None };
         let wanted =
             ClaimAttempt { session: publisher.session, credential: publisher.credential.clone(), takeover, replaces };
-        let (mut fence, mut seen): (Option<Fence>, Option<(u64, Holder)>) = (None, None);
+        let mut fence: Option<Fence> = None;
+        let mut seen: Option<(u64, Holder)> = None;
         for _ in 0..ATTEMPTS_MAX {
             let asked = match request {
                 ClaimRequest::Reserve(room, _) => match self.ports.store().reserve(publisher, fence, room).await? {
@@ -77,7 +78,8 @@ impl<P: Ports> Claims<P> {
                     self.ports.store().take_live(publisher, client, broadcast, fence).await?
                 }
             };
-            let (Some(owner), now_ms) = (asked.owner, asked.now_ms) else { return Ok(Claimed::NoStream) };
+            let Some(owner) = asked.owner else { return Ok(Claimed::NoStream) };
+            let now_ms = asked.now_ms;
             if let Some(taken) = asked.taken.clone() {
                 if let ClaimRequest::Reserve(..) = request {
                     self.wait_for_predecessor(&asked, &taken).await;
@@ -255,7 +257,8 @@ impl<P: Ports> Claims<P> {
 
     /// Announces a publisher that won the claim, and kicks any newer one.
     async fn replayed(&self, it: &Publish<'_>, asked: ClaimResult) -> bool {
-        let (Some(owner), Some(taken)) = (asked.owner, asked.taken) else { return false };
+        let Some(owner) = asked.owner else { return false };
+        let Some(taken) = asked.taken else { return false };
         let mut evicted: Option<Eviction> = None;
         if let Some((old, result)) = asked.before.as_ref().zip(asked.evicted) {
             self.ports.count_claims("conflict", 1);

@@ -53,7 +53,8 @@ impl Nodes {
 
     /// The nodes that cannot take an SRT caller of this kind.
     pub fn unfit(&self, wanted: Option<SrtPort>) -> Vec<NodeId> {
-        let (Some(wanted), Some(ports)) = (wanted, &self.srt) else { return Vec::new() };
+        let Some(wanted) = wanted else { return Vec::new() };
+        let Some(ports) = &self.srt else { return Vec::new() };
         let unfit = |id: &&NodeId| ports.get(*id) != Some(&wanted);
         self.ring.members().iter().map(|member| &member.id).filter(unfit).cloned().collect()
     }

@@ -99,8 +99,8 @@ pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>)
     if text == BUILT_IN_VERSION {
         return (VersionVerdict::Fine, Vec::new());
     }
-    let mut numbers = text.split('.').map(|part| part.parse::<u32>().ok());
-    let (Some(Some(major)), _, Some(Some(revision))) = (numbers.next(), numbers.next(), numbers.next()) else {
+    let numbers: Vec<_> = text.split('.').take(3).map(|part| part.parse::<u32>().ok()).collect();
+    let [Some(major), _, Some(revision)] = numbers[..] else {
         // Heartbeats without `summaries on` carry no version.
         return (VersionVerdict::Warn, vec!["version unknown: set `summaries on` in SRS's heartbeat".to_owned()]);
     };

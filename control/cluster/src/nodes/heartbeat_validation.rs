@@ -123,7 +123,8 @@ pub fn fits(node: &Enrolment, beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool
         ("rtc", at.rtc.as_ref()),
     ];
     for (kind, enrolled) in enrolled {
-        let (Some(enrolled), Some(named)) = (enrolled, endpoints.get(kind)) else { continue };
+        let Some(enrolled) = enrolled else { continue };
+        let Some(named) = endpoints.get(kind) else { continue };
         if !named.iter().filter_map(|text| endpoint(text)).any(|named| may_be(named, enrolled)) {
             let why = format!(
                 "`{kind}` is enrolled at {enrolled}, and the node says another; change it with PATCH /v1/nodes"

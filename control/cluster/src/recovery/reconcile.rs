@@ -71,8 +71,14 @@ impl Instance<'_> {
 impl<P: ReconcilePorts> Reconciler<P> {
     /// Starts with no unclaimed publishers.
     pub fn new(ports: P, claims: Arc<Claims<P>>, journal: Arc<Journal>) -> Self {
-        let (unclaimed, event_number, complete_ms) = Default::default();
-        Self { ports, claims, journal, unclaimed, event_number, complete_ms }
+        Self {
+            ports,
+            claims,
+            journal,
+            unclaimed: Unclaimed::default(),
+            event_number: EventNumber::default(),
+            complete_ms: AtomicU64::new(0),
+        }
     }
 
     /// Compares all nodes that sent a heartbeat.

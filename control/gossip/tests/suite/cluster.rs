@@ -253,7 +253,8 @@ impl World {
             let core = core.as_ref().unwrap();
             let list = core.list(&gossip::Filter::default(), None, usize::MAX);
             let got: BTreeSet<SessionId> = list.iter().map(|known| known.session.id).collect();
-            let (more, less): (Vec<_>, Vec<_>) = (got.difference(&ids).collect(), ids.difference(&got).collect());
+            let more: Vec<_> = got.difference(&ids).collect();
+            let less: Vec<_> = ids.difference(&got).collect();
             assert!(more.is_empty() && less.is_empty(), "node {at} at {}: has {more:?}, lacks {less:?}", self.ms);
             assert_eq!(core.digest(), self.nodes[0].as_ref().unwrap().digest());
             for stream in 0..5 {

@@ -111,7 +111,8 @@ impl Drop for Connection {
         if *self.outstanding.get_mut() == 0 {
             return;
         }
-        let (Some(client), Ok(runtime)) = (self.client.take().map(Object::take), Handle::try_current()) else { return };
+        let Some(client) = self.client.take().map(Object::take) else { return };
+        let Ok(runtime) = Handle::try_current() else { return };
         let tls = self.failover.tls();
         // PostgreSQL does not notice a closed socket while a statement runs.
         runtime.spawn(async move {

@@ -107,7 +107,8 @@ impl Failover {
             row = async { client.query_typed_one(IDENTIFY, &[(&name, Type::TEXT)]).await } => row?,
             Err(error) = &mut connection => return Err(error),
         };
-        let (server, is_writable): (OffsetDateTime, bool) = (row.try_get(0)?, row.try_get(1)?);
+        let server: OffsetDateTime = row.try_get(0)?;
+        let is_writable: bool = row.try_get(1)?;
         let is_direct: bool = row.try_get(2)?;
         if !is_direct && !self.has_pooler.swap(true, Ordering::Relaxed) {
             tracing::info!("PostgreSQL is behind a pooler, so statements are not prepared");

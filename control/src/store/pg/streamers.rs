@@ -39,9 +39,10 @@ pub async fn find(db: &impl Db, handle: &str) -> StoreResult<Option<(UserId, Str
                  AND EXISTS (SELECT 1 FROM streams WHERE owner_id = u.id AND visibility = 'public' AND deleted_at IS NULL)";
     let answer = db.run(sql, &[&handle]).await?;
     answer.first(|row| {
-        let (live, scheduled, recent) = Default::default();
-        let found =
-            read!(row, Streamer { live: live, scheduled: scheduled, recent: recent, handle, display_name, picture });
+        let found = read!(
+            row,
+            Streamer { live: Vec::new(), scheduled: Vec::new(), recent: Vec::new(), handle, display_name, picture }
+        );
         Ok((column(row, "id")?, found?))
     })
 }

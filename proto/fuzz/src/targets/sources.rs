@@ -69,7 +69,8 @@ pub(super) fn rtsp(data: &[u8]) {
 }
 
 pub(super) fn playlist(data: &[u8]) {
-    let (Some(Playlist::Media(playlist)), mut cursor) = (Playlist::parse(data), Cursor::default()) else { return };
+    let Some(Playlist::Media(playlist)) = Playlist::parse(data) else { return };
+    let mut cursor = Cursor::default();
     any(playlist.start_delay());
     cursor.due(&playlist).0.iter().for_each(|segment| cursor.pass(segment));
     let is_saturated = playlist.segments.last().is_some_and(|last| last.number == u64::MAX);

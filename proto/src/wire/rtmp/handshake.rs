@@ -86,7 +86,9 @@ pub fn push_hello(noise: &[u8; NOISE_LEN], out: &mut Vec<u8>) {
 pub fn answer(input: &[u8], out: &mut Vec<u8>) -> Result<usize, HandshakeError> {
     check_version(input)?;
     let mut bytes = Bytes::new(input);
-    let (Ok(_), Ok(s1), Ok(_)) = (bytes.u8(), bytes.take(BLOCK_LEN), bytes.take(BLOCK_LEN)) else { return Ok(0) };
+    let Ok(_s0) = bytes.u8() else { return Ok(0) };
+    let Ok(s1) = bytes.take(BLOCK_LEN) else { return Ok(0) };
+    let Ok(_s2) = bytes.take(BLOCK_LEN) else { return Ok(0) };
     out.extend_from_slice(s1);
     Ok(ANSWER_LEN)
 }

@@ -282,7 +282,8 @@ fn layers(block: &Block, lines: &mut Vec<String>) {
         let mut words = value.split_ascii_whitespace();
         words.find(|part| *part == "send").and_then(|_| words.next())
     });
-    let (Some(sent), Some(id)) = (sent, extension(block, LAYER)) else { return };
+    let Some(sent) = sent else { return };
+    let Some(id) = extension(block, LAYER) else { return };
     let names = sent.split(';').filter_map(|one| one.split(',').next()).map(|name| name.trim_start_matches('~'));
     let offered = |name: &&str| block.attributes("rid").any(|rid| rid.split(' ').next() == Some(name));
     let names: Vec<&str> = names.filter(|name| attribute::is_token(name)).filter(offered).collect();

@@ -256,9 +256,8 @@ fn security(text: &Description, section: usize, part: &Section) -> Result<(), Sd
     if find("rtcp-mux").or_else(|| find("rtcp-mux-only")).is_none() {
         return Err(SdpError::NoRtcpMux { section });
     }
-    let (Some(ufrag), Some(password)) = (find("ice-ufrag"), find("ice-pwd")) else {
-        return Err(SdpError::NoIce { section });
-    };
+    let ufrag = find("ice-ufrag").ok_or(SdpError::NoIce { section })?;
+    let password = find("ice-pwd").ok_or(SdpError::NoIce { section })?;
     if !attribute::is_ufrag(ufrag) {
         return Err(wrong(Some(section), "ice-ufrag"));
     }

@@ -38,8 +38,8 @@ fn tick(w: &mut World, e: usize, standby: SessionId) -> Option<()> {
 
     let own = w.edges[e].ingests.get_mut(&standby)?;
     own.monitor.take_if(|(watched, _)| *watched != publisher);
-    let (is_sending, (_, monitor)) =
-        (own.is_sending(), own.monitor.get_or_insert_with(|| (publisher, Monitor::default())));
+    let is_sending = own.is_sending();
+    let (_, monitor) = own.monitor.get_or_insert_with(|| (publisher, Monitor::default()));
     if is_sending {
         let is_twin = standby.uuid().as_u128().is_multiple_of(2);
         monitor.push(Mark { fingerprint: if is_twin { now } else { !now }, ..mark });

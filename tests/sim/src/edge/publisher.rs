@@ -166,13 +166,15 @@ impl Publisher {
 
     /// Publishes at a node. Media then flows there instead of to the previous node.
     async fn connect(&self, Instance { node, service }: &Instance, epoch: u64) -> bool {
-        let (sim, ReserveRequest { stream, session, credential, .. }) = (&self.sim, &self.request);
+        let sim = &self.sim;
+        let ReserveRequest { stream, session, credential, .. } = &self.request;
         let Some(ticket) = new_ticket(sim, self.e, Role::Publish, *session, epoch, credential.clone()) else {
             return false;
         };
         let Some(at) = open(sim, self.e, node, service, stream, ticket).await else { return false };
         // A takeover that began during a stall can complete after a failover.
-        let (stalled_at, (n, _, client)) = (self.ingest(|ingest| ingest.stalled_at), &at);
+        let stalled_at = self.ingest(|ingest| ingest.stalled_at);
+        let (n, _, client) = &at;
         if let Some(client) = sim.w().nodes[*n].clients.get_mut(client) {
             client.stalled_at = stalled_at;
         }

@@ -128,7 +128,9 @@ impl Viewer {
                     let data = get_identical(edges, line).await;
                     self.segments.insert(number, Segment { uri: line.to_owned(), discontinuity, seconds, init, data });
                 }
-                (number, discontinuity, is_gap) = (number + 1, discontinuity && is_gap, false);
+                number += 1;
+                discontinuity &= is_gap;
+                is_gap = false;
             }
         }
         playlist

@@ -24,7 +24,8 @@ async fn a_stream_goes_on_to_another_platform_until_its_output_is_switched_off()
         let visibility = Visibility::Public;
         up.user.create_stream(&CreateStream { title, visibility, ..CreateStream::default() }).await.unwrap()
     };
-    let (NewStream { stream, stream_key, .. }, there) = (new("Here").await, new("There").await);
+    let NewStream { stream, stream_key, .. } = new("Here").await;
+    let there = new("There").await;
     let server = format!("rtmp://127.0.0.1:{}/live", up.cluster.plan().ports.edge_rtmp(0));
     let path = format!("/v1/streams/{}/outputs", stream.id);
     let add = async |name: &str, key: &str| {

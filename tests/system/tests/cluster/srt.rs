@@ -142,7 +142,8 @@ async fn relay_without(lost: usize, socket: UdpSocket, server: SocketAddr) {
             socket.send_to(&buffer[..len], client).await.unwrap();
             continue;
         }
-        (client, count) = (from, count + 1);
+        client = from;
+        count += 1;
         if count != lost {
             socket.send_to(&buffer[..len], server).await.unwrap();
         }

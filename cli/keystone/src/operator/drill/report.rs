@@ -103,7 +103,8 @@ impl Report {
     }
 
     pub(super) fn add(&mut self, row: Row, max_gap_ms: u64) {
-        let (step, Measurement { lost, gap_ms, .. }) = (row.step, row.measured);
+        let step = row.step;
+        let Measurement { lost, gap_ms, .. } = row.measured;
         if lost > 0 || gap_ms > max_gap_ms {
             let viewer = describe(row.protocol, row.edge.as_deref(), &row.address);
             self.fail(format!("{viewer}: {lost} lost frames and a gap of {gap_ms} ms in the step {step}"));

@@ -69,7 +69,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         name: &str,
         client: &Client,
     ) -> StoreResult<Option<Watched>> {
-        let (Ok(stream), Ok(id)) = (StreamId::parse(name), ClientId::parse(&client.id)) else { return Ok(None) };
+        let Ok(stream) = StreamId::parse(name) else { return Ok(None) };
+        let Ok(id) = ClientId::parse(&client.id) else { return Ok(None) };
         let Some(present) = self.ports.store().of_stream(&stream).await? else { return Ok(None) };
         let Some(held) = present.live else {
             return Ok(Some(Watched { stream, owner: Some(present.owner), epoch: 0 }));

@@ -25,7 +25,8 @@ fn broken(what: &str) -> StoreError {
 }
 
 pub(super) fn credential_in(row: &Row, kind: &str, value: &str) -> StoreResult<Credential> {
-    let (kind, value): (String, String) = (column(row, kind)?, column(row, value)?);
+    let kind: String = column(row, kind)?;
+    let value: String = column(row, value)?;
     Ok(match kind.as_str() {
         "stream_key" => Credential::StreamKey { hash: value },
         "token" => Credential::Token { jti: TokenId::parse(&value).map_err(|_| broken("token id"))? },
@@ -72,16 +73,16 @@ pub(super) fn held(row: &Row) -> StoreResult<Option<LiveClaim>> {
 
 /// The last publisher of a free claim, even if it may not publish again.
 fn left(row: &Row) -> StoreResult<Option<Left>> {
-    let of = (
-        column::<Option<String>>(row, "state")?,
-        column(row, "node")?,
-        column(row, "service")?,
-        column(row, "client")?,
-    );
-    let (Some("free"), Some(node), Some(service), Some(client)) = (of.0.as_deref(), of.1, of.2, of.3) else {
-        return Ok(None);
-    };
-    Ok(Some(Left { from: ConnectionId { node, service, client }, at_ms: column(row, "since_ms")? }))
+    let state: Option<String> = column(row, "state")?;
+    let node = column(row, "node")?;
+    let service = column(row, "service")?;
+    let client = column(row, "client")?;
+    match (state.as_deref(), node, service, client) {
+        (Some("free"), Some(node), Some(service), Some(client)) => {
+            Ok(Some(Left { from: ConnectionId { node, service, client }, at_ms: column(row, "since_ms")? }))
+        }
+        _ => Ok(None),
+    }
 }
 
 pub(super) fn asked(row: &Row) -> StoreResult<ClaimResult> {

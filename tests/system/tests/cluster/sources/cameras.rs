@@ -80,7 +80,8 @@ fn assert_continuous(numbers: &[usize]) {
 async fn move_camera() -> Vec<usize> {
     let clip = Clip::encode_for(20, &format!("{H264} -g {GOP}"), Some(AAC)).await.unwrap();
     let mut up = Up::start_default(&SETTINGS).await;
-    let ((stream, _), camera) = (up.recorded_stream().await, camera(clip).await);
+    let (stream, _) = up.recorded_stream().await;
+    let camera = camera(clip).await;
     let id = &stream.id;
     up.admin
         .value(Method::PUT, &format!("/v1/streams/{id}/source"), Some(&json!({ "url": camera.url() })))
