@@ -9,7 +9,7 @@ use crate::{
     limits::{ENTRY_BYTES_MAX, MESSAGE_BYTES_MAX, SEQ_MAX, VECTOR_LINES_MAX, WANTS_MAX},
     merge::Value,
     origin::{Have, Origin},
-    wire::{self, Names, Reader},
+    wire::{self, MessageReader, Names},
 };
 use proto::{
     ControlId,
@@ -110,7 +110,7 @@ fn write_origin(out: &mut Vec<u8>, origin: &Origin) {
     wire::number(out, origin.incarnation);
 }
 
-fn read_origin(reader: &mut Reader<'_>) -> Result<Origin, Error> {
+fn read_origin(reader: &mut MessageReader<'_>) -> Result<Origin, Error> {
     let control = ControlId::parse(reader.text()?).map_err(|_| Error::Damaged)?;
     Ok(Origin { control, incarnation: reader.number()? })
 }
@@ -159,6 +159,29 @@ pub(crate) fn want(keys: &Keys, from: &Origin, to: &ControlId, sent_ms: u64, id:
     sealed(keys, from, Some(to), sent_ms, WANT, &body)
 }
 
+/// A message's place in the response to a repair request.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ResponsePart {
+    /// The id of the request, or 0 for none.
+    pub(crate) answers: u64,
+    /// This message completes the response.
+    pub(crate) last: bool,
+}
+
+impl ResponsePart {
+    /// Marks new changes, which no peer has requested.
+    pub(crate) const UNSOLICITED: Self = Self { answers: 0, last: false };
+}
+
+/// The section that is being written.
+#[derive(Debug, Default)]
+struct OpenSection {
+    /// Its encoded entries.
+    bytes: Vec<u8>,
+    count: u64,
+    previous_seq: u64,
+}
+
 /// Fills a message with changes until it is full.
 #[derive(Debug)]
 pub(crate) struct PartsWriter {
@@ -166,18 +189,17 @@ pub(crate) struct PartsWriter {
     body: Vec<u8>,
     sent_ms: u64,
     sections: u64,
-    /// The current section: its encoded entries, their count, and the previous sequence number.
-    section: (Vec<u8>, u64, u64),
+    section: OpenSection,
 }
 
 impl PartsWriter {
     pub(crate) fn new(sent_ms: u64) -> Self {
-        Self { names: Names::default(), body: Vec::new(), sent_ms, sections: 0, section: (Vec::new(), 0, 0) }
+        Self { names: Names::default(), body: Vec::new(), sent_ms, sections: 0, section: OpenSection::default() }
     }
 
     /// Whether another entry is certain to fit.
     pub(crate) fn has_room(&self) -> bool {
-        let used = self.body.len().saturating_add(self.section.0.len()).saturating_add(self.names.len());
+        let used = self.body.len().saturating_add(self.section.bytes.len()).saturating_add(self.names.len());
         used.saturating_add(ENTRY_BYTES_MAX.saturating_mul(2)).saturating_add(MARGIN) < MESSAGE_BYTES_MAX
             && !self.names.is_full()
     }
@@ -187,19 +209,19 @@ impl PartsWriter {
     }
 
     pub(crate) fn begin(&mut self, after: u64) {
-        self.section = (Vec::new(), 0, after);
+        self.section = OpenSection { previous_seq: after, ..OpenSection::default() };
     }
 
     pub(crate) fn entry(&mut self, seq: u64, value: &Value) {
-        let (bytes, count, before) = &mut self.section;
-        wire::number(bytes, seq.saturating_sub(*before));
+        let OpenSection { bytes, count, previous_seq } = &mut self.section;
+        wire::number(bytes, seq.saturating_sub(*previous_seq));
         entry::write(bytes, &mut self.names, value, self.sent_ms);
         *count = count.saturating_add(1);
-        *before = seq;
+        *previous_seq = seq;
     }
 
     pub(crate) fn end(&mut self, origin: &Origin, after: u64, upto: u64) {
-        let (bytes, count, _) = std::mem::take(&mut self.section);
+        let OpenSection { bytes, count, .. } = std::mem::take(&mut self.section);
         write_origin(&mut self.body, origin);
         wire::number(&mut self.body, after);
         wire::number(&mut self.body, upto.saturating_sub(after));
@@ -208,16 +230,10 @@ impl PartsWriter {
         self.sections = self.sections.saturating_add(1);
     }
 
-    pub(crate) fn seal(
-        &self,
-        keys: &Keys,
-        from: &Origin,
-        to: Option<&ControlId>,
-        (answers, last): (u64, bool),
-    ) -> Vec<u8> {
+    pub(crate) fn seal(&self, keys: &Keys, from: &Origin, to: Option<&ControlId>, part: ResponsePart) -> Vec<u8> {
         let mut body = Vec::with_capacity(self.body.len().saturating_add(self.names.len()).saturating_add(32));
-        wire::number(&mut body, answers);
-        body.push(u8::from(last));
+        wire::number(&mut body, part.answers);
+        body.push(u8::from(part.last));
         self.names.write(&mut body);
         wire::number(&mut body, self.sections);
         body.extend_from_slice(&self.body);
@@ -236,7 +252,7 @@ pub(crate) fn open(keys: &Keys, bytes: &[u8]) -> Result<Message, Error> {
     if !fits(&keys.current) && !keys.previous.as_ref().is_some_and(fits) {
         return Err(Error::Stranger);
     }
-    let mut reader = Reader::new(signed);
+    let mut reader = MessageReader::new(signed);
     let format = reader.byte()?;
     let needs = reader.byte()?;
     if format < OLDEST {
@@ -261,7 +277,7 @@ pub(crate) fn open(keys: &Keys, bytes: &[u8]) -> Result<Message, Error> {
     Ok(Message { from, to, sent_ms, body })
 }
 
-fn read_beacon(reader: &mut Reader<'_>) -> Result<Beacon, Error> {
+fn read_beacon(reader: &mut MessageReader<'_>) -> Result<Beacon, Error> {
     let flags = reader.byte()?;
     let digest = u64::from_be_bytes(reader.fixed()?);
     let open = reader.number()?;
@@ -270,7 +286,7 @@ fn read_beacon(reader: &mut Reader<'_>) -> Result<Beacon, Error> {
     Ok(Beacon { asks: flags & 1 != 0, leaves: flags & 2 != 0, digest, open, vector: vector? })
 }
 
-fn read_have(reader: &mut Reader<'_>) -> Result<Have, Error> {
+fn read_have(reader: &mut MessageReader<'_>) -> Result<Have, Error> {
     let upto = seq(reader.number()?)?;
     let top = seq(upto.checked_add(reader.number()?).ok_or(Error::Future)?)?;
     let held = seq(upto.checked_add(reader.number()?).ok_or(Error::Future)?)?;
@@ -283,17 +299,17 @@ const fn seq(number: u64) -> Result<u64, Error> {
     if number > SEQ_MAX { Err(Error::Future) } else { Ok(number) }
 }
 
-fn read_want(reader: &mut Reader<'_>) -> Result<Body, Error> {
+fn read_want(reader: &mut MessageReader<'_>) -> Result<Body, Error> {
     let id = reader.number()?;
     let count = reader.count(WANTS_MAX)?;
-    let want = |reader: &mut Reader<'_>| {
+    let want = |reader: &mut MessageReader<'_>| {
         Ok(Want { origin: read_origin(reader)?, after: seq(reader.number()?)?, to: reader.number()? })
     };
     let wants: Result<Vec<_>, Error> = (0..count).map(|_| want(reader)).collect();
     Ok(Body::Want { id, wants: wants? })
 }
 
-fn read_parts(reader: &mut Reader<'_>, base_ms: u64) -> Result<Body, Error> {
+fn read_parts(reader: &mut MessageReader<'_>, base_ms: u64) -> Result<Body, Error> {
     let answers = reader.number()?;
     let last = reader.byte()? != 0;
     let names = reader.names()?;
@@ -305,7 +321,7 @@ fn read_parts(reader: &mut Reader<'_>, base_ms: u64) -> Result<Body, Error> {
     Ok(Body::Parts { answers, last, sections })
 }
 
-fn read_section(reader: &mut Reader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Section, Error> {
+fn read_section(reader: &mut MessageReader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Section, Error> {
     let origin = read_origin(reader)?;
     let after = seq(reader.number()?)?;
     let upto = seq(after.checked_add(reader.number()?).ok_or(Error::Future)?)?;

@@ -84,7 +84,7 @@ fn parts(values: &[Value]) -> Vec<u8> {
         writer.entry(seq, value);
     }
     writer.end(&origin("c-b"), 3, 1_000);
-    writer.seal(&keys("k"), &origin("c-a"), None, (9, true))
+    writer.seal(&keys("k"), &origin("c-a"), None, ResponsePart { answers: 9, last: true })
 }
 
 proptest! {

@@ -1,7 +1,7 @@
 //! One control-api's state machine. Its inputs are changes, messages and time; its outputs are messages and notifications.
 
 use crate::{
-    codec::{self, Beacon, Body, Keys, PartsWriter},
+    codec::{self, Beacon, Body, Keys, PartsWriter, ResponsePart},
     error::Error,
     limits::{
         ALONE_MS, BEACON_ASKED_MS, BEACON_MS, CLOCK_SKEW_MAX_MS, CUT_OFF_MS, FLUSH_ENTRIES, FLUSH_MS, JOIN_MAX_MS,
@@ -103,6 +103,22 @@ pub(crate) enum Channel {
     Up { since_ms: u64 },
 }
 
+/// Where a change was made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ChangeSource {
+    Local,
+    Peer,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum BeaconKind {
+    Periodic,
+    /// Requests an immediate beacon from every peer.
+    Asking,
+    /// Announces that this node shuts down.
+    Leaving,
+}
+
 /// The live session table of one control node.
 #[derive(Debug)]
 pub struct Core {
@@ -187,11 +203,14 @@ impl Core {
         Stamp { seq: issued, origin: self.my, term }
     }
 
-    pub(crate) fn emit(&mut self, effects: Vec<Effect>, here: bool) {
+    pub(crate) fn emit(&mut self, effects: Vec<Effect>, source: ChangeSource) {
+        let here = source == ChangeSource::Local;
         let my = self.my;
         self.out.extend(effects.into_iter().map(|effect| match effect {
             Effect::Opened(session) => Output::Opened { session, here },
-            Effect::Closed(session, reason, of) => Output::Closed { session, reason, here, ours: of == my },
+            Effect::Closed { session, reason, previous_origin } => {
+                Output::Closed { session, reason, here, ours: previous_origin == my }
+            }
         }));
     }
 
@@ -199,7 +218,7 @@ impl Core {
     pub fn channel_up(&mut self, now: Now) {
         self.channel = Channel::Up { since_ms: now.mono_ms };
         self.joined_ms.get_or_insert(now.mono_ms);
-        self.send_beacon(now, true, false);
+        self.send_beacon(now, BeaconKind::Asking);
     }
 
     /// The caller knows of no other control-api, so there is no need to wait for peers.
@@ -214,7 +233,7 @@ impl Core {
 
     /// On shutdown, flushes pending changes and notifies the peers, so that they adopt its entries without waiting.
     pub fn leave(&mut self, now: Now) {
-        self.send_beacon(now, false, true);
+        self.send_beacon(now, BeaconKind::Leaving);
     }
 
     /// Advances time. Call it no later than [`Core::due`].
@@ -227,7 +246,8 @@ impl Core {
         }
         let since_beacon = self.beacon_ms.map_or(u64::MAX, |at| now.mono_ms.saturating_sub(at));
         if since_beacon >= BEACON_MS || (self.beacon_asked && since_beacon >= BEACON_ASKED_MS) {
-            self.send_beacon(now, !self.ready, false);
+            let kind = if self.ready { BeaconKind::Periodic } else { BeaconKind::Asking };
+            self.send_beacon(now, kind);
         }
         self.table.prune(now.mono_ms, PRUNE_BATCH);
         self.repair(now);
@@ -257,7 +277,7 @@ impl Core {
             let mut writer = PartsWriter::new(now.unix_ms);
             let after = self.flushed;
             self.flushed = self.write_section(&mut writer, self.my, after, self.issued, now);
-            self.out.push(Output::Publish(writer.seal(&self.keys, &self.me, None, (0, false))));
+            self.out.push(Output::Publish(writer.seal(&self.keys, &self.me, None, ResponsePart::UNSOLICITED)));
         }
     }
 
@@ -279,7 +299,7 @@ impl Core {
         upto
     }
 
-    pub(crate) fn send_beacon(&mut self, now: Now, asks: bool, leaves: bool) {
+    fn send_beacon(&mut self, now: Now, kind: BeaconKind) {
         if self.channel == Channel::Down {
             return;
         }
@@ -291,8 +311,8 @@ impl Core {
         let others = self.table.origins.iter().filter(|(at, state)| *at != self.my && state.is_reported(now.mono_ms));
         vector.extend(others.map(|(_, state)| (state.name.clone(), state.seen.have())).take(VECTOR_LINES_MAX - 1));
         let beacon = Beacon {
-            asks,
-            leaves,
+            asks: kind == BeaconKind::Asking,
+            leaves: kind == BeaconKind::Leaving,
             digest: self.table.digest(),
             open: u64::try_from(self.table.open_count).unwrap_or(u64::MAX),
             vector,
@@ -332,7 +352,7 @@ impl Core {
             }
             Body::Want { id, wants } => return self.answer(now, &message.from.control, id, &wants),
             Body::Parts { answers, last, sections } => {
-                self.handle_parts(now, &message.from, (answers, last), sections, lag_ms);
+                self.handle_parts(now, &message.from, ResponsePart { answers, last }, sections, lag_ms);
             }
         }
         Ok(())

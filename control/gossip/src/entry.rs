@@ -5,7 +5,7 @@ use crate::{
     key::{Key, Run},
     merge::Value,
     slot::{Age, time_of, unix_ms},
-    wire::{self, Names, Reader},
+    wire::{self, MessageReader, Names},
 };
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, TokenId, UserId,
@@ -133,10 +133,10 @@ fn write_known(out: &mut Vec<u8>, names: &mut Names, known: &Known, base_ms: u64
 }
 
 /// Reads a change; `None` for one of a kind that this version does not know.
-pub(crate) fn read(reader: &mut Reader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Option<Value>, Error> {
+pub(crate) fn read(reader: &mut MessageReader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Option<Value>, Error> {
     let kind = reader.byte()?;
     let len = reader.count(crate::limits::ENTRY_BYTES_MAX)?;
-    let mut body = Reader::new(reader.take(len)?);
+    let mut body = MessageReader::new(reader.take(len)?);
     if ![OPEN, CLOSED, LOST].contains(&kind) {
         return Ok(None);
     }
@@ -165,17 +165,17 @@ pub(crate) fn read(reader: &mut Reader<'_>, names: &[&[u8]], base_ms: u64) -> Re
     }))
 }
 
-fn name<'a>(reader: &mut Reader<'_>, names: &[&'a [u8]]) -> Result<&'a [u8], Error> {
+fn name<'a>(reader: &mut MessageReader<'_>, names: &[&'a [u8]]) -> Result<&'a [u8], Error> {
     let number = usize::try_from(reader.number()?).map_err(|_| Error::Damaged)?;
     names.get(number).copied().ok_or(Error::Damaged)
 }
 
-fn id<T: std::str::FromStr>(reader: &mut Reader<'_>, names: &[&[u8]]) -> Result<T, Error> {
+fn id<T: std::str::FromStr>(reader: &mut MessageReader<'_>, names: &[&[u8]]) -> Result<T, Error> {
     let text = std::str::from_utf8(name(reader, names)?).map_err(|_| Error::Damaged)?;
     text.parse().map_err(|_| Error::Damaged)
 }
 
-fn read_run(reader: &mut Reader<'_>, names: &[&[u8]]) -> Result<Run, Error> {
+fn read_run(reader: &mut MessageReader<'_>, names: &[&[u8]]) -> Result<Run, Error> {
     let first = name(reader, names)?;
     let second = name(reader, names)?;
     let text = |bytes| std::str::from_utf8(bytes).map_err(|_| Error::Damaged);
@@ -187,7 +187,7 @@ fn read_run(reader: &mut Reader<'_>, names: &[&[u8]]) -> Result<Run, Error> {
     Ok(Run::Node { node, service })
 }
 
-fn read_known(reader: &mut Reader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Known, Error> {
+fn read_known(reader: &mut MessageReader<'_>, names: &[&[u8]], base_ms: u64) -> Result<Known, Error> {
     let flags = reader.byte()?;
     let more = reader.byte()?;
     let has = |flag: u8| flags & flag != 0;

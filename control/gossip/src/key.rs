@@ -38,7 +38,8 @@ impl Key {
 
     /// The key of a session: viewers by HLS and WebRTC are known to their edge only, all others to their node.
     pub fn of(session: &Session) -> Self {
-        if let Some(edge) = session.edge.as_ref().filter(|_| session.is_edge_only())
+        if session.is_edge_only()
+            && let Some(edge) = &session.edge
             && let Ok(client) = ClientId::parse(&session.id.to_string())
         {
             return Self { run: Run::Edge(edge.clone()), client };

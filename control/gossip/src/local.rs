@@ -1,11 +1,12 @@
 //! Local changes, from hooks, kicks and reconciliation with media nodes.
 
 use crate::{
-    core::{Core, Now},
+    core::{ChangeSource, Core, Now},
     key::{Key, Run},
     merge::Effect,
     origin::NO_ORIGIN,
     slot::{Age, Life, Slot},
+    table::EndTime,
 };
 use proto::{
     EdgeId, NodeId, ServiceId, SessionId,
@@ -20,6 +21,10 @@ pub enum Opened {
     Again,
     /// It belongs to another connection: a replayed ticket. Nothing was changed.
     OtherClient,
+}
+
+const fn end_time(now: Now) -> EndTime {
+    EndTime { unix_ms: now.unix_ms, received_ms: now.mono_ms }
 }
 
 impl Core {
@@ -47,7 +52,7 @@ impl Core {
             let stamp = self.next(now, 0);
             // The slot takes over the reference to the run.
             self.table.insert(known, run, Age { era, turn: 0 }, stamp);
-            self.emit(vec![Effect::Opened(id)], true);
+            self.emit(vec![Effect::Opened(id)], ChangeSource::Local);
             return Opened::Open;
         };
         self.table.shared.runs.release(run);
@@ -69,7 +74,7 @@ impl Core {
         let stamp = self.next(now, 0);
         let mut effects = Vec::new();
         self.table.apply_open(known, Age { era, turn }, stamp, &mut effects);
-        self.emit(effects, true);
+        self.emit(effects, ChangeSource::Local);
         Opened::Open
     }
 
@@ -86,8 +91,7 @@ impl Core {
         }
         let era = self.table.shared.runs.find(&key.run).map_or(0, |run| self.table.era(run));
         let stamp = self.next(now, 0);
-        let end = (reason, now.unix_ms);
-        self.table.apply_close(key, Age { era, turn: 0 }, stamp, end, now.mono_ms, &mut Vec::new());
+        self.table.apply_close(key, Age { era, turn: 0 }, stamp, reason, end_time(now), &mut Vec::new());
         None
     }
 
@@ -96,8 +100,8 @@ impl Core {
         let age = slot.age;
         let id = slot.session;
         let stamp = self.next(now, 0);
-        self.table.close(at, age, stamp, (reason, now.unix_ms), now.mono_ms);
-        self.emit(vec![Effect::Closed(id, reason, self.my)], true);
+        self.table.close(at, age, stamp, reason, end_time(now));
+        self.emit(vec![Effect::Closed { session: id, reason, previous_origin: self.my }], ChangeSource::Local);
         self.table.known(at)
     }
 
@@ -127,9 +131,9 @@ impl Core {
         let era = eras.fold(known, u16::max).saturating_add(1);
         let stamp = self.next(now, 0);
         let mut effects = Vec::new();
-        self.table.apply_lost(run, era, stamp, (now.unix_ms, now.mono_ms), &mut effects);
+        self.table.apply_lost(run, era, stamp, end_time(now), &mut effects);
         let count = effects.len();
-        self.emit(effects, true);
+        self.emit(effects, ChangeSource::Local);
         count
     }
 

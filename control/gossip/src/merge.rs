@@ -4,7 +4,7 @@ use crate::{
     intern::NONE,
     key::{Key, Run},
     slot::{Age, Life, Stamp},
-    table::{RUN_BIT, Rank, Table},
+    table::{EndTime, RUN_BIT, Rank, Table},
 };
 use proto::{
     SessionId,
@@ -23,8 +23,7 @@ pub(crate) enum Value {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
     Opened(SessionId),
-    /// Includes the entry's previous origin.
-    Closed(SessionId, EndReason, u16),
+    Closed { session: SessionId, reason: EndReason, previous_origin: u16 },
 }
 
 impl Table {
@@ -35,13 +34,13 @@ impl Table {
                 self.apply_open(known, *age, Stamp { seq, origin, term: *term }, effects);
             }
             Value::Closed { key, age, term, reason, closed_ms, ago_ms } => {
-                let received_ms = now_ms.saturating_sub(*ago_ms);
+                let time = EndTime { unix_ms: *closed_ms, received_ms: now_ms.saturating_sub(*ago_ms) };
                 let stamp = Stamp { seq, origin, term: *term };
-                self.apply_close(key, *age, stamp, (*reason, *closed_ms), received_ms, effects);
+                self.apply_close(key, *age, stamp, *reason, time, effects);
             }
             Value::Lost { run, era, term, at_ms, ago_ms } => {
-                let received_ms = now_ms.saturating_sub(*ago_ms);
-                self.apply_lost(run, *era, Stamp { seq, origin, term: *term }, (*at_ms, received_ms), effects);
+                let time = EndTime { unix_ms: *at_ms, received_ms: now_ms.saturating_sub(*ago_ms) };
+                self.apply_lost(run, *era, Stamp { seq, origin, term: *term }, time, effects);
             }
         }
     }
@@ -51,10 +50,10 @@ impl Table {
     }
 
     /// Whether a change outranks an entry.
-    fn outranks(&self, at: u32, age: Age, closed: bool, stamp: Stamp) -> bool {
+    fn outranks(&self, at: u32, age: Age, life: Life, stamp: Stamp) -> bool {
         let Some(slot) = self.slots.get(at) else { return true };
-        let present: Rank<'_> = self.rank(slot.age, slot.life != Life::Open, slot.stamp);
-        self.rank(age, closed, stamp) > present
+        let present: Rank<'_> = self.rank(slot.age, slot.life, slot.stamp);
+        self.rank(age, life, stamp) > present
     }
 
     pub(crate) fn apply_open(&mut self, known: &Known, age: Age, stamp: Stamp, effects: &mut Vec<Effect>) {
@@ -71,17 +70,20 @@ impl Table {
             return;
         };
         self.shared.runs.release(run);
-        if !self.outranks(at, age, false, stamp) {
+        if !self.outranks(at, age, Life::Open, stamp) {
             return;
         }
         let before = self.open_session(at);
         self.replace(at, known, age, stamp);
         if before.is_none_or(|(id, _)| id != known.session.id) {
-            effects.extend(before.map(|(id, of)| Effect::Closed(id, EndReason::ClientLeft, of)));
+            if let Some((session, previous_origin)) = before {
+                effects.push(Effect::Closed { session, reason: EndReason::ClientLeft, previous_origin });
+            }
             effects.push(Effect::Opened(known.session.id));
         }
     }
 
+    /// An entry's session and origin, if it is open.
     fn open_session(&self, at: u32) -> Option<(SessionId, u16)> {
         self.slots.get(at).filter(|slot| slot.life == Life::Open).map(|slot| (slot.session, slot.stamp.origin))
     }
@@ -91,8 +93,8 @@ impl Table {
         key: &Key,
         age: Age,
         stamp: Stamp,
-        end: (EndReason, u64),
-        received_ms: u64,
+        reason: EndReason,
+        time: EndTime,
         effects: &mut Vec<Effect>,
     ) {
         let run = self.shared.runs.take(&key.run);
@@ -100,13 +102,15 @@ impl Table {
         let found = self.find_in(run, &key.client);
         match found {
             None if !lost => {
-                self.insert_bare((run, &key.client), age, stamp, end, received_ms);
+                self.insert_bare(run, &key.client, age, stamp, reason, time);
                 return;
             }
-            Some(at) if !lost && self.outranks(at, age, true, stamp) => {
+            Some(at) if !lost && self.outranks(at, age, Life::Closed(reason), stamp) => {
                 let before = self.open_session(at);
-                self.close(at, age, stamp, end, received_ms);
-                effects.extend(before.map(|(id, of)| Effect::Closed(id, end.0, of)));
+                self.close(at, age, stamp, reason, time);
+                if let Some((session, previous_origin)) = before {
+                    effects.push(Effect::Closed { session, reason, previous_origin });
+                }
             }
             None | Some(_) => {}
         }
@@ -126,14 +130,7 @@ impl Table {
     }
 
     /// Closes the sessions that a run had before its `era`-th loss.
-    pub(crate) fn apply_lost(
-        &mut self,
-        run: &Run,
-        era: u16,
-        stamp: Stamp,
-        (at_ms, received_ms): (u64, u64),
-        effects: &mut Vec<Effect>,
-    ) {
+    pub(crate) fn apply_lost(&mut self, run: &Run, era: u16, stamp: Stamp, time: EndTime, effects: &mut Vec<Effect>) {
         let run = self.shared.runs.take(run);
         let Some(state) = self.shared.runs.data(run) else { return };
         let old_era = state.era;
@@ -151,20 +148,20 @@ impl Table {
         if let Some(state) = self.shared.runs.data_mut(run) {
             state.era = era;
             state.stamp = stamp;
-            state.at_ms = at_ms;
-            state.lost_ms = received_ms;
+            state.at_ms = time.unix_ms;
+            state.lost_ms = time.received_ms;
         }
         self.origins.index(stamp.origin, stamp.seq, run | RUN_BIT);
         let over: Vec<u32> = self.of_run(run).collect();
         for at in over {
             let Some(slot) = self.slots.get(at) else { continue };
             let age = slot.age;
-            let id = slot.session;
-            let of = slot.stamp.origin;
+            let session = slot.session;
+            let previous_origin = slot.stamp.origin;
             if age.era < era {
                 // The loss covers all these sessions, so they are not replicated individually.
-                self.close(at, age, Stamp::NOBODY, (EndReason::NodeLost, at_ms), received_ms);
-                effects.push(Effect::Closed(id, EndReason::NodeLost, of));
+                self.close(at, age, Stamp::NOBODY, EndReason::NodeLost, time);
+                effects.push(Effect::Closed { session, reason: EndReason::NodeLost, previous_origin });
             }
         }
     }

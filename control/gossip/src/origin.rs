@@ -1,4 +1,6 @@
-//! The origins of changes, and the sequence numbers received from each.
+//! Tracks the origins of changes, and the sequence numbers received from each.
+//!
+//! Each origin numbers its changes consecutively, so a gap in the numbers shows what must be requested from a peer.
 
 use crate::limits::{ORIGINS_MAX, RANGES_MAX};
 use proto::ControlId;
@@ -45,6 +47,7 @@ impl Have {
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct Ranges {
     upto: u64,
+    /// The first and last number of each range beyond the prefix, in ascending order.
     later: Vec<(u64, u64)>,
 }
 
@@ -99,20 +102,22 @@ impl Ranges {
         if upto <= self.upto || upto <= after {
             return;
         }
-        let mut new = (after.saturating_add(1), upto);
+        let mut first = after.saturating_add(1);
+        let mut last = upto;
         let mut kept = Vec::with_capacity(self.later.len().saturating_add(1));
         for (from, to) in self.later.drain(..) {
-            if from <= new.1.saturating_add(1) && new.0 <= to.saturating_add(1) {
-                new = (from.min(new.0), to.max(new.1));
+            if from <= last.saturating_add(1) && first <= to.saturating_add(1) {
+                first = first.min(from);
+                last = last.max(to);
             } else {
                 kept.push((from, to));
             }
         }
-        if new.0 <= self.upto.saturating_add(1) {
-            self.upto = new.1;
+        if first <= self.upto.saturating_add(1) {
+            self.upto = last;
         } else {
-            let at = kept.partition_point(|(from, _)| *from < new.0);
-            kept.insert(at, new);
+            let at = kept.partition_point(|(from, _)| *from < first);
+            kept.insert(at, (first, last));
             // The highest ranges are dropped, and requested again later.
             kept.truncate(RANGES_MAX);
         }

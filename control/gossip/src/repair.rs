@@ -4,8 +4,8 @@
 //! replacements, which are in the version vector too. A snapshot is a request from sequence number 0.
 
 use crate::{
-    codec::{self, Beacon, Body, Message, PartsWriter, Section, Want},
-    core::{Channel, Core, Event, Now, Output, ReconcileReason},
+    codec::{self, Beacon, Body, Message, PartsWriter, ResponsePart, Section, Want},
+    core::{ChangeSource, Channel, Core, Event, Now, Output, ReconcileReason},
     error::Error,
     limits::{
         AVOID_MS, BEACON_MS, GAP_WAIT_MS, ORIGINS_MAX, RESPONSE_MESSAGES_MAX, RESPONSE_TIMEOUT_MS, WANTS_MAX,
@@ -26,7 +26,9 @@ pub(crate) struct Peer {
     /// Its version vector, keyed by our origin indexes.
     vector: BTreeMap<u16, Have>,
     avoid_until_ms: u64,
-    wants: (u64, u32),
+    /// The second of its latest repair request, and how many it has made in that second.
+    request_second: u64,
+    requests: u32,
     different: u32,
 }
 
@@ -129,7 +131,7 @@ impl Core {
         &mut self,
         now: Now,
         from: &Origin,
-        (answers, last): (u64, bool),
+        part: ResponsePart,
         sections: Vec<Section>,
         lag_ms: u64,
     ) {
@@ -153,22 +155,23 @@ impl Core {
             if let Some(state) = self.table.origins.get_mut(origin) {
                 state.seen.add(section.after, section.upto);
             }
-            if answers == 0
+            if part.answers == 0
                 && let Some(peer) = self.peers.get_mut(&from.control)
             {
                 let known = peer.vector.entry(origin).or_default();
                 *known = Have::all(known.upto.max(section.upto));
             }
         }
-        self.emit(effects, false);
-        if changes > 0 && answers == 0 {
+        self.emit(effects, ChangeSource::Peer);
+        if changes > 0 && part.answers == 0 {
             self.out.push(Output::Event(Event::Applied { changes, lag_ms }));
         }
-        self.pulled(now, answers, last);
+        self.pulled(now, part);
     }
 
     /// Handles a repair response, and immediately requests more if needed.
-    fn pulled(&mut self, now: Now, answers: u64, last: bool) {
+    fn pulled(&mut self, now: Now, part: ResponsePart) {
+        let ResponsePart { answers, last } = part;
         let Some(pull) = self.pull.as_mut().filter(|pull| pull.id == answers && answers != 0) else { return };
         pull.deadline_ms = now.mono_ms.saturating_add(RESPONSE_TIMEOUT_MS);
         if !last {
@@ -264,8 +267,12 @@ impl Core {
         let peer = self.peers.entry(to.clone()).or_default();
         peer.received_ms = now.mono_ms;
         let second = now.mono_ms.checked_div(1_000).unwrap_or(0);
-        peer.wants = if peer.wants.0 == second { (second, peer.wants.1.saturating_add(1)) } else { (second, 1) };
-        if peer.wants.1 > WANTS_PER_SECOND_MAX {
+        if peer.request_second != second {
+            peer.request_second = second;
+            peer.requests = 0;
+        }
+        peer.requests = peer.requests.saturating_add(1);
+        if peer.requests > WANTS_PER_SECOND_MAX {
             return Err(Error::TooOften);
         }
         let mut messages: Vec<PartsWriter> = Vec::new();
@@ -291,7 +298,7 @@ impl Core {
         let count = messages.len();
         for (number, writer) in messages.iter().enumerate() {
             let last = number.saturating_add(1) == count;
-            let bytes = writer.seal(&self.keys, &self.me, Some(to), (id, last));
+            let bytes = writer.seal(&self.keys, &self.me, Some(to), ResponsePart { answers: id, last });
             self.out.push(Output::Send { to: to.clone(), bytes });
         }
         self.out.push(Output::Event(Event::Answered { messages: count }));

@@ -1,4 +1,6 @@
-//! A session in about 140 bytes.
+//! A slot stores one session in about 140 bytes.
+//!
+//! Names that many sessions share, such as their stream's, are stored once in [`Shared`], and the slot holds their indexes.
 
 use crate::{
     intern::{NONE, Names},
@@ -44,6 +46,17 @@ pub(crate) enum Life {
     Bare(EndReason),
 }
 
+/// The indexes of a slot's neighbours in a list. [`NONE`] marks either end.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Links {
+    pub(crate) previous: u32,
+    pub(crate) next: u32,
+}
+
+impl Links {
+    pub(crate) const UNLINKED: Self = Self { previous: NONE, next: NONE };
+}
+
 /// Fields that few sessions need.
 #[derive(Debug)]
 pub(crate) struct Extra {
@@ -68,8 +81,8 @@ pub(crate) struct Slot {
     pub(crate) owner: u32,
     pub(crate) edge: u32,
     /// Links in the stream's and the run's lists of open sessions.
-    pub(crate) of_stream: (u32, u32),
-    pub(crate) of_run: (u32, u32),
+    pub(crate) of_stream: Links,
+    pub(crate) of_run: Links,
     /// When the close was received, in monotonic seconds.
     pub(crate) closed_s: u32,
     /// The session's duration.
@@ -99,8 +112,8 @@ impl Slot {
             stream: NONE,
             owner: NONE,
             edge: NONE,
-            of_stream: (NONE, NONE),
-            of_run: (NONE, NONE),
+            of_stream: Links::UNLINKED,
+            of_run: Links::UNLINKED,
             closed_s: 0,
             lasted_ms: 0,
             life,
@@ -191,7 +204,7 @@ impl Shared {
             Run::Node { .. } => NONE,
         };
         let open = known.credential == Some(Credential::Open);
-        let credential = known.credential.clone().filter(|_| !open);
+        let credential = if open { None } else { known.credential.clone() };
         let plain = session.broadcast.is_none() && credential.is_none();
         let extra = (!plain).then(|| Box::new(Extra { broadcast: session.broadcast, credential }));
         Slot {

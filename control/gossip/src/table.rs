@@ -1,24 +1,46 @@
-//! The entries and their indexes: by connection, session, stream, run and origin.
+//! The table stores one entry per connection, and indexes it by connection, session, stream, run and origin.
+//!
+//! Entries are slots of a slab, and `at` is always a slot's index. A closed entry stays for a while as a tombstone, so that an
+//! open that arrives late cannot revive it. `merge` decides which changes apply.
+
+mod lists;
 
 use crate::{
     census::Census,
-    intern::{NONE, hash_of},
+    intern::hash_of,
     key::{Key, Run},
     limits::{TOMBSTONE_MS, TOMBSTONES_MAX},
     origin::{NO_ORIGIN, Origin, Origins},
     slab::Slab,
-    slot::{Age, Heads, Life, Shared, Slot, Stamp},
+    slot::{Age, Life, Shared, Slot, Stamp},
 };
 use hashbrown::HashTable;
 use proto::{
     ClientId, NodeId, SessionId,
-    session::{EndReason, Known, Role},
+    session::{EndReason, Known},
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Marks a value in [`crate::origin::OriginState::index`] as the index of a run instead of a slot.
 pub(crate) const RUN_BIT: u32 = 1 << 31;
+
+/// When a session or a run ended.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct EndTime {
+    /// The time of the end, in Unix milliseconds.
+    pub(crate) unix_ms: u64,
+    /// When the end was received, in monotonic milliseconds. Its record expires by this time.
+    pub(crate) received_ms: u64,
+}
+
+/// A closed entry that waits to be removed.
+#[derive(Debug, Clone, Copy)]
+struct Tombstone {
+    at: u32,
+    /// The slot's [`Slot::closed_s`] when it was queued. It may have been reused or closed again since.
+    closed_s: u32,
+}
 
 #[derive(Debug)]
 pub(crate) struct Table {
@@ -28,7 +50,7 @@ pub(crate) struct Table {
     keys: HashTable<u32>,
     pub(crate) open: BTreeMap<SessionId, u32>,
     closed: HashTable<u32>,
-    tombstones: VecDeque<(u32, u32)>,
+    tombstones: VecDeque<Tombstone>,
     seed: u64,
     digest: u64,
     pub(crate) open_count: usize,
@@ -90,15 +112,16 @@ impl Table {
     /// Adds a tombstone for a close that arrived before its open.
     pub(crate) fn insert_bare(
         &mut self,
-        (run, client): (u32, &ClientId),
+        run: u32,
+        client: &ClientId,
         age: Age,
         stamp: Stamp,
-        (reason, closed_ms): (EndReason, u64),
-        received_ms: u64,
+        reason: EndReason,
+        time: EndTime,
     ) -> u32 {
-        let at = self.place(Slot { opened_ms: closed_ms, ..Slot::new(client, run, age, Life::Bare(reason)) });
+        let at = self.place(Slot { opened_ms: time.unix_ms, ..Slot::new(client, run, age, Life::Bare(reason)) });
         self.stamp(at, stamp);
-        self.add_tombstone(at, received_ms);
+        self.add_tombstone(at, time.received_ms);
         at
     }
 
@@ -139,20 +162,16 @@ impl Table {
             self.origins.index(stamp.origin, stamp.seq, at);
         }
         // An entry without an origin is not replicated, so it is excluded from the digest.
-        let was = old.origin != NO_ORIGIN;
-        let is = stamp.origin != NO_ORIGIN;
-        if was != is && self.is_linked(at) {
+        let was_replicated = old.origin != NO_ORIGIN;
+        let is_replicated = stamp.origin != NO_ORIGIN;
+        if was_replicated != is_replicated && self.is_linked(at) {
             let fingerprint = self.fingerprint(at);
-            self.digest =
-                if is { self.digest.wrapping_add(fingerprint) } else { self.digest.wrapping_sub(fingerprint) };
+            self.digest = if is_replicated {
+                self.digest.wrapping_add(fingerprint)
+            } else {
+                self.digest.wrapping_sub(fingerprint)
+            };
         }
-    }
-
-    fn is_linked(&self, at: u32) -> bool {
-        self.slots.get(at).is_some_and(|slot| {
-            let head = self.shared.streams.data(slot.stream).map_or(NONE, |heads| heads.first);
-            slot.life == Life::Open && (head == at || slot.of_stream.0 != NONE)
-        })
     }
 
     /// A hash of an open entry that is the same in every process.
@@ -177,23 +196,16 @@ impl Table {
     }
 
     /// Closes an open entry, or restamps a closed one.
-    pub(crate) fn close(
-        &mut self,
-        at: u32,
-        age: Age,
-        stamp: Stamp,
-        (reason, closed_ms): (EndReason, u64),
-        received_ms: u64,
-    ) {
+    pub(crate) fn close(&mut self, at: u32, age: Age, stamp: Stamp, reason: EndReason, time: EndTime) {
         self.leave_indexes(at);
         let Some(slot) = self.slots.get_mut(at) else { return };
         // If a later turn's close arrives without its open, the stored record belongs to an earlier session and does not apply.
         let same = slot.age == age && !matches!(slot.life, Life::Bare(_));
         slot.life = if same { Life::Closed(reason) } else { Life::Bare(reason) };
         slot.age = age;
-        slot.lasted_ms = closed_ms.saturating_sub(slot.opened_ms);
+        slot.lasted_ms = time.unix_ms.saturating_sub(slot.opened_ms);
         self.stamp(at, stamp);
-        self.add_tombstone(at, received_ms);
+        self.add_tombstone(at, time.received_ms);
     }
 
     fn add_tombstone(&mut self, at: u32, received_ms: u64) {
@@ -207,7 +219,7 @@ impl Table {
             self.closed
                 .insert_unique(hash, at, |at| slots.get(*at).map_or(0, |slot| hash_of(slot.session.as_bytes(), seed)));
         }
-        self.tombstones.push_back((at, closed_s));
+        self.tombstones.push_back(Tombstone { at, closed_s });
     }
 
     /// Removes an entry from the indexes for its current state.
@@ -242,7 +254,7 @@ impl Table {
     pub(crate) fn prune(&mut self, now_ms: u64, limit: usize) -> usize {
         let mut count = 0_usize;
         while count < limit {
-            let Some((at, closed_s)) = self.tombstones.front().copied() else { break };
+            let Some(Tombstone { at, closed_s }) = self.tombstones.front().copied() else { break };
             let old = u64::from(closed_s).saturating_mul(1_000).saturating_add(TOMBSTONE_MS) <= now_ms;
             if !old && self.tombstones.len() <= TOMBSTONES_MAX {
                 break;
@@ -256,79 +268,9 @@ impl Table {
         count
     }
 
-    fn link(&mut self, at: u32) {
-        let Some(slot) = self.slots.get(at) else { return };
-        let run = slot.run;
-        let stream = slot.stream;
-        let id = slot.session;
-        let viewer = slot.role == Role::Play;
-        let confirmed = slot.stamp.origin != NO_ORIGIN;
-        let before = self.open.get(&id).copied().filter(|before| *before != at);
-        self.open.entry(id).or_insert(at);
-        self.open_count = self.open_count.saturating_add(1);
-        self.census.increment(slot.role, slot.protocol);
-        if confirmed {
-            self.digest = self.digest.wrapping_add(self.fingerprint(at));
-        }
-        let before_stream = self.shared.streams.data_mut(stream).map_or(NONE, |heads| push(heads, at, viewer));
-        let before_run = self.shared.runs.data_mut(run).map_or(NONE, |run| push(&mut run.heads, at, viewer));
-        if let Some(slot) = self.slots.get_mut(at) {
-            slot.of_stream = (NONE, before_stream);
-            slot.of_run = (NONE, before_run);
-        }
-        if let Some(slot) = self.slots.get_mut(before_stream) {
-            slot.of_stream.0 = at;
-        }
-        if let Some(slot) = self.slots.get_mut(before_run) {
-            slot.of_run.0 = at;
-        }
-        if let Some(before) = before.filter(|_| !viewer) {
-            self.settle(id, before, at);
-        }
-    }
-
-    fn unlink(&mut self, at: u32) {
-        let Some(slot) = self.slots.get(at) else { return };
-        let run = slot.run;
-        let stream = slot.stream;
-        let id = slot.session;
-        let viewer = slot.role == Role::Play;
-        let of_stream = slot.of_stream;
-        let of_run = slot.of_run;
-        self.census.decrement(slot.role, slot.protocol);
-        if slot.stamp.origin != NO_ORIGIN {
-            self.digest = self.digest.wrapping_sub(self.fingerprint(at));
-        }
-        if self.open.get(&id) == Some(&at) {
-            self.open.remove(&id);
-        }
-        self.open_count = self.open_count.saturating_sub(1);
-        if let Some(heads) = self.shared.streams.data_mut(stream) {
-            pull(heads, at, of_stream.1, viewer);
-        }
-        if let Some(run) = self.shared.runs.data_mut(run) {
-            pull(&mut run.heads, at, of_run.1, viewer);
-        }
-        if let Some(slot) = self.slots.get_mut(of_stream.0) {
-            slot.of_stream.1 = of_stream.1;
-        }
-        if let Some(slot) = self.slots.get_mut(of_stream.1) {
-            slot.of_stream.0 = of_stream.0;
-        }
-        if let Some(slot) = self.slots.get_mut(of_run.0) {
-            slot.of_run.1 = of_run.1;
-        }
-        if let Some(slot) = self.slots.get_mut(of_run.1) {
-            slot.of_run.0 = of_run.0;
-        }
-        if let Some(slot) = self.slots.get_mut(at) {
-            slot.of_stream = (NONE, NONE);
-            slot.of_run = (NONE, NONE);
-        }
-    }
-
     /// A change's rank among the changes to its entry. The highest wins on every node.
-    pub(crate) fn rank(&self, age: Age, closed: bool, stamp: Stamp) -> Rank<'_> {
+    pub(crate) fn rank(&self, age: Age, life: Life, stamp: Stamp) -> Rank<'_> {
+        let closed = life != Life::Open;
         Rank { age, closed, term: stamp.term, origin: self.origins.name(stamp.origin), seq: stamp.seq }
     }
 
@@ -353,24 +295,6 @@ impl Table {
         let runs = self.shared.runs.iter().filter(|(_, _, state)| state.heads.open > 0);
         runs.filter_map(|(_, run, _)| run.node().cloned()).collect()
     }
-
-    pub(crate) fn of_run(&self, run: u32) -> impl Iterator<Item = u32> {
-        let first = self.shared.runs.data(run).map_or(NONE, |run| run.heads.first);
-        self.chain(first, |slot| slot.of_run.1)
-    }
-
-    pub(crate) fn of_stream(&self, stream: u32) -> impl Iterator<Item = u32> {
-        let first = self.shared.streams.data(stream).map_or(NONE, |heads| heads.first);
-        self.chain(first, |slot| slot.of_stream.1)
-    }
-
-    fn chain(&self, first: u32, next: impl Fn(&Slot) -> u32) -> impl Iterator<Item = u32> {
-        let mut at = first;
-        std::iter::from_fn(move || {
-            let slot = self.slots.get(at)?;
-            Some(std::mem::replace(&mut at, next(slot)))
-        })
-    }
 }
 
 /// The total order of changes to one entry.
@@ -381,19 +305,4 @@ pub(crate) struct Rank<'a> {
     term: u16,
     origin: Option<&'a Origin>,
     seq: u64,
-}
-
-/// Makes a slot the head of a list, and returns the previous head.
-const fn push(heads: &mut Heads, at: u32, viewer: bool) -> u32 {
-    heads.open = heads.open.saturating_add(1);
-    heads.viewers = heads.viewers.saturating_add(viewer as u32);
-    std::mem::replace(&mut heads.first, at)
-}
-
-const fn pull(heads: &mut Heads, at: u32, next: u32, viewer: bool) {
-    heads.open = heads.open.saturating_sub(1);
-    heads.viewers = heads.viewers.saturating_sub(viewer as u32);
-    if heads.first == at {
-        heads.first = next;
-    }
 }

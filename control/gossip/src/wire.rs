@@ -7,11 +7,11 @@ use hashbrown::HashMap;
 const NAMES_MAX: usize = 8_192;
 
 #[derive(Debug, Clone)]
-pub(crate) struct Reader<'a> {
+pub(crate) struct MessageReader<'a> {
     rest: &'a [u8],
 }
 
-impl<'a> Reader<'a> {
+impl<'a> MessageReader<'a> {
     pub(crate) const fn new(bytes: &'a [u8]) -> Self {
         Self { rest: bytes }
     }
@@ -159,7 +159,7 @@ mod tests {
             number(&mut out, value);
             let other = base.saturating_add_signed(off);
             near(&mut out, other, base);
-            let mut reader = Reader::new(&out);
+            let mut reader = MessageReader::new(&out);
             prop_assert_eq!(reader.number(), Ok(value));
             prop_assert_eq!(reader.near(base), Ok(other));
             prop_assert!(reader.is_empty());
@@ -167,7 +167,7 @@ mod tests {
 
         #[test]
         fn reading_never_panics(bytes: Vec<u8>) {
-            let mut reader = Reader::new(&bytes);
+            let mut reader = MessageReader::new(&bytes);
             reader.names().ok();
             reader.number().ok();
             reader.near(7).ok();
