@@ -107,7 +107,8 @@ impl App {
         }
         let (services, background) = Background::wire(Arc::new(config)).await?;
         let Services { config, broker, gateway, .. } = &**services;
-        let (data, listen) = (services.clone(), config.listen);
+        let data = services.clone();
+        let listen = config.listen;
         let server = HttpServer::new(move || actix_web::App::new().app_data(data.clone()).configure(http::configure))
             .shutdown_timeout(REQUESTS_TIMEOUT_SECONDS)
             // A FIN is all that is heard of a browser tab that was closed, or through Caddy, while its session is being opened. It drops the
@@ -119,7 +120,8 @@ impl App {
             .with_context(|| format!("cannot listen on {listen}"))?;
         let address = server.addrs().first().copied().context("a bound server has an address")?;
         let listener = Rtmp::bind(&config.media)?;
-        let (rtmp, webrtc) = (listener.bound, gateway.addresses.clone());
+        let rtmp = listener.bound;
+        let webrtc = gateway.addresses.clone();
         let start = |at| {
             srt::Listener::start(at, broker, &config.srt)
                 .with_context(|| format!("cannot listen for SRT on {at} (EDGE_SRT_LISTEN; `off` switches it off)"))
@@ -155,7 +157,8 @@ impl App {
 
     async fn serve(self, shutdown: CancellationToken) -> anyhow::Result<()> {
         let Self { server, address, srt, broker, drain, gateway, hls, on_air, recordings, ingest, tasks, .. } = self;
-        let (cluster, handle) = (broker.cluster.clone(), server.handle());
+        let cluster = broker.cluster.clone();
+        let handle = server.handle();
         tracing::info!(edge = %cluster.edge, pid = std::process::id(), %address, "edge-gateway serves on {address}");
         let packaged = CancellationToken::new();
         let record = |recordings: Arc<Recordings>| {
@@ -165,7 +168,8 @@ impl App {
             let checks = recordings::check_publishers(cluster.clone(), hls.clone(), on_air.subscribe());
             tokio::spawn(packaged.clone().run_until_cancelled_owned(checks));
         }
-        let (recording, stops_recording) = (recordings.map(record), packaged.clone().drop_guard());
+        let recording = recordings.map(record);
+        let stops_recording = packaged.clone().drop_guard();
         actix_web::rt::spawn(async move {
             drain::run(&cluster, drain, &shutdown).await;
             // The server only pauses for now, because `cluster.tasks` run on its threads.
@@ -243,8 +247,8 @@ impl Background {
         }
         metrics.edge.ffmpeg.set(config.ffmpeg.is_installed().into());
         let (link, region) = bind_region(config.region.as_ref())?.unzip();
-        let (mut redis, margin) =
-            (config.redis.clone(), region.as_ref().map_or(Duration::ZERO, |_| Region::TIMEOUT_MARGIN));
+        let mut redis = config.redis.clone();
+        let margin = region.as_ref().map_or(Duration::ZERO, |_| Region::TIMEOUT_MARGIN);
         redis.margin = margin;
         let kv = Redis::connect(&redis).await.map_err(anyhow::Error::msg)?;
         let replica = Replica::new(config.secret.clone());
@@ -265,7 +269,8 @@ impl Background {
             metrics: metrics.clone(),
         };
         let (hooks, journal_sender) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
-        let (budget, load) = (Budget::new(config.buffer_memory_bytes), Load::new(config.limits)?);
+        let budget = Budget::new(config.buffer_memory_bytes);
+        let load = Load::new(config.limits)?;
         let webrtc_metrics = WebrtcMetrics::start(&metrics.registry);
         let (gateway, inboxes) =
             Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link, &nodes.activity)
@@ -275,7 +280,8 @@ impl Background {
                 })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "listening for WebRTC");
         watch::round(&keeper, &srs).await;
-        let (drain, tasks) = Default::default();
+        let drain = Default::default();
+        let tasks = Default::default();
         let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);
         let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks });
         let transcoder =
@@ -333,7 +339,8 @@ impl Background {
             "stream health",
             health::run(replica.sessions.clone(), control.clone(), metrics.media.clone(), stop.clone()),
         );
-        let (measured, stopped) = (cluster.clone(), stop.clone());
+        let measured = cluster.clone();
+        let stopped = stop.clone();
         tasks.spawn("load", async move {
             stopped
                 .run_until_cancelled(measured.load.measure(&measured.replica.sessions, &measured.metrics.media))

@@ -243,7 +243,8 @@ fn secret(env: &mut Env) -> Option<Keyring> {
         }
         Some(ClusterSecret::from_setting(text.expose_secret()))
     };
-    let (current, previous) = (one("EDGE_SECRET"), one("EDGE_SECRET_PREVIOUS"));
+    let current = one("EDGE_SECRET");
+    let previous = one("EDGE_SECRET_PREVIOUS");
     if current.is_none() && previous.is_some() {
         env.mistake("EDGE_SECRET_PREVIOUS", "is set without EDGE_SECRET");
     }

@@ -18,7 +18,8 @@ pub fn correction_ms() -> i64 {
 
 /// Time since the Unix epoch. Zero if the clock is set before that.
 pub fn since_epoch() -> Duration {
-    let (host, correction_ms) = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(), correction_ms());
+    let host = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let correction_ms = correction_ms();
     let correction = Duration::from_millis(correction_ms.unsigned_abs());
     if correction_ms < 0 { host.saturating_sub(correction) } else { host.saturating_add(correction) }
 }

@@ -170,7 +170,8 @@ mod tests {
 
     #[test]
     fn issuer_audience_and_expiry_are_verified() {
-        let ((public, secret), (other, _)) = (key("a"), key("b"));
+        let (public, secret) = key("a");
+        let (other, _) = key("b");
         let keys = IssuerKeys::read(json!({ "keys": [other, public] }).to_string().as_bytes()).unwrap();
         let claims = json!({ "iss": "https://id.example", "aud": ["us", "them"], "exp": 100, "sub": "ann" });
         let token = sign(&secret, Some("a"), &claims);

@@ -316,7 +316,8 @@ mod tests {
             tracing::info_span!("request", route = "/metrics").in_scope(|| ());
             tracing::info_span!("request", session.id = %session).in_scope(|| ());
         });
-        let (edge, control) = (taken(&mut of_edge), taken(&mut of_control));
+        let edge = taken(&mut of_edge);
+        let control = taken(&mut of_control);
         let [post, request] = edge.as_slice() else { panic!("{edge:?}") };
         let [hook] = control.as_slice() else { panic!("what belongs to no session is not exported: {control:?}") };
         for span in [post, request, hook] {

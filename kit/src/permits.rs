@@ -72,7 +72,8 @@ impl Permits {
             }
         }
         state.change(client, |count| {
-            (count.open, count.pending) = (count.open.saturating_add(1), count.pending.saturating_add(1))
+            count.open = count.open.saturating_add(1);
+            count.pending = count.pending.saturating_add(1);
         });
         Ok(Permit { permits: self.clone(), client, pending: true })
     }

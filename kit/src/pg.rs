@@ -158,7 +158,8 @@ fn normalise(url: &str) -> Result<Normalised, String> {
         // `host=... user=...` is fine for tokio-postgres as it is.
         return Ok(Normalised { url: url.to_owned(), ca_file: None, chain_only: false });
     };
-    let (mut url, pairs) = (base, url::form_urlencoded::parse(query.as_bytes()));
+    let mut url = base;
+    let pairs = url::form_urlencoded::parse(query.as_bytes());
     let mut ca_file = None;
     let mut kept = Vec::new();
     for (name, value) in pairs {

@@ -89,7 +89,8 @@ mod tests {
             format!("## {title}\n\n{}", topics.iter().map(table).collect::<String>())
         };
         let page = std::fs::read_to_string(PAGE).unwrap();
-        let (head, tail) = (page.split_once(BEGIN).unwrap().0, page.split_once(END).unwrap().1);
+        let head = page.split_once(BEGIN).unwrap().0;
+        let tail = page.split_once(END).unwrap().1;
         let wanted = format!("{head}{BEGIN}\n{}{END}{tail}", catalog::GROUPS.iter().map(group).collect::<String>());
         if std::env::var_os("UPDATE_DOCS").is_some() {
             std::fs::write(PAGE, &wanted).unwrap();

@@ -63,7 +63,8 @@ pub fn cluster_client_config(ca_file: Option<&Path>, hosts: &[&str]) -> Result<C
 
 fn with_other_names(ca_file: Option<&Path>, other_names: OtherNames) -> Result<ClientConfig, String> {
     let mut config = client_config(ca_file)?;
-    let (roots, provider) = (Arc::new(roots(ca_file)?), Arc::clone(config.crypto_provider()));
+    let roots = Arc::new(roots(ca_file)?);
+    let provider = Arc::clone(config.crypto_provider());
     let full = WebPkiServerVerifier::builder_with_provider(roots, provider).build().map_err(|e| e.to_string())?;
     config.dangerous().set_certificate_verifier(Arc::new(Verifier(full, other_names)));
     Ok(config)

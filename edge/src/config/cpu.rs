@@ -149,7 +149,8 @@ mod tests {
 
     #[test]
     fn this_machine_has_at_least_its_whole_cores() {
-        let (cpu, whole) = (Cpu::detect(), u32::try_from(std::thread::available_parallelism().unwrap().get()).unwrap());
+        let cpu = Cpu::detect();
+        let whole = u32::try_from(std::thread::available_parallelism().unwrap().get()).unwrap();
         assert!((cpu.cores.floor().max(1.0) - f64::from(whole)).abs() < 0.5 && cpu.used().is_some(), "{cpu:?}");
     }
 }

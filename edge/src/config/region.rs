@@ -20,8 +20,8 @@ impl Region {
     pub const TIMEOUT_MARGIN: Duration = Duration::from_secs(1);
 
     pub(super) fn read(env: &mut Env) -> Option<Self> {
-        let (name, listen) =
-            (env.text("EDGE_REGION"), env.read("EDGE_REGION_LISTEN", |text| super::address(text, PORT)));
+        let name = env.text("EDGE_REGION");
+        let listen = env.read("EDGE_REGION_LISTEN", |text| super::address(text, PORT));
         if name.is_none() && listen.is_some() {
             env.mistake("EDGE_REGION_LISTEN", "is set without EDGE_REGION");
         }

@@ -20,7 +20,8 @@ pub struct TurnSettings {
 
 impl TurnSettings {
     pub(super) fn read(env: &mut Env) -> Option<Self> {
-        let (urls, secret) = (env.list("TURN_URLS"), env.secret("TURN_SECRET"));
+        let urls = env.list("TURN_URLS");
+        let secret = env.secret("TURN_SECRET");
         if urls.is_empty() {
             return None;
         }

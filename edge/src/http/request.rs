@@ -124,7 +124,8 @@ pub(super) async fn body(req: &HttpRequest, payload: web::Payload, limit: usize)
 }
 
 async fn collect(mut payload: web::Payload, limit: usize) -> Result<Vec<u8>, ApiError> {
-    let (mut body, mut seen) = (Vec::new(), 0_usize);
+    let mut body = Vec::new();
+    let mut seen = 0_usize;
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|_| ApiError::SdpMalformed("the body broke off before its end".to_owned()))?;
         seen = seen.saturating_add(chunk.len());
@@ -248,7 +249,9 @@ impl<'a> StreamUrl<'a> {
         let (scheme, rest) = text.split_once("://")?;
         let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
         let mut parts = place.split('/');
-        let (host, app, stream) = (parts.next()?, parts.next()?, parts.next()?);
+        let host = parts.next()?;
+        let app = parts.next()?;
+        let stream = parts.next()?;
         let whole = parts.next().is_none() && !scheme.is_empty() && !host.is_empty();
         (whole && !app.is_empty() && !stream.is_empty()).then_some(Self { app, stream, query })
     }

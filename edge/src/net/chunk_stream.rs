@@ -227,7 +227,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
                 Err(()) => break,
             }
             self.count(COUNT_EVERY);
-            (self.waits_since, self.unflushed) = (Instant::now(), true);
+            self.waits_since = Instant::now();
+            self.unflushed = true;
         }
         if self.unflushed && Pin::new(&mut self.socket).poll_flush(cx).is_ready() {
             self.unflushed = false;

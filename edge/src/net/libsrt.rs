@@ -217,7 +217,8 @@ impl Socket {
     /// Listens on a free loopback port.
     pub(crate) fn listen(admit: Admit, idle_timeout: Duration) -> Result<(Self, SocketAddr), Error> {
         let socket = Self::new()?.non_blocking()?;
-        let (api, id) = (socket.api, socket.id);
+        let api = socket.api;
+        let id = socket.id;
         api.set(id, Flag::PeerIdleTimeout, &millis(idle_timeout))?;
         let bound = socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
         // SAFETY: `on_caller` converts its first argument back.
@@ -228,7 +229,8 @@ impl Socket {
     /// A socket that delivers every message, in order and as soon as it can. All that are bound to one address share its port and threads.
     pub(crate) fn reliable(at: SocketAddr, bytes_per_second: i64) -> Result<(Self, SocketAddr), Error> {
         let socket = Self::new()?.non_blocking()?;
-        let (api, id) = (socket.api, socket.id);
+        let api = socket.api;
+        let id = socket.id;
         [Flag::DeliversOnTime, Flag::DropsLatePackets].into_iter().try_for_each(|flag| api.set(id, flag, &[0]))?;
         api.set(id, Flag::BytesPerSecondMax, &bytes_per_second.to_ne_bytes())?;
         at.is_ipv6().then(|| api.set(id, Flag::Ipv6Only, &1_i32.to_ne_bytes())).transpose()?;
@@ -237,7 +239,9 @@ impl Socket {
 
     fn bind(&self, at: SocketAddr) -> Result<SocketAddr, Error> {
         // A `sockaddr_in` or `sockaddr_in6`, whose second field is the port.
-        let (address, mut bound, mut bound_len) = (SockAddr::from(at), [0_u16; 14], 28);
+        let address = SockAddr::from(at);
+        let mut bound = [0_u16; 14];
+        let mut bound_len = 28;
         // SAFETY: both addresses are valid for the lengths given.
         unsafe {
             self.api.check((self.api.srt_bind)(self.id, address.as_ptr().cast(), address.len().cast_signed()))?;
@@ -266,7 +270,8 @@ impl Socket {
         latency: Option<Duration>,
     ) -> Result<Self, Error> {
         let socket = Self::new()?.non_blocking()?;
-        let (api, id) = (socket.api, socket.id);
+        let api = socket.api;
+        let id = socket.id;
         api.set(id, Flag::Passphrase, passphrase.unwrap_or_default().as_bytes())?;
         for flag in [Flag::PeerLatency, Flag::ReceiveLatency] {
             latency.map(|latency| api.set(id, flag, &millis(latency))).transpose()?;
@@ -327,7 +332,8 @@ impl Socket {
     }
 
     fn number(&self, flag: Flag) -> Result<u32, Error> {
-        let (mut value, mut size): (c_int, c_int) = (0, 4);
+        let mut value: c_int = 0;
+        let mut size: c_int = 4;
         // SAFETY: callers name flags of four bytes.
         self.api.check(unsafe {
             (self.api.srt_getsockflag)(self.id, flag as c_int, (&raw mut value).cast(), &raw mut size)

@@ -44,7 +44,8 @@ impl Outbound {
     /// The permitted addresses of a server; at least one. The caller must connect to these, and not resolve the name again.
     pub(crate) async fn addresses(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, Error> {
         let found = tokio::net::lookup_host((host.trim_matches(['[', ']']), port)).await;
-        let (found, special) = (found.map_err(|_| Error::Name { host: host.to_owned() })?, Networks::special());
+        let found = found.map_err(|_| Error::Name { host: host.to_owned() })?;
+        let special = Networks::special();
         let permitted: Vec<_> =
             found.filter(|at| !special.contains(at.ip()) || self.allowed.contains(at.ip())).collect();
         if permitted.is_empty() {

@@ -63,7 +63,10 @@ impl RedisConfig {
         match (&mut config.topology, env.text("REDIS_SENTINEL_USERNAME"), secret(env, "REDIS_SENTINEL_PASSWORD")) {
             (_, None, None) => {}
             (_, Some(_), None) => env.mistake("REDIS_SENTINEL_USERNAME", "needs REDIS_SENTINEL_PASSWORD"),
-            (Topology::Sentinel { username, password, .. }, user, secret) => (*username, *password) = (user, secret),
+            (Topology::Sentinel { username, password, .. }, user, secret) => {
+                *username = user;
+                *password = secret;
+            }
             (_, _, Some(_)) => env.mistake("REDIS_SENTINEL_PASSWORD", "needs a REDIS_URL with redis-sentinel://"),
         }
         let authority = env.text("REDIS_CA_FILE").map(PathBuf::from);

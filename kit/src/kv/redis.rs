@@ -106,11 +106,13 @@ impl Redis {
 
 impl Shared {
     async fn maintain_pooled(self: Arc<Self>, index: usize) {
-        let (mut backoff, mut logged) = (BACKOFF_MIN, String::new());
+        let mut backoff = BACKOFF_MIN;
+        let mut logged = String::new();
         for attempt in 0.. {
             let fault = match open_primary(&self.config, attempt).await {
                 Ok((connection, driver)) => {
-                    (backoff, logged) = (BACKOFF_MIN, String::new());
+                    backoff = BACKOFF_MIN;
+                    logged = String::new();
                     self.pool[index].send_replace(Some(connection.clone()));
                     let fault = tokio::select! {
                         _ = driver => Fault::Closed,
@@ -150,12 +152,14 @@ impl Shared {
     }
 
     async fn maintain_subscriber(self: Arc<Self>) {
-        let (mut backoff, mut was_subscribed) = (BACKOFF_MIN, false);
+        let mut backoff = BACKOFF_MIN;
+        let mut was_subscribed = false;
         for attempt in 0.. {
             let Err(fault) = self.listen(attempt, was_subscribed).await;
             tracing::debug!(error = %fault, "not subscribed to Redis");
             if self.subscriber.send_replace(None).is_some() {
-                (backoff, was_subscribed) = (BACKOFF_MIN, true);
+                backoff = BACKOFF_MIN;
+                was_subscribed = true;
             }
             back_off(&mut backoff).await;
         }

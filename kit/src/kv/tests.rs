@@ -84,7 +84,8 @@ async fn proxy(target: watch::Receiver<String>) -> String {
 
 #[tokio::test]
 async fn demoted_primary_is_unavailable_until_the_address_leads_to_the_new_one() {
-    let (old, new) = (TestRedis::start(), TestRedis::start());
+    let old = TestRedis::start();
+    let new = TestRedis::start();
     let target = watch::Sender::new(old.addr());
     let config = config(&[("REDIS_ADDR", &proxy(target.subscribe()).await)]);
     let kv = Redis::connect(&config).await.unwrap();
@@ -110,7 +111,8 @@ async fn demoted_primary_is_unavailable_until_the_address_leads_to_the_new_one()
 async fn sentinel_has_its_own_credentials() {
     let primary = Server::start("requirepass data", &[]).await;
     let monitor = format!("sentinel monitor ks {} 1\nsentinel auth-pass ks data", primary.address.replace(':', " "));
-    let (user, password) = (("REDIS_SENTINEL_USERNAME", "ks"), ("REDIS_SENTINEL_PASSWORD", "watch"));
+    let user = ("REDIS_SENTINEL_USERNAME", "ks");
+    let password = ("REDIS_SENTINEL_PASSWORD", "watch");
     for (protection, credentials) in [
         ("", &[][..]),
         ("requirepass watch", &[password]),
@@ -195,7 +197,9 @@ async fn tls_cluster_member_is_verified_by_its_address_or_the_configured_name() 
     std::fs::write(&ca_file, trusted.concat()).unwrap();
     let identity = |file| format!("tls-cert-file {0}.pem\ntls-key-file {0}.key", dir.join(file).display());
 
-    let (ports, buses, mut shards) = ([free_port(), free_port()], [free_port(), free_port()], Vec::new());
+    let ports = [free_port(), free_port()];
+    let buses = [free_port(), free_port()];
+    let mut shards = Vec::new();
     for ((port, bus), slots) in ports.into_iter().zip(buses).zip(["0 8000", "8001 16383"]) {
         let tls = format!("tls-port {port}\ntls-cluster yes\ntls-auth-clients no\ntls-ca-cert-file {ca_file}");
         let shard =

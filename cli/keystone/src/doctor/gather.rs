@@ -181,7 +181,8 @@ async fn public(facts: &mut Facts) {
     let Some(host) = edge.host_str().map(str::to_owned) else { return };
     for (name, default) in [("RTMP_BASE_URL", 1935), ("SRT_BASE_URL", 10080)] {
         let Some(url) = facts.setting(name).and_then(|value| Url::parse(value).ok()) else { continue };
-        let (at, port) = (url.host_str().unwrap_or(&host).to_owned(), url.port().unwrap_or(default));
+        let at = url.host_str().unwrap_or(&host).to_owned();
+        let port = url.port().unwrap_or(default);
         let knocked = if name == "RTMP_BASE_URL" {
             web::open_tcp("RTMP".to_owned(), &at, port).await
         } else {

@@ -31,8 +31,8 @@ const FOREIGN_ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
 /// `url` must be one of TCP or TLS. `edge` is a WebRTC candidate.
 pub(super) async fn inspect(url: &TurnUrl, secret: &str, edge: Option<IpAddr>) -> ProbeResult<Relay> {
-    let (credentials, host) =
-        (Credentials::new(secret, "doctor", kit::clock::unix()), url.host.trim_matches(['[', ']']));
+    let credentials = Credentials::new(secret, "doctor", kit::clock::unix());
+    let host = url.host.trim_matches(['[', ']']);
     let inspection = async {
         let socket = TcpStream::connect((host, url.port)).await?;
         if !url.tls {
@@ -69,7 +69,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Client<S> {
 
     /// Returns the error code, or `None` on success.
     async fn request(&mut self, method: u16, peer: Option<IpAddr>) -> anyhow::Result<Option<u16>> {
-        let (transaction, mut bytes): (Transaction, _) = (kit::random::bytes(), Vec::new());
+        let transaction: Transaction = kit::random::bytes();
+        let mut bytes = Vec::new();
         let mut writer = Writer::new(Class::Request, method, &transaction, &mut bytes);
         writer = match peer {
             // A permission ignores the port.

@@ -34,7 +34,8 @@ impl Outgoing {
 
     /// Appends a tag as the chunks of one message.
     pub(super) fn push_tag(&mut self, tag: &Tag<Body>) {
-        let (header, (prefix, data)) = (header(tag), tag.body.parts());
+        let header = header(tag);
+        let (prefix, data) = tag.body.parts();
         let first_len = data.len().min(CHUNK_LEN - prefix.len());
         self.push_head(&header, false, prefix);
         self.push(data.slice(..first_len));
@@ -112,12 +113,13 @@ mod tests {
     #[test]
     fn a_long_one_is_cut_as_a_message_is() {
         for (time, len) in [(7, 1), (7, CHUNK_LEN), (7, CHUNK_LEN + 1), (u32::MAX, 3 * CHUNK_LEN)] {
-            let (track, mut tags) =
-                (media::Track::new(media::TrackId::AUDIO, media::codec::Codec::Mp3, ""), Vec::new());
+            let track = media::Track::new(media::TrackId::AUDIO, media::codec::Codec::Mp3, "");
+            let mut tags = Vec::new();
             let frame = media::Frame::new(&track, Default::default(), false, vec![5; len - 1]);
             media::format::flv::Muxer::default().push(&frame, &mut tags);
             let tag = Tag { timestamp: time, ..tags.remove(0) };
-            let (mut pieces, mut message) = (Outgoing::default(), Vec::new());
+            let mut pieces = Outgoing::default();
+            let mut message = Vec::new();
             pieces.push_tag(&tag);
             push_message(&header(&tag), &Tag::<Bytes>::from(tag).body, CHUNK_SIZE, &mut message);
             assert!(pieces.into_bytes() == message, "{len} bytes at {time}");
@@ -127,7 +129,8 @@ mod tests {
     #[test]
     fn pieces_go_in_order_however_few_bytes_are_taken_at_a_time() {
         for step in 1..9 {
-            let (mut outgoing, mut sent) = (Outgoing::default(), Vec::<u8>::new());
+            let mut outgoing = Outgoing::default();
+            let mut sent = Vec::<u8>::new();
             for piece in ["a", "", "bcd", "ef"] {
                 outgoing.push(Bytes::from_static(piece.as_bytes()));
             }

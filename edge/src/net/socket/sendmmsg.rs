@@ -42,7 +42,8 @@ impl<const LEN: usize> Control<LEN> {
         // SAFETY: all fields are integers.
         let mut control: Self = unsafe { zeroed() };
         let len = control.data.iter_mut().zip(value).map(|(to, byte)| *to = byte).count();
-        (control.header.cmsg_level, control.header.cmsg_type) = (level, kind);
+        control.header.cmsg_level = level;
+        control.header.cmsg_type = kind;
         control.header.cmsg_len = size_of::<libc::cmsghdr>() + len;
         control
     }
@@ -82,12 +83,16 @@ pub(super) fn send_messages(socket: BorrowedFd<'_>, buffer: &[u8], messages: &[M
         Some((SockAddr::from(message.to), vector, Controls::new(message)))
     });
     // SAFETY: all fields are integers or pointers, which may be null.
-    let (mut headers, mut count): ([libc::mmsghdr; MESSAGES_MAX], _) = (unsafe { zeroed() }, 0);
+    let mut headers: [libc::mmsghdr; MESSAGES_MAX] = unsafe { zeroed() };
+    let mut count = 0;
     for (header, (to, vector, controls)) in headers.iter_mut().zip(parts.iter_mut().map_while(Option::as_mut)) {
         let header = &mut header.msg_hdr;
-        (header.msg_name, header.msg_namelen) = (to.as_ptr().cast_mut().cast(), to.len());
-        (header.msg_iov, header.msg_iovlen) = (vector, 1);
-        (header.msg_control, header.msg_controllen) = (std::ptr::from_mut(controls).cast(), size_of::<Controls>());
+        header.msg_name = to.as_ptr().cast_mut().cast();
+        header.msg_namelen = to.len();
+        header.msg_iov = vector;
+        header.msg_iovlen = 1;
+        header.msg_control = std::ptr::from_mut(controls).cast();
+        header.msg_controllen = size_of::<Controls>();
         count += 1;
     }
     // SAFETY: the first `count` headers point into `parts` and `buffer`, which outlive the call and which the kernel only reads.

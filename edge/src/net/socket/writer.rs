@@ -113,7 +113,8 @@ impl Writer {
         let mut loss = self.flush(socket);
         let count = if self.is_blocked() { 0 } else { transmit(socket.as_fd(), buffer, messages, &mut loss) };
         if count < messages.len() {
-            let (mut backlog, now) = (self.backlog.lock(), Instant::now());
+            let mut backlog = self.backlog.lock();
+            let now = Instant::now();
             let is_stale = backlog.chunks.front().is_some_and(|(since, _)| now - *since > self.delay_max);
             for message in messages.iter().skip(count) {
                 if is_stale || backlog.bytes >= BACKLOG_BYTES_MAX {
@@ -217,7 +218,8 @@ mod tests {
         allow_fragments(&sender).unwrap();
         sender.set_nonblocking(true).unwrap();
         receiver.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-        let (writer, to) = (Writer::new(delay_max), receiver.local_addr().unwrap());
+        let writer = Writer::new(delay_max);
+        let to = receiver.local_addr().unwrap();
         let bytes: Vec<_> = (0..PACKETS).flat_map(|number| number.to_be_bytes().repeat(PACKET_LEN / 4)).collect();
         let mut lost = 0;
         for half in bytes.chunks(bytes.len() / 2) {

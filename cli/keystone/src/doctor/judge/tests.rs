@@ -135,11 +135,20 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         ("quotas", Verdict::Warn, |f| report(f).registration_open = true),
         ("seals", Verdict::Warn, |f| report(f).seals.stale = 3),
         ("seals", Verdict::Fail, |f| report(f).seals.unreadable = 1),
-        ("webhooks", Verdict::Warn, |f| (report(f).webhooks.total, report(f).webhooks.failing) = (2, 1)),
-        ("webhooks", Verdict::Warn, |f| (report(f).webhooks.total, report(f).webhooks.disabled) = (2, 1)),
+        ("webhooks", Verdict::Warn, |f| {
+            report(f).webhooks.total = 2;
+            report(f).webhooks.failing = 1;
+        }),
+        ("webhooks", Verdict::Warn, |f| {
+            report(f).webhooks.total = 2;
+            report(f).webhooks.disabled = 1;
+        }),
         ("problems", Verdict::Warn, |f| f.problems = Some(Ok(vec![proto::api::ClusterProblem::default()]))),
         ("sources", Verdict::Warn, |f| report(f).sources_failing = Some(2)),
-        ("restreams", Verdict::Warn, |f| (report(f).restreams.total, report(f).restreams.failing) = (2, 1)),
+        ("restreams", Verdict::Warn, |f| {
+            report(f).restreams.total = 2;
+            report(f).restreams.failing = 1;
+        }),
         ("migrations", Verdict::Warn, |f| f.postgres.as_mut().unwrap().as_mut().unwrap().migration = Some(i32::MAX)),
         ("secrets", Verdict::Fail, |f| set(f, "JWT_SECRET", "change-me-change-me-change-me-change-me")),
         ("secrets", Verdict::Fail, |f| set(f, "REDIS_PASSWORD", "short")),
@@ -152,7 +161,8 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         ("redis-persist", Verdict::Warn, |f| f.redis.as_mut().unwrap().as_mut().unwrap().aof = false),
         ("redis-evict", Verdict::Fail, |f| {
             let redis = f.redis.as_mut().unwrap().as_mut().unwrap();
-            (redis.policy, redis.maxmemory) = ("allkeys-lru".to_owned(), 1 << 20);
+            redis.policy = "allkeys-lru".to_owned();
+            redis.maxmemory = 1 << 20;
         }),
         ("redis", Verdict::Fail, |f| f.redis.as_mut().unwrap().as_mut().unwrap().role = "slave".to_owned()),
         ("tls", Verdict::Fail, |f| f.tls[0].1 = Err("certificate expired".to_owned())),
@@ -189,7 +199,8 @@ fn a_bad_certificate_is_one_failure_with_its_own_remedy() {
         (CertificateError::UnknownIssuer, "intermediate"),
         (CertificateError::NotValidForName, "for this name"),
     ] {
-        let (mut facts, error) = (well(), Error::from(error).to_string());
+        let mut facts = well();
+        let error = Error::from(error).to_string();
         for path in &mut facts.paths {
             path.got = Err(error.clone());
         }
