@@ -12,7 +12,7 @@ const OPTIONS: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 pub struct RecordingsConfig {
     /// `RECORDINGS_URL`: `file:///folder`, `s3://bucket/path`, `gs://bucket/path` or `az://container/path`; default `off`.
     pub url: Url,
-    /// `RECORDINGS_SPOOL`: folder on this machine where segments are written before they are uploaded; default `/tmp/keystone-recordings`.
+    /// `RECORDINGS_SPOOL`: folder on this machine where segments wait for a bucket, or for a folder that is slow or failing; default `/tmp/keystone-recordings`.
     pub spool: PathBuf,
     /// `RECORDINGS_MIN_FREE_MB`: recordings stop when a disk has less free; default 1024, or a tenth of a smaller disk.
     pub min_free_bytes: Option<u64>,

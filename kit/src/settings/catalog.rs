@@ -152,7 +152,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["RECORDINGS_URL"], Value("off"), "where [recordings](recordings.md) are stored: `file:///folder`, `s3://bucket/path`, `gs://bucket/path` or `az://container/path`. Edges read the store's credentials from variables that begin with `AWS_`, `GOOGLE_` or `AZURE_`"),
         ] },
         Topic { title: "Recording spool", reader: Reader::Edge, settings: &[
-            Setting(&["RECORDINGS_SPOOL"], Value("/tmp/keystone-recordings"), "folder where segments are written before they are uploaded; keep it on a persistent volume"),
+            Setting(&["RECORDINGS_SPOOL"], Value("/tmp/keystone-recordings"), "folder where segments wait for a bucket, or for a `file://` store that is slow or failing; a healthy `file://` store gets them directly. Keep it on a persistent volume"),
             Setting(&["RECORDINGS_MIN_FREE_MB"], Described("1024, or a tenth of a smaller disk"), "recordings stop when the disk of the spool or of a `file://` store has less free space"),
         ] },
     ]),
