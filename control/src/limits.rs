@@ -86,8 +86,8 @@ pub struct Limits {
     // Random per process, so that an attacker cannot choose a key that collides with another's.
     hasher: RandomState,
     metrics: Metrics,
-    attempts: Arc<attempts::State>,
-    uploads: Arc<uploads::State>,
+    attempts: Arc<attempts::AttemptState>,
+    uploads: Arc<uploads::UploadState>,
 }
 
 proto::debug_fields!(Limits {});

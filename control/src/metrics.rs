@@ -1,16 +1,12 @@
 //! control-api's metrics. Label values come from fixed sets (route patterns, methods, statuses, enums), never from streams or addresses.
 
-use ::gossip::{Error, Event, Size};
+use ::gossip::{BusiestStreams, Error, Event, SessionCount, Size};
 use cluster::{
     hooks::{HookOutcome, Refusal},
     nodes::{health::Cause, heartbeat::VersionVerdict},
 };
 use kit::metrics::MetricRegistry;
-use proto::{
-    node::NodeState,
-    session::{Protocol, Role},
-    srs::hook::Action,
-};
+use proto::{node::NodeState, srs::hook::Action};
 use std::time::Duration;
 
 /// Upper bounds of the latency histogram, in seconds.
@@ -227,31 +223,31 @@ kit::metrics! {
     }
 }
 
+/// The figures of a node that takes streams.
+#[derive(Debug, Clone, Copy)]
+pub struct NodeGauges {
+    pub streams: u32,
+    pub heartbeat_age_ms: u64,
+}
+
 impl ClusterMetrics {
-    /// Sets all gauges: the open sessions by role and protocol, how many streams are live and the viewers of the [`RANKED`] busiest, the
-    /// membership's version, and for each node that takes streams, its stream count and the age of its last heartbeat in milliseconds.
-    pub fn set(
-        &self,
-        sessions: Vec<(Role, Protocol, usize)>,
-        (live, viewers): (usize, Vec<u32>),
-        version: u64,
-        nodes: &[(u32, u64)],
-    ) {
-        for (role, protocol, count) in sessions {
+    /// Sets all gauges. `busiest` has the first [`RANKED`] streams, and `version` is that of the membership.
+    pub fn set(&self, sessions: Vec<SessionCount>, busiest: BusiestStreams, version: u64, nodes: &[NodeGauges]) {
+        for SessionCount { role, protocol, count } in sessions {
             self.sessions.with_label_values(&[role.as_str(), protocol.as_str()]).set(gauge(count));
         }
-        self.live.set(gauge(live));
-        for (rank, viewers) in RANKS.iter().zip(viewers.into_iter().chain(std::iter::repeat(0))) {
+        self.live.set(gauge(busiest.live));
+        for (rank, viewers) in RANKS.iter().zip(busiest.viewers.into_iter().chain(std::iter::repeat(0))) {
             self.top.with_label_values(&[rank]).set(i64::from(viewers));
         }
         self.membership.set(i64::try_from(version).unwrap_or(i64::MAX));
-        let streams = || nodes.iter().map(|(streams, _)| u64::from(*streams));
+        let streams = || nodes.iter().map(|node| u64::from(node.streams));
         let mean = streams().sum::<u64>().saturating_mul(1000).checked_div(nodes.len() as u64).unwrap_or_default();
         for (of, count) in [("fullest", streams().max()), ("emptiest", streams().min()), ("mean_milli", Some(mean))] {
             let count = i64::try_from(count.unwrap_or_default()).unwrap_or(i64::MAX);
             self.placed.with_label_values(&[of]).set(count);
         }
-        let oldest = nodes.iter().map(|(_, age_ms)| *age_ms).max().unwrap_or_default();
+        let oldest = nodes.iter().map(|node| node.heartbeat_age_ms).max().unwrap_or_default();
         self.heartbeat.set(Duration::from_millis(oldest).as_secs_f64());
     }
 }

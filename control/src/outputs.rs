@@ -49,7 +49,7 @@ impl Outputs {
         made.ok_or(ApiError::TooManyOutputs { limit: OUTPUTS_MAX })?;
         people::set_output_maker(&transaction, id, by.user).await?;
         let made = store::update(&transaction, id, None, None, body.latency_ms.map(latency_ms).transpose()?).await?;
-        self.quotas.check_restreams(&transaction, locked.0.owner).await?;
+        self.quotas.check_restreams(&transaction, locked.details.owner).await?;
         let detail = json!({ "name": name, "host": host(&made.url) });
         audit::commit(transaction, by, "stream.create_output", ("stream", stream), detail).await?;
         Ok(made)
@@ -88,7 +88,7 @@ impl Outputs {
         )
         .await?;
         if change.enabled == Some(true) {
-            self.quotas.check_restreams(&transaction, locked.0.owner).await?;
+            self.quotas.check_restreams(&transaction, locked.details.owner).await?;
         }
         let detail = json!({ "name": output.name, "host": host(&output.url), "enabled": output.enabled });
         audit::commit(transaction, by, "stream.update_output", ("stream", stream), detail).await?;

@@ -33,7 +33,9 @@ pub async fn of_services(ports: &Ports, edges: &[EdgeInfo]) -> Vec<ClusterProble
     for (control, problem) in silent_controls(&controls, now_ms) {
         let stopped =
             ports.kv.one(Cmd::get(&keys::control_stopped(&control.id))).await.and_then(|reply| reply.json::<bool>());
-        problems.extend(matches!(stopped, Ok(None)).then_some(problem));
+        if matches!(stopped, Ok(None)) {
+            problems.push(problem);
+        }
     }
     let url = ports.health.controls.own_url();
     problems.extend(wrong_control_clock(&url, kit::clock::correction_ms()));

@@ -106,7 +106,9 @@ impl AccountQuotas {
         let Some(admission) = admission else { return Ok(()) };
         let limits = limits(&self.defaults, &admission.overrides);
         // Encoders reconnect automatically; without a pause they would stream on at the same bitrate.
-        if let Some(limit) = limits.ingest_kbps.filter(|_| admission.cooling_down) {
+        if let Some(limit) = limits.ingest_kbps
+            && admission.cooling_down
+        {
             return Err(ApiError::QuotaExceeded(Exceeded { quota: Quota::IngestKbps, limit }));
         }
         check(Quota::LiveStreams, limits.live_streams, admission.others + 1).map_err(ApiError::QuotaExceeded)

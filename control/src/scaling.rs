@@ -90,7 +90,7 @@ pub async fn update(ports: &Ports, settings: &Settings) -> Result<(), ApiError> 
 }
 
 pub async fn capacity(ports: &Ports, settings: &Settings, row: &StreamRow) -> Result<Capacity, ApiError> {
-    let stream = &row.0;
+    let stream = &row.details;
     let start = stream.starts_at.map_or(0, unix).max(clock::unix());
     let end = start + u64::from(stream.duration_minutes.unwrap_or(DEFAULT_MINUTES)) * 60;
     let others = events(&ports.pg, start..end).await?.into_iter().filter(|other| other.id != stream.id);

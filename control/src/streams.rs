@@ -163,17 +163,18 @@ impl Streams {
     pub async fn update(&self, id: &StreamId, body: &UpdateStream, by: &Actor) -> Result<Stream, ApiError> {
         let mut settings = self.check(body.clone())?;
         let (transaction, was) = self.lock(id, by).await?;
-        settings.imply_review(was.0.rehearsal, was.has_audience());
+        settings.imply_review(was.details.rehearsal, was.has_audience());
         let changed = apply(&transaction, &was, &settings).await?;
-        let action = match (was.0.rehearsal, changed.0.rehearsal) {
+        let action = match (was.details.rehearsal, changed.details.rehearsal) {
             (false, true) => "stream.rehearse",
             (true, false) => "stream.go_live",
             (false, false) | (true, true) => "stream.update",
         };
-        let became_private = was.0.visibility != Visibility::Private && changed.0.visibility == Visibility::Private;
+        let became_private =
+            was.details.visibility != Visibility::Private && changed.details.visibility == Visibility::Private;
         let may_exclude = became_private || body.audience.is_some();
         let lapsed = if may_exclude { tokens::revoke_lapsed(&transaction, Some(id), None).await? } else { Vec::new() };
-        let title = body.title.as_ref().map(|_| &changed.0.title);
+        let title = body.title.as_ref().map(|_| &changed.details.title);
         let fields = Vec::from_iter(settings.names());
         let detail = json!({ "title": title, "visibility": body.visibility, "fields": fields });
         audit::commit(transaction, by, action, ("stream", id), detail).await?;
@@ -216,7 +217,7 @@ impl Streams {
     }
 
     async fn announce(&self, changed: &StreamRow) {
-        if changed.0.owner_disabled {
+        if changed.details.owner_disabled {
             self.cache.stream_hidden(&changed.facts()).await;
         } else {
             self.cache.stream_changed(&changed.facts()).await;
@@ -273,19 +274,19 @@ impl Streams {
 
 /// Stores settings, with what they mean for the stream's recordings, and returns the changed stream.
 async fn apply(db: &impl Db, was: &StreamRow, settings: &Settings) -> Result<StreamRow, ApiError> {
-    let id = &was.0.id;
+    let id = &was.details.id;
     let affects_replays = settings.names().any(|name| ["visibility", "review_recordings"].contains(&name));
     let for_audience = if affects_replays { replays::for_audience(db, id).await? } else { Vec::new() };
     store::update(db, id, settings).await?;
     replays::keep_for_audience(db, &for_audience).await?;
     let changed = store::get(db, id).await?.ok_or(ApiError::StreamNotFound)?;
-    if changed.0.rehearsal && !was.0.rehearsal {
+    if changed.details.rehearsal && !was.details.rehearsal {
         replays::mark_rehearsal_start(db, id).await?;
     }
-    if was.0.rehearsal && !changed.0.rehearsal {
+    if was.details.rehearsal && !changed.details.rehearsal {
         broadcasts::went_live(db, id).await?;
     }
-    if was.0.review_recordings && !changed.0.review_recordings {
+    if was.details.review_recordings && !changed.details.review_recordings {
         replays::open_drafts(db, id).await?;
     }
     Ok(changed)

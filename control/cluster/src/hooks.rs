@@ -17,7 +17,7 @@ use crate::{
     nodes::health_table::HealthTable,
     sessions::session_id,
 };
-use credentials::{Presented, presented, validate_ticket};
+use credentials::{Expiry, Presented, presented, validate_ticket};
 use journal::Journal;
 use ports::HookPorts;
 use proto::{
@@ -150,7 +150,7 @@ impl<P: HookPorts> Hooks<P> {
         let Arrival { from, stream, .. } = *arrival;
         let ticket = self.ports.open_ticket(text, Scope { node: &from.node, service: &from.service, stream })?;
         // Whether expiry matters depends on the claim.
-        validate_ticket(&ticket, Role::Publish, hook.param(), self.unix(), true)?;
+        validate_ticket(&ticket, Role::Publish, hook.param(), self.unix(), Expiry::Ignored)?;
         if let Some(accepted) = self.claims.confirm(arrival, &ticket).await? {
             self.accept(hook, accepted).await;
         }

@@ -7,7 +7,7 @@
 pub mod fleet;
 pub mod ports;
 
-pub use fleet::LastSeen;
+pub use crate::nodes::health_table::LastSeen;
 
 use crate::{
     claims::{Claims, ports::ClaimStore as _, records::LiveClaim},

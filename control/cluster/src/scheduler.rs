@@ -87,10 +87,11 @@ pub fn assign<'a, Id: Copy>(edge: &EdgeId, offer: &Offer<'_>, jobs: &'a [Job<Id>
     }
     let surplus =
         own.iter().find(|job| job.age_ms >= SETTLE_MS && others_for(job).any(|other| other.held + 2 <= own.len()));
-    Changes {
-        take,
-        give_up: surplus.filter(|_| offer.hands_over && free.is_empty()).map(|job| job.id).into_iter().collect(),
-    }
+    let give_up = match surplus {
+        Some(job) if offer.hands_over && free.is_empty() => vec![job.id],
+        Some(_) | None => Vec::new(),
+    };
+    Changes { take, give_up }
 }
 
 #[cfg(test)]

@@ -28,23 +28,39 @@ impl Census {
     }
 }
 
+/// The number of open sessions with one role and protocol.
+#[derive(Debug, Clone, Copy)]
+pub struct SessionCount {
+    pub role: Role,
+    pub protocol: Protocol,
+    pub count: usize,
+}
+
+#[derive(Debug)]
+pub struct BusiestStreams {
+    /// The number of all live streams.
+    pub live: usize,
+    /// The viewer counts of the busiest ones, in descending order.
+    pub viewers: Vec<u32>,
+}
+
 impl Core {
     /// Open sessions by role and protocol, including zero counts.
-    pub fn open_by(&self) -> impl Iterator<Item = (Role, Protocol, usize)> + '_ {
+    pub fn open_by(&self) -> impl Iterator<Item = SessionCount> + '_ {
         let of = |(role, counts)| {
-            Protocol::ALL.into_iter().zip(counts).map(move |(protocol, count)| (role, protocol, count))
+            Protocol::ALL.into_iter().zip(counts).map(move |(protocol, count)| SessionCount { role, protocol, count })
         };
         Role::ALL.into_iter().zip(self.table.census.0).flat_map(of)
     }
 
     /// The number of live streams, and the viewer counts of the `most` busiest, in descending order. Takes one pass over the streams.
-    pub fn busiest(&self, most: usize) -> (usize, Vec<u32>) {
+    pub fn busiest(&self, most: usize) -> BusiestStreams {
         let live = self.table.shared.streams.iter().filter(|(_, _, heads)| heads.open > heads.viewers);
         let mut viewers: Vec<u32> = live.map(|(_, _, heads)| heads.viewers).collect();
         let count = viewers.len();
         viewers.sort_unstable_by_key(|viewers| Reverse(*viewers));
         viewers.truncate(most);
-        (count, viewers)
+        BusiestStreams { live: count, viewers }
     }
 
     /// Open publishers on each node that has open sessions.

@@ -73,6 +73,7 @@ mod table;
 mod view;
 mod wire;
 
+pub use census::{BusiestStreams, SessionCount};
 pub use codec::{FORMAT, Keys};
 pub use core::{Core, Event, Now, Output, ReconcileReason};
 pub use error::Error;

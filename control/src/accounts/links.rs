@@ -126,7 +126,7 @@ impl Accounts {
         let mut import = UserImport::default();
         for (row, person) in list.iter().zip(people) {
             let Some(user) = insert(&transaction, person, UserRole::User, watch_only, by).await? else {
-                import.rows.push(report(row, false));
+                import.rows.push(report(row, InviteOutcome::Exists));
                 continue;
             };
             let (code, _) = put_code(&transaction, user.id, Purpose::Invitation).await?;
@@ -134,7 +134,9 @@ impl Accounts {
                 outbox.queue(&transaction, Purpose::Invitation, &user, &code, Dispatch::Job).await?;
                 import.mail_queued = true;
             }
-            import.rows.push(InvitedRow { url: Some(reset_link(origin, &code.expose())), ..report(row, true) });
+            import
+                .rows
+                .push(InvitedRow { url: Some(reset_link(origin, &code.expose())), ..report(row, InviteOutcome::New) });
         }
         transaction.commit().await?;
         Ok(import)
@@ -165,15 +167,15 @@ async fn put_code(db: &impl Db, of: UserId, purpose: Purpose) -> Result<(ResetCo
     if resets::put(db, of, &code, expires_at).await? { Ok((code, expires_at)) } else { Err(ApiError::UserNotFound) }
 }
 
-fn report(row: &Row, is_new: bool) -> InvitedRow {
+/// `outcome` applies if the row is valid.
+fn report(row: &Row, outcome: InviteOutcome) -> InvitedRow {
     let person = row.person.as_ref();
     InvitedRow {
         line: row.line,
         email: person.map(|person| person.email.as_str().to_owned()).unwrap_or_default(),
         display_name: person.map(|person| person.name.clone()).unwrap_or_default(),
         outcome: match person {
-            Ok(_) if is_new => InviteOutcome::New,
-            Ok(_) => InviteOutcome::Exists,
+            Ok(_) => outcome,
             Err(_) => InviteOutcome::Invalid,
         },
         error: person.err().map(ToString::to_string),

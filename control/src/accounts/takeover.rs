@@ -21,7 +21,7 @@ pub async fn revoke_sharing(db: &impl Db, user: UserId) -> StoreResult<Vec<(Stre
     let mut revoked = tokens::revoke_own(db, user).await?;
     for stream in people::lock_managed(db, user).await? {
         people::disable_outputs(db, &stream, user).await?;
-        revoked.extend(tokens::revoke_issued(db, &stream, user, true).await?);
+        revoked.extend(tokens::revoke_issued(db, &stream, user, tokens::Links::Revoke).await?);
     }
     for stream in streams::of_owner(db, user).await? {
         outputs::disable_all(db, &stream.id).await?;

@@ -74,8 +74,10 @@ pub fn excerpts(all: &[Part], replay: &PublishReplay) -> Result<Vec<Excerpt>, In
     if replay.from_ms >= all[first].duration_ms {
         return invalid("from_ms", "must be before the end of the recording");
     }
-    let trim =
-        |at| Trim { from_ms: if at == first { replay.from_ms } else { 0 }, to_ms: replay.to_ms.filter(|_| at == last) };
+    let trim = |at| Trim {
+        from_ms: if at == first { replay.from_ms } else { 0 },
+        to_ms: if at == last { replay.to_ms } else { None },
+    };
     if replay.to_ms.is_some_and(|to_ms| to_ms <= trim(last).from_ms || to_ms > all[last].duration_ms) {
         return invalid("to_ms", "must be after from_ms, and within the recording");
     }

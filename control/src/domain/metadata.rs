@@ -60,6 +60,9 @@ pub fn valid_viewer_id(text: &str) -> Option<String> {
 /// Checks and trims the viewer id of a new token.
 pub fn viewer_id(token: &CreateToken) -> Result<Option<String>, Invalid> {
     let rule = "needs a play token, and 1 to 128 visible characters without control or text direction characters";
-    let checked = |id| valid_viewer_id(id).filter(|_| token.action == Role::Play);
-    token.viewer_id.as_deref().map(|id| checked(id).ok_or(Invalid { field: "viewer_id", rule })).transpose()
+    let Some(given) = token.viewer_id.as_deref() else { return Ok(None) };
+    match valid_viewer_id(given) {
+        Some(id) if token.action == Role::Play => Ok(Some(id)),
+        Some(_) | None => Err(Invalid { field: "viewer_id", rule }),
+    }
 }

@@ -52,7 +52,7 @@ impl Destination {
         let url = change.url.as_deref().unwrap_or(&self.url);
         let old = server(&self.url)?;
         let new = server(url)?;
-        let passphrase = self.passphrase.as_deref().filter(|_| new.scheme() == "srt");
+        let passphrase = if new.scheme() == "srt" { self.passphrase.as_deref() } else { None };
         if (old.scheme(), old.host(), old.port()) != (new.scheme(), new.host(), new.port()) {
             let rule = "must be entered again when the server changes";
             if change.stream_key.is_none() && !self.stream_key.is_empty() {

@@ -165,7 +165,9 @@ fn people_in(line: &str) -> Vec<Result<Person, RowError>> {
         let words = cell.split_whitespace().take(PEOPLE_MAX + 1).map(str::to_owned);
         let (found, name): (Vec<_>, Vec<_>) = words.partition(|word| word.contains('@'));
         addresses.extend(found.into_iter().take(PEOPLE_MAX + 1 - addresses.len()));
-        names.extend((!name.is_empty()).then(|| name.join(" ")));
+        if !name.is_empty() {
+            names.push(name.join(" "));
+        }
     }
     match (addresses.as_slice(), names.len()) {
         (_, 0) => addresses.iter().map(|address| person(address, "")).collect(),

@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use url::Url;
 
 /// The default iframe size, in pixels.
-const FRAME: (u32, u32) = (640, 360);
+const WIDTH: u32 = 640;
+const HEIGHT: u32 = 360;
 
 /// The preview data of a public stream. URLs are absolute.
 #[derive(Debug)]
@@ -73,25 +74,26 @@ impl Preview<'_> {
     }
 }
 
-/// The largest 16:9 size within the limits, at most [`FRAME`].
+/// The largest 16:9 size within the limits, at most [`WIDTH`] by [`HEIGHT`].
 fn fit(width_max: Option<u32>, height_max: Option<u32>) -> (u32, u32) {
-    let width = width_max.unwrap_or(FRAME.0).min(FRAME.0);
-    let height = height_max.unwrap_or(FRAME.1).min(FRAME.1);
-    if width * FRAME.1 > height * FRAME.0 {
-        (height * FRAME.0 / FRAME.1, height)
-    } else {
-        (width, width * FRAME.1 / FRAME.0)
-    }
+    let width = width_max.unwrap_or(WIDTH).min(WIDTH);
+    let height = height_max.unwrap_or(HEIGHT).min(HEIGHT);
+    if width * HEIGHT > height * WIDTH { (height * WIDTH / HEIGHT, height) } else { (width, width * HEIGHT / WIDTH) }
 }
 
 /// The stream of a watch or embed URL, if the URL belongs to `origin`.
 pub fn stream_at(url: &str, origin: &str) -> Option<StreamId> {
     let url = Url::parse(url).ok()?;
     let origin = Url::parse(origin).ok()?;
-    let mut path = url.path_segments().filter(|_| url.host() == origin.host() && url.port() == origin.port())?;
-    let stream = matches!(path.next()?, "watch" | "embed").then(|| path.next())??;
-    let is_last = path.all(str::is_empty);
-    StreamId::parse(stream).ok().filter(|_| is_last)
+    if url.host() != origin.host() || url.port() != origin.port() {
+        return None;
+    }
+    let mut path = url.path_segments()?;
+    if !matches!(path.next()?, "watch" | "embed") {
+        return None;
+    }
+    let stream = path.next()?;
+    if path.all(str::is_empty) { StreamId::parse(stream).ok() } else { None }
 }
 
 /// Escapes text for HTML content or a quoted attribute.

@@ -87,31 +87,50 @@ pub fn zone(text: Option<&str>) -> Result<Option<String>, Invalid> {
     Ok(text.filter(|text| !text.is_empty()).map(str::to_owned))
 }
 
-/// The host and port at the start of `text`, if those are well formed, and whether they are unlikely to be part of a password.
-fn server(text: &str) -> Option<bool> {
+/// How sure it is that a text starts with a host and port.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum HostMatch {
+    /// They are unlikely to be part of a password.
+    Clear,
+    /// They are well formed, but could be part of a password.
+    Possible,
+}
+
+/// Looks for a well-formed host and port at the start of `text`.
+fn server(text: &str) -> Option<HostMatch> {
     let authority = text.split(['/', '?']).next().filter(|it| !it.contains(['@', '#']))?;
     let url = Url::parse(&format!("http://{authority}")).ok()?;
-    Some(url.host_str().is_some_and(|host| host == "localhost" || host.starts_with('[')) || authority.contains('.'))
+    let is_clear =
+        url.host_str().is_some_and(|host| host == "localhost" || host.starts_with('[')) || authority.contains('.');
+    Some(if is_clear { HostMatch::Clear } else { HostMatch::Possible })
 }
 
 /// Splits `user:password@` off. Both the password and the path may contain `@`, `/`, `?` and `#`.
 fn split_login(text: &str) -> (Option<&str>, &str) {
     let has_colon = text.split(['/', '?']).next().is_some_and(|authority| authority.contains(':'));
-    if server(text).is_some_and(|is_clear| is_clear || !has_colon) {
+    if server(text).is_some_and(|host| host == HostMatch::Clear || !has_colon) {
         return (None, text);
     }
     let splits = || text.match_indices('@').filter_map(|(at, _)| Some((text.get(..at)?, text.get(at + 1..)?)));
-    let clear = splits().find(|(_, rest)| server(rest) == Some(true));
+    let clear = splits().find(|(_, rest)| server(rest) == Some(HostMatch::Clear));
     let split = clear.or_else(|| splits().find(|(_, rest)| server(rest).is_some()));
-    split.map_or((None, text), |(login, rest)| (Some(login), rest))
+    match split {
+        Some((login, rest)) => (Some(login), rest),
+        None => (None, text),
+    }
 }
 
 /// Decoded first, as a URL prescribes, and then as it was typed.
 fn logins(login: &str) -> Vec<(String, String)> {
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let decode = |text| percent_decode_str(text).decode_utf8().ok().map(String::from);
-    let mut logins: Vec<_> =
-        decode(user).zip(decode(password)).into_iter().chain([(user.to_owned(), password.to_owned())]).collect();
+    let mut logins = Vec::new();
+    if let Some(user) = decode(user)
+        && let Some(password) = decode(password)
+    {
+        logins.push((user, password));
+    }
+    logins.push((user.to_owned(), password.to_owned()));
     logins.dedup();
     logins
 }

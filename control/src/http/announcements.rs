@@ -24,7 +24,7 @@ pub async fn announcements(
     config: Data<Config>,
 ) -> Result<web::Json<Announcements>, ApiError> {
     mailer(&owner, &config)?;
-    streams.announcements(&owner.stream.0.id).await.map(web::Json)
+    streams.announcements(&owner.stream.details.id).await.map(web::Json)
 }
 
 /// Mail a stream's audience
@@ -41,7 +41,7 @@ pub async fn announce(
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Announcements>, ApiError> {
-    let id = &owner.stream.0.id;
+    let id = &owner.stream.details.id;
     streams.mail_audience(id, body.value.kind, &mailer(&owner, &config)?.origin, &owner.by).await?;
     streams.announcements(id).await.map(web::Json)
 }

@@ -66,7 +66,7 @@ pub async fn list(
 ) -> Result<web::Json<Page<Attendee>>, ApiError> {
     let AttendanceQuery { from, to, cursor, limit } = query.into_inner();
     let limit = PageQuery { cursor: None, limit }.limit()?;
-    read(&pg, &owner.stream.0.id, from..to, cursor, limit).await.map(web::Json)
+    read(&pg, &owner.stream.details.id, from..to, cursor, limit).await.map(web::Json)
 }
 
 /// Export a stream's attendance as CSV
@@ -81,7 +81,7 @@ pub async fn csv(
     query: Query<ExportQuery>,
     pg: Data<Pg>,
 ) -> Result<HttpResponse, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let ExportQuery { from, to, cursor } = query.into_inner();
     let people = read(&pg, stream, from..to, cursor, CSV_ROWS_MAX).await?;
     let file = csv_file(CSV_HEAD, people.items, line).await?;

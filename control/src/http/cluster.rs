@@ -31,8 +31,9 @@ const SOURCES_TIMEOUT: Duration = Duration::from_secs(1);
 pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
     let edges = entries::<EdgeInfo>(&ports.kv, keys::EDGES).await.ok();
     let now_ms = kit::clock::unix_ms();
-    let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
-    let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
+    let open = ports.sessions.open_by();
+    let live_streams = ports.sessions.busiest(0).live;
+    let count = |role| open.iter().filter(|sessions| sessions.role == role).map(|sessions| sessions.count as u64).sum();
     let mut problems = problems::of_services(&ports, edges.as_deref().unwrap_or_default()).await;
     if let Ok(Ok((named, count))) =
         tokio::time::timeout(SOURCES_TIMEOUT, sources::failing(&ports.pg, NAMED_SOURCES_MAX)).await

@@ -49,7 +49,7 @@ pub async fn create(
     };
     let transaction = streams.pg.begin().await?;
     let (row, key) = streams.create_in(&transaction, &body, &admin.by).await?;
-    drills::insert(&transaction, &row.0.id).await?;
+    drills::insert(&transaction, &row.details.id).await?;
     transaction.commit().await?;
     streams.cache.stream_changed(&row.facts()).await;
 
@@ -88,7 +88,7 @@ pub async fn move_stream(
     ports: Data<Ports>,
     kv: Data<Kv>,
 ) -> Result<HttpResponse, ApiError> {
-    let stream = stream_in_path(&req).await?.0.id;
+    let stream = stream_in_path(&req).await?.details.id;
     if !drills::exists(&ports.pg, &stream).await? {
         return Err(ApiError::StreamNotFound);
     }

@@ -1,7 +1,13 @@
 //! `/healthz` (liveness, without dependencies), `/readyz` (the state of each dependency) and `/metrics`.
 
 use super::{Right, caller::Guard};
-use crate::{config::Config, error::ApiError, metrics::RANKED, ports::Ports, store::pg::StoreError};
+use crate::{
+    config::Config,
+    error::ApiError,
+    metrics::{NodeGauges, RANKED},
+    ports::Ports,
+    store::pg::StoreError,
+};
 use actix_web::{
     HttpRequest, HttpResponse,
     http::{StatusCode, header},
@@ -92,7 +98,7 @@ fn read_gauges(ports: &Ports, allow_unknown_srs: bool) {
     let now_ms = clock::unix_ms();
     let nodes = ports.nodes.all();
     let infos = nodes.iter().filter_map(|(_, info)| info.as_ref());
-    let versions: Vec<_> = infos.map(|info| version(&info.version, allow_unknown_srs).0).collect();
+    let versions: Vec<_> = infos.map(|info| version(&info.version, allow_unknown_srs).verdict).collect();
     ports.metrics.nodes.count_versions(&versions);
     let states: Vec<_> = nodes.iter().filter_map(|(node, _)| ports.health.state(node)).collect();
     ports.metrics.nodes.count_states(&states);
@@ -100,8 +106,8 @@ fn read_gauges(ports: &Ports, allow_unknown_srs: bool) {
     let taking =
         nodes.iter().filter(|(node, _)| matches!(ports.health.state(node), Some(NodeState::Up | NodeState::Suspect)));
     let load = taking.map(|(node, info)| {
-        let age_ms = info.as_ref().map_or(0, |info| now_ms.saturating_sub(info.seen_at_ms));
-        (publishers.get(node).copied().unwrap_or_default(), age_ms)
+        let heartbeat_age_ms = info.as_ref().map_or(0, |info| now_ms.saturating_sub(info.seen_at_ms));
+        NodeGauges { streams: publishers.get(node).copied().unwrap_or_default(), heartbeat_age_ms }
     });
     let version = ports.fleet.membership().version;
     let sessions = ports.sessions.open_by();

@@ -40,7 +40,7 @@ pub async fn broadcasts(
     query: Query<PageQuery>,
     pg: Data<Pg>,
 ) -> Result<web::Json<Page<Broadcast>>, ApiError> {
-    listed(&pg, Some(&owner.stream.0.id), &query).await
+    listed(&pg, Some(&owner.stream.details.id), &query).await
 }
 
 /// List the broadcasts of all streams
@@ -78,7 +78,7 @@ pub struct Span {
     params(Span, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Sample>), (status = 404, description = "stream-not-found")))]
 pub async fn history(owner: Owner, query: Query<Span>, pg: Data<Pg>) -> Result<web::Json<Page<Sample>>, ApiError> {
-    let items = samples::list(&pg, &owner.stream.0.id, query.from, query.to, POINTS_MAX).await?;
+    let items = samples::list(&pg, &owner.stream.details.id, query.from, query.to, POINTS_MAX).await?;
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 

@@ -32,8 +32,9 @@ pub async fn create(
     streams: Data<Streams>,
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
-    let work =
-        async { StoredResponse::created(&streams.create_key(&owner.stream.0.id, &body.value, &owner.by).await?, None) };
+    let work = async {
+        StoredResponse::created(&streams.create_key(&owner.stream.details.id, &body.value, &owner.by).await?, None)
+    };
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
@@ -44,7 +45,7 @@ pub async fn create(
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<KeyInfo>), (status = 404, description = "stream-not-found")))]
 pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<KeyInfo>>, ApiError> {
-    let items = stream_keys::list(&**pg, &owner.stream.0.id).await?;
+    let items = stream_keys::list(&**pg, &owner.stream.details.id).await?;
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
@@ -56,6 +57,6 @@ pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<KeyInfo>>
     responses((status = 204), (status = 404, description = "stream-not-found, key-not-found")))]
 pub async fn revoke(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
     let key = Uuid::parse_str(req.match_info().query("key")).map_err(|_| ApiError::KeyNotFound)?;
-    streams.revoke_key(&owner.stream.0.id, key, &owner.by).await?;
+    streams.revoke_key(&owner.stream.details.id, key, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -14,7 +14,7 @@ use cluster::{
     claims::ports::ClaimStore as _,
     nodes::{
         drain as rules,
-        heartbeat::{VersionVerdict, version},
+        heartbeat::{VersionSupport, VersionVerdict, version},
     },
 };
 use kit::{
@@ -112,7 +112,7 @@ impl NodeList {
     }
 
     fn warnings(&self, info: &NodeInfo) -> Vec<String> {
-        let (verdict, lines) = version(&info.version, self.allow_unknown_srs);
+        let VersionSupport { verdict, lines } = version(&info.version, self.allow_unknown_srs);
         match verdict {
             VersionVerdict::Fine | VersionVerdict::Warn => lines,
             VersionVerdict::Refuse => lines.into_iter().map(|line| format!("not supported: {line}")).collect(),

@@ -139,7 +139,9 @@ pub async fn begin(
     // Browsers send the oldest cookie first.
     for (name, value) in cookies(&req).filter(|(name, _)| name.starts_with(FLOW_PREFIX)).rev() {
         bytes += value.len();
-        changes.extend((bytes > FLOWS_BYTES_MAX).then(|| removal(&req, &config, name)));
+        if bytes > FLOWS_BYTES_MAX {
+            changes.push(removal(&req, &config, name));
+        }
     }
     Ok(found(url.as_str(), changes))
 }

@@ -44,18 +44,25 @@ impl StoredResponse {
         Ok(Self { status: status.as_u16(), location, body, request: String::new() })
     }
 
-    fn response(&self, replayed: bool) -> HttpResponse {
+    fn response(&self, delivery: Delivery) -> HttpResponse {
         let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::OK);
         let mut response = HttpResponse::build(status);
         response.insert_header((header::CACHE_CONTROL, "no-store"));
         if let Some(location) = &self.location {
             response.insert_header((header::LOCATION, location.as_str()));
         }
-        if replayed {
+        if delivery == Delivery::Replayed {
             response.insert_header(("idempotency-replayed", "true"));
         }
         response.json(&self.body)
     }
+}
+
+/// Whether a response goes to the request that did the work, or to a repetition of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Delivery {
+    First,
+    Replayed,
 }
 
 /// Stores responses by idempotency key.
@@ -75,7 +82,7 @@ impl Idempotency {
         body_hash: &str,
         work: impl Future<Output = Result<StoredResponse, ApiError>>,
     ) -> Result<HttpResponse, ApiError> {
-        let Some(key) = key(req)? else { return Ok(work.await?.response(false)) };
+        let Some(key) = key(req)? else { return Ok(work.await?.response(Delivery::First)) };
         let request = sha256_hex(format!("{} {} {body_hash}", req.method(), req.path()).as_bytes());
         let key = keys::idempotency(&scope.to_string(), &sha256_hex(key.as_bytes()));
         let free = self.kv.one(Cmd::set_new(&key, PENDING, PENDING_TTL)).await?;
@@ -86,7 +93,7 @@ impl Idempotency {
             Ok(mut answer) => {
                 answer.request = request;
                 self.keep(&key, &answer).await;
-                Ok(answer.response(false))
+                Ok(answer.response(Delivery::First))
             }
             Err(error) => {
                 self.cache.write("idempotency", vec![Cmd::del(&key)]).await;
@@ -102,7 +109,11 @@ impl Idempotency {
         };
         let opened = self.secrets.sealer.open(key, bytes).map_err(ApiError::internal)?;
         let answer: StoredResponse = serde_json::from_slice(&opened.plain).map_err(ApiError::internal)?;
-        if answer.request == request { Ok(answer.response(true)) } else { Err(ApiError::IdempotencyMismatch) }
+        if answer.request == request {
+            Ok(answer.response(Delivery::Replayed))
+        } else {
+            Err(ApiError::IdempotencyMismatch)
+        }
     }
 
     async fn keep(&self, key: &str, answer: &StoredResponse) {

@@ -25,7 +25,7 @@ fn output_in_path(req: &HttpRequest) -> Result<Uuid, ApiError> {
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Output>), (status = 404, description = "stream-not-found")))]
 pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<Output>>, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let outputs = store::list(&**pg, stream).await?;
     let health = stream_health::get(&**pg, stream).await?;
     let items =
@@ -41,7 +41,7 @@ pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<Output>>,
     responses((status = 201, body = Output), (status = 404, description = "stream-not-found"), (status = 409, description = "too-many-outputs, quota-exceeded"),
         (status = 422, description = "invalid-value")))]
 pub async fn create(owner: Owner, body: Json<CreateOutput>, outputs: Data<Outputs>) -> Result<HttpResponse, ApiError> {
-    Ok(HttpResponse::Created().json(outputs.create(&owner.stream.0.id, &body.value, &owner.by).await?))
+    Ok(HttpResponse::Created().json(outputs.create(&owner.stream.details.id, &body.value, &owner.by).await?))
 }
 
 /// Update an output
@@ -56,7 +56,7 @@ pub async fn update(
     body: Json<UpdateOutput>,
     outputs: Data<Outputs>,
 ) -> Result<web::Json<Output>, ApiError> {
-    outputs.update(&owner.stream.0.id, output_in_path(&req)?, &body.value, &owner.by).await.map(web::Json)
+    outputs.update(&owner.stream.details.id, output_in_path(&req)?, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Delete an output
@@ -64,6 +64,6 @@ pub async fn update(
     params(("stream" = String, Path, description = "Stream id"), ("output" = String, Path, description = "Output id")),
     responses((status = 204), (status = 404, description = "stream-not-found, output-not-found")))]
 pub async fn delete(owner: Owner, req: HttpRequest, outputs: Data<Outputs>) -> Result<HttpResponse, ApiError> {
-    outputs.delete(&owner.stream.0.id, output_in_path(&req)?, &owner.by).await?;
+    outputs.delete(&owner.stream.details.id, output_in_path(&req)?, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }

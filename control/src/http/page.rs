@@ -76,7 +76,7 @@ pub fn page<T, C: Serialize>(mut items: Vec<T>, limit: i64, place: impl FnOnce(&
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let more = items.len() > limit;
     items.truncate(limit);
-    let last = items.last().filter(|_| more);
+    let last = if more { items.last() } else { None };
     let next_cursor = last.map(|item| seal(&place(item)));
     Page { items, next_cursor }
 }

@@ -29,7 +29,7 @@ use proto::{
 async fn listed(list: List, owner: &Owner, query: &PageQuery, pg: &Pg) -> Result<Page<Person>, ApiError> {
     let limit = query.limit()?;
     let after = query.after::<ByTime<UserId>>()?.map(|place| (place.at, place.id));
-    let found = list.page(pg, &owner.stream.0.id, after, limit + 1).await?;
+    let found = list.page(pg, &owner.stream.details.id, after, limit + 1).await?;
     Ok(page(found, limit, |last| ByTime { at: last.added_at, id: last.id }))
 }
 
@@ -63,7 +63,7 @@ pub async fn add_manager(
     streams: Data<Streams>,
 ) -> Result<HttpResponse, ApiError> {
     owner.check_owner()?;
-    Ok(HttpResponse::Created().json(streams.add_manager(&owner.stream.0.id, &body.value.email, &owner.by).await?))
+    Ok(HttpResponse::Created().json(streams.add_manager(&owner.stream.details.id, &body.value.email, &owner.by).await?))
 }
 
 /// Agree to manage a stream
@@ -75,7 +75,7 @@ pub async fn add_manager(
         (status = 403, description = "forbidden"),
         (status = 404, description = "stream-not-found, user-not-found")))]
 pub async fn accept_manager(owner: Owner, streams: Data<Streams>) -> Result<web::Json<Person>, ApiError> {
-    streams.accept_manager(&owner.stream.0.id, &owner.by).await.map(web::Json)
+    streams.accept_manager(&owner.stream.details.id, &owner.by).await.map(web::Json)
 }
 
 /// Remove a manager
@@ -88,7 +88,7 @@ pub async fn accept_manager(owner: Owner, streams: Data<Streams>) -> Result<web:
         (status = 404, description = "stream-not-found, user-not-found")))]
 pub async fn remove_manager(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
     let user = user_in_path(req.match_info().query("user"))?;
-    streams.remove_manager(&owner.stream.0.id, user, &owner.by).await?;
+    streams.remove_manager(&owner.stream.details.id, user, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -109,7 +109,7 @@ pub async fn transfer(
     quotas: Data<AccountQuotas>,
 ) -> Result<web::Json<Stream>, ApiError> {
     owner.check_owner()?;
-    streams.transfer(&owner.stream.0.id, &body.value.email, &quotas, &owner.by).await.map(web::Json)
+    streams.transfer(&owner.stream.details.id, &body.value.email, &quotas, &owner.by).await.map(web::Json)
 }
 
 /// List a stream's blocked viewers
@@ -130,6 +130,6 @@ pub async fn blocked(owner: Owner, query: Query<PageQuery>, pg: Data<Pg>) -> Res
     responses((status = 204),
         (status = 404, description = "stream-not-found, user-not-found")))]
 pub async fn unblock(owner: Owner, req: HttpRequest, tokens: Data<Tokens>) -> Result<HttpResponse, ApiError> {
-    tokens.unblock(&owner.stream.0.id, user_in_path(req.match_info().query("user"))?, &owner.by).await?;
+    tokens.unblock(&owner.stream.details.id, user_in_path(req.match_info().query("user"))?, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }

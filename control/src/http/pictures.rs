@@ -80,9 +80,9 @@ pub async fn put(
     quotas: Data<AccountQuotas>,
 ) -> Result<web::Json<Picture>, ApiError> {
     let image = read(upload, &owner.by).await?;
-    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
-    let new = New { image: &image.value, owner: stream.0.owner, quotas: &quotas };
-    change(transaction, Of::Stream(&stream.0.id), Some(new), &owner.by).await.map(web::Json)
+    let (transaction, stream) = streams.lock(&owner.stream.details.id, &owner.by).await?;
+    let new = New { image: &image.value, owner: stream.details.owner, quotas: &quotas };
+    change(transaction, Of::Stream(&stream.details.id), Some(new), &owner.by).await.map(web::Json)
 }
 
 /// Delete a stream's cover
@@ -90,8 +90,8 @@ pub async fn put(
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]
 pub async fn delete(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
-    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
-    change(transaction, Of::Stream(&stream.0.id), None, &owner.by).await?;
+    let (transaction, stream) = streams.lock(&owner.stream.details.id, &owner.by).await?;
+    change(transaction, Of::Stream(&stream.details.id), None, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

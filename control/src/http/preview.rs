@@ -23,7 +23,7 @@ async fn public_stream(pg: &Pg, id: Option<StreamId>) -> Result<StreamRow, ApiEr
     let id = id.ok_or(ApiError::StreamNotFound)?;
     let found = streams::get(pg, &id).await?;
     found
-        .filter(|stream| stream.0.visibility == Visibility::Public && !stream.0.owner_disabled)
+        .filter(|stream| stream.details.visibility == Visibility::Public && !stream.details.owner_disabled)
         .map(StreamRow::redacted)
         .ok_or(ApiError::StreamNotFound)
 }
@@ -41,7 +41,7 @@ pub async fn page(
     pg: Data<Pg>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let stream = public_stream(&pg, StreamId::parse(&path).ok()).await?.0;
+    let stream = public_stream(&pg, StreamId::parse(&path).ok()).await?.details;
     let origin = public::page_origin(&req, &config);
     let api = format!("{origin}{}", config.public_path);
     let preview = Preview {
@@ -101,7 +101,7 @@ pub async fn oembed(
 ) -> Result<web::Json<Embed>, ApiError> {
     let origin = public::page_origin(&req, &config);
     let id = stream_at(&query.url, &origin).or_else(|| stream_at(&query.url, &public::visited_origin(&req, &config)));
-    let stream = public_stream(&pg, id).await?.0;
+    let stream = public_stream(&pg, id).await?.details;
     let preview = Preview {
         stream: &stream.id,
         title: &stream.title,

@@ -103,7 +103,7 @@ pub fn bases(req: &HttpRequest, config: &Config) -> Bases {
 fn request_origin(req: &HttpRequest, config: &Config) -> Url {
     let proxied = req.peer_addr().is_some_and(|peer| config.trusted_proxies.contains(peer.ip()));
     let text = |name: &str| req.headers().get(name).and_then(|value| value.to_str().ok());
-    let forwarded = |name| text(name).filter(|_| proxied).and_then(|value| value.split(',').next()).map(str::trim);
+    let forwarded = |name| if proxied { text(name)?.split(',').next().map(str::trim) } else { None };
     let scheme = forwarded("x-forwarded-proto").filter(|scheme| *scheme == "https").unwrap_or("http");
     let host = forwarded("x-forwarded-host").or_else(|| text(header::HOST.as_str())).unwrap_or("localhost");
     origin_of(scheme, host)

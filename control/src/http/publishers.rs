@@ -26,7 +26,7 @@ use proto::{
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204, description = "the stream is offline"), (status = 404, description = "stream-not-found")))]
 pub async fn end_broadcast(owner: Owner, pg: Data<Pg>, claims: Data<Claims<Ports>>) -> Result<HttpResponse, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     claims.end_sessions(&SessionSelector::Encoders(stream.clone()), EndReason::Kicked).await?;
     audit::log(&**pg, &owner.by, "stream.end", ("stream", stream), serde_json::json!({})).await?;
     Ok(HttpResponse::NoContent().finish())

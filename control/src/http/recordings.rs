@@ -151,7 +151,7 @@ pub async fn download(
 ) -> Result<HttpResponse, ApiError> {
     let id = recording_in_path(&req)?;
     let query = download_query(&owner, id, DOWNLOAD_SECONDS, &pg, &secrets).await?;
-    let found = store::get(&**pg, &owner.stream.0.id, Relation::Manager, id).await?;
+    let found = store::get(&**pg, &owner.stream.details.id, Relation::Manager, id).await?;
     let mut location = format!("{}?{query}", shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config).mp4);
     // The edge checks the range.
     location.extend(
@@ -168,7 +168,7 @@ async fn download_query(
     pg: &Pg,
     secrets: &SharedSecrets,
 ) -> Result<String, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let token = downloads::token(pg, owner.identity.user, owner.identity.family, stream)
         .await?
         .ok_or(ApiError::Unauthenticated)?;
@@ -239,9 +239,9 @@ pub async fn start(
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
     streams.records(true)?;
-    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
-    quotas.check_storage(&transaction, stream.0.owner).await?;
-    let found = store::start(&transaction, &stream.0.id).await?;
+    let (transaction, stream) = streams.lock(&owner.stream.details.id, &owner.by).await?;
+    quotas.check_storage(&transaction, stream.details.owner).await?;
+    let found = store::start(&transaction, &stream.details.id).await?;
     transaction.commit().await?;
     Ok(web::Json(shown(found.ok_or(ApiError::StreamNotLive)?, &req, &config)))
 }
@@ -258,8 +258,8 @@ pub async fn stop(
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
-    let found = store::stop(&transaction, &stream.0.id, recording_in_path(&req)?).await?;
+    let (transaction, stream) = streams.lock(&owner.stream.details.id, &owner.by).await?;
+    let found = store::stop(&transaction, &stream.details.id, recording_in_path(&req)?).await?;
     transaction.commit().await?;
     Ok(web::Json(shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config)))
 }
@@ -279,7 +279,7 @@ pub async fn update(
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let id = recording_in_path(&req)?;
     let changes = UpdateRecording { title: body.value.title.as_deref().map(title).transpose()?, ..body.value };
     let (transaction, _) = streams.lock(stream, &owner.by).await?;
@@ -319,7 +319,7 @@ pub async fn update(
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
     responses((status = 204), (status = 404, description = "stream-not-found, recording-not-found")))]
 pub async fn delete(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let id = recording_in_path(&req)?;
     let (transaction, _) = streams.lock(stream, &owner.by).await?;
     let title = store::delete(&transaction, stream, id).await?.ok_or(ApiError::RecordingNotFound)?;

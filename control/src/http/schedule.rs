@@ -72,7 +72,7 @@ pub async fn calendar_file(
         }
         link = format!("{link}?k={code}");
     }
-    let file = calendar::file(&snapshot.status.stream.0, &link).ok_or(ApiError::NotScheduled)?;
+    let file = calendar::file(&snapshot.status.stream.details, &link).ok_or(ApiError::NotScheduled)?;
     Ok(HttpResponse::Ok()
         .content_type("text/calendar; charset=utf-8")
         .insert_header((header::CACHE_CONTROL, "no-store"))
@@ -93,7 +93,7 @@ pub async fn publish_replay(
     body: Json<PublishReplay>,
     streams: Data<Streams>,
 ) -> Result<web::Json<Stream>, ApiError> {
-    streams.publish_replay(&owner.stream.0.id, &body.value, &owner.by).await.map(web::Json)
+    streams.publish_replay(&owner.stream.details.id, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Withdraw a replay
@@ -104,6 +104,6 @@ pub async fn publish_replay(
     responses((status = 204),
         (status = 404, description = "stream-not-found")))]
 pub async fn withdraw_replay(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
-    streams.withdraw_replay(&owner.stream.0.id, &owner.by).await?;
+    streams.withdraw_replay(&owner.stream.details.id, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -97,7 +97,7 @@ pub async fn list(
         if i64::try_from(own.len()) == Ok(STREAMS_MAX) {
             kit::truncation::Limit::OwnStreams.exceeded();
         }
-        Some(own.into_iter().map(|stream| stream.0.id).collect())
+        Some(own.into_iter().map(|stream| stream.details.id).collect())
     };
     let node = query.node.as_deref().map(node_in_path).transpose()?;
     let filter = Filter { streams, role: query.role, node };
@@ -116,7 +116,7 @@ pub async fn of_stream(
     kv: Data<Kv>,
 ) -> Result<web::Json<Page<SessionRead>>, ApiError> {
     let query = query.into_inner();
-    let filter = Filter { streams: Some(vec![owner.stream.0.id]), role: query.role, node: None };
+    let filter = Filter { streams: Some(vec![owner.stream.details.id]), role: query.role, node: None };
     listed(&sessions, (&pg, &kv), filter, PageQuery { cursor: query.cursor, limit: query.limit }).await
 }
 

@@ -34,7 +34,7 @@ pub async fn check(
 ) -> Result<web::Json<SiteCheck>, ApiError> {
     let sites = match stream_in_path(&req).await {
         Err(ApiError::StreamNotFound) => None,
-        found => found?.0.allowed_sites,
+        found => found?.details.allowed_sites,
     };
     let own = [public::page_origin(&req, &config), public::visited_origin(&req, &config)];
     let allowed = sites.is_none_or(|sites| sites.contains(&query.origin)) || own.contains(&query.origin);

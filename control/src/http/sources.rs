@@ -31,7 +31,7 @@ use proto::{
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Source), (status = 404, description = "stream-not-found, source-not-found")))]
 pub async fn get(owner: Owner, sources: Data<Sources>) -> Result<web::Json<Source>, ApiError> {
-    sources.get(&owner.stream.0.id).await.map(web::Json)
+    sources.get(&owner.stream.details.id).await.map(web::Json)
 }
 
 /// Set a stream's source
@@ -48,7 +48,7 @@ pub async fn put(
     config: Data<Config>,
 ) -> Result<web::Json<Source>, ApiError> {
     may_pull(owner.is_admin, &config)?;
-    sources.put(&owner.stream.0.id, &body.value, &owner.by).await.map(web::Json)
+    sources.put(&owner.stream.details.id, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Delete a stream's source
@@ -58,7 +58,7 @@ pub async fn put(
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found, source-not-found")))]
 pub async fn delete(owner: Owner, sources: Data<Sources>) -> Result<HttpResponse, ApiError> {
-    sources.delete(&owner.stream.0.id, &owner.by).await?;
+    sources.delete(&owner.stream.details.id, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

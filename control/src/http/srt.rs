@@ -26,7 +26,7 @@ pub async fn set_passphrase(
     streams: Data<Streams>,
 ) -> Result<web::Json<SrtPassphrase>, ApiError> {
     let given = body.value.unwrap_or_default().passphrase;
-    let passphrase = streams.set_srt_passphrase(&owner.stream.0.id, given.as_deref(), &owner.by).await?;
+    let passphrase = streams.set_srt_passphrase(&owner.stream.details.id, given.as_deref(), &owner.by).await?;
     Ok(web::Json(SrtPassphrase { passphrase }))
 }
 
@@ -35,7 +35,7 @@ pub async fn set_passphrase(
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]
 pub async fn remove_passphrase(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
-    streams.remove_srt_passphrase(&owner.stream.0.id, &owner.by).await?;
+    streams.remove_srt_passphrase(&owner.stream.details.id, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -24,7 +24,7 @@ const REQUEST_BYTES_MAX: usize = HealthReport::BATCH_MAX * 4 * 1024;
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = StreamHealth), (status = 404, description = "stream-not-found")))]
 pub async fn stream_health(owner: Owner, pg: Data<Pg>) -> Result<web::Json<StreamHealth>, ApiError> {
-    Ok(web::Json(store::get(&**pg, &owner.stream.0.id).await?))
+    Ok(web::Json(store::get(&**pg, &owner.stream.details.id).await?))
 }
 
 /// `POST /internal/v1/health`: stores a list of reports and responds with 204.

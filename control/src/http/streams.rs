@@ -193,7 +193,7 @@ pub async fn update(
     body: Json<UpdateStream>,
     streams: Data<Streams>,
 ) -> Result<web::Json<Stream>, ApiError> {
-    streams.update(&owner.stream.0.id, &body.value, &owner.by).await.map(web::Json)
+    streams.update(&owner.stream.details.id, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Delete a stream
@@ -223,7 +223,7 @@ pub async fn rotate_key(
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
     let overlap = body.value.unwrap_or_default().overlap_seconds;
-    let work = async { StoredResponse::ok(&streams.rotate_key(&owner.stream.0.id, overlap, &owner.by).await?) };
+    let work = async { StoredResponse::ok(&streams.rotate_key(&owner.stream.details.id, overlap, &owner.by).await?) };
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
@@ -237,7 +237,7 @@ pub async fn ingest(
     config: Data<Config>,
     pg: Data<Pg>,
 ) -> Result<web::Json<Ingest>, ApiError> {
-    let id = &owner.stream.0.id;
+    let id = &owner.stream.details.id;
     let srt_passphrase_set = srt_passphrases::get(&**pg, id).await?.is_some();
     Ok(web::Json(Ingest { srt_passphrase_set, ..public::bases(&req, &config).ingest(id, "{key}") }))
 }
@@ -277,7 +277,7 @@ pub async fn route(
     fleet: Data<Fleet>,
     kv: Data<kit::kv::Kv>,
 ) -> Result<web::Json<Route>, ApiError> {
-    let stream = owner.stream.0.id;
+    let stream = owner.stream.details.id;
     let explain = match query.explain {
         None | Some(0) => false,
         Some(1) => true,
@@ -293,7 +293,10 @@ pub async fn route(
     }
     // Only a relayed SRT publisher needs a port at its node, and that port is encrypted.
     let ports = claims.nodes().map_err(ApiError::internal)?;
-    let port = home.as_ref().filter(|_| over_srt).and_then(|home| ports.srt.as_ref()?.get(home).copied());
+    let port = match (&home, &ports.srt) {
+        (Some(home), Some(srt)) if over_srt => srt.get(home).copied(),
+        _ => None,
+    };
     let port = port.filter(|port| *port == proto::node::SrtPort::Encrypted);
     let mut decided = claims.decide(&answer.stream, port, None).await?;
     if let Some(home) = &home {

@@ -41,7 +41,7 @@ pub async fn issue(
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
     let work = async {
-        let issued = tokens.issue(&owner.stream.0, &body.value, &owner.by).await?;
+        let issued = tokens.issue(&owner.stream.details, &body.value, &owner.by).await?;
         StoredResponse::created(&issued, None)
     };
     idempotency.once(&req, owner.by.user, &body.hash, work).await
@@ -73,7 +73,7 @@ pub async fn open(
 pub async fn list(owner: Owner, query: Query<PageQuery>, pg: Data<Pg>) -> Result<web::Json<Page<Token>>, ApiError> {
     let limit = query.limit()?;
     let after = query.after::<ByTime<TokenId>>()?.map(|place| (place.at, place.id));
-    let found = store::list(&**pg, &owner.stream.0.id, after, limit + 1).await?;
+    let found = store::list(&**pg, &owner.stream.details.id, after, limit + 1).await?;
     Ok(web::Json(page(found, limit, |last| ByTime { at: last.created_at, id: last.id })))
 }
 
@@ -85,7 +85,7 @@ pub async fn list(owner: Owner, query: Query<PageQuery>, pg: Data<Pg>) -> Result
     responses((status = 204), (status = 404, description = "stream-not-found, token-not-found")))]
 pub async fn revoke(owner: Owner, req: HttpRequest, tokens: Data<Tokens>) -> Result<HttpResponse, ApiError> {
     let id = TokenId::parse(req.match_info().query("token")).map_err(|_| ApiError::TokenNotFound)?;
-    tokens.revoke(&owner.stream.0.id, id, &owner.by).await?;
+    tokens.revoke(&owner.stream.details.id, id, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -105,7 +105,8 @@ pub async fn join(
 ) -> Result<HttpResponse, ApiError> {
     let id = StreamId::parse(&path).map_err(|_| ApiError::StreamNotFound)?;
     let found = tokens.cache.snapshots.get(&tokens.pg, &id).await?;
-    let (snapshot, _) = found.filter(|(it, _)| !it.status.stream.0.owner_disabled).ok_or(ApiError::StreamNotFound)?;
+    let (snapshot, _) =
+        found.filter(|(it, _)| !it.status.stream.details.owner_disabled).ok_or(ApiError::StreamNotFound)?;
     let _turn = limits.queue().await?;
     let token = match tokens.join(&id, user.by.user).await? {
         Some(token) => token,
@@ -131,6 +132,6 @@ pub async fn revoke_viewer(
     ports: Data<Ports>,
     tokens: Data<Tokens>,
 ) -> Result<web::Json<RevokedTokens>, ApiError> {
-    let revoked = tokens.revoke_viewer(&ports, &owner.stream.0.id, &body.value.viewer_id, &owner.by).await?;
+    let revoked = tokens.revoke_viewer(&ports, &owner.stream.details.id, &body.value.viewer_id, &owner.by).await?;
     Ok(web::Json(RevokedTokens { revoked }))
 }

@@ -66,10 +66,10 @@ pub async fn list(owner: Owner, query: Query<ViewsQuery>, pg: Data<Pg>) -> Resul
     let query = PageQuery { cursor, limit };
     let limit = query.limit()?;
     let after = query.after::<ByTime<SessionId>>()?.map(|place| (place.at, place.id));
-    let mut found = store::list(&pg, &owner.stream.0.id, Wanted { from, to, poor }, after, limit + 1)
+    let mut found = store::list(&pg, &owner.stream.details.id, Wanted { from, to, poor }, after, limit + 1)
         .await
         .map_err(ApiError::of_report)?;
-    found.iter_mut().for_each(|view| view.metadata = owner.stream.0.metadata.clone().unwrap_or_default());
+    found.iter_mut().for_each(|view| view.metadata = owner.stream.details.metadata.clone().unwrap_or_default());
     Ok(web::Json(page(found, limit, |last: &View| ByTime { at: last.started_at, id: last.id })))
 }
 
@@ -79,7 +79,9 @@ pub async fn list(owner: Owner, query: Query<ViewsQuery>, pg: Data<Pg>) -> Resul
     responses((status = 200, body = ViewSummary), (status = 404, description = "stream-not-found")))]
 pub async fn summary(owner: Owner, query: Query<Span>, pg: Data<Pg>) -> Result<web::Json<ViewSummary>, ApiError> {
     Ok(web::Json(
-        view_summary::summary(&pg, &owner.stream.0.id, query.from, query.to).await.map_err(ApiError::of_report)?,
+        view_summary::summary(&pg, &owner.stream.details.id, query.from, query.to)
+            .await
+            .map_err(ApiError::of_report)?,
     ))
 }
 
@@ -112,11 +114,15 @@ pub async fn csv(
     query: Query<ExportQuery>,
     pg: Data<Pg>,
 ) -> Result<HttpResponse, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let ExportQuery { from, to, cursor } = query.into_inner();
     let after = PageQuery { cursor, limit: None }.after::<ByTime<SessionId>>()?.map(|place| (place.at, place.id));
-    let metadata =
-        owner.stream.0.metadata.as_ref().map_or_else(String::new, |metadata| quoted(&json!(metadata).to_string()));
+    let metadata = owner
+        .stream
+        .details
+        .metadata
+        .as_ref()
+        .map_or_else(String::new, |metadata| quoted(&json!(metadata).to_string()));
     let rows_max = CSV_ROWS_MAX.min((CSV_METADATA_BYTES_MAX / metadata.len().max(1)).try_into().unwrap_or(i64::MAX));
     let views = store::list(&pg, stream, Wanted { from, to, poor: false }, after, rows_max + 1).await;
     let views = page(views.map_err(ApiError::of_report)?, rows_max, |last| ByTime { at: last.started_at, id: last.id });

@@ -42,7 +42,10 @@ pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Sn
             relation = snapshots.holder(pg, &snapshot, token).await?.unwrap_or(relation).min(Relation::Token);
         }
     }
-    if let Some(identity) = identity.filter(|_| relation == Relation::Public && stream.has_audience()) {
+    if let Some(identity) = identity
+        && relation == Relation::Public
+        && stream.has_audience()
+    {
         // Only where the answer cannot refuse the caller may it be a recent one.
         let may_be_recent = is_shared && stream.decide(Who::PUBLIC, Action::See).is_ok();
         relation = match snapshots.recent_member(&snapshot, identity.user).filter(|_| may_be_recent) {

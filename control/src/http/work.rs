@@ -35,7 +35,12 @@ pub async fn exchange(
     let mut response = Map::new();
     let mut failure = None;
     for result in periodic(futures_util::future::join_all(results)).await {
-        response.extend(result.map_err(|error| failure = Some(error)));
+        match result {
+            Ok((name, value)) => {
+                response.insert(name, value);
+            }
+            Err(error) => failure = Some(error),
+        }
     }
     match failure {
         Some(error) if response.is_empty() => return Err(error),

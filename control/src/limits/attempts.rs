@@ -45,14 +45,14 @@ const CONCURRENT_ARRIVALS_MAX: usize = 6;
 const ENTRIES_MAX: u64 = 10_000;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
 
-pub(super) struct State {
+pub(super) struct AttemptState {
     arrivals: Semaphore,
     sign_in_queues: Cache<IpAddr, Arc<Semaphore>>,
     /// The hashes of links that were valid when they were last opened.
     valid_links: Cache<(StreamId, String), ()>,
 }
 
-impl Default for State {
+impl Default for AttemptState {
     fn default() -> Self {
         Self {
             arrivals: Semaphore::new(CONCURRENT_ARRIVALS_MAX),

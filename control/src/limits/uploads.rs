@@ -106,13 +106,13 @@ impl Lane {
     }
 }
 
-pub(super) struct State {
+pub(super) struct UploadState {
     accounts: Lane,
     reports: Lane,
     reads: Lane,
 }
 
-impl Default for State {
+impl Default for UploadState {
     fn default() -> Self {
         Self {
             accounts: Lane::new(ACCOUNT_BYTES_MAX),

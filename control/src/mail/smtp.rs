@@ -79,7 +79,7 @@ impl Server {
     }
 
     async fn greet(&self, name: &ClientId, deadline: Instant) -> Result<AsyncSmtpConnection, MailError> {
-        let tls = (self.encryption == Encryption::Implicit).then(|| self.tls()).transpose()?;
+        let tls = if self.encryption == Encryption::Implicit { Some(self.tls()?) } else { None };
         let failure = match tls {
             Some(_) => format!("no greeting came over TLS (a port with STARTTLS needs smtp://; {CERTIFICATE_ADVICE})"),
             None => {
@@ -112,7 +112,9 @@ impl Server {
             let failure = format!("STARTTLS failed ({CERTIFICATE_ADVICE})");
             step(&failure, deadline, Box::pin(connection.starttls(self.tls()?, name))).await?;
         }
-        if let Some(trust) = self.trust.as_ref().filter(|_| self.encryption != Encryption::Off) {
+        if let Some(trust) = self.trust.as_ref()
+            && self.encryption != Encryption::Off
+        {
             let verified = trust.verify(connection.certificate_chain().map_err(MailError::temporary)?, &self.host);
             verified.map_err(|error| {
                 MailError::temporary(format!("the certificate does not match SMTP_CA_FILE: {error}"))

@@ -9,7 +9,7 @@ use cluster::{
         discovery,
         enrolment::Enrolment,
         health::Input,
-        heartbeat::{VersionVerdict, version},
+        heartbeat::{VersionSupport, VersionVerdict, version},
         heartbeat_validation::{InvalidHeartbeat, Verdict, fits, reported_addresses},
     },
 };
@@ -56,7 +56,7 @@ impl Presence {
             Cmd::hgetall(keys::NODE_SIGNS),
             Cmd::get(keys::MEMBERS),
         ];
-        for (node, service, at_ms) in self.ports.health.unshared(now_ms) {
+        for LastSeen { node, service, at_ms } in self.ports.health.unshared(now_ms) {
             commands.push(Cmd::hset(keys::NODE_SIGNS, node.as_str(), format!("{service} {at_ms}")));
         }
         let mut replies = self.ports.kv.run(commands).await?.into_iter().skip(1);
@@ -90,10 +90,14 @@ impl Presence {
             Some(known) => (info.seen_at_ms > known.seen_at_ms).then_some(now_ms),
             None => Some(now_ms.min(info.seen_at_ms)),
         };
-        let beats: Vec<LastSeen> =
-            infos.iter().filter_map(|info| Some((info.id.clone(), info.service.clone(), newer(info)?))).collect();
+        let beats: Vec<LastSeen> = infos
+            .iter()
+            .filter_map(|info| {
+                Some(LastSeen { node: info.id.clone(), service: info.service.clone(), at_ms: newer(info)? })
+            })
+            .collect();
         self.ports.nodes.merge(infos);
-        for (node, service, at_ms) in beats {
+        for LastSeen { node, service, at_ms } in beats {
             if self.ports.nodes.info(&node).is_some_and(|info| info.service == service) {
                 self.monitor.feed(&node, Input::RelayedHeartbeat(service), at_ms);
             }
@@ -103,7 +107,11 @@ impl Presence {
 
 fn last_hook(node: &str, value: &[u8]) -> Option<LastSeen> {
     let (service, at_ms) = std::str::from_utf8(value).ok()?.split_once(' ')?;
-    Some((NodeId::parse(node).ok()?, ServiceId::parse(service).ok()?, at_ms.parse().ok()?))
+    Some(LastSeen {
+        node: NodeId::parse(node).ok()?,
+        service: ServiceId::parse(service).ok()?,
+        at_ms: at_ms.parse().ok()?,
+    })
 }
 
 fn printable_id(id: &str) -> String {
@@ -199,7 +207,7 @@ impl Heartbeats {
         if beat == HeartbeatOutcome::Same {
             return;
         }
-        let (verdict, lines) = version(&info.version, self.config.allow_unknown_srs);
+        let VersionSupport { verdict, lines } = version(&info.version, self.config.allow_unknown_srs);
         if verdict != VersionVerdict::Fine {
             tracing::warn!(node = %info.id, version = %info.version.escape_debug(), known = ?lines, "this SRS version has known issues");
         }

@@ -162,8 +162,12 @@ impl Client {
         let has_symbols =
             [self.id.as_str(), self.secret.expose_secret()].iter().any(|text| form_encoded(text) != *text);
         let mut others = vec![Authentication::Basic];
-        others.extend(offers("client_secret_post").then_some(Authentication::Post));
-        others.extend(has_symbols.then_some(Authentication::UnencodedBasic));
+        if offers("client_secret_post") {
+            others.push(Authentication::Post);
+        }
+        if has_symbols {
+            others.push(Authentication::UnencodedBasic);
+        }
         let first = self.accepted.lock().unwrap_or(Authentication::Basic);
         others.retain(|method| *method != first);
         (first, others)

@@ -133,7 +133,9 @@ impl MonitorPorts for Ports {
         match what {
             Observation::Changed(to, cause, silent_ms) => {
                 self.metrics.nodes.verdicts.with_label_values(&[to.as_str(), cause.as_str()]).inc();
-                if let Some(ms) = silent_ms.filter(|_| to == NodeState::Down) {
+                if let Some(ms) = silent_ms
+                    && to == NodeState::Down
+                {
                     self.metrics.nodes.detect.observe(Duration::from_millis(ms).as_secs_f64());
                 }
             }

@@ -11,7 +11,7 @@ use crate::{
 use cluster::{
     Failure,
     claims::{ports::RedisUnavailable, rules::Watch},
-    recovery::ports::{Contents, ReconcilePorts},
+    recovery::ports::{Contents, NodeRun, ReconcilePorts},
 };
 use gossip::OnNode;
 use kit::kv::{Cmd, KvError, Reply, placed};
@@ -31,9 +31,9 @@ impl ReconcilePorts for Ports {
         self.sessions.ready()
     }
 
-    fn runs(&self) -> Vec<(NodeId, ServiceId, u64)> {
+    fn runs(&self) -> Vec<NodeRun> {
         let heartbeats = self.nodes.all().into_iter().filter_map(|(_, info)| info);
-        heartbeats.map(|info| (info.id, info.service, info.uptime_s)).collect()
+        heartbeats.map(|info| NodeRun { node: info.id, service: info.service, uptime_s: info.uptime_s }).collect()
     }
 
     fn take_compare_all(&self) -> bool {

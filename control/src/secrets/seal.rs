@@ -70,7 +70,7 @@ impl Sealer {
     /// Reseals a value under the current secret. `None` if it already uses that secret.
     pub fn renew(&self, purpose: &str, sealed: &[u8]) -> Result<Option<Vec<u8>>, SealError> {
         let opened = self.open(purpose, sealed)?;
-        opened.stale.then(|| self.seal(purpose, &opened.plain)).transpose()
+        if opened.stale { self.seal(purpose, &opened.plain).map(Some) } else { Ok(None) }
     }
 }
 

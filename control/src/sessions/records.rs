@@ -76,7 +76,10 @@ pub(super) async fn bind(kv: &Kv, known: &Known) -> Result<Bound, KvError> {
 
 /// The edges to notify of a session's end. `is_reported` means that its own edge reported the end.
 fn audience(session: &Session, is_reported: bool) -> Audience<'_> {
-    let Some(edge) = session.edge.as_ref().filter(|_| session.role == Role::Play) else { return Audience::AllEdges };
+    if session.role != Role::Play {
+        return Audience::AllEdges;
+    }
+    let Some(edge) = &session.edge else { return Audience::AllEdges };
     match session.reason {
         // Any edge may be serving its requests.
         Some(reason) if reason.is_final() && session.protocol == Protocol::Hls => Audience::AllEdges,

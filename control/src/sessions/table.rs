@@ -8,14 +8,14 @@ use super::{
     records::{self, Bound},
 };
 use crate::metrics::Metrics;
-use ::gossip::{Core, Key, Keys, Now, Origin, Run, Size};
+use ::gossip::{BusiestStreams, Core, Key, Keys, Now, Origin, Run, SessionCount, Size};
 use cluster::connection::ConnectionId;
 use kit::{clock, kv::Kv};
 use parking_lot::{Mutex, MutexGuard};
 use proto::{
     ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, keys,
     secret::{ClusterSecret, Keyring},
-    session::{EndReason, Protocol, Role},
+    session::{EndReason, Role},
     traffic::Sample,
 };
 use std::{
@@ -111,12 +111,12 @@ impl SessionTable {
         self.metrics.gossip.size(&self.size());
     }
 
-    pub fn open_by(&self) -> Vec<(Role, Protocol, usize)> {
+    pub fn open_by(&self) -> Vec<SessionCount> {
         self.core().open_by().collect()
     }
 
     /// The number of live streams, and the viewer counts of the `most` busiest.
-    pub fn busiest(&self, most: usize) -> (usize, Vec<u32>) {
+    pub fn busiest(&self, most: usize) -> BusiestStreams {
         self.core().busiest(most)
     }
 

@@ -44,7 +44,9 @@ fn check_rows(rows: &[ImportedRow]) -> Result<(), ApiError> {
         return Ok(());
     }
     let others = errors.count();
-    named.extend((others > 0).then(|| format!("A dry run also lists the other {others}")));
+    if others > 0 {
+        named.push(format!("A dry run also lists the other {others}"));
+    }
     Err(ApiError::bad_request(format!("nothing was imported. {}", named.join(". "))))
 }
 

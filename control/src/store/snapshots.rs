@@ -79,11 +79,11 @@ impl Snapshot {
     }
 
     pub const fn id(&self) -> &StreamId {
-        &self.status.stream.0.id
+        &self.status.stream.details.id
     }
 
     fn member_key(&self, user: UserId) -> (StreamId, OffsetDateTime, UserId) {
-        (self.id().clone(), self.status.stream.0.updated_at, user)
+        (self.id().clone(), self.status.stream.details.updated_at, user)
     }
 
     /// The timeline of the default range, which only the first caller passes on.
@@ -158,7 +158,7 @@ impl Snapshots {
 
     /// What a token gives, if it was issued and is not revoked. The caller checks its signature, scope and expiry.
     pub async fn holder(&self, pg: &Pg, snapshot: &Snapshot, token: TokenId) -> StoreResult<Option<Relation>> {
-        if snapshot.status.stream.0.owner_disabled {
+        if snapshot.status.stream.details.owner_disabled {
             return Ok(None);
         }
         let key = (token, snapshot.status.revocations.clone());

@@ -36,7 +36,7 @@ impl Streams {
         by: &Actor,
     ) -> Result<(), ApiError> {
         let (transaction, stream) = self.lock(id, by).await?;
-        if kind == AnnouncementKind::Replay && stream.0.replay.is_none() {
+        if kind == AnnouncementKind::Replay && stream.details.replay.is_none() {
             return Err(Invalid { field: "kind", rule: "can be `replay` only while a replay is published" }.into());
         }
         let occasion = Occasion { stream: id, by: by.user, kind };
@@ -48,7 +48,7 @@ impl Streams {
         if !(1..=RECIPIENTS_MAX).contains(&(recipients.len() as u64)) {
             return Err(Invalid { field: "audience", rule: "must have 1 to 20,000 people" }.into());
         }
-        notices::queue(&transaction, &notice::announcement(kind, &stream.0, origin), &recipients, Some(occasion))
+        notices::queue(&transaction, &notice::announcement(kind, &stream.details, origin), &recipients, Some(occasion))
             .await?;
         let detail = json!({ "kind": kind, "recipients": recipients.len() });
         Ok(audit::commit(transaction, by, "stream.announce", ("stream", id), detail).await?)

@@ -51,7 +51,7 @@ impl Streams {
             return Err(ApiError::KeyNotFound);
         }
         audit::commit(transaction, by, "stream.revoke_key", ("stream", id), json!({ "key": key })).await?;
-        self.announce_retired(id, &retired, true).await
+        self.announce_revoked_keys(id, &retired).await
     }
 
     /// Gives a stream a new main key. The old one stays valid for the overlap. Without one, the encoders of all replaced keys are disconnected.
@@ -63,23 +63,19 @@ impl Streams {
         stream_keys::insert(&transaction, id, &key.hash(), None, Some(by.user)).await?;
         let detail = json!({ "overlap_seconds": overlap_seconds });
         audit::commit(transaction, by, "stream.rotate_key", ("stream", id), detail).await?;
-        self.announce_retired(id, &retired, overlap_seconds == 0).await?;
+        if overlap_seconds == 0 {
+            self.announce_revoked_keys(id, &retired).await?;
+        } else {
+            for old in &retired {
+                self.cache.key_retired(id, &old.hash, cache::unix(old.until)).await;
+            }
+        }
         let until = retired.iter().map(|key| key.until).max().unwrap_or_else(OffsetDateTime::now_utc);
         Ok(RotatedKey { stream_key: key.expose().to_owned(), previous_valid_until: until })
     }
 
-    pub(super) async fn announce_retired(
-        &self,
-        id: &StreamId,
-        retired: &[Retired],
-        at_once: bool,
-    ) -> Result<(), ApiError> {
-        if !at_once {
-            for key in retired {
-                self.cache.key_retired(id, &key.hash, cache::unix(key.until)).await;
-            }
-            return Ok(());
-        }
+    /// Invalidates keys at once, and ends the sessions that they admitted.
+    pub(super) async fn announce_revoked_keys(&self, id: &StreamId, retired: &[Retired]) -> Result<(), ApiError> {
         let hashes: Vec<String> = retired.iter().map(|key| key.hash.clone()).collect();
         self.cache.keys_revoked(id, &hashes).await;
         for hash in hashes {

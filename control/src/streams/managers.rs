@@ -84,7 +84,7 @@ impl Streams {
         // Accounts are locked before streams.
         let user = colleague(&transaction, email, "email").await?;
         let (stream, actor) = authorize(&transaction, id, by, Action::Own).await?;
-        if stream.0.owner == user {
+        if stream.details.owner == user {
             return Err(Invalid { field: "email", rule: "must not be that of the stream's owner" }.into());
         }
         if MANAGERS.get(&transaction, id, user).await?.is_none() {
@@ -153,7 +153,7 @@ impl Streams {
         let transaction = self.pg.begin().await?;
         let to = colleague(&transaction, email, "email").await?;
         let (was, actor) = authorize(&transaction, id, by, Action::Own).await?;
-        let from = was.0.owner;
+        let from = was.details.owner;
         let recipient = access::account_of(&transaction, id, to).await?;
         let has_agreed = actor.is_administrator || recipient.is_manager;
         if !has_agreed && recipient.is_offered {
@@ -164,7 +164,7 @@ impl Streams {
         }
         people::transfer(&transaction, id, from, to).await?;
         check_room(&transaction, quotas, to).await?;
-        if was.0.live.is_some() {
+        if was.details.live.is_some() {
             quotas.check_broadcasts(&transaction, to).await?;
         }
         // If the previous owner is disabled, their keys would otherwise work again.

@@ -16,7 +16,7 @@ use serde_json::json;
 impl Streams {
     pub async fn publish_replay(&self, id: &StreamId, replay: &PublishReplay, by: &Actor) -> Result<Stream, ApiError> {
         let (transaction, stream) = self.lock(id, by).await?;
-        let is_private = stream.0.visibility == Visibility::Private;
+        let is_private = stream.details.visibility == Visibility::Private;
         let by_default = if is_private { PublishedFor::Audience } else { PublishedFor::Everyone };
         let published_for = replay.published_for.unwrap_or(by_default);
         let recordings = replays::neighbours(&transaction, id, replay.recording).await?;
@@ -35,7 +35,7 @@ impl Streams {
     /// Idempotent.
     pub async fn withdraw_replay(&self, id: &StreamId, by: &Actor) -> Result<(), ApiError> {
         let (transaction, stream) = self.lock(id, by).await?;
-        let Some(recording) = stream.0.replay else { return Ok(()) };
+        let Some(recording) = stream.details.replay else { return Ok(()) };
         replays::withdraw(&transaction, id, recording).await?;
         expiry::spare(&transaction, Some(id)).await?;
         self.commit(transaction, id, by, ("stream.withdraw_replay", json!({ "recording": recording }))).await.map(drop)

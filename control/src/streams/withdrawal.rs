@@ -63,7 +63,8 @@ impl Streams {
             withdrawn.streams.extend(streams::facts_of(db, std::slice::from_ref(stream)).await?);
         }
         if ends(CredentialKind::Token) {
-            withdrawn.tokens.extend(tokens::revoke_issued(db, stream, user, ends(CredentialKind::Link)).await?);
+            let links = if ends(CredentialKind::Link) { tokens::Links::Revoke } else { tokens::Links::Keep };
+            withdrawn.tokens.extend(tokens::revoke_issued(db, stream, user, links).await?);
         }
         withdrawn.tokens.extend(tokens::revoke_lapsed(db, Some(stream), Some(user)).await?);
         if ends(CredentialKind::StreamKey) {
@@ -83,7 +84,7 @@ impl Streams {
         }
         announce_revoked(&self.cache, &self.claims, withdrawn.tokens).await?;
         for (stream, keys) in withdrawn.keys {
-            self.announce_retired(&stream, &keys, true).await?;
+            self.announce_revoked_keys(&stream, &keys).await?;
         }
         Ok(())
     }

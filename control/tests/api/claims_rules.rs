@@ -8,7 +8,7 @@ use cluster::{
     claims::{
         ports::ClaimStore as _,
         records::{Fence, Publisher, Which},
-        rules::{self, Claim, ClaimAttempt, Confirm, Holder, State, Verdict},
+        rules::{self, Claim, ClaimAttempt, ClaimState, Confirm, Holder, Verdict},
     },
     connection::ConnectionId,
 };
@@ -75,14 +75,14 @@ impl Run<'_> {
         let verdict = rules::ask(before.as_ref(), now_ms, &ask, Holder::Silent);
         let fence = match verdict {
             Verdict::TakeOver { from } => {
-                let live = matches!(before, Some(Claim { state: State::Live { .. }, .. }));
+                let live = matches!(before, Some(Claim { state: ClaimState::Live { .. }, .. }));
                 Some(Fence { epoch: from, live, reason: EndReason::TakenOver })
             }
             Verdict::Granted { .. } | Verdict::Look | Verdict::Busy { .. } => None,
         };
         let answer = self.pg.reserve(&publisher, fence, None).await.unwrap().unwrap();
         let live_already =
-            matches!(&before, Some(Claim { state: State::Live { session: s, .. }, .. }) if *s == session);
+            matches!(&before, Some(Claim { state: ClaimState::Live { session: s, .. }, .. }) if *s == session);
         let wanted = match verdict {
             Verdict::Granted { .. } if live_already => None,
             Verdict::Granted { epoch } => Some(epoch),

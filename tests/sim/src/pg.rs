@@ -10,7 +10,7 @@ use cluster::{
         records::{
             ClaimResult, Confirmed, Ended, Evicted, Fence, GrantedClaim, Left, LiveClaim, Publish, Publisher, Which,
         },
-        rules::{self, Claim, ClaimAttempt, Confirm, Holder, State, Verdict},
+        rules::{self, Claim, ClaimAttempt, ClaimState, Confirm, Holder, Verdict},
     },
     connection::ConnectionId,
 };
@@ -92,16 +92,16 @@ pub(crate) struct Pg {
 /// The node of a claim that is not free.
 pub(crate) fn node_of(claim: &Claim) -> Option<&NodeId> {
     match &claim.state {
-        State::Free { .. } => None,
-        State::Reserved { node, .. } => Some(node),
-        State::Live { owner, .. } => Some(&owner.node),
+        ClaimState::Free { .. } => None,
+        ClaimState::Reserved { node, .. } => Some(node),
+        ClaimState::Live { owner, .. } => Some(&owner.node),
     }
 }
 
 const fn session_of(claim: &Claim) -> Option<SessionId> {
     match &claim.state {
-        State::Free { .. } => None,
-        State::Reserved { session, .. } | State::Live { session, .. } => Some(*session),
+        ClaimState::Free { .. } => None,
+        ClaimState::Reserved { session, .. } | ClaimState::Live { session, .. } => Some(*session),
     }
 }
 
@@ -114,7 +114,7 @@ impl Pg {
     pub(crate) fn held(&self, stream: &StreamId) -> Option<LiveClaim> {
         let claim = self.claims.get(stream)?;
         let row = self.rows.get(stream)?;
-        let State::Live { session, owner } = &claim.state else { return None };
+        let ClaimState::Live { session, owner } = &claim.state else { return None };
         Some(LiveClaim {
             stream: stream.clone(),
             epoch: claim.epoch,
@@ -134,8 +134,8 @@ impl Pg {
         let before = self.held(stream);
         let claim = self.claims.get(stream).cloned();
         let last = claim.as_ref().and_then(|claim| match &claim.state {
-            State::Free { last: Some((_, from)) } => Some(from.clone()),
-            State::Free { last: None } | State::Reserved { .. } | State::Live { .. } => None,
+            ClaimState::Free { last: Some((_, from)) } => Some(from.clone()),
+            ClaimState::Free { last: None } | ClaimState::Reserved { .. } | ClaimState::Live { .. } => None,
         });
         let left = last.zip(self.rows.get(stream)).map(|(from, row)| Left { from, at_ms: row.since_ms });
         let status = self.status(stream, now_ms).unwrap_or_default();
@@ -167,7 +167,7 @@ impl Pg {
         let ask =
             ClaimAttempt { session: by.session, credential: by.credential.clone(), takeover: false, replaces: None };
         let fenced = before.as_ref().zip(fence).is_some_and(|(claim, fence)| {
-            claim.epoch == fence.epoch && matches!(claim.state, State::Live { .. }) == fence.live
+            claim.epoch == fence.epoch && matches!(claim.state, ClaimState::Live { .. }) == fence.live
         });
         let granted = match rules::ask(before.as_ref(), now, &ask, Holder::Unseen) {
             Verdict::Granted { epoch } if asked.before.is_none() => Some(epoch),
@@ -179,8 +179,10 @@ impl Pg {
         let node = by.node.clone();
         let service = by.service.clone();
         let state = match live {
-            None => State::Reserved { session, node, service, until_ms: now + RESERVED_MS },
-            Some((client, _)) => State::Live { session, owner: ConnectionId { node, service, client: client.clone() } },
+            None => ClaimState::Reserved { session, node, service, until_ms: now + RESERVED_MS },
+            Some((client, _)) => {
+                ClaimState::Live { session, owner: ConnectionId { node, service, client: client.clone() } }
+            }
         };
         let from_node = before.as_ref().and_then(node_of).cloned();
         let mut counts = None;
@@ -232,7 +234,7 @@ impl Pg {
         let old = self.held(stream);
         let epoch = match rules::confirm(claim.as_ref(), session, epoch, from) {
             Confirm::Live { epoch } => {
-                let again = claim.as_ref().is_some_and(|claim| matches!(claim.state, State::Free { .. }));
+                let again = claim.as_ref().is_some_and(|claim| matches!(claim.state, ClaimState::Free { .. }));
                 (!late || again).then_some(epoch)
             }
             Confirm::Again | Confirm::Refused(_) => None,
@@ -240,7 +242,7 @@ impl Pg {
         let mut kept = None;
         if let (Some(epoch), Some(claim), Some(row)) = (epoch, self.claims.get_mut(stream), self.rows.get_mut(stream)) {
             claim.epoch = epoch;
-            claim.state = State::Live { session, owner: from.clone() };
+            claim.state = ClaimState::Live { session, owner: from.clone() };
             row.since_ms = now_ms;
             kept = old.as_ref().and_then(|old| old.broadcast).or(Some(broadcast));
             row.broadcast = kept;
@@ -263,10 +265,10 @@ impl Pg {
         asked.seen = self.parts.contains_key(&it.broadcast) || self.parts.values().any(ran);
         let evicts = asked.before.as_ref().is_some_and(|old| fence.is_some_and(|fence| fence.epoch == old.epoch));
         let known = match asked.claim.as_ref().map(|claim| &claim.state) {
-            Some(State::Free { last: Some((session, from)) } | State::Live { session, owner: from }) => {
+            Some(ClaimState::Free { last: Some((session, from)) } | ClaimState::Live { session, owner: from }) => {
                 *session == it.session && from.client == it.from.client
             }
-            Some(State::Free { last: None } | State::Reserved { .. }) | None => false,
+            Some(ClaimState::Free { last: None } | ClaimState::Reserved { .. }) | None => false,
         };
         if asked.seen || (it.late && !known) || !(asked.before.is_none() || evicts || moves) {
             return asked;
@@ -280,7 +282,7 @@ impl Pg {
         }
         asked.broadcast = broadcast;
         asked.taken = Some(GrantedClaim { epoch, node: it.from.node.clone(), service: it.from.service.clone() });
-        let state = State::Live { session: it.session, owner: it.from.clone() };
+        let state = ClaimState::Live { session: it.session, owner: it.from.clone() };
         self.claims.insert(it.stream.clone(), Claim { epoch, state, credential: it.credential.clone() });
         self.rows.insert(it.stream.clone(), Row { edge: it.edge.cloned(), broadcast, since_ms: it.at_ms });
         self.begin(broadcast, it.stream, it.session, it.at_ms);
@@ -297,7 +299,7 @@ impl Pg {
             return Vec::new();
         };
         let Some(over) = ended(stream, claim).filter(|over| over.live) else { return Vec::new() };
-        claim.state = State::Free { last: over.connection().map(|from| (over.session, from)) };
+        claim.state = ClaimState::Free { last: over.connection().map(|from| (over.session, from)) };
         if forgets {
             claim.epoch = 0;
         }
@@ -308,9 +310,9 @@ impl Pg {
     fn end_where(&mut self, which: impl Fn(&StreamId, &Claim) -> bool) -> Vec<Ended> {
         let mut all = Vec::new();
         for (stream, claim) in &mut self.claims {
-            if which(stream, claim) && !matches!(claim.state, State::Free { .. }) {
+            if which(stream, claim) && !matches!(claim.state, ClaimState::Free { .. }) {
                 all.extend(ended(stream, claim));
-                claim.state = State::Free { last: None };
+                claim.state = ClaimState::Free { last: None };
             }
         }
         all
@@ -321,7 +323,7 @@ impl Pg {
         let mut all = match which {
             Which::Connection(from, Some(stream)) => return self.end(from, stream, now),
             Which::Connection(from, None) | Which::Client(from) => {
-                self.end_where(|_, claim| matches!(&claim.state, State::Live { owner, .. } if owner == from))
+                self.end_where(|_, claim| matches!(&claim.state, ClaimState::Live { owner, .. } if owner == from))
             }
             Which::Session(id) => self.end_where(|_, claim| session_of(claim) == Some(id)),
             Which::Stream(id) => self.end_where(|stream, _| stream == id),
@@ -342,9 +344,9 @@ impl Pg {
     /// Frees what one run of a node held.
     fn end_instance(&mut self, node: &NodeId, service: &ServiceId) -> Vec<Ended> {
         let all = self.end_where(|_, claim| match &claim.state {
-            State::Free { .. } => false,
-            State::Reserved { node: n, service: s, .. } => n == node && s == service,
-            State::Live { owner, .. } => owner.node == *node && owner.service == *service,
+            ClaimState::Free { .. } => false,
+            ClaimState::Reserved { node: n, service: s, .. } => n == node && s == service,
+            ClaimState::Live { owner, .. } => owner.node == *node && owner.service == *service,
         });
         self.lost.extend(all.iter().filter_map(Ended::connection));
         all
@@ -354,13 +356,13 @@ impl Pg {
         if let Some(claim) = self.claims.get_mut(stream)
             && rules::gives_up(claim, session, epoch)
         {
-            claim.state = State::Free { last: None };
+            claim.state = ClaimState::Free { last: None };
         }
     }
 
     pub(crate) fn expire(&mut self, now: u64) {
         for claim in self.claims.values_mut().filter(|claim| rules::expired(claim, now)) {
-            claim.state = State::Free { last: None };
+            claim.state = ClaimState::Free { last: None };
         }
     }
 
@@ -379,9 +381,11 @@ impl Pg {
 
 fn ended(stream: &StreamId, claim: &Claim) -> Option<Ended> {
     let (session, live, node, service, client) = match &claim.state {
-        State::Free { .. } => return None,
-        State::Reserved { session, node, service, .. } => (*session, false, node, service, None),
-        State::Live { session, owner } => (*session, true, &owner.node, &owner.service, Some(owner.client.clone())),
+        ClaimState::Free { .. } => return None,
+        ClaimState::Reserved { session, node, service, .. } => (*session, false, node, service, None),
+        ClaimState::Live { session, owner } => {
+            (*session, true, &owner.node, &owner.service, Some(owner.client.clone()))
+        }
     };
     let stream = stream.clone();
     let node = node.clone();

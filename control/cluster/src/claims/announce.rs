@@ -178,7 +178,9 @@ impl<P: Ports> Claims<P> {
         if count > 0 {
             self.kicks.pending(count);
         }
-        if let Some(target) = which.encoders().filter(|_| reason.is_final()) {
+        if let Some(target) = which.encoders()
+            && reason.is_final()
+        {
             self.cancel_window(target, reason).await?;
         }
         Ok(count)

@@ -5,7 +5,7 @@ use super::{
     placement::LoadBound,
     ports::{NodeError, Ports, StoreError, StoreResult},
     records::{ClaimResult, Ended, Evicted, Fence, GrantedClaim, Left, LiveClaim, Publish, Publisher, Which},
-    rules::{ClaimAttempt, Holder, RETRY_AFTER_SECONDS, State, Verdict, ask, classify_holder},
+    rules::{ClaimAttempt, ClaimState, Holder, RETRY_AFTER_SECONDS, Verdict, ask, classify_holder},
     service::{Accepted, Claims, Eviction},
 };
 use crate::claims::ports::ClaimStore as _;
@@ -176,9 +176,14 @@ impl<P: Ports> Claims<P> {
             self.ports.write_watch(&held.from, watch).await;
         }
         // SRS stops counting bytes while its heartbeat waits for a response. A WHIP publisher may be at another edge than its claim names.
-        match held.edge.as_ref().filter(|_| holder == Holder::Silent && held.protocol != Protocol::Webrtc) {
-            Some(edge) if self.ports.reports_silence(edge).await => Holder::Active,
-            Some(_) | None => holder,
+        if holder == Holder::Silent
+            && held.protocol != Protocol::Webrtc
+            && let Some(edge) = &held.edge
+            && self.ports.reports_silence(edge).await
+        {
+            Holder::Active
+        } else {
+            holder
         }
     }
 }
@@ -202,8 +207,8 @@ fn held_already(asked: &ClaimResult, publisher: &Publisher<'_>, request: ClaimRe
 /// Whether the claim names this publisher as its holder, or as its last one.
 fn is_known(asked: &ClaimResult, it: &Publish<'_>) -> bool {
     asked.claim.as_ref().is_some_and(|claim| match &claim.state {
-        State::Live { session, .. } | State::Reserved { session, .. } => *session == it.session,
-        State::Free { last } => last.as_ref().is_some_and(|(_, from)| from == it.from),
+        ClaimState::Live { session, .. } | ClaimState::Reserved { session, .. } => *session == it.session,
+        ClaimState::Free { last } => last.as_ref().is_some_and(|(_, from)| from == it.from),
     })
 }
 

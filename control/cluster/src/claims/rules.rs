@@ -14,7 +14,7 @@ use proto::{
 pub const RETRY_AFTER_SECONDS: u64 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum State {
+pub enum ClaimState {
     /// Unclaimed. The last publisher is remembered, because RTMP can republish on the same connection after unpublish.
     Free {
         /// The last holder's session and connection, if it ended normally.
@@ -38,7 +38,7 @@ pub enum State {
 pub struct Claim {
     /// Increases with every accepted publisher, and is kept while the stream is free.
     pub epoch: u64,
-    pub state: State,
+    pub state: ClaimState,
     /// The credential of the current or last publisher.
     pub credential: Credential,
 }
@@ -100,21 +100,21 @@ pub fn ask(present: Option<&Claim>, now_ms: u64, ask: &ClaimAttempt, holder: Hol
     let next = Verdict::Granted { epoch: claim.epoch.saturating_add(1) };
     let on_request = ask.takeover && ask.credential != Credential::Open;
     match &claim.state {
-        State::Free { .. } => next,
-        State::Reserved { session, .. } if *session == ask.session => Verdict::Granted { epoch: claim.epoch },
-        State::Reserved { until_ms, .. } if *until_ms <= now_ms => next,
-        State::Reserved { session, .. } if on_request || ask.replaces(session) => {
+        ClaimState::Free { .. } => next,
+        ClaimState::Reserved { session, .. } if *session == ask.session => Verdict::Granted { epoch: claim.epoch },
+        ClaimState::Reserved { until_ms, .. } if *until_ms <= now_ms => next,
+        ClaimState::Reserved { session, .. } if on_request || ask.replaces(session) => {
             Verdict::TakeOver { from: claim.epoch }
         }
-        State::Reserved { until_ms, .. } => {
+        ClaimState::Reserved { until_ms, .. } => {
             Verdict::Busy { retry_after: until_ms.saturating_sub(now_ms).div_ceil(1000).max(1) }
         }
-        State::Live { session, .. } if *session == ask.session => Verdict::Granted { epoch: claim.epoch },
-        State::Live { session, .. } if on_request || ask.replaces(session) || holder == Holder::Gone => {
+        ClaimState::Live { session, .. } if *session == ask.session => Verdict::Granted { epoch: claim.epoch },
+        ClaimState::Live { session, .. } if on_request || ask.replaces(session) || holder == Holder::Gone => {
             Verdict::TakeOver { from: claim.epoch }
         }
-        State::Live { .. } if claim.credential != ask.credential => busy(),
-        State::Live { .. } => match holder {
+        ClaimState::Live { .. } if claim.credential != ask.credential => busy(),
+        ClaimState::Live { .. } => match holder {
             Holder::Unseen => Verdict::Look,
             Holder::Silent | Holder::Gone => Verdict::TakeOver { from: claim.epoch },
             Holder::Active => busy(),
@@ -157,14 +157,14 @@ pub enum Refusal {
 pub fn confirm(present: Option<&Claim>, session: SessionId, epoch: u64, from: &ConnectionId) -> Confirm {
     let Some(claim) = present else { return Confirm::Refused(Refusal::NotReserved) };
     match &claim.state {
-        State::Reserved { session: s, node, service, .. } if *s == session && claim.epoch == epoch => {
+        ClaimState::Reserved { session: s, node, service, .. } if *s == session && claim.epoch == epoch => {
             if *node == from.node && *service == from.service {
                 Confirm::Live { epoch }
             } else {
                 Confirm::Refused(Refusal::Elsewhere)
             }
         }
-        State::Live { session: s, owner } if *s == session => {
+        ClaimState::Live { session: s, owner } if *s == session => {
             if owner == from {
                 Confirm::Again
             } else if epoch > claim.epoch {
@@ -173,38 +173,40 @@ pub fn confirm(present: Option<&Claim>, session: SessionId, epoch: u64, from: &C
                 Confirm::Refused(Refusal::OtherClient)
             }
         }
-        State::Free { last: Some((s, owner)) } if *s == session => {
+        ClaimState::Free { last: Some((s, owner)) } if *s == session => {
             if owner == from {
                 Confirm::Live { epoch: claim.epoch.saturating_add(1) }
             } else {
                 Confirm::Refused(Refusal::OtherClient)
             }
         }
-        State::Free { .. } | State::Reserved { .. } | State::Live { .. } => Confirm::Refused(Refusal::NotReserved),
+        ClaimState::Free { .. } | ClaimState::Reserved { .. } | ClaimState::Live { .. } => {
+            Confirm::Refused(Refusal::NotReserved)
+        }
     }
 }
 
 /// Whether closing the connection `from` frees the stream. Only the holder's does.
 pub fn ends(present: &Claim, from: &ConnectionId) -> bool {
-    matches!(&present.state, State::Live { owner, .. } if owner == from)
+    matches!(&present.state, ClaimState::Live { owner, .. } if owner == from)
 }
 
 /// Whether an edge's release frees the stream. It must match the reservation's session, and its epoch if the edge knows that.
 pub fn gives_up(present: &Claim, session: SessionId, epoch: u64) -> bool {
     [present.epoch, UNKNOWN_EPOCH].contains(&epoch)
-        && matches!(&present.state, State::Reserved { session: s, .. } if *s == session)
+        && matches!(&present.state, ClaimState::Reserved { session: s, .. } if *s == session)
 }
 
 pub const fn expired(present: &Claim, now_ms: u64) -> bool {
-    matches!(&present.state, State::Reserved { until_ms, .. } if *until_ms <= now_ms)
+    matches!(&present.state, ClaimState::Reserved { until_ms, .. } if *until_ms <= now_ms)
 }
 
 /// Whether a new instance of a node invalidates the claim. No claim outlives its node's process.
 pub fn lost(present: &Claim, node: &NodeId, service: &ServiceId) -> bool {
     match &present.state {
-        State::Free { .. } => false,
-        State::Reserved { node: n, service: s, .. } => n == node && s != service,
-        State::Live { owner, .. } => owner.node == *node && owner.service != *service,
+        ClaimState::Free { .. } => false,
+        ClaimState::Reserved { node: n, service: s, .. } => n == node && s != service,
+        ClaimState::Live { owner, .. } => owner.node == *node && owner.service != *service,
     }
 }
 

@@ -23,16 +23,16 @@ fn key(n: u8) -> Credential {
     Credential::StreamKey { hash: format!("{n:064}") }
 }
 
-fn claim(state: State) -> Claim {
+fn claim(state: ClaimState) -> Claim {
     Claim { epoch: 7, state, credential: key(1) }
 }
 
 fn reserved(until_ms: u64) -> Claim {
-    claim(State::Reserved { session: session(1), node: node(1), service: service(1), until_ms })
+    claim(ClaimState::Reserved { session: session(1), node: node(1), service: service(1), until_ms })
 }
 
 fn live() -> Claim {
-    claim(State::Live { session: session(1), owner: owner(1, 1, 1) })
+    claim(ClaimState::Live { session: session(1), owner: owner(1, 1, 1) })
 }
 
 fn asking(credential: Credential, takeover: bool) -> ClaimAttempt {
@@ -43,7 +43,10 @@ fn asking(credential: Credential, takeover: bool) -> ClaimAttempt {
 fn a_free_or_expired_claim_is_granted_under_the_next_epoch() {
     let by = asking(key(2), false);
     assert_eq!(ask(None, 0, &by, Holder::Unseen), Verdict::Granted { epoch: 1 });
-    assert_eq!(ask(Some(&claim(State::Free { last: None })), 0, &by, Holder::Unseen), Verdict::Granted { epoch: 8 });
+    assert_eq!(
+        ask(Some(&claim(ClaimState::Free { last: None })), 0, &by, Holder::Unseen),
+        Verdict::Granted { epoch: 8 }
+    );
     assert_eq!(ask(Some(&reserved(1000)), 1000, &by, Holder::Unseen), Verdict::Granted { epoch: 8 });
 }
 
@@ -140,11 +143,11 @@ fn a_replayed_ticket_is_refused_and_a_republish_is_a_new_epoch() {
     let from = owner(1, 1, 1);
     assert_eq!(confirm(Some(&live()), session(1), 7, &from), Confirm::Again);
     assert_eq!(confirm(Some(&live()), session(1), 7, &owner(1, 1, 2)), Confirm::Refused(Refusal::OtherClient));
-    let left = claim(State::Free { last: Some((session(1), from.clone())) });
+    let left = claim(ClaimState::Free { last: Some((session(1), from.clone())) });
     assert_eq!(confirm(Some(&left), session(1), 7, &from), Confirm::Live { epoch: 8 });
     assert_eq!(confirm(Some(&left), session(1), 7, &owner(1, 1, 2)), Confirm::Refused(Refusal::OtherClient));
     assert_eq!(
-        confirm(Some(&claim(State::Free { last: None })), session(1), 7, &from),
+        confirm(Some(&claim(ClaimState::Free { last: None })), session(1), 7, &from),
         Confirm::Refused(Refusal::NotReserved)
     );
 }
@@ -225,7 +228,7 @@ impl Stream {
         let node = node(1);
         let service = service(self.run);
         let until_ms = self.now_ms + 10_000;
-        let state = State::Reserved { session: by.session, node, service, until_ms };
+        let state = ClaimState::Reserved { session: by.session, node, service, until_ms };
         self.claim = Some(Claim { epoch, state, credential: by.credential.clone() });
     }
 
@@ -234,7 +237,7 @@ impl Stream {
             Step::ClaimAttempt { session: s, credential, takeover, replaces, holder } => {
                 let replaces = replaces.map(session);
                 let by = ClaimAttempt { session: session(s), credential: key(credential), takeover, replaces };
-                let already = matches!(&self.claim, Some(Claim { state: State::Live { session, .. }, .. }) if *session == by.session);
+                let already = matches!(&self.claim, Some(Claim { state: ClaimState::Live { session, .. }, .. }) if *session == by.session);
                 match ask(self.claim.as_ref(), self.now_ms, &by, holder) {
                     Verdict::Granted { epoch } if !already => self.take(&by, epoch),
                     Verdict::TakeOver { from } => self.take(&by, from + 1),
@@ -247,30 +250,30 @@ impl Stream {
                 if let Confirm::Live { epoch } = confirm(self.claim.as_ref(), session(s), epoch, &from) {
                     let claim = self.claim.as_mut().expect("confirmed");
                     claim.epoch = epoch;
-                    claim.state = State::Live { session: session(s), owner: from };
+                    claim.state = ClaimState::Live { session: session(s), owner: from };
                 }
             }
             Step::End { client } => {
                 let from = owner(1, self.run, client);
                 if let Some(claim) = self.claim.as_mut().filter(|c| ends(c, &from)) {
-                    let State::Live { session, owner } = &claim.state else { unreachable!() };
-                    claim.state = State::Free { last: Some((*session, owner.clone())) };
+                    let ClaimState::Live { session, owner } = &claim.state else { unreachable!() };
+                    claim.state = ClaimState::Free { last: Some((*session, owner.clone())) };
                 }
             }
             Step::GiveUp { session: s } => {
                 if let Some(claim) = self.claim.as_mut().filter(|c| gives_up(c, session(s), c.epoch)) {
-                    claim.state = State::Free { last: None };
+                    claim.state = ClaimState::Free { last: None };
                 }
             }
             Step::Expire => {
                 if let Some(claim) = self.claim.as_mut().filter(|c| expired(c, self.now_ms)) {
-                    claim.state = State::Free { last: None };
+                    claim.state = ClaimState::Free { last: None };
                 }
             }
             Step::Restart => {
                 self.run += 1;
                 if let Some(claim) = self.claim.as_mut().filter(|c| lost(c, &node(1), &service(self.run))) {
-                    claim.state = State::Free { last: None };
+                    claim.state = ClaimState::Free { last: None };
                 }
             }
             Step::Wait(ms) => self.now_ms += ms,
@@ -289,7 +292,7 @@ proptest! {
             let now = stream.claim.as_ref().map_or(0, |c| c.epoch);
             prop_assert!(now >= epoch, "fell from {} to {}", epoch, now);
             epoch = now;
-            if let Some(Claim { state: State::Live { session, owner }, epoch, .. }) = &stream.claim {
+            if let Some(Claim { state: ClaimState::Live { session, owner }, epoch, .. }) = &stream.claim {
                 let first = owners.entry(*epoch).or_insert_with(|| (*session, owner.clone()));
                 prop_assert_eq!(first, &(*session, owner.clone()), "two owners under epoch {}", epoch);
             }

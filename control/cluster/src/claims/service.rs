@@ -238,7 +238,7 @@ impl<P: Ports> Claims<P> {
                 }
             }
         };
-        let moved = matches!(&found.claim, Some(Claim { state: rules::State::Live { .. }, .. }));
+        let moved = matches!(&found.claim, Some(Claim { state: rules::ClaimState::Live { .. }, .. }));
         self.ports.count_claims(if moved { "moved" } else { "confirmed" }, 1);
         if moved {
             self.kicks.pending(1);

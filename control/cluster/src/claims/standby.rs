@@ -4,7 +4,7 @@ use super::{
     ports::{EncoderStore as _, Ports, StoreResult},
     reconnect::{PublisherStatus, REPLACE_AFTER_SILENCE_MS},
     records::{LiveClaim, Target},
-    rules::{Holder, SILENT_MS, State},
+    rules::{ClaimState, Holder, SILENT_MS},
     service::Claims,
 };
 use proto::{
@@ -21,7 +21,7 @@ const NODE_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Debug, Clone)]
 pub struct Encoders {
     pub owner: UserId,
-    pub claim: State,
+    pub claim: ClaimState,
     pub live: Option<LiveClaim>,
     pub status: PublisherStatus,
     pub standby: Option<StandbyLease>,
@@ -46,7 +46,7 @@ impl Encoders {
             let silent = lease.silent_ms.is_some_and(|ms| ms >= REPLACE_AFTER_SILENCE_MS);
             lease.expired || (silent && lease.credential == request.credential)
         });
-        let eligible = request.backup || self.status.backup || matches!(self.claim, State::Free { .. });
+        let eligible = request.backup || self.status.backup || matches!(self.claim, ClaimState::Free { .. });
         request.state == StandbyState::Connecting && vacant && eligible
     }
 
@@ -62,10 +62,14 @@ impl Encoders {
         let has_stopped =
             |session| self.status.ending || self.status.silent_ms.is_some() || request.stalled == Some(session);
         match self.claim {
-            State::Free { .. } => StandbyAnswer::TakeOver { replaces: None },
-            State::Reserved { session, .. } if session == request.session => StandbyAnswer::TakeOver { replaces: None },
-            State::Live { session, .. } if has_stopped(session) => StandbyAnswer::TakeOver { replaces: Some(session) },
-            State::Reserved { .. } | State::Live { .. } => StandbyAnswer::Wait,
+            ClaimState::Free { .. } => StandbyAnswer::TakeOver { replaces: None },
+            ClaimState::Reserved { session, .. } if session == request.session => {
+                StandbyAnswer::TakeOver { replaces: None }
+            }
+            ClaimState::Live { session, .. } if has_stopped(session) => {
+                StandbyAnswer::TakeOver { replaces: Some(session) }
+            }
+            ClaimState::Reserved { .. } | ClaimState::Live { .. } => StandbyAnswer::Wait,
         }
     }
 }

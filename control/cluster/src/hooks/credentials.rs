@@ -62,16 +62,23 @@ pub(super) fn presented<'a>(param: Param<'a>, protocol: Protocol) -> Result<Pres
     })
 }
 
-/// Checks a verified ticket against its hook. Expiry applies only until a hook has `bound` its session.
+/// Whether a ticket's expiry is checked. It applies only until a hook has bound the ticket's session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Expiry {
+    Enforced,
+    Ignored,
+}
+
+/// Checks a verified ticket against its hook.
 pub(super) fn validate_ticket(
     ticket: &Ticket,
     role: Role,
     param: Param<'_>,
     now_unix: u64,
-    bound: bool,
+    expiry: Expiry,
 ) -> Result<(), Refusal> {
     ticket.fits(role, param.get(ticket::UFRAG_PARAM))?;
-    if !bound && ticket.expired(now_unix) {
+    if expiry == Expiry::Enforced && ticket.expired(now_unix) {
         return Err(Refusal::TicketExpired);
     }
     Ok(())
@@ -208,17 +215,28 @@ mod tests {
     #[test]
     fn a_ticket_binds_role_ufrag_and_time() {
         let with = Param::new("kst=T&ice-ufrag=abcd&ice-pwd=x");
-        let fits = |t: &Ticket, role, param, now, bound| validate_ticket(t, role, param, now, bound);
+        let fits = |t: &Ticket, role, param, now, expiry| validate_ticket(t, role, param, now, expiry);
         let whip = ticket(Role::Publish, "abcd");
-        assert_eq!(fits(&whip, Role::Publish, with, 99, false), Ok(()));
-        assert_eq!(fits(&whip, Role::Play, with, 99, false), Err(Refusal::TicketRole));
-        assert_eq!(fits(&whip, Role::Publish, with, 100, false), Err(Refusal::TicketExpired));
-        assert_eq!(fits(&whip, Role::Publish, with, 100, true), Ok(()), "a bound session is not asked for its time");
-        assert_eq!(fits(&whip, Role::Publish, Param::new("kst=T"), 1, false), Err(Refusal::Ufrag));
-        assert_eq!(fits(&whip, Role::Publish, Param::new("kst=T&ice-ufrag=evil"), 1, false), Err(Refusal::Ufrag));
+        assert_eq!(fits(&whip, Role::Publish, with, 99, Expiry::Enforced), Ok(()));
+        assert_eq!(fits(&whip, Role::Play, with, 99, Expiry::Enforced), Err(Refusal::TicketRole));
+        assert_eq!(fits(&whip, Role::Publish, with, 100, Expiry::Enforced), Err(Refusal::TicketExpired));
+        assert_eq!(
+            fits(&whip, Role::Publish, with, 100, Expiry::Ignored),
+            Ok(()),
+            "a bound session is not asked for its time"
+        );
+        assert_eq!(fits(&whip, Role::Publish, Param::new("kst=T"), 1, Expiry::Enforced), Err(Refusal::Ufrag));
+        assert_eq!(
+            fits(&whip, Role::Publish, Param::new("kst=T&ice-ufrag=evil"), 1, Expiry::Enforced),
+            Err(Refusal::Ufrag)
+        );
         let rtmp = ticket(Role::Publish, "");
-        assert_eq!(fits(&rtmp, Role::Publish, Param::new("?kst=T"), 1, false), Ok(()));
-        assert_eq!(fits(&rtmp, Role::Publish, with, 1, false), Err(Refusal::Ufrag), "a ufrag nobody admitted");
+        assert_eq!(fits(&rtmp, Role::Publish, Param::new("?kst=T"), 1, Expiry::Enforced), Ok(()));
+        assert_eq!(
+            fits(&rtmp, Role::Publish, with, 1, Expiry::Enforced),
+            Err(Refusal::Ufrag),
+            "a ufrag nobody admitted"
+        );
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use super::{
     Hooks, Refusal,
-    credentials::{Presented, presented, validate_ticket, validate_token},
+    credentials::{Expiry, Presented, presented, validate_ticket, validate_token},
     ports::HookPorts,
     stream as hook_stream,
 };
@@ -265,7 +265,7 @@ impl<P: HookPorts> Hooks<P> {
         let Ok(Presented::Ticket(text)) = presented(hook.param(), hook.protocol()) else { return None };
         let scope = Scope { node: &from.node, service: &from.service, stream: &stream };
         let ticket = self.ports.open_ticket(text, scope).ok()?;
-        validate_ticket(&ticket, Role::Play, hook.param(), 0, true).ok()?;
+        validate_ticket(&ticket, Role::Play, hook.param(), 0, Expiry::Ignored).ok()?;
         let session = self.session(hook, from, &stream, Some(&ticket), ticket.epoch);
         let owner = self.claims.degraded.homes().get(&stream).and_then(|home| home.owner);
         self.ports.open_session(Known { session, owner, credential: ticket.credential }).await;
@@ -288,7 +288,7 @@ impl<P: HookPorts> Hooks<P> {
             Ok(Presented::Ticket(text)) => {
                 let scope = Scope { node: &from.node, service: &from.service, stream };
                 self.ports.open_ticket(text, scope).and_then(|ticket| {
-                    validate_ticket(&ticket, Role::Publish, hook.param(), at, true)?;
+                    validate_ticket(&ticket, Role::Publish, hook.param(), at, Expiry::Ignored)?;
                     Ok(Some(Admitted {
                         session: ticket.session,
                         epoch: epoch.max(ticket.epoch),
@@ -301,7 +301,7 @@ impl<P: HookPorts> Hooks<P> {
             Ok(Presented::Token(text)) => match self.ports.verify_token(text, at) {
                 Ok(claims) if validate_token(&claims, stream, Role::Publish, hook.address()).is_ok() => {
                     let valid = self.ports.is_token_valid(stream, &claims.jti).await?;
-                    Ok(valid.then(|| direct(Credential::Token { jti: claims.jti })).flatten())
+                    if valid { Ok(direct(Credential::Token { jti: claims.jti })) } else { Ok(None) }
                 }
                 Ok(_) => Ok(None),
                 Err(refusal) => Err(refusal),

@@ -3,7 +3,7 @@
 
 use super::{
     Hooks, Refusal,
-    credentials::{Presented, bound_to, presented, validate_ticket},
+    credentials::{Expiry, Presented, bound_to, presented, validate_ticket},
     ports::{HookPorts, Playing},
     stream,
 };
@@ -56,12 +56,13 @@ impl<P: HookPorts> Hooks<P> {
         let ticket = self.ports.open_ticket(text, Scope { node: &from.node, service: &from.service, stream })?;
         if ticket.pull {
             // An edge's pull is not a viewer. It may start before the publisher, and outlast it.
-            return validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), false);
+            return validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), Expiry::Enforced);
         }
         let facts = self.facts(from, stream, Some(&ticket)).await?;
         let client = facts.session.as_ref().map(|known| &known.session.client_id);
         bound_to(client, &from.client)?;
-        validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), client.is_some())?;
+        let expiry = if client.is_some() { Expiry::Ignored } else { Expiry::Enforced };
+        validate_ticket(&ticket, Role::Play, hook.param(), self.unix(), expiry)?;
         at_home(&facts.placement, from)?;
         // The stream may have changed since the edge's check, which stands if nobody can tell.
         let periods = facts.periods.unwrap_or(Periods::always(Visibility::Public));

@@ -6,12 +6,15 @@
 use super::{Monitor, ports::MonitorPorts};
 use crate::{
     claims::{placement::Nodes, ports::RedisUnavailable},
-    nodes::health::Input,
+    nodes::{
+        health::Input,
+        health_table::{LastSeen, ProbedNode},
+    },
 };
 use parking_lot::RwLock;
 use placement::RingError;
 use proto::{
-    NodeId, ServiceId,
+    NodeId,
     fleet::ControlInfo,
     node::{Member, Membership},
 };
@@ -61,10 +64,6 @@ impl Fleet {
 /// Maximum attempts after write conflicts. The write is tried again a second later.
 const WRITE_ATTEMPTS_MAX: usize = 8;
 
-/// A node instance, and when another control-api received a hook or heartbeat from it, in Unix milliseconds on that
-/// control-api's clock.
-pub type LastSeen = (NodeId, ServiceId, u64);
-
 impl<P: MonitorPorts> Monitor<P> {
     /// Applies the other control-apis' state from Redis: their entries, their nodes' states, and their last hooks.
     pub fn learn(&self, controls: Vec<ControlInfo>, membership: Membership, hooks: &[LastSeen]) {
@@ -72,7 +71,7 @@ impl<P: MonitorPorts> Monitor<P> {
         // States come first, because a new prober starts from them.
         self.learn_membership(membership);
         self.health.controls.learn(controls, now_ms);
-        for (node, service, at_ms) in hooks {
+        for LastSeen { node, service, at_ms } in hooks {
             self.health.relayed_hook(node, service, *at_ms, now_ms);
         }
         // Rewrites our nodes' states where they differ, because Redis may have lost them.
@@ -116,12 +115,11 @@ impl<P: MonitorPorts> Monitor<P> {
         if own_states.is_empty() && last.members.is_empty() {
             return None;
         }
-        let member =
-            |(node, state, service): &(NodeId, _, Option<ServiceId>)| self.ports.member(node, *state, service.as_ref());
+        let member = |own: &ProbedNode| self.ports.member(&own.node, own.state, own.service.as_ref());
         let members: Vec<Member> = own_states.iter().filter_map(member).collect();
         let enrolled = self.ports.enrolled();
         let is_ours = |node: &NodeId| {
-            own_states.iter().any(|(id, ..)| id == node)
+            own_states.iter().any(|own| own.node == *node)
                 || (!enrolled.contains(node) && !own_states.is_empty() && self.health.controls.is_ours(node, now_ms))
         };
         compose(last, members, is_ours, self.fleet.membership().version, now_ms)

@@ -20,7 +20,7 @@ struct Peer {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct KnownControls {
     others: BTreeMap<ControlId, Peer>,
     read_ms: u64,
     own_url: String,
@@ -29,7 +29,7 @@ struct State {
 #[derive(Debug)]
 pub struct Controls {
     me: ControlId,
-    state: Mutex<State>,
+    state: Mutex<KnownControls>,
 }
 
 impl Controls {

@@ -1,6 +1,6 @@
 //! Probes for a node's ports before it joins, and validation of their responses.
 
-use super::heartbeat::{VersionVerdict, version};
+use super::heartbeat::{VersionSupport, VersionVerdict, version};
 use proto::{NodeId, ServiceId, api::NodeCheck, srs::api::Head};
 
 /// Bytes of an RTMP client's first message: C0 and C1.
@@ -41,7 +41,7 @@ pub fn check_api_identity(head: &Head, node: &NodeId, service: &ServiceId) -> Re
 }
 
 pub fn version_check(text: &str, allow_unknown: bool) -> NodeCheck {
-    let (verdict, lines) = version(text, allow_unknown);
+    let VersionSupport { verdict, lines } = version(text, allow_unknown);
     match verdict {
         VersionVerdict::Refuse => check("version", Err(lines.join("; "))),
         VersionVerdict::Fine | VersionVerdict::Warn => check("version", Ok(text)),

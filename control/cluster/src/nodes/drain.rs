@@ -31,8 +31,8 @@ pub fn is_last(membership: &Membership, cordoned: &BTreeSet<NodeId>, node: &Node
     let takes = |member: &&proto::node::Member| {
         member.state == NodeState::Up && !member.draining && !cordoned.contains(&member.id)
     };
-    let up = |wanted: bool| membership.members.iter().filter(takes).any(|member| (member.id == *node) == wanted);
-    up(true) && !up(false)
+    let accepting = || membership.members.iter().filter(takes);
+    accepting().next().is_some() && accepting().all(|member| member.id == *node)
 }
 
 /// Counts the remaining sessions by role and protocol.

@@ -4,11 +4,13 @@
 //! Only the node's prober decides. The other control-apis also feed their state machines and follow the prober, so that
 //! they can take over. docs/cluster.md has the table of states.
 
+mod evidence;
 mod hooks;
 mod signals;
 
 pub use signals::{Cause, Input, Output, Witness};
 
+use evidence::Report;
 use hooks::Hooks;
 use proto::{
     ServiceId,
@@ -45,7 +47,7 @@ pub struct Health {
     pub(super) hooks: Hooks,
     /// The membership has named `service`.
     confirmed: bool,
-    reports: BTreeMap<Witness, (ProbeOutcome, u64)>,
+    reports: BTreeMap<Witness, Report>,
     successes: u8,
     missing_since: Option<u64>,
     others_ms: u64,
@@ -99,7 +101,7 @@ impl Health {
     /// Whether the current instance's sessions may be ended, possibly again: it is down, our own probe failed, and it
     /// has no recent sign of life. Another control-api's verdict is not enough, as it may predate a recovery.
     pub fn is_gone(&self, now_ms: u64) -> bool {
-        let missed = matches!(self.own(), Some((ProbeOutcome::Refused | ProbeOutcome::Silent, _)));
+        let missed = self.own().is_some_and(Report::is_failure);
         self.state == NodeState::Down && missed && now_ms.saturating_sub(self.last_seen_ms) >= VETO_MS
     }
 
@@ -214,7 +216,7 @@ impl Health {
             }
             ProbeOutcome::OtherRun => return,
         }
-        self.reports.insert(Witness::Prober, (outcome, now_ms));
+        self.reports.insert(Witness::Prober, Report { outcome, at_ms: now_ms });
     }
 
     /// Only reports on the current instance count. Others are stale.
@@ -233,11 +235,11 @@ impl Health {
         self.others_ms = now_ms;
         if self.reports.len() >= WITNESSES_MAX && !self.reports.contains_key(&by) {
             let of_others = self.reports.iter().filter(|(who, _)| **who != Witness::Prober);
-            if let Some(oldest) = of_others.min_by_key(|(_, (_, at))| *at).map(|(who, _)| who.clone()) {
+            if let Some(oldest) = of_others.min_by_key(|(_, report)| report.at_ms).map(|(who, _)| who.clone()) {
                 self.reports.remove(&oldest);
             }
         }
-        self.reports.insert(by, (outcome, now_ms));
+        self.reports.insert(by, Report { outcome, at_ms: now_ms });
     }
 
     fn follow_prober(&mut self, state: NodeState, service: Option<ServiceId>) {
@@ -247,7 +249,9 @@ impl Health {
         if let Some(service) = service {
             if self.service.as_ref() != Some(&service) {
                 // An instance that the membership has never named may be the newer one, so it is not recorded as over.
-                self.service.take_if(|_| !self.confirmed);
+                if !self.confirmed {
+                    self.service = None;
+                }
                 self.set_instance(service);
             }
             self.confirmed = true;
@@ -298,7 +302,7 @@ impl Health {
     }
 
     fn settle(&mut self, now_ms: u64, out: &mut Vec<Output>) {
-        self.reports.retain(|_, (_, at)| now_ms.saturating_sub(*at) < REPORT_MS);
+        self.reports.retain(|_, report| now_ms.saturating_sub(report.at_ms) < REPORT_MS);
         match self.state {
             NodeState::Joining => {
                 if let Some(cause) = self.down_cause(now_ms) {
@@ -360,49 +364,6 @@ impl Health {
             self.cleared_ms = now_ms;
             out.push(Output::EndOrphans);
         }
-    }
-
-    fn own(&self) -> Option<(ProbeOutcome, u64)> {
-        self.reports.get(&Witness::Prober).copied()
-    }
-
-    fn others(&self) -> impl Iterator<Item = ProbeOutcome> {
-        self.reports.iter().filter(|(who, _)| **who != Witness::Prober).map(|(_, (outcome, _))| *outcome)
-    }
-
-    /// Whether a witness cannot reach the node, and no recent probe contradicts that.
-    fn missed(&self, now_ms: u64) -> bool {
-        let recently_responded = match self.own() {
-            Some((ProbeOutcome::Refused | ProbeOutcome::Silent, _)) => return true,
-            Some((ProbeOutcome::Answered | ProbeOutcome::OtherRun, at)) => now_ms.saturating_sub(at) < FRESH_MS,
-            None => false,
-        };
-        !recently_responded
-            && self.others().any(|outcome| matches!(outcome, ProbeOutcome::Refused | ProbeOutcome::Silent))
-    }
-
-    /// Why the node is down, if it is. This requires a failed probe of our own, and a second report if another witness
-    /// is active.
-    fn down_cause(&self, now_ms: u64) -> Option<Cause> {
-        self.service.as_ref()?;
-        let own = match self.own()? {
-            (outcome @ (ProbeOutcome::Refused | ProbeOutcome::Silent), _) => outcome,
-            (ProbeOutcome::Answered | ProbeOutcome::OtherRun, _) => return None,
-        };
-        if own == ProbeOutcome::Refused && self.others().any(|outcome| outcome == ProbeOutcome::Refused) {
-            return Some(Cause::TwoRefused);
-        }
-        let since = |at: u64| now_ms.saturating_sub(at);
-        if since(self.last_seen_ms) < VETO_MS {
-            return None;
-        }
-        let long = self.missing_since.is_some_and(|at| since(at) >= ALONE_MS);
-        if (self.others_are_up || long)
-            && self.others().any(|outcome| matches!(outcome, ProbeOutcome::Refused | ProbeOutcome::Silent))
-        {
-            return Some(Cause::TwoMissed);
-        }
-        (long && since(self.last_seen_ms) >= ALONE_MS && since(self.others_ms) >= ALONE_MS).then_some(Cause::Silence)
     }
 }
 

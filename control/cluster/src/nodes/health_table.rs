@@ -26,6 +26,23 @@ pub const END_AFTER_MS: u64 = 5_000;
 /// Two heartbeat intervals, which is shorter than any verdict based on silence alone.
 const CONTACT_TIMEOUT_MS: u64 = 10_000;
 
+/// A control-api's latest hook or heartbeat from a node's instance.
+#[derive(Debug, Clone)]
+pub struct LastSeen {
+    pub node: NodeId,
+    pub service: ServiceId,
+    /// In Unix milliseconds, on the clock of the control-api that received it.
+    pub at_ms: u64,
+}
+
+/// The state and instance of a node that this process probes.
+#[derive(Debug, Clone)]
+pub struct ProbedNode {
+    pub node: NodeId,
+    pub state: NodeState,
+    pub service: Option<ServiceId>,
+}
+
 /// Work on a node; one of each kind at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
@@ -182,12 +199,12 @@ impl HealthTable {
     }
 
     /// Hooks that the other control-apis do not know of yet.
-    pub fn unshared(&self, now_ms: u64) -> Vec<(NodeId, ServiceId, u64)> {
+    pub fn unshared(&self, now_ms: u64) -> Vec<LastSeen> {
         let mut nodes = self.nodes.lock();
         let mut out = Vec::new();
         for (node, entry) in nodes.iter_mut().filter(|(_, entry)| !entry.ours && entry.hooked_ms > entry.shared_ms) {
             if let Some(service) = entry.health.service() {
-                out.push((node.clone(), service.clone(), entry.hooked_ms));
+                out.push(LastSeen { node: node.clone(), service: service.clone(), at_ms: entry.hooked_ms });
             }
             entry.shared_ms = now_ms.max(entry.hooked_ms);
         }
@@ -250,10 +267,15 @@ impl HealthTable {
     }
 
     /// The nodes that this process probes, each with its state and instance.
-    pub fn own_states(&self) -> Vec<(NodeId, NodeState, Option<ServiceId>)> {
+    pub fn own_states(&self) -> Vec<ProbedNode> {
         let nodes = self.nodes.lock();
         let ours = nodes.iter().filter(|(_, entry)| entry.ours);
-        ours.map(|(node, entry)| (node.clone(), entry.health.state(), entry.health.service().cloned())).collect()
+        ours.map(|(node, entry)| ProbedNode {
+            node: node.clone(),
+            state: entry.health.state(),
+            service: entry.health.service().cloned(),
+        })
+        .collect()
     }
 
     /// Starts work on a node and returns its instance, unless that work is in progress. [`Self::finish`] ends it.

@@ -93,31 +93,45 @@ impl Fault {
 /// The version that the built-in media node reports.
 const BUILT_IN_VERSION: &str = "built-in";
 
-/// Classifies a version, with one line per known issue for the operator. An untested major version is rejected unless
-/// `allow_unknown`.
-pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>) {
+/// How well a version of SRS is supported.
+#[derive(Debug, PartialEq, Eq)]
+pub struct VersionSupport {
+    pub verdict: VersionVerdict,
+    /// One line per known issue, for the operator.
+    pub lines: Vec<String>,
+}
+
+/// Classifies a version. An untested major version is rejected unless `allow_unknown`.
+pub fn version(text: &str, allow_unknown: bool) -> VersionSupport {
     if text == BUILT_IN_VERSION {
-        return (VersionVerdict::Fine, Vec::new());
+        return VersionSupport { verdict: VersionVerdict::Fine, lines: Vec::new() };
     }
     let numbers: Vec<_> = text.split('.').take(3).map(|part| part.parse::<u32>().ok()).collect();
     let [Some(major), _, Some(revision)] = numbers[..] else {
         // Heartbeats without `summaries on` carry no version.
-        return (VersionVerdict::Warn, vec!["version unknown: set `summaries on` in SRS's heartbeat".to_owned()]);
+        return VersionSupport {
+            verdict: VersionVerdict::Warn,
+            lines: vec!["version unknown: set `summaries on` in SRS's heartbeat".to_owned()],
+        };
     };
     let mut lines: Vec<String> =
         FAULTS.iter().filter(|fault| fault.affects(major, revision)).map(|fault| fault.advice.to_owned()).collect();
     match (major, revision) {
         (5, revision) if revision < OLDEST_5 => {
-            return (VersionVerdict::Refuse, vec![format!("SRS {text} is older than 5.0.200; upgrade it")]);
+            return VersionSupport {
+                verdict: VersionVerdict::Refuse,
+                lines: vec![format!("SRS {text} is older than 5.0.200; upgrade it")],
+            };
         }
         (5..=7, _) => {}
         _ if allow_unknown => lines.push(format!("SRS {major} is not known to work")),
         _ => {
             let line = format!("SRS {major} is not known to work; ALLOW_UNKNOWN_SRS=1 lets it join");
-            return (VersionVerdict::Refuse, vec![line]);
+            return VersionSupport { verdict: VersionVerdict::Refuse, lines: vec![line] };
         }
     }
-    (if lines.is_empty() { VersionVerdict::Fine } else { VersionVerdict::Warn }, lines)
+    let verdict = if lines.is_empty() { VersionVerdict::Fine } else { VersionVerdict::Warn };
+    VersionSupport { verdict, lines }
 }
 
 #[cfg(test)]
@@ -175,16 +189,16 @@ mod tests {
     #[test]
     fn versions_are_accepted_flagged_or_rejected() {
         let of = |text| version(text, false);
-        assert_eq!(of("built-in"), (VersionVerdict::Fine, Vec::new()));
-        assert_eq!((of("5.0.216").0, of("").0), (VersionVerdict::Warn, VersionVerdict::Warn));
+        assert_eq!(of("built-in"), VersionSupport { verdict: VersionVerdict::Fine, lines: Vec::new() });
+        assert_eq!((of("5.0.216").verdict, of("").verdict), (VersionVerdict::Warn, VersionVerdict::Warn));
         for refused in ["5.0.100", "9.0.1", "4.0.1"] {
-            assert_eq!(of(refused).0, VersionVerdict::Refuse, "{refused}");
+            assert_eq!(of(refused).verdict, VersionVerdict::Refuse, "{refused}");
         }
         assert_eq!(
-            (version("5.0.100", true).0, version("9.0.1", true).0),
+            (version("5.0.100", true).verdict, version("9.0.1", true).verdict),
             (VersionVerdict::Refuse, VersionVerdict::Warn)
         );
-        let faults = |text| version(text, true).1.len();
+        let faults = |text| version(text, true).lines.len();
         assert_eq!(["5.0.216", "6.0.191", "6.0.192"].map(faults), [3, 4, 3]);
         assert_eq!(["7.0.120", "7.0.121", "7.0.151", "7.0.160"].map(faults), [4, 3, 2, 1]);
         assert_eq!(["8.0.4", "8.0.29"].map(faults), [4, 2], "its own faults, and that it is not known");

@@ -18,6 +18,14 @@ pub enum Contents {
     Lost,
 }
 
+/// A node's current instance.
+#[derive(Debug, Clone)]
+pub struct NodeRun {
+    pub node: NodeId,
+    pub service: ServiceId,
+    pub uptime_s: u64,
+}
+
 /// Access to stored sessions, placements and byte counts.
 pub trait ReconcilePorts: HookPorts {
     /// The open sessions on a node.
@@ -27,7 +35,7 @@ pub trait ReconcilePorts: HookPorts {
     /// Whether the session table has finished synchronising.
     fn has_complete_table(&self) -> bool;
     /// Each node's instance and uptime in seconds, from its last heartbeat.
-    fn runs(&self) -> Vec<(NodeId, ServiceId, u64)>;
+    fn runs(&self) -> Vec<NodeRun>;
     /// Whether this process must reconcile regardless of leases, because its table was incomplete. Clears the flag.
     fn take_compare_all(&self) -> bool;
     fn placements(

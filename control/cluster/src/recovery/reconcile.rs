@@ -4,7 +4,10 @@
 //! Claims and sessions are read before the node is queried, and those newer than [`GRACE_MS`] are skipped, so that a
 //! client that connects meanwhile is not mistaken for a lost one.
 
-use super::{ports::ReconcilePorts, refill::EventNumber};
+use super::{
+    ports::{NodeRun, ReconcilePorts},
+    refill::EventNumber,
+};
 use crate::{
     Failure,
     claims::{
@@ -84,7 +87,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
     /// Compares all nodes that sent a heartbeat.
     pub async fn compare_all(&self) -> Result<(), Failure> {
         let all = self.ports.take_compare_all();
-        let compared = self.ports.runs().into_iter().map(async |(node, service, uptime_s)| {
+        let compared = self.ports.runs().into_iter().map(async |NodeRun { node, service, uptime_s }| {
             // Only this process can verify the sessions that no other one knows.
             let has_unsure = || self.ports.sessions_on(&node).iter().any(|entry| !entry.sure);
             // The process that first saw an unclaimed publisher is the first whose timeout expires.

@@ -55,7 +55,7 @@ pub async fn download_captions(
     secrets: Data<SharedSecrets>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let id = recording_in_path(&req)?;
     let language = language_in_path(&req)?;
     recordings::get(&**pg, stream, Relation::Manager, id).await?.ok_or(ApiError::RecordingNotFound)?;
@@ -84,7 +84,8 @@ pub async fn upload_captions(
     cache: Data<Cache>,
 ) -> Result<web::Json<UploadedCaptions>, ApiError> {
     let language = language_in_path(&req)?;
-    let recording = recordings::get(&**pg, &owner.stream.0.id, Relation::Manager, recording_in_path(&req)?).await?;
+    let recording =
+        recordings::get(&**pg, &owner.stream.details.id, Relation::Manager, recording_in_path(&req)?).await?;
     let recording = recording.ok_or(ApiError::RecordingNotFound)?;
     let end_ms = (recording.state == RecordingState::Ready).then_some(recording.duration_ms);
     let parse = move |bytes: Vec<u8>| convert(&bytes, language, end_ms);
@@ -149,8 +150,8 @@ async fn replace(
 ) -> Result<(), ApiError> {
     let id = recording_in_path(req)?;
     let language = language_in_path(req)?.to_string();
-    let (transaction, stream) = streams.lock(&owner.stream.0.id, &owner.by).await?;
-    let title = store::revise(&transaction, &stream.0.id, id).await?.ok_or(ApiError::RecordingNotFound)?;
+    let (transaction, stream) = streams.lock(&owner.stream.details.id, &owner.by).await?;
+    let title = store::revise(&transaction, &stream.details.id, id).await?.ok_or(ApiError::RecordingNotFound)?;
     let action = match change {
         Change::Save { json, quotas } => {
             let before = store::size(&transaction, id, &language).await?;
@@ -158,7 +159,7 @@ async fn replace(
                 return Err(Invalid { field: "language", rule: "must be one of at most 32 per recording" }.into());
             }
             if store::size(&transaction, id, &language).await? > before {
-                quotas.check_storage(&transaction, stream.0.owner).await?;
+                quotas.check_storage(&transaction, stream.details.owner).await?;
             }
             "recording.upload_captions"
         }
@@ -168,7 +169,7 @@ async fn replace(
         }
     };
     let detail = json!({ "recording": id, "title": title, "language": language });
-    audit::commit(transaction, &owner.by, action, ("stream", &stream.0.id), detail).await?;
+    audit::commit(transaction, &owner.by, action, ("stream", &stream.details.id), detail).await?;
     cache.recording_changed(&stream.facts()).await;
     Ok(())
 }

@@ -52,11 +52,11 @@ pub async fn create_clip(
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let id = &owner.stream.0.id;
+    let id = &owner.stream.details.id;
     let now = crate::clock::now();
     let clip = Clip {
         id: TokenId::clip(kit::random::bytes()),
-        title: title(body.value.title.as_deref().unwrap_or(&owner.stream.0.title))?,
+        title: title(body.value.title.as_deref().unwrap_or(&owner.stream.details.title))?,
         from: body.value.from,
         to: body.value.to,
         created_at: now,
@@ -122,7 +122,7 @@ pub async fn list_clips(
 ) -> Result<web::Json<Page<Clip>>, ApiError> {
     let limit = query.limit()?;
     let after = query.after::<ByTime<TokenId>>()?.map(|place| (place.at, place.id));
-    let found = store::list(&**pg, &owner.stream.0.id, after, limit + 1).await?;
+    let found = store::list(&**pg, &owner.stream.details.id, after, limit + 1).await?;
     Ok(web::Json(page(found, limit, |last| ByTime { at: last.created_at, id: last.id })))
 }
 
@@ -133,7 +133,7 @@ pub async fn list_clips(
     params(("stream" = String, Path, description = "Stream id"), ("clip" = String, Path, description = "Clip id")),
     responses((status = 204), (status = 404, description = "stream-not-found, clip-not-found")))]
 pub async fn revoke_clip(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let id = TokenId::parse(req.match_info().query("clip")).map_err(|_| ApiError::ClipNotFound)?;
     let (transaction, locked) = streams.lock(stream, &owner.by).await?;
     let title = store::revoke(&transaction, stream, id).await?.ok_or(ApiError::ClipNotFound)?;

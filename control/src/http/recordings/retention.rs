@@ -32,7 +32,7 @@ use serde_json::json;
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Retention), (status = 404, description = "stream-not-found")))]
 pub async fn get_retention(owner: Owner, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<Retention>, ApiError> {
-    Ok(web::Json(store::get(&pg, &owner.stream.0.id, &config).await?))
+    Ok(web::Json(store::get(&pg, &owner.stream.details.id, &config).await?))
 }
 
 /// Set a stream's retention
@@ -50,7 +50,7 @@ pub async fn set_retention(
     config: Data<Config>,
 ) -> Result<web::Json<Retention>, ApiError> {
     check_retention(body.value)?;
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let (transaction, locked) = streams.lock(stream, &owner.by).await?;
     store::set(&transaction, stream, body.value).await?;
     let restored = expiry::reprieve(&transaction, stream, config.recording_days, crate::clock::now()).await?;
@@ -78,7 +78,7 @@ pub async fn restore_recording(
     streams: Data<Streams>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let stream = &owner.stream.0.id;
+    let stream = &owner.stream.details.id;
     let id = recording_in_path(&req)?;
     let (transaction, locked) = streams.lock(stream, &owner.by).await?;
     let was_expired = expiry::restore(&transaction, stream, id).await?;

@@ -167,5 +167,5 @@ pub async fn download_range(
     let query = download_query(&owner, ALL_RECORDINGS, DOWNLOAD_SECONDS, &pg, &secrets).await?;
     // The edge checks the range.
     let [from, to] = [range.from, range.to].map(|time| time.format(&Rfc3339).map_err(ApiError::internal));
-    Ok(redirect(format!("{}?{query}&from={}&to={}", url(&owner.stream.0.id, "mp4", &req, &config), from?, to?)))
+    Ok(redirect(format!("{}?{query}&from={}&to={}", url(&owner.stream.details.id, "mp4", &req, &config), from?, to?)))
 }

@@ -78,7 +78,10 @@ async fn terms(pg: &Pg, word: &str) -> StoreResult<Option<Vec<String>>> {
                UNION ALL SELECT 'stream/' || id FROM streams WHERE strpos(lower(title), lower($1)) > 0
                LIMIT $2 + 1";
     let found = pg.report(sql, &[&word, &WORD_TERMS_MAX]).await?;
-    (found.changed <= WORD_TERMS_MAX.into()).then(|| found.all(|row| column(row, "term"))).transpose()
+    if found.changed > WORD_TERMS_MAX.into() {
+        return Ok(None);
+    }
+    found.all(|row| column(row, "term")).map(Some)
 }
 
 /// Matching entries among the newest `scanned_max` that have a term from each set.

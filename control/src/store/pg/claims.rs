@@ -81,94 +81,6 @@ use std::collections::BTreeMap;
 /// The SQLSTATE that `claims_room` raises (migration 5).
 const OVER_BOUND: &str = "KS001";
 
-/// $1 stream, $2 session, $3 node, $4 service, $5 client (NULL: reserve), $6 edge, $7 protocol, $8 address, $9 credential kind, $10
-/// credential, $11 broadcast (with $5), $12 seconds reserved, $13 and $14 epoch and state of a holder to evict; $15 to $19 the nodes in the
-/// mean (NULL: no bound), the bound in percent, the node's weight, the total weight, the node's stream limit; $20 why the holder's
-/// broadcast ends, unless its edge has given a reason; $21 the reconnect window in milliseconds; $22 it is a backup encoder.
-///
-/// `claims_room` is called with the node of the row just taken, so it runs after the claim is locked. Its error aborts the whole statement.
-const TAKE: &str = concat!(
-    wanted!(),
-    ", before AS (
-    SELECT * FROM claims WHERE stream_id = $1
-), taken AS (
-    INSERT INTO claims AS c (stream_id, epoch, state, session_id, node, service, client_id, edge, protocol, client_ip,
-                             credential_kind, credential, broadcast_id, reserved_until, since, backup_session)
-    SELECT id, 1, CASE WHEN $5 IS NULL THEN 'reserved' ELSE 'live' END, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,
-           CASE WHEN $5 IS NULL THEN now() + make_interval(secs => $12) END, now(), CASE WHEN $22 THEN $2 END
-    FROM wanted
-    ON CONFLICT (stream_id) DO UPDATE SET
-        epoch = CASE WHEN c.state = 'reserved' AND c.session_id = excluded.session_id THEN c.epoch ELSE c.epoch + 1 END,
-        state = excluded.state, session_id = excluded.session_id, node = excluded.node, service = excluded.service,
-        client_id = excluded.client_id, edge = excluded.edge, protocol = excluded.protocol, client_ip = excluded.client_ip,
-        credential_kind = excluded.credential_kind, credential = excluded.credential, broadcast_id = excluded.broadcast_id,
-        reserved_until = excluded.reserved_until, since = excluded.since, backup_session = excluded.backup_session
-    WHERE c.state = 'free'
-       OR (c.state = 'reserved' AND (c.reserved_until <= now() OR c.session_id = excluded.session_id))
-       OR (c.epoch = $13 AND c.state = $14)
-    RETURNING *
-), put_out AS (
-    SELECT b.* FROM before b, taken WHERE b.state = 'live' AND b.epoch = $13
-), owed AS (
-    -- Due after the kick that follows at once.
-    INSERT INTO owed_kicks (node, service, client_id, reason, next_at)
-    SELECT node, service, client_id, 'taken_over', now() + interval '5 s' FROM put_out
-    ON CONFLICT (node, service, client_id) DO NOTHING RETURNING id
-), ended AS (
-    UPDATE broadcasts SET ended_at = now(), reason = coalesce(reason, $20), ended_epoch = put_out.epoch,
-        reconnect_until = now() + $21 * interval '1 millisecond'
-    FROM put_out WHERE broadcasts.id = put_out.broadcast_id AND broadcasts.ended_at IS NULL
-    RETURNING reconnect_until
-), begun AS (
-    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key, rehearsal)
-    SELECT broadcast_id, stream_id, node, epoch, protocol, session_id,
-           CASE WHEN credential_kind = 'stream_key' THEN credential END, (SELECT rehearsal FROM streams WHERE id = taken.stream_id) FROM taken
-    -- Reading it has the former broadcast end first, so that the events of both are in order.
-    WHERE state = 'live' AND (SELECT count(*) FROM ended) >= 0
-)
-SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.node AS taken_node, t.service AS taken_service,
-       CASE WHEN t.node IS NOT NULL AND $15 IS NOT NULL THEN
-           claims_room(t.node, CASE WHEN b.state <> 'free' THEN b.node END, $15, $16, $17, $18, $19)
-       END AS has_room,
-       t.broadcast_id AS taken_broadcast, false AS seen, (extract(epoch FROM now()) * 1000)::int8 AS now_ms,
-",
-    eviction!("$21"),
-    before!()
-);
-
-/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 epoch of the ticket, $7 broadcast, $8 the ticket has expired.
-///
-/// A live publisher whose ticket has a higher epoch has moved: its broadcast continues, and a kick is queued for its old connection.
-const CONFIRM: &str = concat!(
-    wanted!(),
-    ", before AS (
-    SELECT * FROM claims WHERE stream_id = $1
-), taken AS (
-    UPDATE claims c SET
-        epoch = CASE c.state WHEN 'free' THEN c.epoch + 1 WHEN 'live' THEN $6 ELSE c.epoch END,
-        state = 'live', node = $3, service = $4, client_id = $5, reserved_until = NULL, since = now(),
-        broadcast_id = CASE c.state WHEN 'live' THEN c.broadcast_id ELSE $7 END
-    FROM wanted
-    WHERE c.stream_id = wanted.id AND c.session_id = $2
-      AND ((c.state = 'live' AND c.epoch < $6 AND c.client_id <> $5 AND NOT $8)
-        OR (c.node = $3 AND c.service = $4
-            AND ((c.state = 'reserved' AND c.epoch = $6 AND NOT $8) OR (c.state = 'free' AND c.client_id = $5))))
-    RETURNING c.*
-), begun AS (
-    INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key, rehearsal)
-    SELECT broadcast_id, stream_id, node, epoch, protocol, session_id,
-           CASE WHEN credential_kind = 'stream_key' THEN credential END, (SELECT rehearsal FROM streams WHERE id = taken.stream_id) FROM taken WHERE broadcast_id = $7
-), owed AS (
-    INSERT INTO owed_kicks (node, service, client_id, reason)
-    SELECT b.node, b.service, b.client_id, 'stream_moved' FROM before b, taken WHERE b.state = 'live'
-    ON CONFLICT (node, service, client_id) DO NOTHING
-)
-SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.broadcast_id AS taken_broadcast,
-       (extract(epoch FROM now()) * 1000)::int8 AS now_ms,
-",
-    before!()
-);
-
 impl ClaimStore for Pg {
     /// Capacity is checked under the node's load lock, so the bound holds across all control-apis.
     async fn reserve(
@@ -205,7 +117,7 @@ impl ClaimStore for Pg {
     ) -> StoreResult<Confirmed> {
         let ConnectionId { node, service, client } = from;
         let params: [&dyn Param; 8] = [stream, &session, node, service, client, &epoch, &broadcast, &late];
-        self.urgent(CONFIRM, &params).await?.one(|row| {
+        self.urgent(sql::CONFIRM, &params).await?.one(|row| {
             let epoch = column(row, "taken_epoch")?;
             let broadcast = column(row, "taken_broadcast")?;
             read!(row, Confirmed { epoch: epoch, broadcast: broadcast, claim: claim(row)?, owner, now_ms })
@@ -376,7 +288,7 @@ async fn take(
         &pg.reconnect_ms,
         &by.backup,
     ];
-    pg.urgent(TAKE, &params).await?.one(asked)
+    pg.urgent(sql::TAKE, &params).await?.one(asked)
 }
 
 /// Releases an edge's reservation, unless the epoch differs or the claim is confirmed. Returns whether it was released.

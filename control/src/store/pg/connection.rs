@@ -101,7 +101,9 @@ fn prepared<'a>(client: &'a Object, sql: &'a str, params: &'a [&'a dyn Param]) -
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        if let Some(client) = self.client.take_if(|_| *self.is_read_only.get_mut()) {
+        if *self.is_read_only.get_mut()
+            && let Some(client) = self.client.take()
+        {
             // The idle connections lead to the same server.
             if let Some(pool) = Object::pool(&client) {
                 drop(pool.retain(|_, _| false));

@@ -56,7 +56,7 @@ pub async fn publish(
     db.run(sql, &[&ids.as_slice(), &(published_for == PublishedFor::Audience)]).await?;
     let first = ids.first().copied();
     db.run("UPDATE streams SET replay_id = $2, updated_at = now() WHERE id = $1", &[stream, &first]).await?;
-    let part_of = first.filter(|_| ids.len() > 1);
+    let part_of = if ids.len() > 1 { first } else { None };
     let sql =
         "UPDATE recordings SET draft = false, published_for = $2, trim_from_ms = $3, trim_to_ms = $4, part_of = $5
                WHERE id = $1 AND expired_at IS NULL";

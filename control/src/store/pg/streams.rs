@@ -1,4 +1,6 @@
-//! Streams and their current publishers.
+//! Reads and writes streams. One query returns a stream with its current publisher and the facts that the access rule needs.
+//!
+//! A [`StreamRow`] starts out as a manager sees it. [`StreamRow::seen_by`] removes what other viewers may not know.
 
 use super::{
     Db, Row, StoreResult,
@@ -22,7 +24,10 @@ const FACTS: &str = concat!("s.id, s.owner_id AS owner, s.allowed_sites, ", limi
 
 /// A stream as stored. Viewers are not stored, so `live` has 0 of them.
 #[derive(Debug, Clone)]
-pub struct StreamRow(pub Stream, Arc<Rights>);
+pub struct StreamRow {
+    pub details: Stream,
+    rights: Arc<Rights>,
+}
 
 /// Shared, so that a viewer's poll does not copy the audience.
 #[derive(Debug)]
@@ -39,11 +44,11 @@ struct Rights {
 impl StreamRow {
     pub fn facts(&self) -> Facts {
         Facts {
-            id: self.0.id.clone(),
-            owner: self.0.owner,
-            periods: self.1.periods,
-            limits: self.1.limits,
-            allowed_sites: self.0.allowed_sites.clone(),
+            id: self.details.id.clone(),
+            owner: self.details.owner,
+            periods: self.rights.periods,
+            limits: self.rights.limits,
+            allowed_sites: self.details.allowed_sites.clone(),
         }
     }
 
@@ -51,23 +56,24 @@ impl StreamRow {
     pub fn relation(&self, caller: Option<(UserId, UserRole)>) -> Relation {
         let account = caller.map(|(user, role)| Account {
             is_administrator: role == UserRole::Admin,
-            is_owner: user == self.0.owner,
-            is_manager: self.1.managers.contains(&user),
+            is_owner: user == self.details.owner,
+            is_manager: self.rights.managers.contains(&user),
             ..Account::default()
         });
         account.and_then(|account| Who::signed_in(&account).relation()).unwrap_or(Relation::Public)
     }
 
     pub fn decide(&self, who: Who, action: Action) -> Decision {
-        decide(who, What::Stream(&self.1.periods), action, kit::clock::unix_ms())
+        decide(who, What::Stream(&self.rights.periods), action, kit::clock::unix_ms())
     }
 
     pub fn has_audience(&self) -> bool {
-        self.1.audience.is_some()
+        self.rights.audience.is_some()
     }
 
     pub fn into_stream(self) -> Stream {
-        Stream { audience: self.1.audience.as_ref().filter(|_| self.0.can_manage).cloned(), ..self.0 }
+        let audience = if self.details.can_manage { self.rights.audience.clone() } else { None };
+        Stream { audience, ..self.details }
     }
 
     /// As the public sees it.
@@ -77,13 +83,13 @@ impl StreamRow {
 
     /// Without what only its managers may know, which includes every trace of a rehearsal, and without a replay that this viewer may not play.
     pub fn seen_by(mut self, viewer: Relation) -> Self {
-        let stream = &mut self.0;
-        let replay = RecordingFacts { is_private: self.1.replay_is_private, ..RecordingFacts::default() };
-        let what = What::Recording(&self.1.periods, &replay);
+        let stream = &mut self.details;
+        let replay = RecordingFacts { is_private: self.rights.replay_is_private, ..RecordingFacts::default() };
+        let what = What::Recording(&self.rights.periods, &replay);
         if decide(Who::with(viewer), what, Action::See, kit::clock::unix_ms()).is_err() {
             stream.replay = None;
         }
-        let rehearsed_until = self.1.rehearsal_media_at;
+        let rehearsed_until = self.rights.rehearsal_media_at;
         stream.description = None;
         stream.metadata = None;
         stream.allowed_sites = None;
@@ -215,7 +221,7 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
         row,
         Rights { periods: periods, limits: limits(row)?, rehearsal_media_at, managers, audience, replay_is_private }
     );
-    Ok(StreamRow(stream?, Arc::new(rights?)))
+    Ok(StreamRow { details: stream?, rights: Arc::new(rights?) })
 }
 
 fn facts(row: &Row) -> StoreResult<Facts> {

@@ -70,7 +70,7 @@ fn own_relation(row: &Row, taken_as: Relation) -> StoreResult<Option<Relation>> 
     let who = Who { credential: CredentialKind::Own(taken_as), issuer: access::account(row)?.issuer() };
     let periods = access::periods(row)?;
     let decision = decide(who, What::Stream(&periods), Action::See, kit::clock::unix_ms());
-    Ok(who.relation().filter(|_| decision.is_ok()))
+    if decision.is_ok() { Ok(who.relation()) } else { Ok(None) }
 }
 
 /// An account's own play token, and whether this request created it.
@@ -159,8 +159,16 @@ pub async fn revoke_own(db: &impl Db, user: UserId) -> StoreResult<Revoked> {
     revoke_where(db, "user_id = $1", &[&user]).await
 }
 
+/// What becomes of the tokens that have a link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Links {
+    Keep,
+    Revoke,
+}
+
 /// Revokes the tokens that an account issued as a manager.
-pub async fn revoke_issued(db: &impl Db, stream: &StreamId, user: UserId, with_links: bool) -> StoreResult<Revoked> {
+pub async fn revoke_issued(db: &impl Db, stream: &StreamId, user: UserId, links: Links) -> StoreResult<Revoked> {
+    let with_links = links == Links::Revoke;
     let condition = "stream_id = $1 AND made_by = $2 AND user_id IS NULL AND ($3 OR code_hash IS NULL)";
     revoke_where(db, condition, &[stream, &user, &with_links]).await
 }

@@ -68,7 +68,7 @@ async fn fleet(sim: Sim, c: usize) {
     let hooks = sim.w().controls[c].health.unshared(now_ms);
     let read = sim.redis(me, |redis, _| {
         redis.controls.insert(id, now_ms);
-        for (node, service, at) in hooks {
+        for LastSeen { node, service, at_ms: at } in hooks {
             redis.hooked.insert(node, (service, at));
         }
         (redis.controls.clone(), redis.nodes.clone(), redis.hooked.clone(), redis.members.clone())
@@ -78,7 +78,8 @@ async fn fleet(sim: Sim, c: usize) {
         let index = id.as_str().strip_prefix("ctl")?.split('-').next()?.to_owned();
         Some(ControlInfo { id, url: index, version: String::new(), seen_at_ms, newest_ticket: 0 })
     });
-    let hooked: Vec<LastSeen> = hooked.into_iter().map(|(node, (service, at))| (node, service, at)).collect();
+    let hooked: Vec<LastSeen> =
+        hooked.into_iter().map(|(node, (service, at_ms))| LastSeen { node, service, at_ms }).collect();
     let monitor = monitor(&sim, c);
     monitor.learn(infos.collect(), membership.unwrap_or_default(), &hooked);
     for (node, (service, at)) in nodes {

@@ -4,7 +4,7 @@ use super::{OWNER, Pg};
 use cluster::claims::{
     reconnect::{PublisherStatus, Waits, waits},
     records::{ClosedWindow, Target},
-    rules::State,
+    rules::ClaimState,
     standby::{Encoders, StandbyLease},
 };
 use proto::{
@@ -142,8 +142,10 @@ impl Pg {
     pub(crate) fn set_silence(&mut self, report: &SilenceReport, now: u64) -> Option<UserId> {
         let claim = self.claims.get(&report.stream)?;
         let holder = match claim.state {
-            State::Free { last: Some((session, _)) } => Some(session),
-            State::Free { last: None } | State::Reserved { .. } | State::Live { .. } => super::session_of(claim),
+            ClaimState::Free { last: Some((session, _)) } => Some(session),
+            ClaimState::Free { last: None } | ClaimState::Reserved { .. } | ClaimState::Live { .. } => {
+                super::session_of(claim)
+            }
         };
         let reported = self.silences.get(&report.stream).map(|(session, _)| *session);
         [holder, reported].contains(&Some(report.session)).then(|| {
@@ -156,7 +158,7 @@ impl Pg {
     pub(crate) fn expire_windows(&mut self, now: u64) -> Vec<ClosedWindow> {
         let is_over = |part: &&Part| {
             let reserved =
-                self.claims.get(&part.stream).is_some_and(|claim| matches!(claim.state, State::Reserved { .. }));
+                self.claims.get(&part.stream).is_some_and(|claim| matches!(claim.state, ClaimState::Reserved { .. }));
             let has_successor = reserved || self.has_ready_standby(&part.stream, now);
             let waits = part.reason.map(|reason| waits(reason, Protocol::Webrtc, has_successor));
             part.window_end() <= now || waits != Some(Waits::Broadcast)
@@ -180,7 +182,7 @@ impl Pg {
             silent_ms: standby.silent_since.map(|since| now - since),
             expired: standby.lease_until <= now,
         });
-        let claim = self.claims.get(stream).map_or(State::Free { last: None }, |claim| claim.state.clone());
+        let claim = self.claims.get(stream).map_or(ClaimState::Free { last: None }, |claim| claim.state.clone());
         Encoders {
             owner: OWNER,
             claim,

@@ -20,7 +20,11 @@ impl Hooks {
 
     /// If no other node's hooks arrive either, the cause is shared, and no node would be better than this one.
     pub(in crate::nodes) fn compare(&mut self, others_arrive: bool, now_ms: u64) {
-        self.others_since = self.others_since.or(Some(now_ms)).filter(|_| others_arrive);
+        if others_arrive {
+            self.others_since.get_or_insert(now_ms);
+        } else {
+            self.others_since = None;
+        }
     }
 
     pub(super) fn are_missing(&self, now_ms: u64) -> bool {

@@ -5,7 +5,7 @@ use crate::store::pg::{Param, Pg, QueryResult, Row, StoreResult, column};
 use cluster::claims::{
     ports::EncoderStore,
     records::{ClosedWindow, Target},
-    rules::State,
+    rules::ClaimState,
     standby::{Encoders, StandbyLease},
 };
 use proto::{
@@ -113,7 +113,7 @@ impl EncoderStore for Pg {
 
     async fn encoders(&self, stream: &StreamId) -> StoreResult<Option<Encoders>> {
         self.urgent(ENCODERS, &[stream]).await?.first(|row| {
-            let claim = claim(row)?.map_or(State::Free { last: None }, |claim| claim.state);
+            let claim = claim(row)?.map_or(ClaimState::Free { last: None }, |claim| claim.state);
             read!(row, Encoders { claim: claim, live: held(row)?, status: status(row)?, standby: lease(row)?, owner })
         })
     }

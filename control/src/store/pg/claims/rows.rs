@@ -5,7 +5,7 @@ use cluster::{
     claims::{
         reconnect::PublisherStatus,
         records::{ClaimResult, Ended, Evicted, GrantedClaim, Left, LiveClaim},
-        rules::{Claim, State},
+        rules::{Claim, ClaimState},
     },
     connection::ConnectionId,
 };
@@ -41,15 +41,15 @@ pub(super) fn claim(row: &Row) -> StoreResult<Option<Claim>> {
     let client = column(row, "client")?;
     let state = match (state.as_str(), session, column(row, "node")?, column(row, "service")?, client) {
         ("reserved", Some(session), Some(node), Some(service), _) => {
-            State::Reserved { session, node, service, until_ms: column(row, "until_ms")? }
+            ClaimState::Reserved { session, node, service, until_ms: column(row, "until_ms")? }
         }
         ("live", Some(session), Some(node), Some(service), Some(client)) => {
-            State::Live { session, owner: ConnectionId { node, service, client } }
+            ClaimState::Live { session, owner: ConnectionId { node, service, client } }
         }
         ("free", Some(session), Some(node), Some(service), Some(client)) => {
-            State::Free { last: Some((session, ConnectionId { node, service, client })) }
+            ClaimState::Free { last: Some((session, ConnectionId { node, service, client })) }
         }
-        ("free", ..) => State::Free { last: None },
+        ("free", ..) => ClaimState::Free { last: None },
         _ => return Err(broken("state")),
     };
     Ok(Some(Claim { epoch, state, credential: credential_in(row, "credential_kind", "credential")? }))
@@ -57,7 +57,7 @@ pub(super) fn claim(row: &Row) -> StoreResult<Option<Claim>> {
 
 /// The row as a live claim; `None` when it is not live.
 pub(super) fn held(row: &Row) -> StoreResult<Option<LiveClaim>> {
-    let Some(Claim { epoch, state: State::Live { session, owner: from }, credential }) = claim(row)? else {
+    let Some(Claim { epoch, state: ClaimState::Live { session, owner: from }, credential }) = claim(row)? else {
         return Ok(None);
     };
     // An unknown protocol from a newer version counts as RTMP, the simplest case.

@@ -5,7 +5,7 @@ use cluster::{
     Failure,
     claims::{ports::RedisUnavailable, rules::Watch},
     connection::ConnectionId,
-    recovery::ports::{Contents, ReconcilePorts},
+    recovery::ports::{Contents, NodeRun, ReconcilePorts},
 };
 use gossip::OnNode;
 use proto::{ClientId, NodeId, ServiceId, SessionId, StreamId, fleet::Placement};
@@ -24,13 +24,13 @@ impl ReconcilePorts for Ports {
         self.sim.w().controls[self.c].table.ready()
     }
 
-    fn runs(&self) -> Vec<(NodeId, ServiceId, u64)> {
+    fn runs(&self) -> Vec<NodeRun> {
         let w = self.sim.w();
         let run = |(node, _): (&NodeId, &u8)| {
             let run = w.controls[self.c].health.instance_of(node)?;
             // As its last heartbeat would say.
             let began = w.node_index(node).map_or(0, |n| w.nodes[n].began);
-            Some((node.clone(), run, w.now.saturating_sub(began) / 1_000))
+            Some(NodeRun { node: node.clone(), service: run, uptime_s: w.now.saturating_sub(began) / 1_000 })
         };
         w.weights.iter().filter_map(run).collect()
     }
