@@ -83,7 +83,7 @@ pub(crate) const MONITORED_ROUTES: [(&str, &str); 4] = [
     ("DELETE", "session"),
     (
         "GET",
-        "hls-playlist hls-segment http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4 recording-captions recording-cut",
+        "hls-playlist hls-segment hls-push http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4 recording-captions recording-cut",
     ),
 ];
 
@@ -282,12 +282,13 @@ fn method_label(method: &Method) -> &'static str {
 const METHODS: HeaderValue = HeaderValue::from_static("GET, HEAD, POST, PATCH, DELETE, OPTIONS");
 /// Request headers that clients send; `ETag` is one client's mistake for `If-Match`, and its preflight must pass all the same.
 const REQUEST_HEADERS: HeaderValue = HeaderValue::from_static(
-    "Authorization, Content-Type, If-Match, ETag, Range, If-Range, If-None-Match, X-Keystone-Replaces",
+    "Authorization, Content-Type, If-Match, ETag, Range, If-Range, If-None-Match, X-Keystone-Replaces, \
+     CMCD-Object, CMCD-Request, CMCD-Session, CMCD-Status",
 );
-/// Answer headers that pages may read.
+/// Answer headers that pages may read. Players take `Age` and `Date` to tell how old a cached playlist is.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
     "Location, ETag, Link, Retry-After, WWW-Authenticate, Accept-Post, Accept-Patch, Allow, Access-Control-Allow-Methods, Content-Range, Accept-Ranges, \
-     X-Keystone-Draining, X-Keystone-Edge, X-Keystone-Peers, X-Keystone-Session, X-Keystone-Silence-Timeout, X-Request-Id",
+     Age, Date, X-Keystone-Draining, X-Keystone-Edge, X-Keystone-Peers, X-Keystone-Push, X-Keystone-Session, X-Keystone-Silence-Timeout, X-Request-Id",
 );
 /// How long a preflight's answer may be kept, in seconds: two hours is the most that Chromium takes.
 const PREFLIGHT_MAX_AGE: HeaderValue = HeaderValue::from_static("7200");
@@ -300,6 +301,8 @@ fn cors(headers: &mut HeaderMap, origins: &CorsOrigins, origin: Option<&HeaderVa
             headers.append(header::VARY, HeaderValue::from_static("Origin"));
             let known = origin.filter(|origin| list.iter().any(|known| known.as_bytes() == origin.as_bytes()));
             let Some(origin) = known else { return };
+            // The edge reads no cookies, but a CDN or proxy in front may require them.
+            headers.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));
             headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone())
         }
     };

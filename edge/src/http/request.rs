@@ -26,16 +26,19 @@ pub(super) fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
 
 /// The credential of an `Authorization: Bearer` header, `None` when there is no such header.
 ///
-/// Other schemes are refused rather than overlooked: a client that sends one believes it is being checked.
+/// Other schemes are meant for a proxy in front, such as its password prompt, and browsers repeat them on every request. A value without a
+/// scheme or without a credential is refused.
 pub(super) fn bearer(req: &HttpRequest) -> Result<Option<String>, ApiError> {
     let Some(value) = req.headers().get(header::AUTHORIZATION) else { return Ok(None) };
-    let text = value.to_str().map_err(|_| ApiError::TokenMissing)?;
+    let text = String::from_utf8_lossy(value.as_bytes());
     let (scheme, credential) = text.trim().split_once(' ').ok_or(ApiError::TokenMissing)?;
-    let credential = credential.trim();
-    if !scheme.eq_ignore_ascii_case("bearer") || credential.is_empty() {
+    if !scheme.eq_ignore_ascii_case("bearer") {
+        return Ok(None);
+    }
+    if !credential.is_ascii() {
         return Err(ApiError::TokenMissing);
     }
-    Ok(Some(credential.to_owned()))
+    Ok(Some(credential.trim().to_owned()))
 }
 
 /// The Bearer, else the value of `?token=`.

@@ -66,7 +66,7 @@ async fn a_stream_key_publishes_and_does_not_play() {
 }
 
 #[actix_web::test]
-async fn basic_credentials_are_refused_with_a_challenge() {
+async fn a_publisher_without_a_bearer_is_refused_with_a_challenge() {
     let world = World::start().await;
     for value in ["Basic dTpw", "Bearer", "Bearer ", "token"] {
         let answer = post(&world, "/rtc/v1/whip/cam", Some(value)).await;
@@ -74,9 +74,28 @@ async fn basic_credentials_are_refused_with_a_challenge() {
         let body = refused(answer, 401, "token-missing").await;
         assert!(body["detail"].as_str().unwrap().contains("Bearer"));
     }
-    let session = world.publish().await.url;
-    let answer = world.request(Method::DELETE, &session).header("Authorization", "Basic dTpw").send().await.unwrap();
-    assert_eq!(answer.status(), 401);
+}
+
+#[actix_web::test]
+async fn a_login_for_a_proxy_neither_hinders_nor_admits_a_viewer() {
+    let world = World::with_segments(1, &[]).await;
+    world.truth.add_stream("private", Visibility::Private);
+    let with_token = format!("/live/cam.m3u8?token={}", world.token("cam", Role::Play));
+    for login in ["Basic dTpw", "Negotiate YII=", "Digest username=\"Jürgen\", realm=\"staff\""] {
+        let get = |path: &str| world.http.get(world.url(path)).header("Authorization", login.as_bytes()).send();
+        assert_eq!(get("/live/cam.m3u8").await.unwrap().status(), 200, "{login}");
+        assert_eq!(get(&with_token).await.unwrap().status(), 200, "{login}");
+        refused(get("/live/private.m3u8").await.unwrap(), 401, "token-missing").await;
+    }
+}
+
+#[actix_web::test]
+async fn a_session_starts_and_ends_behind_a_password_prompt() {
+    let world = World::start().await;
+    let path = format!("/rtc/v1/whip/cam?token={}", world.token("cam", Role::Publish));
+    let session = Opened::of(post(&world, &path, Some("Basic dTpw")).await).await;
+    let delete = world.request(Method::DELETE, &session.url).header("Authorization", "Basic dTpw");
+    assert_eq!(delete.send().await.unwrap().status(), 200);
 }
 
 #[actix_web::test]

@@ -105,4 +105,21 @@ async fn listed_origins_alone_may_read() {
     let stranger = asked("https://evil.example").await.unwrap();
     assert_eq!((stranger.status().as_u16(), header(&stranger, "access-control-allow-origin")), (200, String::new()));
     assert_eq!(header(&stranger, "vary"), "Origin");
+    assert_eq!(header(&known, "access-control-allow-credentials"), "true");
+    assert_eq!(header(&stranger, "access-control-allow-credentials"), "");
+    let answer = preflight(&world, &world.url("/live/cam.m3u8"), "GET", "range").await;
+    assert_eq!(header(&answer, "access-control-allow-credentials"), "true");
+}
+
+#[actix_web::test]
+async fn players_may_send_common_media_client_data() {
+    let world = World::start().await;
+    let sent = ["cmcd-object", "cmcd-request", "cmcd-session", "cmcd-status"];
+    for path in ["/live/cam.m3u8", "/hls/cam.7.m4s", "/live/cam/timeline.m3u8"] {
+        let answer = preflight(&world, &world.url(path), "GET", &sent.join(",")).await;
+        assert_eq!(answer.status(), 200, "{path}");
+        allows(&answer, "access-control-allow-headers", &sent);
+        allows(&answer, "access-control-expose-headers", &["Age", "Date"]);
+        assert_eq!(header(&answer, "access-control-allow-credentials"), "", "no origin is listed");
+    }
 }

@@ -89,7 +89,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["SOURCE_NETWORKS"], Described("none"), "comma list of private networks from which [sources](camera.md) may be pulled"),
             Setting(&["EDGE_HOOKS_FROM"], Described("loopback and private networks"), "comma list of addresses and networks that may call `/v1/hooks/…` and `/api/v1/srs/register`; others get 404. control-api must trust the edges (`TRUSTED_PROXIES`) to see the nodes' own addresses"),
             Setting(&["EDGE_METRICS_FROM"], Described("loopback and private networks"), "comma list of addresses and networks that may read `/metrics`; others get 404"),
-            Setting(&["EDGE_CORS_ORIGINS"], Value("*"), "comma list of origins"),
+            Setting(&["EDGE_CORS_ORIGINS"], Value("*"), "comma list of origins whose pages may call the edge. Players that send cookies (`withCredentials`) work only on listed origins, not with `*`"),
         ] },
         Topic { title: "Quotas", reader: Reader::Control, settings: &[
             Setting(&["QUOTA_STORAGE_GB"], Described("unlimited"), "[quota](operations.md#quotas) per account: recordings and images, in whole GB (10⁹ bytes)"),
