@@ -12,7 +12,7 @@ use crate::{
     ids::{NodeId, ServiceId, SessionId, StreamId},
     secret::{ClusterSecret, Keyring, Purpose},
     session::Role,
-    ticket::{Reader, UFRAG_HASH_BYTES, role_byte, role_of},
+    ticket::{FieldReader, UFRAG_HASH_BYTES, role_byte, role_of},
 };
 use aws_lc_rs::aead::NONCE_LEN;
 use data_encoding::BASE64URL_NOPAD;
@@ -79,7 +79,7 @@ impl Handle {
     }
 
     fn read(plain: &[u8]) -> Option<Self> {
-        let mut at = Reader(plain);
+        let mut at = FieldReader(plain);
         let [version, role] = at.take()?;
         if version != VERSION {
             return None;

@@ -78,7 +78,10 @@ impl StreamKey {
     pub fn stream_of(text: &str) -> Option<StreamId> {
         let (head, _check) = text.strip_prefix(PREFIX)?.rsplit_once('_')?;
         let (stream, random) = head.rsplit_once('_')?;
-        StreamId::parse(stream).ok().filter(|_| random.len() == RANDOM_LEN)
+        if random.len() != RANDOM_LEN {
+            return None;
+        }
+        StreamId::parse(stream).ok()
     }
 
     /// Whether a credential is meant as a stream key rather than as a token.

@@ -156,7 +156,7 @@ impl Ticket {
     }
 
     fn read(body: &[u8]) -> Option<(Self, u8)> {
-        let mut at = Reader(body);
+        let mut at = FieldReader(body);
         let [version, generation, role, protocol] = at.take::<4>()?;
         if !(WITHOUT_CREDENTIAL..=WITH_CREDENTIAL).contains(&version) {
             return None;
@@ -206,7 +206,7 @@ pub(crate) fn put_origin(out: &mut Vec<u8>, client: Option<IpAddr>, edge: &EdgeI
 }
 
 /// The inverse of [`put_origin`].
-pub(crate) fn origin_of(at: &mut Reader<'_>) -> Option<(Option<IpAddr>, EdgeId)> {
+pub(crate) fn origin_of(at: &mut FieldReader<'_>) -> Option<(Option<IpAddr>, EdgeId)> {
     let client = match at.take::<1>()? {
         [0] => None,
         [4] => Some(IpAddr::from(at.take::<4>()?)),
@@ -231,7 +231,7 @@ fn put_credential(out: &mut Vec<u8>, credential: &Credential) {
     }
 }
 
-fn credential_of(at: &mut Reader<'_>) -> Option<Credential> {
+fn credential_of(at: &mut FieldReader<'_>) -> Option<Credential> {
     match at.take::<1>()? {
         [0] => Some(Credential::Open),
         [1] => Some(Credential::StreamKey { hash: HEXLOWER.encode(&at.take::<32>()?) }),
@@ -241,9 +241,9 @@ fn credential_of(at: &mut Reader<'_>) -> Option<Credential> {
 }
 
 /// Reads from the front of a slice, never past its end.
-pub(crate) struct Reader<'a>(pub(crate) &'a [u8]);
+pub(crate) struct FieldReader<'a>(pub(crate) &'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> FieldReader<'a> {
     pub(crate) fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         self.bytes(N)?.try_into().ok()
     }

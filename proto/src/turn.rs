@@ -27,9 +27,11 @@ impl FromStr for TurnUrl {
             ("turn", "" | "transport=udp") => (false, false, 3478),
             _ => return Err(WHY),
         };
-        let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
-            Some((host, port)) => (host, port.parse().ok().filter(|port| *port > 0).ok_or(WHY)?),
-            None => (authority, default_port),
+        let (host, port) = match authority.rsplit_once(':') {
+            Some((host, port)) if !authority.ends_with(']') => {
+                (host, port.parse().ok().filter(|port| *port > 0).ok_or(WHY)?)
+            }
+            Some(_) | None => (authority, default_port),
         };
         let is_valid = match host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),

@@ -13,7 +13,7 @@ use crate::{
     ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
     limits::SeatClaim,
     secret::{ClusterSecret, Keyring, MAC_BYTES, Purpose, same, short_mac},
-    ticket::{Reader, origin_of, put_origin},
+    ticket::{FieldReader, origin_of, put_origin},
 };
 use data_encoding::BASE64URL_NOPAD;
 use std::net::IpAddr;
@@ -95,7 +95,7 @@ impl Viewer {
     }
 
     fn read(body: &[u8]) -> Option<(Self, u8)> {
-        let mut at = Reader(body);
+        let mut at = FieldReader(body);
         let [version, generation] = at.take()?;
         if version != VERSION {
             return None;

@@ -91,7 +91,11 @@ pub fn messages(mut packet: &[u8]) -> impl Iterator<Item = Message<'_>> {
     std::iter::from_fn(move || {
         let (&[first, kind, l0, l1], _) = packet.split_first_chunk::<4>()?;
         let len = usize::from(u16::from_be_bytes([l0, l1])).checked_add(1)?.checked_mul(4)?;
-        let (one, rest) = packet.split_at_checked(len).filter(|_| first >> 6 == 2)?;
+        let version = first >> 6;
+        if version != 2 {
+            return None;
+        }
+        let (one, rest) = packet.split_at_checked(len)?;
         packet = rest;
         Some(read(kind, first & 31, one.get(4..).unwrap_or_default()).unwrap_or(Message::Other))
     })
@@ -230,7 +234,10 @@ pub fn transport_feedback(out: &mut Vec<u8>, ssrc: u32, source: u32, count: u8, 
     let mut deltas = Vec::with_capacity(span);
     for (number, micros) in arrivals {
         let place = usize::from(number.wrapping_sub(first));
-        let Some(kind) = kinds.get_mut(place).filter(|_| place < span) else { break };
+        if place >= span {
+            break;
+        }
+        let Some(kind) = kinds.get_mut(place) else { break };
         let delta =
             i64::try_from(ticks(*micros)).unwrap_or_default().wrapping_sub(i64::try_from(at).unwrap_or_default());
         // A delta that overflows two bytes is reported as a loss, which such a delay amounts to for the sender.

@@ -202,15 +202,20 @@ fn read_block<'a>(
             marked.push('\n');
             marked.push_str(line.text);
         }
-        let before_identifier = marked.rsplit_once('\n').filter(|(_, last)| next.is_some() && is_number(last));
-        let text = plain(before_identifier.map_or(&marked, |(before, _)| before));
+        let text = match marked.rsplit_once('\n') {
+            // The last line is the identifier of the next caption.
+            Some((before, last)) if next.is_some() && is_number(last) => plain(before),
+            Some(_) | None => plain(&marked),
+        };
         if end_ms < start_ms {
             return Err(error(Fault::Reversed));
         }
         if text.len() > TEXT_LEN_MAX {
             return Err(error(Fault::TooLong));
         }
-        captions.extend((!text.is_empty() && start_ms < end_ms).then_some(Caption { start_ms, end_ms, text }));
+        if !text.is_empty() && start_ms < end_ms {
+            captions.push(Caption { start_ms, end_ms, text });
+        }
         if captions.len() > CAPTIONS_MAX {
             return Err(error(Fault::TooMany));
         }
@@ -232,20 +237,26 @@ fn fractions(text: &str) -> Fractions {
 
 fn times(line: &str, fractions: Fractions) -> Option<(u64, u64)> {
     let (start, rest) = line.split_once(ARROW)?;
-    millis(start.trim(), fractions).zip(millis(rest.split_whitespace().next()?, fractions))
+    let end = rest.split_whitespace().next()?;
+    Some((millis(start.trim(), fractions)?, millis(end, fractions)?))
 }
 
 fn millis(time: &str, fractions: Fractions) -> Option<u64> {
-    let number = |text: &str| text.parse::<u16>().ok().filter(|_| is_number(text)).map(u64::from);
+    let number = |text: &str| if is_number(text) { text.parse::<u16>().ok().map(u64::from) } else { None };
     let (clock, fraction) = time.split_once([',', '.']).unwrap_or((time, "0"));
     let mut fields = clock.rsplitn(3, ':').map(number);
     // 60 comes from rounding up. More is a typo, except for minutes without hours.
     let seconds = fields.next()?.filter(|seconds| *seconds <= 60)?;
     let minutes = fields.next()??;
-    let hours = fields.next().map_or(Some(0), |hours| hours.filter(|_| minutes <= 60))?;
+    let hours = match fields.next() {
+        None => 0,
+        Some(hours) if minutes <= 60 => hours?,
+        Some(_) => return None,
+    };
     let ms = match (fraction, fractions) {
         ("1000", Fractions::Milliseconds) => 1_000,
-        _ => number(&format!("{fraction:0<3.3}")).filter(|_| is_number(fraction))?,
+        _ if is_number(fraction) => number(&format!("{fraction:0<3.3}"))?,
+        _ => return None,
     };
     let terms = [(hours, 3_600_000), (minutes, 60_000), (seconds, 1_000), (ms, 1)];
     Some(terms.into_iter().map(|(count, unit)| count.saturating_mul(unit)).sum())
@@ -301,7 +312,10 @@ fn character(name: &str) -> Option<char> {
     let Some(number) = name.strip_prefix('#') else {
         return ENTITIES.into_iter().find(|(known, _)| *known == name).map(|(_, letter)| letter);
     };
-    let code = number.strip_prefix(['x', 'X']).map_or_else(|| number.parse(), |hex| u32::from_str_radix(hex, 16));
+    let code = match number.strip_prefix(['x', 'X']) {
+        Some(hex) => u32::from_str_radix(hex, 16),
+        None => number.parse(),
+    };
     char::from_u32(code.ok()?).filter(|letter| !letter.is_control())
 }
 

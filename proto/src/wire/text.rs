@@ -93,9 +93,9 @@ fn unmarked_utf16(bytes: &[u8]) -> Option<&'static Encoding> {
 
 fn decode_as(bytes: &[u8], encoding: &'static Encoding) -> Result<String, Error> {
     let (text, is_damaged) = encoding.decode_with_bom_removal(bytes);
-    match text.find(char::REPLACEMENT_CHARACTER).filter(|_| is_damaged) {
-        Some(at) => Err(Error::Damaged { line: line_at(text.as_bytes(), at) }),
-        None => Ok(text.into_owned()),
+    match text.find(char::REPLACEMENT_CHARACTER) {
+        Some(at) if is_damaged => Err(Error::Damaged { line: line_at(text.as_bytes(), at) }),
+        Some(_) | None => Ok(text.into_owned()),
     }
 }
 

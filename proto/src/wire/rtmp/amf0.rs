@@ -135,7 +135,7 @@ pub fn read_all(input: &[u8]) -> Result<Vec<Value>, AmfError> {
 
 /// Parses up to `count` values, and ignores the rest of the message.
 pub fn read_first(input: &[u8], count: usize) -> Result<Vec<Value>, AmfError> {
-    Reader { bytes: Bytes::new(input), count: 0, open: Vec::new() }.run(count)
+    ValueReader { bytes: Bytes::new(input), count: 0, open: Vec::new() }.run(count)
 }
 
 /// A container that is still being parsed.
@@ -146,7 +146,7 @@ enum Open {
     Array(Vec<Value>, u32),
 }
 
-struct Reader<'a> {
+struct ValueReader<'a> {
     bytes: Bytes<'a>,
     count: usize,
     open: Vec<Open>,
@@ -158,7 +158,7 @@ enum Step {
     Opened(Open),
 }
 
-impl Reader<'_> {
+impl ValueReader<'_> {
     fn run(mut self, count: usize) -> Result<Vec<Value>, AmfError> {
         let mut top = Vec::new();
         while !self.open.is_empty() || (self.bytes.left() > 0 && top.len() < count) {

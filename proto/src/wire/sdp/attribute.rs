@@ -46,7 +46,10 @@ pub(super) fn is_fingerprint(text: &str) -> bool {
 /// A payload type, 0 to 127, written in decimal.
 pub(super) fn payload_type(text: &str) -> Option<u8> {
     let digits = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    digits.then(|| text.parse().ok()).flatten().filter(|pt| *pt < 128)
+    if !digits {
+        return None;
+    }
+    text.parse::<u8>().ok().filter(|pt| *pt < 128)
 }
 
 /// `a=rtpmap`.

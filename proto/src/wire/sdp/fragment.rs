@@ -67,9 +67,9 @@ impl TrickleFragment {
             Some(("ice-ufrag" | "ice-pwd", _)) => Err(FragmentError::Credentials),
             Some(("candidate", value)) => {
                 let candidate = attribute::candidate(value).ok_or(FragmentError::Candidate { line: number })?;
-                match candidate.socket().filter(|_| candidate.udp) {
-                    Some(address) => self.candidates.push(address),
-                    None => self.dropped = self.dropped.saturating_add(1),
+                match candidate.socket() {
+                    Some(address) if candidate.udp => self.candidates.push(address),
+                    Some(_) | None => self.dropped = self.dropped.saturating_add(1),
                 }
                 Ok(())
             }

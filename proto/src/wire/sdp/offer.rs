@@ -148,7 +148,7 @@ pub(super) fn transport<'a>(text: &'a Description, part: &'a Section, name: &'a 
     let tagged = || {
         let tag = bundle(text)?.next()?;
         let shared = text.sections.iter().find(|s| s.mid() == Some(tag))?;
-        part.block.has("bundle-only").then(|| shared.block.attribute(name)).flatten()
+        if part.block.has("bundle-only") { shared.block.attribute(name) } else { None }
     };
     text.inherited(part, name).or_else(tagged)
 }

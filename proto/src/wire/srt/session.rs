@@ -89,7 +89,7 @@ pub enum Output {
     Done,
 }
 
-enum State {
+enum SessionState {
     /// Waits for [`Input::Dial`] or [`Input::Refuse`].
     Deciding { until: Mono },
     /// The induction went to the node.
@@ -110,7 +110,7 @@ pub struct Session {
     asked_at: Mono,
     /// How long the caller may be silent.
     idle_max: Duration,
-    state: State,
+    state: SessionState,
 }
 
 crate::debug_fields!(Session { socket });
@@ -121,7 +121,13 @@ impl Session {
         let socket = Handshake::read(conclusion)?.socket;
         let until = now.saturating_add(DECIDE_MAX);
         let idle_max = if role == Role::Publish { PUBLISHER_IDLE_MAX } else { IDLE_MAX };
-        Ok(Self { socket, asked: conclusion.to_vec(), asked_at: now, idle_max, state: State::Deciding { until } })
+        Ok(Self {
+            socket,
+            asked: conclusion.to_vec(),
+            asked_at: now,
+            idle_max,
+            state: SessionState::Deciding { until },
+        })
     }
 
     /// The caller's socket id.
@@ -132,19 +138,22 @@ impl Session {
     /// The node's socket id, while the session is open.
     pub const fn server(&self) -> Option<u32> {
         match &self.state {
-            State::Open { server, .. } => Some(*server),
-            State::Deciding { .. } | State::Inducing { .. } | State::Concluding { .. } | State::Over { .. } => None,
+            SessionState::Open { server, .. } => Some(*server),
+            SessionState::Deciding { .. }
+            | SessionState::Inducing { .. }
+            | SessionState::Concluding { .. }
+            | SessionState::Over { .. } => None,
         }
     }
 
     /// When to call with [`Input::Tick`] at the latest.
     pub fn next_at(&self) -> Mono {
         match &self.state {
-            State::Deciding { until } | State::Over { until, .. } => *until,
-            State::Inducing { again_at, until, .. } | State::Concluding { again_at, until, .. } => {
+            SessionState::Deciding { until } | SessionState::Over { until, .. } => *until,
+            SessionState::Inducing { again_at, until, .. } | SessionState::Concluding { again_at, until, .. } => {
                 (*again_at).min(*until)
             }
-            State::Open { caller_at, node_at, .. } => {
+            SessionState::Open { caller_at, node_at, .. } => {
                 caller_at.saturating_add(self.idle_max).min(node_at.saturating_add(IDLE_MAX))
             }
         }
@@ -167,8 +176,8 @@ impl Session {
     fn caller(&mut self, now: Mono, datagram: &[u8], out: &mut Vec<Output>) {
         let Ok(packet) = Packet::read(datagram) else { return };
         match &mut self.state {
-            State::Open { held: Some(_), .. } => {}
-            State::Open { server, conclusion, caller_at, .. } => {
+            SessionState::Open { held: Some(_), .. } => {}
+            SessionState::Open { server, conclusion, caller_at, .. } => {
                 if packet.destination() == *server {
                     *caller_at = now;
                     *conclusion = None;
@@ -184,16 +193,19 @@ impl Session {
                     out.push(Output::ToNode(conclusion.clone()));
                 }
             }
-            State::Inducing { again_at, .. } if packet.is_handshake() => {
+            SessionState::Inducing { again_at, .. } if packet.is_handshake() => {
                 *again_at = now.saturating_add(RESEND);
                 out.extend(self.induction().map(Output::ToNode));
             }
-            State::Concluding { conclusion, again_at, .. } if packet.is_handshake() => {
+            SessionState::Concluding { conclusion, again_at, .. } if packet.is_handshake() => {
                 *again_at = now.saturating_add(RESEND);
                 out.push(Output::ToNode(conclusion.clone()));
             }
-            State::Over { answer, .. } if !packet.is_shutdown() => out.push(Output::ToCaller(answer.clone())),
-            State::Deciding { .. } | State::Inducing { .. } | State::Concluding { .. } | State::Over { .. } => {}
+            SessionState::Over { answer, .. } if !packet.is_shutdown() => out.push(Output::ToCaller(answer.clone())),
+            SessionState::Deciding { .. }
+            | SessionState::Inducing { .. }
+            | SessionState::Concluding { .. }
+            | SessionState::Over { .. } => {}
         }
     }
 
@@ -203,7 +215,7 @@ impl Session {
             return;
         }
         match &mut self.state {
-            State::Open { node_at, held, .. } => {
+            SessionState::Open { node_at, held, .. } => {
                 *node_at = now;
                 if held.is_some() && packet.is_handshake() {
                     return;
@@ -213,29 +225,31 @@ impl Session {
                     self.over(now, Ended::NodeEnded, out);
                 }
             }
-            State::Inducing { .. } | State::Concluding { .. } => self.node_shakes(now, datagram, out),
-            State::Deciding { .. } | State::Over { .. } => {}
+            SessionState::Inducing { .. } | SessionState::Concluding { .. } => self.node_shakes(now, datagram, out),
+            SessionState::Deciding { .. } | SessionState::Over { .. } => {}
         }
     }
 
     fn node_shakes(&mut self, now: Mono, datagram: &[u8], out: &mut Vec<Output>) {
         let Ok(handshake) = Handshake::read(datagram) else { return };
         match (&mut self.state, handshake.kind) {
-            (State::Inducing { stream_id, until, .. }, Kind::Induction) => {
+            (SessionState::Inducing { stream_id, until, .. }, Kind::Induction) => {
                 let written =
                     Handshake::read(&self.asked).and_then(|asked| conclude(&asked, handshake.cookie, stream_id));
                 let Ok(conclusion) = written else { return self.undecided(now, Output::NodeSilent, out) };
                 let conclusion = delayed(&conclusion, now.saturating_sub(self.asked_at));
                 out.push(Output::ToNode(conclusion.clone()));
-                self.state = State::Concluding { conclusion, again_at: now.saturating_add(RESEND), until: *until };
+                self.state =
+                    SessionState::Concluding { conclusion, again_at: now.saturating_add(RESEND), until: *until };
             }
-            (State::Concluding { conclusion, .. }, Kind::Conclusion) => {
+            (SessionState::Concluding { conclusion, .. }, Kind::Conclusion) => {
                 let conclusion = Some(std::mem::take(conclusion));
                 let held = Some(datagram.to_vec());
-                self.state = State::Open { server: handshake.socket, conclusion, held, caller_at: now, node_at: now };
+                self.state =
+                    SessionState::Open { server: handshake.socket, conclusion, held, caller_at: now, node_at: now };
                 out.push(Output::Opened);
             }
-            (State::Inducing { .. } | State::Concluding { .. }, Kind::Rejection(reason)) => {
+            (SessionState::Inducing { .. } | SessionState::Concluding { .. }, Kind::Rejection(reason)) => {
                 self.undecided(now, Output::NodeRefused(reason), out);
             }
             _ => {}
@@ -255,11 +269,11 @@ impl Session {
     }
 
     fn dial(&mut self, now: Mono, stream_id: &str, out: &mut Vec<Output>) {
-        if !matches!(self.state, State::Deciding { .. }) {
+        if !matches!(self.state, SessionState::Deciding { .. }) {
             return;
         }
         out.extend(self.induction().map(Output::ToNode));
-        self.state = State::Inducing {
+        self.state = SessionState::Inducing {
             stream_id: stream_id.to_owned(),
             again_at: now.saturating_add(RESEND),
             until: now.saturating_add(NODE_ANSWERS_WITHIN),
@@ -267,12 +281,12 @@ impl Session {
     }
 
     fn refuse(&mut self, now: Mono, reason: u32, out: &mut Vec<Output>) {
-        if matches!(self.state, State::Over { .. } | State::Open { held: None, .. }) {
+        if matches!(self.state, SessionState::Over { .. } | SessionState::Open { held: None, .. }) {
             return;
         }
         let answer = self.rejection(reason);
         out.push(Output::ToCaller(answer.clone()));
-        self.state = State::Over { answer, until: now.saturating_add(LINGER) };
+        self.state = SessionState::Over { answer, until: now.saturating_add(LINGER) };
     }
 
     fn rejection(&self, reason: u32) -> Vec<u8> {
@@ -280,7 +294,7 @@ impl Session {
     }
 
     fn accept(&mut self, now: Mono, out: &mut Vec<Output>) {
-        if let State::Open { held, caller_at, node_at, .. } = &mut self.state
+        if let SessionState::Open { held, caller_at, node_at, .. } = &mut self.state
             && let Some(response) = held.take()
         {
             out.push(Output::ToCaller(delayed(&response, now.saturating_sub(*caller_at))));
@@ -291,7 +305,7 @@ impl Session {
 
     /// The packet that ends the caller's connection. Before acceptance, that is a rejection.
     fn farewell(&self) -> Vec<u8> {
-        if let State::Open { held: Some(_), .. } = self.state {
+        if let SessionState::Open { held: Some(_), .. } = self.state {
             return self.rejection(super::reject::DOWN);
         }
         shutdown(self.socket, 0).to_vec()
@@ -299,9 +313,11 @@ impl Session {
 
     fn gone(&mut self, now: Mono, out: &mut Vec<Output>) {
         match self.state {
-            State::Open { .. } => self.notify_both(now, Ended::NodeGone, out),
-            State::Inducing { .. } | State::Concluding { .. } => self.undecided(now, Output::NodeGone, out),
-            State::Deciding { .. } | State::Over { .. } => {}
+            SessionState::Open { .. } => self.notify_both(now, Ended::NodeGone, out),
+            SessionState::Inducing { .. } | SessionState::Concluding { .. } => {
+                self.undecided(now, Output::NodeGone, out)
+            }
+            SessionState::Deciding { .. } | SessionState::Over { .. } => {}
         }
     }
 
@@ -313,42 +329,44 @@ impl Session {
 
     fn end(&mut self, now: Mono, out: &mut Vec<Output>) {
         match &self.state {
-            State::Open { .. } => self.notify_both(now, Ended::Cut, out),
-            State::Deciding { .. } | State::Inducing { .. } | State::Concluding { .. } => {
+            SessionState::Open { .. } => self.notify_both(now, Ended::Cut, out),
+            SessionState::Deciding { .. } | SessionState::Inducing { .. } | SessionState::Concluding { .. } => {
                 self.refuse(now, super::reject::DOWN, out);
                 out.push(Output::Ended { why: Ended::Cut, to_node: None });
             }
-            State::Over { .. } => {}
+            SessionState::Over { .. } => {}
         }
     }
 
     fn over(&mut self, now: Mono, why: Ended, out: &mut Vec<Output>) {
         out.push(Output::Ended { why, to_node: self.server().map(|server| shutdown(server, 0).to_vec()) });
         let answer = self.farewell();
-        self.state = State::Over { answer, until: now.saturating_add(LINGER) };
+        self.state = SessionState::Over { answer, until: now.saturating_add(LINGER) };
     }
 
     /// The node failed, so the session waits for a new decision.
     fn undecided(&mut self, now: Mono, why: Output, out: &mut Vec<Output>) {
-        self.state = State::Deciding { until: now.saturating_add(DECIDE_MAX) };
+        self.state = SessionState::Deciding { until: now.saturating_add(DECIDE_MAX) };
         out.push(why);
     }
 
     fn tick(&mut self, now: Mono, out: &mut Vec<Output>) {
         match &mut self.state {
-            State::Deciding { until } | State::Over { until, .. } if *until <= now => out.push(Output::Done),
-            State::Inducing { until, .. } | State::Concluding { until, .. } if *until <= now => {
+            SessionState::Deciding { until } | SessionState::Over { until, .. } if *until <= now => {
+                out.push(Output::Done)
+            }
+            SessionState::Inducing { until, .. } | SessionState::Concluding { until, .. } if *until <= now => {
                 self.undecided(now, Output::NodeSilent, out);
             }
-            State::Inducing { again_at, .. } if *again_at <= now => {
+            SessionState::Inducing { again_at, .. } if *again_at <= now => {
                 *again_at = now.saturating_add(RESEND);
                 out.extend(self.induction().map(Output::ToNode));
             }
-            State::Concluding { conclusion, again_at, .. } if *again_at <= now => {
+            SessionState::Concluding { conclusion, again_at, .. } if *again_at <= now => {
                 *again_at = now.saturating_add(RESEND);
                 out.push(Output::ToNode(conclusion.clone()));
             }
-            State::Open { caller_at, node_at, .. } => {
+            SessionState::Open { caller_at, node_at, .. } => {
                 let quiet = |since: Mono, most| since.saturating_add(most) <= now;
                 let why = match (quiet(*caller_at, self.idle_max), quiet(*node_at, IDLE_MAX)) {
                     (true, _) => Ended::CallerSilent,
@@ -357,7 +375,10 @@ impl Session {
                 };
                 self.notify_both(now, why, out);
             }
-            State::Deciding { .. } | State::Inducing { .. } | State::Concluding { .. } | State::Over { .. } => {}
+            SessionState::Deciding { .. }
+            | SessionState::Inducing { .. }
+            | SessionState::Concluding { .. }
+            | SessionState::Over { .. } => {}
         }
     }
 }
