@@ -92,7 +92,9 @@ impl Playlist {
         for segment in self.complete.iter().chain([&self.open]).skip(played.try_into()?) {
             let parts = segment.parts.get(std::mem::take(&mut part)..);
             media.extend_from_slice(parts.context("the playlist has dropped parts of the current segment")?);
-            media.extend(segment.whole.iter().filter(|_| segment.parts.is_empty()).cloned());
+            if segment.parts.is_empty() {
+                media.extend(segment.whole.iter().cloned());
+            }
         }
         Ok(media)
     }

@@ -9,7 +9,7 @@ use super::{
     http::{Call, HandlerResult, reply},
     identity::{Identity, VERSION},
     query::Query,
-    registry::{Client, Registry, Stream},
+    registry::{Client, Registry, Stream, Transfer},
     shared::Node,
 };
 use hyper::{Method, StatusCode};
@@ -62,7 +62,7 @@ fn versions() -> Value {
 /// The metrics of SRS's exporter, under the same names. It has no per-stream metrics.
 fn metrics(node: &Node) -> String {
     let registry = node.registry();
-    let (received, sent) = registry.traffic();
+    let Transfer { received, sent } = registry.traffic();
     let streams = registry.streams.values().filter(|stream| stream.active).count();
     let Identity { server_id, service_id, pid } = &node.identity;
     format!(
@@ -84,32 +84,35 @@ fn page<T>(items: impl Iterator<Item = T>, query: &Query, show: impl Fn(T) -> Va
 fn stream(registry: &Registry, (url, stream): (&String, &Stream)) -> Value {
     let on = || registry.clients.values().filter(|client| client.subject.url == *url);
     let holder = stream.holder.as_ref().and_then(|id| registry.clients.get(id));
-    let total = |of: fn(&Client) -> (u64, u64)| on().map(of).fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
-    let (received, sent) = total(|client| client.traffic.totals());
-    let (kbps_in, kbps_out) = total(Client::kbps);
+    let bytes: Transfer = on().map(|client| client.traffic.totals()).sum();
+    let kbps: Transfer = on().map(Client::kbps).sum();
     let mut publish = json!({"active": stream.active});
-    if let (true, Some(holder)) = (stream.active, holder) {
+    if stream.active
+        && let Some(holder) = holder
+    {
         publish["cid"] = holder.subject.client_id.clone().into();
     }
     json!({
         "id": stream.id, "name": stream.name, "vhost": VHOST, "app": stream.app,
         "tcUrl": holder.map_or("", |holder| holder.subject.tc_url.as_str()),
         "url": url, "live_ms": kit::clock::unix_ms(), "clients": on().count(), "frames": 0,
-        "send_bytes": sent, "recv_bytes": received, "kbps": {"recv_30s": kbps_in, "send_30s": kbps_out},
+        "send_bytes": bytes.sent, "recv_bytes": bytes.received,
+        "kbps": {"recv_30s": kbps.received, "send_30s": kbps.sent},
         "publish": publish,
     })
 }
 
 fn client(node: &Node, registry: &Registry, client: &Client) -> Value {
     let subject = &client.subject;
-    let (received, sent) = client.traffic.totals();
-    let (kbps_in, kbps_out) = client.kbps();
+    let bytes = client.traffic.totals();
+    let kbps = client.kbps();
     json!({
         "id": subject.client_id, "vhost": VHOST,
         "stream": registry.streams.get(&subject.url).map_or("", |stream| stream.id.as_str()),
         "ip": subject.ip, "pageUrl": subject.page_url, "swfUrl": "", "tcUrl": subject.tc_url, "url": subject.url,
         "name": subject.stream, "type": client.kind.as_str(), "publish": client.kind.publishes(),
         "alive": node.now().saturating_sub(client.since).as_secs_f64(),
-        "send_bytes": sent, "recv_bytes": received, "kbps": {"recv_30s": kbps_in, "send_30s": kbps_out},
+        "send_bytes": bytes.sent, "recv_bytes": bytes.received,
+        "kbps": {"recv_30s": kbps.received, "send_30s": kbps.sent},
     })
 }

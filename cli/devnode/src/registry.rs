@@ -42,6 +42,19 @@ impl Kind {
     }
 }
 
+/// An amount for each direction, as the node sees it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Transfer {
+    pub(crate) received: u64,
+    pub(crate) sent: u64,
+}
+
+impl std::iter::Sum for Transfer {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |sum, one| Self { received: sum.received + one.received, sent: sum.sent + one.sent })
+    }
+}
+
 /// One client's byte counters, updated by the I/O tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
@@ -58,8 +71,8 @@ impl Traffic {
         self.sent.fetch_add(u64::try_from(bytes).unwrap_or(0), Ordering::Relaxed);
     }
 
-    pub(crate) fn totals(&self) -> (u64, u64) {
-        (self.received.load(Ordering::Relaxed), self.sent.load(Ordering::Relaxed))
+    pub(crate) fn totals(&self) -> Transfer {
+        Transfer { received: self.received.load(Ordering::Relaxed), sent: self.sent.load(Ordering::Relaxed) }
     }
 }
 
@@ -97,7 +110,7 @@ pub(crate) struct Client {
     pub(crate) since: Duration,
     /// A publisher that the hook rejected reserves its stream name until this time, without sending media.
     pub(crate) zombie_until: Option<Duration>,
-    samples: VecDeque<(u64, u64)>,
+    samples: VecDeque<Transfer>,
 }
 
 impl Client {
@@ -116,11 +129,12 @@ impl Client {
     }
 
     /// Received and sent kbit/s, averaged over at most 30 s.
-    pub(crate) fn kbps(&self) -> (u64, u64) {
-        let (Some(first), Some(last)) = (self.samples.front(), self.samples.back()) else { return (0, 0) };
+    pub(crate) fn kbps(&self) -> Transfer {
+        let first = self.samples.front().copied().unwrap_or_default();
+        let last = self.samples.back().copied().unwrap_or_default();
         let seconds = u64::try_from(self.samples.len().saturating_sub(1)).unwrap_or(1).max(1);
         let rate = |from: u64, to: u64| to.saturating_sub(from).saturating_mul(8) / 1_000 / seconds;
-        (rate(first.0, last.0), rate(first.1, last.1))
+        Transfer { received: rate(first.received, last.received), sent: rate(first.sent, last.sent) }
     }
 }
 
@@ -237,9 +251,8 @@ impl Registry {
     }
 
     /// Total bytes received from and sent to the connected clients.
-    pub(crate) fn traffic(&self) -> (u64, u64) {
-        let all = self.clients.values().map(|client| client.traffic.totals());
-        all.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
+    pub(crate) fn traffic(&self) -> Transfer {
+        self.clients.values().map(|client| client.traffic.totals()).sum()
     }
 
     /// Samples every client's byte counters. Called once per second.
@@ -319,6 +332,6 @@ mod tests {
             registry.clients["p"].traffic.received(125_000);
             registry.sample();
         }
-        assert_eq!(registry.clients["p"].kbps(), (1_000, 0));
+        assert_eq!(registry.clients["p"].kbps(), Transfer { received: 1_000, sent: 0 });
     }
 }

@@ -205,7 +205,7 @@ impl Session {
 
 fn command(message: &Message) -> Result<Option<Command>, Fault> {
     let is_command = matches!(message.header.kind, kind::COMMAND | kind::COMMAND_AMF3);
-    Ok(is_command.then(|| Command::read(message.header.kind, &message.payload)).transpose()?)
+    if is_command { Ok(Some(Command::read(message.header.kind, &message.payload)?)) } else { Ok(None) }
 }
 
 /// Whether a message ends publishing or playback.

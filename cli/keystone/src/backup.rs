@@ -12,7 +12,7 @@ pub use restore::restore;
 
 use crate::cli::Backup;
 use anyhow::{Context as _, bail, ensure};
-use archive::{Manifest, Writer};
+use archive::{ArchiveWriter, Manifest};
 use database::Database;
 use inventory::Inventory;
 use layout::Layout;
@@ -92,7 +92,7 @@ async fn start(
     secrets: &Secrets,
     database: Option<&Database>,
     recordings: bool,
-) -> anyhow::Result<(Writer, Manifest, Vec<String>)> {
+) -> anyhow::Result<(ArchiveWriter, Manifest, Vec<String>)> {
     let mut store_marker = None;
     let mut missing = Vec::new();
     if let Some(store) = &layout.store {
@@ -114,7 +114,7 @@ async fn start(
         admin_password: layout.root.join(admin::FILE).exists().then(|| secrets.admin.clone()),
         node_secrets: secrets.nodes.clone(),
     };
-    let mut writer = Writer::new(output, &manifest)?;
+    let mut writer = ArchiveWriter::new(output, &manifest)?;
     if let Some(database) = database {
         database.dump(writer.database()?)?;
     }

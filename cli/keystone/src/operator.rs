@@ -36,8 +36,9 @@ use client::ApiClient;
 pub use client::ClientError;
 pub use drill::drill;
 use local::{config::Config, say};
+use recordings::Mark;
 use serde_json::json;
-use shown::CommandOutput;
+use shown::{CommandOutput, Progress};
 use std::{process::ExitCode, time::Duration};
 pub use usage::usage;
 
@@ -85,7 +86,8 @@ pub async fn nodes(api: ApiArgs, command: NodesCommand, config: Config) -> anyho
         NodesCommand::Add(add) => nodes::add(&mut client, &add).await?,
         NodesCommand::Cordon { node, force } => nodes::cordon(&mut client, &node, force).await?,
         NodesCommand::Drain { node, deadline, no_wait, force } => {
-            nodes::drain(&mut client, &node, deadline, !no_wait, force, api.json).await?
+            let options = nodes::DrainOptions { deadline, wait: !no_wait, progress: Progress::of(&api) };
+            nodes::drain(&mut client, &node, options, force).await?
         }
         NodesCommand::Undrain { node } => nodes::undrain(&mut client, &node).await?,
         NodesCommand::Remove { node, force } => nodes::remove(&mut client, &node, force).await?,
@@ -101,7 +103,8 @@ pub async fn edges(api: ApiArgs, command: EdgesCommand, config: Config) -> anyho
     let shown = match command {
         EdgesCommand::List => edges::list(&mut client).await?,
         EdgesCommand::Drain { edge, deadline, no_wait } => {
-            edges::drain(&mut client, &edge, deadline, !no_wait, api.json).await?
+            let options = nodes::DrainOptions { deadline, wait: !no_wait, progress: Progress::of(&api) };
+            edges::drain(&mut client, &edge, options).await?
         }
     };
     shown.print(api.json);
@@ -124,8 +127,8 @@ pub async fn users(api: ApiArgs, command: UsersCommand, config: Config) -> anyho
         UsersCommand::Disable { email, transfer_to: Some(to) } => {
             access::replace_owner(&mut client, &email, &to).await?
         }
-        UsersCommand::Disable { email, transfer_to: None } => users::disable(&mut client, &email, true).await?,
-        UsersCommand::Enable { email } => users::disable(&mut client, &email, false).await?,
+        UsersCommand::Disable { email, transfer_to: None } => users::disable(&mut client, &email).await?,
+        UsersCommand::Enable { email } => users::enable(&mut client, &email).await?,
         UsersCommand::Quota(args) => users::quota(&mut client, &args).await?,
         UsersCommand::UnlinkSso { email } => users::unlink_sso(&mut client, &email).await?,
         UsersCommand::SetRole { email, role } => users::set_role(&mut client, &email, &role).await?,
@@ -195,22 +198,22 @@ pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config
         RecordingsCommand::Start { stream } => recordings::start(&mut client, &stream).await?,
         RecordingsCommand::Stop { stream } => recordings::stop(&mut client, &stream).await?,
         RecordingsCommand::Download { recording, file, clip } => {
-            recordings::download(&mut client, &recording, file, &clip, api.json).await?
+            recordings::download(&mut client, &recording, file, &clip, Progress::of(&api)).await?
         }
         RecordingsCommand::Timeline { stream, from, to } => {
             recordings::timeline(&mut client, &stream, from, to).await?
         }
         RecordingsCommand::Export { stream, file, from, to } => {
-            recordings::export(&mut client, &stream, &file, from..to, api.json).await?
+            recordings::export(&mut client, &stream, &file, from..to, Progress::of(&api)).await?
         }
         RecordingsCommand::Retention { stream, days, max_bytes, reset } => {
             recordings::retention(&mut client, &stream, days, max_bytes, reset).await?
         }
-        RecordingsCommand::Keep { recording } => recordings::set_keep(&mut client, &recording, true).await?,
-        RecordingsCommand::Unkeep { recording } => recordings::set_keep(&mut client, &recording, false).await?,
+        RecordingsCommand::Keep { recording } => recordings::mark(&mut client, &recording, Mark::Kept).await?,
+        RecordingsCommand::Unkeep { recording } => recordings::mark(&mut client, &recording, Mark::NotKept).await?,
         RecordingsCommand::Delete { recording } => recordings::delete(&mut client, &recording).await?,
-        RecordingsCommand::Publish { recording } => recordings::set_private(&mut client, &recording, false).await?,
-        RecordingsCommand::Unpublish { recording } => recordings::set_private(&mut client, &recording, true).await?,
+        RecordingsCommand::Publish { recording } => recordings::mark(&mut client, &recording, Mark::Published).await?,
+        RecordingsCommand::Unpublish { recording } => recordings::mark(&mut client, &recording, Mark::Private).await?,
         RecordingsCommand::AdoptStore { edge } => recordings::adopt_store(&mut client, &edge).await?,
     };
     shown.print(api.json);

@@ -129,7 +129,10 @@ fn assignment(text: &str) -> Result<(&str, String, &str), LineError> {
     if is_garbled(line) {
         return Err(LineError::Encoding);
     }
-    let (left, right) = text.split_once('=').filter(|_| line.contains('=')).ok_or(LineError::NotAnAssignment)?;
+    if !line.contains('=') {
+        return Err(LineError::NotAnAssignment);
+    }
+    let (left, right) = text.split_once('=').ok_or(LineError::NotAnAssignment)?;
     let left = left.trim_matches(is_blank);
     let name = left.strip_prefix("export").filter(|name| name.starts_with(is_blank)).map_or(left, str::trim_start);
     let is_name = name.starts_with(|first: char| !first.is_ascii_digit())

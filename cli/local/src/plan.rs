@@ -264,7 +264,8 @@ impl Plan {
 
     /// Where to open the web UI. A public cluster without a domain has no fixed origin.
     pub fn web_origin(&self) -> String {
-        Some(self.site_origin()).filter(|origin| !origin.is_empty()).unwrap_or_else(|| "http://localhost".to_owned())
+        let origin = self.site_origin();
+        if origin.is_empty() { "http://localhost".to_owned() } else { origin }
     }
 
     /// A child with a folder and a log of its name.
@@ -291,22 +292,29 @@ fn choose_media(options: &Options, config: &Config) -> Result<MediaChoice, ToolE
 
 /// Reports all missing system programs and libraries at once.
 fn check_prerequisites(config: &Config, options: &Options) -> Result<(), ToolError> {
-    let stores = [
+    let mut lookups = vec![
         tools::postgres_bin(config),
         tools::system(config, "redis-server", "redis-server"),
         tools::system(config, "setpriv", "util-linux"),
     ];
-    let caddy = (options.scope == Scope::All).then(|| tools::system(config, "caddy", "caddy"));
-    let libsrt = needs_system_libsrt(config, options).then(|| tools::libsrt(config)).flatten();
-    tools::require_all(stores.into_iter().chain(caddy).chain(libsrt))
+    if options.scope == Scope::All {
+        lookups.push(tools::system(config, "caddy", "caddy"));
+    }
+    if needs_system_libsrt(config, options) {
+        lookups.extend(tools::libsrt(config));
+    }
+    tools::require_all(lookups)
 }
 
 /// The settings can turn SRT off. Public edges inherit the whole environment, which can also add library directories.
 fn needs_system_libsrt(config: &Config, options: &Options) -> bool {
-    let mut inherited = config.all.iter().filter(|_| options.public.is_some());
-    options.scope == Scope::All
-        && config.settings.get("EDGE_SRT_LISTEN").is_none_or(|listen| listen != "off")
-        && !inherited.any(|(name, value)| name == "LD_LIBRARY_PATH" || (name == "EDGE_SRT_LISTEN" && value == "off"))
+    let is_overridden = options.public.is_some()
+        && config
+            .all
+            .iter()
+            .any(|(name, value)| name == "LD_LIBRARY_PATH" || (name == "EDGE_SRT_LISTEN" && value == "off"));
+    let is_off = config.settings.get("EDGE_SRT_LISTEN").is_some_and(|listen| listen == "off");
+    options.scope == Scope::All && !is_off && !is_overridden
 }
 
 fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortError> {
@@ -316,9 +324,15 @@ fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortE
             Scope::All => ports.of_all(options.shape),
             Scope::Deps => ports.of_deps(options.shape),
         };
-        all.extend(options.https.then(|| ports.of_https()));
-        let unused = [external.has_postgres().then(|| ports.postgres()), external.has_redis().then(|| ports.redis())];
-        all.retain(|port| !unused.contains(&Some(port.number)));
+        if options.https {
+            all.push(ports.of_https());
+        }
+        if external.has_postgres() {
+            all.retain(|port| port.number != ports.postgres());
+        }
+        if external.has_redis() {
+            all.retain(|port| port.number != ports.redis());
+        }
         all
     };
     match options.ports {

@@ -1,4 +1,6 @@
-//! control-api and edge-gateway as children: which settings each gets.
+//! Decides which settings control-api and edge-gateway get as child processes.
+//!
+//! The defaults follow from the plan, and the operator's settings replace them.
 
 use crate::{
     child::Spec,
@@ -67,7 +69,7 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         ("NODES_BOOTSTRAP", bootstrap.collect::<Vec<_>>().join(",")),
         ("NODES_SRT_ENCRYPTED", encrypted.collect::<Vec<_>>().join(",")),
         base_url(plan, origin),
-        ("CONTROL_API_CORS_ORIGINS", public.map_or(VITE_ORIGINS, |_| origin).to_owned()),
+        ("CONTROL_API_CORS_ORIGINS", if public.is_some() { origin } else { VITE_ORIGINS }.to_owned()),
     ]);
     vars.extend(plan.secrets.default_registration(public.is_some()).map(|value| ("REGISTRATION", value.to_owned())));
     // A proxy may replace the request's host, or pass on one that the client made up.
@@ -167,8 +169,10 @@ pub fn control_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
 pub fn edge_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
     let vars = [edge(plan, &plan.site_origin()), edge_listen(plan, i)].concat();
     let mut spec = service(plan, &format!("edge-{i}"), &programs.edge, vars, plan.ports.edge_http(i));
-    // There is one RTMPS port, and the first edge has it.
-    for (_, listen) in spec.env.iter_mut().filter(|(name, _)| i > 0 && name == "EDGE_RTMPS_LISTEN") {
+    // There is one port each for RTMPS and HTTPS, and the first edge has them.
+    for (_, listen) in
+        spec.env.iter_mut().filter(|(name, _)| i > 0 && (name == "EDGE_RTMPS_LISTEN" || name == "EDGE_TLS_LISTEN"))
+    {
         *listen = "off".into();
     }
     let drain = plan.settings.get("EDGE_DRAIN_SECONDS").and_then(|seconds| seconds.parse::<u16>().ok());

@@ -147,7 +147,9 @@ pub fn select(sources: &[(&str, Vars)], target: Target) -> Selection {
                 credentials.insert(name.clone(), value.clone());
             } else if is_service_setting(name) || PUBLIC_ONLY.contains(&name.as_str()) {
                 let setting = without_file_suffix(name);
-                if let Some(why) = conflict(setting, value, other_cluster, target.edges).filter(|_| !target.public) {
+                if !target.public
+                    && let Some(why) = conflict(setting, value, other_cluster, target.edges)
+                {
                     ignored.entry(why).or_default().push(name.as_str());
                 } else {
                     // Of a proxy variable in both cases, the upper one comes first and counts.
@@ -167,8 +169,10 @@ pub fn select(sources: &[(&str, Vars)], target: Target) -> Selection {
         selection.settings.extend(credentials);
         selection.notices.push("Recordings are stored at RECORDINGS_URL, not in the data directory.".to_owned());
     }
-    for name in NEEDS_LOOPBACK.into_iter().filter(|_| !target.public) {
-        if let Some(list) = selection.settings.get_mut(name).filter(|list| !list.contains(LOOPBACK)) {
+    for name in NEEDS_LOOPBACK {
+        if !target.public
+            && let Some(list) = selection.settings.get_mut(name).filter(|list| !list.contains(LOOPBACK))
+        {
             *list = format!("{list},{LOOPBACK}");
             selection.notices.push(format!("Adding loopback to {name}, for Caddy and the media nodes."));
         }

@@ -70,7 +70,7 @@ impl std::fmt::Display for MediaChoice {
     }
 }
 
-/// PostgreSQL's folder of programs: on the PATH with `initdb`, else Debian's newest.
+/// PostgreSQL's folder of programs: Debian's newest, or else the one on the PATH if it has `initdb`.
 pub fn postgres_bin(config: &Config) -> Result<PathBuf, ToolError> {
     let mut debian: Vec<(u32, PathBuf)> = std::fs::read_dir(DEBIAN_POSTGRES)
         .into_iter()

@@ -97,7 +97,7 @@ fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>),
     if !mistakes.is_empty() {
         return Err(mistakes);
     }
-    let public = args.public.then(|| Public::of(&config)).transpose().map_err(|mistake| vec![mistake])?;
+    let public = if args.public { Some(Public::of(&config).map_err(|mistake| vec![mistake])?) } else { None };
     if let Some(warning) =
         public.as_ref().and_then(|public| public.certificate.as_ref()?.warning(std::time::SystemTime::now()))
     {

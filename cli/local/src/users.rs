@@ -34,7 +34,9 @@ pub fn our_uid() -> u32 {
 fn find(passwd: &str, name: &str) -> Option<RunAs> {
     passwd.lines().find_map(|line| {
         let mut fields = line.split(':');
-        (fields.next() == Some(name)).then_some(())?;
+        if fields.next() != Some(name) {
+            return None;
+        }
         let mut ids = fields.skip(1).map(str::parse);
         Some(RunAs::Other { name: name.to_owned(), uid: ids.next()?.ok()?, gid: ids.next()?.ok()? })
     })

@@ -208,7 +208,10 @@ impl Session {
     /// Counts a light viewer's RTP packet. Returns false for any other datagram.
     fn counts(&mut self, packet: &[u8]) -> bool {
         let is_media = self.rtc.is_connected() && is_rtp(packet);
-        let Some(numbers) = self.media.numbers.as_mut().filter(|_| is_media) else { return false };
+        if !is_media {
+            return false;
+        }
+        let Some(numbers) = self.media.numbers.as_mut() else { return false };
         let Some((missing, ticks)) = numbers.take(packet) else { return true };
         let now = i32::try_from(self.started.elapsed().as_millis()).unwrap_or(i32::MAX);
         self.stats.send_modify(|stats| {

@@ -58,13 +58,13 @@ impl Manifest {
     }
 }
 
-pub(super) struct Writer {
+pub(super) struct ArchiveWriter {
     /// Must be dropped before `zip`: see [`Sink`].
     output: Output,
     zip: ZipWriter<StreamWriter<BufWriter<Sink>>>,
 }
 
-impl Writer {
+impl ArchiveWriter {
     pub(super) fn new(output: Output, manifest: &Manifest) -> anyhow::Result<Self> {
         let zip = ZipWriter::new_stream(BufWriter::with_capacity(WRITE_BUFFER_BYTES, output.sink()));
         let mut writer = Self { output, zip };
@@ -102,12 +102,12 @@ impl Writer {
 }
 
 /// A backup whose names and checksums have been verified.
-pub(super) struct Reader {
+pub(super) struct ArchiveReader {
     zip: ZipArchive<BufReader<File>>,
     pub(super) manifest: Manifest,
 }
 
-impl Reader {
+impl ArchiveReader {
     pub(super) fn open(path: &Path) -> anyhow::Result<Self> {
         ensure!(!path.is_dir(), "{} is a folder, not a backup", path.display());
         let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
@@ -188,8 +188,8 @@ pub(super) mod tests {
         Output::create(path, &Layout::new(root, settings.into())?, true)
     }
 
-    fn writer(path: &Path) -> Writer {
-        Writer::new(output(path.parent().unwrap(), path).unwrap(), &manifest()).unwrap()
+    fn writer(path: &Path) -> ArchiveWriter {
+        ArchiveWriter::new(output(path.parent().unwrap(), path).unwrap(), &manifest()).unwrap()
     }
 
     fn backup(folder: &Path, file: &str) -> Vec<u8> {
@@ -203,9 +203,9 @@ pub(super) mod tests {
         bytes
     }
 
-    fn open(folder: &Path, bytes: &[u8]) -> anyhow::Result<Reader> {
+    fn open(folder: &Path, bytes: &[u8]) -> anyhow::Result<ArchiveReader> {
         fs::write(folder.join("read.zip"), bytes).unwrap();
-        Reader::open(&folder.join("read.zip"))
+        ArchiveReader::open(&folder.join("read.zip"))
     }
 
     #[test]

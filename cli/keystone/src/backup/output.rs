@@ -20,10 +20,16 @@ const HEADROOM_BYTES_MAX: u64 = 1 << 30;
 /// An upper estimate of a file's ZIP headers, which hold its name twice.
 const ENTRY_OVERHEAD_BYTES: u64 = 512;
 
+/// The name that a file has while it is written, and its final one.
+struct Rename {
+    temporary: TempPath,
+    path: PathBuf,
+}
+
 pub(super) struct Output {
     file: Rc<File>,
     /// A file has mode 0600, and gets its name only when it is complete.
-    rename: Option<(TempPath, PathBuf)>,
+    rename: Option<Rename>,
     /// The bytes that must stay free on its disk. `None` for a pipe.
     keep_free: Option<u64>,
 }
@@ -33,8 +39,8 @@ impl Output {
     pub(super) fn create(path: &Path, layout: &Layout, recordings: bool) -> anyhow::Result<Self> {
         let (file, rename) = open(path)?;
         let own = file.metadata()?;
-        let keep_free = own.is_file().then(|| keep_free(&file, layout, recordings)).transpose()?;
-        if let Some(keep_free) = keep_free.filter(|_| recordings) {
+        let keep_free = if own.is_file() { Some(keep_free(&file, layout, recordings)?) } else { None };
+        if recordings && let Some(keep_free) = keep_free {
             let mut bytes = 0;
             layout.walk(&mut |_, path| {
                 let Some(source) = existing(path.metadata())? else { return Ok(()) };
@@ -56,7 +62,7 @@ impl Output {
         if self.file.metadata()?.is_file() {
             self.file.sync_all()?;
         }
-        let Some((temporary, path)) = self.rename else { return Ok(()) };
+        let Some(Rename { temporary, path }) = self.rename else { return Ok(()) };
         temporary.persist_noclobber(&path).with_context(|| path.display().to_string())
     }
 }
@@ -84,7 +90,7 @@ impl Write for Sink {
     }
 }
 
-fn open(path: &Path) -> anyhow::Result<(File, Option<(TempPath, PathBuf)>)> {
+fn open(path: &Path) -> anyhow::Result<(File, Option<Rename>)> {
     if path == Path::new(STDIO) {
         ensure!(!io::stdout().is_terminal(), "standard output is a terminal: redirect it to a file or a program");
         return Ok((io::stdout().as_fd().try_clone_to_owned()?.into(), None));
@@ -96,13 +102,21 @@ fn open(path: &Path) -> anyhow::Result<(File, Option<(TempPath, PathBuf)>)> {
     let folder = path.parent().unwrap_or(&path);
     let created = NamedTempFile::with_prefix_in(".keystone-backup-", folder);
     let (file, temporary) = created.with_context(|| format!("cannot write to {}", folder.display()))?.into_parts();
-    Ok((file, Some((temporary, path))))
+    Ok((file, Some(Rename { temporary, path })))
 }
 
 /// The free and total bytes of a file's disk.
-fn space(file: &File) -> io::Result<(u64, u64)> {
+struct DiskSpace {
+    free: u64,
+    size: u64,
+}
+
+fn space(file: &File) -> io::Result<DiskSpace> {
     let stats = fstatvfs(file)?;
-    Ok((stats.f_bavail.saturating_mul(stats.f_frsize), stats.f_blocks.saturating_mul(stats.f_frsize)))
+    Ok(DiskSpace {
+        free: stats.f_bavail.saturating_mul(stats.f_frsize),
+        size: stats.f_blocks.saturating_mul(stats.f_frsize),
+    })
 }
 
 fn keep_free(file: &File, layout: &Layout, recordings: bool) -> anyhow::Result<u64> {
@@ -110,7 +124,7 @@ fn keep_free(file: &File, layout: &Layout, recordings: bool) -> anyhow::Result<u
     if !layout.folders().any(|(_, folder)| folder.metadata().is_ok_and(|folder| folder.dev() == device)) {
         return Ok(0);
     }
-    let (free, size) = space(file)?;
+    let DiskSpace { free, size } = space(file)?;
     let reserve = match layout.setting("RECORDINGS_MIN_FREE_MB") {
         Some(megabytes) => u64::from(megabytes.parse::<u32>().context("RECORDINGS_MIN_FREE_MB")?) << 20,
         None => kit::env::default_min_free_bytes(size),
@@ -124,7 +138,7 @@ fn keep_free(file: &File, layout: &Layout, recordings: bool) -> anyhow::Result<u
 }
 
 fn check_room(file: &File, bytes: u64, keep_free: u64) -> io::Result<()> {
-    let (free, size) = space(file)?;
+    let DiskSpace { free, size } = space(file)?;
     // Some network file systems report no size.
     if size == 0 || free >= bytes.saturating_add(keep_free) {
         return Ok(());

@@ -2,7 +2,7 @@
 
 use super::{
     STDIO,
-    archive::{Manifest, Reader},
+    archive::{ArchiveReader, Manifest},
     database::Database,
     inventory::{forget_store, pause_expiry},
     layout::{Layout, MARKER},
@@ -96,9 +96,9 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
     Ok(ExitCode::SUCCESS)
 }
 
-fn open(args: &Restore) -> anyhow::Result<Reader> {
+fn open(args: &Restore) -> anyhow::Result<ArchiveReader> {
     if args.file != Path::new(STDIO) {
-        return Reader::open(&args.file);
+        return ArchiveReader::open(&args.file);
     }
     ensure!(!io::stdin().is_terminal(), "standard input is a terminal: redirect the backup to it");
     let mut file = File::from(io::stdin().as_fd().try_clone_to_owned()?);
@@ -108,7 +108,7 @@ fn open(args: &Restore) -> anyhow::Result<Reader> {
         io::copy(&mut file, &mut copy).with_context(|| format!("cannot copy the backup to {}", args.data.display()))?;
         file = copy;
     }
-    Reader::verify(file).context("standard input is not a usable backup")
+    ArchiveReader::verify(file).context("standard input is not a usable backup")
 }
 
 /// The target's secrets, or new ones if they are missing or damaged.
@@ -173,8 +173,10 @@ fn warnings(manifest: &Manifest, layout: &Layout, own: &Secrets) -> Vec<&'static
 /// Secrets alone count as data, because an external database is unusable without them.
 fn is_occupied(manifest: &Manifest, layout: &Layout, stores: &Path) -> anyhow::Result<bool> {
     let mut found = REPLACED.iter().any(|name| layout.root.join(name).exists() || stores.join(name).exists());
-    for (_, folder) in layout.folders().filter(|_| manifest.recordings) {
-        found |= !layout.entries(folder)?.is_empty();
+    if manifest.recordings {
+        for (_, folder) in layout.folders() {
+            found |= !layout.entries(folder)?.is_empty();
+        }
     }
     Ok(found)
 }
@@ -190,7 +192,7 @@ fn confirm(consequence: &str) -> anyhow::Result<()> {
 
 /// The target keeps its own ID and store passwords, so that it shares nothing with the backed-up cluster on the same machine.
 async fn stage_cluster(
-    backup: &mut Reader,
+    backup: &mut ArchiveReader,
     data: &DataDir,
     stores: &Path,
     own: Secrets,
@@ -219,7 +221,7 @@ async fn stage_cluster(
 }
 
 /// Without recordings, a folder store still gets the old marker: an external database expects it, and so do recordings that are copied in later.
-fn stage_recordings(backup: &mut Reader, layout: &Layout, previous: &str) -> anyhow::Result<Vec<Area>> {
+fn stage_recordings(backup: &mut ArchiveReader, layout: &Layout, previous: &str) -> anyhow::Result<Vec<Area>> {
     let mut areas = Vec::new();
     if backup.manifest.recordings {
         for (name, folder) in layout.folders() {

@@ -182,16 +182,14 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
 
 /// `keystone users watch-only`.
 pub(crate) async fn watch_only(client: &mut ApiClient, email: &str, is_on: bool) -> Result<CommandOutput> {
-    let path = format!("/v1/users/{}", users::find(client, email).await?);
-    let user = client.patch(&path, &json!({ "watch_only": is_on })).await?;
+    let user = users::update(client, email, &json!({ "watch_only": is_on })).await?;
     let right = if user["watch_only"] == true { "can only watch" } else { "can run streams" };
     Ok(CommandOutput::line(format!("{email} {right}."), user))
 }
 
 /// `keystone users disable --transfer-to`.
 pub(crate) async fn replace_owner(client: &mut ApiClient, email: &str, successor: &str) -> Result<CommandOutput> {
-    let path = format!("/v1/users/{}", users::find(client, email).await?);
-    let user = client.patch(&path, &json!({ "disabled": true, "transfer_to": successor })).await?;
+    let user = users::update(client, email, &json!({ "disabled": true, "transfer_to": successor })).await?;
     let note = "The stream keys that they made are revoked. Give the encoders new ones.";
     Ok(CommandOutput::line(format!("{email} is disabled, and their streams belong to {successor}."), user)
         .with_note(note))

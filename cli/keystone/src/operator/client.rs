@@ -4,7 +4,7 @@
 use super::{
     address::{bare_token, find_api},
     login::profile_file,
-    profile::{ApiOrClient, Profile},
+    profile::{ApiOrClient, Profile, TokenStatus},
 };
 use crate::cli::ApiArgs;
 use local::{
@@ -130,7 +130,7 @@ impl ApiClient {
             },
         };
         let mut client = Self { api: Api::new(&base), base, again, folder };
-        client.sign_in(false).await?;
+        client.sign_in(TokenStatus::Untried).await?;
         Ok(client)
     }
 
@@ -178,7 +178,7 @@ impl ApiClient {
         loop {
             let page = match &cursor {
                 None => self.get(path).await?,
-                Some(cursor) => self.get(&format!("{path}{}cursor={cursor}", joint(path))).await?,
+                Some(cursor) => self.get(&format!("{path}{}cursor={cursor}", query_separator(path))).await?,
             };
             items.extend(page["items"].as_array().into_iter().flatten().cloned());
             cursor = page["next_cursor"].as_str().map(str::to_owned);
@@ -201,26 +201,27 @@ impl ApiClient {
     ) -> Result<Value, ClientError> {
         match request(&self.api).await {
             Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) if !matches!(self.again, Renewal::Never) => {
-                self.sign_in(true).await?;
+                self.sign_in(TokenStatus::Refused).await?;
                 request(&self.api).await.map_err(|error| self.explain(error))
             }
             result => result.map_err(|error| self.explain(error)),
         }
     }
 
-    /// `force`: the access token was refused.
-    async fn sign_in(&mut self, force: bool) -> Result<(), ClientError> {
+    async fn sign_in(&mut self, token: TokenStatus) -> Result<(), ClientError> {
         let base = Some(self.base.clone());
         match &mut self.again {
             Renewal::Never => {}
             Renewal::Admin(admin) => {
                 // A restarted cluster has a new token.
-                if force && let Some(current) = read_admin(&self.folder)? {
+                if token == TokenStatus::Refused
+                    && let Some(current) = read_admin(&self.folder)?
+                {
                     admin.token = current.token;
                 }
                 self.api = admin.connect().await.map_err(|error| explain(&self.base, error))?;
             }
-            Renewal::Profile(profile) => match profile.client(force).await {
+            Renewal::Profile(profile) => match profile.client(token).await {
                 Ok(api) => self.api = api,
                 Err(ApiOrClient::Api(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. })) => {
                     return Err(ClientError::SignedOut { base });
@@ -297,7 +298,7 @@ pub(crate) fn uses_profile(args: &ApiArgs, config: &Config) -> bool {
         && matches!(sign_in_of(args, config), Ok(Renewal::Profile(_)) | Err(ClientError::SignedOut { .. }))
 }
 
-fn joint(path: &str) -> char {
+fn query_separator(path: &str) -> char {
     if path.contains('?') { '&' } else { '?' }
 }
 

@@ -3,6 +3,7 @@
 use super::{
     client::{ClientError, refused},
     read::size,
+    shown::Progress,
 };
 use local::{ready::root_cause, say};
 use std::{
@@ -19,8 +20,8 @@ use tokio::{
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Downloads `url` and returns its size. Shows progress on a terminal, unless `quiet`.
-pub(super) async fn save(url: &str, token: &str, file: &Path, quiet: bool) -> Result<u64, ClientError> {
+/// Downloads `url` and returns its size. Progress is shown only on a terminal.
+pub(super) async fn save(url: &str, token: &str, file: &Path, progress: Progress) -> Result<u64, ClientError> {
     let failed = |error: &io::Error| ClientError::File { file: file.to_owned(), why: error.to_string() };
     if file.is_dir() {
         return Err(failed(&io::ErrorKind::IsADirectory.into()));
@@ -29,10 +30,10 @@ pub(super) async fn save(url: &str, token: &str, file: &Path, quiet: bool) -> Re
     partial.push(".part");
     let partial = PathBuf::from(partial);
     let saved = tokio::select! {
-        saved = write(url, token, &partial, quiet) => saved,
+        saved = write(url, token, &partial, progress) => saved,
         _ = tokio::signal::ctrl_c() => Err(cut_short(url, "Ctrl-C")),
     };
-    if !quiet {
+    if progress == Progress::Shown {
         say::status("");
     }
     let named = match saved {
@@ -46,7 +47,7 @@ pub(super) async fn save(url: &str, token: &str, file: &Path, quiet: bool) -> Re
     named
 }
 
-async fn write(url: &str, token: &str, partial: &Path, quiet: bool) -> Result<u64, ClientError> {
+async fn write(url: &str, token: &str, partial: &Path, progress: Progress) -> Result<u64, ClientError> {
     let ended = |error: reqwest::Error| cut_short(url, &root_cause(&error));
     let failed = |error: io::Error| ClientError::File { file: partial.to_owned(), why: error.to_string() };
     let http = reqwest::Client::builder().no_proxy().connect_timeout(CONNECT_TIMEOUT).read_timeout(READ_TIMEOUT);
@@ -61,7 +62,7 @@ async fn write(url: &str, token: &str, partial: &Path, quiet: bool) -> Result<u6
         file.write_all(&piece).await.map_err(failed)?;
         bytes += piece.len() as u64;
         let now = size(bytes);
-        if !quiet && now != shown {
+        if progress == Progress::Shown && now != shown {
             say::status(&now);
             shown = now;
         }
@@ -154,15 +155,22 @@ mod tests {
                 "recording-not-found",
             ),
         ] {
-            let failed = save(&server(answer.leak()).await, "secret", &file, true).await.unwrap_err().to_string();
+            let failed =
+                save(&server(answer.leak()).await, "secret", &file, Progress::Hidden).await.unwrap_err().to_string();
             assert!(failed.contains(why), "{failed}");
             only("before");
         }
         let mp4 = "\0\0\0\x18mdat16 bytes of data";
         let whole = format!("{head}18\r\n{mp4}\r\n0\r\n\r\n");
-        assert_eq!(save(&server(whole.leak()).await, "secret", &file, true).await.unwrap(), 24);
+        assert_eq!(save(&server(whole.leak()).await, "secret", &file, Progress::Hidden).await.unwrap(), 24);
         only(mp4);
-        assert!(save("http://127.0.0.1:9", "secret", &dir, true).await.unwrap_err().to_string().contains("directory"));
+        assert!(
+            save("http://127.0.0.1:9", "secret", &dir, Progress::Hidden)
+                .await
+                .unwrap_err()
+                .to_string()
+                .contains("directory")
+        );
         std::fs::remove_dir_all(&dir).unwrap();
     }
 }

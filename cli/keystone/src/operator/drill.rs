@@ -30,7 +30,7 @@ const INTERRUPTED: u8 = 130;
 /// `keystone drill`. Exit code 1 if it finds a problem.
 pub async fn drill(args: Drill, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&args.api, &config).await?;
-    let metrics = args.watch.then(|| Metrics::serve(args.listen)).transpose()?;
+    let metrics = if args.watch { Some(Metrics::serve(args.listen)?) } else { None };
     let stop = cancel_on_signal()?;
     let stream = create(&mut client).await?;
     say::note(&format!("Drilling with the private stream {}.", stream.id()));

@@ -1,9 +1,10 @@
-//! `keystone edges …`.
+//! `keystone edges …` lists and drains edges.
 
 use super::{
     client::{ApiClient, ClientError},
+    nodes::DrainOptions,
     read::{number, span},
-    shown::CommandOutput,
+    shown::{CommandOutput, Progress},
     status::edge_table,
 };
 use local::say;
@@ -23,10 +24,9 @@ pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, Client
 pub(crate) async fn drain(
     client: &mut ApiClient,
     edge: &str,
-    deadline: Option<Duration>,
-    wait: bool,
-    quiet: bool,
+    options: DrainOptions,
 ) -> Result<CommandOutput, ClientError> {
+    let DrainOptions { deadline, wait, progress } = options;
     let body = deadline.map_or_else(|| json!({}), |deadline| json!({ "deadline_seconds": deadline.as_secs() }));
     let response = client.post(&format!("/v1/edges/{edge}:drain"), &body).await?;
     if !wait {
@@ -34,31 +34,35 @@ pub(crate) async fn drain(
     }
     say::note(&format!("{edge} is draining; Ctrl-C doesn't stop that."));
     tokio::select! {
-        result = wait_for_exit(client, edge, quiet) => result.map(|stranded| CommandOutput::line(exited(edge, stranded), response)),
+        result = wait_for_exit(client, edge, progress) => result.map(|stranded| CommandOutput::line(exited(edge, stranded), response)),
         _ = tokio::signal::ctrl_c() => Ok(CommandOutput::line(format!("{edge} continues draining."), response)),
     }
 }
 
 /// Prints a line whenever the number of sessions, that of waiting segments or the deadline changes. Returns the segments left at the deadline.
-async fn wait_for_exit(client: &mut ApiClient, edge: &str, quiet: bool) -> Result<u64, ClientError> {
+async fn wait_for_exit(client: &mut ApiClient, edge: &str, progress: Progress) -> Result<u64, ClientError> {
     let mut shown = None;
     let mut stranded = 0;
     loop {
         let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
         let Some(info) = edges.iter().find(|info| info["id"] == edge) else { return Ok(stranded) };
         let waiting = number(info, &["/segments_waiting"]).unwrap_or(0);
-        if let Some((sessions, deadline_ms)) = number(info, &["/sessions"]).zip(number(info, &["/drain_deadline_ms"])) {
+        if let Some(sessions) = number(info, &["/sessions"])
+            && let Some(deadline_ms) = number(info, &["/drain_deadline_ms"])
+        {
             let left_ms = deadline_ms.saturating_sub(kit::clock::unix_ms());
             stranded = if left_ms <= LAST_REPORT_AGE_MS { waiting } else { 0 };
-            if !quiet && shown.replace((sessions, waiting, deadline_ms)) != Some((sessions, waiting, deadline_ms)) {
-                say::out(&progress(sessions, waiting, left_ms));
+            if progress == Progress::Shown
+                && shown.replace((sessions, waiting, deadline_ms)) != Some((sessions, waiting, deadline_ms))
+            {
+                say::out(&progress_line(sessions, waiting, left_ms));
             }
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-fn progress(sessions: u64, waiting: u64, left_ms: u64) -> String {
+fn progress_line(sessions: u64, waiting: u64, left_ms: u64) -> String {
     let spool = if waiting > 0 { format!("; segments waiting: {waiting}") } else { String::new() };
     format!("sessions left: {sessions}{spool}; deadline in {}", span(left_ms))
 }
@@ -76,8 +80,8 @@ mod tests {
 
     #[test]
     fn waiting_segments_are_shown() {
-        assert_eq!(progress(2, 0, 5_000), "sessions left: 2; deadline in 5 s");
-        assert_eq!(progress(0, 9, 5_000), "sessions left: 0; segments waiting: 9; deadline in 5 s");
+        assert_eq!(progress_line(2, 0, 5_000), "sessions left: 2; deadline in 5 s");
+        assert_eq!(progress_line(0, 9, 5_000), "sessions left: 0; segments waiting: 9; deadline in 5 s");
         assert!(exited("e1", 9).contains("Keep its spool"));
         let lines = edge_table(&[json!({ "id": "e1", "segments_waiting": 917 })], 0).lines();
         assert!(

@@ -55,7 +55,9 @@ pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
 pub(crate) fn summary(health: &Value) -> String {
     let status = status(health);
     let mut notes: Vec<_> = warnings(health).map(|warning| text(warning, &["/code"])).collect();
-    notes.extend((health["active_encoder"] == "backup").then(|| "on backup".to_owned()));
+    if health["active_encoder"] == "backup" {
+        notes.push("on backup".to_owned());
+    }
     notes.extend(health["standby"]["state"].as_str().map(|state| format!("standby {state}")));
     if notes.is_empty() { status } else { format!("{status} ({})", notes.join(", ")) }
 }

@@ -24,13 +24,13 @@ pub(crate) async fn login(args: &Login, config: &Config) -> Result<CommandOutput
     let file = profile_file(&args.api, config)?;
     let email = match &args.email {
         Some(email) => email.clone(),
-        None => answer("Email: ", true)?,
+        None => answer("Email: ", Echo::On)?,
     };
-    let password = answer("Password: ", false)?;
+    let password = answer("Password: ", Echo::Off)?;
     let api = Api::new(&base);
     let mut signed_in = api.login(&email, &password, None).await;
     if signed_in.as_ref().is_err_and(|error| error.is("code-needed")) {
-        let code = answer("Two-factor code: ", true)?.trim().to_owned();
+        let code = answer("Two-factor code: ", Echo::On)?.trim().to_owned();
         if code.is_empty() {
             return Err(ClientError::CodeNeeded);
         }
@@ -60,13 +60,20 @@ pub(crate) async fn logout(args: &ApiArgs, config: &Config) -> Result<CommandOut
     Ok(CommandOutput::line(line, json!({})))
 }
 
+/// Whether the terminal shows what is typed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Echo {
+    On,
+    Off,
+}
+
 /// Prompts on the terminal, without echo for secrets. Piped input works too.
-fn answer(question: &str, echo: bool) -> Result<String, ClientError> {
+fn answer(question: &str, echo: Echo) -> Result<String, ClientError> {
     let stdin = std::io::stdin();
     let failed = |why: String| ClientError::UnexpectedResponse(format!("the terminal can't be read: {why}"));
     let before = tcgetattr(&stdin).ok();
     if let Some(before) = &before {
-        if !echo {
+        if echo == Echo::Off {
             let mut quiet = before.clone();
             quiet.local_modes.remove(LocalModes::ECHO);
             tcsetattr(&stdin, OptionalActions::Flush, &quiet).map_err(|error| failed(error.to_string()))?;
@@ -76,7 +83,9 @@ fn answer(question: &str, echo: bool) -> Result<String, ClientError> {
     }
     let mut line = String::new();
     let read = stdin.lock().read_line(&mut line);
-    if let Some(before) = before.filter(|_| !echo) {
+    if echo == Echo::Off
+        && let Some(before) = before
+    {
         tcsetattr(&stdin, OptionalActions::Flush, &before).map_err(|error| failed(error.to_string()))?;
         say::note("");
     }

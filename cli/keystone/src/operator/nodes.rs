@@ -1,9 +1,9 @@
-//! `keystone nodes …`.
+//! `keystone nodes …` lists, enrols, drains and removes media nodes.
 
 use super::{
     client::{ApiClient, ClientError},
     read::{age, number, span, text},
-    shown::CommandOutput,
+    shown::{CommandOutput, Progress},
     table::Table,
 };
 use crate::cli::AddNode;
@@ -117,7 +117,7 @@ fn append_fields(key: &str, value: &Value, lines: &mut Vec<String>) {
 fn details(node: &Value, now_ms: u64) -> Vec<String> {
     let of = |pointer| node.pointer(pointer).filter(|value| !value.is_null()).map(|value| text(value, &[""]));
     let list = |name| node[name].as_array().into_iter().flatten();
-    let left = Left::of(node);
+    let left = Remainder::of(node);
     let facts = [
         ("node", of("/id")),
         ("state", Some(state(node))),
@@ -221,15 +221,23 @@ pub(crate) async fn rotate(
     Ok(secret(created, &format!("{node} has a new secret. The old one works until {until}.")))
 }
 
+/// How a node or an edge is drained.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct DrainOptions {
+    pub(crate) deadline: Option<Duration>,
+    /// The command returns only when the drain has ended.
+    pub(crate) wait: bool,
+    pub(crate) progress: Progress,
+}
+
 /// Starts a drain, and shows its progress until the node is empty. Ctrl-C does not cancel the drain.
 pub(crate) async fn drain(
     client: &mut ApiClient,
     node: &str,
-    deadline: Option<Duration>,
-    wait: bool,
+    options: DrainOptions,
     force: bool,
-    quiet: bool,
 ) -> Result<CommandOutput, ClientError> {
+    let DrainOptions { deadline, wait, progress } = options;
     let body = deadline.map_or_else(|| json!({}), |deadline| json!({"deadline_seconds": deadline.as_secs()}));
     let answer = client.post(&format!("/v1/nodes/{node}:drain{}", forced(force)), &body).await?;
     let undo = format!("To undo: keystone nodes undrain {node}");
@@ -238,22 +246,22 @@ pub(crate) async fn drain(
     }
     say::note(&format!("{node} is draining; Ctrl-C doesn't stop that. {undo}"));
     tokio::select! {
-        done = follow(client, node, quiet) => done,
+        done = follow(client, node, progress) => done,
         _ = tokio::signal::ctrl_c() => Ok(CommandOutput::line(format!("{node} continues draining."), answer)),
     }
 }
 
-async fn follow(client: &mut ApiClient, node: &str, quiet: bool) -> Result<CommandOutput, ClientError> {
+async fn follow(client: &mut ApiClient, node: &str, progress: Progress) -> Result<CommandOutput, ClientError> {
     let mut last = String::new();
     loop {
         let now = client.get(&format!("/v1/nodes/{node}")).await?;
-        let left = Left::of(&now);
+        let left = Remainder::of(&now);
         let line = left.line(kit::clock::unix_ms());
-        if line != last && !quiet {
+        if line != last && progress == Progress::Shown {
             say::out(&line);
             last = line;
         }
-        if left.nothing() {
+        if left.is_empty() {
             return Ok(CommandOutput::line(format!("{node} is empty."), now));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -262,14 +270,14 @@ async fn follow(client: &mut ApiClient, node: &str, quiet: bool) -> Result<Comma
 
 /// What is still on a draining node.
 #[derive(Debug, PartialEq, Eq)]
-struct Left {
+struct Remainder {
     streams: u64,
     sessions: u64,
     by_protocol: Vec<(String, u64)>,
     deadline_ms: Option<u64>,
 }
 
-impl Left {
+impl Remainder {
     fn of(node: &Value) -> Self {
         let of = |role: &'static str| {
             let counts = node.pointer(&format!("/drain/remaining/{role}")).and_then(Value::as_object);
@@ -285,7 +293,7 @@ impl Left {
         }
     }
 
-    fn nothing(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.streams == 0 && self.sessions == 0 && self.by_protocol.is_empty()
     }
 
@@ -310,11 +318,11 @@ mod tests {
     #[test]
     fn drain_progress_shows_the_remainder_and_the_deadline() {
         let node = json!({"id": "n", "streams": 2, "sessions": 9, "drain": {"deadline_ms": 31_000, "remaining": {"publish": {"srt": 2}, "play": {"webrtc": 7, "hls": 0}}}});
-        let left = Left::of(&node);
-        assert!(!left.nothing());
+        let left = Remainder::of(&node);
+        assert!(!left.is_empty());
         let line = left.line(1_000);
         assert_eq!(line, "2 streams, 9 sessions left (publish srt 2, play webrtc 7); the rest is disconnected in 30 s");
-        assert!(Left::of(&json!({"id": "n", "streams": 0, "sessions": 0})).nothing());
+        assert!(Remainder::of(&json!({"id": "n", "streams": 0, "sessions": 0})).is_empty());
     }
 
     #[test]

@@ -18,6 +18,14 @@ pub(crate) const DEFAULT: &str = "default";
 /// An access token that expires within this many seconds is renewed first.
 const RENEW_MARGIN_SECONDS: u64 = 30;
 
+/// What is known about the access token in use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TokenStatus {
+    Untried,
+    /// control-api has refused it, so it must be replaced even if it has not expired.
+    Refused,
+}
+
 /// A sign-in to a cluster.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Profile {
@@ -82,9 +90,9 @@ impl Profile {
     }
 
     /// A client with a valid access token.
-    pub(crate) async fn client(&mut self, force: bool) -> Result<Api, ApiOrClient> {
+    pub(crate) async fn client(&mut self, token: TokenStatus) -> Result<Api, ApiOrClient> {
         let api = Api::new(&self.api);
-        if force || self.expires_at < kit::clock::unix().saturating_add(RENEW_MARGIN_SECONDS) {
+        if token == TokenStatus::Refused || self.expires_at < kit::clock::unix().saturating_add(RENEW_MARGIN_SECONDS) {
             self.keep(api.refresh(&self.refresh_token).await?)?;
         }
         Ok(api.with_bearer(&self.access_token))

@@ -1,10 +1,10 @@
-//! `keystone recordings …`.
+//! `keystone recordings …` manages recordings through control-api, and downloads their media from an edge.
 
 use super::{
     client::{ApiClient, ClientError},
     download,
     read::{number, since, size, span, text},
-    shown::CommandOutput,
+    shown::{CommandOutput, Progress},
     table::Table,
 };
 use crate::cli::{ClipArgs, RecordingArgs};
@@ -45,8 +45,9 @@ fn table(recordings: &[Value], now_ms: u64) -> Table {
     for recording in recordings {
         let of = |field| text(recording, &[field]);
         // The API has 0 until the recording is complete.
-        let once_ready = |field, shown: fn(u64) -> String| {
-            number(recording, &[field]).filter(|_| recording["state"] == "ready").map_or_else(|| "-".to_owned(), shown)
+        let once_ready = |field, shown: fn(u64) -> String| match number(recording, &[field]) {
+            Some(amount) if recording["state"] == "ready" => shown(amount),
+            Some(_) | None => "-".to_owned(),
         };
         table.row(vec![
             of("/id"),
@@ -73,24 +74,28 @@ fn state(recording: &Value) -> String {
         .join(", ")
 }
 
-pub(crate) async fn set_private(
-    client: &mut ApiClient,
-    recording: &RecordingArgs,
-    private: bool,
-) -> Result<CommandOutput, ClientError> {
-    let updated = client.patch(&path(recording), &json!({ "private": private })).await?;
-    let result = if private { "private" } else { "published: it has the same visibility as its stream" };
-    Ok(CommandOutput::line(format!("Recording {} is {result}.", recording.recording), updated))
+/// A change of a recording's visibility or retention.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Mark {
+    Private,
+    Published,
+    Kept,
+    NotKept,
 }
 
-pub(crate) async fn set_keep(
+pub(crate) async fn mark(
     client: &mut ApiClient,
     recording: &RecordingArgs,
-    keep: bool,
+    mark: Mark,
 ) -> Result<CommandOutput, ClientError> {
-    let updated = client.patch(&path(recording), &json!({ "keep": keep })).await?;
-    let result = if keep { "exempt from" } else { "subject to" };
-    Ok(CommandOutput::line(format!("Recording {} is {result} retention.", recording.recording), updated))
+    let (change, result) = match mark {
+        Mark::Private => (json!({ "private": true }), "private"),
+        Mark::Published => (json!({ "private": false }), "published: it has the same visibility as its stream"),
+        Mark::Kept => (json!({ "keep": true }), "exempt from retention"),
+        Mark::NotKept => (json!({ "keep": false }), "subject to retention"),
+    };
+    let updated = client.patch(&path(recording), &change).await?;
+    Ok(CommandOutput::line(format!("Recording {} is {result}.", recording.recording), updated))
 }
 
 pub(crate) async fn restore(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
@@ -114,7 +119,7 @@ pub(crate) async fn retention(
     let path = format!("/v1/streams/{stream}/retention");
     let mut found = client.get(&path).await?;
     if reset || days.is_some() || max_bytes.is_some() {
-        let current = |field: &str| found[field].as_u64().filter(|_| !reset);
+        let current = |field: &str| if reset { None } else { found[field].as_u64() };
         let days = days.or_else(|| current("days")?.try_into().ok());
         let max_bytes = max_bytes.or(current("max_bytes"));
         found = client.put(&path, &json!(PutRetention { days, max_bytes })).await?;
@@ -128,10 +133,9 @@ pub(crate) async fn retention(
         format!("stored      {}, of which {} is kept", bytes("/stored_bytes"), bytes("/kept_bytes")),
         format!("per day     {}", bytes("/bytes_per_day")),
     ];
-    lines.extend(
-        serde_json::from_value(found["disk"].clone())
-            .map(|disk| format!("disk        {}", proto::api::DiskForecast::outlook(disk))),
-    );
+    if let Ok(disk) = serde_json::from_value::<proto::api::DiskForecast>(found["disk"].clone()) {
+        lines.push(format!("disk        {}", disk.outlook()));
+    }
     lines.extend(found["paused"]["reason"].as_str().map(|reason| format!("paused      {reason}")));
     lines.extend(number(&found, &["/grace_hours"]).map(|hours| format!("grace       {hours} hours")));
     lines.extend(found["expiry_paused"]["reason"].as_str().map(|reason| format!("expiry      paused: {reason}")));
@@ -166,12 +170,12 @@ pub(crate) async fn export(
     stream: &str,
     file: &Path,
     range: Range<OffsetDateTime>,
-    quiet: bool,
+    progress: Progress,
 ) -> Result<CommandOutput, ClientError> {
     let query = range_query(Some(range.start), Some(range.end));
     let found = client.get(&format!("/v1/streams/{stream}/timeline?{query}")).await?;
     let url = format!("{}?{query}", text(&found, &["/mp4"]));
-    let bytes = download::save(&url, &play_token(client, stream).await?, file, quiet).await?;
+    let bytes = download::save(&url, &play_token(client, stream).await?, file, progress).await?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
     let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": found["gaps"] }));
     let has_gaps = found["gaps"].get(0).is_some();
@@ -229,13 +233,13 @@ pub(crate) async fn download(
     recording: &RecordingArgs,
     file: Option<PathBuf>,
     clip: &ClipArgs,
-    quiet: bool,
+    progress: Progress,
 ) -> Result<CommandOutput, ClientError> {
     let RecordingArgs { stream, recording: id } = recording;
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{stream}-{id}.mp4")));
     let found = wait_until_saved(client, recording).await?;
     let token = play_token(client, stream).await?;
-    let saved = download::save(&clip_url(text(&found, &["/mp4"]), clip), &token, &file, quiet).await;
+    let saved = download::save(&clip_url(text(&found, &["/mp4"]), clip), &token, &file, progress).await;
     let bytes = match saved {
         Err(ClientError::Refused { code, status, .. })
             if code == "recording-not-found" && found["state"] == "recording" =>

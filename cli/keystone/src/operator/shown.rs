@@ -1,8 +1,22 @@
 //! A command's output: human-readable text, or the API's JSON response.
 
 use super::read::pretty;
+use crate::cli::ApiArgs;
 use local::say;
 use serde_json::Value;
+
+/// Whether a command prints its progress while it works.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Shown,
+    Hidden,
+}
+
+impl Progress {
+    pub(crate) const fn of(args: &ApiArgs) -> Self {
+        if args.json { Self::Hidden } else { Self::Shown }
+    }
+}
 
 /// The result of a command.
 #[derive(Debug)]

@@ -30,7 +30,7 @@ impl Table {
         let head = self.head.get(at).map_or(0, |title| title.chars().count());
         Column {
             width: cells().map(|cell| cell.chars().count()).max().unwrap_or(0).max(head),
-            right: self.rows.iter().any(|_| true) && cells().all(|cell| is_number(cell)),
+            right: !self.rows.is_empty() && cells().all(|cell| is_number(cell)),
         }
     }
 }

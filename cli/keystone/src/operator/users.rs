@@ -1,4 +1,4 @@
-//! `keystone users …`.
+//! `keystone users …` manages accounts, their invitations and their quotas. It finds an account's id by its email address.
 
 use super::{
     client::{ApiClient, ClientError},
@@ -47,6 +47,11 @@ pub(super) async fn find(client: &mut ApiClient, email: &str) -> Result<String, 
         detail: format!("there is no account with the email {email}; `keystone users list` shows all"),
         status: StatusCode::NOT_FOUND,
     })
+}
+
+pub(super) async fn update(client: &mut ApiClient, email: &str, changes: &Value) -> Result<Value, ClientError> {
+    let user = find(client, email).await?;
+    client.patch(&format!("/v1/users/{user}"), changes).await
 }
 
 pub(crate) async fn add(
@@ -112,11 +117,15 @@ pub(crate) async fn import(
 
 /// A server that is reached directly, and has no public address set, knows only its own port.
 fn link(client: &ApiClient, theirs: Option<&str>, code: &str) -> String {
-    let is_public = |url: &&str| {
+    let is_public = |url: &str| {
         url::Url::parse(url).is_ok_and(|url| !matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]")))
     };
-    let ours = client.web_origin().map(|origin| format!("{origin}/reset#{code}"));
-    theirs.filter(is_public).or(ours.as_deref()).or(theirs).map_or_else(|| format!("/reset#{code}"), str::to_owned)
+    match (theirs, client.web_origin()) {
+        (Some(url), _) if is_public(url) => url.to_owned(),
+        (_, Some(origin)) => format!("{origin}/reset#{code}"),
+        (Some(url), None) => url.to_owned(),
+        (None, None) => format!("/reset#{code}"),
+    }
 }
 
 /// The code alone on standard output, for scripts.
@@ -139,16 +148,18 @@ fn code(client: &ApiClient, email: &str, mut created: Value) -> CommandOutput {
     CommandOutput::line(code, created).with_note(note)
 }
 
-pub(crate) async fn disable(client: &mut ApiClient, email: &str, disabled: bool) -> Result<CommandOutput, ClientError> {
-    let user = find(client, email).await?;
-    let answer = client.patch(&format!("/v1/users/{user}"), &json!({ "disabled": disabled })).await?;
-    let done = if disabled { "is disabled and signed out, and their live streams are stopped" } else { "is enabled" };
-    Ok(CommandOutput::line(format!("{email} {done}."), answer))
+pub(crate) async fn disable(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
+    let answer = update(client, email, &json!({ "disabled": true })).await?;
+    Ok(CommandOutput::line(format!("{email} is disabled and signed out, and their live streams are stopped."), answer))
+}
+
+pub(crate) async fn enable(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
+    let answer = update(client, email, &json!({ "disabled": false })).await?;
+    Ok(CommandOutput::line(format!("{email} is enabled."), answer))
 }
 
 pub(crate) async fn set_role(client: &mut ApiClient, email: &str, role: &str) -> Result<CommandOutput, ClientError> {
-    let user = find(client, email).await?;
-    let answer = client.patch(&format!("/v1/users/{user}"), &json!({ "role": role })).await?;
+    let answer = update(client, email, &json!({ "role": role })).await?;
     Ok(CommandOutput::line(format!("{email} has the role {role}."), answer))
 }
 
