@@ -1,7 +1,6 @@
-//! The commands that manage a running cluster.
+//! These commands manage a running cluster. They call control-api as an administrator, through [`client::ApiClient`].
 //!
-//! They call control-api as an administrator, through [`client::ApiClient`]. Response fields are read by name, and missing ones show as `-`,
-//! because the cluster may be older or newer than this tool.
+//! The cluster may be older or newer than this tool, so `--json` prints a response with all its fields, known or not.
 
 mod access;
 mod address;

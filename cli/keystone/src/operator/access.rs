@@ -2,14 +2,14 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::text,
+    read::{cell, optional_cell, text, typed},
     shown::CommandOutput,
     table::Table,
     users,
 };
 use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
 use anyhow::{Context as _, Result};
-use proto::api::Trim;
+use proto::api::{Announcements, IssuedToken, Person, Playback, Registration, RevokedTokens, Trim, User};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -33,18 +33,19 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
             (format!("{stream} belongs to {email}."), changed)
         }
         AccessCommand::Invite { stream, name, viewer_id } => {
-            let page = text(&client.get(&path(&stream, "/playback")).await?, &["/watch"]);
+            let playback: Playback = typed(&client.get(&path(&stream, "/playback")).await?)?;
             let body = json!({ "action": "play", "invitation": true, "name": name, "viewer_id": viewer_id });
             let issued = client.post(&path(&stream, "/tokens"), &body).await?;
-            (format!("{page}?k={}", text(&issued, &["/code"])), issued)
+            let IssuedToken { code, .. } = typed(&issued)?;
+            (format!("{}?k={}", cell(&playback.watch), optional_cell(code.as_deref())), issued)
         }
         AccessCommand::RevokeViewer { stream, viewer_id } => {
             let done = client.post(&path(&stream, "/tokens:revoke"), &json!({ "viewer_id": viewer_id })).await?;
-            let is_unknown = done["revoked"] == 0;
-            let shown = CommandOutput::line(format!("Revoked tokens: {}.", done["revoked"]), done);
+            let RevokedTokens { revoked } = typed(&done)?;
+            let shown = CommandOutput::line(format!("Revoked tokens: {revoked}."), done);
             let hint =
                 "No token has this viewer id. That of an account is `user:` and its id, as the attendance lists it.";
-            return Ok(if is_unknown { shown.with_note(hint) } else { shown });
+            return Ok(if revoked == 0 { shown.with_note(hint) } else { shown });
         }
         AccessCommand::Rehearse { stream } => {
             let changed = client.patch(&path(&stream, ""), &json!({ "rehearsal": true })).await?;
@@ -56,7 +57,8 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         }
         AccessCommand::Announce { stream, kind } => {
             let queued = client.post(&path(&stream, "/announcements"), &json!({ "kind": kind })).await?;
-            (format!("The mail is queued. Recipients: {}.", queued["recipients"]), queued)
+            let Announcements { recipients, .. } = typed(&queued)?;
+            (format!("The mail is queued. Recipients: {recipients}."), queued)
         }
         AccessCommand::Replay { stream, recording: None, .. } => {
             client.delete(&path(&stream, "/replay")).await?;
@@ -146,16 +148,24 @@ async fn managers(
         client.post(&path, &json!({ "email": email })).await?;
     }
     let (mut managers, _) = client.all(&path, proto::api::LIMIT_MAX as usize).await?;
+    let mut people = managers.iter().map(typed).collect::<Result<Vec<Person>, _>>()?;
     if let Some(email) = remove {
-        let found = managers.iter().position(|manager| text(manager, &["/email"]).eq_ignore_ascii_case(&email));
-        let manager = managers.remove(found.with_context(|| format!("{email} is not a manager of {stream}"))?);
-        client.delete(&format!("{path}/{}", text(&manager, &["/id"]))).await?;
+        let found =
+            people.iter().position(|person| optional_cell(person.email.as_deref()).eq_ignore_ascii_case(&email));
+        let index = found.with_context(|| format!("{email} is not a manager of {stream}"))?;
+        let removed = people.remove(index);
+        managers.remove(index);
+        client.delete(&format!("{path}/{}", removed.id)).await?;
     }
     let mut table = Table::new(&["email", "name", "id", "state"]);
-    for manager in &managers {
-        let mut cells = ["/email", "/display_name", "/id"].map(|field| text(manager, &[field])).to_vec();
-        cells.push(if manager["pending"] == true { "pending" } else { "accepted" }.to_owned());
-        table.row(cells);
+    for person in &people {
+        let state = if person.pending { "pending" } else { "accepted" };
+        table.row(vec![
+            optional_cell(person.email.as_deref()),
+            cell(&person.display_name),
+            person.id.to_string(),
+            state.to_owned(),
+        ]);
     }
     Ok(CommandOutput::lines(table.lines(), Value::Array(managers)))
 }
@@ -173,7 +183,7 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
     let shown = CommandOutput::lines(lines.to_vec(), audience.clone());
     Ok(if stream["visibility"] != "private" {
         shown.with_note("The stream is not private, so anyone can watch it.")
-    } else if signed_in && client.get("/v1/auth/register").await?["open"] == true {
+    } else if signed_in && typed::<Registration>(&client.get("/v1/auth/register").await?)?.open {
         shown.with_note("Registration is open, so anyone can sign in and watch.")
     } else {
         shown
@@ -183,7 +193,7 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
 /// `keystone users watch-only`.
 pub(crate) async fn watch_only(client: &mut ApiClient, email: &str, is_on: bool) -> Result<CommandOutput> {
     let user = users::update(client, email, &json!({ "watch_only": is_on })).await?;
-    let right = if user["watch_only"] == true { "can only watch" } else { "can run streams" };
+    let right = if typed::<User>(&user)?.watch_only { "can only watch" } else { "can run streams" };
     Ok(CommandOutput::line(format!("{email} {right}."), user))
 }
 

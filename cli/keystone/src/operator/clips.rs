@@ -1,12 +1,13 @@
-//! `keystone clips …`.
+//! `keystone clips …` lists, creates and revokes links to parts of a stream's recordings.
 
 use super::{
     client::{ApiClient, ClientError},
-    read::text,
+    read::{cell, rfc3339, typed},
     shown::CommandOutput,
     table::Table,
 };
 use crate::cli::CreateClip;
+use proto::api::{Clip, NewClip};
 use serde_json::{Value, json};
 
 /// As many as a stream can have.
@@ -17,8 +18,9 @@ pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Command
     let (clips, _) = client.all(&format!("/v1/streams/{stream}/clips?limit=200"), CLIPS_MAX).await?;
     let mut table = Table::new(&["id", "from", "to", "expires", "title"]);
     for clip in &clips {
-        let time = |field| format!("{:.19}Z", text(clip, &[field]));
-        table.row(vec![text(clip, &["/id"]), time("/from"), time("/to"), time("/expires_at"), text(clip, &["/title"])]);
+        let clip: Clip = typed(clip)?;
+        let time = |at| format!("{:.19}Z", rfc3339(at));
+        table.row(vec![clip.id.to_string(), time(clip.from), time(clip.to), time(clip.expires_at), cell(&clip.title)]);
     }
     Ok(CommandOutput::lines(table.lines(), Value::Array(clips)))
 }
@@ -27,10 +29,11 @@ pub(crate) async fn create(client: &mut ApiClient, args: CreateClip) -> Result<C
     let CreateClip { stream, from, to, title, days } = args;
     let body = proto::api::CreateClip { from, to, title, ttl_seconds: days.map(|days| days * DAY_SECONDS) };
     let created = client.post(&format!("/v1/streams/{stream}/clips"), &json!(body)).await?;
-    let id = text(&created, &["/id"]);
-    let expiry = text(&created, &["/expires_at"]);
+    let clip: NewClip = typed(&created)?;
+    let id = clip.info.id;
+    let expiry = rfc3339(clip.info.expires_at);
     // Standard output has only the link, for scripts.
-    Ok(CommandOutput::line(text(&created, &["/url"]), created)
+    Ok(CommandOutput::line(clip.url, created)
         .with_note(format!("The link with the id {id} expires at {expiry:.19}Z. It is shown only once:")))
 }
 

@@ -1,15 +1,41 @@
-//! Reads fields of JSON responses, and tolerates missing ones.
+//! Reads responses, and formats their values.
+//!
+//! A response is read as its `proto` type if every release's response fits that type. Others are read by field name, and a missing
+//! field shows as `-`. Their types would reject a state or reason that a newer release adds, or show a default for a figure that an
+//! older one does not report.
 
+use super::client::ClientError;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+/// Reads a response as its `proto` type. The caller keeps the original for `--json`.
+pub(crate) fn typed<T: DeserializeOwned>(response: &Value) -> Result<T, ClientError> {
+    T::deserialize(response)
+        .map_err(|error| ClientError::UnexpectedResponse(format!("unexpected response from control-api: {error}")))
+}
+
+/// Shows a text, or `-` if it is empty.
+pub(crate) fn cell(text: &str) -> String {
+    if text.is_empty() { "-".to_owned() } else { text.to_owned() }
+}
+
+/// Shows a text, or `-` if it is absent or empty.
+pub(crate) fn optional_cell(text: Option<&str>) -> String {
+    cell(text.unwrap_or_default())
+}
+
+/// Shows a time as the API writes it.
+pub(crate) fn rfc3339(at: OffsetDateTime) -> String {
+    at.format(&Rfc3339).unwrap_or_else(|_| at.to_string())
+}
 
 /// The string, number or boolean at the first of `pointers` that exists, or `-`.
 pub(crate) fn text(value: &Value, pointers: &[&str]) -> String {
     let found = pointers.iter().filter_map(|pointer| value.pointer(pointer)).find(|found| !found.is_null());
     match found {
         None => "-".to_owned(),
-        Some(Value::String(text)) if text.is_empty() => "-".to_owned(),
-        Some(Value::String(text)) => text.clone(),
+        Some(Value::String(text)) => cell(text),
         Some(Value::Array(items)) => items.iter().map(plain).collect::<Vec<_>>().join(", "),
         Some(other) => plain(other),
     }
@@ -33,13 +59,14 @@ pub(crate) fn age(value: &Value, pointers: &[&str], now_ms: u64) -> String {
 /// The same for an RFC 3339 timestamp.
 pub(crate) fn since(value: &Value, pointer: &str, now_ms: u64) -> String {
     let at = value.pointer(pointer).and_then(|at| OffsetDateTime::parse(at.as_str()?, &Rfc3339).ok());
-    at.map_or_else(
-        || "-".to_owned(),
-        |at| {
-            let at_ms = u64::try_from(at.unix_timestamp_nanos() / 1_000_000).unwrap_or_default();
-            format!("{} ago", span(now_ms.saturating_sub(at_ms)))
-        },
-    )
+    ago(at, now_ms)
+}
+
+/// Shows how long ago a time was, or `-` if there is none.
+pub(crate) fn ago(at: Option<OffsetDateTime>, now_ms: u64) -> String {
+    let Some(at) = at else { return "-".to_owned() };
+    let at_ms = u64::try_from(at.unix_timestamp_nanos() / 1_000_000).unwrap_or_default();
+    format!("{} ago", span(now_ms.saturating_sub(at_ms)))
 }
 
 pub(crate) fn span(ms: u64) -> String {
@@ -89,6 +116,18 @@ mod tests {
         assert_eq!(text(&value, &["/d"]), "x, y");
         assert_eq!((text(&value, &["/e"]), text(&value, &["/z"])), ("-".into(), "-".into()));
         assert_eq!(number(&value, &["/a", "/b/c"]), Some(7));
+    }
+
+    #[test]
+    fn older_and_newer_responses_fit_their_type_and_keep_their_times() {
+        for time in ["2026-12-01T18:00:00Z", "2026-12-01T18:00:00.12345Z"] {
+            let response = json!({ "code": "c", "expires_at": time, "added_later": 1 });
+            let reset: proto::api::PasswordReset = typed(&response).unwrap();
+            assert_eq!(rfc3339(reset.expires_at), time);
+            assert_eq!(optional_cell(reset.url.as_deref()), "-");
+        }
+        let error = typed::<proto::api::Replayed>(&json!({})).unwrap_err().to_string();
+        assert!(error.contains("missing field `events`"), "{error}");
     }
 
     #[test]

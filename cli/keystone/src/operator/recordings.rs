@@ -3,13 +3,13 @@
 use super::{
     client::{ApiClient, ClientError},
     download,
-    read::{number, since, size, span, text},
+    read::{number, since, size, span, text, typed},
     shown::{CommandOutput, Progress},
     table::Table,
 };
 use crate::cli::{ClipArgs, RecordingArgs};
 use local::say;
-use proto::api::{PutRetention, timestamp};
+use proto::api::{IssuedToken, PutRetention, timestamp};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::{
@@ -189,7 +189,8 @@ pub(crate) async fn export(
 /// Edges accept only play tokens, not accounts. A preview also gets drafts, and what is trimmed off.
 async fn play_token(client: &mut ApiClient, stream: &str) -> Result<String, ClientError> {
     let asked = json!({ "action": "play", "preview": true, "ttl_seconds": TOKEN_SECONDS });
-    Ok(text(&client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?, &["/token"]))
+    let issued: IssuedToken = typed(&client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?)?;
+    Ok(issued.token)
 }
 
 pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {

@@ -1,13 +1,17 @@
-//! `keystone streams …`.
+//! `keystone streams …` manages streams and their sources, and imports lists of cameras.
 
 use super::{
     client::{ApiClient, ClientError},
     list::{check_rows, read_list},
-    read::text,
+    read::{cell, optional_cell, text, typed},
     shown::CommandOutput,
     table::Table,
 };
 use crate::cli::SourceArgs;
+use proto::{
+    StreamId,
+    api::{ImportOutcome, SourceImport},
+};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -147,7 +151,6 @@ pub(crate) async fn import(
     retention_days: Option<u32>,
 ) -> anyhow::Result<CommandOutput> {
     let csv = read_list(file)?;
-    let rows = |report: &Value| report["rows"].as_array().cloned().unwrap_or_default();
     let retention = retention_days.map(|days| format!("&retention_days={days}")).unwrap_or_default();
     let mut report = client.upload(&format!("/v1/sources:import?dry_run=true{retention}"), &csv).await?;
     check_rows(&report)?;
@@ -155,15 +158,24 @@ pub(crate) async fn import(
         let renaming = if rename { "&rename=true" } else { "" };
         report = client.upload(&format!("/v1/sources:import?dry_run=false{renaming}{retention}"), &csv).await?;
     }
-    let rows = rows(&report);
+    let SourceImport { rows, ignored_columns } = typed(&report)?;
     let mut table = Table::new(&["line", "result", "stream", "server", "title"]);
     for row in &rows {
-        table.row(["/line", "/outcome", "/stream", "/server", "/title"].map(|field| text(row, &[field])).into());
+        table.row(vec![
+            row.line.to_string(),
+            row.outcome.as_str().to_owned(),
+            optional_cell(row.stream.as_ref().map(StreamId::as_str)),
+            optional_cell(row.server.as_deref()),
+            cell(&row.title),
+        ]);
     }
-    let new = rows.iter().filter(|row| row["outcome"] == "new").count();
-    let ignored = Some(&report["ignored_columns"]).filter(|names| **names != json!([]));
-    let ignored = ignored.map(|names| format!(" Ignored columns: {}.", text(names, &[""]))).unwrap_or_default();
-    let renamed = match rows.iter().filter(|row| row["previous_title"].is_string()).count() {
+    let new = rows.iter().filter(|row| row.outcome == ImportOutcome::New).count();
+    let ignored = if ignored_columns.is_empty() {
+        String::new()
+    } else {
+        format!(" Ignored columns: {}.", ignored_columns.join(", "))
+    };
+    let renamed = match rows.iter().filter(|row| row.previous_title.is_some()).count() {
         0 => String::new(),
         count if !rename => format!(" {count} named differently in the file; --rename uses those names."),
         count => format!(" {count} {}.", if dry_run { "to rename" } else { "renamed" }),

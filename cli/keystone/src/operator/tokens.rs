@@ -1,12 +1,13 @@
-//! `keystone tokens …`.
+//! `keystone tokens …` lists, creates and revokes a stream's publish and play tokens.
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{since, text},
+    read::{ago, optional_cell, rfc3339, typed},
     shown::CommandOutput,
     table::Table,
 };
 use crate::cli::CreateToken;
+use proto::api::{IssuedToken, Token};
 use serde_json::{Value, json};
 
 /// The maximum number of tokens listed.
@@ -17,9 +18,15 @@ pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Command
     let now_ms = kit::clock::unix_ms();
     let mut table = Table::new(&["id", "action", "expires", "revoked", "viewer", "name"]);
     for token in &tokens {
-        let of = |field| text(token, &[field]);
-        let revoked = since(token, "/revoked_at", now_ms);
-        table.row(vec![of("/id"), of("/action"), of("/expires_at"), revoked, of("/viewer_id"), of("/name")]);
+        let token: Token = typed(token)?;
+        table.row(vec![
+            token.id.to_string(),
+            token.action.as_str().to_owned(),
+            rfc3339(token.expires_at),
+            ago(token.revoked_at, now_ms),
+            optional_cell(token.viewer_id.as_deref()),
+            optional_cell(token.name.as_deref()),
+        ]);
     }
     let shown = CommandOutput::lines(table.lines(), Value::Array(tokens));
     Ok(if more { shown.with_note(format!("Only the newest {TOKENS_MAX} tokens are listed.")) } else { shown })
@@ -39,10 +46,11 @@ pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<
     // An older control-api rejects fields that it does not know, even null ones.
     body.retain(|_, value| !value.is_null());
     let created = client.post(&format!("/v1/streams/{stream}/tokens"), &body.into()).await?;
-    let id = text(&created, &["/id"]);
-    let expiry = text(&created, &["/expires_at"]);
+    let issued: IssuedToken = typed(&created)?;
+    let id = issued.info.id;
+    let expiry = rfc3339(issued.info.expires_at);
     // Standard output has only the token, for scripts.
-    Ok(CommandOutput::line(text(&created, &["/token"]), created)
+    Ok(CommandOutput::line(issued.token, created)
         .with_note(format!("The {action} token with the id {id} expires at {expiry}. It is shown only once:")))
 }
 

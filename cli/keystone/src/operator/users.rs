@@ -3,11 +3,12 @@
 use super::{
     client::{ApiClient, ClientError},
     list::{check_rows, read_list},
-    read::{since, size, text},
+    read::{ago, cell, optional_cell, rfc3339, size, text, typed},
     shown::CommandOutput,
     table::Table,
 };
 use crate::cli::{Limit, QuotaArgs};
+use proto::api::{Page, PasswordReset, User, UserRole};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -17,32 +18,35 @@ const USERS_MAX: usize = 10_000;
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
     let (users, more) = client.all("/v1/users", USERS_MAX).await?;
-    let shown = CommandOutput::lines(table(&users, kit::clock::unix_ms()).lines(), Value::Array(users));
+    let shown = CommandOutput::lines(table(&users, kit::clock::unix_ms())?.lines(), Value::Array(users));
     Ok(if more { shown.with_note(format!("Only the newest {USERS_MAX} users are listed.")) } else { shown })
 }
 
-fn table(users: &[Value], now_ms: u64) -> Table {
+fn table(users: &[Value], now_ms: u64) -> Result<Table, ClientError> {
     let mut table = Table::new(&["email", "name", "role", "disabled", "signed up", "id"]);
     for user in users {
-        let of = |field| text(user, &[field]);
-        let at = |field| since(user, field, now_ms);
+        let user: User = typed(user)?;
+        let role = match user.role {
+            UserRole::User => "user",
+            UserRole::Admin => "admin",
+        };
         table.row(vec![
-            of("/email"),
-            of("/display_name"),
-            of("/role"),
-            at("/disabled_at"),
-            at("/created_at"),
-            of("/id"),
+            cell(&user.email),
+            cell(&user.display_name),
+            role.to_owned(),
+            ago(user.disabled_at, now_ms),
+            ago(Some(user.created_at), now_ms),
+            user.id.to_string(),
         ]);
     }
-    table
+    Ok(table)
 }
 
 /// The account with an email.
 pub(super) async fn find(client: &mut ApiClient, email: &str) -> Result<String, ClientError> {
     let asked: String = url::form_urlencoded::byte_serialize(email.as_bytes()).collect();
-    let found = client.get(&format!("/v1/users?email={asked}")).await?;
-    found["items"][0]["id"].as_str().map(str::to_owned).ok_or_else(|| ClientError::Refused {
+    let found: Page<User> = typed(&client.get(&format!("/v1/users?email={asked}")).await?)?;
+    found.items.first().map(|user| user.id.to_string()).ok_or_else(|| ClientError::Refused {
         code: "user-not-found".to_owned(),
         detail: format!("there is no account with the email {email}; `keystone users list` shows all"),
         status: StatusCode::NOT_FOUND,
@@ -61,31 +65,37 @@ pub(crate) async fn add(
     role: &str,
 ) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/users", &json!({ "email": email, "display_name": name, "role": role })).await?;
-    Ok(code(client, email, created["reset"].clone()))
+    code(client, email, created["reset"].clone())
 }
 
 pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
     let user = find(client, email).await?;
     let created = client.post(&format!("/v1/users/{user}:reset-password"), &json!({})).await?;
-    Ok(code(client, email, created))
+    code(client, email, created)
 }
 
 pub(crate) async fn reinvite(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
     let user = find(client, email).await?;
     let created = client.post(&format!("/v1/users/{user}:invite"), &json!({})).await?;
-    Ok(code(client, email, created))
+    code(client, email, created)
 }
 
 pub(crate) async fn invitations(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
-    let (mut users, more) = client.all("/v1/users", USERS_MAX).await?;
-    users.retain(|user| user["invitation"].is_object() && user["disabled_at"].is_null());
+    let (users, more) = client.all("/v1/users", USERS_MAX).await?;
+    let mut invited = Vec::new();
     let mut table = Table::new(&["email", "name", "expires", "mail error"]);
-    for user in &users {
-        let of = |field| text(user, &[field]);
-        let expires = user["invitation"]["expires_at"].as_str().unwrap_or("expired").to_owned();
-        table.row(vec![of("/email"), of("/display_name"), expires, of("/invitation/mail_error")]);
+    for original in users {
+        let user: User = typed(&original)?;
+        if user.disabled_at.is_none()
+            && let Some(invitation) = user.invitation
+        {
+            let expires = invitation.expires_at.map_or_else(|| "expired".to_owned(), rfc3339);
+            let mail_error = optional_cell(invitation.mail_error.as_deref());
+            table.row(vec![cell(&user.email), cell(&user.display_name), expires, mail_error]);
+            invited.push(original);
+        }
     }
-    let shown = CommandOutput::lines(table.lines(), Value::Array(users));
+    let shown = CommandOutput::lines(table.lines(), Value::Array(invited));
     Ok(if more { shown.with_note(format!("Only the newest {USERS_MAX} users were searched.")) } else { shown })
 }
 
@@ -129,13 +139,13 @@ fn link(client: &ApiClient, theirs: Option<&str>, code: &str) -> String {
 }
 
 /// The code alone on standard output, for scripts.
-fn code(client: &ApiClient, email: &str, mut created: Value) -> CommandOutput {
-    let code = text(&created, &["/code"]);
-    let until = text(&created, &["/expires_at"]);
-    let link = link(client, created["url"].as_str(), &code);
-    let mail = match created["mailed"].as_bool() {
+fn code(client: &ApiClient, email: &str, mut created: Value) -> Result<CommandOutput, ClientError> {
+    let reset: PasswordReset = typed(&created)?;
+    let until = rfc3339(reset.expires_at);
+    let link = link(client, reset.url.as_deref(), &reset.code);
+    let mail = match reset.mailed {
         Some(true) => " The link was mailed to them.",
-        Some(false) if created["mail_queued"] == true => {
+        Some(false) if reset.mail_queued => {
             " The link could not be mailed yet, and stays queued; `keystone doctor` says why."
         }
         Some(false) => " The link could not be mailed; see the log of control-api.",
@@ -145,7 +155,7 @@ fn code(client: &ApiClient, email: &str, mut created: Value) -> CommandOutput {
     if let Some(fields) = created.as_object_mut() {
         fields.insert("url".to_owned(), link.into());
     }
-    CommandOutput::line(code, created).with_note(note)
+    Ok(CommandOutput::line(reset.code, created).with_note(note))
 }
 
 pub(crate) async fn disable(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {

@@ -1,11 +1,12 @@
-//! `keystone webhooks …`.
+//! `keystone webhooks …` manages webhooks, and shows and repeats their deliveries.
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{since, text},
+    read::{since, text, typed},
     shown::CommandOutput,
     table::Table,
 };
+use proto::api::Replayed;
 use serde_json::{Value, json};
 
 /// The maximum number of webhooks listed.
@@ -76,7 +77,8 @@ pub(crate) async fn replay(
     to: Option<&str>,
 ) -> Result<CommandOutput, ClientError> {
     let answer = client.post(&format!("/v1/webhooks/{webhook}:replay"), &json!({ "from": from, "to": to })).await?;
-    Ok(CommandOutput::line(format!("{} events are sent again.", text(&answer, &["/events"])), answer))
+    let Replayed { events } = typed(&answer)?;
+    Ok(CommandOutput::line(format!("{events} events are sent again."), answer))
 }
 
 #[cfg(test)]
