@@ -1,4 +1,4 @@
-//! What must hold, whatever happens.
+//! Checks the invariants that must hold under every fault. Some apply after each step, and others at the end of a seed.
 
 pub(crate) mod failover;
 
@@ -8,15 +8,17 @@ use gossip::Key;
 use proto::{SessionId, StreamId, session::Role};
 use std::collections::BTreeMap;
 
-/// How long two publishers of one stream may be, counted from the moment at which whatever excuses them is over: docs/cluster.md.
+/// How long a stream may have two publishers after the fault that excuses them has ended (docs/cluster.md).
 const ONE_AGAIN_MS: u64 = 5_000;
 /// A publisher without a claim is ended after 15 s, at the next comparison of its node.
 const UNCLAIMED_MS: u64 = 25_000;
-/// Within so long without a fault every node is compared with the tables: the period, what is too young to be judged, and an adoption before.
+/// Without faults, every node is reconciled within this time. It covers the interval, the grace period and a preceding
+/// adoption.
 const COMPARED_MS: u64 = 30_000;
-/// How long a cut excuses what was begun under it.
+/// How long a partition excuses what started during it.
 const CUT_COUNTS_MS: u64 = 5_000;
-/// A kick that was tried just before a cut ended is tried again when its lease is over, by whoever looks next.
+/// A kick that was attempted just before a partition ended is retried when its lease expires, by the next control-api
+/// that polls.
 const KICKED_AGAIN_MS: u64 = 7_000;
 /// An operator's kick frees the claim before it reaches the node.
 const KICK_IN_FLIGHT_MS: u64 = 1_000;
@@ -30,7 +32,7 @@ pub(crate) struct Checks {
 }
 
 impl Checks {
-    /// Looks at the world after a step. False: something is broken.
+    /// Checks the world after a step. Returns false if an invariant is violated.
     pub(crate) fn step(&mut self, w: &mut World) -> bool {
         let now = w.now;
         w.remember_cuts();
@@ -60,7 +62,7 @@ impl Checks {
         w.failure.is_none()
     }
 
-    /// Epochs never fall.
+    /// Epochs never decrease.
     fn epochs(&mut self, w: &mut World) {
         let mut fell = None;
         for (stream, claim) in &w.pg.claims {
@@ -75,7 +77,7 @@ impl Checks {
         }
     }
 
-    /// At most one publisher of a stream, but for what docs/cluster.md excuses.
+    /// A stream has at most one publisher, except in the cases that docs/cluster.md lists.
     fn one_publisher(&mut self, w: &mut World, now: u64) {
         let mut by_stream: BTreeMap<&StreamId, Vec<(usize, u32)>> = BTreeMap::new();
         for (n, node) in w.nodes.iter().enumerate().filter(|(n, _)| w.life(Proc::N(*n)).is_some()) {
@@ -116,14 +118,14 @@ fn is_journaled(w: &World, (node, client): (usize, u32)) -> bool {
 
 /// Until when two publishers are excused, if they are.
 fn excuse(w: &World, all: &[(usize, u32)], now: u64) -> Option<u64> {
-    // Postgres was away, or a node whose client should be kicked cannot be reached by those who would do it.
+    // PostgreSQL was unavailable, or the processes that should kick a client cannot reach its node.
     let outage = w.pg_down_ms.map(|at| at + ONE_AGAIN_MS);
     let cut = all.iter().filter_map(|(n, _)| w.cut_ms.get(&Proc::N(*n))).map(|at| at + KICKED_AGAIN_MS).max();
     // A control-api died while it evicted one of them, or none ran when an edge admitted it. The kick follows from the queue or the journal.
     let is_pending = all.iter().any(|client| has_kick(w, *client) || is_journaled(w, *client));
     let died = w.control_down_ms.filter(|_| is_pending).map(|at| at + ONE_AGAIN_MS);
-    // Nobody knows of a publisher whose hook was lost, until it has had no claim for long. Without Postgres nobody looks for claims, nor while hooks wait that
-    // Redis has not saved.
+    // A publisher whose hook was lost is noticed only after a long time without a claim. Claims are not checked while
+    // PostgreSQL is unavailable, or while hooks wait that Redis has not saved.
     let unsaved = (0..w.controls.len()).filter_map(|c| w.missing_ms.get(&(Proc::Redis, Proc::C(c)))).max();
     // A control-api that restarts forgets how long it has seen the publisher without a claim.
     let looked_for = w.pg_down_ms.max(unsaved.copied()).max(w.control_down_ms).unwrap_or_default();
@@ -134,7 +136,7 @@ fn excuse(w: &World, all: &[(usize, u32)], now: u64) -> Option<u64> {
     outage.max(cut).max(died).max(lost).max(unread).filter(|until| *until >= now)
 }
 
-/// A session that comes back though its client is gone is found out by the next comparisons with its node.
+/// A session that reopens although its client is gone is detected by the next reconciliations with its node.
 fn undead(w: &mut World) {
     for c in 0..w.controls.len() {
         if let Some((since, client)) = table::undead(w, c)
@@ -175,7 +177,7 @@ fn moved(w: &mut World, grant: &Grant) {
     }
 }
 
-/// What a node carried is not ended while others reach it.
+/// A node's sessions are not ended while other processes can reach it.
 fn lost(w: &mut World, owner: &ConnectionId) {
     if !sends(w, owner) {
         return;
@@ -195,7 +197,8 @@ fn sends(w: &World, owner: &ConnectionId) -> bool {
         && w.nodes[n].clients.get(&client).is_some_and(|client| client.accepted && client.silent_since.is_none())
 }
 
-/// After quiet: every table holds what the nodes carry, all of it and nothing else; every publisher has its claim, and the other way round.
+/// After the quiet period, every table has exactly the nodes' sessions, every publisher has a claim, and every claim a
+/// publisher.
 pub(crate) fn quiet(w: &mut World) {
     let mut truth: BTreeMap<Key, (StreamId, Role)> = BTreeMap::new();
     for node in &w.nodes {
@@ -207,7 +210,7 @@ pub(crate) fn quiet(w: &mut World) {
         }
     }
     let mut wrong = failover::unsettled(w);
-    // One whose session was lost has another one than its ticket named, but the same in all tables.
+    // A client whose session was lost gets an id that differs from its ticket's, but is the same in all tables.
     let first: BTreeMap<Key, SessionId> =
         if w.controls.is_empty() { BTreeMap::new() } else { table::all(w, 0).into_iter().collect() };
     for c in 0..w.controls.len() {

@@ -1,4 +1,5 @@
-//! Publishers and viewers: they come by an edge or straight to a node, stay a while, notice when they are cut off, come back, leave.
+//! Simulates publishers and viewers. They connect through an edge or directly to a node, stay for a while, reconnect
+//! when they are cut off, and leave.
 
 mod encoder;
 
@@ -14,17 +15,17 @@ use std::sync::{Arc, OnceLock};
 
 const GIVE_UP_MS: u64 = 10_000;
 const NOTICE_MS: u64 = 200;
-/// A player that gets no media for so long goes.
+/// A player leaves after this long without media.
 const DARK_MS: u64 = 10_000;
 
-/// What one publisher of a stream is like.
+/// The behaviour of one publisher of a stream.
 #[derive(Debug, Clone)]
 pub(crate) struct Publisher {
     pub(crate) stream: StreamId,
-    /// Its stream key or token, and what that is known by.
+    /// Its stream key or token, and the identifier of that credential.
     pub(crate) secret: String,
     pub(crate) credential: Credential,
-    /// How often it goes straight to a node, of 100.
+    /// The percentage of its connections that go directly to a node.
     pub(crate) direct_percent: u64,
     pub(crate) takeover_percent: u64,
     pub(crate) backup: bool,
@@ -86,7 +87,7 @@ async fn straight(sim: &Sim, like: &Publisher, takeover: bool) -> Option<At> {
     }
 }
 
-/// Watchers of any stream.
+/// Simulates viewers of any stream.
 pub(crate) fn viewer(sim: &Sim, pause_ms: u64, stay_ms: u64) {
     let task = sim.clone();
     sim.spawn(Proc::Out, async move {
@@ -111,7 +112,8 @@ pub(crate) fn viewer(sim: &Sim, pause_ms: u64, stay_ms: u64) {
     });
 }
 
-/// Stays until it is enough or the connection is gone. Whoever is there when the quiet begins stays for good.
+/// Stays until its time is up or its connection is lost. A client that is connected when the quiet period begins never
+/// leaves.
 async fn stay(sim: &Sim, (n, service, client): &At, longest_ms: u64) {
     let until = {
         let mut w = sim.w();
@@ -121,7 +123,7 @@ async fn stay(sim: &Sim, (n, service, client): &At, longest_ms: u64) {
     };
     let mut dark_since = None;
     loop {
-        // Whoever has stayed long enough is still here because nobody leaves any more.
+        // Its time is up, but no client leaves during the quiet period.
         let left = until.saturating_sub(sim.now());
         sim.sleep(if left == 0 { NOTICE_MS } else { left.min(NOTICE_MS) }).await;
         let (there, busy, dark) = {

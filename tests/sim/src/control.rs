@@ -1,4 +1,4 @@
-//! A control-api: what decides is `cluster` and `gossip`, what is around them is here.
+//! Simulates a control-api. The real `cluster` and `gossip` crates decide, and this module supplies their I/O.
 
 pub(crate) mod hooks;
 mod jobs;
@@ -27,7 +27,7 @@ use std::{collections::BTreeMap, sync::Arc};
 /// What one control-api keeps in memory.
 pub(crate) struct Control {
     pub(crate) id: ControlId,
-    /// Its clock against the true one, ms.
+    /// The offset of its clock from the true time, in milliseconds.
     pub(crate) skew_ms: i64,
     pub(crate) began: u64,
     pub(crate) health: Arc<HealthTable>,
@@ -53,7 +53,7 @@ pub(crate) fn unix_ms(w: &World, c: usize) -> u64 {
     (EPOCH_MS + w.now).saturating_add_signed(w.controls[c].skew_ms)
 }
 
-/// Begins the next life of a control-api.
+/// Starts the next incarnation of a control-api.
 pub(crate) fn start(sim: &Sim, c: usize) {
     let outside = ports::Ports { sim: sim.clone(), c };
     let kicks = Arc::new(Kicks::new(outside.clone()));

@@ -1,4 +1,5 @@
-//! Chance from a seed: splitmix64 (Steele, Lea, Flood 2014), so that a failing run can be had again on any machine.
+//! Generates random numbers from a seed with splitmix64 (Steele, Lea, Flood 2014), so that a failing run can be
+//! reproduced on any machine.
 
 /// A stream of numbers.
 #[derive(Debug, Clone, Default)]
@@ -32,12 +33,12 @@ impl Dice {
         self.below(100) < percent
     }
 
-    /// A place in a list of `len`.
+    /// An index into a list of `len` items.
     pub(crate) fn index(&mut self, len: usize) -> usize {
         usize::try_from(self.below(u64::try_from(len.max(1)).unwrap_or(1))).unwrap_or(0)
     }
 
-    /// Puts a list into another order.
+    /// Shuffles a list.
     pub(crate) fn shuffle<T>(&mut self, list: &mut [T]) {
         for last in (1..list.len()).rev() {
             list.swap(last, self.index(last + 1));

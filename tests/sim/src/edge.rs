@@ -1,4 +1,4 @@
-//! An edge-gateway: publishers and viewers by way of it, and its replica of all live placements.
+//! Simulates an edge-gateway, with its publishers, its viewers and its replica of all live placements.
 
 mod heartbeat;
 mod liveness;
@@ -32,7 +32,7 @@ use std::{
 };
 
 const REFRESH_MS: u64 = 3_000;
-/// Every so many refreshes the placements are read whole as well.
+/// All placements are reloaded once in this many refreshes.
 const WHOLE_EVERY: u64 = 20;
 const CONTROL_MS: u64 = 3_000;
 const NODE_MS: u64 = 6_000;
@@ -45,7 +45,7 @@ pub(crate) struct Edge {
     pub(crate) placements: Placements,
     pub(crate) membership: Membership,
     pub(crate) ring: Option<Nodes>,
-    /// Number of the last news; it and the placements belong together unless some were missed.
+    /// The number of the last event. The placements match it, unless events were missed.
     pub(crate) last_number: u64,
     pub(crate) missed: bool,
     /// Clients whose media goes through it: node, run, client.
@@ -123,7 +123,8 @@ async fn refresh(sim: &Sim, e: usize, whole: bool) -> bool {
         edge.missed = false;
         edge.last_number = events;
     } else if events > edge.last_number && !raw {
-        // Something was told that did not arrive; what is still under way shows up as a gap the next time.
+        // An event was published but has not arrived. One that is still in flight shows up as a gap at the next
+        // refresh.
         edge.missed = true;
     }
     true
@@ -157,7 +158,7 @@ fn learn(sim: &Sim, e: usize, members: Membership) {
     cut(sim, &gone);
 }
 
-/// Media that goes through an edge stops: what it carried sends nothing any more.
+/// Stops the media of the clients that go through an edge.
 pub(crate) fn cut(sim: &Sim, relays: &[(usize, ServiceId, u32)]) {
     let mut w = sim.w();
     let now = w.now;
@@ -172,7 +173,7 @@ pub(crate) fn cut(sim: &Sim, relays: &[(usize, ServiceId, u32)]) {
     w.dirty = true;
 }
 
-/// News from a control-api.
+/// Handles an event from a control-api.
 pub(crate) fn receive_event(sim: &Sim, e: usize, envelope: &EventEnvelope) {
     {
         let mut w = sim.w();
@@ -232,7 +233,7 @@ fn order(sim: &Sim, e: usize, stream: &StreamId) -> Vec<ProposedNode> {
         .collect()
 }
 
-/// Who a client is at its node.
+/// Identifies a client at its node.
 pub(crate) type At = (usize, ServiceId, u32);
 
 /// Sends a request to each control-api in turn until one has a result.
@@ -251,7 +252,7 @@ async fn ask_control<R: Clone, T: Send + 'static, F: Future<Output = Option<T>> 
     None
 }
 
-/// A viewer by WHEP: by the replica, else by Redis, else by a control-api.
+/// Connects a WHEP viewer. The placement comes from the replica, or else from Redis, or else from a control-api.
 pub(crate) async fn play(sim: Sim, e: usize, stream: StreamId) -> Option<At> {
     let known =
         sim.w().edges[e].placements.get(&stream).map(|placement| (placement.node.clone(), placement.service.clone()));

@@ -17,13 +17,13 @@ use tokio::{
     time::{Duration, Instant},
 };
 
-/// The clock, the tasks and the world; every clone is the same one.
+/// The clock, the tasks and the world. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Sim(Arc<Inner>);
 
 struct Inner {
     began: Instant,
-    /// Milliseconds since then, read once for each step: none passes within one.
+    /// The elapsed milliseconds. They are read once per step, because no time passes within one.
     now: AtomicU64,
     steps: AtomicU64,
     world: Mutex<World>,
@@ -33,7 +33,7 @@ struct Inner {
     tasks: Mutex<JoinSet<()>>,
 }
 
-/// Tasks of one seed at most: more is a leak of the harness.
+/// The maximum number of tasks in one seed. More indicate a leak in the harness.
 const TASKS_MAX: usize = 50_000;
 
 /// A runtime for one seed.
@@ -83,9 +83,9 @@ impl Sim {
         lock(&self.0.world).now = now;
     }
 
-    /// The world. Never kept over an await.
+    /// Locks the world. Never hold the guard across an await.
     pub(crate) fn w(&self) -> MutexGuard<'_, World> {
-        // One thread runs a seed, so whoever waits here waits for itself.
+        // One thread runs a seed, so waiting for the lock would deadlock.
         self.0.world.try_lock().expect("nobody keeps the world while it asks for it")
     }
 
@@ -117,7 +117,7 @@ impl Sim {
         });
     }
 
-    /// Looks at the world after a step.
+    /// Checks the invariants after a step.
     fn check(&self) {
         self.0.steps.fetch_add(1, Ordering::Relaxed);
         let holds = lock(&self.0.checks).step(&mut self.w());
@@ -153,7 +153,7 @@ impl Sim {
         self.read_clock();
     }
 
-    /// Ends every task, so that what they hold of this is freed.
+    /// Ends every task, which releases their references to the simulation.
     pub(crate) async fn clear(&self) {
         let mut tasks = std::mem::take(&mut *lock(&self.0.tasks));
         tasks.abort_all();
@@ -163,7 +163,7 @@ impl Sim {
     }
 }
 
-/// A panic of a task is one of the seed.
+/// A panic in a task fails the seed.
 fn resume(ended: Result<(), tokio::task::JoinError>) {
     if let Err(error) = ended
         && let Ok(panic) = error.try_into_panic()

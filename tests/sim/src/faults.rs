@@ -1,10 +1,10 @@
-//! What is broken, drawn from the seed: each seed has a few of these, some of them at the same time.
+//! Injects faults. Each seed draws a few of them, and some overlap.
 
 use crate::{control, edge, exec::Sim, net::Proc, srs, world::World};
 use clap::ValueEnum as _;
 use proto::ServiceId;
 
-/// One way to break things.
+/// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Fault {
     ProberCut,
@@ -336,7 +336,7 @@ async fn bad_channel(sim: &Sim) {
     w.slow_percent = 0;
 }
 
-/// Makes everything whole, for the quiet at the end.
+/// Ends all faults, for the quiet period at the end.
 pub(crate) fn heal(sim: &Sim) {
     let (controls, edges, nodes) = {
         let mut w = sim.w();

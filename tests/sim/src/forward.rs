@@ -1,4 +1,5 @@
-//! The edge beside a node, which hands its hooks to one control-api after the other, and what happens when none of them answers.
+//! Simulates the edge beside a node. It forwards the node's hooks to each control-api in turn, and handles them itself
+//! if none responds.
 
 use crate::{control, exec::Sim, net::Proc, world::EPOCH_MS};
 use cluster::hooks::{HookOutcome, Refusal};
@@ -9,7 +10,7 @@ const EACH_MS: u64 = 3_000;
 /// How long a refused connection is tried: control-api is tried in turn, this long each.
 const TURN_MS: u64 = 300;
 
-/// The control-apis as a process tries them.
+/// The control-apis, in the order in which a process tries them.
 pub(crate) fn order(sim: &Sim) -> Vec<usize> {
     let mut w = sim.w();
     let mut all: Vec<usize> = (0..w.controls.len()).collect();
@@ -32,7 +33,7 @@ pub(crate) async fn ask(sim: &Sim, n: usize, hook: Hook) -> bool {
     if answered {
         return false;
     }
-    // Nobody answers: what an edge admitted a moment ago is let in and written down later.
+    // No control-api responds, so a client that an edge has just admitted is accepted now and recorded later.
     let good = sim.w().ticket(&hook).is_some_and(|ticket| !ticket.expired((EPOCH_MS + sim.now()) / 1_000));
     if good {
         sim.w().seen("accepted by the journal");
@@ -49,9 +50,9 @@ fn journal(sim: &Sim, n: usize, hook: &Hook) {
     w.journals.entry(n).or_default().push_back((hook.client_id.clone(), entry));
 }
 
-/// A hook that SRS only reports by.
+/// A hook whose response SRS ignores.
 pub(crate) async fn tell(sim: &Sim, n: usize, hook: Hook) {
-    // What its client did before is not handed in yet, and comes first.
+    // Earlier hooks of this client are not delivered yet, and must come first.
     if sim.w().journals.entry(n).or_default().iter().any(|(client, _)| *client == hook.client_id) {
         journal(sim, n, &hook);
         return;

@@ -1,8 +1,9 @@
 //! A seeded simulation of a cluster: control nodes, edges, media nodes, Postgres and Redis on one thread in virtual time.
 //!
-//! What decides is the real thing: the claim rules, the health of nodes, the membership and the placing of control-api (`cluster`), the session
-//! table that gossips, the ring, the edge's replica and failover (`media::source`). What is around them is this crate: the stores, the network, SRS, the
-//! clients, and the shells, which are written after the real ones. docs/development.md says what is modelled and what is not.
+//! The real code makes the decisions: control-api's claim rules, node health, membership and placement (`cluster`), the
+//! session table, the ring, and the edge's replica and failover (`media::source`). This crate models the rest: the
+//! stores, the network, SRS, the clients, and the services' I/O, which follows the real code. tests/README.md says
+//! what is modelled and what is not.
 //!
 //! The same seed gives the same run, step by step. [`run`] runs one.
 
@@ -29,14 +30,14 @@ use clap::ValueEnum;
 
 pub use run::{Failed, Outcome, run, run_lost_hook, run_many};
 
-/// A rule that is broken on purpose, to see that the checks see it.
+/// A rule that is broken on purpose, to test that the checks detect it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Broken {
     #[default]
     Nothing,
     /// A stream that nobody publishes begins with its first epoch again.
     EpochForgotten,
-    /// A claim does not look at the bound.
+    /// A claim ignores the load bound.
     NoBound,
     /// The end of any connection frees the stream it names.
     AnybodyEnds,
@@ -44,9 +45,9 @@ pub enum Broken {
     OneWitness,
     /// A control node whose channel is down thinks that it is not, and adopts.
     AdoptWhileDown,
-    /// An end that comes before its beginning is forgotten, and nobody compares the table with the nodes.
+    /// A close that arrives before its open is ignored, and the table is never reconciled with the nodes.
     ForgetEarlyClose,
-    /// An edge does not look at the numbers of news, and reads the placements once.
+    /// An edge ignores the numbers of events, and reads the placements only once.
     EventsUnnumbered,
     /// An edge judges nodes without regard to its own delays.
     OverloadIgnored,
@@ -59,7 +60,7 @@ pub enum Broken {
 }
 
 impl Broken {
-    /// Every one that must be caught.
+    /// All violations that the checks must detect.
     pub fn all() -> impl Iterator<Item = Self> {
         Self::value_variants().iter().copied().filter(|broken| *broken != Self::Nothing)
     }

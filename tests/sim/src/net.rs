@@ -1,4 +1,4 @@
-//! Who reaches whom, and how a call goes wrong: refused at once, or silent until its time is over, done or not.
+//! Models the network. A call can be refused at once or time out, and one that times out may still have taken effect.
 
 use crate::{exec::Sim, world::EPOCH_MS};
 use std::future::Future;
@@ -9,7 +9,7 @@ use tokio::{
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Proc {
-    /// The clients, and whoever breaks things.
+    /// The clients and the injection of faults.
     Out,
     C(usize),
     E(usize),
@@ -22,11 +22,11 @@ pub(crate) enum Proc {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fail {
     Refused,
-    /// Nothing came in time; it may have been done.
+    /// The call timed out, but may have taken effect.
     Silent,
 }
 
-/// How long a statement or a command takes to fail when its store is away.
+/// How long a statement or a command takes to fail when its store is unavailable.
 const STORE_FAILS_MS: u64 = 250;
 
 impl Sim {
@@ -36,7 +36,7 @@ impl Sim {
         if w.dice.percent(slow) { w.dice.between(20, 150) } else { w.dice.between(1, 4) }
     }
 
-    /// Calls a process: `work` runs there, under its life.
+    /// Calls a process. `work` runs as its task, and ends if the process dies.
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         from: Proc,
@@ -55,12 +55,12 @@ impl Sim {
         }
         let (answer, answered) = oneshot::channel();
         self.spawn(to, async move {
-            // Whoever asked may have given up.
+            // The caller may have given up.
             answer.send(work.await).ok();
         });
         let left = Duration::from_millis(until.saturating_sub(self.now()));
         let Ok(Ok(done)) = timeout(left, answered).await else {
-            // One that dies says nothing.
+            // A process that dies sends no response.
             self.sleep_until(until).await;
             return Err(Fail::Silent);
         };
@@ -72,7 +72,8 @@ impl Sim {
         Ok(done)
     }
 
-    /// One statement in Postgres, with its clock in unix milliseconds: all of it at one moment, or not at all. Whoever is told that it failed cannot know which.
+    /// Runs one atomic statement in PostgreSQL, and passes it that clock in Unix milliseconds. After an error, the
+    /// caller cannot know whether it took effect.
     pub(crate) async fn pg<T>(&self, from: Proc, work: impl FnOnce(&mut crate::pg::Pg, u64) -> T) -> Result<T, Fail> {
         self.store(from, Proc::Pg, |w, now| work(&mut w.pg, EPOCH_MS + now)).await
     }

@@ -1,5 +1,7 @@
-//! Postgres: claims and pending kicks, one statement at a time. Each statement is the rule of `cluster::claims::rules` that control-api's own test
-//! (`control/tests/api/claims_rules.rs`) holds the real statements to.
+//! Models the claims and pending kicks in PostgreSQL, one statement at a time.
+//!
+//! Each statement applies a rule of `cluster::claims::rules`. `control/tests/api/claims_rules.rs` checks
+//! the real statements against the same rules.
 
 pub(crate) mod encoders;
 mod kicks;
@@ -26,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const RESERVED_MS: u64 = proto::internal::RESERVATION_SECONDS * 1_000;
 /// When the kick of an evicted publisher is due, unless it was carried out before.
 const EVICTED_DUE_MS: u64 = 5_000;
-/// Whose all streams are.
+/// The owner of all streams.
 pub(crate) const OWNER: UserId = UserId::from_bytes([1; 16]);
 
 /// What a claim's row holds beside the claim.
@@ -43,14 +45,14 @@ impl Row {
     }
 }
 
-/// A stream that was given to a node, for whoever checks the bound.
+/// Records that a stream was given to a node, for the check of the load bound.
 #[derive(Debug, Clone)]
 pub(crate) struct Grant {
     pub(crate) stream: StreamId,
     pub(crate) node: NodeId,
-    /// Who held it live before.
+    /// The previous live publisher.
     pub(crate) from: Option<ConnectionId>,
-    /// That one was to be ended on purpose.
+    /// That publisher was evicted on purpose.
     pub(crate) takeover: bool,
     /// Streams of the node and of all of `among` together, this one included; the node's weight and all of theirs.
     pub(crate) counts: Option<(u64, u64, u64, u64)>,
@@ -69,19 +71,19 @@ pub(crate) struct Pg {
     pub(crate) standbys: BTreeMap<StreamId, Standby>,
     /// Those that the checks have not seen yet.
     pub(crate) successions: Vec<Succession>,
-    /// Sessions that asked for whoever is there to be ended.
+    /// Sessions that requested a takeover.
     pub(crate) takeovers: BTreeSet<SessionId>,
     /// The same for clients that came straight to their node.
     pub(crate) takeover_clients: BTreeSet<ClientId>,
     pub(crate) kicks: Vec<Kick>,
     pub(crate) kicks_numbered: i64,
-    /// What was given since somebody looked.
+    /// The claims granted since the last check.
     pub(crate) grants: Vec<Grant>,
-    /// What lost nodes held live, since somebody looked.
+    /// The live claims of the nodes that were lost since the last check.
     pub(crate) lost: Vec<ConnectionId>,
     /// Broken on purpose: a stream that is free has no epoch.
     pub(crate) forgets_epochs: bool,
-    /// Broken on purpose: the bound is not looked at.
+    /// Broken on purpose: the load bound is ignored.
     pub(crate) no_bound: bool,
     /// Broken on purpose: any connection's end frees the stream.
     pub(crate) anybody_ends: bool,
@@ -306,7 +308,7 @@ impl Pg {
         vec![Ended { reconnect_ms: self.finish(stream, over.epoch, EndReason::ClientLeft, at_ms), ..over }]
     }
 
-    /// Frees for good what a condition names, live or reserved.
+    /// Permanently frees the live or reserved claims that match a condition.
     fn end_where(&mut self, which: impl Fn(&StreamId, &Claim) -> bool) -> Vec<Ended> {
         let mut all = Vec::new();
         for (stream, claim) in &mut self.claims {

@@ -1,4 +1,4 @@
-//! Redis: what is kept there, and news that arrives late, twice, in another order, or not at all.
+//! Models the data in Redis, and its messages, which can be delayed, duplicated, reordered or lost.
 
 use crate::{exec::Sim, net::Proc};
 use cluster::{claims::rules::Watch, connection::ConnectionId};
@@ -14,20 +14,20 @@ use std::collections::BTreeMap;
 pub(crate) struct Redis {
     pub(crate) placements: BTreeMap<StreamId, Placement>,
     pub(crate) members: Option<Membership>,
-    /// When each control node last said that it lives, by its own clock.
+    /// The last heartbeat of each control-api, by its own clock.
     pub(crate) controls: BTreeMap<ControlId, u64>,
     /// Each node's last heartbeat: its run, and when, by the clock of the control node that took it.
     pub(crate) nodes: BTreeMap<NodeId, (ServiceId, u64)>,
-    /// When each node was last heard by a hook, by the clock of whoever heard it.
+    /// The time of each node's last hook, by the clock of the control-api that received it.
     pub(crate) hooked: BTreeMap<NodeId, (ServiceId, u64)>,
     pub(crate) watches: BTreeMap<ConnectionId, Watch>,
     /// Hooks that were accepted in degraded mode.
     pub(crate) journal: Vec<Vec<u8>>,
-    /// Until when each node is compared with the tables by somebody.
+    /// When the lease for reconciling each node expires.
     pub(crate) leases: BTreeMap<String, u64>,
-    /// Everything was written since the last loss.
+    /// Redis has been refilled since it last lost its data.
     pub(crate) filled: bool,
-    /// Number of the last news.
+    /// The number of the last event.
     pub(crate) events: u64,
 }
 
@@ -59,14 +59,14 @@ impl Redis {
 /// What goes over pub/sub.
 #[derive(Debug, Clone)]
 pub(crate) enum Message {
-    /// On the channel of news.
+    /// On the channel of events.
     Event(Box<EventEnvelope>),
     /// On the channel of the session table, or one control node's own.
     Gossip(Vec<u8>),
 }
 
 impl Sim {
-    /// Numbers news and tells it to everybody who can be reached.
+    /// Numbers an event, and publishes it to all reachable processes.
     pub(crate) async fn tell(&self, from: Proc, event: Event) {
         let numbered = self.redis(from, |redis, _| {
             redis.events += 1;
@@ -79,7 +79,7 @@ impl Sim {
         }
     }
 
-    /// Sends a message from Redis to those who listen. Each of them may miss it, hear it twice, or late.
+    /// Sends a message to the subscribers. Each of them may miss it, or receive it twice or late.
     pub(crate) fn spread(&self, message: &Message, to: impl Fn(Proc) -> bool) {
         let all = self.w().processes();
         for proc in all.into_iter().filter(|proc| to(*proc)) {
@@ -110,7 +110,7 @@ impl Sim {
                 let message = message.clone();
                 self.spawn(proc, async move {
                     sim.timer(proc, late).await;
-                    // What was under way when the connection broke is lost with it.
+                    // Messages in flight are lost when the connection breaks.
                     if sim.w().linked(proc, Proc::Redis) {
                         sim.hear(proc, message);
                     }

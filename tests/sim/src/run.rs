@@ -1,4 +1,4 @@
-//! One seed from its beginning to its end, and many of them on all cores.
+//! Runs one seed from start to end, or many seeds on all cores.
 
 use crate::{
     Broken, check,
@@ -19,24 +19,25 @@ use std::{
     },
 };
 
-/// Everything is up and has found each other by then.
+/// By this time, all processes have started and discovered each other.
 const READY_MS: u64 = 6_000;
-/// Clients come and go, and things break, for so long.
+/// For this long, clients come and go, and faults are injected.
 const BUSY_MS: u64 = 50_000;
-/// Then all is whole and nobody comes or goes, for as long as it takes to adopt, to time out and to compare.
+/// The quiet period has no faults, and no client comes or goes. It is long enough for adoption, timeouts and
+/// reconciliation.
 const QUIET_MS: u64 = 60_000;
 
-/// What became of a seed.
+/// The result of a seed.
 #[derive(Debug, Clone, Default)]
 pub struct Outcome {
-    /// What was broken, and when; `None`: all held.
+    /// Which invariant was violated, and when. `None` if all held.
     pub failure: Option<String>,
     /// How often each thing happened.
     pub seen: BTreeMap<&'static str, u64>,
     /// The last lines of what happened, if they were asked for.
     pub trace: Vec<String>,
     pub steps: u64,
-    /// Stands for all that happened: the same for the same seed.
+    /// A digest of the whole run, which is the same for the same seed.
     pub fingerprint: u64,
 }
 
@@ -81,7 +82,7 @@ async fn finish(sim: &Sim) -> Outcome {
         outcome.fingerprint = w.dice.next();
     }
     sim.clear().await;
-    // They hold the simulation, which holds them.
+    // They form a reference cycle with the simulation.
     sim.w().controls.clear();
     outcome
 }
@@ -173,9 +174,9 @@ fn people(sim: &Sim, streams: u64) {
 /// Seeds that failed, with the reason.
 pub type Failed = Vec<(u64, String)>;
 
-/// Runs `seeds` seeds from `from` on, on all cores; tells those that failed, and how often each thing happened.
+/// Runs `seeds` seeds, starting at `from`, on all cores. Returns the failed ones, and how often each event occurred.
 ///
-/// Unless it is to `keep_going`, only what comes before a failure is run after it, so that the first of them is the lowest.
+/// Without `keep_going`, only lower seeds still run after a failure, so that the first failure reported is the lowest.
 pub fn run_many(from: u64, seeds: u64, broken: Broken, keep_going: bool) -> (Failed, BTreeMap<&'static str, u64>) {
     let next = AtomicU64::new(from);
     let stop = AtomicU64::new(from.saturating_add(seeds));

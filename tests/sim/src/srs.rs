@@ -1,5 +1,5 @@
-//! Media nodes, as SRS behaves: it takes a stream's name before it asks, keeps a refused WHIP session until its time is over, tells its hooks once
-//! and forgets those that nobody answers, and loses everything with its process.
+//! Models media nodes with the behaviour of SRS. It takes a stream's name before it sends the hook, keeps a refused
+//! WHIP session until it times out, never retries a hook, and loses all state when its process ends.
 
 use crate::{edge::At, exec::Sim, forward, net::Proc, world::World};
 use cluster::connection::ConnectionId;
@@ -34,12 +34,12 @@ pub(crate) struct Node {
 pub(crate) struct Client {
     pub(crate) stream: StreamId,
     pub(crate) role: Role,
-    /// What it brought: an edge's ticket, or its own stream key or token.
+    /// Its credential: an edge's ticket, or its own stream key or token.
     pub(crate) param: String,
     pub(crate) accepted: bool,
     pub(crate) has_lost_hook: bool,
     pub(crate) since: u64,
-    /// It sends nothing any more: who carried it is gone.
+    /// It no longer sends, because the process that carried its media is gone.
     pub(crate) silent_since: Option<u64>,
     /// When its encoder was last seen stalled.
     pub(crate) stalled_at: Option<u64>,
@@ -67,7 +67,7 @@ fn hook_of(action: Action, from: &ConnectionId, stream: &StreamId, param: &str) 
         app: APP.to_owned(),
         stream: stream.to_string(),
         param: param.to_owned(),
-        // Edges upload by WebRTC, whose refused sessions stay; who comes straight to the node does so by SRT.
+        // Edges push by WebRTC, whose refused sessions remain. Clients that connect directly use SRT.
         tc_url: if is_direct(param) { "srt://node/live".to_owned() } else { String::new() },
         stream_url: String::new(),
     }
@@ -77,13 +77,13 @@ fn is_direct(param: &str) -> bool {
     Param::new(param).get(ticket::PARAM).is_none()
 }
 
-/// Why a client is not in.
+/// Why a client was not admitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum No {
-    /// SRS itself: the name is taken.
+    /// SRS refused it, because the stream's name is taken.
     Name,
     Refused,
-    /// It was kicked, or the node died, before it was in.
+    /// It was kicked, or the node died, before it was admitted.
     Gone,
 }
 
@@ -131,9 +131,9 @@ fn enter(w: &mut World, n: usize, stream: &StreamId, role: Role, param: &str, no
     Ok(id)
 }
 
-/// A client comes: runs at the node.
+/// Connects a client. This runs at the node.
 ///
-/// `entered` tells its number as soon as it has one, for a caller that hears no answer.
+/// `entered` gets the client's number as soon as it has one, for a caller that receives no response.
 pub(crate) async fn come(
     sim: Sim,
     n: usize,
@@ -146,7 +146,8 @@ pub(crate) async fn come(
     let id = match came {
         Ok(id) => id,
         Err(no) => {
-            // An SRT client that finds the name taken is told off with an end that is not its own.
+            // An SRT client that finds the name taken is rejected, and SRS reports the end of a stream that this client
+            // never published.
             stray(&sim, n, &stream, &param);
             return Err(no);
         }
@@ -250,7 +251,7 @@ pub(crate) fn close(sim: &Sim, n: usize, id: u32, closer: Closer) {
     });
 }
 
-/// A client goes, or is put out: its end is told once.
+/// Removes a client that has left or was kicked. Its end is reported once.
 pub(crate) fn leave(sim: &Sim, n: usize, id: u32) -> bool {
     let role = sim.w().nodes[n].clients.get(&id).map(|client| client.role);
     let action = match role {
@@ -276,12 +277,12 @@ pub(crate) fn leave(sim: &Sim, n: usize, id: u32) -> bool {
     true
 }
 
-/// What a node's API tells of a client: its bytes, which grow while it sends.
+/// A client's byte count in the node's API, which grows while it sends.
 pub(crate) fn bytes(client: &Client, now: u64) -> u64 {
     client.silent_since.unwrap_or(now).saturating_sub(client.since)
 }
 
-/// The node's own life: heartbeats, and sessions whose time is over.
+/// The node's periodic work: it sends heartbeats, and ends sessions that have timed out.
 pub(crate) fn start(sim: &Sim, n: usize) {
     let task = sim.clone();
     sim.spawn(Proc::N(n), async move {

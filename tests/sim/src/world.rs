@@ -1,4 +1,4 @@
-//! Everything there is: processes, stores, what is cut, and the record of what happened.
+//! The world holds all state of a simulation: its processes, stores, cut links and trace.
 
 use crate::{Broken, control::Control, dice::Dice, edge::Edge, net::Proc, pg::Pg, redis::Redis, srs::Node};
 use proto::{
@@ -13,11 +13,11 @@ use std::{
     sync::LazyLock,
 };
 
-/// Lines of a trace that are kept: the last ones.
+/// A trace keeps this many of its latest lines.
 const TRACE_MAX: usize = 4_000;
-/// How long a witness's word may count, and the time a verdict takes to be carried out.
+/// How long a witness's report counts, plus the time that a verdict takes to be carried out.
 const MISSING_COUNTS_MS: u64 = 10_000;
-/// A witness is one that was in touch for so long: what a node is given before it is called silent, and some seconds.
+/// A witness must have been connected for this long: the time after which a node counts as silent, plus a few seconds.
 const WITNESS_COUNTS_MS: u64 = 20_000;
 /// The secrets of every cluster.
 pub(crate) static KEYRING: LazyLock<Keyring> =
@@ -59,16 +59,16 @@ pub(crate) struct World {
     pub(crate) clients: u32,
     /// Something that the checks look at changed.
     pub(crate) dirty: bool,
-    /// Clients come and go; ends before the last quiet.
+    /// Clients come and go. This ends before the quiet period.
     pub(crate) busy: bool,
     pub(crate) seen: BTreeMap<&'static str, u64>,
     trace: VecDeque<String>,
     pub(crate) traced: bool,
     pub(crate) failure: Option<String>,
-    /// The last moment at which Postgres was away for anybody, and that at which each process was cut off from or lost to another.
+    /// When PostgreSQL was last unavailable to any process, and when each process was last unreachable from another.
     pub(crate) pg_down_ms: Option<u64>,
     pub(crate) cut_ms: BTreeMap<Proc, u64>,
-    /// When hooks of the degraded mode were lost with whoever kept them.
+    /// When hooks accepted in degraded mode were lost with the process that held them.
     pub(crate) hooks_lost_ms: Option<u64>,
     /// The next `on_publish` reaches nobody.
     pub(crate) loses_next_hook: bool,
@@ -92,7 +92,7 @@ impl World {
         Self { dice: Dice::new(seed), broken, traced, pg, busy: true, ..Self::default() }
     }
 
-    /// The incarnation of a process that is up. Stores and clients have one life.
+    /// The incarnation of a process that is up. Stores and clients have only one.
     pub(crate) fn life(&self, of: Proc) -> Option<u32> {
         match of {
             Proc::Out | Proc::Pg | Proc::Redis => Some(0),
@@ -102,7 +102,7 @@ impl World {
         }
     }
 
-    /// Begins a process's next life; its number.
+    /// Starts a process's next incarnation, and returns its number.
     pub(crate) fn begin(&mut self, of: Proc) -> u32 {
         let life = self.lives.entry(of).or_insert((0, false));
         *life = (life.0 + 1, true);
@@ -153,7 +153,7 @@ impl World {
         !self.cuts.contains(&(a.min(b), a.max(b))) && !self.is_off(a) && !self.is_off(b)
     }
 
-    /// A store is away for everybody.
+    /// A store is unavailable to all processes.
     fn is_off(&self, of: Proc) -> bool {
         matches!(of, Proc::Pg | Proc::Redis) && self.cuts.contains(&(Proc::Out, of))
     }
@@ -185,7 +185,7 @@ impl World {
         self.trace.drain(..).collect()
     }
 
-    /// Ends every cut and every wear of the channel.
+    /// Restores all links, and makes the channel reliable again.
     pub(crate) fn heal(&mut self) {
         self.cuts.clear();
         self.open_directions.clear();
@@ -229,7 +229,8 @@ impl World {
         of_node.filter(|(_, at)| self.now.saturating_sub(**at) <= MISSING_COUNTS_MS).count()
     }
 
-    /// Whether a control-api could have spoken for a node all the while: up, in touch with it and with Redis.
+    /// Whether a control-api could have vouched for a node throughout: it was up, and connected to the node and to
+    /// Redis.
     pub(crate) fn has_witness(&self, n: usize) -> bool {
         let lately = |key: (Proc, Proc)| {
             self.missing_ms.get(&key).is_some_and(|at| self.now.saturating_sub(*at) <= WITNESS_COUNTS_MS)

@@ -1,4 +1,4 @@
-//! What media nodes ask and report.
+//! Handles the hooks and heartbeats of media nodes.
 
 use super::ports::monitor;
 use crate::{exec::Sim, net::Proc};
@@ -21,7 +21,7 @@ pub(crate) async fn decide(sim: Sim, c: usize, hook: Hook) -> HookOutcome {
     answered
 }
 
-/// A hook that was accepted while no control-api answered. False: it must be handed in again.
+/// Handles a hook that was accepted while no control-api responded. Returns false if it must be delivered again.
 pub(crate) async fn replay(sim: Sim, c: usize, entry: JournalEntry) -> bool {
     let hooks = Arc::clone(&sim.w().controls[c].hooks);
     hooks.replay(&[entry]).await.is_ok()
@@ -36,7 +36,7 @@ pub(crate) async fn beat(sim: Sim, c: usize, node: NodeId, service: ServiceId) {
         now_ms
     };
     monitor(&sim, c).feed(&node, Input::Heartbeat(service.clone()), at);
-    // Whether Redis takes it or not, this process heard it.
+    // This process has received it, even if the write to Redis fails.
     let written = sim.redis(Proc::C(c), |redis, _| redis.nodes.insert(node, (service, at))).await;
     if written.is_err() {
         sim.w().seen("heartbeat only in memory");

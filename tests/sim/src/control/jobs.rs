@@ -1,4 +1,4 @@
-//! What a control-api does every so often.
+//! Runs the periodic jobs of a control-api.
 
 use super::{
     ports::{Ports, claims, monitor},
@@ -36,7 +36,7 @@ fn reconciler(sim: &Sim, c: usize) -> Arc<Reconciler<Ports>> {
     Arc::clone(&sim.w().controls[c].reconciler)
 }
 
-/// A turn that failed is made again.
+/// A failed run is repeated.
 fn note(sim: &Sim, done: Result<(), Failure>, what: &'static str) {
     if done.is_err() {
         sim.w().seen(what);
@@ -58,7 +58,7 @@ where
     });
 }
 
-/// Says that this process lives, and hears who else does, what the nodes told and what the others judged.
+/// Registers this process, and reads the other processes, the nodes' reports and the other probers' verdicts.
 async fn fleet(sim: Sim, c: usize) {
     let me = Proc::C(c);
     let (id, now_ms) = {

@@ -1,4 +1,4 @@
-//! What `cluster` reaches outside itself, here: the models of PostgreSQL, Redis and SRS, over a network that fails.
+//! Implements the ports of `cluster` with models of PostgreSQL, Redis and SRS, over an unreliable network.
 
 mod encoders;
 mod hooks;
@@ -38,19 +38,19 @@ use proto::{
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-/// The outside of one control-api.
+/// The external dependencies of one control-api.
 #[derive(Clone)]
 pub(crate) struct Ports {
     pub(crate) sim: Sim,
     pub(crate) c: usize,
 }
 
-/// The claims as a control-api decides on them.
+/// The claim service of a control-api.
 pub(crate) fn claims(sim: &Sim, c: usize) -> Arc<Claims<Ports>> {
     Arc::clone(&sim.w().controls[c].claims)
 }
 
-/// What watches the media nodes for a control-api.
+/// The node monitor of a control-api.
 pub(crate) fn monitor(sim: &Sim, c: usize) -> Arc<Monitor<Ports>> {
     Arc::clone(&sim.w().controls[c].monitor)
 }
@@ -65,7 +65,7 @@ impl Ports {
         self.sim.redis(Proc::C(self.c), work).await.map_err(|_| RedisUnavailable)
     }
 
-    /// Does something with the session table, then what follows from it.
+    /// Applies an operation to the session table, and executes its outputs.
     fn table<T>(&self, work: impl FnOnce(&mut gossip::Core, gossip::Now) -> T) -> T {
         table::with(&self.sim, self.c, work)
     }
@@ -335,7 +335,7 @@ impl Leases for Ports {
     }
 
     async fn release(&self, name: &str) {
-        // One that cannot be given back runs out.
+        // A lease that cannot be released expires.
         self.redis(|redis, _| redis.leases.remove(name)).await.ok();
     }
 }

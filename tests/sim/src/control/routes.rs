@@ -1,4 +1,4 @@
-//! What edges ask a control-api.
+//! Handles the requests that edges send to a control-api.
 
 use super::ports::{claims, monitor};
 use crate::{
@@ -34,7 +34,7 @@ pub(crate) async fn release(sim: Sim, c: usize, request: ReleaseRequest) -> Opti
     Some(())
 }
 
-/// Where a stream is. `Err`: Postgres is away.
+/// Returns a stream's placement, or an error if PostgreSQL is unavailable.
 pub(crate) async fn route(sim: Sim, c: usize, stream: StreamId) -> Result<Option<(NodeId, ServiceId)>, Fail> {
     let live = sim.pg(Proc::C(c), |pg, _| pg.live().into_iter().find(|held| held.stream == stream)).await?;
     Ok(live.map(|held| (held.from.node, held.from.service)))

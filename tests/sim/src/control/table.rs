@@ -1,4 +1,4 @@
-//! The shell around `gossip::Core`: the session table of one control-api.
+//! Drives `gossip::Core`, the session table of one control-api.
 
 use super::unix_ms;
 use crate::{
@@ -17,14 +17,14 @@ use proto::{
 };
 use std::collections::BTreeMap;
 
-/// Longest wait between two looks at the clock, and shortest.
+/// The longest and the shortest interval between two ticks.
 const WAIT_MAX_MS: u64 = 50;
 const WAIT_MIN_MS: u64 = 5;
 
-/// What the checks remember of one life of a table.
+/// What the checks remember about one incarnation of a table.
 #[derive(Debug, Default)]
 pub(crate) struct Watched {
-    /// Connections whose end this process was told, or heard of.
+    /// Connections whose end this process has learned of, directly or from a peer.
     closed: BTreeMap<Key, u64>,
     connected: bool,
     cut_since: Option<u64>,
@@ -46,7 +46,7 @@ fn key(owner: &ConnectionId) -> Key {
     Key::new(owner.node.clone(), owner.service.clone(), owner.client.clone())
 }
 
-/// Does something with the table, then what follows from it.
+/// Applies an operation to the table, and executes its outputs.
 pub(crate) fn with<T>(sim: &Sim, c: usize, work: impl FnOnce(&mut Core, Now) -> T) -> T {
     let (done, outputs) = {
         let mut w = sim.w();
@@ -100,7 +100,7 @@ fn publish(sim: &Sim, c: usize, to: Option<ControlId>, bytes: Vec<u8>) {
     });
 }
 
-/// A session that is open here: not one whose end was heard and whose client is gone.
+/// Checks that an open session is not one whose end was received and whose client is gone.
 fn opened(sim: &Sim, c: usize, session: SessionId) {
     let mut w = sim.w();
     let Some(known) = w.controls[c].table.get(session) else { return };
@@ -135,7 +135,7 @@ fn happened(sim: &Sim, c: usize, event: &Event) {
                 w.fail(format!("control {c} adopts sessions of {from} while its own channel is down"));
             }
         }
-        // Healed by a comparison; that it is, is what equal tables after quiet are looked at for.
+        // Reconciliation repairs this. The comparison of all tables after the quiet period checks that it does.
         Event::Diverged { .. } => w.seen("tables differed"),
         Event::Asked { snapshot, .. } => w.seen(if *snapshot { "snapshot asked for" } else { "range asked for" }),
         Event::Dropped { .. } => w.seen("replica dropped"),
@@ -149,7 +149,7 @@ pub(crate) fn message(sim: &Sim, c: usize, bytes: &[u8]) {
     let taken = with(sim, c, |table, now| table.message(now, bytes));
     if let Err(error) = taken {
         let mut w = sim.w();
-        // Sent to the life before.
+        // It was addressed to the previous incarnation.
         if error != gossip::Error::NotForUs {
             w.fail(format!("control {c} cannot read a message: {error}"));
         }
@@ -185,7 +185,7 @@ pub(crate) fn start(sim: &Sim, c: usize) {
     });
 }
 
-/// False: it is another client's.
+/// Returns false if the session belongs to another client.
 pub(crate) fn open_known(sim: &Sim, c: usize, known: &Known) -> bool {
     let opened = with(sim, c, |table, now| table.open(now, known));
     sim.w().note(|| format!("table {c}: {} is opened: {opened:?}", known.session.client_id));
@@ -201,7 +201,7 @@ pub(crate) fn close_client(sim: &Sim, c: usize, owner: &ConnectionId, reason: En
     {
         let mut w = sim.w();
         if w.broken == Broken::ForgetEarlyClose && w.controls[c].table.of_client(&key).is_none() {
-            // Broken on purpose: an end that comes before its beginning is nothing.
+            // Broken on purpose: a close that arrives before its open is ignored.
             return None;
         }
         let now = w.now;
@@ -227,7 +227,7 @@ pub(crate) fn viewers(sim: &Sim, c: usize, stream: &StreamId) -> Vec<Known> {
     sim.w().controls[c].table.list(&viewers, None, gossip::limits::LIST_MAX)
 }
 
-/// The oldest session that is open though its end was heard and its client is gone.
+/// The oldest session that is open although its end was received and its client is gone.
 pub(crate) fn undead(w: &World, c: usize) -> Option<(u64, String)> {
     let control = &w.controls[c];
     let open = control.watched.undead.iter().filter(|(key, _)| control.table.of_client(key).is_some());

@@ -7,7 +7,7 @@ use proto::NodeId;
 /// Tries of one control-api before another may take a kick over.
 const KICK_LEASE_MS: u64 = 5_000;
 
-/// A kick that is owed.
+/// A pending kick.
 #[derive(Debug, Clone)]
 pub(crate) struct Kick {
     pub(crate) id: i64,
@@ -26,7 +26,7 @@ impl Pg {
         is_new
     }
 
-    /// Takes kicks that are due for a while.
+    /// Leases the kicks that are due.
     pub(crate) fn due(&mut self, now: u64, most: usize, unreachable: &[NodeId]) -> Vec<DueKick> {
         let due = |kick: &&mut Kick| kick.due_ms <= now && !unreachable.contains(&kick.client.node);
         let taken = self.kicks.iter_mut().filter(due).take(most).map(|kick| {

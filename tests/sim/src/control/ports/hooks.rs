@@ -1,4 +1,5 @@
-//! What the hooks reach, here: credentials that are always valid, streams that everybody may watch, and the journal in Redis.
+//! Implements the ports of the hooks. Credentials are always valid, all streams are public, and the journal is in
+//! Redis.
 
 use super::Ports;
 use crate::world::KEYRING;
@@ -33,7 +34,7 @@ impl HookPorts for Ports {
         StreamKey::parse(text, KEYRING.current.encode().as_bytes()).map_err(|_| Refusal::Key)
     }
 
-    /// A token is its id and a stream, and publishes.
+    /// A simulated token consists of its id and a stream, and permits publishing.
     fn verify_token(&self, text: &str, now_unix: u64) -> Result<MediaClaims, Refusal> {
         let (jti, stream) = text.split_once('.').ok_or(Refusal::Token)?;
         Ok(MediaClaims {

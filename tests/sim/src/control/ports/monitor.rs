@@ -1,4 +1,4 @@
-//! What the monitor of the media nodes reaches, here.
+//! Implements the ports of the node monitor.
 
 use super::{Ports, monitor};
 use crate::{

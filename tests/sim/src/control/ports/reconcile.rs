@@ -1,4 +1,4 @@
-//! What the reconciliation reaches, here.
+//! Implements the ports of reconciliation.
 
 use super::Ports;
 use cluster::{
@@ -28,7 +28,7 @@ impl ReconcilePorts for Ports {
         let w = self.sim.w();
         let run = |(node, _): (&NodeId, &u8)| {
             let run = w.controls[self.c].health.instance_of(node)?;
-            // As its last heartbeat would say.
+            // This is the uptime that its last heartbeat would report.
             let began = w.node_index(node).map_or(0, |n| w.nodes[n].began);
             Some(NodeRun { node: node.clone(), service: run, uptime_s: w.now.saturating_sub(began) / 1_000 })
         };
@@ -47,7 +47,7 @@ impl ReconcilePorts for Ports {
         self.redis(|redis, _| redis.placements.values().cloned().collect()).await
     }
 
-    /// They do not run out here.
+    /// They do not expire in the simulation.
     async fn renew_placements(&self, _: &[&StreamId]) -> Result<(), RedisUnavailable> {
         Ok(())
     }
