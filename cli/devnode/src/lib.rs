@@ -1,7 +1,7 @@
 //! `keystone-devnode`: a small stand-in for an SRS media node that carries real media, for evaluation, development and tests.
 //!
 //! It speaks SRS 5's WHIP and WHEP, RTMP in and out, HTTP hooks, heartbeat and the part of the
-//! HTTP API that services use, with SRS's ordering and quirks (`docs/srs.md`): errors are connections closed without a
+//! HTTP API that services use, with SRS's ordering and quirks (`proto/src/srs/README.md`): errors are connections closed without a
 //! response, a publisher takes its name before its hook, and queries are parsed as loosely. It names itself in the
 //! `Server` header and in `data.software` of `/api/v1/versions`, and its version is `built-in`.
 //!
@@ -143,7 +143,8 @@ pub async fn run(args: Devnode, config: Config) -> anyhow::Result<ExitCode> {
 
 /// Binds everything, then serves.
 pub async fn start(config: DevNodeConfig) -> anyhow::Result<DevNode> {
-    let [api, rtmp] = [bind(config.api).await?, bind(config.rtmp).await?];
+    let api = bind(config.api).await?;
+    let rtmp = bind(config.rtmp).await?;
     let rtc = SocketAddr::new(config.host, config.rtc);
     let rtc = UdpSocket::bind(rtc).await.with_context(|| format!("cannot listen on {rtc}"))?;
     let raw = socket2::SockRef::from(&rtc);

@@ -86,7 +86,8 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
 
 /// One browser stops, and another one is lost: its stream is given back, for a WebRTC client may be silent for 30 s. The other edge is to end meanwhile.
 async fn webrtc(up: &Up) -> StreamId {
-    let [stopped, lost] = [up.stream(Visibility::Public).await.id, up.stream(Visibility::Public).await.id];
+    let stopped = up.stream(Visibility::Public).await.id;
+    let lost = up.stream(Visibility::Public).await.id;
     up.publish_whip(1, &stopped).await.stop().await.unwrap();
     assert_eq!(reason(up, &stopped).await, EndReason::ClientLeft);
     up.publish_whip(1, &lost).await.abandon();
