@@ -1,4 +1,7 @@
 //! Decodes AAC-LC and MP3 to interleaved stereo.
+//!
+//! A frame of AAC with more than two channels comes in several parts. Each part has its own decoder, and their outputs
+//! are added up, each with its gain.
 
 use media::codec::{aac::Core, audio::AudioConfig};
 use std::{
@@ -22,6 +25,19 @@ pub(crate) struct Pcm {
     pub(crate) sample_rate: u32,
     /// Interleaved stereo, from -1 to 1.
     pub(crate) samples: Vec<f32>,
+}
+
+/// What became of a frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Decoded,
+    Undecodable,
+}
+
+/// The format of the samples that a decoder has produced.
+struct SampleFormat {
+    rate: u32,
+    channels: usize,
 }
 
 /// What a decoder was made for.
@@ -61,22 +77,22 @@ impl fmt::Debug for Decoder {
 }
 
 impl Decoder {
-    /// Returns whether the frame was decoded.
-    pub(crate) fn aac(&mut self, core: &Core) -> bool {
-        self.mix(core.parts.iter().map(|part| (Format::Aac(part.config), &*part.block, part.gain))).is_some()
+    pub(crate) fn aac(&mut self, core: &Core) -> Outcome {
+        let parts = core.parts.iter().map(|part| (Format::Aac(part.config), &*part.block, part.gain));
+        if self.mix(parts).is_some() { Outcome::Decoded } else { Outcome::Undecodable }
     }
 
-    /// Returns whether the frame was decoded.
-    pub(crate) fn mp3(&mut self, config: AudioConfig, frame: &[u8]) -> bool {
-        self.mix([(Format::Mp3(config), frame, 1.0)]).is_some()
+    pub(crate) fn mp3(&mut self, config: AudioConfig, frame: &[u8]) -> Outcome {
+        let parts = [(Format::Mp3(config), frame, 1.0)];
+        if self.mix(parts).is_some() { Outcome::Decoded } else { Outcome::Undecodable }
     }
 
-    /// The newest decoded frame, or else silence in its format. `None` before the first one.
-    pub(crate) fn output(&mut self, is_decoded: bool) -> Option<&Pcm> {
-        if !is_decoded {
+    /// The newest decoded frame, or silence in its format after an undecodable one. `None` before the first one.
+    pub(crate) fn output(&mut self, outcome: Outcome) -> Option<&Pcm> {
+        if outcome == Outcome::Undecodable {
             self.output.samples.fill(0.0);
         }
-        Some(&self.output).filter(|output| !output.samples.is_empty())
+        if self.output.samples.is_empty() { None } else { Some(&self.output) }
     }
 
     /// Decodes the parts of a frame and adds them up. A decoder that fails is dropped, because its state may be inconsistent.
@@ -84,9 +100,11 @@ impl Decoder {
         let (mut previous, mut sample_rate) = (std::mem::take(&mut self.decoders).into_iter(), None);
         self.mixed.clear();
         for (format, data, gain) in parts {
-            let current = previous.next().filter(|(current, _)| *current == format);
-            let mut decoder = current.map(|(_, decoder)| decoder).or_else(|| format.decoder())?;
-            let (rate, channels) = decode(&mut *decoder, data, &mut self.interleaved)?;
+            let mut decoder = match previous.next() {
+                Some((previous_format, decoder)) if previous_format == format => decoder,
+                Some(_) | None => format.decoder()?,
+            };
+            let SampleFormat { rate, channels } = decode(&mut *decoder, data, &mut self.interleaved)?;
             let copies = if channels == 1 { 2 } else { 1 };
             self.mixed.resize(self.interleaved.len() * copies, 0.0);
             for (outputs, sample) in self.mixed.chunks_mut(copies).zip(&self.interleaved) {
@@ -103,13 +121,13 @@ impl Decoder {
     }
 }
 
-/// Returns the sample rate and the number of channels.
-fn decode(decoder: &mut dyn AudioDecoder, data: &[u8], interleaved: &mut Vec<f32>) -> Option<(u32, usize)> {
+/// Decodes one part of a frame into `interleaved`.
+fn decode(decoder: &mut dyn AudioDecoder, data: &[u8], interleaved: &mut Vec<f32>) -> Option<SampleFormat> {
     // The data comes from a socket, and a panic in the library must cost no more than this frame.
     let decode = AssertUnwindSafe(|| {
         let decoded = decoder.decode_ref(&PacketRef::new(0, Timestamp::ZERO, Duration::ZERO, data)).ok()?;
         decoded.copy_to_vec_interleaved(interleaved);
-        (!decoded.is_empty()).then(|| (decoded.spec().rate(), decoded.num_planes()))
+        (!decoded.is_empty()).then(|| SampleFormat { rate: decoded.spec().rate(), channels: decoded.num_planes() })
     });
     catch_unwind(decode).ok()?
 }

@@ -8,7 +8,7 @@ mod decoder;
 mod drift;
 mod resampler;
 
-use decoder::{Decoder, Pcm};
+use decoder::{Decoder, Outcome, Pcm};
 use drift::{Correction, Drift};
 use media::{
     Frame, MediaTime,
@@ -24,7 +24,7 @@ const PACKET_SAMPLES: usize = 960 * CHANNELS;
 /// The size limit of an Opus frame (RFC 6716, 3.4), with its TOC byte.
 const PACKET_LEN_MAX: usize = 1_276;
 const BITS_PER_SECOND: i32 = 96_000;
-/// Of 10. Higher values take more CPU time, and make little difference at this bitrate.
+/// The scale ends at 10. Higher values take more CPU time, and make little difference at this bitrate.
 const COMPLEXITY: i32 = 4;
 
 #[derive(Debug, thiserror::Error)]
@@ -66,33 +66,51 @@ impl OpusConverter {
         encoder.set_bitrate(Bitrate::Bits(BITS_PER_SECOND))?;
         encoder.set_complexity(COMPLEXITY)?;
         let lookahead = MediaTime::from_ticks(encoder.get_lookahead()?.into(), SAMPLE_RATE);
-        let (decoder, resampler, drift) = Default::default();
-        Ok(Self { decoder, resampler, drift, encoder, lookahead, pending: Vec::new(), position: None })
+        Ok(Self {
+            decoder: Decoder::default(),
+            resampler: Resampler::default(),
+            drift: Drift::default(),
+            encoder,
+            lookahead,
+            pending: Vec::new(),
+            position: None,
+        })
     }
 
     /// Appends the packets that the frame completes. Of HE-AAC, only the core is decoded, which lacks the upper half of the spectrum.
     pub fn push(&mut self, frame: &Frame, out: &mut Vec<Packet>) -> Result<(), Error> {
         let format = frame.format().ok_or(Error::Undecodable)?;
         if format.codec == Codec::Aac {
-            let core = Core::parse(&format.config, frame.data()).ok();
-            let is_decoded = core.is_some_and(|core| self.decoder.aac(&core));
-            self.encode(frame.dts, is_decoded, out)
+            let outcome = match Core::parse(&format.config, frame.data()) {
+                Ok(core) => self.decoder.aac(&core),
+                Err(_) => Outcome::Undecodable,
+            };
+            self.encode(frame.dts, outcome, out)
         } else if format.codec == Codec::Mp3 {
-            let (mut time, mut result) = (frame.dts, None);
-            for (header, data) in mp3::frames(frame.data()) {
-                let is_decoded = self.decoder.mp3(header.config, data);
-                result = Some(result.unwrap_or(Ok(())).and(self.encode(time, is_decoded, out)));
-                time = time + header.frame_duration;
-            }
-            result.unwrap_or_else(|| self.encode(time, false, out))
+            self.push_mp3(frame, out)
         } else {
             Err(Error::Undecodable)
         }
     }
 
+    /// Converts each MP3 frame in `frame`, even after an error, and returns the first error.
+    fn push_mp3(&mut self, frame: &Frame, out: &mut Vec<Packet>) -> Result<(), Error> {
+        let mut time = frame.dts;
+        let mut result = Ok(());
+        let mut has_frames = false;
+        for (header, data) in mp3::frames(frame.data()) {
+            has_frames = true;
+            let outcome = self.decoder.mp3(header.config, data);
+            let encoded = self.encode(time, outcome, out);
+            result = result.and(encoded);
+            time = time + header.frame_duration;
+        }
+        if has_frames { result } else { self.encode(time, Outcome::Undecodable, out) }
+    }
+
     /// Encodes the decoder's output, or as much silence.
-    fn encode(&mut self, time: MediaTime, is_decoded: bool, out: &mut Vec<Packet>) -> Result<(), Error> {
-        let pcm: &Pcm = self.decoder.output(is_decoded).ok_or(Error::Undecodable)?;
+    fn encode(&mut self, time: MediaTime, outcome: Outcome, out: &mut Vec<Packet>) -> Result<(), Error> {
+        let pcm: &Pcm = self.decoder.output(outcome).ok_or(Error::Undecodable)?;
         self.resampler.configure(pcm)?;
         let start = time - self.resampler.delay() - duration(self.pending.len());
         let mut position = *self.position.get_or_insert(start);
@@ -109,7 +127,10 @@ impl OpusConverter {
             position = position + duration(PACKET_SAMPLES);
         }
         self.position = Some(position);
-        if is_decoded { Ok(()) } else { Err(Error::Undecodable) }
+        match outcome {
+            Outcome::Decoded => Ok(()),
+            Outcome::Undecodable => Err(Error::Undecodable),
+        }
     }
 }
 
