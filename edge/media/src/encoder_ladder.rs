@@ -1,9 +1,13 @@
 //! Names an encoder's further video tracks as renditions.
+//!
+//! An encoder may send the same video in several sizes. Each track that is smaller than the main one gets the name of
+//! the nearest preset, such as `480p`, or of a neighbour if two tracks would share a name.
 
 use crate::{Frame, MediaTime, Track, TrackId, codec::Codec};
 use proto::api::{Rendition, RenditionInfo};
 use std::collections::BTreeMap;
 
+/// A width and a height in pixels.
 type Size = (u32, u32);
 
 /// The preset whose shorter side is nearest to that of a video.
@@ -12,6 +16,7 @@ pub fn nearest_rendition((width, height): Size) -> Rendition {
     Rendition::ALL.into_iter().min_by_key(distance).unwrap_or(Rendition::P144)
 }
 
+/// One of the encoder's video tracks.
 #[derive(Debug, Default)]
 struct Rung {
     size: Size,
@@ -37,7 +42,9 @@ impl EncoderLadder {
     pub fn label(&mut self, frame: Frame) -> Option<Frame> {
         self.measure(&frame);
         let rung = self.rungs.get_mut(&frame.track).filter(|rung| rung.name.is_some())?;
-        rung.is_hls_only |= rung.newest.replace(frame.pts) > Some(frame.pts) || frame.codec() != Codec::H264;
+        let is_reordered = rung.newest.is_some_and(|newest| newest > frame.pts);
+        rung.newest = Some(frame.pts);
+        rung.is_hls_only |= is_reordered || frame.codec() != Codec::H264;
         Some(frame.with_format(|track| track.rendition = rung.name))
     }
 
@@ -64,10 +71,12 @@ impl EncoderLadder {
         smaller.sort_by_key(|rung| std::cmp::Reverse(area(rung)));
         let (mut position, mut remaining) = (0, smaller.len());
         for rung in smaller {
-            position = (nearest_rendition(rung.size) as usize)
-                .min(Rendition::ALL.len().saturating_sub(remaining))
-                .max(position + 1);
-            (rung.name, remaining) = (Rendition::ALL.get(position).copied(), remaining - 1);
+            let nearest = nearest_rendition(rung.size) as usize;
+            // Each of the remaining tracks needs a name after this one.
+            let last_possible = Rendition::ALL.len().saturating_sub(remaining);
+            position = nearest.min(last_possible).max(position + 1);
+            rung.name = Rendition::ALL.get(position).copied();
+            remaining -= 1;
         }
     }
 }

@@ -1,4 +1,7 @@
-//! The unit of media that is buffered, spliced and sent.
+//! A [`Frame`] is the unit of media that is buffered, spliced and sent.
+//!
+//! Every protocol converts to and from frames. A frame holds only its codec's bytes, and refers to the catalog of all
+//! tracks at its time, which has the configuration that decodes it.
 
 use crate::{
     Catalog, MediaTime, Stamp, Track, TrackId, TrackKind,
@@ -102,8 +105,15 @@ impl FrameMaker {
 
 impl Frame {
     /// A frame whose catalog has only its own track. A [`Cataloger`](crate::Cataloger) adds the others.
+    ///
+    /// `times` are its decode and its presentation timestamp.
     pub fn new(track: &Track, times: (MediaTime, MediaTime), keyframe: bool, data: impl Into<Bytes>) -> Self {
         Self::in_catalog(Arc::new(Catalog::from(track.clone())), track.id, times, keyframe, data.into())
+    }
+
+    /// A frame of audio, which is presented when it is decoded and is never a keyframe.
+    pub fn audio(track: &Track, time: MediaTime, data: impl Into<Bytes>) -> Self {
+        Self::new(track, (time, time), false, data)
     }
 
     fn in_catalog(
@@ -148,14 +158,17 @@ impl Frame {
 
     /// The NAL units of H.264. Those of a keyframe include its parameter sets.
     pub fn h264_units(&self) -> impl Iterator<Item = &[u8]> {
-        let config = self.keyframe.then(|| DecoderConfig::parse(self.config())).flatten();
-        let sets: Vec<_> = config.iter().flat_map(|config| config.units(&[], true)).collect();
+        let config = if self.keyframe { DecoderConfig::parse(self.config()) } else { None };
+        let sets: Vec<_> = config.iter().flat_map(|config| config.sets()).collect();
         sets.into_iter().chain(h264::length_prefixed(self.data(), 4))
     }
 
     /// The width and height of a keyframe in a codec that is carried.
     pub fn dimensions(&self) -> Option<(u32, u32)> {
-        let video = self.codec().video().filter(|_| self.keyframe)?;
+        if !self.keyframe {
+            return None;
+        }
+        let video = self.codec().video()?;
         (video.size)(self.config(), self.data())
     }
 
@@ -163,7 +176,7 @@ impl Frame {
         Self { payload: Sample::new(self.payload.catalog.clone(), data.into()), ..*self }
     }
 
-    /// The same frame after a change to its track.
+    /// Applies `change` to the frame's track. The catalog of the result has only that track.
     pub fn with_format(self, change: impl FnOnce(&mut Track)) -> Self {
         let Some(mut track) = self.format().cloned() else { return self };
         change(&mut track);

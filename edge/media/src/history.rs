@@ -1,4 +1,7 @@
-//! A standby's recent media, with which it starts when it takes over.
+//! Keeps a standby encoder's recent media, with which it starts when it takes over.
+//!
+//! A *twin* sends the same frames as the publisher on air, so it replays all that it has, and the stream continues after
+//! the last common frame. A separate backup has other frames, and starts at its newest keyframe.
 
 use crate::{Buffer, Frame, MediaTime, Share, TrackId, TrackKind, source::Mark, time::ms};
 
@@ -51,20 +54,23 @@ impl History {
     /// Viewers have seen that time from the previous encoder, and players that do not catch up would stay behind by it. So it passes in fast motion.
     pub fn newest_gop(&self, not_before_ms: u64) -> Option<Vec<Frame>> {
         let end = self.end();
-        let keyframe = self.buffer.entry_points().next_back();
-        if keyframe.is_some_and(|(_, frame)| frame.keyframe && frame.payload.received_ms.unwrap_or(0) < not_before_ms) {
+        let entry_point = self.buffer.entry_points().next_back();
+        let keyframe = match entry_point {
+            Some((_, frame)) if frame.keyframe => frame,
+            // Audio without video has nothing to catch up on.
+            Some(_) | None => return Some(self.frames_from(entry_point).cloned().collect()),
+        };
+        if keyframe.payload.received_ms.unwrap_or(0) < not_before_ms {
             return None;
         }
         let hurry = |time: MediaTime| time.max(end - ms((end - time).millis().div_euclid(CATCH_UP_SPEED)));
-        let Some(start) = keyframe.filter(|(_, frame)| frame.keyframe).map(|(_, frame)| hurry(frame.dts)) else {
-            return Some(self.frames_from(keyframe).cloned().collect());
-        };
+        let start = hurry(keyframe.dts);
         let retime = |frame: &Frame| match frame.kind() {
             TrackKind::Audio => (frame.dts >= start).then(|| frame.clone()),
             TrackKind::Data => None,
             TrackKind::Video => Some(Frame { dts: hurry(frame.dts), pts: hurry(frame.pts), ..frame.clone() }),
         };
-        Some(self.frames_from(keyframe).filter_map(retime).collect())
+        Some(self.frames_from(entry_point).filter_map(retime).collect())
     }
 
     fn frames_from(&self, entry_point: Option<(u64, &Frame)>) -> impl Iterator<Item = &Frame> {

@@ -33,7 +33,7 @@ pub(crate) fn packet_duration(packet: &[u8]) -> Option<MediaTime> {
 
 pub(crate) fn to_frame(time: MediaTime, packet: Bytes) -> Option<Frame> {
     let track = Track::new(TrackId::OPUS, Codec::Opus, Bytes::new());
-    (packet.len() <= PACKET_LEN_MAX).then(|| Frame::new(&track, (time, time), false, packet))
+    (packet.len() <= PACKET_LEN_MAX).then(|| Frame::audio(&track, time, packet))
 }
 
 /// Decides for one publisher whether its main audio passes.

@@ -6,7 +6,7 @@
 use crate::{
     Buffer, Cataloger, Demuxed, Frame, MediaTime, Sample, Stamp, Timeline, TrackId, Transport,
     cue::Arrivals,
-    splice::{Mapping, Playout, ROUNDING, Splicer},
+    splice::{Mapping, Playout, ROUNDING, Repetition, Splicer},
     stamp::PublisherClock,
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -112,9 +112,9 @@ impl Receiver {
         self.timeline = Timeline::new(Transport::Rtmp);
         self.cataloger.switch_source();
         self.splicer = self.written_at.map(|_| match continuity {
-            Continuity::Unknown | Continuity::Failover => Splicer::new(Playout::Buffered, true),
-            Continuity::Unrelated => Splicer::new(Playout::Buffered, false),
-            Continuity::Overlapping => Splicer::expecting_overlap(),
+            Continuity::Unknown | Continuity::Failover => Splicer::new(Playout::Buffered, Repetition::Possible),
+            Continuity::Unrelated => Splicer::new(Playout::Buffered, Repetition::Impossible),
+            Continuity::Overlapping => Splicer::new(Playout::Buffered, Repetition::Expected),
         });
         let awaits_replay = continuity == Continuity::Failover && self.splicer.is_some();
         self.replay_until = self.replay_until.or(self.received).filter(|_| awaits_replay);

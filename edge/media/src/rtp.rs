@@ -18,7 +18,7 @@ mod retimer;
 mod sender;
 mod stream;
 
-pub use audio::ViewerAudio;
+pub use audio::{AudioPacking, ViewerAudio};
 pub use bridge::Bridge;
 pub use clock::{Clock, ReportClock, ntp};
 pub use cold_start::{CachedGop, Unusable};

@@ -91,6 +91,7 @@ pub struct Congestion {
     pub pause: bool,
 }
 
+/// Tests with padding whether the link carries the next larger rendition.
 #[derive(Debug, Clone, Copy)]
 struct Probe {
     rendition: Rendition,
@@ -153,24 +154,35 @@ impl Controller {
     }
 
     pub fn observe(&mut self, now: Duration, report: Report, choices: &[Choice]) -> Option<Congestion> {
-        let current = self.target(choices).filter(|_| self.adapts(choices))?;
+        if !self.adapts(choices) {
+            return None;
+        }
+        let current = self.target(choices)?;
         let (timing, is_lossy) = (report.timing, report.is_lossy());
         let queue = timing.map(|timing| timing.queue);
         let previous = std::mem::replace(&mut self.queue, queue);
         let is_growing = queue.zip(previous).is_some_and(|(queue, previous)| queue > QUEUE_MAX && queue > previous);
         if let Some(probe) = self.probe {
-            self.judge_probe(now, probe, is_lossy || queue > Some(probe.queue_max) || now >= probe.until);
+            if is_lossy || queue > Some(probe.queue_max) || now >= probe.until {
+                self.abandon_probe(now);
+            } else {
+                self.advance_probe(now, probe);
+            }
             return None;
         }
         let is_congested = (is_lossy || is_growing) && now >= self.drained_at;
         self.congested_reports = if is_congested { self.congested_reports + 1 } else { 0 };
         // One report is enough if the link has collapsed, or if it is a receiver report, because those are seconds apart.
         let is_urgent = timing.is_none_or(|timing| timing.rate * 100 < current.rate * PAUSE_BELOW_PERCENT);
-        if self.congested_reports >= if is_urgent { 1 } else { CONGESTED_REPORTS } {
+        let reports_needed = if is_urgent { 1 } else { CONGESTED_REPORTS };
+        if self.congested_reports >= reports_needed {
             return self.step_down(now, current, report.arrived(current.rate), choices);
         }
         let above = choices.iter().rfind(|choice| choice.name < current.name);
-        if let Some(next) = above.filter(|_| now >= self.probe_at && self.congested_reports == 0) {
+        if let Some(next) = above
+            && now >= self.probe_at
+            && self.congested_reports == 0
+        {
             match queue {
                 Some(queue) if queue > QUEUE_MAX => {}
                 Some(queue) => {
@@ -183,19 +195,25 @@ impl Controller {
                         until: now,
                         queue_max: queue + PROBE_QUEUE_MAX,
                     };
-                    self.judge_probe(now, probe, false);
+                    self.advance_probe(now, probe);
                 }
+                // Without transport-wide feedback a probe cannot be judged, so the viewer tries the rendition itself.
                 None => (self.ceiling, self.raised_at, self.probe_at) = (next.name, Some(now), now + TRIAL_DURATION),
             }
         }
         None
     }
 
-    fn judge_probe(&mut self, now: Duration, probe: Probe, failed: bool) {
-        if failed {
-            (self.probe, self.probe_at, self.drained_at) = (None, now + self.probe_interval, now + DRAIN_DURATION);
-            self.probe_interval = (2 * self.probe_interval).min(PROBE_INTERVAL_MAX);
-        } else if probe.held + 1 >= PROBE_REPORTS {
+    fn abandon_probe(&mut self, now: Duration) {
+        self.probe = None;
+        self.probe_at = now + self.probe_interval;
+        self.drained_at = now + DRAIN_DURATION;
+        self.probe_interval = (2 * self.probe_interval).min(PROBE_INTERVAL_MAX);
+    }
+
+    /// Raises the probe's rate towards its goal, and steps up once the goal has held.
+    fn advance_probe(&mut self, now: Duration, probe: Probe) {
+        if probe.held + 1 >= PROBE_REPORTS {
             (self.probe, self.probe_interval) = (None, PROBE_INTERVAL_MIN);
             (self.ceiling, self.raised_at) = (probe.rendition, Some(now));
         } else {

@@ -1,4 +1,7 @@
-//! Which tracks of a stream a reader gets.
+//! Decides which tracks of a stream a reader gets.
+//!
+//! Most selections only filter frames. If a viewer has chosen another audio track, its frames and the catalog are also
+//! relabelled, so that an output sees it as the main one.
 
 mod h264_view;
 
@@ -78,7 +81,7 @@ impl Selector {
             Selection::All => frame.track != TrackId::OPUS,
             _ if !frame.track.is_published() => false,
             Selection::Published => true,
-            Selection::MainVideo => is_video(false),
+            Selection::MainVideo => frame.track == TrackId::VIDEO,
             Selection::Program { audio: AudioChoice::MAIN, renditions } => {
                 frame.track.is_main() || is_video(renditions)
             }
@@ -89,12 +92,16 @@ impl Selector {
         is_selected.then_some(Cow::Borrowed(frame))
     }
 
+    /// Passes the selected video and the chosen audio, with a catalog in which that audio is the main track.
     fn with_audio(&mut self, frame: &Frame, choice: AudioChoice, is_video: bool) -> Option<Frame> {
         let [source, own] = &mut self.catalogs;
         let is_overdue = frame.dts - *self.first.get_or_insert(frame.dts) >= CHOICE_TIMEOUT;
         if !Arc::ptr_eq(source, &frame.payload.catalog) || (is_overdue && self.audio.is_none()) {
             (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
-            self.audio = choice.resolve(source).or(is_overdue.then_some(TrackId::AUDIO));
+            self.audio = choice.resolve(source);
+            if self.audio.is_none() && is_overdue {
+                self.audio = Some(TrackId::AUDIO);
+            }
             Arc::make_mut(own).retain(|track| track.id != TrackId::AUDIO);
             if let Some(mut track) = self.audio.and_then(|id| source.get(id)).cloned() {
                 track.id = TrackId::AUDIO;
@@ -103,7 +110,10 @@ impl Selector {
         }
         // After a change of track, the first frames may be behind those of the previous one.
         let is_audio = Some(frame.track) == self.audio && Some(frame.dts) > self.newest_audio;
-        let mut frame = (is_audio || is_video).then(|| frame.clone())?;
+        if !is_audio && !is_video {
+            return None;
+        }
+        let mut frame = frame.clone();
         if is_audio {
             (frame.track, self.newest_audio) = (TrackId::AUDIO, Some(frame.dts));
         }

@@ -29,7 +29,7 @@ impl SilentTrack {
     pub fn new(newest_audio: Option<MediaTime>) -> Option<Self> {
         let (config, track) =
             (AudioConfig::from_aac(&PLAIN_AAC)?, Track::new(TrackId::AUDIO, Codec::Aac, PLAIN_AAC.to_vec()));
-        let silence = Frame::new(&track, (ms(0), ms(0)), false, config.silent_aac_frame()?);
+        let silence = Frame::audio(&track, ms(0), config.silent_aac_frame()?);
         let (run, newest_silence, catalogs) = Default::default();
         Some(Self { silence, sample_rate: config.sample_rate, run, newest_silence, newest_audio, catalogs })
     }

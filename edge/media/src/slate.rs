@@ -1,4 +1,7 @@
-//! A still image and silence in a stream's last format, for the time that its encoder is away.
+//! Plays a slate, which is a still image with silence, while a stream's encoder is away.
+//!
+//! The slate has the stream's last [`Format`], so that players continue. ffmpeg encodes the image once, as a GOP of one
+//! second, and [`Slate`] repeats that GOP and a silent frame with rising timestamps.
 
 use crate::{
     Buffer, Cataloger, Frame, MediaTime, PerTrack, Track, TrackId,
@@ -72,10 +75,10 @@ pub struct Format {
 impl Format {
     /// `None` for video that is not H.264, because HLS players do not follow a change of codec.
     pub fn of(buffer: &Buffer) -> Option<Self> {
-        buffer
-            .frames_from(0)
-            .rfind(|frame| frame.track.is_main())
-            .filter(|frame| !frame.payload.catalog.needs_copy())?;
+        let newest = buffer.frames_from(0).rfind(|frame| frame.track.is_main())?;
+        if newest.payload.catalog.needs_copy() {
+            return None;
+        }
         let audio = buffer.frames_from(buffer.positions().start).rfind(|frame| frame.track == TrackId::AUDIO);
         let config = |frame: &Frame| frame.format().filter(|it| it.codec == Codec::Aac).map(|it| it.config.clone());
         Some(Self { video: VideoFormat::of(buffer), audio: audio.map(|frame| config(frame).unwrap_or_default()) })
@@ -108,7 +111,7 @@ impl Slate {
         let silence = format.audio.iter().flat_map(|own| [&own[..], &PLAIN_AAC]).find_map(|config| {
             let (parsed, track) =
                 (AudioConfig::from_aac(config)?, Track::new(TrackId::AUDIO, Codec::Aac, config.to_vec()));
-            Some((Frame::new(&track, (ms(0), ms(0)), false, parsed.silent_aac_frame()?), parsed.sample_rate))
+            Some((Frame::audio(&track, ms(0), parsed.silent_aac_frame()?), parsed.sample_rate))
         });
         let mut cataloger = Cataloger::default();
         silence.iter().filter_map(|(frame, _)| frame.format()).for_each(|track| cataloger.announce(track));
@@ -128,7 +131,10 @@ impl Slate {
     pub fn next_before(&mut self, until: MediaTime) -> Option<Frame> {
         let PerTrack { audio, video } = &mut self.tracks;
         let track = [video, audio].into_iter().flatten().min_by_key(|track| track.next_at())?;
-        let at = Some(track.next_at()).filter(|at| *at < until)?;
+        let at = track.next_at();
+        if at >= until {
+            return None;
+        }
         let frame = track.frames.get(track.played % track.frames.len())?.clone().at(at);
         track.played += 1;
         Some(frame)

@@ -48,6 +48,16 @@ pub(crate) enum Playout {
     RealTime,
 }
 
+/// Whether a new source starts with frames that the stream already has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Repetition {
+    /// The source is known to be a new publish, so equal frames are not repetitions.
+    Impossible,
+    Possible,
+    /// The source is known to start with such frames, so equal frames are repetitions however late they come.
+    Expected,
+}
+
 /// Turns the source's timestamps into the stream's.
 #[derive(Debug, Default)]
 pub(crate) struct Mapping {
@@ -82,16 +92,14 @@ struct Arrivals {
     first: Duration,
     least_transit: MediaTime,
     /// When transit last fell by [`BURST_GAIN`], and its value then.
-    last_gain: (Duration, MediaTime),
+    gained_at: Duration,
+    transit_at_gain: MediaTime,
 }
 
 #[derive(Debug)]
 pub(crate) struct Splicer<P> {
     playout: Playout,
-    /// False if the source is known to be a new publish, so that equal frames are not repetitions.
-    may_overlap: bool,
-    /// The source is known to start with frames that the stream has, so equal frames are repetitions however late they come.
-    expects_overlap: bool,
+    repetition: Repetition,
     /// Frames and their arrival times.
     held: Vec<(Frame<P>, MediaTime)>,
     held_bytes: usize,
@@ -100,29 +108,22 @@ pub(crate) struct Splicer<P> {
 }
 
 impl<P: Payload + Clone> Splicer<P> {
-    pub(crate) const fn new(playout: Playout, may_overlap: bool) -> Self {
-        Self {
-            playout,
-            may_overlap,
-            expects_overlap: false,
-            held: Vec::new(),
-            held_bytes: 0,
-            arrivals: None,
-            discarded: Vec::new(),
-        }
-    }
-
-    pub(crate) fn expecting_overlap() -> Self {
-        Self { expects_overlap: true, ..Self::new(Playout::Buffered, true) }
+    pub(crate) const fn new(playout: Playout, repetition: Repetition) -> Self {
+        Self { playout, repetition, held: Vec::new(), held_bytes: 0, arrivals: None, discarded: Vec::new() }
     }
 
     pub(crate) fn push(&mut self, now: Duration, frame: Frame<P>) {
         let transit = MediaTime::from(now) - frame.dts;
-        let arrivals =
-            self.arrivals.get_or_insert(Arrivals { first: now, least_transit: transit, last_gain: (now, transit) });
+        let arrivals = self.arrivals.get_or_insert(Arrivals {
+            first: now,
+            least_transit: transit,
+            gained_at: now,
+            transit_at_gain: transit,
+        });
         arrivals.least_transit = arrivals.least_transit.min(transit);
-        if transit + BURST_GAIN <= arrivals.last_gain.1 {
-            arrivals.last_gain = (now, transit);
+        if transit + BURST_GAIN <= arrivals.transit_at_gain {
+            arrivals.gained_at = now;
+            arrivals.transit_at_gain = transit;
         }
         self.held_bytes += frame.payload.size();
         let later = self.held().rev().take_while(|held| frame.payload.precedes(&held.payload)).count();
@@ -150,16 +151,16 @@ impl<P: Payload + Clone> Splicer<P> {
         let estimate = live - MediaTime::from(now) + arrivals.least_transit;
         let timed_out = now.saturating_sub(arrivals.first) >= BURST_TIMEOUT;
         // Buffered playout needs the end of a burst only to find an overlap.
-        let is_appended = self.playout == Playout::Buffered && !self.may_overlap;
+        let is_appended = self.playout == Playout::Buffered && self.repetition == Repetition::Impossible;
         let settled =
-            is_appended || timed_out || self.is_full() || now.saturating_sub(arrivals.last_gain.0) >= SETTLE_TIME;
+            is_appended || timed_out || self.is_full() || now.saturating_sub(arrivals.gained_at) >= SETTLE_TIME;
         if let Some(overlap) = self.overlap(buffer, track, estimate, settled) {
             let certain = overlap.unique && (track == TrackKind::Video || overlap.len >= AUDIO_OVERLAP_MIN);
             // An error in real-time audio would shift it against the video.
             let strict = self.playout == Playout::RealTime && track == TrackKind::Audio;
-            let plausible =
-                (overlap.offset() - estimate).abs() <= if strict { LATENESS_MAX } else { ESTIMATE_ERROR_MAX };
-            if (certain && (overlap.caught_up || self.is_full())) || (settled && (plausible || self.expects_overlap)) {
+            let error_max = if strict { LATENESS_MAX } else { ESTIMATE_ERROR_MAX };
+            let plausible = (overlap.offset() - estimate).abs() <= error_max || self.repetition == Repetition::Expected;
+            if (certain && (overlap.caught_up || self.is_full())) || (settled && plausible) {
                 let (mapping, common) =
                     (Mapping::shift(overlap.offset()), (overlap.known.clone(), overlap.new.clone()));
                 return Some(self.finish(mapping, Some(common)));
@@ -214,7 +215,10 @@ impl<P: Payload + Clone> Splicer<P> {
     ) -> Option<Overlap<'a, P>> {
         let known = || buffer.frames_from(0).filter(move |frame| frame.track == TrackId::main(track));
         let last_known = known().rev().find_map(|frame| frame.payload.fingerprint())?;
-        if !self.may_overlap || (!settled && self.held().next_back()?.payload.fingerprint()? != last_known) {
+        if self.repetition == Repetition::Impossible {
+            return None;
+        }
+        if !settled && self.held().next_back()?.payload.fingerprint()? != last_known {
             return None;
         }
         overlap::find(known(), self.held().filter(|frame| frame.track == TrackId::main(track)), estimate)
@@ -235,7 +239,11 @@ impl<P: Payload + Clone> Splicer<P> {
         let decoded = buffer.end()? - self.seek_entry_point(track)?;
         let video_pts = |frame: &Frame<P>| (frame.track == TrackId::VIDEO).then_some(frame.pts);
         let (last, first) = (buffer.frames_from(0).filter_map(video_pts).max(), self.held().find_map(video_pts));
-        Some(last.zip(first).map_or(decoded, |(last, first)| decoded.max(last - first)) + gap(buffer))
+        let offset = match (last, first) {
+            (Some(last), Some(first)) => decoded.max(last - first),
+            _ => decoded,
+        };
+        Some(offset + gap(buffer))
     }
 
     fn skip_late_audio(&mut self, end: MediaTime, live: MediaTime, offset: MediaTime) -> Option<Mapping> {

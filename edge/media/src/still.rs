@@ -15,8 +15,9 @@ use std::time::Duration;
 
 /// Video has paused when audio has advanced this far without it.
 const PAUSE_MIN: MediaTime = ms(400);
-/// The same for video whose frames are regularly further apart, and for video that has turned out to arrive in bursts.
+/// Video whose frames are regularly further apart gets up to this long before it counts as paused.
 const SLOW_PAUSE_MAX: MediaTime = ms(2_000);
+/// Video that has turned out to arrive in bursts gets up to this long.
 const BURST_PAUSE_MAX: MediaTime = ms(10_000);
 /// Audio that arrives within this time after video may only be a batch.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(200);
@@ -45,7 +46,9 @@ struct Gop {
     sent_at: MediaTime,
     /// All frames and their size, unless they exceed the limits.
     frames: Option<(Vec<Frame>, usize)>,
+    /// The last frame in decoding order.
     decoded: Frame,
+    /// The last frame in presentation order.
     shown: Frame,
     /// The distances between the last three frames.
     steps: [MediaTime; 2],
@@ -55,12 +58,17 @@ struct Gop {
 }
 
 impl Gop {
+    /// The data of a frame that shows the last picture again.
     fn repeat(&self) -> Option<Vec<u8>> {
+        if self.delay() > REORDERING_MAX {
+            return None;
+        }
         let config = DecoderConfig::parse(&self.keyframe.format()?.config)?;
-        let sps = config.units(self.keyframe.data(), true).filter_map(Sps::parse).last()?;
-        let [decoded, shown] = [&self.decoded, &self.shown]
-            .map(|frame| config.units(frame.data(), false).filter(|unit| h264::is_slice(h264::unit_type(unit))).last());
-        h264::repeat(&sps, decoded?, shown?).filter(|_| self.delay() <= REORDERING_MAX)
+        let sps = config.sets().chain(config.sample_units(self.keyframe.data())).filter_map(Sps::parse).last()?;
+        let is_slice = |unit: &&[u8]| h264::is_slice(h264::unit_type(unit));
+        let decoded = config.sample_units(self.decoded.data()).filter(is_slice).last()?;
+        let shown = config.sample_units(self.shown.data()).filter(is_slice).last()?;
+        h264::repeat(&sps, decoded, shown)
     }
 
     fn step(&self) -> MediaTime {
@@ -73,7 +81,10 @@ impl Gop {
 
     /// Repeats the last frame after `last` and up to `until`, and advances `last` to the newest repeat.
     fn fill(&self, last: &mut Option<MediaTime>, until: MediaTime, out: &mut Vec<Frame>) -> Option<()> {
-        let mut next = Some(last.unwrap_or(self.decoded.dts) + self.repeat_interval()).filter(|next| *next <= until)?;
+        let mut next = last.unwrap_or(self.decoded.dts) + self.repeat_interval();
+        if next > until {
+            return None;
+        }
         let repeat = self.keyframe.with_data(self.repeat()?);
         while next <= until {
             out.push(Frame { dts: next, pts: next + self.delay(), keyframe: false, ..repeat.clone() });
@@ -90,8 +101,11 @@ impl Gop {
 
     /// The frames in fast motion from `start` on. They leave the decoder as it was, if they start with an IDR frame.
     fn replay(&self, start: MediaTime) -> Option<Vec<Frame>> {
-        h264::is_idr(h264::length_prefixed(self.keyframe.data(), 4)).filter(|is_idr| *is_idr)?;
-        let (frames, _) = self.frames.as_ref().filter(|(frames, _)| frames.is_sorted_by_key(|frame| frame.pts))?;
+        let is_idr = h264::is_idr(h264::length_prefixed(self.keyframe.data(), 4))?;
+        let (frames, _) = self.frames.as_ref()?;
+        if !is_idr || !frames.is_sorted_by_key(|frame| frame.pts) {
+            return None;
+        }
         let retime = |(index, frame): (i64, &Frame)| Frame {
             dts: start + ms(index),
             pts: start + ms(index) + self.delay(),
@@ -138,7 +152,10 @@ impl StillFiller {
 
     /// Returns the frame's timestamp, which follows those of the repeats.
     fn video(&mut self, now: Duration, frame: Frame) -> MediaTime {
-        self.filled_until = self.filled_until.filter(|until| frame.dts <= *until).map(|until| until + STEP_MIN);
+        self.filled_until = match self.filled_until {
+            Some(until) if frame.dts <= until => Some(until + STEP_MIN),
+            Some(_) | None => None,
+        };
         let dts = self.filled_until.unwrap_or(frame.dts);
         let previous = self.gop.take().filter(|_| frame.codec() == Codec::H264);
         let steps = previous.as_ref().map_or_else(Default::default, |gop| [gop.steps[1], frame.dts - gop.decoded.dts]);
@@ -169,22 +186,33 @@ impl StillFiller {
 
     /// Repeats lag behind the audio. Without the last ones, a long frame would end the pause, and HLS parts would end inside it.
     fn fill_before(&mut self, frame: &Frame, out: &mut Vec<Frame>) -> Option<()> {
-        let gop = self.gop.as_ref().filter(|gop| gop.keyframe.format() == frame.format())?;
-        self.filled_until.filter(|until| frame.dts - *until <= PAUSE_MIN)?;
+        let gop = self.gop.as_ref()?;
+        if gop.keyframe.format() != frame.format() || frame.dts - self.filled_until? > PAUSE_MIN {
+            return None;
+        }
         let until = frame.dts.min(frame.pts - gop.delay()) - REPEAT_GAP_MIN;
         gop.fill(&mut self.filled_until, until, out)
     }
 
+    /// If the video has paused, continues it up to shortly before the timestamp `audio`.
     fn fill(&mut self, now: Duration, audio: MediaTime, out: &mut Vec<Frame>) -> Option<()> {
-        let gop = self.gop.as_mut().filter(|gop| now.saturating_sub(gop.arrived_at) >= ARRIVAL_TIMEOUT)?;
+        let gop = self.gop.as_mut()?;
+        if now.saturating_sub(gop.arrived_at) < ARRIVAL_TIMEOUT {
+            return None;
+        }
         let pause = audio - gop.lag? - gop.decoded.dts;
         let burst = (self.burst + self.burst + PAUSE_MIN).min(BURST_PAUSE_MAX);
         if pause < burst.max((gop.step() + gop.step()).min(SLOW_PAUSE_MAX)) {
             return None;
         }
         let until = gop.decoded.dts + pause - REPEAT_LAG;
-        if let Some(last) = self.filled_until.filter(|last| *last - gop.sent_at >= REPLAY_INTERVAL) {
-            let start = Some(last + gop.repeat_interval()).filter(|start| *start <= until)?;
+        if let Some(last) = self.filled_until
+            && last - gop.sent_at >= REPLAY_INTERVAL
+        {
+            let start = last + gop.repeat_interval();
+            if start > until {
+                return None;
+            }
             let replay = gop.replay(start)?;
             self.filled_until = Some(start + ms(replay.len().try_into().ok()?) - ms(1));
             gop.sent_at = start;

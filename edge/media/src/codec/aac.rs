@@ -1,4 +1,8 @@
-//! Frame durations, silence, channel checks and ADTS framing of AAC (ISO/IEC 14496-3, 1.6.2.1, 1.A.2 and 4.4.1).
+//! Reads and writes the configuration of AAC, without decoding any audio (ISO/IEC 14496-3, 1.6.2.1, 1.A.2 and 4.4.1).
+//!
+//! FLV and MP4 keep it apart from the frames, as a [`Config`]. MPEG-TS repeats it before each frame, as an
+//! [`AdtsHeader`]. It gives a frame's duration and the format of silence. Encoders omit it or get its channels wrong,
+//! so it can also be inferred from the frames.
 
 mod elements;
 mod guard;
@@ -13,7 +17,10 @@ use super::audio::{AAC_SAMPLE_RATES, AudioConfig, aac_sample_rate, pack_bits};
 use crate::MediaTime;
 use h264_reader::rbsp::{BitRead as _, BitReader};
 
+/// Audio object types: AAC-LC, and the two versions of HE-AAC.
 const LC: u8 = 2;
+const HE: u8 = 5;
+const HE_V2: u8 = 29;
 const ADTS_HEADER_LEN: usize = 7;
 /// ADTS has 13 bits for the length, which includes its header and a program config element.
 pub(crate) const FRAME_LEN_MAX: usize = 8_000;
@@ -39,7 +46,7 @@ impl Config {
         let rate_index = AAC_SAMPLE_RATES.iter().position(|rate| *rate == core_rate)?.try_into().ok()?;
         let channel_configuration = bits.read_var(4, "channelConfiguration").ok()?;
         let mut output_rate = core_rate;
-        if matches!(object_type, 5 | 29) {
+        if matches!(object_type, HE | HE_V2) {
             output_rate = aac_sample_rate(&mut bits).filter(|rate| AAC_SAMPLE_RATES.contains(rate))?;
             object_type = bits.read_var(5, "audioObjectType").ok()?;
         }
@@ -48,7 +55,7 @@ impl Config {
         let frame_duration = MediaTime::from_ticks(if flags & 4 == 0 { 1_024 } else { 960 }, core_rate);
         // Without the element here, the frames have it.
         let program_config =
-            (channel_configuration == 0).then(|| program_config(&mut bits)).flatten().unwrap_or_default();
+            if channel_configuration == 0 { program_config(&mut bits).unwrap_or_default() } else { Vec::new() };
         let fits = (1..=4).contains(&object_type) && channel_configuration < 8 && config.len() <= CONFIG_LEN_MAX;
         fits.then_some(Self {
             output_rate,
@@ -80,7 +87,10 @@ impl Config {
     /// The right configuration for a frame of AAC-LC, if this one confuses mono and stereo.
     pub(crate) fn with_channels_of(&self, frame: &[u8]) -> Option<[u8; 2]> {
         let is_plain = self.object_type == LC && self.frame_duration == MediaTime::from_ticks(1_024, self.output_rate);
-        let layout = elements::layout(self, frame).ok().filter(|layout| is_plain && !layout.has_sbr)?;
+        let layout = elements::layout(self, frame).ok()?;
+        if !is_plain || layout.has_sbr {
+            return None;
+        }
         match (self.channel_configuration, layout.channels) {
             (1, 2) => Some(self.core(2)),
             (2, 1) => Some(self.core(1)),
@@ -92,19 +102,26 @@ impl Config {
     pub(crate) fn infer<'a>(
         duration: MediaTime,
         count: usize,
-        mut frames: impl Iterator<Item = &'a [u8]>,
+        frames: impl Iterator<Item = &'a [u8]>,
     ) -> Option<[u8; 2]> {
         let samples = i64::try_from(count).ok()? * 1_024;
         let error = |(_, rate): &(u8, u32)| (MediaTime::from_ticks(samples, *rate) - duration).abs();
         let (rate_index, _) = (0..).zip(AAC_SAMPLE_RATES).min_by_key(error)?;
         let config = Self::parse(&[LC << 3 | rate_index >> 1, rate_index << 7])?;
-        frames.try_fold(None, |known, frame| {
-            let channels = match elements::layout(&config, frame).ok()?.channels {
+        // All frames must agree on the channels.
+        let mut inferred = None;
+        for frame in frames {
+            let channel_configuration = match elements::layout(&config, frame).ok()?.channels {
+                channels @ 1..=6 => u8::try_from(channels).ok()?,
                 8 => 7,
-                channels => u8::try_from(channels).ok().filter(|channels| (1..=6).contains(channels))?,
+                _ => return None,
             };
-            Some(Some(config.core(channels))).filter(|found| known.is_none() || known == *found)
-        })?
+            let found = config.core(channel_configuration);
+            if *inferred.get_or_insert(found) != found {
+                return None;
+            }
+        }
+        inferred
     }
 
     /// The `AudioSpecificConfig` of AAC-LC at the core's sample rate.

@@ -70,7 +70,7 @@ impl Nal {
 /// The width and height in the first SPS of the record, or else of the keyframe.
 pub(super) fn size(config: &[u8], keyframe: &[u8]) -> Option<(u32, u32)> {
     let config = DecoderConfig::parse(config);
-    let sets = config.iter().flat_map(|config| config.units(&[], true));
+    let sets = config.iter().flat_map(|config| config.sets());
     let units: Vec<_> = sets.chain(length_prefixed(keyframe, 4)).collect();
     DecoderConfig::from_sets(&units).dimensions()
 }

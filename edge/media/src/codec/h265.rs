@@ -1,10 +1,14 @@
-//! H.265 parameter sets (ITU-T H.265, 7.3.2.2) and their description in MP4 (ISO/IEC 14496-15, 8.3.3 and annex E).
+//! Reads the profile and size of H.265 video from its parameter sets (ITU-T H.265, 7.3.2.2).
+//!
+//! From those it builds the `hvcC` record and the codec string that describe the video in MP4 (ISO/IEC 14496-15, 8.3.3
+//! and annex E).
 
 use super::{h264::length_prefixed, nal::Syntax};
 use h264_reader::rbsp::{BitRead, BitReader, BitReaderError, ByteReader};
 use mp4_atom::{HvcCArray, Hvcc};
 use std::ops::RangeInclusive;
 
+// These are types of NAL units (table 7-1).
 const SKIPPED_LEADING: RangeInclusive<u8> = 8..=9;
 pub(super) const RANDOM_ACCESS: RangeInclusive<u8> = 16..=21;
 pub(super) const VPS: u8 = 32;
@@ -24,11 +28,14 @@ pub fn is_leading(sample: &[u8]) -> bool {
 
 /// The width and height in an `hvcC` record.
 pub fn size(config: &[u8]) -> Option<(u32, u32)> {
-    Some(describe_record(config)?.1)
+    let (_, dimensions) = describe_record(config)?;
+    Some(dimensions)
 }
 
 fn describe_record(config: &[u8]) -> Option<(Hvcc, (u32, u32))> {
-    describe(&Syntax::H265.read_record(config)?.1.iter().map(Vec::as_slice).collect::<Vec<_>>())
+    let (_, sets) = Syntax::H265.read_record(config)?;
+    let sets: Vec<_> = sets.iter().map(Vec::as_slice).collect();
+    describe(&sets)
 }
 
 /// The decoder configuration, width and height. They come from the SPS, because SRS leaves fields of its own record empty.

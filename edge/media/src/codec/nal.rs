@@ -55,7 +55,7 @@ impl Syntax {
     pub(crate) fn read_record(self, mut record: &[u8]) -> Option<(usize, Vec<Vec<u8>>)> {
         if self == Self::H264 {
             let config = h264::DecoderConfig::parse(record)?;
-            return Some((config.length_size(), config.units(&[], true).map(<[u8]>::to_vec).collect()));
+            return Some((config.length_size(), config.sets().map(<[u8]>::to_vec).collect()));
         }
         if record.len() > RECORD_LEN_MAX {
             return None;

@@ -1,4 +1,7 @@
-//! VP9 keyframe headers (VP9 bitstream specification, 6.2) and their description in MP4 (VP Codec ISO Media File Format Binding).
+//! Reads the header of a VP9 keyframe (VP9 bitstream specification, 6.2).
+//!
+//! VP9 has no parameter sets, so the `vpcC` record that describes it in MP4 is built from that header (VP Codec ISO
+//! Media File Format Binding).
 
 use h264_reader::rbsp::{BitRead as _, BitReader};
 use mp4_atom::{Atom as _, VpcC};
@@ -14,7 +17,8 @@ const VERSION_AND_FLAGS_LEN: usize = 4;
 
 /// The `vpcC` record of a keyframe, without the box's version and flags.
 pub fn config(keyframe: &[u8]) -> Option<Vec<u8>> {
-    write_record(&describe(keyframe)?.0)
+    let (vpcc, _) = describe(keyframe)?;
+    write_record(&vpcc)
 }
 
 /// A superframe has its index at the end, so this reads its first frame.
@@ -24,7 +28,8 @@ pub fn is_keyframe(frame: &[u8]) -> bool {
 
 /// Width and height, which the `vpcC` record does not have.
 pub fn size(keyframe: &[u8]) -> Option<(u32, u32)> {
-    Some(describe(keyframe)?.1)
+    let (_, dimensions) = describe(keyframe)?;
+    Some(dimensions)
 }
 
 /// As in the `codecs` parameter.
@@ -43,13 +48,20 @@ pub(crate) fn write_record(vpcc: &VpcC) -> Option<Vec<u8>> {
 pub(crate) fn describe(frame: &[u8]) -> Option<(VpcC, (u32, u32))> {
     let mut bits = BitReader::new(frame);
     let mut read = |count| bits.read_var::<u32>(count, "uncompressed_header").ok();
-    read(2).filter(|marker| *marker == FRAME_MARKER)?;
+    if read(2)? != FRAME_MARKER {
+        return None;
+    }
     let profile = read(1)? | read(1)? << 1;
     // A reserved bit in profile 3, `show_existing_frame` and `frame_type`
-    read(if profile == 3 { 3 } else { 2 }).filter(|flags| *flags == 0)?;
+    let flags = read(if profile == 3 { 3 } else { 2 })?;
+    if flags != 0 {
+        return None;
+    }
     // `show_frame` and `error_resilient_mode`
     read(2)?;
-    read(24).filter(|code| *code == SYNC_CODE)?;
+    if read(24)? != SYNC_CODE {
+        return None;
+    }
     let bit_depth = if profile >= 2 { 10 + 2 * read(1)? } else { 8 };
     let color_space = read(3)?;
     let video_full_range_flag = color_space == RGB || read(1)? == 1;

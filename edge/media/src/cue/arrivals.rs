@@ -1,4 +1,8 @@
-//! Takes cues past the timeline and the splicer. Each waits for the frame that follows it, or for the next one that is written.
+//! Keeps a source's cues in step with its frames on their way into the buffer.
+//!
+//! The timeline and the splicer move frames and may drop them, and cues pass neither. So a cue is first *placed* at the
+//! frame that follows it, and moved as far as the timeline has moved that frame. It is then *written* before that frame,
+//! or before the next one that reaches the buffer.
 
 use super::{Cue, FRAME_DISTANCE_MAX, QUEUE_MAX, Seen};
 use crate::{Buffer, Frame, MediaTime, splice::ROUNDING};
@@ -7,7 +11,7 @@ use std::collections::VecDeque;
 #[derive(Debug, Default)]
 pub(crate) struct Arrivals {
     seen: Seen,
-    /// With the source's timestamps.
+    /// The cues that wait for a frame, with the source's timestamps.
     arrived: Vec<(Cue, MediaTime)>,
     placed: VecDeque<Placed>,
     has_keyframe: bool,
@@ -16,17 +20,29 @@ pub(crate) struct Arrivals {
 #[derive(Debug)]
 struct Placed {
     cue: Cue,
-    /// Its time, and the decode timestamp of its frame. `None` once the source has changed.
-    times: Option<(MediaTime, MediaTime)>,
+    /// This is `None` once the source has changed.
+    times: Option<CueTimes>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct CueTimes {
+    pts: MediaTime,
+    /// The decode timestamp of the frame that the cue precedes.
+    frame_dts: MediaTime,
 }
 
 impl Arrivals {
     pub(crate) fn push(&mut self, frame: &Frame) {
         let has_room = self.arrived.len() + self.placed.len() < QUEUE_MAX;
-        self.arrived.extend(frame.cue().filter(|cue| has_room && self.seen.insert(cue.id)).map(|cue| (cue, frame.pts)));
+        if let Some(cue) = frame.cue()
+            && has_room
+            && self.seen.insert(cue.id)
+        {
+            self.arrived.push((cue, frame.pts));
+        }
     }
 
-    /// The timeline has moved `frame` by `shift`.
+    /// Places the waiting cues at `frame`, which the timeline has moved by `shift`.
     pub(crate) fn place(&mut self, frame: &Frame, shift: MediaTime) {
         if self.arrived.is_empty() || !frame.anchors_cues() {
             return;
@@ -35,9 +51,9 @@ impl Arrivals {
             // A source that starts within a GOP has sent later cues before its first keyframe repeats this one.
             let pts = frame.pts.min(pts + shift);
             let is_later =
-                |known: &&Placed| known.cue.id > cue.id && known.times.is_some_and(|(at, _)| at + ROUNDING >= pts);
+                |known: &&Placed| known.cue.id > cue.id && known.times.is_some_and(|times| times.pts + ROUNDING >= pts);
             let index = self.placed.len() - self.placed.iter().rev().take_while(is_later).count();
-            self.placed.insert(index, Placed { cue, times: Some((pts, frame.dts)) });
+            self.placed.insert(index, Placed { cue, times: Some(CueTimes { pts, frame_dts: frame.dts }) });
         }
     }
 
@@ -52,16 +68,19 @@ impl Arrivals {
         if !self.has_keyframe && !frame.is_independent() {
             return;
         }
-        let is_due = |placed: &mut Placed| frame.anchors_cues() && placed.times.is_none_or(|(_, dts)| dts <= frame.dts);
+        let is_due =
+            |placed: &mut Placed| frame.anchors_cues() && placed.times.is_none_or(|times| times.frame_dts <= frame.dts);
         while let Some(Placed { cue, times }) = self.placed.pop_front_if(is_due) {
-            let pts = times.map_or(frame.pts, |(pts, _)| pts.min(frame.pts)) + (dts - frame.dts);
+            let source_pts = times.map_or(frame.pts, |times| times.pts.min(frame.pts));
+            let pts = source_pts + (dts - frame.dts);
             // The edges of twins give different IDs to the cues of their encoder.
             let is_twin = |known: &Frame| {
                 Some(known.dts) <= overlap_end
                     && (known.pts - pts).abs() <= ROUNDING
                     && known.cue().is_some_and(|known| Cue { id: cue.id, ..known } == cue)
             };
-            if Some(pts - FRAME_DISTANCE_MAX) > overlap_end || !buffer.frames_from(0).any(is_twin) {
+            let is_past_overlap = overlap_end.is_none_or(|end| pts - FRAME_DISTANCE_MAX > end);
+            if is_past_overlap || !buffer.frames_from(0).any(is_twin) {
                 let mut cue = Frame { dts, ..cue.to_frame(pts) };
                 cue.payload.stamp = frame.payload.stamp;
                 buffer.append(cue);

@@ -1,4 +1,8 @@
 //! Holds a publisher's cues until their frames leave ingest.
+//!
+//! An encoder *announces* a cue ahead of time, on its own clock. When a frame reaches that time, the cue is *placed* on
+//! the stream's timeline. It leaves before the first suitable frame that is not earlier. Ad markers that the encoder
+//! repeats or cancels are dropped on the way.
 
 use super::{
     Cue, CueKind, DATA_LEN_MAX, FRAME_DISTANCE_MAX, QUEUE_MAX,
@@ -15,10 +19,11 @@ const MARKER_COPY_WINDOW: MediaTime = ms(2_000);
 
 #[derive(Debug, Default)]
 pub struct Scheduler {
-    /// With the encoder's timestamps, in their order.
+    /// The cues that no frame has reached yet, with the encoder's timestamps and in their order.
     announced: VecDeque<(Cue, MediaTime)>,
-    /// With those of the timeline.
+    /// The cues that are due, with timestamps of the timeline.
     placed: VecDeque<(Cue, MediaTime)>,
+    /// The data and time of the newest ad marker.
     last_marker: Option<(Bytes, MediaTime)>,
     /// The time of the newest cue that has left. No later cue gets an earlier one.
     position: Option<MediaTime>,
@@ -35,27 +40,34 @@ impl Scheduler {
             };
             self.announced.retain(|(known, _)| !splice(known).is_some_and(is_replaced));
         }
-        let fits = cue.data.len() <= DATA_LEN_MAX && self.announced.len() + self.placed.len() < QUEUE_MAX;
-        if fits {
-            let pts = pts.unwrap_or(MediaTime::MIN);
-            self.announced.insert(self.announced.partition_point(|(_, known)| *known <= pts), (cue, pts));
+        if cue.data.len() > DATA_LEN_MAX || self.announced.len() + self.placed.len() >= QUEUE_MAX {
+            return false;
         }
-        fits
+        let pts = pts.unwrap_or(MediaTime::MIN);
+        let index = self.announced.partition_point(|(_, known)| *known <= pts);
+        self.announced.insert(index, (cue, pts));
+        true
     }
 
-    /// The timeline has moved `frame` from the encoder's timestamp `from`.
+    /// Places the cues that are due at `frame`, which the timeline has moved from the encoder's timestamp `from`.
     pub fn place(&mut self, frame: &Frame, from: MediaTime) {
         if !frame.track.is_main() {
             return;
         }
         let is_due = |(_, pts): &(Cue, MediaTime)| *pts <= from || *pts > from + LEAD_MAX;
-        while let Some((cue, pts)) = self.announced.iter().position(is_due).and_then(|at| self.announced.remove(at)) {
-            let age = Some(from - pts).filter(|age| age.abs() <= FRAME_DISTANCE_MAX);
-            let pts = frame.pts - age.unwrap_or_default();
-            let previous = (cue.kind == CueKind::Scte35).then(|| self.last_marker.replace((cue.data.clone(), pts)));
-            if previous.flatten().is_none_or(|(data, at)| data != cue.data || pts - at > MARKER_COPY_WINDOW) {
-                self.placed.push_back((cue, pts));
+        while let Some(index) = self.announced.iter().position(is_due)
+            && let Some((cue, announced_pts)) = self.announced.remove(index)
+        {
+            let age = from - announced_pts;
+            let pts = if age.abs() <= FRAME_DISTANCE_MAX { frame.pts - age } else { frame.pts };
+            if cue.kind == CueKind::Scte35 {
+                let previous = self.last_marker.replace((cue.data.clone(), pts));
+                let is_copy = previous.is_some_and(|(data, at)| data == cue.data && pts - at <= MARKER_COPY_WINDOW);
+                if is_copy {
+                    continue;
+                }
             }
+            self.placed.push_back((cue, pts));
         }
     }
 
@@ -64,8 +76,10 @@ impl Scheduler {
         if !frame.anchors_cues() || Some(frame.pts) < self.position {
             return None;
         }
-        let (cue, pts) =
-            self.placed.pop_front_if(|(_, pts)| *pts <= frame.pts).or_else(|| Some((posted()?, frame.pts)))?;
+        let (cue, pts) = match self.placed.pop_front_if(|(_, pts)| *pts <= frame.pts) {
+            Some(placed) => placed,
+            None => (posted()?, frame.pts),
+        };
         self.position = self.position.max(Some(pts));
         Some((cue, self.position?))
     }

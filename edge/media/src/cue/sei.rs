@@ -1,4 +1,6 @@
-//! Cues as unregistered user data in H.264. docs/captions.md describes the payload.
+//! Carries cues inside H.264, as an SEI unit of unregistered user data.
+//!
+//! That takes them through SRS and to WebRTC viewers. docs/captions.md describes the payload.
 
 pub use crate::codec::h264::user_data::insert;
 
@@ -29,6 +31,10 @@ pub fn extract(frame: &mut Frame) -> Option<Vec<(MediaTime, Cue)>> {
 }
 
 fn parse(mut payload: Bytes) -> Vec<(MediaTime, Cue)> {
-    let entries = std::iter::from_fn(|| Some((ms(payload.try_get_u16().ok()?.into()), Cue::read(&mut payload)?)));
+    let entries = std::iter::from_fn(|| {
+        let age = ms(payload.try_get_u16().ok()?.into());
+        let cue = Cue::read(&mut payload)?;
+        Some((age, cue))
+    });
     entries.take(QUEUE_MAX).collect()
 }

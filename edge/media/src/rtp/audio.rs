@@ -1,4 +1,4 @@
-//! The audio packets of a stream's viewers.
+//! Numbers the audio packets that all WebRTC viewers of a stream get.
 //!
 //! GSO allows one shorter packet after those of a video frame. For a large audience, the Opus frames that have waited for it are therefore joined
 //! into one packet (RFC 6716, section 3.2.5). A number is given once, and always stands for the same bytes.
@@ -12,6 +12,14 @@ const JOINED_TICKS_MAX: u32 = 2_880;
 /// The frames of a joined packet. With its header it is no longer than a fragment of video.
 const JOINED_LEN_MAX: usize = 1_150;
 
+/// Whether Opus frames that are waiting together share a packet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AudioPacking {
+    Separate,
+    Joined,
+}
+
+/// One packet as viewers get it.
 #[derive(Debug)]
 struct Entry {
     /// The stream's packets in it.
@@ -31,7 +39,7 @@ pub struct ViewerAudio {
 
 impl ViewerAudio {
     /// Takes the stream's new packets. A missing one gets a number of its own, under which it is sent if it arrives late.
-    pub fn update(&mut self, stream: &Stream, joins: bool) {
+    pub fn update(&mut self, stream: &Stream, packing: AudioPacking) {
         let buffered = stream.sequences(Audio);
         if self.next == 0 {
             self.first = buffered.start;
@@ -42,9 +50,16 @@ impl ViewerAudio {
         self.next = self.next.max(buffered.start);
         while self.next < buffered.end {
             let waiting = (self.next..buffered.end).map_while(|number| stream.packet(Audio, number));
-            let (count, joined) = joins.then(|| join(waiting)).flatten().unzip();
-            let end = self.next + count.unwrap_or(1);
-            self.entries.push_back(Entry { sources: std::mem::replace(&mut self.next, end)..end, joined });
+            let joined = match packing {
+                AudioPacking::Joined => join(waiting),
+                AudioPacking::Separate => None,
+            };
+            let entry = match joined {
+                Some((count, payload)) => Entry { sources: self.next..self.next + count, joined: Some(payload) },
+                None => Entry { sources: self.next..self.next + 1, joined: None },
+            };
+            self.next = entry.sources.end;
+            self.entries.push_back(entry);
         }
     }
 
@@ -63,14 +78,18 @@ impl ViewerAudio {
     /// The number of the packet that has this one of the stream.
     pub fn sequence_of(&self, source: u64) -> Option<u64> {
         let index = self.entries.partition_point(|entry| entry.sources.end <= source);
-        self.entries.get(index).filter(|entry| entry.sources.contains(&source)).map(|_| self.first + index as u64)
+        let entry = self.entries.get(index)?;
+        entry.sources.contains(&source).then(|| self.first + index as u64)
     }
 }
 
 /// Joins the leading packets that have one frame each, of the same mode and without a gap. Returns how many, if those are several.
 fn join<'a>(packets: impl Iterator<Item = Packet<'a>>) -> Option<(u64, Box<[u8]>)> {
     let mut packets = packets.peekable();
-    let (toc, start) = packets.peek().and_then(|first| Some((*first.payload.first()?, first.timestamp)))?;
+    let first = packets.peek()?;
+    // The first byte of an Opus packet, its table of contents, gives its mode and how many frames it has.
+    let toc = *first.payload.first()?;
+    let start = first.timestamp;
     let (mut ticks, mut len) = (0, 0);
     let frame = |packet: Packet<'a>| {
         let frame = packet.payload.strip_prefix(&[toc]).filter(|frame| !frame.is_empty())?;
@@ -79,13 +98,21 @@ fn join<'a>(packets: impl Iterator<Item = Packet<'a>>) -> Option<(u64, Box<[u8]>
         (follows && ticks <= JOINED_TICKS_MAX && len <= JOINED_LEN_MAX).then_some(frame)
     };
     let frames: Vec<_> = packets.map_while(frame).collect();
-    let (_, leading) = frames.split_last().filter(|(_, leading)| toc & 3 == 0 && !leading.is_empty())?;
+    let (_, leading) = frames.split_last()?;
+    let has_one_frame_each = toc & 3 == 0;
+    if !has_one_frame_each || leading.is_empty() {
+        return None;
+    }
     // Code 3 with variable lengths, of which the last is implied.
     let mut joined = vec![toc | 3, 0x80 | u8::try_from(frames.len()).ok()?];
     for len in leading.iter().map(|frame| frame.len()) {
         let first = len.min(252 + len % 4);
         joined.push(u8::try_from(first).ok()?);
-        joined.extend((len >= 252).then(|| u8::try_from((len - first) / 4).ok()).flatten());
+        if len >= 252
+            && let Ok(second) = u8::try_from((len - first) / 4)
+        {
+            joined.push(second);
+        }
     }
     joined.extend(frames.concat());
     Some((frames.len() as u64, joined.into()))
@@ -146,10 +173,10 @@ mod tests {
         };
         let (mut audio, joined) = (ViewerAudio::default(), |a, b| Some(vec![TOC | 3, 0x82, 1, a, b]));
         receive(&mut stream, &[1, 2, 4, 5]);
-        audio.update(&stream, true);
+        audio.update(&stream, AudioPacking::Joined);
         assert_eq!(payloads(&audio, &stream), [joined(1, 2), None, joined(4, 5)]);
         receive(&mut stream, &[3, 6, 7]);
-        audio.update(&stream, false);
+        audio.update(&stream, AudioPacking::Separate);
         let single = |number| Some(vec![TOC, number]);
         assert_eq!(payloads(&audio, &stream), [joined(1, 2), single(3), joined(4, 5), single(6), single(7)]);
         assert_eq!(audio.sequence_of(stream.sequences(Audio).start + 2), Some(audio.sequences().start + 1));

@@ -37,8 +37,8 @@ impl Bridge {
     pub fn video(&mut self, now: Duration, frame: &Frame, received: Option<MediaTime>) -> Option<Frame<Packets>> {
         let format = frame.format().filter(|format| format.codec == Codec::H264)?;
         let config = DecoderConfig::parse(&format.config)?;
-        let has = |wanted: Nal| config.units(frame.data(), false).any(|unit| Nal::parse(unit) == Some(wanted));
-        let keyframe = is_idr(config.units(frame.data(), false))?
+        let has = |wanted: Nal| config.sample_units(frame.data()).any(|unit| Nal::parse(unit) == Some(wanted));
+        let keyframe = is_idr(config.sample_units(frame.data()))?
             || (frame.keyframe && (has(Nal::ISlice) || has(Nal::RecoveryPoint)));
         self.has_keyframe |= keyframe;
         if !self.has_keyframe || Self::is_b_frame(frame) {

@@ -10,12 +10,19 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Seconds from 1900 to 1970.
 const NTP_UNIX_EPOCH: u64 = 2_208_988_800;
 
+/// The least arrival time minus timestamp, in the current and the previous window.
+#[derive(Debug, Clone, Copy)]
+struct LeastTransit {
+    current: MediaTime,
+    previous: MediaTime,
+}
+
 /// Follows the source's sender reports. SRS sends none, so the frames with the least delay stand in for them.
 #[derive(Debug, Default)]
 pub struct Clock {
+    /// The NTP timestamp and the media time of the source's last report.
     reported: Option<(u64, MediaTime)>,
-    /// The least arrival time minus timestamp, in the current and the previous window.
-    transit: Option<(MediaTime, MediaTime)>,
+    transit: Option<LeastTransit>,
     window_end: Duration,
     last_arrival: Duration,
 }
@@ -31,8 +38,10 @@ impl Clock {
 
     pub fn arrive(&mut self, now: Duration, time: MediaTime) {
         let transit = MediaTime::from(now) - time;
-        let paused = now.saturating_sub(std::mem::replace(&mut self.last_arrival, now)) >= PAUSE;
-        let (current, previous) = self.transit.get_or_insert((transit, transit));
+        let paused = now.saturating_sub(self.last_arrival) >= PAUSE;
+        self.last_arrival = now;
+        let LeastTransit { current, previous } =
+            self.transit.get_or_insert(LeastTransit { current: transit, previous: transit });
         if paused || now >= self.window_end {
             *previous = std::mem::replace(current, transit);
             let aligned = Duration::from_secs((now.as_secs() / WINDOW_SECONDS + 1) * WINDOW_SECONDS);
@@ -57,7 +66,7 @@ impl Clock {
     }
 
     pub(super) fn least_transit(&self) -> Option<MediaTime> {
-        self.transit.map(|(current, previous)| current.min(previous))
+        self.transit.map(|least| least.current.min(least.previous))
     }
 }
 

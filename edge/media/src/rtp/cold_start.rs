@@ -38,10 +38,10 @@ impl CachedGop {
         }
         let format = frame.format().filter(|format| format.codec == Codec::H264);
         let config = format.and_then(|format| DecoderConfig::parse(&format.config)).ok_or(Unusable::NotH264)?;
-        if config.units(frame.data(), false).any(|unit| Nal::parse(unit) == Some(Nal::BSlice)) {
+        if config.sample_units(frame.data()).any(|unit| Nal::parse(unit) == Some(Nal::BSlice)) {
             return Err(Unusable::BFrames);
         }
-        let keyframe = is_idr(config.units(frame.data(), false)) == Some(true);
+        let keyframe = is_idr(config.sample_units(frame.data())) == Some(true);
         if keyframe {
             (self.frames, self.size) = Default::default();
         }

@@ -1,4 +1,7 @@
 //! Reassembles whole frames of H.264 (RFC 6184) or VP8 (RFC 7741), for video that the edge does not forward as it arrived.
+//!
+//! Packets are held by sequence number until all of a frame have arrived. If a gap is not filled in time, everything up
+//! to the next keyframe is dropped.
 
 use super::Packet;
 use crate::{
@@ -97,9 +100,10 @@ impl Depacketizer {
 
     fn assemble(&mut self, packets: &BTreeMap<u64, Held>) -> Option<Frame> {
         let Held { timestamp, keyframe, .. } = *packets.values().next()?;
-        let ticks = self.clock.map_or(timestamp.into(), |(previous, ticks)| {
-            ticks + i64::from(timestamp.wrapping_sub(previous).cast_signed())
-        });
+        let ticks = match self.clock {
+            Some((previous, ticks)) => ticks + i64::from(timestamp.wrapping_sub(previous).cast_signed()),
+            None => i64::from(timestamp),
+        };
         self.clock = Some((timestamp, ticks));
         let (payloads, time) = (packets.values().map(|held| &*held.payload), MediaTime::from_ticks(ticks, 90_000));
         let frame = match self.codec {

@@ -4,7 +4,7 @@ use super::{Packet, Packets, Pushed, Stream, packets::Assembly};
 use crate::{
     Frame, MediaTime, Timeline, TrackKind, Transport,
     format::rtp::h264_slice_data,
-    splice::{Mapping, Playout, Splice, Splicer},
+    splice::{Mapping, Playout, Repetition, Splice, Splicer},
     time::ms,
     timeline::STEP_MIN,
 };
@@ -85,7 +85,7 @@ pub struct Receiver {
 impl Receiver {
     /// For a pull. Several can serve one stream, and the last that starts to deliver replaces the others.
     pub fn from_node(track: TrackKind) -> Self {
-        let state = State::Splicing(Box::new(Splicer::new(Playout::RealTime, true)));
+        let state = State::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Possible)));
         Self { track, from_node: true, run: None, timeline: Timeline::new(Transport::Rtp), assembly: None, state }
     }
 
@@ -152,7 +152,8 @@ impl Receiver {
     /// The sequence numbers and timestamps of the following packets are unrelated to the earlier ones.
     pub fn restart(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
         self.flush_if(now, stream, out, |_| true);
-        (self.run, self.state) = (None, State::Splicing(Box::new(Splicer::new(Playout::RealTime, false))));
+        (self.run, self.state) =
+            (None, State::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Impossible))));
     }
 
     /// Applies a sender report of the source.

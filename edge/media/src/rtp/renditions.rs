@@ -1,4 +1,6 @@
-//! The renditions of a stream's video, beside the original that comes from the media node.
+//! Buffers the renditions of a stream's video as RTP, beside the original that comes from the media node.
+//!
+//! It measures the bitrate of each. Those that have video now are the [`Choice`]s between which a viewer can switch.
 
 use super::{Packet, Packets, Stream, receiver::FIRST_SEQUENCE};
 use crate::{Frame, MediaTime, Share, TrackId, TrackKind, select::Choice, time::ms, timeline::STEP_MIN};
@@ -20,8 +22,16 @@ pub(super) const PACKET_OVERHEAD: usize = 64;
 #[derive(Debug, Default)]
 pub struct Packetizer {
     packets: u64,
-    /// The previous frame's own timestamp, its mapped one, and its arrival.
-    previous: Option<(MediaTime, MediaTime, Duration)>,
+    previous: Option<PreviousFrame>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct PreviousFrame {
+    /// The timestamp that it came with.
+    pts: MediaTime,
+    /// The timestamp that it was given.
+    mapped: MediaTime,
+    arrival: Duration,
 }
 
 impl Packetizer {
@@ -31,45 +41,58 @@ impl Packetizer {
         if payload.count() == 0 || (self.previous.is_none() && !frame.keyframe) {
             return None;
         }
-        let time = self.previous.map_or(arrival.into(), |(timestamp, time, arrived)| {
-            let step = frame.pts - timestamp;
-            let elapsed = MediaTime::from(arrival) - arrived.into();
-            time + if (step - elapsed).abs() < JUMP_MIN && step > MediaTime::ZERO {
-                step
-            } else {
-                elapsed.max(STEP_MIN)
+        let time = match self.previous {
+            Some(previous) => {
+                let step = frame.pts - previous.pts;
+                let elapsed = MediaTime::from(arrival) - MediaTime::from(previous.arrival);
+                let is_same_clock = (step - elapsed).abs() < JUMP_MIN && step > MediaTime::ZERO;
+                previous.mapped + if is_same_clock { step } else { elapsed.max(STEP_MIN) }
             }
-        });
-        self.previous = Some((frame.pts, time, arrival));
+            None => MediaTime::from(arrival),
+        };
+        self.previous = Some(PreviousFrame { pts: frame.pts, mapped: time, arrival });
         payload.first = FIRST_SEQUENCE + self.packets;
         self.packets += payload.count();
         Some(Frame { track: TrackId::VIDEO, dts: time, pts: time, keyframe: frame.keyframe, payload })
     }
 }
 
+#[derive(Debug, Clone, Copy)]
+struct Interval {
+    start: Duration,
+    bytes: u64,
+}
+
+/// Measures the bitrate of one rendition.
 #[derive(Debug, Default)]
 struct Meter {
-    /// The start and the bytes of the previous and the current interval.
-    intervals: Option<[(Duration, u64); 2]>,
+    /// The previous and the current interval.
+    intervals: Option<[Interval; 2]>,
     newest: Duration,
 }
 
 impl Meter {
     fn add(&mut self, now: Duration, frame: &Frame<Packets>) {
-        self.intervals.take_if(|_| now.saturating_sub(self.newest) > RATE_INTERVAL);
-        let [previous, current] = self.intervals.get_or_insert([(now, 0); 2]);
-        if now.saturating_sub(current.0) >= RATE_INTERVAL {
-            *previous = std::mem::replace(current, (now, 0));
+        if now.saturating_sub(self.newest) > RATE_INTERVAL {
+            self.intervals = None;
         }
-        current.1 += frame.payload.bytes() as u64 + frame.payload.count() * PACKET_OVERHEAD as u64;
+        let empty = Interval { start: now, bytes: 0 };
+        let [previous, current] = self.intervals.get_or_insert([empty; 2]);
+        if now.saturating_sub(current.start) >= RATE_INTERVAL {
+            *previous = std::mem::replace(current, empty);
+        }
+        current.bytes += frame.payload.bytes() as u64 + frame.payload.count() * PACKET_OVERHEAD as u64;
         self.newest = now;
     }
 
     /// Bytes per second, unless it has had no frame since `since`.
     fn rate(&self, since: Duration) -> Option<u64> {
-        let [(start, earlier), (_, later)] = self.intervals.filter(|_| self.newest >= since)?;
-        let millis = self.newest.saturating_sub(start).max(Duration::from_secs(1)).as_millis();
-        u64::try_from(u128::from(earlier + later) * 1_000 / millis).ok()
+        if self.newest < since {
+            return None;
+        }
+        let [previous, current] = self.intervals?;
+        let millis = self.newest.saturating_sub(previous.start).max(Duration::from_secs(1)).as_millis();
+        u64::try_from(u128::from(previous.bytes + current.bytes) * 1_000 / millis).ok()
     }
 }
 

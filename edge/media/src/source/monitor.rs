@@ -1,5 +1,8 @@
 //! Watches the publisher on air for a standby encoder: whether both send the same frames, and whether the publisher has failed.
 //!
+//! The publisher's edge sends heartbeats with a [`Mark`] of each frame. A standby with the same marks is a *twin*. The
+//! publisher has failed when the heartbeats stop, or when its twin stays further ahead of it than usual.
+//!
 //! Time is counted in ticks, because an edge that was suspended has read no heartbeats.
 
 use crate::{Frame, MediaTime, Payload, TrackId, TrackKind, splice::overlap, time::ms};
@@ -37,6 +40,7 @@ impl Mark {
         (frame.track == compared).then_some(Self { dts: frame.dts, fingerprint: frame.payload.fingerprint()? })
     }
 
+    /// Appends the mark unless it is no later than the last one, and returns whether it did.
     fn append_to(self, marks: &mut VecDeque<Frame<Self>>) -> bool {
         let is_new = marks.back().is_none_or(|last| last.dts < self.dts);
         if is_new {
@@ -86,9 +90,15 @@ impl Heartbeat {
 
     /// `None` until a whole one has arrived.
     pub fn split_from(input: &mut BytesMut) -> Option<Self> {
-        (input.len() >= HEARTBEAT_LEN).then(|| match (input.get_u8(), input.get_i64(), input.get_u64()) {
-            (1, ..) => Self::Blocked,
-            (2, millis, fingerprint) => Self::Frame(Mark { dts: ms(millis), fingerprint }),
+        if input.len() < HEARTBEAT_LEN {
+            return None;
+        }
+        let kind = input.get_u8();
+        let millis = input.get_i64();
+        let fingerprint = input.get_u64();
+        Some(match kind {
+            1 => Self::Blocked,
+            2 => Self::Frame(Mark { dts: ms(millis), fingerprint }),
             _ => Self::Reading,
         })
     }
@@ -106,7 +116,9 @@ pub enum Failure {
 pub struct Monitor {
     /// A twin then waits as long as a separate backup.
     is_cautious: bool,
+    /// The newest marks of the standby.
     own: VecDeque<Frame<Mark>>,
+    /// The newest marks of the publisher on air.
     active: VecDeque<Frame<Mark>>,
     /// For a twin, the publisher's timestamps minus its own.
     offset: Option<MediaTime>,
@@ -143,7 +155,8 @@ impl Monitor {
 
     /// Call it each [`Self::INTERVAL`], with the time since its creation.
     pub fn tick(&mut self, now: Duration) {
-        let is_late = now.saturating_sub(std::mem::replace(&mut self.ticked_at, now)) >= LATE_TICK;
+        let is_late = now.saturating_sub(self.ticked_at) >= LATE_TICK;
+        self.ticked_at = now;
         self.ticks_until_recovered =
             if is_late { BACKUP_TIMEOUT_TICKS } else { self.ticks_until_recovered.saturating_sub(1) };
         self.silent_ticks = self.silent_ticks.map(|ticks| ticks.saturating_add(1));
@@ -158,6 +171,7 @@ impl Monitor {
         self.late_ticks = if self.lead() > expected + LEAD_TOLERANCE { self.late_ticks.saturating_add(1) } else { 0 };
     }
 
+    /// The offset between the two feeds, if they have enough frames in common.
     fn compare(&self) -> Option<MediaTime> {
         let estimate = self.offset.unwrap_or(self.active.back()?.dts - self.own.back()?.dts);
         let overlap = overlap::find(self.active.iter(), self.own.iter(), estimate)?;
@@ -169,8 +183,12 @@ impl Monitor {
         Some(self.active.back()?.dts - self.offset?)
     }
 
+    /// How far a twin is ahead of the publisher.
     fn lead(&self) -> MediaTime {
-        self.own.back().zip(self.last_common()).map_or(MediaTime::ZERO, |(own, common)| own.dts - common)
+        match (self.own.back(), self.last_common()) {
+            (Some(own), Some(common)) => own.dts - common,
+            _ => MediaTime::ZERO,
+        }
     }
 
     pub const fn is_twin(&self) -> bool {

@@ -226,7 +226,7 @@ proptest! {
 
 #[test]
 fn a_new_encoder_is_presented_after_the_reordered_frames_of_the_old_one() {
-    use super::{Playout, Splicer};
+    use super::{Playout, Repetition, Splicer};
     use crate::{Frame, Payload};
 
     #[derive(Debug, Clone)]
@@ -254,7 +254,7 @@ fn a_new_encoder_is_presented_after_the_reordered_frames_of_the_old_one() {
     for old in [frame(0, 80, true), frame(40, 240, false), frame(80, 160, false)] {
         buffer.push(old);
     }
-    let mut splicer = Splicer::new(Playout::Buffered, false);
+    let mut splicer = Splicer::new(Playout::Buffered, Repetition::Impossible);
     splicer.push(Duration::ZERO, frame(5_000, 5_005, true));
     let splice = splicer.poll(Duration::from_secs(1), &buffer, Some(ms(80))).unwrap();
     assert_eq!(splice.mapping.apply(ms(5_005)), ms(280));

@@ -1,4 +1,7 @@
-//! The two framings of NAL units: start codes (ITU-T H.264, annex B) and length prefixes (ISO/IEC 14496-15).
+//! Reads NAL units in their two framings: start codes (ITU-T H.264, annex B) and length prefixes (ISO/IEC 14496-15).
+//!
+//! With start codes, the parameter sets are part of a keyframe. With length prefixes, they are in a separate
+//! [`DecoderConfig`], which also gives the size of the lengths.
 
 use super::{IDR_SLICE, PPS, SPS, Sps, is_first_slice, is_slice, length_prefixed, unit_type};
 
@@ -10,7 +13,13 @@ pub fn annex_b_units(frame: &[u8]) -> impl Iterator<Item = &[u8]> {
         start = find_start_code(frame, from);
         frame.get(from..start.unwrap_or(frame.len()))
     })
-    .filter_map(|unit| unit.get(..=unit.iter().rposition(|byte| *byte != 0)?))
+    .filter_map(without_trailing_zeros)
+}
+
+/// Returns `None` if nothing else remains.
+fn without_trailing_zeros(unit: &[u8]) -> Option<&[u8]> {
+    let last = unit.iter().rposition(|byte| *byte != 0)?;
+    unit.get(..=last)
 }
 
 /// What precedes the first start code, and the rest.
@@ -71,7 +80,8 @@ impl<'a> DecoderConfig<'a> {
         let [_, _, _, _, length_size, sps_count, rest @ ..] = record else { return None };
         let (sps, rest) = parameter_sets(rest, sps_count & 0x1F)?;
         let (pps_count, rest) = rest.split_first().unwrap_or((&0, rest));
-        Some(Self { length_size: usize::from(length_size & 3) + 1, sps, pps: parameter_sets(rest, *pps_count)?.0 })
+        let (pps, _) = parameter_sets(rest, *pps_count)?;
+        Some(Self { length_size: usize::from(length_size & 3) + 1, sps, pps })
     }
 
     /// Takes the first SPS and PPS of an Annex B keyframe.
@@ -112,13 +122,23 @@ impl<'a> DecoderConfig<'a> {
         self.length_size
     }
 
-    /// The non-empty NAL units of a sample, after the parameter sets if it is a keyframe. Stops at a truncated unit.
+    /// The non-empty parameter sets: each SPS, and then each PPS.
+    pub fn sets(&self) -> impl Iterator<Item = &'a [u8]> {
+        self.sps.iter().chain(&self.pps).copied().filter(|unit| !unit.is_empty())
+    }
+
+    /// The non-empty NAL units of a sample. Stops at a truncated unit.
+    pub fn sample_units(&self, sample: &'a [u8]) -> impl Iterator<Item = &'a [u8]> {
+        length_prefixed(sample, self.length_size).filter(|unit| !unit.is_empty())
+    }
+
+    /// The NAL units that a decoder needs: those of the sample, after the parameter sets if it is a keyframe.
     pub fn units(&self, sample: &'a [u8], keyframe: bool) -> impl Iterator<Item = &'a [u8]> {
-        let sets = self.sps.iter().chain(&self.pps).copied().filter(move |_| keyframe);
-        sets.chain(length_prefixed(sample, self.length_size)).filter(|unit| !unit.is_empty())
+        self.sets().filter(move |_| keyframe).chain(self.sample_units(sample))
     }
 }
 
+/// Reads `count` parameter sets, and returns them with the data that follows.
 fn parameter_sets(data: &[u8], count: u8) -> Option<(Vec<&[u8]>, &[u8])> {
     let sets: Vec<_> = length_prefixed(data, 2).take(count.into()).collect();
     let rest = data.get(sets.iter().map(|set| 2 + set.len()).sum()..)?;

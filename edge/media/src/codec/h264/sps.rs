@@ -1,4 +1,4 @@
-//! The sequence parameter set (ITU-T H.264, 7.3.2.1.1).
+//! Reads the size and format of H.264 video from its sequence parameter set (ITU-T H.264, 7.3.2.1.1).
 //!
 //! Reading stops after the sample aspect ratio. Encoders truncate or garble what follows, and decoders tolerate that.
 
@@ -50,6 +50,7 @@ pub(crate) struct Sps {
     profile_idc: u8,
     constraints: u8,
     chroma_format: u32,
+    /// Samples have more than 8 bits.
     is_deep: bool,
     pub(super) id: u32,
     pub(super) has_colour_planes: bool,
@@ -69,19 +70,21 @@ impl Sps {
             chroma_format = number(bits, 3)?;
             has_colour_planes = chroma_format == 3 && flag(bits)?;
             is_deep = number(bits, 6)? + number(bits, 6)? > 0;
-            flag(bits)?;
-            if flag(bits)? {
+            let _has_transform_bypass = flag(bits)?;
+            let has_scaling_lists = flag(bits)?;
+            if has_scaling_lists {
                 skip_scaling_lists(bits, if chroma_format == 3 { 12 } else { 8 })?;
             }
         }
         let (frame_num_bits, order) = (number(bits, 12)? + 4, read_order(bits)?);
-        // The number of reference frames, and whether frame numbers have gaps.
-        number(bits, 255).zip(flag(bits))?;
+        let _reference_frames = number(bits, 255)?;
+        let _allows_frame_num_gaps = flag(bits)?;
         let (columns, rows, interlaced) = (number(bits, SIDE_MAX)? + 1, number(bits, SIDE_MAX)? + 1, !flag(bits)?);
         let fields = 1 + u32::from(interlaced);
         bits.skip(fields, "MBAFF and direct inference").ok()?;
         let mut size = [columns * 16, rows * fields * 16];
-        if flag(bits)? {
+        let is_cropped = flag(bits)?;
+        if is_cropped {
             let units = [1 + u32::from(matches!(chroma_format, 1 | 2)), (1 + u32::from(chroma_format == 1)) * fields];
             for (length, unit) in size.iter_mut().zip(units) {
                 let cropped = (number(bits, *length)? + number(bits, *length)?) * unit;
@@ -151,14 +154,20 @@ fn flag(bits: &mut impl BitRead) -> Option<bool> {
     bits.read_bit("flag").ok()
 }
 
+/// Reads an unsigned Exp-Golomb number. Returns `None` if it exceeds `max`.
 fn number(bits: &mut impl BitRead, max: u32) -> Option<u32> {
     bits.read_ue("number").ok().filter(|number| *number <= max)
 }
 
 fn skip_scaling_lists(bits: &mut impl BitRead, count: usize) -> Option<()> {
     for index in 0..count {
-        let (mut scale, len) = (8_i32, if index < 6 { 16 } else { 64 });
-        for _ in 0..if flag(bits)? { len } else { 0 } {
+        let is_present = flag(bits)?;
+        if !is_present {
+            continue;
+        }
+        let len = if index < 6 { 16 } else { 64 };
+        let mut scale = 8_i32;
+        for _ in 0..len {
             scale = scale.wrapping_add(bits.read_se("delta_scale").ok()?) & 0xFF;
             if scale == 0 {
                 break;
@@ -174,8 +183,12 @@ fn read_order(bits: &mut impl BitRead) -> Option<Order> {
         1 => {
             let is_always_zero = flag(bits)?;
             // Signed offsets have the same length as unsigned numbers.
-            number(bits, u32::MAX).zip(number(bits, u32::MAX))?;
-            (0..number(bits, 255)?).try_for_each(|_| number(bits, u32::MAX).map(drop))?;
+            let _non_reference_offset = number(bits, u32::MAX)?;
+            let _bottom_field_offset = number(bits, u32::MAX)?;
+            let cycle_len = number(bits, 255)?;
+            for _ in 0..cycle_len {
+                number(bits, u32::MAX)?;
+            }
             Some(if is_always_zero { Order::Implicit } else { Order::Delta })
         }
         _ => Some(Order::Implicit),
@@ -183,7 +196,11 @@ fn read_order(bits: &mut impl BitRead) -> Option<Order> {
 }
 
 fn read_aspect(bits: &mut impl BitRead) -> Option<(u16, u16)> {
-    (flag(bits)? && flag(bits)?).then_some(())?;
+    let has_usability_info = flag(bits)?;
+    let has_aspect_ratio = has_usability_info && flag(bits)?;
+    if !has_aspect_ratio {
+        return None;
+    }
     match bits.read_var(8, "aspect_ratio_idc").ok()? {
         EXTENDED_SAR => bits.read_var(16, "sar_width").ok().zip(bits.read_var(16, "sar_height").ok()),
         index => ASPECT_RATIOS.get(usize::from(index).checked_sub(1)?).copied(),

@@ -1,4 +1,7 @@
 //! Extracts tracks from a segment that has several audio tracks.
+//!
+//! A segment is stored once, with its main tracks as ordinary fMP4 and all further audio embedded. A [`Selection`] names
+//! the tracks that a request wants, and writes them as a file of their own, in fMP4 or MPEG-TS.
 
 use super::{Error, Format, Init, Sample, cues, embedded_audio, fragment, read, remux, with_cues};
 use crate::{MediaTime, PerTrack};
@@ -85,16 +88,16 @@ impl Selection {
         let mut samples = read(init, data)?;
         samples.video.retain(|_| self.has_video());
         if self.audio().is_none_or(|index| init.further_audio.contains_key(&index)) {
-            samples.audio = runs(init, data, self.audio(), false)?.concat();
+            samples.audio = runs(init, data, self.audio(), Embedding::Declared)?.concat();
         }
         Ok(samples)
     }
 
-    /// The same, with deferred audio in place of the silence that covers it.
+    /// The [`Self::declared`] samples, with deferred audio in place of the silence that covers it.
     pub(crate) fn received(self, init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, Error> {
         let mut samples = self.declared(init, data)?;
         let index = self.audio().map(|index| if init.further_audio.contains_key(&index) { index } else { 0 });
-        let deferred = runs(init, data, index, true)?;
+        let deferred = runs(init, data, index, Embedding::Deferred)?;
         let spans: Vec<Range<MediaTime>> =
             deferred.iter().filter_map(|run| Some(run.first()?.dts..run.last()?.end())).collect();
         samples.audio.retain(|sample| {
@@ -107,11 +110,22 @@ impl Selection {
     }
 }
 
-fn runs(init: &Init, data: &Bytes, index: Option<u8>, is_deferred: bool) -> Result<Vec<Vec<Sample>>, Error> {
+/// Why audio is embedded in a segment.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Embedding {
+    /// It is a further track of the init section.
+    Declared,
+    /// The init section does not describe its format.
+    Deferred,
+}
+
+/// The runs of embedded samples of the audio track `index`.
+fn runs(init: &Init, data: &Bytes, index: Option<u8>, wanted: Embedding) -> Result<Vec<Vec<Sample>>, Error> {
     let mut runs = Vec::new();
     for audio in embedded_audio(init, data) {
         let audio = audio?;
-        if (Some(audio.index), audio.is_deferred) == (index, is_deferred) {
+        let embedding = if audio.is_deferred { Embedding::Deferred } else { Embedding::Declared };
+        if Some(audio.index) == index && embedding == wanted {
             runs.push(read(&audio.init, &audio.data)?.audio);
         }
     }

@@ -1,4 +1,7 @@
 //! Turns FLV tags into frames.
+//!
+//! The [`Parser`] remembers each track's sequence header, numbers the tracks in the order of the encoder's IDs, and finds
+//! their languages in the metadata. The [`Demuxer`] also gives each frame the catalog of all tracks.
 
 use super::{Content, Packet, Tag, enhanced, file_header};
 use crate::{
@@ -21,7 +24,7 @@ pub struct Parser {
     metadata: Option<Value>,
     /// The languages of the audio tracks in order, separated by commas. They override those of the metadata.
     languages: Option<String>,
-    /// What follows from both, by the encoder's track ID and the track's index.
+    /// The language that follows from `metadata` and `languages`, by the encoder's track ID and the track's index.
     resolved: BTreeMap<(u8, u8), Option<Language>>,
 }
 
@@ -43,6 +46,7 @@ impl Parser {
 
     fn read(&mut self, number: u8, tag: &Tag) -> Option<Demuxed> {
         let Packet { track: kind, codec, content, data } = tag.packet()?;
+        // This is `None` for a tag that has only a configuration.
         let keyframe = match content {
             Content::EndOfSequence => return None,
             // Parameter sets with start codes may be followed by a slice.
@@ -58,15 +62,16 @@ impl Parser {
             (Codec::Flash(_), _) if kind == TrackKind::Video => vec![tag.body.first()? & 0x0F].into(),
             (Codec::Flash(_), _) => vec![*tag.body.first()?].into(),
             (_, None) => tag.body.slice_ref(data),
-            (_, Some(_)) => {
-                formats.get(&number).filter(|known| known.0 == codec).map_or_else(Bytes::new, |known| known.1.clone())
-            }
+            (_, Some(_)) => match formats.get(&number) {
+                Some((known_codec, config)) if *known_codec == codec => config.clone(),
+                Some(_) | None => Bytes::new(),
+            },
         };
         formats.insert(number, (codec, config.clone()));
         if formats.len() > TrackId::PUBLISHED_MAX[kind].into() {
             formats.pop_last();
         }
-        let language = (kind == TrackKind::Audio).then(|| self.language(number, id.index)).flatten();
+        let language = if kind == TrackKind::Audio { self.language(number, id.index) } else { None };
         let track = Track { language, ..Track::new(id, codec, config) };
         let Some(keyframe) = keyframe else { return Some(Demuxed::Track(track)) };
         let dts = self.time(tag);
@@ -90,7 +95,9 @@ impl Parser {
     /// The timestamp without wraps.
     fn time(&mut self, tag: &Tag) -> MediaTime {
         let timestamp = ms(tag.timestamp.into());
-        *self.previous.insert(timestamp.unwrap_near(self.previous.unwrap_or(timestamp), ms(1 << 32)))
+        let unwrapped = timestamp.unwrap_near(self.previous.unwrap_or(timestamp), ms(1 << 32));
+        self.previous = Some(unwrapped);
+        unwrapped
     }
 }
 
@@ -110,7 +117,7 @@ impl Demuxer {
     }
 }
 
-/// The frames of such a file.
+/// The frames of a whole FLV file that needs no repair.
 pub fn read_file(file: &[u8]) -> Vec<Frame> {
     let (mut demuxer, mut rest) = (Demuxer::default(), file.get(file_header(true, true).len()..).unwrap_or_default());
     let tags = std::iter::from_fn(|| Tag::take(&mut rest));

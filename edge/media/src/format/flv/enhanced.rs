@@ -20,20 +20,27 @@ pub(super) fn unwrap(tag: &Tag, mut out: impl FnMut(u8, &Tag)) -> Option<()> {
     };
     let (mut packet_type, mut rest) = (first & 0x0F, tag.body.get(1..)?);
     while packet_type == MODIFIER {
-        let size = Some(number(&mut rest, 1)?).filter(|size| *size < 255).or_else(|| number(&mut rest, 2))?;
+        let size = match number(&mut rest, 1)? {
+            255 => number(&mut rest, 2)?,
+            size => size,
+        };
         rest.split_off(..=size)?;
         packet_type = rest.split_off_first()? & 0x0F;
     }
     if packet_type != MULTITRACK[track] {
-        out(0, &single_track(tag, (first, packet_type), rest.split_at_checked(4)?));
+        let (four_cc, data) = rest.split_at_checked(4)?;
+        out(0, &single_track(tag, first, packet_type, four_cc, data));
         return Some(());
     }
-    let (layout, packet_type) = rest.split_off_first().map(|byte| (byte >> 4, byte & 0x0F))?;
+    let multitrack_header = *rest.split_off_first()?;
+    let layout = multitrack_header >> 4;
+    let packet_type = multitrack_header & 0x0F;
     let common = if layout == MANY_CODECS { None } else { Some(rest.split_off(..4)?) };
     for _ in 0..=u8::MAX {
         let (four_cc, id) = (common.or_else(|| rest.split_off(..4))?, *rest.split_off_first()?);
         let len = if layout == ONE_TRACK { rest.len() } else { number(&mut rest, 3)? };
-        out(id, &single_track(tag, (first, packet_type), (four_cc, rest.split_off(..len)?)));
+        let data = rest.split_off(..len)?;
+        out(id, &single_track(tag, first, packet_type, four_cc, data));
         if rest.is_empty() {
             break;
         }
@@ -41,7 +48,8 @@ pub(super) fn unwrap(tag: &Tag, mut out: impl FnMut(u8, &Tag)) -> Option<()> {
     Some(())
 }
 
-fn single_track(tag: &Tag, (first, packet_type): (u8, u8), (four_cc, data): (&[u8], &[u8])) -> Tag {
+/// Makes a tag of one track's `data`, in the legacy format if the codec has one. `first` is the first byte of `tag`.
+fn single_track(tag: &Tag, first: u8, packet_type: u8, four_cc: &[u8], data: &[u8]) -> Tag {
     let video = first & 0x70 | 7;
     let header: &[u8] = match (tag.tag_type, four_cc, packet_type) {
         // Only packet type 1 has a composition time.
@@ -56,6 +64,7 @@ fn single_track(tag: &Tag, (first, packet_type): (u8, u8), (four_cc, data): (&[u
     Tag::new(tag.tag_type, tag.timestamp, [header, data].concat())
 }
 
+/// Takes a big-endian number of `len` bytes from `data`.
 fn number(data: &mut &[u8], len: usize) -> Option<usize> {
     Some(data.split_off(..len)?.iter().fold(0, |sum, byte| sum << 8 | usize::from(*byte)))
 }

@@ -108,7 +108,10 @@ impl Muxer {
     /// That applies to audio that arrives after video with a later timestamp, and to video before the first sequence header or keyframe, which makes
     /// players reject the stream.
     pub fn push(&mut self, frame: &Frame, out: &mut impl Extend<Tag<Body>>) -> bool {
-        let Some(body) = Body::of(frame).filter(|_| frame.track.is_main()) else { return false };
+        if !frame.track.is_main() {
+            return false;
+        }
+        let Some(body) = Body::of(frame) else { return false };
         let time = frame.dts - *self.origin.get_or_insert(frame.dts);
         if time < MediaTime::ZERO {
             return false;
@@ -137,7 +140,10 @@ impl Muxer {
         for track in TrackKind::ALL.into_iter().filter(|track| catalog.main(*track) != known.main(*track)) {
             let Some(body) = self.sequence_header(track) else { continue };
             // `timestamp` may be ahead of the next frame of a running track.
-            let timestamp = self.positions[track].filter(|_| known.main(track).is_some()).unwrap_or(timestamp);
+            let timestamp = match self.positions[track] {
+                Some(position) if known.main(track).is_some() => position,
+                Some(_) | None => timestamp,
+            };
             self.positions[track] = Some(timestamp);
             out.extend([Tag::new(tag_type(track), timestamp, body).into()]);
         }

@@ -9,8 +9,17 @@ use crate::{
 /// The longest frame header.
 const HEADER_LEN: usize = 7;
 
-/// A codec, and the configuration of AAC.
-type Format = (Codec, Option<[u8; 2]>);
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Format {
+    codec: Codec,
+    aac_config: Option<[u8; 2]>,
+}
+
+impl Format {
+    const fn without_config(codec: Codec) -> Self {
+        Self { codec, aac_config: None }
+    }
+}
 
 #[derive(Debug, Clone, Copy)]
 struct Header {
@@ -39,8 +48,12 @@ impl AudioFramer {
 
     /// `pts` belongs to the first frame that starts in `data`. `track` gives the frames their ID and language.
     pub fn push(&mut self, track: &Track, mut pts: Option<MediaTime>, data: &[u8], out: &mut Vec<Demuxed>) {
-        if let (false, Some(pts), [0x56, 0xE0..=0xFF, ..]) = (self.format.is_some(), pts, data) {
-            return out.push(frame(track, (Codec::AacLatm, None), pts, data));
+        let has_latm_sync_word = matches!(data, [0x56, 0xE0..=0xFF, ..]);
+        if self.format.is_none()
+            && has_latm_sync_word
+            && let Some(pts) = pts
+        {
+            return out.push(frame(track, Format::without_config(Codec::AacLatm), pts, data));
         }
         let buffer = [self.rest.as_slice(), data].concat();
         let mut input = buffer.as_slice();
@@ -54,12 +67,8 @@ impl AudioFramer {
             }
             let Some((whole, rest)) = input.split_at_checked(header.frame_len) else { break };
             if let Some(dts) = self.next {
-                out.push(frame(
-                    track,
-                    *self.format.insert(header.format),
-                    dts,
-                    whole.get(header.skipped..).unwrap_or_default(),
-                ));
+                self.format = Some(header.format);
+                out.push(frame(track, header.format, dts, whole.get(header.skipped..).unwrap_or_default()));
                 self.next = Some(dts + header.duration);
             }
             (input, self.in_sync) = (rest, true);
@@ -69,29 +78,35 @@ impl AudioFramer {
 
     /// Sync words also occur inside frames. Unless it continues the stream, a header needs a matching one after its frame.
     fn is_plausible(&self, header: &Header, input: &[u8]) -> bool {
-        let following = input.get(header.frame_len..).filter(|rest| rest.len() >= HEADER_LEN);
-        let is_adts = |(codec, _): Format| matches!(codec, Codec::Aac | Codec::AacAdts);
-        let is_expected = || self.format.is_none_or(|format| is_adts(format) == is_adts(header.format));
-        (self.in_sync && self.format == Some(header.format))
-            || following
-                .map_or_else(is_expected, |rest| Self::header(rest).is_some_and(|next| next.format == header.format))
+        if self.in_sync && self.format == Some(header.format) {
+            return true;
+        }
+        if let Some(following) = input.get(header.frame_len..)
+            && following.len() >= HEADER_LEN
+        {
+            return Self::header(following).is_some_and(|next| next.format == header.format);
+        }
+        let is_adts = |format: Format| matches!(format.codec, Codec::Aac | Codec::AacAdts);
+        self.format.is_none_or(|format| is_adts(format) == is_adts(header.format))
     }
 
     fn header(input: &[u8]) -> Option<Header> {
         if let Some(AdtsHeader { config, len, frame_len, duration }) = AdtsHeader::parse(input) {
-            let format = (config.map_or(Codec::AacAdts, |_| Codec::Aac), config);
+            let codec = if config.is_some() { Codec::Aac } else { Codec::AacAdts };
             // A converter needs the ADTS header.
-            return Some(Header { format, skipped: config.map_or(0, |_| len), frame_len, duration });
+            let skipped = if config.is_some() { len } else { 0 };
+            return Some(Header { format: Format { codec, aac_config: config }, skipped, frame_len, duration });
         }
         let (header, is_layer_3) = mp3::Header::parse_any_layer(input)?;
-        let format = (if is_layer_3 { Codec::Mp3 } else { Codec::Mp2 }, None);
+        let format = Format::without_config(if is_layer_3 { Codec::Mp3 } else { Codec::Mp2 });
         Some(Header { format, skipped: 0, frame_len: header.frame_len, duration: header.frame_duration })
     }
 }
 
-fn frame(track: &Track, (codec, config): Format, dts: MediaTime, data: &[u8]) -> Demuxed {
-    let track = Track { codec, ..track.with_config(config.map(Vec::from).unwrap_or_default()) };
-    Demuxed::Frame(Frame::new(&track, (dts, dts), false, data.to_vec()))
+fn frame(track: &Track, format: Format, dts: MediaTime, data: &[u8]) -> Demuxed {
+    let config = format.aac_config.map(Vec::from).unwrap_or_default();
+    let track = Track { codec: format.codec, ..track.with_config(config) };
+    Demuxed::Frame(Frame::audio(&track, dts, data.to_vec()))
 }
 
 /// The first two channels of SMPTE 302M as 16-bit little-endian samples. Its words have their lowest bit first, and four flags after them.
@@ -104,13 +119,13 @@ pub(super) fn unpack_302m(track: &Track, pts: MediaTime, data: &[u8]) -> Option<
         let [[a, b, ..], [c, d, ..]] = [bits - 16, 2 * bits - 12].map(|shift| (pair >> shift).to_le_bytes());
         [a, b, c, d]
     });
-    Some(frame(track, (Codec::S302m, None), pts, &samples.collect::<Vec<_>>()))
+    Some(frame(track, Format::without_config(Codec::S302m), pts, &samples.collect::<Vec<_>>()))
 }
 
 /// Splits a PES packet into Opus packets.
 pub(super) fn split_opus(track: &Track, mut pts: MediaTime, mut data: &[u8], out: &mut Vec<Demuxed>) {
     while let Some((packet, duration)) = take_opus(&mut data) {
-        out.push(frame(track, (Codec::Opus, None), pts, packet));
+        out.push(frame(track, Format::without_config(Codec::Opus), pts, packet));
         pts = pts + duration;
     }
 }

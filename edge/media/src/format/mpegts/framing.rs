@@ -1,4 +1,7 @@
-//! Adds what an elementary stream has in-band, and FLV and MP4 keep in the decoder configuration.
+//! Converts samples to the framing that MPEG-TS needs.
+//!
+//! FLV and MP4 keep the decoder configuration apart, while an elementary stream has it in-band. So video gets start
+//! codes and parameter sets, and AAC gets an ADTS header.
 
 use super::Codec;
 use crate::codec::{aac, h264::length_prefixed, nal::Syntax};

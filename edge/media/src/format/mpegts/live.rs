@@ -1,4 +1,6 @@
 //! Writes frames as one continuous transport stream, for an SRT receiver.
+//!
+//! The program tables are repeated before each keyframe and at an interval, so that a decoder can start there.
 
 use super::{AccessUnit, Codec, Framing, TIMESCALE, muxer::Packetizer};
 use crate::{Catalog, Frame, MediaTime, PerTrack, Track, codec, time::ms};
@@ -27,11 +29,13 @@ impl LiveMuxer {
             self.tables_at = None;
         }
         self.has_keyframe |= frame.keyframe;
-        let track = self.tracks[frame.kind()].as_ref().filter(|_| self.has_keyframe || frame.is_independent());
-        let Some((codec, framing)) = track else { return };
+        if !self.has_keyframe && !frame.is_independent() {
+            return;
+        }
+        let Some((codec, framing)) = &self.tracks[frame.kind()] else { return };
         let Some(data) = framing.apply(frame.data(), frame.keyframe) else { return };
         let codecs: Vec<_> =
-            [&self.tracks.video, &self.tracks.audio].into_iter().flatten().map(|track| track.0).collect();
+            [&self.tracks.video, &self.tracks.audio].into_iter().flatten().map(|(codec, _)| *codec).collect();
         if frame.keyframe || self.tables_at.is_none_or(|at| frame.dts - at >= TABLE_INTERVAL) {
             self.tables_at = Some(frame.dts);
             self.packetizer.write_tables(&codecs, out);
@@ -39,7 +43,8 @@ impl LiveMuxer {
         let offset = START - *self.origin.get_or_insert(frame.dts);
         let [dts, pts] = [frame.dts, frame.pts].map(|time| (time + offset).ticks(TIMESCALE));
         let unit = AccessUnit { codec: *codec, dts, pts, keyframe: frame.is_independent(), data };
-        self.packetizer.write(&unit, codecs.first() == Some(codec), out);
+        let has_pcr = codecs.first() == Some(codec);
+        self.packetizer.write(&unit, has_pcr, out);
     }
 }
 

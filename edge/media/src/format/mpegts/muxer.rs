@@ -100,20 +100,32 @@ fn write_tables(codecs: &[Codec], counter: u8, adaptation: &[u8], out: &mut Vec<
     let pat = [[0, 1], pid_field(PMT_PID)].concat();
     for (pid, mut table) in [(0, section(0, 0, &pat)), (PMT_PID, section(2, version, &pmt))] {
         table.resize(PAYLOAD_LEN - 2, 0xff);
-        write_header(pid, true, counter, adaptation, table.len(), out);
+        PacketHeader { pid, unit_start: true, counter, adaptation }.write(table.len(), out);
         out.extend(table);
     }
 }
 
-/// Writes everything that precedes a payload of `len` bytes in a packet.
-fn write_header(pid: u16, unit_start: bool, counter: u8, adaptation: &[u8], len: usize, out: &mut Vec<u8>) {
-    let ([high, low], end) = (pid.to_be_bytes(), out.len() + PACKET_LEN - len);
-    let control = if len < PAYLOAD_LEN { 0x30 } else { 0x10 };
-    out.extend_from_slice(&[SYNC_BYTE, u8::from(unit_start) << 6 | high, low, control | counter]);
-    if len < PAYLOAD_LEN {
-        out.push((PAYLOAD_LEN - len - 1).to_le_bytes()[0]);
-        out.extend_from_slice(adaptation);
-        out.resize(end, 0xff);
+/// The header and the adaptation field of a transport packet.
+struct PacketHeader<'a> {
+    pid: u16,
+    /// A PES packet or a table starts in this packet.
+    unit_start: bool,
+    counter: u8,
+    adaptation: &'a [u8],
+}
+
+impl PacketHeader<'_> {
+    /// Writes everything that precedes a payload of `len` bytes in a packet.
+    fn write(self, len: usize, out: &mut Vec<u8>) {
+        let Self { pid, unit_start, counter, adaptation } = self;
+        let ([high, low], end) = (pid.to_be_bytes(), out.len() + PACKET_LEN - len);
+        let control = if len < PAYLOAD_LEN { 0x30 } else { 0x10 };
+        out.extend_from_slice(&[SYNC_BYTE, u8::from(unit_start) << 6 | high, low, control | counter]);
+        if len < PAYLOAD_LEN {
+            out.push((PAYLOAD_LEN - len - 1).to_le_bytes()[0]);
+            out.extend_from_slice(adaptation);
+            out.resize(end, 0xff);
+        }
     }
 }
 
@@ -149,7 +161,7 @@ impl<'a> Layout<'a> {
             };
             // Each of the remaining packets needs a byte.
             let len = room.min(header.len() + data.len() - (self.packets - 1 - index));
-            write_header(pid, index == 0, *counter, adaptation, len, out);
+            PacketHeader { pid, unit_start: index == 0, counter: *counter, adaptation }.write(len, out);
             let of_header = len.min(header.len());
             out.extend_from_slice(header.split_off(..of_header).unwrap_or_default());
             out.extend_from_slice(data.split_off(..len - of_header).unwrap_or_default());

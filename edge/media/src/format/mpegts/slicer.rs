@@ -1,4 +1,7 @@
 //! Cuts a transport stream into chunks for a [`Buffer`](crate::Buffer), without changing it. This works for any codec and any number of tracks.
+//!
+//! A new chunk starts at each packet that marks a keyframe. Such a chunk is an entry point, and carries a copy of the
+//! program tables.
 
 use super::{PACKET_LEN, Packet, payload, pid, tables::PMT};
 use crate::{Frame, MediaTime, Payload, TrackId, time::ms};
@@ -47,10 +50,13 @@ impl Slicer {
         let now = MediaTime::from(now);
         self.video.take_if(|(_, keyframe_at)| now - *keyframe_at > KEYFRAME_TIMEOUT);
         let is_due = self.video.is_none() && self.entry_at.is_none_or(|at| now - at >= UNMARKED_ENTRY_INTERVAL);
+        // These are the offsets at which chunks start, with the tables for those that are entry points.
         let mut starts = vec![(0, is_due.then(|| self.entry_point(now)))];
         for (index, packet) in packets.as_chunks::<PACKET_LEN>().0.iter().enumerate() {
             self.remember_table(packet);
-            if let Some(pid) = keyframe_pid(packet).filter(|pid| self.video.is_none_or(|(video, _)| video == *pid)) {
+            if let Some(pid) = keyframe_pid(packet)
+                && self.video.is_none_or(|(video, _)| video == pid)
+            {
                 self.video = Some((pid, now));
                 starts.push((index * PACKET_LEN, Some(self.entry_point(now))));
             }
@@ -74,7 +80,8 @@ impl Slicer {
 
     fn remember_table(&mut self, packet: &Packet) {
         let (pid, data) = (pid(packet[1], packet[2]), payload(packet));
-        if packet[1] & 0x40 != 0 {
+        let is_unit_start = packet[1] & 0x40 != 0;
+        if is_unit_start {
             let table_id = data.first().and_then(|pointer| data.get(1 + usize::from(*pointer)));
             self.tables.remove(&pid);
             if (pid == 0 || table_id == Some(&PMT)) && self.tables.len() < TABLES_MAX {

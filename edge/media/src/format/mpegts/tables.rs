@@ -1,4 +1,7 @@
 //! Follows the program tables, and selects a program's video and its audio tracks (ISO/IEC 13818-1, 2.4.4).
+//!
+//! The program association table (PAT) lists the programs of a transport stream. Each has a program map table (PMT),
+//! which lists its tracks by packet ID (PID). Both are repeated and may change, so each PMT leads to a new selection.
 
 use super::{length, pid, writer::crc32};
 use crate::{Language, PerTrack, TrackId, TrackKind, codec::Codec, cue::CueKind};
@@ -50,7 +53,9 @@ impl Sections {
             && length(*high, *low) <= rest.len()
         {
             let section: Vec<u8> = self.0.drain(..3 + length(*high, *low)).collect();
-            complete.extend((crc32(&section) == 0).then_some(section));
+            if crc32(&section) == 0 {
+                complete.push(section);
+            }
         }
         if self.0.first() == Some(&STUFFING) {
             self.0.clear();
@@ -148,13 +153,20 @@ impl Tables {
         if let Some(number) = self.selection.program.or(self.current.filter(|number| find(*number).is_some())) {
             return find(number).filter(|program| program.arrivals > 0);
         }
-        let has_video = |program: &&Program| !program.tracks.video.is_empty();
-        let first = self.programs.first().filter(|first| has_video(first) || self.programs.len() == 1);
+        let has_video = |program: &Program| !program.tracks.video.is_empty();
+        let first = self.programs.first()?;
+        if has_video(first) || self.programs.len() == 1 {
+            return Some(first);
+        }
         let is_complete = self.programs.iter().any(|program| program.arrivals > 1);
-        let any = || self.programs.iter().find(has_video).or_else(|| self.programs.iter().find(|one| one.arrivals > 0));
-        first.or_else(|| any().filter(|_| is_complete))
+        if !is_complete {
+            return None;
+        }
+        let with_video = self.programs.iter().find(|program| has_video(program));
+        with_video.or_else(|| self.programs.iter().find(|program| program.arrivals > 0))
     }
 
+    /// Selects the tracks of the program that [`Self::choose`] returns.
     fn select(&mut self) {
         let Some(Program { number, tracks: found, cues, .. }) = self.choose() else { return };
         let packets = |entry: &Entry| self.packets.get(&entry.pid).copied().unwrap_or(0);
@@ -170,15 +182,19 @@ impl Tables {
         let audio_tracks =
             (0..TrackId::PUBLISHED_MAX.audio).map(TrackId::audio).zip(audio.into_iter().chain(further).copied());
         let has_other_programs = self.programs.iter().filter(|program| program.arrivals > 0).count() > 1;
-        (self.cues, self.current, self.tracks, self.selection_missing, self.has_other_tracks) = (
-            cues.clone(),
-            Some(*number),
-            audio_tracks.chain(found.video.first().map(|video| (TrackId::VIDEO, *video))).collect(),
-            self.selection.audio.is_some() && audio.is_none(),
-            found.video.len() > 1
-                || (found.audio.len() > TrackId::PUBLISHED_MAX.audio.into() && self.selection.audio.is_none())
-                || (has_other_programs && self.selection.program.is_none()),
-        );
+        let video_track = found.video.first().map(|video| (TrackId::VIDEO, *video));
+        let tracks = audio_tracks.chain(video_track).collect();
+        let selection_missing = self.selection.audio.is_some() && audio.is_none();
+        let has_other_tracks = found.video.len() > 1
+            || (found.audio.len() > TrackId::PUBLISHED_MAX.audio.into() && self.selection.audio.is_none())
+            || (has_other_programs && self.selection.program.is_none());
+        let number = *number;
+
+        self.cues = cues.clone();
+        self.current = Some(number);
+        self.tracks = tracks;
+        self.selection_missing = selection_missing;
+        self.has_other_tracks = has_other_tracks;
     }
 }
 
@@ -198,7 +214,9 @@ impl Program {
             }
             entries = rest;
         }
-        self.arrivals = self.arrivals.saturating_add((found != PerTrack::default()).into());
+        if found != PerTrack::default() {
+            self.arrivals = self.arrivals.saturating_add(1);
+        }
         self.tracks = found;
     }
 }

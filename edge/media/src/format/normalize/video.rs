@@ -1,4 +1,7 @@
-//! H.264 and H.265, with lengths or start codes.
+//! Brings H.264 and H.265 into one form: NAL units with 4-byte lengths, after a sequence header that describes them.
+//!
+//! Encoders use lengths of other sizes or start codes, put parameter sets anywhere, and flag keyframes wrongly. So each
+//! frame is split into its units, which decide whether it is a keyframe. It is copied only if it has to change.
 
 use super::CONFIG_LEN_MAX;
 use crate::{
@@ -27,6 +30,31 @@ struct Announced {
     format: Option<Format>,
 }
 
+/// Whether a stream has IDR frames or recovery points.
+#[derive(Debug, Clone, Copy)]
+struct RandomAccess {
+    has_any: bool,
+    /// The timestamp of the last one, or else of the first frame.
+    since: MediaTime,
+}
+
+/// What suggests that a decoder can start at a frame.
+#[derive(Debug, Clone, Copy)]
+struct KeyframeSigns {
+    /// It is an IDR frame or a recovery point.
+    is_random_access: bool,
+    /// The container calls it a keyframe.
+    is_flagged: bool,
+    has_sps: bool,
+}
+
+/// Whether `data` has exactly these units, with 4-byte lengths.
+fn is_normal(data: &[u8], units: &[&[u8]]) -> bool {
+    let len: usize = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum();
+    let mut found = length_prefixed(data, LENGTH_SIZE);
+    len == data.len() && units.iter().all(|unit| found.next().is_some_and(|found| std::ptr::eq(found, *unit)))
+}
+
 #[derive(Debug)]
 pub(super) struct Video {
     syntax: Syntax,
@@ -38,8 +66,7 @@ pub(super) struct Video {
     announced: Option<Announced>,
     /// SEI that arrived without a slice. It belongs to the next frame.
     prefix: Vec<Vec<u8>>,
-    /// The timestamp of the first frame or the last random access point, and whether there was one.
-    random_access: Option<(MediaTime, bool)>,
+    random_access: Option<RandomAccess>,
     maker: FrameMaker,
 }
 
@@ -62,19 +89,17 @@ impl Video {
         let Some(mut units) = self.split(data) else {
             // Some encoders label their record as a frame. Nodes ignore frames before a sequence header, but hang up on a damaged one after it.
             let is_record = |(_, sets): (_, Vec<_>)| data.len() <= CONFIG_LEN_MAX && self.are_complete(&sets);
-            return match self.syntax.read_record(data).is_some_and(is_record) {
-                true => self.configure(&track.with_config(frame.shared_data()), out),
-                false if self.announced.is_none() => {
-                    out.push(Demuxed::Frame(frame.with_format(|track| track.config.clear())))
-                }
-                false => out.push(Demuxed::Unusable(frame)),
-            };
+            if self.syntax.read_record(data).is_some_and(is_record) {
+                self.configure(&track.with_config(frame.shared_data()), out);
+            } else if self.announced.is_none() {
+                out.push(Demuxed::Frame(frame.with_format(|track| track.config.clear())));
+            } else {
+                out.push(Demuxed::Unusable(frame));
+            }
+            return;
         };
         units.retain(|unit| self.syntax != Syntax::H264 || !envelope::is_reserved(unit));
-        let is_same = |(a, b): (&[u8], &&[u8])| std::ptr::eq(a, *b);
-        let is_normal = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum::<usize>() == data.len()
-            && length_prefixed(data, LENGTH_SIZE).zip(&units).filter(|pair| is_same(*pair)).count() == units.len();
-        self.frame(track, &frame, (&units, is_normal), out);
+        self.frame(track, &frame, &units, out);
     }
 
     /// Takes a record, or parameter sets with start codes. Incomplete ones are left out, because frames may have them.
@@ -117,11 +142,15 @@ impl Video {
     /// The NAL units of a frame, in whichever framing fits.
     fn split<'a>(&self, data: &'a [u8]) -> Option<Vec<&'a [u8]>> {
         let with_lengths = |size| self.split_lengths(data, size);
-        let with_codes = || starts_with_code(data).then(|| self.split_annex_b(data));
-        let units = with_lengths(self.length_size).or_else(|| with_lengths(LENGTH_SIZE)).or_else(with_codes);
-        units.filter(|units| {
-            (!units.is_empty() || starts_with_code(data)) && units.iter().all(|unit| self.syntax.is_valid(unit))
-        })
+        let units = match with_lengths(self.length_size).or_else(|| with_lengths(LENGTH_SIZE)) {
+            Some(units) => units,
+            None if starts_with_code(data) => self.split_annex_b(data),
+            None => return None,
+        };
+        if units.is_empty() && !starts_with_code(data) {
+            return None;
+        }
+        units.iter().all(|unit| self.syntax.is_valid(unit)).then_some(units)
     }
 
     /// Android's encoders output start codes, which some libraries leave inside their lengths.
@@ -145,22 +174,25 @@ impl Video {
         annex_b_units(data).filter(is_needed).take(FRAME_UNITS_MAX).collect()
     }
 
-    /// `is_normal`: the frame's data has exactly these units, with 4-byte lengths.
-    fn frame(&mut self, track: &Track, frame: &Frame, (units, is_normal): (&[&[u8]], bool), out: &mut Vec<Demuxed>) {
+    /// Passes on the frame that consists of `units`. If they have no slice, their sets and SEI wait for the next frame.
+    fn frame(&mut self, track: &Track, frame: &Frame, units: &[&[u8]], out: &mut Vec<Demuxed>) {
         let (syntax, &Frame { dts, pts, keyframe: is_flagged, .. }) = (self.syntax, frame);
         let own_sets: Vec<_> = units.iter().copied().filter(|unit| syntax.is_parameter_set(unit)).collect();
         let Some(first_slice) = units.iter().position(|unit| syntax.starts_frame(unit).is_some()) else {
             self.has_new_sets |= self.sets.update(syntax, &own_sets, true);
             let len: usize = self.prefix.iter().map(Vec::len).chain(units.iter().map(|unit| unit.len())).sum();
-            let messages = units.iter().filter(|unit| syntax.is_sei(unit) && len <= PREFIX_LEN_MAX);
-            return self.prefix.extend(messages.map(|unit| unit.to_vec()));
+            if len <= PREFIX_LEN_MAX {
+                let messages = units.iter().filter(|unit| syntax.is_sei(unit));
+                self.prefix.extend(messages.map(|unit| unit.to_vec()));
+            }
+            return;
         };
         let prefix = std::mem::take(&mut self.prefix);
         let is_random_access =
             prefix.iter().map(Vec::as_slice).chain(units.iter().copied()).any(|unit| syntax.is_random_access(unit));
         let had_new_sets = std::mem::take(&mut self.has_new_sets);
         let has_sps = had_new_sets || own_sets.iter().any(|set| syntax.is_sps(set));
-        let is_intra = self.starts_at_intra_frame(dts, units, is_random_access, (is_flagged, has_sps));
+        let is_intra = self.starts_at_intra_frame(dts, units, KeyframeSigns { is_random_access, is_flagged, has_sps });
         let keyframe = is_random_access || is_intra || (is_flagged && syntax == Syntax::H265);
         if (self.sets.update(syntax, &own_sets, keyframe) || had_new_sets) && !self.is_announced() {
             self.announce(track, None, out);
@@ -169,7 +201,7 @@ impl Video {
         let is_known =
             |set: &&[u8]| own_sets.contains(set) || self.announced.iter().any(|known| known.sets.contains(set));
         let needs_sets = (keyframe || had_new_sets) && !self.sets.units().iter().all(is_known);
-        let is_unchanged = is_normal && !is_intra && !needs_sets && prefix.is_empty();
+        let is_unchanged = is_normal(frame.data(), units) && !is_intra && !needs_sets && prefix.is_empty();
         let data = if is_unchanged {
             frame.shared_data()
         } else {
@@ -190,19 +222,14 @@ impl Video {
     }
 
     /// Whether an H.264 frame needs a recovery point, without which browsers do not start at it.
-    fn starts_at_intra_frame(
-        &mut self,
-        dts: MediaTime,
-        units: &[&[u8]],
-        is_random_access: bool,
-        (is_flagged, has_sps): (bool, bool),
-    ) -> bool {
-        if is_random_access || self.syntax != Syntax::H264 {
-            self.random_access = Some((dts, true));
+    fn starts_at_intra_frame(&mut self, dts: MediaTime, units: &[&[u8]], signs: KeyframeSigns) -> bool {
+        if signs.is_random_access || self.syntax != Syntax::H264 {
+            self.random_access = Some(RandomAccess { has_any: true, since: dts });
             return false;
         }
-        let (since, has_any) = *self.random_access.get_or_insert((dts, false));
-        let is_wanted = is_flagged || (has_sps && !has_any) || (dts - since).abs() >= RANDOM_ACCESS_TIMEOUT;
+        let RandomAccess { has_any, since } =
+            *self.random_access.get_or_insert(RandomAccess { has_any: false, since: dts });
+        let is_wanted = signs.is_flagged || (signs.has_sps && !has_any) || (dts - since).abs() >= RANDOM_ACCESS_TIMEOUT;
         // The second field of an intra frame is usually predicted from the first.
         let mut slices = units.iter().filter_map(|unit| Some((self.syntax.starts_frame(unit)?, Nal::parse(unit))));
         is_wanted
