@@ -1,4 +1,7 @@
-//! Basic and digest authentication, for RTSP and HTTP.
+//! Answers the basic and digest challenges of RTSP and HTTP servers.
+//!
+//! After a 401, [`Authenticator::challenge`] chooses a scheme and decides whether another attempt can succeed.
+//! [`Authenticator::header`] then signs each request.
 
 use crate::text;
 use http_auth::{ChallengeRef, DigestClient, ParamValue, PasswordParams};
@@ -55,7 +58,9 @@ impl Authenticator {
 
     /// Takes the `WWW-Authenticate` headers of a 401. `Ok` if the request should be repeated.
     pub fn challenge<'a>(&mut self, headers: impl Iterator<Item = &'a str>) -> Result<(), Denied> {
-        self.login.as_ref().ok_or(Denied::NoLogin)?;
+        if self.login.is_none() {
+            return Err(Denied::NoLogin);
+        }
         let headers = headers.collect::<Vec<_>>().join(",");
         let fields: Vec<_> = text::fields(&headers, ", \t;").filter(|field| !field.0.is_empty()).collect();
         let is_scheme =
@@ -76,7 +81,7 @@ impl Authenticator {
             (Some(_), Scheme::Basic) => return Err(Denied::Password),
         };
         self.scheme = Some(scheme);
-        retries.then_some(()).ok_or(Denied::Password)
+        if retries { Ok(()) } else { Err(Denied::Password) }
     }
 
     /// The `Authorization` header. The library draws the client's nonce.
@@ -94,9 +99,9 @@ impl Authenticator {
         });
         let header = fields.join(",");
         // Without `qop`, the library leaves the algorithm out.
-        Some(match algorithm.as_ref().filter(|_| client.rfc2069_compat()) {
-            Some(algorithm) => format!("{header}, algorithm={algorithm}"),
-            None => header,
+        Some(match algorithm {
+            Some(algorithm) if client.rfc2069_compat() => format!("{header}, algorithm={algorithm}"),
+            Some(_) | None => header,
         })
     }
 }
@@ -105,7 +110,10 @@ impl Digest {
     /// The library's own parser rejects missing quotes and commas, an empty `qop`, and an algorithm in lower case.
     fn parse(fields: &[(&str, &str)]) -> Option<Self> {
         let get = |name| {
-            fields.iter().find(|field| field.0.eq_ignore_ascii_case(name) && !field.1.is_empty()).map(|field| field.1)
+            fields
+                .iter()
+                .find(|(key, value)| key.eq_ignore_ascii_case(name) && !value.is_empty())
+                .map(|(_, value)| *value)
         };
         let algorithm =
             get("algorithm").map(|name| name.to_uppercase().replace("SESS", "sess").replace("SHA2", "SHA-2"));
@@ -114,7 +122,11 @@ impl Digest {
         for (name, value) in
             known.into_iter().chain([("realm", get("realm").or(Some(""))), ("algorithm", algorithm.as_deref())])
         {
-            challenge.params.extend(value.and_then(|value| Some((name, ParamValue::try_from_escaped(value).ok()?))));
+            if let Some(value) = value
+                && let Ok(value) = ParamValue::try_from_escaped(value)
+            {
+                challenge.params.push((name, value));
+            }
         }
         Some(Self { client: DigestClient::try_from(&challenge).ok()?, algorithm })
     }

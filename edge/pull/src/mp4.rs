@@ -1,4 +1,7 @@
-//! Fragmented MP4 of other servers (ISO/IEC 14496-12). Unlike the reader of our own segments, it skips the boxes and tracks that it does not know.
+//! Reads the fragmented MP4 of other servers (ISO/IEC 14496-12).
+//!
+//! The initialization section describes the tracks, and each `moof` box of a segment says where their samples are.
+//! Unlike the reader of our own segments, this one skips the boxes and tracks that it does not know.
 
 use crate::{AUDIO_TRACKS_MAX, SEGMENT_FRAMES_MAX, media_time};
 use bytes::Buf as _;
@@ -9,10 +12,31 @@ const VIDEO_ENTRY_LEN: usize = 78;
 const AUDIO_ENTRY_LEN: usize = 28;
 const TRACKS_MAX: usize = 32;
 const NON_SYNC: u32 = 0x1_0000;
+
+// These flags of a `tfhd` box say which fields it has.
+const HAS_BASE_OFFSET: u32 = 0x1;
+const HAS_DESCRIPTION_INDEX: u32 = 0x2;
+const HAS_DEFAULT_DURATION: u32 = 0x8;
+const HAS_DEFAULT_SIZE: u32 = 0x10;
+const HAS_DEFAULT_FLAGS: u32 = 0x20;
 const BASE_IS_MOOF: u32 = 0x2_0000;
 
-/// Each box's offset, type and content. The last one may be truncated.
-fn boxes(data: &[u8]) -> impl Iterator<Item = (usize, &[u8], &[u8])> {
+// These flags of a `trun` box say which fields it and its samples have.
+const HAS_DATA_OFFSET: u32 = 0x1;
+const HAS_FIRST_FLAGS: u32 = 0x4;
+const HAS_DURATION: u32 = 0x100;
+const HAS_SIZE: u32 = 0x200;
+const HAS_FLAGS: u32 = 0x400;
+const HAS_COMPOSITION_OFFSET: u32 = 0x800;
+
+struct Mp4Box<'a> {
+    offset: usize,
+    kind: &'a [u8],
+    content: &'a [u8],
+}
+
+/// The boxes at the top level of `data`. The last one may be truncated.
+fn boxes(data: &[u8]) -> impl Iterator<Item = Mp4Box<'_>> {
     let mut rest = data;
     std::iter::from_fn(move || {
         let (offset, size, kind) = (data.len() - rest.len(), rest.try_get_u32().ok()?, rest.split_off(..4)?);
@@ -21,12 +45,12 @@ fn boxes(data: &[u8]) -> impl Iterator<Item = (usize, &[u8], &[u8])> {
             1 => usize::try_from(rest.try_get_u64().ok()?).ok()?.checked_sub(16)?,
             _ => (size as usize).checked_sub(8)?,
         };
-        Some((offset, kind, rest.split_off(..len.min(rest.len()))?))
+        Some(Mp4Box { offset, kind, content: rest.split_off(..len.min(rest.len()))? })
     })
 }
 
 fn children<'a>(data: &'a [u8], name: &str) -> impl Iterator<Item = &'a [u8]> {
-    boxes(data).filter(|found| found.1 == name.as_bytes()).map(|found| found.2)
+    boxes(data).filter(|found| found.kind == name.as_bytes()).map(|found| found.content)
 }
 
 fn find<'a>(data: &'a [u8], path: &str) -> Option<&'a [u8]> {
@@ -42,9 +66,11 @@ fn field(data: &mut &[u8], flag: u32, default: u32) -> Option<u32> {
 fn descriptor(data: &[u8]) -> Option<&[u8]> {
     let mut rest = data.get(1..)?;
     let digits = rest.split_off(..=rest.iter().take(4).position(|byte| *byte < 0x80)?)?;
-    rest.get(..digits.iter().fold(0, |len, digit| len << 7 | usize::from(digit & 0x7F))).or(Some(rest))
+    let len = digits.iter().fold(0_usize, |len, digit| len << 7 | usize::from(digit & 0x7F));
+    Some(rest.get(..len).unwrap_or(rest))
 }
 
+/// The codec and configuration of a sample entry.
 fn format<'a>(name: &[u8], entry: &'a [u8]) -> Option<(Codec, &'a [u8])> {
     let record = |name| find(entry.get(VIDEO_ENTRY_LEN..)?, name);
     Some(match name {
@@ -94,7 +120,7 @@ impl Stream {
             (word("tkhd", [12, 20])?, word("mdia/mdhd", [12, 20])?, word("mdia/mdhd", [20, 32])?);
         let language: String =
             [26, 21, 16].iter().filter_map(|shift| char::from_u32(0x60 | letters >> shift & 31)).collect();
-        let (_, name, entry) = boxes(find(trak, "mdia/minf/stbl/stsd")?.get(8..)?).next()?;
+        let Mp4Box { kind: name, content: entry, .. } = boxes(find(trak, "mdia/minf/stbl/stsd")?.get(8..)?).next()?;
         let (codec, config) = format(name, entry).unwrap_or((Codec::Other("an unknown codec"), &[]));
         let trex = children(find(moov, "mvex")?, "trex").find(|trex| trex.get(4..8) == Some(&number.to_be_bytes()));
         let defaults = [12, 16, 20].map(|at| trex.and_then(|trex| trex.get(at..)?.try_get_u32().ok()).unwrap_or(0));
@@ -150,7 +176,7 @@ impl Demuxer {
     pub fn frames(&mut self, data: &[u8]) -> Vec<Frame> {
         self.streams.iter_mut().for_each(|stream| stream.floor = MediaTime::ZERO);
         let mut samples = Samples { data, position: 0, unused_len: data.len(), frames: Vec::new() };
-        for (offset, _, moof) in boxes(data).filter(|found| found.1 == b"moof") {
+        for Mp4Box { offset, content: moof, .. } in boxes(data).filter(|found| found.kind == b"moof") {
             samples.position = offset;
             for traf in children(moof, "traf") {
                 self.read(offset, traf, &mut samples);
@@ -161,38 +187,43 @@ impl Demuxer {
         samples.frames
     }
 
+    /// Reads the samples of one track fragment, up to the first damaged one. `moof` is the offset of its parent box.
     fn read(&mut self, moof: usize, traf: &[u8], samples: &mut Samples<'_>) -> Option<()> {
         let header = &mut find(traf, "tfhd")?;
         let (present, number) = (header.try_get_u32().ok()?, header.try_get_u32().ok()?);
         let stream = self.streams.iter_mut().find(|stream| stream.number == number)?;
         // An explicit base counts from the start of a file that we have not seen. Muxers let it point at the `moof` box.
-        let base = if present & (BASE_IS_MOOF | 1) == 0 { samples.position } else { moof };
-        header.split_off(..8 * (present & 1) as usize + 2 * (present & 2) as usize)?;
+        let base = if present & (BASE_IS_MOOF | HAS_BASE_OFFSET) == 0 { samples.position } else { moof };
+        if present & HAS_BASE_OFFSET != 0 {
+            header.split_off(..8)?;
+        }
+        if present & HAS_DESCRIPTION_INDEX != 0 {
+            header.split_off(..4)?;
+        }
         let [duration, size, flags] = stream.defaults;
-        let (duration, size, flags) = (
-            field(header, present & 8, duration)?,
-            field(header, present & 0x10, size)?,
-            field(header, present & 0x20, flags)?,
-        );
+        let default_duration = field(header, present & HAS_DEFAULT_DURATION, duration)?;
+        let default_size = field(header, present & HAS_DEFAULT_SIZE, size)?;
+        let default_flags = field(header, present & HAS_DEFAULT_FLAGS, flags)?;
         if let Some(([version, ..], mut time)) = find(traf, "tfdt").and_then(<[u8]>::split_first_chunk::<4>) {
             stream.dts = time.try_get_uint(if *version == 0 { 4 } else { 8 }).ok()?.cast_signed();
         }
         for mut run in children(traf, "trun") {
             let (present, count) = (run.try_get_u32().ok()?, run.try_get_u32().ok()?);
-            if present & 1 != 0 {
+            if present & HAS_DATA_OFFSET != 0 {
                 samples.position = base.checked_add_signed(run.try_get_i32().ok()? as isize)?;
             }
-            let mut next_flags = field(&mut run, present & 4, flags)?;
+            let mut next_flags = field(&mut run, present & HAS_FIRST_FLAGS, default_flags)?;
             for _ in 0..count {
-                let fields =
-                    [(0x100, duration), (0x200, size), (0x400, std::mem::replace(&mut next_flags, flags)), (0x800, 0)];
-                let [duration, size, flags, offset] =
-                    fields.map(|(flag, default)| field(&mut run, present & flag, default));
+                let duration = field(&mut run, present & HAS_DURATION, default_duration);
+                let size = field(&mut run, present & HAS_SIZE, default_size);
+                let flags = field(&mut run, present & HAS_FLAGS, next_flags);
+                let offset = field(&mut run, present & HAS_COMPOSITION_OFFSET, 0);
+                next_flags = default_flags;
                 let data = samples.data.get(samples.position..)?.get(..size? as usize)?;
-                samples.unused_len = samples
-                    .unused_len
-                    .checked_sub(data.len().max(1))
-                    .filter(|_| samples.frames.len() < SEGMENT_FRAMES_MAX)?;
+                if samples.frames.len() >= SEGMENT_FRAMES_MAX {
+                    return None;
+                }
+                samples.unused_len = samples.unused_len.checked_sub(data.len().max(1))?;
                 samples.position += data.len();
                 samples.frames.push(stream.frame(duration?, flags?, offset?.cast_signed().into(), data));
             }

@@ -1,4 +1,7 @@
-//! RTMP addresses, and the logins of Adobe and Limelight servers.
+//! Plans the connections to an RTMP server that a source pulls from.
+//!
+//! A URL does not say where the application ends and the stream's name begins, so there are several plans to try. Adobe
+//! and Limelight servers ask for a login by refusing a connection, and the next one answers in its query.
 
 use crate::{
     auth::{Denied, Login},
@@ -45,7 +48,9 @@ pub fn plans(url: &Url) -> Vec<Plan> {
 pub fn answer(original: &Plan, description: &str, login: Option<&Login>, nonce: u32) -> Result<Option<Plan>, Denied> {
     let field = |name| text::field(description, "?&;[] ", name).filter(|value| !value.is_empty());
     let Some(method) = field("authmod") else { return Ok(None) };
-    let ((user, password), nonce, app) = (login.ok_or(Denied::NoLogin)?, format!("{nonce:08x}"), &original.connect.app);
+    let (user, password) = login.ok_or(Denied::NoLogin)?;
+    let nonce = format!("{nonce:08x}");
+    let app = &original.connect.app;
     let proof = match (method, field("reason")) {
         ("adobe" | "llnw", None) => String::new(),
         ("adobe", Some("needauth")) => {

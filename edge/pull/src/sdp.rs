@@ -1,4 +1,4 @@
-//! The few lines of a session description (RFC 8866) that an RTSP client needs. All others may be malformed.
+//! Reads the few lines of a session description (RFC 8866) that an RTSP client needs. All others may be malformed.
 
 use crate::text;
 use media::{Language, TrackKind};
@@ -10,7 +10,7 @@ const PARAMETERS_LEN_MAX: usize = 8 << 10;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Format {
     pub(crate) payload_type: u8,
-    /// In upper case.
+    /// The codec's name in upper case.
     pub(crate) name: String,
     pub(crate) rate: Option<u32>,
     pub(crate) channels: Option<u8>,
@@ -29,7 +29,7 @@ impl Format {
         Self { payload_type, name, rate, channels, ..Self::default() }
     }
 
-    /// RFC 3551, section 6.
+    /// The format of a static payload type (RFC 3551, section 6).
     pub(crate) fn assigned(payload_type: u8) -> Option<Self> {
         let map = match payload_type {
             0 => "PCMU",
@@ -72,10 +72,11 @@ pub struct Description {
     pub(crate) media: Vec<Media>,
 }
 
+/// The value of each `a=name:value` line.
 fn attributes<'a>(lines: &'a [&str], name: &'static str) -> impl Iterator<Item = &'a str> {
     let all =
         lines.iter().filter_map(|line| line.strip_prefix("a=")).map(|line| line.split_once(':').unwrap_or((line, "")));
-    all.filter(move |found| found.0.trim().eq_ignore_ascii_case(name)).map(|found| found.1.trim())
+    all.filter(move |(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
 }
 
 /// Attributes that start with a payload type.
@@ -115,16 +116,15 @@ impl Media {
         let mut sizes = attributes(lines, "x-dimensions").chain(typed(lines, "framesize").map(|(_, size)| size));
         let size = sizes.find_map(|size| size.split_once([',', '-']));
         for format in &mut formats {
-            let is_own = |found: &(u8, &str)| found.0 == format.payload_type;
-            let mut found: Vec<_> = typed(lines, "fmtp").filter(is_own).map(|found| found.1).collect();
+            let is_own = |(payload_type, _): &(u8, &str)| *payload_type == format.payload_type;
+            let mut found: Vec<_> = typed(lines, "fmtp").filter(is_own).map(|(_, parameters)| parameters).collect();
             // Cameras give the line another payload type, or put it into another section.
             if found.is_empty() {
-                found.extend(
-                    typed(lines, "fmtp")
-                        .chain(all_parameters.iter().copied().filter(is_own))
-                        .map(|found| found.1)
-                        .next(),
-                );
+                let in_section = typed(lines, "fmtp").next();
+                let elsewhere = all_parameters.iter().copied().find(is_own);
+                if let Some((_, parameters)) = in_section.or(elsewhere) {
+                    found.push(parameters);
+                }
             }
             format.parameters = found.join(";").chars().take(PARAMETERS_LEN_MAX).collect();
             format.dimensions = size.and_then(|(width, height)| text::number(width).zip(text::number(height)));

@@ -1,4 +1,8 @@
-//! AAC (RFC 3640, RFC 6416), MPEG audio (RFC 2250), AC-3 (RFC 4184), AMR (RFC 4867), and the codecs without a payload header (RFC 3551).
+//! Extracts audio frames from RTP payloads.
+//!
+//! A packet has several whole frames or a fragment of one, and each codec marks them in its own way, which is its
+//! [`Framing`]. This covers AAC (RFC 3640, RFC 6416), MPEG audio (RFC 2250), AC-3 (RFC 4184), AMR (RFC 4867), and the
+//! codecs without a payload header (RFC 3551).
 
 use super::{Packet, Unit};
 use crate::{sdp::Format, text};
@@ -14,6 +18,14 @@ const AAC_RATES: [u32; 13] =
     [96_000, 88_200, 64_000, 48_000, 44_100, 32_000, 24_000, 22_050, 16_000, 12_000, 11_025, 8_000, 7_350];
 pub(super) const AAC_FRAME_SAMPLES: u32 = 1_024;
 
+/// How many bits the fields in the header of an AAC frame have.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct AacHeaderBits {
+    size: u32,
+    first_index: u32,
+    later_index: u32,
+}
+
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Framing {
     Whole,
@@ -21,8 +33,7 @@ pub(super) enum Framing {
     Linear(usize),
     /// Samples of this many bits, the first one in the lowest bits.
     G726(usize),
-    /// The bits of a frame's size, of the first index and of later ones.
-    Aac([u32; 3]),
+    Aac(AacHeaderBits),
     Latm,
     /// LATM with its configuration in the stream.
     Loas,
@@ -60,9 +71,12 @@ impl Audio {
         };
         let offsets = std::iter::successors(Some(MediaTime::ZERO), |offset| Some(*offset + self.frame_duration));
         let frames: Vec<_> = offsets.zip(frames).filter(|frame| !frame.1.is_empty()).take(PACKET_FRAMES_MAX).collect();
-        out.extend((!frames.is_empty()).then_some(Unit::Audio { timestamp: packet.timestamp, frames }));
+        if !frames.is_empty() {
+            out.push(Unit::Audio { timestamp: packet.timestamp, frames });
+        }
     }
 
+    /// The frames that this packet completes. Returns `None` if it is malformed.
     fn frames(&mut self, Packet { payload, marker, .. }: Packet<'_>, codec: &mut Codec) -> Option<Vec<Vec<u8>>> {
         Some(match self.framing {
             Framing::Whole => vec![payload.to_vec()],
@@ -80,8 +94,8 @@ impl Audio {
             }),
             Framing::Mpeg => {
                 let data = payload.get(4..)?;
-                if let Some((header, is_layer_3)) =
-                    mp3::Header::parse_any_layer(data).filter(|_| self.partial.is_empty())
+                if self.partial.is_empty()
+                    && let Some((header, is_layer_3)) = mp3::Header::parse_any_layer(data)
                 {
                     (self.frame_duration, *codec) =
                         (header.frame_duration, if is_layer_3 { Codec::Mp3 } else { Codec::Mp2 });
@@ -106,6 +120,7 @@ impl Audio {
         })
     }
 
+    /// Collects fragments, and returns their frame with the last one.
     fn join(&mut self, fragment: &[u8], is_last: bool) -> Option<Vec<u8>> {
         self.partial.extend_from_slice(fragment);
         is_last.then(|| std::mem::take(&mut self.partial))
@@ -123,12 +138,12 @@ impl Audio {
         frames
     }
 
-    fn aac(&mut self, [size_bits, first_bits, later_bits]: [u32; 3], payload: &[u8]) -> Option<Vec<Vec<u8>>> {
+    fn aac(&mut self, bits: AacHeaderBits, payload: &[u8]) -> Option<Vec<Vec<u8>>> {
         let (len, mut data) = payload.split_first_chunk()?;
         let mut headers = BitReader::new(data.split_off(..usize::from(u16::from_be_bytes(*len)).div_ceil(8))?);
         let mut frames = Vec::new();
-        while let Ok(size) = headers.read_var::<u16>(size_bits, "AU-size").map(usize::from)
-            && headers.skip(if frames.is_empty() { first_bits } else { later_bits }, "AU-Index").is_ok()
+        while let Ok(size) = headers.read_var::<u16>(bits.size, "AU-size").map(usize::from)
+            && headers.skip(if frames.is_empty() { bits.first_index } else { bits.later_index }, "AU-Index").is_ok()
             && frames.len() < PACKET_FRAMES_MAX
         {
             let frame = match data.split_off(..size) {
@@ -142,16 +157,17 @@ impl Audio {
             };
             frames.push(without_adts(&frame).map(<[u8]>::to_vec).unwrap_or(frame));
         }
-        Some(frames).filter(|frames| !frames.is_empty())
+        if frames.is_empty() { None } else { Some(frames) }
     }
 }
 
-/// No raw frame starts with these bits, because they would end it.
+/// Removes an ADTS header, if there is one. No raw frame starts with its bits, because they would end it.
 fn without_adts(frame: &[u8]) -> Option<&[u8]> {
     let [0xFF, flags @ 0xF0..=0xF9, ..] = frame else { return None };
     frame.get(if flags & 1 == 0 { 9 } else { 7 }..)
 }
 
+/// Puts the sync word and length of LOAS before a LATM frame.
 fn loas(frame: Vec<u8>) -> Option<Vec<u8>> {
     let [high, low] = u16::try_from(frame.len()).ok().filter(|len| *len < 1 << 13)?.to_be_bytes();
     Some([vec![0x56, 0xE0 | high, low], frame].concat())
@@ -170,21 +186,28 @@ pub(super) fn aac_framing(format: &Format) -> Framing {
     let is_low_rate = format.parameter("mode").is_some_and(|mode| mode.eq_ignore_ascii_case("AAC-lbr"));
     let size = length("sizelength").filter(|bits| *bits > 0).unwrap_or(if is_low_rate { 6 } else { 13 });
     let index = length("indexlength").unwrap_or(size.next_multiple_of(8) - size);
-    Framing::Aac([size, index, length("indexdeltalength").unwrap_or(index)])
+    Framing::Aac(AacHeaderBits { size, first_index: index, later_index: length("indexdeltalength").unwrap_or(index) })
 }
 
 /// The `AudioSpecificConfig` of the SDP, or else that of AAC-LC as `a=rtpmap` describes it.
 pub(super) fn aac_config(format: &Format) -> Option<Vec<u8>> {
-    let given = format.parameter("config").and_then(text::hex);
-    given.filter(|config| config.first() >= Some(&8) && AudioConfig::from_aac(config).is_some()).or_else(|| {
-        let (index, _) = (0_u8..).zip(AAC_RATES).find(|(_, rate)| Some(*rate) == format.rate)?;
-        Some(vec![0x10 | index >> 1, index << 7 | format.channels.unwrap_or(1).min(7) << 3])
-    })
+    if let Some(given) = format.parameter("config").and_then(text::hex)
+        && given.first() >= Some(&8)
+        && AudioConfig::from_aac(&given).is_some()
+    {
+        return Some(given);
+    }
+    let (index, _) = (0_u8..).zip(AAC_RATES).find(|(_, rate)| Some(*rate) == format.rate)?;
+    Some(vec![0x10 | index >> 1, index << 7 | format.channels.unwrap_or(1).min(7) << 3])
 }
 
 /// The `AudioSpecificConfig` that starts at bit 15 of a `StreamMuxConfig`.
 pub(super) fn latm_config(format: &Format) -> Option<Vec<u8>> {
-    let mut mux = text::hex(format.parameter("config").filter(|_| format.parameter("cpresent") != Some("1"))?)?;
+    let is_in_stream = format.parameter("cpresent") == Some("1");
+    if is_in_stream {
+        return None;
+    }
+    let mut mux = text::hex(format.parameter("config")?)?;
     mux.resize(8, 0);
     let bits = u64::from_be_bytes(mux.try_into().ok()?) << 15;
     let len: usize = if matches!(bits >> 59, 5 | 29) { 25 } else { 16 };
@@ -195,6 +218,7 @@ pub(super) fn latm_config(format: &Format) -> Option<Vec<u8>> {
 /// The rate at which a frame has [`AAC_FRAME_SAMPLES`].
 pub(super) fn aac_core_rate(config: &[u8]) -> Option<u32> {
     let config = AudioConfig::from_aac(config)?;
-    Some(config.sample_rate >> u8::from(config.profile.is_some_and(|name| name.starts_with("HE"))))
-        .filter(|rate| *rate > 0)
+    let is_he_aac = config.profile.is_some_and(|name| name.starts_with("HE"));
+    let rate = if is_he_aac { config.sample_rate / 2 } else { config.sample_rate };
+    (rate > 0).then_some(rate)
 }

@@ -17,14 +17,18 @@ const JITTER_MAX: MediaTime = ms(250);
 /// How far timestamps and arrival times may disagree.
 const ARRIVAL_TOLERANCE: MediaTime = ms(600);
 /// Frames that are decoded before a B-frame but shown after it, and the time that they span.
-const REORDERING_MAX: (usize, MediaTime) = (5, ms(5_000));
+const REORDERED_FRAMES_MAX: usize = 5;
+const REORDERING_MAX: MediaTime = ms(5_000);
 /// Tracks cross the same jump within this time.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(3);
 const HISTORY_FRAMES: usize = 16;
 /// Smaller errors are left alone: at first, and later, when reports may only jitter.
-const SYNC_TOLERANCE: (MediaTime, MediaTime) = (ms(15), ms(80));
-/// How far apart tracks may arrive: without sender reports, and with them.
-const SKEW_MAX: (MediaTime, MediaTime) = (ms(1_000), ms(3_000));
+const FIRST_SYNC_TOLERANCE: MediaTime = ms(15);
+const SYNC_TOLERANCE: MediaTime = ms(80);
+/// How far apart tracks may arrive without sender reports.
+const SKEW_MAX: MediaTime = ms(1_000);
+/// How far apart tracks may arrive if sender reports say so.
+const REPORTED_SKEW_MAX: MediaTime = ms(3_000);
 /// Without another track to compare with, a clock rate is corrected only if it is wrong by this factor.
 const RATE_FACTOR_MAX: u32 = 8;
 /// A clock that is this much too fast can have each step removed as a jump, and so stay near the other tracks.
@@ -50,8 +54,9 @@ impl Position {
     }
 }
 
+/// Maps the RTP timestamps of one track to the session's timeline.
 #[derive(Debug, Default)]
-struct Track {
+struct TrackClock {
     rate: u32,
     announced_rate: u32,
     /// All tracks have kept real time at their announced rates, so a later difference is a delay.
@@ -76,7 +81,7 @@ struct Track {
     was_skewed: bool,
 }
 
-impl Track {
+impl TrackClock {
     fn span(&self, from: u32, to: u32) -> MediaTime {
         crate::media_time(to.wrapping_sub(from).cast_signed().into(), self.rate)
     }
@@ -111,9 +116,12 @@ impl Track {
         let Err(at) = self.history.binary_search(&time) else { return false };
         let neighbours = self.history.get(at.wrapping_sub(1)).zip(self.history.get(at));
         // Lost frames raise the median. So does each B-frame that is taken for a jump, and that would never end.
-        let step = self.steps().min().filter(|_| self.has_b_frames).unwrap_or_else(|| self.interval());
+        let step = match self.steps().min() {
+            Some(shortest) if self.has_b_frames => shortest,
+            Some(_) | None => self.interval(),
+        };
         let is_hole = neighbours.is_some_and(|(before, after)| 2 * (*after - *before).millis() >= 3 * step.millis());
-        let is_near = self.history.len() - at <= REORDERING_MAX.0 && newest - time <= REORDERING_MAX.1;
+        let is_near = self.history.len() - at <= REORDERED_FRAMES_MAX && newest - time <= REORDERING_MAX;
         self.is_video && is_near && (is_hole || self.history.len() < HISTORY_FRAMES / 2)
     }
 
@@ -130,13 +138,13 @@ impl Track {
         }
         let (lead, may_lead) =
             (time - session - ARRIVAL_TOLERANCE, self.has_b_frames || self.history.len() < HISTORY_FRAMES / 2);
-        lead > MediaTime::ZERO && lead > if may_lead { REORDERING_MAX.1 } else { self.interval() }
+        lead > MediaTime::ZERO && lead > if may_lead { REORDERING_MAX } else { self.interval() }
     }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Clock {
-    tracks: Vec<Track>,
+    tracks: Vec<TrackClock>,
     /// The time at which `RTP-Info` lets all tracks start.
     announced_start: Option<MediaTime>,
     /// How far the least delayed frame of the first track was ahead of [`slowest_clock`].
@@ -149,12 +157,12 @@ fn slowest_clock(now: Duration) -> MediaTime {
 
 impl Clock {
     pub(super) fn add(&mut self, kind: TrackKind, rate: u32, announced_start: Option<u32>) {
-        self.tracks.push(Track {
+        self.tracks.push(TrackClock {
             rate,
             announced_rate: rate,
             is_video: kind == TrackKind::Video,
             announced_start,
-            ..Track::default()
+            ..TrackClock::default()
         });
     }
 
@@ -180,7 +188,7 @@ impl Clock {
         let Some(track) = self.tracks.get_mut(index) else { return };
         let since_start = track.announced_start.map(|start| track.span(start, timestamp));
         let announced = since_start.map(|since| *self.announced_start.get_or_insert(by_arrival - since) + since);
-        let time = announced.filter(|time| (*time - by_arrival).abs() <= SKEW_MAX.0).unwrap_or(by_arrival);
+        let time = announced.filter(|time| (*time - by_arrival).abs() <= SKEW_MAX).unwrap_or(by_arrival);
         track.position = Some(Position { timestamp, time, newest: time, arrival: now });
     }
 
@@ -245,9 +253,14 @@ impl Clock {
     /// `ntp` is in the format of RFC 3550.
     pub(super) fn report(&mut self, index: usize, timestamp: u32, ntp: u64) {
         let wall = crate::media_time((ntp >> 16).cast_signed(), 1 << 16);
-        for (other, Track { reports: [own, first], .. }) in self.tracks.iter_mut().enumerate().skip(1) {
-            if ntp != 0 && (index == 0 || index == other) {
-                *(if index == 0 { first } else { own }) = Some((timestamp, wall));
+        if ntp == 0 {
+            return;
+        }
+        for (other, TrackClock { reports: [own, first], .. }) in self.tracks.iter_mut().enumerate().skip(1) {
+            if index == 0 {
+                *first = Some((timestamp, wall));
+            } else if index == other {
+                *own = Some((timestamp, wall));
             }
         }
     }
@@ -258,14 +271,22 @@ impl Clock {
         let [Some((timestamp, wall)), Some((first_timestamp, first_wall))] = track.reports else { return None };
         let error = (wall - track.time(timestamp)?) - (first_wall - first.time(first_timestamp)?);
         track.reports = [None; 2];
-        let is_plausible = (track.position?.at(now) + error - first.position?.at(now)).abs() <= SKEW_MAX.1;
-        let corrects = is_plausible
-            && match track.sync_error {
-                None => (SYNC_TOLERANCE.0..=ARRIVAL_TOLERANCE).contains(&error.abs()),
-                Some(previous) => error.abs() > SYNC_TOLERANCE.1 && (error - previous).abs() < SYNC_TOLERANCE.1,
-            };
-        track.sync_error = is_plausible.then_some(if corrects { MediaTime::ZERO } else { error });
-        corrects.then(|| track.shift(error))
+        let is_plausible = (track.position?.at(now) + error - first.position?.at(now)).abs() <= REPORTED_SKEW_MAX;
+        if !is_plausible {
+            track.sync_error = None;
+            return None;
+        }
+        let corrects = match track.sync_error {
+            None => (FIRST_SYNC_TOLERANCE..=ARRIVAL_TOLERANCE).contains(&error.abs()),
+            Some(previous) => error.abs() > SYNC_TOLERANCE && (error - previous).abs() < SYNC_TOLERANCE,
+        };
+        if corrects {
+            track.shift(error);
+            track.sync_error = Some(MediaTime::ZERO);
+        } else {
+            track.sync_error = Some(error);
+        }
+        Some(())
     }
 
     /// The first track is somewhere between its newest frame and the time that has passed since, because both may have stalled.
@@ -274,7 +295,9 @@ impl Clock {
         let track = self.tracks.get_mut(index)?;
         let own = track.position?.newest;
         let skew = own.clamp(first.newest, first.at(now)) - own;
-        track.least_skew = track.least_skew.into_iter().chain([skew]).min_by_key(|skew| skew.abs());
+        if track.least_skew.is_none_or(|least| skew.abs() < least.abs()) {
+            track.least_skew = Some(skew);
+        }
         Some(())
     }
 
@@ -290,14 +313,15 @@ impl Clock {
         } else {
             // The windows of two tracks can see different delays, but only a wrong rate drives the tracks apart.
             let witness = self.tracks.iter().find(|other| other.keeps_announced_rate())?;
-            let is_apart = (witness.position?.newest - track.position?.newest).abs() > SKEW_MAX.0;
+            let is_apart = (witness.position?.newest - track.position?.newest).abs() > SKEW_MAX;
             !is_near(rate, track.rate, 25) && (is_apart || rate / JUMPING_RATE_FACTOR > track.rate)
         };
         is_wrong.then_some(rate)
     }
 
+    /// Corrects a track's rate at the end of its meter's window, and realigns it after that or after two skewed windows.
     fn correct_drift(&mut self, now: Duration, index: usize) -> Option<()> {
-        if self.tracks.iter().all(Track::keeps_announced_rate) {
+        if self.tracks.iter().all(TrackClock::keeps_announced_rate) {
             self.tracks.iter_mut().for_each(|track| track.is_rate_proven = true);
         }
         let rate = self.better_rate(index);
@@ -306,15 +330,21 @@ impl Clock {
         track.rate = rate.unwrap_or(track.rate);
         let least = track.least_skew.take()?;
         let skew = if rate.is_some() { first?.at(now) - track.position?.at(now) } else { least };
-        let is_skewed = skew.abs() > if track.sync_error.is_some() { SKEW_MAX.1 } else { SKEW_MAX.0 };
+        let is_skewed = skew.abs() > if track.sync_error.is_some() { REPORTED_SKEW_MAX } else { SKEW_MAX };
         let realigns = (is_skewed && track.was_skewed) || rate.is_some();
         track.was_skewed = is_skewed && !realigns;
-        realigns.then(|| track.shift(skew))
+        if realigns {
+            track.shift(skew);
+        }
+        Some(())
     }
 
     /// Whether audio is so far ahead that it would hold up the first track.
     fn is_ahead(&self, now: Duration, time: MediaTime) -> bool {
-        self.tracks.first().and_then(|first| first.position).is_some_and(|first| time - first.at(now) > SKEW_MAX.1)
+        self.tracks
+            .first()
+            .and_then(|first| first.position)
+            .is_some_and(|first| time - first.at(now) > REPORTED_SKEW_MAX)
     }
 }
 

@@ -13,6 +13,7 @@ const START_OF_IMAGE: [u8; 2] = [0xFF, 0xD8];
 
 #[derive(Debug, Default)]
 pub(super) struct Jpeg {
+    /// The width and height from the SDP. RTP has only a byte for each, in units of 8 pixels.
     dimensions: Option<(u16, u16)>,
     /// The newest quantization tables, each after its precision and ID. A camera may send them only once.
     tables: Vec<Vec<u8>>,
@@ -35,9 +36,13 @@ impl Jpeg {
             frame.clear();
             // Some cameras leave their own headers in place.
             if !scan.starts_with(&START_OF_IMAGE) {
-                let large = self.dimensions.filter(|size| size.0.max(size.1) > 8 * 255 || width == 0);
-                let size = large.unwrap_or((8 * u16::from(width), 8 * u16::from(height)));
-                self.write_headers(kind, size, restart_interval, frame)?;
+                let (width, height) = match self.dimensions {
+                    Some((sdp_width, sdp_height)) if sdp_width.max(sdp_height) > 8 * 255 || width == 0 => {
+                        (sdp_width, sdp_height)
+                    }
+                    Some(_) | None => (8 * u16::from(width), 8 * u16::from(height)),
+                };
+                self.write_headers(kind, width, height, restart_interval, frame)?;
             }
         } else if offset != self.offset || frame.is_empty() {
             return None;
@@ -47,6 +52,7 @@ impl Jpeg {
         Some(())
     }
 
+    /// A quality below 128 scales the standard tables. With a higher one, the packet has the tables.
     fn read_tables(&mut self, quality: u8, data: &mut &[u8]) -> Option<()> {
         if quality < 128 {
             let quality = u32::from(quality.clamp(1, 99));
@@ -73,7 +79,8 @@ impl Jpeg {
     fn write_headers(
         &self,
         kind: u8,
-        (width, height): (u16, u16),
+        width: u16,
+        height: u16,
         restart_interval: &[u8],
         frame: &mut Vec<u8>,
     ) -> Option<()> {

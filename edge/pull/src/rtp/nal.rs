@@ -1,9 +1,10 @@
-//! H.264 (RFC 6184) and HEVC (RFC 7798), as frames in Annex B format.
+//! Assembles RTP payloads of H.264 (RFC 6184) and HEVC (RFC 7798) into frames in Annex B format.
 //!
 //! Marker bits and timestamps are often wrong, so a frame ends only where the bitstream allows it.
 
 use super::{Packet, Unit};
 use crate::{FRAME_LEN_MAX, sdp::Format, text};
+use NalCodec::{H264, Hevc};
 use media::codec::h264::annex_b_units;
 
 const START_CODE: [u8; 4] = [0, 0, 0, 1];
@@ -16,6 +17,24 @@ const PROBATION_FRAMES: u64 = 30;
 /// In a stream without keyframes, the parameter sets are repeated after this many frames.
 const SETS_INTERVAL_FRAMES: u64 = 30;
 
+// These unit types mark a payload with several NAL units, or with a fragment of one.
+const H264_AGGREGATE: u8 = 24;
+const H264_FRAGMENT: u8 = 28;
+const HEVC_AGGREGATE: u8 = 48;
+const HEVC_FRAGMENT: u8 = 49;
+
+// These flags mark the fragments at both ends of a unit.
+const FIRST_FRAGMENT: u8 = 0x80;
+const LAST_FRAGMENT: u8 = 0x40;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum NalCodec {
+    #[default]
+    H264,
+    Hevc,
+}
+
+/// What a NAL unit means for the bounds of its frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
     Slice {
@@ -39,12 +58,13 @@ struct Current {
 
 #[derive(Debug, Default)]
 pub(super) struct Nal {
-    is_hevc: bool,
+    codec: NalCodec,
     /// Payloads have decoding order numbers.
     has_order: bool,
     /// The newest parameter sets of each type, and the types that the current frame has replaced, as bits.
     sets: Vec<Vec<u8>>,
     new_sets: u64,
+    /// The timestamp and the bytes so far of a fragmented unit.
     fragment: Option<(u32, Vec<u8>)>,
     /// The buffer of the previous fragmented unit.
     spare: Vec<u8>,
@@ -53,7 +73,7 @@ pub(super) struct Nal {
     data: Vec<u8>,
     keyframe: bool,
     current: Option<Current>,
-    /// Of the previous frame.
+    /// The timestamp of the previous frame.
     timestamp: Option<u32>,
     /// Something is missing before the next slice.
     has_gap: bool,
@@ -62,9 +82,9 @@ pub(super) struct Nal {
 }
 
 impl Nal {
-    pub(super) fn new(is_hevc: bool, format: &Format) -> Self {
-        let has_order = is_hevc && format.parameter("sprop-max-don-diff").and_then(text::number::<u32>) > Some(0);
-        let mut nal = Self { is_hevc, has_order, ..Self::default() };
+    pub(super) fn new(codec: NalCodec, format: &Format) -> Self {
+        let has_order = codec == Hevc && format.parameter("sprop-max-don-diff").and_then(text::number::<u32>) > Some(0);
+        let mut nal = Self { codec, has_order, ..Self::default() };
         let lists = ["sprop-parameter-sets", "sprop-vps", "sprop-sps", "sprop-pps"].map(|name| format.parameter(name));
         for set in lists.into_iter().flatten().flat_map(|list| list.split(',')).filter_map(text::base64) {
             annex_b_units(&[&START_CODE, &*set].concat()).for_each(|unit| nal.store(unit));
@@ -73,13 +93,15 @@ impl Nal {
     }
 
     fn role(&self, unit: &[u8]) -> Role {
-        let body = unit.get(1 + usize::from(self.is_hevc)).filter(|_| unit.first() < Some(&0x80));
-        match (self.is_hevc, unit_type(self.is_hevc, unit), body) {
-            (false, 1 | 5, Some(body)) | (true, 0..=21, Some(body)) => Role::Slice { is_first: body & 0x80 != 0 },
-            (false, 7 | 8, Some(_)) | (true, 32..=34, Some(_)) => Role::ParameterSet,
-            (false, 6, Some(_)) | (true, 39, Some(_)) => Role::Prefix,
-            (false, 9, _) | (true, 35, _) => Role::Delimiter,
-            (true, 40, Some(_)) => Role::Suffix,
+        let header_len = if self.codec == Hevc { 2 } else { 1 };
+        let has_forbidden_bit = unit.first() >= Some(&0x80);
+        let body: Option<&u8> = if has_forbidden_bit { None } else { unit.get(header_len) };
+        match (self.codec, unit_type(self.codec, unit), body) {
+            (H264, 1 | 5, Some(body)) | (Hevc, 0..=21, Some(body)) => Role::Slice { is_first: body & 0x80 != 0 },
+            (H264, 7 | 8, Some(_)) | (Hevc, 32..=34, Some(_)) => Role::ParameterSet,
+            (H264, 6, Some(_)) | (Hevc, 39, Some(_)) => Role::Prefix,
+            (H264, 9, _) | (Hevc, 35, _) => Role::Delimiter,
+            (Hevc, 40, Some(_)) => Role::Suffix,
             _ => Role::Unneeded,
         }
     }
@@ -92,15 +114,15 @@ impl Nal {
         let payload = packet.payload.strip_prefix(&START_CODE).unwrap_or(packet.payload);
         let (payload, timestamp) = (payload.strip_prefix(&[0, 0, 1]).unwrap_or(payload), packet.timestamp);
         let order_len = 2 * usize::from(self.has_order);
-        match (self.is_hevc, unit_type(self.is_hevc, payload), payload) {
-            (false, 28, [first, flags, body @ ..]) => {
+        match (self.codec, unit_type(self.codec, payload), payload) {
+            (H264, H264_FRAGMENT, [first, flags, body @ ..]) => {
                 self.fragment(packet, *flags, &[first & 0x60 | flags & 0x1F], body, out)
             }
-            (true, 49, [first, second, flags, body @ ..]) => {
-                let body = if flags & 0x80 == 0 { body } else { body.get(order_len..).unwrap_or_default() };
+            (Hevc, HEVC_FRAGMENT, [first, second, flags, body @ ..]) => {
+                let body = if flags & FIRST_FRAGMENT == 0 { body } else { body.get(order_len..).unwrap_or_default() };
                 self.fragment(packet, *flags, &[first & 1 | (flags & 0x3F) << 1, *second], body, out);
             }
-            (false, 24, [_, units @ ..]) | (true, 48, [_, _, units @ ..]) => {
+            (H264, H264_AGGREGATE, [_, units @ ..]) | (Hevc, HEVC_AGGREGATE, [_, _, units @ ..]) => {
                 self.end_fragment(out);
                 let mut rest = units.get(order_len..);
                 while let Some([high, low, tail @ ..]) = rest {
@@ -112,7 +134,7 @@ impl Nal {
                     rest = tail.get(len + order_len / 2..);
                 }
             }
-            (true, _, [first, second, _, _, body @ ..]) if self.has_order => {
+            (Hevc, _, [first, second, _, _, body @ ..]) if self.has_order => {
                 self.end_fragment(out);
                 self.units(timestamp, &[&[*first, *second], body].concat(), out);
             }
@@ -123,7 +145,9 @@ impl Nal {
         }
         if packet.marker && self.fragment.is_some() {
             self.trusts_markers = Some(false);
-        } else if let (true, Some(current)) = (packet.marker, &mut self.current) {
+        } else if packet.marker
+            && let Some(current) = &mut self.current
+        {
             current.is_marked = true;
             if self.trusts_markers == Some(true) {
                 self.finish(out);
@@ -132,7 +156,7 @@ impl Nal {
     }
 
     fn fragment(&mut self, packet: Packet<'_>, flags: u8, header: &[u8], body: &[u8], out: &mut Vec<Unit>) {
-        if flags & 0x80 != 0 {
+        if flags & FIRST_FRAGMENT != 0 {
             self.end_fragment(out);
             header.clone_into(&mut self.spare);
             self.fragment = Some((packet.timestamp, std::mem::take(&mut self.spare)));
@@ -142,7 +166,9 @@ impl Nal {
             Some(_) => self.drop_fragment(out),
             None => self.damage(packet.timestamp, &[header, &[0]].concat(), out),
         }
-        if let Some((timestamp, unit)) = self.fragment.take_if(|_| flags & 0x40 != 0) {
+        if flags & LAST_FRAGMENT != 0
+            && let Some((timestamp, unit)) = self.fragment.take()
+        {
             self.has_end_bits = true;
             self.units(timestamp, &unit, out);
             if unit.capacity() <= SPARE_LEN_MAX {
@@ -153,9 +179,10 @@ impl Nal {
 
     /// Another unit starts. An open fragment is truncated, unless this camera never marks the last one.
     fn end_fragment(&mut self, out: &mut Vec<Unit>) {
-        match self.fragment.take_if(|_| !self.has_end_bits) {
-            Some((timestamp, unit)) => self.units(timestamp, &unit, out),
-            None => self.drop_fragment(out),
+        if self.has_end_bits {
+            self.drop_fragment(out);
+        } else if let Some((timestamp, unit)) = self.fragment.take() {
+            self.units(timestamp, &unit, out);
         }
     }
 
@@ -183,7 +210,7 @@ impl Nal {
 
     fn unit(&mut self, timestamp: u32, unit: &[u8], out: &mut Vec<Unit>) {
         const RECOVERY_POINT: u8 = 6;
-        let (role, kind) = (self.role(unit), unit_type(self.is_hevc, unit));
+        let (role, kind) = (self.role(unit), unit_type(self.codec, unit));
         match role {
             Role::Slice { is_first } => _ = self.slice(timestamp, is_first, out),
             Role::ParameterSet | Role::Prefix | Role::Delimiter => self.boundary(timestamp, out),
@@ -192,8 +219,8 @@ impl Nal {
         }
         // Cameras without IDR frames send an SPS before their intra frames. Ingest checks the flag against the slices.
         self.keyframe |= matches!(
-            (self.is_hevc, kind, unit),
-            (true, 16..=21, _) | (false, 5 | 7, _) | (false, 6, [_, RECOVERY_POINT, ..])
+            (self.codec, kind, unit),
+            (Hevc, 16..=21, _) | (H264, 5 | 7, _) | (H264, 6, [_, RECOVERY_POINT, ..])
         );
         if matches!(role, Role::ParameterSet | Role::Delimiter) {
             self.store(unit);
@@ -210,15 +237,15 @@ impl Nal {
         if self.role(set) != Role::ParameterSet || set.len() > SET_LEN_MAX {
             return;
         }
-        let (is_hevc, kind) = (self.is_hevc, unit_type(self.is_hevc, set));
+        let (codec, kind) = (self.codec, unit_type(self.codec, set));
         // A PPS without an SPS is an addition.
         let replaces = self.new_sets & 1 << kind == 0 && (self.new_sets != 0 || !matches!(kind, 8 | 34));
-        self.sets.retain(|old| old != set && !(replaces && unit_type(is_hevc, old) == kind));
+        self.sets.retain(|old| old != set && !(replaces && unit_type(codec, old) == kind));
         if self.sets.len() == SETS_MAX {
-            self.sets.remove(self.sets.iter().position(|old| unit_type(is_hevc, old) == kind).unwrap_or(0));
+            self.sets.remove(self.sets.iter().position(|old| unit_type(codec, old) == kind).unwrap_or(0));
         }
         self.sets.push(set.to_vec());
-        self.sets.sort_by_key(|set| unit_type(is_hevc, set));
+        self.sets.sort_by_key(|set| unit_type(codec, set));
         self.new_sets |= 1 << kind;
     }
 
@@ -261,8 +288,12 @@ impl Nal {
     }
 }
 
-fn unit_type(is_hevc: bool, unit: &[u8]) -> u8 {
-    unit.first().map_or(0, |header| if is_hevc { header >> 1 & 0x3F } else { header & 0x1F })
+fn unit_type(codec: NalCodec, unit: &[u8]) -> u8 {
+    let Some(header) = unit.first() else { return 0 };
+    match codec {
+        H264 => header & 0x1F,
+        Hevc => header >> 1 & 0x3F,
+    }
 }
 
 #[cfg(test)]
@@ -304,7 +335,7 @@ mod tests {
 
     #[test]
     fn decoding_order_numbers_are_removed() {
-        let nal = Nal::new(true, &Format { parameters: "sprop-max-don-diff=2".into(), ..Format::default() });
+        let nal = Nal::new(Hevc, &Format { parameters: "sprop-max-don-diff=2".into(), ..Format::default() });
         let payloads: [&[u8]; 5] = [
             b"\x60\x01nn\0\x03\x42\x01sn\0\x03\x44\x01p",
             b"\x62\x01\x93nn\x80",

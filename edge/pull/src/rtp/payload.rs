@@ -3,7 +3,7 @@
 use super::{
     audio::{self, AAC_FRAME_SAMPLES, Audio, Framing},
     jpeg::Jpeg,
-    nal::Nal,
+    nal::{Nal, NalCodec},
     video::{self, Video},
 };
 use crate::{sdp::Format, text};
@@ -71,8 +71,8 @@ impl Payload {
     fn video(format: &Format) -> Option<Self> {
         let framed = |framing| Depacketizer::Video(Video::new(framing));
         let (codec, depacketizer) = match &*format.name.replace('.', "") {
-            "H264" => (Codec::H264, Depacketizer::Nal(Nal::new(false, format))),
-            "H265" | "HEVC" => (Codec::Hevc, Depacketizer::Nal(Nal::new(true, format))),
+            "H264" => (Codec::H264, Depacketizer::Nal(Nal::new(NalCodec::H264, format))),
+            "H265" | "HEVC" => (Codec::Hevc, Depacketizer::Nal(Nal::new(NalCodec::Hevc, format))),
             "JPEG" | "MJPEG" => (Codec::Mjpeg, framed(video::Framing::Jpeg(Jpeg::new(format.dimensions)))),
             "MPV" => (Codec::Mpeg2, framed(video::Framing::Mpeg2)),
             "MP4V-ES" => (

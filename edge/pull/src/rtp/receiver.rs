@@ -1,4 +1,7 @@
 //! Chooses the tracks of a session, and turns their packets into frames.
+//!
+//! A [`Selection`] picks one video and the audio tracks from the SDP. The [`Receiver`] finds each packet's track, detects
+//! loss by its sequence number, and passes its payload to the codec's depacketizer. One clock times the frames of all tracks.
 
 use super::{
     Packet, Unit,
@@ -51,7 +54,10 @@ impl Selection {
         };
         let (video, audio) = (of_kind(TrackKind::Video), of_kind(TrackKind::Audio));
         let main = video.first().or(audio.first()).ok_or(None)?;
-        usable(main).ok_or_else(|| Payload::other(&main.formats.first().cloned().unwrap_or_default()).codec.name())?;
+        if usable(main).is_none() {
+            let format = main.formats.first().cloned().unwrap_or_default();
+            return Err(Some(Payload::other(&format).codec.name()));
+        }
         // Without a language, further audio is the same in another codec, or a loudspeaker.
         let codec = |media| usable(media).map(|(_, payload)| payload.codec);
         let further = audio
@@ -82,7 +88,9 @@ struct Stream {
     is_routed: bool,
     /// Two packets have had consecutive numbers. Some cameras do not count at all.
     counts: bool,
+    /// How many packets in a row have had another payload type.
     foreign_packets: usize,
+    /// The bytes that have arrived since the last frame.
     unused_len: usize,
     /// The timestamp of the first packet of AAC, and the number of its frames.
     first_aac: Option<(u32, usize)>,
@@ -95,7 +103,7 @@ pub struct Receiver {
     clock: Clock,
     decode_times: DecodeTimes,
     awaits_keyframe: bool,
-    /// Of the previous packet of any track.
+    /// The sequence number of the previous packet of any track.
     sequence: Option<u16>,
     units: Vec<Unit>,
 }
@@ -142,10 +150,8 @@ impl Receiver {
             self.report(track, data);
             return Ok(());
         }
-        let Some((header, index)) = Header::parse(data).and_then(|header| Some((header, self.route(track, &header)?)))
-        else {
-            return Ok(());
-        };
+        let Some(header) = Header::parse(data) else { return Ok(()) };
+        let Some(index) = self.route(track, &header) else { return Ok(()) };
         let Some(stream) = self.streams.get_mut(index) else { return Ok(()) };
         stream.unused_len += data.len();
         if stream.unused_len > UNUSED_LEN_MAX && index == 0 {
@@ -158,7 +164,9 @@ impl Receiver {
             .filter(|previous| previous.ssrc == header.ssrc)
             .map(|previous| header.sequence.wrapping_sub(previous.sequence));
         if payload.is_empty() || !stream.accepts(&header, |rate| self.clock.set_rate(index, rate)) {
-            stream.previous = stream.previous.map(|previous| if step == Some(1) { header } else { previous });
+            if step == Some(1) {
+                stream.previous = Some(header);
+            }
             self.sequence = Some(header.sequence);
             stream.unused_len -= data.len();
             return Ok(());
@@ -175,7 +183,9 @@ impl Receiver {
         let follows_loss = stream.counts && step > Some(1) && !is_next;
         let packet = Packet { timestamp: header.timestamp, marker: header.marker, follows_loss, payload };
         let mut units = std::mem::take(&mut self.units);
-        units.extend(follows_loss.then_some(Unit::Damaged));
+        if follows_loss {
+            units.push(Unit::Damaged);
+        }
         match &mut stream.depacketizer {
             Depacketizer::Nal(nal) => nal.push(packet, &mut units),
             Depacketizer::Video(video) => video.push(packet, &mut units),
@@ -209,30 +219,38 @@ impl Receiver {
                     self.streams.get(*index).and_then(|stream| stream.previous).is_some_and(|it| it.ssrc == ssrc)
                 };
                 let index = track.into_iter().chain(0..self.streams.len()).find(is_sender).or(track);
-                index.into_iter().for_each(|index| self.clock.report(index, timestamp, ntp));
+                if let Some(index) = index {
+                    self.clock.report(index, timestamp, ntp);
+                }
             }
         }
     }
 
     fn emit(&mut self, now: Duration, index: usize, unit: Unit, out: &mut Vec<Demuxed>) -> Option<()> {
         let stream = self.streams.get_mut(index)?;
-        self.awaits_keyframe &= now < KEYFRAME_TIMEOUT && !matches!(unit, Unit::Video { keyframe: true, .. });
+        if now >= KEYFRAME_TIMEOUT || matches!(unit, Unit::Video { keyframe: true, .. }) {
+            self.awaits_keyframe = false;
+        }
         match unit {
-            Unit::Damaged => out.extend((!self.awaits_keyframe).then_some(Demuxed::Loss)),
+            Unit::Damaged if self.awaits_keyframe => {}
+            Unit::Damaged => out.push(Demuxed::Loss),
             Unit::Video { timestamp, keyframe, data } => {
                 stream.unused_len = 0;
                 let times = self.decode_times.next(self.clock.frame(now, index, timestamp)?);
-                out.extend(
-                    (!self.awaits_keyframe).then(|| Demuxed::Frame(Frame::new(&stream.track, times, keyframe, data))),
-                );
+                if !self.awaits_keyframe {
+                    out.push(Demuxed::Frame(Frame::new(&stream.track, times, keyframe, data)));
+                }
             }
             Unit::Audio { timestamp, frames } => {
                 stream.unused_len = 0;
                 if let Some(rate) = stream.aac_clock_rate(timestamp, frames.len()) {
                     self.clock.set_rate(index, rate);
                 }
-                let time = self.clock.frame(now, index, timestamp).filter(|_| !self.awaits_keyframe)?;
-                let frame = |(offset, data)| Frame::new(&stream.track, (time + offset, time + offset), false, data);
+                let time = self.clock.frame(now, index, timestamp)?;
+                if self.awaits_keyframe {
+                    return None;
+                }
+                let frame = |(offset, data)| Frame::audio(&stream.track, time + offset, data);
                 out.extend(frames.into_iter().map(frame).map(Demuxed::Frame));
             }
         }
@@ -244,8 +262,13 @@ impl Stream {
     /// The second packet of AAC shows whether its clock has one of the usual rates, whatever the SDP says.
     fn aac_clock_rate(&mut self, timestamp: u32, frames: usize) -> Option<u32> {
         let (first, frames) = *self.first_aac.get_or_insert((timestamp, frames));
-        self.aac_packets = self.aac_packets.saturating_add((self.track.codec == Codec::Aac).into());
-        let core_rate = (self.aac_packets == 2).then(|| aac_core_rate(&self.track.config))??;
+        if self.track.codec == Codec::Aac {
+            self.aac_packets = self.aac_packets.saturating_add(1);
+        }
+        if self.aac_packets != 2 {
+            return None;
+        }
+        let core_rate = aac_core_rate(&self.track.config)?;
         let ticks = |rate: u32| frames as u64 * u64::from(AAC_FRAME_SAMPLES) * u64::from(rate) / u64::from(core_rate);
         [core_rate, 90_000].into_iter().find(|rate| ticks(*rate).abs_diff(timestamp.wrapping_sub(first).into()) <= 1)
     }

@@ -1,4 +1,6 @@
 //! Splits a connection's input into messages and interleaved packets, and skips whatever is neither.
+//!
+//! A message is text as in HTTP. A packet starts with a `$`, its channel and its length (RFC 2326, 10.12).
 
 use crate::{Error, text};
 use bytes::{Buf as _, Bytes, BytesMut};
@@ -8,7 +10,9 @@ const BODY_LEN_MAX: usize = 256 << 10;
 /// How much is skipped in a row.
 const NOISE_LEN_MAX: usize = 1 << 20;
 /// After noise, a `$` starts a packet only up to this channel and length, or up to those seen before.
-const USUAL_PACKET: (u8, u16) = (15, 2_048);
+const USUAL_CHANNEL_MAX: u8 = 15;
+const USUAL_PACKET_LEN_MAX: u16 = 2_048;
+/// A message starts with one of these.
 const STARTS: [&str; 11] = [
     "RTSP/",
     "HTTP/1.",
@@ -39,7 +43,7 @@ impl Message {
 
     pub fn headers(&self, name: &'static str) -> impl Iterator<Item = &str> {
         let fields = text::lines(&self.head).skip(1).filter_map(|line| line.split_once(':'));
-        fields.filter(move |field| field.0.trim().eq_ignore_ascii_case(name)).map(|field| field.1.trim())
+        fields.filter(move |(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
     }
 
     pub fn header(&self, name: &'static str) -> Option<&str> {
@@ -51,14 +55,15 @@ impl Message {
         let end = control.trim_end_matches('/').rsplit('/').next().filter(|end| !end.is_empty())?;
         let is_track =
             |entry: &&str| text::field(entry, ";", "url").is_some_and(|url| url.trim_end_matches('/').ends_with(end));
-        text::number(text::field(self.header("RTP-Info")?.split(',').find(is_track)?, ";", "rtptime")?)
+        let entry = self.header("RTP-Info")?.split(',').find(is_track)?;
+        text::number(text::field(entry, ";", "rtptime")?)
     }
 }
 
 #[derive(Debug)]
 pub enum Incoming {
     Message(Message),
-    /// With its channel.
+    /// An RTP or RTCP packet, with its channel.
     Packet(u8, Bytes),
 }
 
@@ -71,7 +76,8 @@ pub struct Reader {
     /// A message that waits for a body of this length.
     pending: Option<(Message, usize)>,
     noise_len: usize,
-    largest: (u8, u16),
+    highest_channel: u8,
+    longest_packet: u16,
     has_responses: bool,
 }
 
@@ -106,17 +112,24 @@ impl Reader {
     }
 
     fn is_packet(&self, channel: u8, len: u16, first: u8) -> bool {
-        let is_usual = channel <= self.largest.0.max(USUAL_PACKET.0) && len <= self.largest.1.max(USUAL_PACKET.1);
-        first >> 6 == 2 && (self.noise_len <= "\r\n\r\n".len() || is_usual)
+        let is_usual = channel <= self.highest_channel.max(USUAL_CHANNEL_MAX)
+            && len <= self.longest_packet.max(USUAL_PACKET_LEN_MAX);
+        let has_rtp_version = first >> 6 == 2;
+        has_rtp_version && (self.noise_len <= "\r\n\r\n".len() || is_usual)
     }
 
     fn packet(&mut self, channel: u8, len: u16) -> Option<Incoming> {
-        self.input.get(..4 + usize::from(len))?;
-        (self.noise_len, self.largest) = (0, (self.largest.0.max(channel), self.largest.1.max(len)));
+        if self.input.len() < 4 + usize::from(len) {
+            return None;
+        }
+        self.noise_len = 0;
+        self.highest_channel = self.highest_channel.max(channel);
+        self.longest_packet = self.longest_packet.max(len);
         self.input.advance(4);
         Some(Incoming::Packet(channel, self.input.split_to(len.into()).freeze()))
     }
 
+    /// Takes the head of a message once it is complete, and returns it with the length of its body.
     fn head(&mut self) -> Result<Option<(Message, usize)>, Error> {
         if self.input.starts_with(b"HTTP") && !self.has_responses {
             return Err(Error::WebServer);

@@ -11,11 +11,13 @@ use std::{
 };
 
 /// A session is renewed three times per timeout, within these bounds.
-const KEEP_ALIVE_INTERVAL: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(20));
+const KEEP_ALIVE_INTERVAL_MIN: Duration = Duration::from_millis(500);
+const KEEP_ALIVE_INTERVAL_MAX: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 pub struct Session {
     auth: Authenticator,
+    /// The `CSeq` of the last request.
     number: u32,
     id: Option<String>,
     /// An ID that a later response had. Cameras differ in which of the two they expect.
@@ -85,19 +87,22 @@ impl Session {
     }
 
     pub fn keep_alive_interval(&self) -> Duration {
-        (self.timeout.unwrap_or(Duration::MAX) / 3).clamp(KEEP_ALIVE_INTERVAL.0, KEEP_ALIVE_INTERVAL.1)
+        (self.timeout.unwrap_or(Duration::MAX) / 3).clamp(KEEP_ALIVE_INTERVAL_MIN, KEEP_ALIVE_INTERVAL_MAX)
     }
 
     pub fn keep_alive(&mut self, uri: &str) -> String {
         self.request(if self.has_get_parameter { "GET_PARAMETER" } else { "OPTIONS" }, uri, None)
     }
 
-    /// What to send after a message that arrives while playing. None is an error, because media shows whether the camera is alive.
+    /// What to send after a message that arrives while playing. No message counts as an error, because media shows whether the camera is alive.
     pub fn react(&mut self, message: &Message, uri: &str) -> Option<String> {
         let Some(status) = message.status() else { return Some(self.acknowledge(message)) };
         let repeats = self.response(message).ok()?;
         let is_refused = !repeats && status >= 400;
-        self.has_get_parameter ^= is_refused;
+        if is_refused {
+            // The next keep-alive tries the other method.
+            self.has_get_parameter = !self.has_get_parameter;
+        }
         (repeats || (is_refused && self.repeats < CHALLENGES_MAX)).then(|| self.keep_alive(uri))
     }
 

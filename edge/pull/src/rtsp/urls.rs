@@ -1,4 +1,6 @@
-//! The URLs in requests. They are only quoted: all requests of a session go to the server that described it.
+//! Builds the URLs in RTSP requests. Cameras differ in the form that they expect, so each request has a list to try.
+//!
+//! The URLs are only quoted: all requests of a session go to the server that described it.
 
 use super::Message;
 use crate::{auth::Login, sdp::Description};
@@ -62,7 +64,9 @@ impl Urls {
 
     /// Replaces the host, which a camera behind NAT gets wrong.
     fn at_server(&self, url: &str) -> Option<String> {
-        Some(format!("{}/{}", &self.described[..Position::BeforePath], url.split_once("://")?.1.split_once('/')?.1))
+        let (_, after_scheme) = url.split_once("://")?;
+        let (_, path) = after_scheme.split_once('/')?;
+        Some(format!("{}/{path}", &self.described[..Position::BeforePath]))
     }
 }
 
@@ -76,7 +80,8 @@ pub fn redirect(from: &Url, login: Option<Login>, location: &str) -> Option<(Url
     let own = (!to.username().is_empty()).then(|| (decode(to.username()), decode(to.password().unwrap_or_default())));
     to.set_password(None).and(to.set_username("")).ok()?;
     let is_same_host = to.host_str()?.eq_ignore_ascii_case(from.host_str()?);
-    Some((to, own.or(login.filter(|_| is_same_host))))
+    let login = if own.is_none() && is_same_host { login } else { own };
+    Some((to, login))
 }
 
 #[cfg(test)]
