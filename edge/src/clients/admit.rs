@@ -1,4 +1,4 @@
-//! Admission: from a credential to a verdict, in one round trip to Redis for the ordinary WHIP and WHEP POST.
+//! Admits publishers and viewers by their credential. An ordinary WHIP or WHEP POST takes one round trip to Redis.
 //!
 //! | | publish | play |
 //! |---|---|---|
@@ -168,7 +168,9 @@ impl Admission {
             return Ok(Some(Vec::new()));
         }
         let replies = self.kv.run(commands).await;
-        if let Some(error) = replies.as_ref().err().filter(|error| **error != KvError::Unavailable) {
+        if let Err(error) = &replies
+            && *error != KvError::Unavailable
+        {
             tracing::error!(%error, "cannot read a viewer's rights from Redis");
         }
         Ok(replies.ok())
@@ -217,7 +219,7 @@ impl Admission {
 
     /// Checks a token against the revocations heard of, then against its `jti` as Redis gave it; `None` when Redis is unavailable.
     async fn check_token(&self, claims: &MediaClaims, reply: Option<&Reply>) -> Result<(), ApiError> {
-        // First, always: a Redis that fell back in time has tokens again that were revoked.
+        // This always comes first, because a Redis that has lost recent writes has revoked tokens again.
         if self.replica.revoked(&claims.jti) {
             return Err(ApiError::TokenInvalid(Fault::Revoked));
         }
@@ -236,6 +238,7 @@ impl Admission {
         }
     }
 
+    /// Whether control-api has filled Redis since it was last empty.
     async fn filled(&self) -> bool {
         !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(Reply::Nil) | Err(_))
     }

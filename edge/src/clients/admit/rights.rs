@@ -1,4 +1,7 @@
-//! What a credential gives the right to, for publishers and viewers.
+//! Decides what a credential entitles a publisher or a viewer to.
+//!
+//! Its signature and scope are checked first, without a store. One request to Redis then shows whether it was revoked or
+//! used, and who may play the stream.
 
 use super::{Admission, Admitted, Ask, Bounds, Gate, Issuers, gate::is_public, take};
 use crate::{
@@ -39,7 +42,8 @@ pub(super) enum Claimed {
 /// Reads and checks a credential at `now`, in Unix seconds.
 fn read(
     text: &str,
-    (secrets, issuers): (&Secrets, &Issuers),
+    secrets: &Secrets,
+    issuers: &Issuers,
     role: Role,
     ask: Ask<'_>,
     now: u64,
@@ -106,12 +110,13 @@ fn good_key(cache: &KeyCache, stream: &StreamId) -> Result<(), ApiError> {
 pub enum Standing {
     Open,
     Ended(EndReason),
-    /// Nobody knows it: it was never told, or forgotten.
+    /// Redis does not know it, because it was never reported or has expired there.
     Unknown,
+    /// Redis is unavailable.
     Unasked,
 }
 
-/// For whoever needs a public stream, and has to ask again.
+/// The error for a viewer who needs a public stream, while its visibility is unknown.
 const VISIBILITY_UNKNOWN: ApiError = ApiError::Unavailable { dependency: "control-api" };
 
 impl Admission {
@@ -181,7 +186,7 @@ impl Admission {
     async fn claimed(&self, role: Role, ask: Ask<'_>) -> Result<Claimed, ApiError> {
         let text = ask.credential.ok_or(ApiError::TokenMissing)?;
         let secrets = self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })?;
-        let claimed = || read(text, (&secrets, &self.issuers), role, ask, kit::clock::unix());
+        let claimed = || read(text, &secrets, &self.issuers, role, ask, kit::clock::unix());
         match claimed() {
             Err(ApiError::Unavailable { .. }) => {
                 self.issuers.wait_for_keys(text).await;
@@ -191,8 +196,8 @@ impl Admission {
         }
     }
 
-    /// Reads the answer to taking a single-use token for a session. Redis may have fallen back in time: then it does not know of every use, and this
-    /// edge of its own at least.
+    /// Reads the answer to taking a single-use token for a session. Redis may have lost recent writes, so this edge also
+    /// remembers the uses of its own sessions.
     async fn taken(&self, claims: &MediaClaims, reply: &Reply, session: SessionId) -> Result<(), ApiError> {
         match reply.int() {
             Ok(1) if self.replica.revoked(&claims.jti) => Err(ApiError::TokenInvalid(Fault::Revoked)),
@@ -359,10 +364,11 @@ impl Admission {
             return Ok(Standing::Unasked);
         };
         let known: Option<Known> = reply.json().ok().flatten();
-        Ok(known.map_or(Standing::Unknown, |known| match (known.session.closed_at, known.session.reason) {
-            (None, _) => Standing::Open,
-            (Some(_), reason) => Standing::Ended(reason.unwrap_or(EndReason::ClientLeft)),
-        }))
+        let Some(known) = known else { return Ok(Standing::Unknown) };
+        Ok(match known.session.closed_at {
+            None => Standing::Open,
+            Some(_) => Standing::Ended(known.session.reason.unwrap_or(EndReason::ClientLeft)),
+        })
     }
 
     pub(crate) async fn gate(&self, stream: &StreamId) -> Result<Gate, ApiError> {
@@ -423,13 +429,7 @@ mod tests {
     fn check(text: &str, secrets: &Secrets, role: Role, now_unix: u64) -> Result<Claimed, ApiError> {
         let cam = stream("cam");
         let (client, session) = ([192, 0, 2, 1].into(), SessionId::from_bytes([0; 16]));
-        read(
-            text,
-            (secrets, &Issuers::new(&[])),
-            role,
-            Ask { stream: &cam, credential: None, client, session },
-            now_unix,
-        )
+        read(text, secrets, &Issuers::new(&[]), role, Ask { stream: &cam, credential: None, client, session }, now_unix)
     }
 
     #[test]

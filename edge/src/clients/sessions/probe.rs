@@ -11,27 +11,40 @@ use std::{
 };
 use tokio::sync::Notify;
 
+#[derive(Debug)]
+struct Running {
+    started_at: Instant,
+    inspector: Mutex<Inspector>,
+}
+
 /// Empty until it is first used, so viewers' sessions allocate nothing.
 #[derive(Debug, Default)]
 pub(crate) struct Probe {
-    inspector: OnceLock<Box<(Instant, Mutex<Inspector>)>>,
+    inspector: OnceLock<Box<Running>>,
     pub(super) on_start: Notify,
 }
 
 impl Probe {
     /// Starts the inspector's clock, so that a publisher without any media is reported too.
-    pub(crate) fn start(&self) -> &(Instant, Mutex<Inspector>) {
-        self.inspector.get().unwrap_or_else(|| {
-            let inspector = self.inspector.get_or_init(|| Box::new((Instant::now(), Mutex::default())));
-            self.on_start.notify_waiters();
-            inspector
-        })
+    pub(crate) fn start(&self) {
+        self.running();
+    }
+
+    fn running(&self) -> &Running {
+        if let Some(running) = self.inspector.get() {
+            return running;
+        }
+        let running = self
+            .inspector
+            .get_or_init(|| Box::new(Running { started_at: Instant::now(), inspector: Mutex::default() }));
+        self.on_start.notify_waiters();
+        running
     }
 
     /// Calls `action` with the inspector and its current time.
     pub(crate) fn with<T>(&self, action: impl FnOnce(&mut Inspector, Duration) -> T) -> T {
-        let (started, inspector) = self.start();
-        action(&mut inspector.lock().unwrap_or_else(PoisonError::into_inner), started.elapsed())
+        let Running { started_at, inspector } = self.running();
+        action(&mut inspector.lock().unwrap_or_else(PoisonError::into_inner), started_at.elapsed())
     }
 
     pub(super) fn is_started(&self) -> bool {

@@ -1,4 +1,7 @@
-//! What the tasks of a publisher share about the stream's other encoder (docs/reconnect.md).
+//! Holds what the tasks of a publisher share about the stream's other encoder (docs/reconnect.md).
+//!
+//! A standby keeps its monitor of the publisher on air here. After a takeover, the packager and the loss check read here
+//! which publisher this one continues.
 
 use media::source::Monitor;
 use parking_lot::Mutex;
@@ -15,7 +18,7 @@ pub(crate) struct Redundancy {
     pub(crate) is_flapping: AtomicBool,
     /// The publisher whose last frames this one starts with, until the packager has looked for them.
     pub(crate) overlaps: Mutex<Option<SessionId>>,
-    /// The same if the packager has found them.
+    /// The previous publisher, once the packager has found its frames.
     pub(crate) continues: OnceLock<SessionId>,
     /// The epoch in which it began to stand in. Its claim gets a later one if a node fails the first attempt.
     pub(crate) stand_in_epoch: OnceLock<u64>,
