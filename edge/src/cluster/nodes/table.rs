@@ -1,5 +1,6 @@
-//! The state of each node, combined from the membership, `SRS_UPSTREAM` and this edge's own observations. Pure: events,
-//! responses and timeouts are passed in.
+//! Keeps the state of each media node, combined from the membership, `SRS_UPSTREAM` and this edge's own observations.
+//!
+//! It does no I/O: events, responses and timeouts are passed in.
 
 mod node;
 
@@ -61,6 +62,7 @@ pub enum Change {
     Suspect(NodeId),
 }
 
+/// A node of `SRS_UPSTREAM`. Its id may be unknown until it responds.
 #[derive(Debug, Clone)]
 struct Fixed {
     upstream: Upstream,
@@ -74,7 +76,7 @@ pub struct NodeTable {
     nodes: BTreeMap<NodeId, Node>,
     /// Version of the last membership; 0 before the first.
     pub version: u64,
-    /// With each node's present state.
+    /// The ring, with each node's present state.
     pub ring: Ring,
 }
 
@@ -133,7 +135,9 @@ impl NodeTable {
     }
 
     pub fn set_needs_priming(&mut self, id: &NodeId, needed: bool) {
-        self.nodes.get_mut(id).into_iter().for_each(|node| node.needs_priming = needed);
+        if let Some(node) = self.nodes.get_mut(id) {
+            node.needs_priming = needed;
+        }
     }
 
     /// Nodes that take or keep streams.
@@ -309,9 +313,12 @@ impl NodeTable {
 
 /// The id and instance that a node reports.
 pub(super) fn names(versions: &Versions) -> Option<(NodeId, ServiceId)> {
-    let good = versions.head.code == 0;
-    let names = (NodeId::parse(&versions.head.server).ok()?, ServiceId::parse(&versions.head.service).ok()?);
-    good.then_some(names)
+    if versions.head.code != 0 {
+        return None;
+    }
+    let id = NodeId::parse(&versions.head.server).ok()?;
+    let service = ServiceId::parse(&versions.head.service).ok()?;
+    Some((id, service))
 }
 
 fn build(nodes: &BTreeMap<NodeId, Node>) -> Result<Ring, RingError> {

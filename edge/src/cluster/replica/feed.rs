@@ -1,4 +1,7 @@
 //! Updates the replica: fully at startup and after a reconnect, partially every few seconds, and by events in between.
+//!
+//! Events come from Redis and are numbered. Each refresh also reads the latest number, so a missed event is noticed even
+//! if no other follows it. Everything is then loaded again.
 
 mod numbers;
 
@@ -49,6 +52,15 @@ struct Numbered {
     n: u64,
 }
 
+/// What a refresh loads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// Only the small data sets are loaded.
+    Partial,
+    /// The placements are loaded too.
+    Full,
+}
+
 pub struct Feed {
     kv: Kv,
     /// The channel for all edges, and this edge's own.
@@ -71,7 +83,6 @@ impl Feed {
     /// Receives events from now on.
     pub fn new(edge: &EdgeId, kv: Kv, replica: Replica, listener: Arc<dyn Listener>, metrics: Metrics) -> Self {
         let (messages, channels) = (kv.messages(), [keys::EVENTS.to_owned(), keys::edge_channel(edge)]);
-        let (numbers, late_at) = (Numbers::default(), None);
         Self {
             kv,
             channels,
@@ -81,14 +92,14 @@ impl Feed {
             messages,
             subscribed: false,
             is_stale: false,
-            numbers,
-            late_at,
+            numbers: Numbers::default(),
+            late_at: None,
         }
     }
 
     /// Subscribes and reads everything once; a Redis that is unavailable is tried again by [`Feed::run`].
     pub async fn first(&mut self) {
-        self.tick(true).await;
+        self.tick(Scope::Full).await;
     }
 
     /// Runs until `stop`.
@@ -120,7 +131,8 @@ impl Feed {
                 },
                 _ = ticks.tick() => {
                     // A failed refresh is retried as a full one.
-                    let (read, verdict) = self.tick(count.is_multiple_of(FULL_REFRESH_TICKS)).await;
+                    let scope = if count.is_multiple_of(FULL_REFRESH_TICKS) { Scope::Full } else { Scope::Partial };
+                    let (read, verdict) = self.tick(scope).await;
                     count = if read { count.wrapping_add(1) } else { 0 };
                     verdict
                 }
@@ -148,16 +160,16 @@ impl Feed {
     }
 
     /// Refreshes once. Returns whether Redis was available, and the verdict on the latest sequence number.
-    async fn tick(&mut self, whole: bool) -> (bool, Verdict) {
+    async fn tick(&mut self, scope: Scope) -> (bool, Verdict) {
         // After missed events, every refresh is a full one until one succeeds.
-        let whole = whole || !self.replica.events_healthy();
+        let scope = if self.replica.events_healthy() { scope } else { Scope::Full };
         if !self.subscribed {
             self.subscribed = self.kv.subscribe(self.channels.to_vec()).await.is_ok();
         }
-        let read = self.refresh(whole).await;
+        let read = self.refresh(scope).await;
         self.metrics.edge.redis_up.set(i64::from(read.is_ok()));
         let verdict = match &read {
-            Ok(number) if whole => {
+            Ok(number) if scope == Scope::Full => {
                 self.numbers.restart(*number);
                 self.late_at = None;
                 Verdict::Fine
@@ -214,8 +226,8 @@ impl Feed {
         self.listener.event(event);
     }
 
-    /// Loads the small data sets, and with `whole` the placements. Returns the last event's number before the read.
-    async fn refresh(&self, whole: bool) -> Result<u64, KvError> {
+    /// Loads the data of `scope`. Returns the last event's number before the read.
+    async fn refresh(&self, scope: Scope) -> Result<u64, KvError> {
         let now = kit::clock::unix();
         let revoked = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(now).arg("+inf").arg("WITHSCORES");
         let revoked = revoked.arg("LIMIT").num(0).num(super::REVOKED_MAX);
@@ -241,12 +253,12 @@ impl Feed {
             if let [member, score] = pair
                 && let Some(jti) = member.text().and_then(|text| TokenId::parse(text).ok())
             {
-                self.replica
-                    .learn_revoked(jti, score.int().ok().and_then(|s| u64::try_from(s).ok()).unwrap_or(u64::MAX));
+                let expires_at = score.int().ok().and_then(|score| u64::try_from(score).ok()).unwrap_or(u64::MAX);
+                self.replica.learn_revoked(jti, expires_at);
             }
         }
         self.replica.forget_revoked(now);
-        if whole {
+        if scope == Scope::Full {
             // A control-api of 0.2 does not list the placements that it writes.
             let known = self.replica.placements(|all| all.streams().cloned().collect());
             let all = placed::read_all(&self.kv, known).await?;
