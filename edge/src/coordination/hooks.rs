@@ -22,7 +22,7 @@ use crate::{
     metrics::gauge,
 };
 use bytes::Bytes;
-use forward::Outgoing;
+use forward::{Outgoing, Patience};
 use journal::Journal;
 use kit::kv::Kv;
 use proto::{
@@ -57,13 +57,13 @@ const FLUSH_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The credentials that a node presents in the URL path. The secret must never be logged.
 #[derive(Debug)]
-pub(crate) struct Shown {
+pub(crate) struct NodeCredentials {
     /// The id that the node claims.
     pub(crate) node: NodeId,
     pub(crate) secret: SecretString,
 }
 
-impl Shown {
+impl NodeCredentials {
     fn digest(&self) -> [u8; 32] {
         sha256(format!("{}/{}", self.node, self.secret.expose_secret()).as_bytes())
     }
@@ -73,11 +73,33 @@ impl Shown {
     }
 }
 
+/// What the edge needs to decide hooks by itself.
 #[derive(Debug, Default)]
-struct State {
+struct FallbackState {
     journal: Journal,
     bound: Bound,
     trusted_secrets: TrustedSecrets,
+}
+
+/// What hooks watch while they wait for the journal.
+#[derive(Debug, Clone, Copy, Default)]
+struct JournalStatus {
+    entries: usize,
+    failed_flushes: u64,
+}
+
+/// Why the journal's status is published.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum JournalChange {
+    Entries,
+    FailedFlush,
+}
+
+/// The rate limit that a request counts against.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum RateClass {
+    Hook,
+    Heartbeat,
 }
 
 /// The forwarder.
@@ -85,11 +107,10 @@ struct State {
 pub(crate) struct Hooks {
     control: Control,
     keeper: Keeper,
-    state: Mutex<State>,
+    state: Mutex<FallbackState>,
     events: mpsc::Sender<Event>,
     wake: Notify,
-    /// The number of journal entries, and of failed flushes.
-    left: watch::Sender<(usize, u64)>,
+    journal_status: watch::Sender<JournalStatus>,
     hooks: Limiter,
     beats: Limiter,
     /// Whether the last heartbeat got no response, so that an outage is logged once.
@@ -98,7 +119,7 @@ pub(crate) struct Hooks {
 }
 
 impl Hooks {
-    /// The caller must run the returned courier.
+    /// The caller must run the returned [`JournalSender`].
     pub(crate) fn new(control: Control, keeper: Keeper, kv: Kv) -> (Arc<Self>, JournalSender) {
         let (events, receiver) = mpsc::channel(EVENTS_MAX);
         let hooks = Arc::new(Self {
@@ -107,7 +128,7 @@ impl Hooks {
             state: Mutex::default(),
             events,
             wake: Notify::new(),
-            left: watch::Sender::new((0, 0)),
+            journal_status: watch::Sender::default(),
             hooks: Limiter::new(HOOK_LIMIT),
             beats: Limiter::new(HEARTBEAT_LIMIT),
             unanswered: AtomicBool::new(false),
@@ -116,7 +137,7 @@ impl Hooks {
         (hooks.clone(), JournalSender { hooks, kv, events: receiver, batch: BATCH_MAX })
     }
 
-    fn state<T>(&self, with: impl FnOnce(&mut State) -> T) -> T {
+    fn state<T>(&self, with: impl FnOnce(&mut FallbackState) -> T) -> T {
         with(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -126,9 +147,12 @@ impl Hooks {
     }
 
     /// Counts a hook of `from` against its limit.
-    pub(crate) fn limit(&self, kind: &str, beat: bool, from: IpAddr) -> Result<(), ApiError> {
-        let limiter = if beat { &self.beats } else { &self.hooks };
-        let verdict = limiter.locally(if beat { "beat" } else { "hook" }, from, kit::clock::since_epoch());
+    pub(crate) fn limit(&self, kind: &str, class: RateClass, from: IpAddr) -> Result<(), ApiError> {
+        let now = kit::clock::since_epoch();
+        let verdict = match class {
+            RateClass::Hook => self.hooks.locally("hook", from, now),
+            RateClass::Heartbeat => self.beats.locally("beat", from, now),
+        };
         if verdict.is_err() {
             self.count(kind, "limited");
         }
@@ -136,17 +160,22 @@ impl Hooks {
     }
 
     /// Answers a hook.
-    pub(crate) async fn hook(&self, from: IpAddr, shown: &Shown, body: Bytes) -> Result<Answer, ApiError> {
+    pub(crate) async fn hook(
+        &self,
+        from: IpAddr,
+        credentials: &NodeCredentials,
+        body: Bytes,
+    ) -> Result<Answer, ApiError> {
         let Ok(_slot) = self.slots.try_acquire() else {
             self.count("unread", "limited");
             return Err(ApiError::RateLimited { retry_after: 1 });
         };
         // A hook with another node's id is left for control-api to reject.
         let hook: Option<Hook> =
-            serde_json::from_slice(&body).ok().filter(|h: &Hook| h.server_id == shown.node.as_str());
+            serde_json::from_slice(&body).ok().filter(|h: &Hook| h.server_id == credentials.node.as_str());
         let kind = hook.as_ref().map_or("unread", |hook| hook.action.as_str());
         let decidable = hook.as_ref().filter(|_| body.len() <= core::BODY_BYTES_MAX);
-        let digest = shown.digest();
+        let digest = credentials.digest();
         if let Some(answer) = decidable.and_then(|hook| self.behind_the_journal(hook, &digest, &body)) {
             self.wake.notify_one();
             self.count(kind, "accepted");
@@ -157,18 +186,22 @@ impl Hooks {
         }
         let can_accept =
             decidable.is_some_and(|hook| !matches!(self.state(|s| self.decide(s, hook, &digest)), Own::No(_)));
-        let outgoing = Outgoing { path: shown.path("srs"), from, body: body.clone(), bearer: None };
-        if let Some(answer) = self.forward(&outgoing, !can_accept).await {
+        let outgoing = Outgoing { path: credentials.path("srs"), from, body: body.clone(), bearer: None };
+        let patience = if can_accept { Patience::Brief } else { Patience::Full };
+        if let Some(answer) = self.forward(&outgoing, patience).await {
             self.learn(hook.as_ref(), digest, &answer);
             self.count(kind, "forwarded");
             return Ok(answer);
         }
-        let verdict = decidable.map_or(Err(No::Malformed), |hook| {
-            let verdict =
-                self.state(|state| self.apply_decision(state, self.decide(state, hook, &digest), hook, &body));
-            self.wake.notify_one();
-            verdict
-        });
+        let verdict = match decidable {
+            Some(hook) => {
+                let verdict =
+                    self.state(|state| self.apply_decision(state, self.decide(state, hook, &digest), hook, &body));
+                self.wake.notify_one();
+                verdict
+            }
+            None => Err(No::Malformed),
+        };
         self.count(kind, if verdict.is_err() { "refused" } else { "accepted" });
         Ok(Answer::own(verdict))
     }
@@ -178,7 +211,7 @@ impl Hooks {
         &self,
         kind: &str,
         from: IpAddr,
-        shown: Option<Shown>,
+        credentials: Option<NodeCredentials>,
         bearer: Option<SecretString>,
         body: Bytes,
     ) -> Result<Answer, ApiError> {
@@ -186,9 +219,11 @@ impl Hooks {
             self.count(kind, "limited");
             return Err(ApiError::RateLimited { retry_after: 1 });
         };
-        let path = shown.as_ref().map_or_else(|| proto::srs::REGISTER_PATH.into(), |shown| shown.path("heartbeat"));
+        let path = credentials
+            .as_ref()
+            .map_or_else(|| proto::srs::REGISTER_PATH.into(), |credentials| credentials.path("heartbeat"));
         let outgoing = Outgoing { path, from, body, bearer };
-        let answer = self.forward(&outgoing, false).await;
+        let answer = self.forward(&outgoing, Patience::Brief).await;
         let unanswered = answer.is_none();
         if self.unanswered.swap(unanswered, Ordering::Relaxed) != unanswered {
             if unanswered {
@@ -202,14 +237,14 @@ impl Hooks {
             self.count(kind, "unanswered");
             return Err(ApiError::Unavailable { dependency: "control-api" });
         };
-        if let Some(shown) = shown {
-            self.state(|state| state.trusted_secrets.record(shown.digest(), answer.status));
+        if let Some(credentials) = credentials {
+            self.state(|state| state.trusted_secrets.record(credentials.digest(), answer.status));
         }
         self.count(kind, "forwarded");
         Ok(answer)
     }
 
-    fn decide(&self, state: &State, hook: &Hook, digest: &[u8; 32]) -> Own {
+    fn decide(&self, state: &FallbackState, hook: &Hook, digest: &[u8; 32]) -> Own {
         let secrets = self.keeper.replica.secrets();
         let known =
             hook.stream().ok().and_then(|stream| self.keeper.replica.placements(|all| all.get(&stream).cloned()));
@@ -231,13 +266,19 @@ impl Hooks {
     fn behind_the_journal(&self, hook: &Hook, digest: &[u8; 32], body: &Bytes) -> Option<Answer> {
         let client = core::client(hook)?;
         self.state(|state| {
-            let own = state.journal.has(&client).then(|| self.decide(state, hook, digest))?;
-            matches!(own, Own::Opens(..) | Own::Ends(..))
-                .then(|| Answer::own(self.apply_decision(state, own, hook, body)))
+            if !state.journal.has(&client) {
+                return None;
+            }
+            match self.decide(state, hook, digest) {
+                own @ (Own::Opens(..) | Own::Ends(..)) => {
+                    Some(Answer::own(self.apply_decision(state, own, hook, body)))
+                }
+                Own::Yes | Own::No(_) => None,
+            }
         })
     }
 
-    fn apply_decision(&self, state: &mut State, own: Own, hook: &Hook, body: &Bytes) -> Result<Action, No> {
+    fn apply_decision(&self, state: &mut FallbackState, own: Own, hook: &Hook, body: &Bytes) -> Result<Action, No> {
         let now_ms = kit::clock::unix_ms();
         let (client, event) = match own {
             Own::Yes => return Ok(hook.action),
@@ -260,12 +301,11 @@ impl Hooks {
             }
             Own::Ends(client, over) => {
                 state.bound.release(&client);
-                let (owner, reason) = (None, EndReason::ClientLeft);
                 let ended = over.map(|at| Event::StreamEnded {
                     stream: at.stream,
                     epoch: at.epoch,
-                    owner,
-                    reason,
+                    owner: None,
+                    reason: EndReason::ClientLeft,
                     reconnect_ms: u32::try_from(proto::internal::RECONNECT_WINDOW_DEFAULT.as_millis())
                         .unwrap_or(u32::MAX),
                 });
@@ -279,7 +319,7 @@ impl Hooks {
             tracing::warn!(dropped, "hook journal is full: dropped its oldest entries");
             self.keeper.metrics.hooks.dropped.inc_by(dropped as u64);
         }
-        self.publish_journal_len(state, false);
+        self.publish_journal_len(state, JournalChange::Entries);
         if let Some(event) = event {
             self.announce(&event);
         }
@@ -295,32 +335,41 @@ impl Hooks {
     }
 
     /// Publishes the journal's length to the metric and to waiting hooks.
-    fn publish_journal_len(&self, state: &State, failed: bool) {
-        let left = state.journal.len();
-        self.keeper.metrics.hooks.journal.set(gauge(left));
-        self.left.send_modify(|now| *now = (left, now.1.wrapping_add(u64::from(failed))));
+    fn publish_journal_len(&self, state: &FallbackState, change: JournalChange) {
+        let entries = state.journal.len();
+        self.keeper.metrics.hooks.journal.set(gauge(entries));
+        self.journal_status.send_modify(|status| {
+            status.entries = entries;
+            if change == JournalChange::FailedFlush {
+                status.failed_flushes = status.failed_flushes.wrapping_add(1);
+            }
+        });
     }
 
     /// Waits briefly for a journal flush to succeed or fail, because its entries precede this hook.
     async fn wait_for_flush(&self) {
-        let mut left = self.left.subscribe();
-        let (entries, failed) = *left.borrow();
-        if entries == 0 {
+        let mut status = self.journal_status.subscribe();
+        let before = *status.borrow();
+        if before.entries == 0 {
             return;
         }
         self.wake.notify_one();
-        let settled = left.wait_for(|now| now.0 == 0 || now.1 != failed);
+        let settled = status.wait_for(|now| now.entries == 0 || now.failed_flushes != before.failed_flushes);
         drop(tokio::time::timeout(FLUSH_TIMEOUT, settled).await);
     }
 
     /// Remembers control-api's decision, for use during a later outage.
     fn learn(&self, hook: Option<&Hook>, digest: [u8; 32], answer: &Answer) {
         self.state(|state| state.trusted_secrets.record(digest, answer.status));
-        let Some((hook, from)) = hook.and_then(|hook| Some((hook, core::client(hook)?))) else { return };
-        if core::ends(hook.action) && answer.is_yes() {
+        let Some(hook) = hook else { return };
+        let Some(from) = core::client(hook) else { return };
+        if !answer.is_yes() {
+            return;
+        }
+        if core::ends(hook.action) {
             self.state(|state| state.bound.release(&from));
         }
-        let Some(role) = core::asks(hook.action).filter(|_| answer.is_yes()) else { return };
+        let Some(role) = core::asks(hook.action) else { return };
         let secrets = self.keeper.replica.secrets();
         if let Ok((stream, ticket)) = core::ticket(hook, &from, secrets.as_ref().map(|secrets| &secrets.keyring)) {
             let (session, protocol, epoch) = (ticket.session, ticket.protocol, ticket.epoch);

@@ -21,6 +21,15 @@ const ATTEMPTS_MAX: usize = 8;
 /// Maximum response size, in bytes. control-api sends fewer than 200.
 const RESPONSE_BYTES_MAX: usize = 16 * 1024;
 
+/// How long a response is awaited once every control-api has been tried.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Patience {
+    /// The wait ends with the last [`HEDGE_DELAY`].
+    Brief,
+    /// The wait ends at [`RESPONSE_TIMEOUT`].
+    Full,
+}
+
 /// A request to forward.
 #[derive(Debug)]
 pub(super) struct Outgoing {
@@ -62,8 +71,8 @@ impl Answer {
 
 impl Hooks {
     /// Returns the first response. The next control-api is tried after [`HEDGE_DELAY`], a refused connection or a 5xx; a slow
-    /// one may still respond. `None` if none has by the end of the last delay or, with `patient`, within [`RESPONSE_TIMEOUT`].
-    pub(super) async fn forward(&self, request: &Outgoing, patient: bool) -> Option<Answer> {
+    /// one may still respond. `None` if none has when `patience` ends.
+    pub(super) async fn forward(&self, request: &Outgoing, patience: Patience) -> Option<Answer> {
         let mut waiting = self.control.origins().into_iter().take(ATTEMPTS_MAX);
         let give_up = Instant::now() + RESPONSE_TIMEOUT;
         let mut asked = FuturesUnordered::new();
@@ -76,7 +85,7 @@ impl Hooks {
                 }
                 None if asked.is_empty() => return None,
                 // Every control-api has been tried, and the last delay has passed.
-                None if Instant::now() >= turn && !patient => return None,
+                None if Instant::now() >= turn && patience == Patience::Brief => return None,
                 None if Instant::now() >= turn => turn = give_up,
                 None => {}
             }

@@ -1,6 +1,6 @@
 //! An ordered journal of the hooks that this edge has decided and not yet submitted to a control-api.
 
-use super::{Hooks, core::Client};
+use super::{Hooks, JournalChange, core::Client};
 use crate::cluster::control::ControlError;
 use kit::kv::{Cmd, Kv, placed};
 use proto::{
@@ -215,13 +215,13 @@ impl JournalSender {
                 }
                 Err(error) => {
                     tracing::debug!(%error, "cannot submit the hook journal");
-                    self.hooks.state(|state| self.hooks.publish_journal_len(state, true));
+                    self.hooks.state(|state| self.hooks.publish_journal_len(state, JournalChange::FailedFlush));
                     return false;
                 }
             }
             self.hooks.state(|state| {
                 state.journal.taken(&batch);
-                self.hooks.publish_journal_len(state, false);
+                self.hooks.publish_journal_len(state, JournalChange::Entries);
             });
         }
     }
