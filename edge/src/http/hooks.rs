@@ -1,10 +1,11 @@
-//! `POST /v1/hooks/srs/{node}/{secret}`, `POST /v1/hooks/heartbeat/{node}/{secret}`, `POST /api/v1/srs/register`: for media nodes only.
+//! Serves the routes of media nodes, and passes their requests to [`crate::coordination::hooks`].
 //!
-//! Whoever does not call from an address of `EDGE_HOOKS_FROM` finds no such path.
+//! They are `POST /v1/hooks/srs/{node}/{secret}`, `POST /v1/hooks/heartbeat/{node}/{secret}` and
+//! `POST /api/v1/srs/register`. A caller whose address is not in `EDGE_HOOKS_FROM` gets a 404.
 
 use super::{HttpResult, Services, request};
 use crate::{
-    coordination::hooks::{Answer, Shown},
+    coordination::hooks::{Answer, NodeCredentials, RateClass},
     error::ApiError,
 };
 use actix_web::{
@@ -19,49 +20,49 @@ use std::net::IpAddr;
 /// Longest secret of a node, in characters.
 const SECRET_LEN_MAX: usize = 128;
 
-/// What SRS asks before and tells after it serves a client.
+/// Handles a hook, with which SRS asks before it serves a client, and reports when that has ended.
 pub(super) async fn srs(
     req: HttpRequest,
     path: web::Path<(String, String)>,
     payload: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResult {
-    let (from, shown) = (source(&req, &services, "unread")?, shown(path.into_inner())?);
-    services.hooks.limit("unread", false, from)?;
+    let (from, credentials) = (source(&req, &services, "unread")?, credentials(path)?);
+    services.hooks.limit("unread", RateClass::Hook, from)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
-    services.hooks.hook(from, &shown, body.into()).await.map(as_it_is)
+    services.hooks.hook(from, &credentials, body.into()).await.map(to_response)
 }
 
-/// A node's sign of life.
+/// Handles a node's heartbeat.
 pub(super) async fn heartbeat(
     req: HttpRequest,
     path: web::Path<(String, String)>,
     payload: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResult {
-    let (from, shown) = (source(&req, &services, "heartbeat")?, shown(path.into_inner())?);
-    services.hooks.limit("heartbeat", true, from)?;
+    let (from, credentials) = (source(&req, &services, "heartbeat")?, credentials(path)?);
+    services.hooks.limit("heartbeat", RateClass::Heartbeat, from)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
-    services.hooks.beat("heartbeat", from, Some(shown), None, body.into()).await.map(as_it_is)
+    services.hooks.beat("heartbeat", from, Some(credentials), None, body.into()).await.map(to_response)
 }
 
-/// The same, as SRS 8 sends it: its secret is a Bearer.
+/// Handles the heartbeat of SRS 8, which sends its secret as a bearer token.
 pub(super) async fn register(req: HttpRequest, payload: web::Payload, services: web::Data<Services>) -> HttpResult {
     let from = source(&req, &services, "register")?;
-    services.hooks.limit("register", true, from)?;
+    services.hooks.limit("register", RateClass::Heartbeat, from)?;
     let bearer = req.headers().get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
     let bearer = bearer.map(SecretString::from);
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
-    services.hooks.beat("register", from, None, bearer, body.into()).await.map(as_it_is)
+    services.hooks.beat("register", from, None, bearer, body.into()).await.map(to_response)
 }
 
-/// Any other method: 405, and again nothing at all for strangers.
+/// Responds to any other method with a 405, or with a 404 if the caller may not send hooks.
 pub(super) async fn refuse(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     source(&req, &services, "unread")?;
     Err(ApiError::MethodNotAllowed { allow: "POST" })
 }
 
-/// Whose hook it is.
+/// The caller's address, if it may send hooks.
 fn source(req: &HttpRequest, services: &Services, kind: &str) -> Result<IpAddr, ApiError> {
     request::inside(req, services, &services.config.hooks_from)?.ok_or_else(|| {
         services.hooks.count(kind, "unauthenticated");
@@ -69,15 +70,16 @@ fn source(req: &HttpRequest, services: &Services, kind: &str) -> Result<IpAddr, 
     })
 }
 
-/// Names that cannot be a node's or its secret's are nobody's.
-fn shown((node, secret): (String, String)) -> Result<Shown, ApiError> {
+/// Reads the node's id and secret from the path. With a malformed one, the route does not exist.
+fn credentials(path: web::Path<(String, String)>) -> Result<NodeCredentials, ApiError> {
+    let (node, secret) = path.into_inner();
     let letters = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.' | b'~');
     let fits = !secret.is_empty() && secret.len() <= SECRET_LEN_MAX && secret.bytes().all(letters);
     let node = NodeId::parse(&node).map_err(|_| ApiError::RouteNotFound)?;
-    if fits { Ok(Shown { node, secret: secret.into() }) } else { Err(ApiError::RouteNotFound) }
+    if fits { Ok(NodeCredentials { node, secret: secret.into() }) } else { Err(ApiError::RouteNotFound) }
 }
 
-fn as_it_is(answer: Answer) -> HttpResponse {
+fn to_response(answer: Answer) -> HttpResponse {
     let status = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::BAD_GATEWAY);
     let mut response = HttpResponse::build(status);
     if let Some(kind) = answer.kind {

@@ -1,4 +1,6 @@
-//! Requests of other edges. Without their ticket, these routes do not exist.
+//! Serves the requests of other edges: subscriptions, the packager's election, stand-ins and transcoding jobs.
+//!
+//! Without an edge's ticket, these routes do not exist.
 
 use super::{HttpResult, Services, request};
 use crate::{
@@ -25,14 +27,14 @@ fn query<T: serde::de::DeserializeOwned>(req: &HttpRequest) -> Result<T, ApiErro
 }
 
 fn authorize(method: &Method, req: &HttpRequest, services: &Services) -> Result<(), ApiError> {
-    request::is_from_peer_by(method, req, &services.cluster.peers).then_some(()).ok_or(ApiError::RouteNotFound)
+    if request::is_from_peer_by(method, req, &services.cluster.peers) { Ok(()) } else { Err(ApiError::RouteNotFound) }
 }
 
 fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
     StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::RouteNotFound)
 }
 
-/// `relay`: this edge fetches the track if it does not have it.
+/// Opens a track for another edge. As a `relay`, this edge fetches the track if it does not have it.
 pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay: bool) -> Option<Feed> {
     let (streams, channels) = (&services.broker.streams, &services.hls.channels);
     let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;

@@ -1,4 +1,7 @@
-//! `/live/{stream}/timeline.*`: a stream's recordings by clock time.
+//! Serves `/live/{stream}/timeline.*`, which gives a stream's recordings by clock time.
+//!
+//! Each route reads a time range from its query. Every recording in that range is admitted separately, and those that
+//! the client may not play are left out.
 
 use super::{
     Content, HttpResult,
@@ -29,9 +32,10 @@ async fn open<'a>(
     req: &HttpRequest,
     services: &'a Services,
     content: Content,
-    bounds: (u64, End),
+    from_ms: u64,
+    end: End,
 ) -> Result<(&'a Recordings, Range), ApiError> {
-    open_within(req, services, content, bounds, None).await
+    open_within(req, services, content, from_ms, end, None).await
 }
 
 /// With an `interval`, every recording is cut as for a clip link.
@@ -39,7 +43,8 @@ async fn open_within<'a>(
     req: &HttpRequest,
     services: &'a Services,
     content: Content,
-    bounds: (u64, End),
+    from_ms: u64,
+    end: End,
     interval: Option<Interval>,
 ) -> Result<(&'a Recordings, Range), ApiError> {
     let recordings = services.recordings.as_deref().ok_or(ApiError::RangeEmpty)?;
@@ -49,14 +54,16 @@ async fn open_within<'a>(
     let admit = async |id, delay| match playback.admit(id, delay).await {
         Ok(admitted) => {
             let mut playable = Playable::new(stream.clone(), id, admitted);
-            playable.limits = interval.map_or(playable.limits, |interval| playable.limits.within_interval(interval));
+            if let Some(interval) = interval {
+                playable.limits = playable.limits.within_interval(interval);
+            }
             Ok(Some(playable))
         }
         Err(ApiError::RecordingNotFound | ApiError::TokenMissing) => Ok(None),
         Err(error) => Err(error),
     };
     let select = async {
-        let mut range = recordings.range(&services.broker.cluster.control, &stream, bounds, admit).await?;
+        let mut range = recordings.range(&services.broker.cluster.control, &stream, from_ms, end, admit).await?;
         rewind::admit(req, &playback, recordings, content, range.playables()).await?;
         Ok::<_, ApiError>(range)
     };
@@ -81,7 +88,7 @@ pub(crate) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
             ));
         }
     };
-    let (recordings, range) = open(&req, &services, Content::Media, (from_ms, end)).await?;
+    let (recordings, range) = open(&req, &services, Content::Media, from_ms, end).await?;
     let offer = Box::pin(recordings.range_offer(&range, tracks, |variant| media_uri(&req, None, variant))).await?;
     playlist_response(&req, offer, async |request, form| recordings.range_playlist(range, request, form).await).await
 }
@@ -90,7 +97,7 @@ pub(crate) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
 pub(crate) async fn picture(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let at_ms = unix_ms(time(&req, "at")?);
     let (recordings, range) =
-        open(&req, &services, Content::Description, (at_ms, End::At(at_ms + TIMELINE_GAP_MS))).await?;
+        open(&req, &services, Content::Description, at_ms, End::At(at_ms + TIMELINE_GAP_MS)).await?;
     let jpeg = recordings.range_thumbnail(range).await?;
     Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", PICTURE_CACHE_CONTROL.to_owned()).0)
 }
@@ -98,8 +105,7 @@ pub(crate) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 /// `timeline.mp4?from={time}&to={time}`.
 pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let (from, to) = (time(&req, "from")?, time(&req, "to")?);
-    let (recordings, range) =
-        open(&req, &services, Content::Media, (unix_ms(from), end_at(unix_ms(from), to)?)).await?;
+    let (recordings, range) = open(&req, &services, Content::Media, unix_ms(from), end_at(unix_ms(from), to)?).await?;
     let [from, to] = [from, to]
         .map(|time| time.format(format_description!("[year][month][day]T[hour][minute][second]Z")).unwrap_or_default());
     let name = format!("{}-{from}-{to}.mp4", req.match_info().query("stream"));
@@ -110,7 +116,7 @@ pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
 pub(crate) async fn captions(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let (language, from_ms) = (language(&req)?, unix_ms(time(&req, "from")?));
     let (recordings, range) =
-        open(&req, &services, Content::Description, (from_ms, end_at(from_ms, time(&req, "to")?)?)).await?;
+        open(&req, &services, Content::Description, from_ms, end_at(from_ms, time(&req, "to")?)?).await?;
     respond_json(&req, &Box::pin(recordings.range_transcript(&range, language)).await?)
 }
 
@@ -120,7 +126,7 @@ pub(crate) async fn preview(req: HttpRequest, services: web::Data<Services>) -> 
     let to = time(&req, "to")?;
     let interval = Interval { from_ms, to_ms: Some(unix_ms(to)) };
     let (_, range) =
-        open_within(&req, &services, Content::Description, (from_ms, end_at(from_ms, to)?), Some(interval)).await?;
+        open_within(&req, &services, Content::Description, from_ms, end_at(from_ms, to)?, Some(interval)).await?;
     Ok(cut::respond(&range.preview()?))
 }
 
