@@ -1,4 +1,4 @@
-//! The one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version={version}`.
+//! Subscriptions are the one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version={version}`.
 //!
 //! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
 //! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
@@ -210,13 +210,13 @@ impl Subscription {
         let peers = &cluster.peers;
         let query = Query { relay, ..track.query() };
         let result = if peers.is_far(peer) {
-            link::open(cluster, peer, (stream, track.name(), query)).await
+            link::open(cluster, peer, stream, track.name(), query).await
         } else {
             let path = format!("{PATH}/{stream}/{}", track.name());
             let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
             // The end of heartbeats would tell a standby that the publisher has failed.
             let avoids_loss = !peers.is_lossy(peer) && !matches!(track, Track::Heartbeat(_));
-            let body = Self::request(cluster, peer, (&path, query), fetching + READ_TIMEOUT).await;
+            let body = Self::request(cluster, peer, &path, query, fetching + READ_TIMEOUT).await;
             body.map(|body| if avoids_loss { body.until(peers.clone().until_lossy(peer.clone())) } else { body })
                 .map(Self::unframed)
         };
@@ -230,7 +230,8 @@ impl Subscription {
     async fn request(
         cluster: &Cluster,
         peer: &Peer,
-        (path, query): (&str, Query),
+        path: &str,
+        query: Query,
         response_timeout: Duration,
     ) -> io::Result<Self> {
         let (peers, edge) = (cluster.peers.clone(), peer.id.clone());

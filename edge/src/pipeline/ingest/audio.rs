@@ -1,4 +1,7 @@
 //! Checks and repairs one audio track of a publisher.
+//!
+//! It decides whether the track's format must be converted. In the audio that is passed on, gaps and damaged frames
+//! become silence.
 
 use bytes::Bytes;
 use media::{
@@ -15,10 +18,11 @@ pub(super) struct AudioTrack {
     guard: ChannelGuard,
     gaps: GapFiller,
     /// The configuration of the encoder's AAC, and whether that is converted.
-    received: (Bytes, bool),
+    received_config: Bytes,
+    needs_conversion: bool,
     /// The configuration of the audio that is passed on.
     forwarded: Vec<u8>,
-    /// That is AAC, but neither AAC-LC nor HE-AAC.
+    /// The audio that is passed on is AAC, but neither AAC-LC nor HE-AAC.
     pub(super) is_unusual_aac: bool,
 }
 
@@ -38,10 +42,11 @@ impl AudioTrack {
         if track.codec != Codec::Aac {
             return track.codec.is_universal();
         }
-        if self.received.0 != track.config {
-            self.received = (track.config.clone(), self.guard.needs_conversion(&track.config));
+        if self.received_config != track.config {
+            self.received_config = track.config.clone();
+            self.needs_conversion = self.guard.needs_conversion(&track.config);
         }
-        !self.received.1
+        !self.needs_conversion
     }
 
     pub(super) const fn conversion_channels(&self) -> u8 {
@@ -50,10 +55,11 @@ impl AudioTrack {
 
     /// The track that the conversion of `source` will make, if its format is known in advance.
     pub(super) fn expect_converted(&mut self, source: &Track) -> Option<Track> {
-        (self.conversion_channels() <= 2).then(|| {
-            self.configure(Codec::Aac, Job::STEREO_CONFIG);
-            Track { codec: Codec::Aac, ..source.with_config(Job::STEREO_CONFIG) }
-        })
+        if self.conversion_channels() > 2 {
+            return None;
+        }
+        self.configure(Codec::Aac, Job::STEREO_CONFIG);
+        Some(Track { codec: Codec::Aac, ..source.with_config(Job::STEREO_CONFIG) })
     }
 
     fn configure(&mut self, codec: Codec, config: &[u8]) {
@@ -68,14 +74,20 @@ impl AudioTrack {
     pub(super) fn repair(&mut self, frame: Frame) -> Repaired {
         let is_aac = frame.codec() == Codec::Aac;
         self.configure(frame.codec(), frame.config());
-        let (frame, fault) = match is_aac.then(|| self.guard.check(frame.data())) {
-            None if self.guard.accepts_mp3(frame.data()) => (frame, None),
-            Some(Verdict::Pass) => (frame, None),
-            Some(Verdict::Damaged(Some(silence))) => (frame.with_data(silence), Some(Fault::DamagedAudio)),
-            Some(Verdict::Damaged(None)) => {
+        let verdict = if is_aac {
+            self.guard.check(frame.data())
+        } else if self.guard.accepts_mp3(frame.data()) {
+            Verdict::Pass
+        } else {
+            Verdict::Refuse
+        };
+        let (frame, fault) = match verdict {
+            Verdict::Pass => (frame, None),
+            Verdict::Damaged(Some(silence)) => (frame.with_data(silence), Some(Fault::DamagedAudio)),
+            Verdict::Damaged(None) => {
                 return Repaired { fault: Some(Fault::DamagedAudio), ..Repaired::default() };
             }
-            Some(Verdict::Refuse) | None => {
+            Verdict::Refuse => {
                 return Repaired { fault: Some(Fault::InvalidAudio), ..Repaired::default() };
             }
         };

@@ -1,4 +1,7 @@
-//! What one edge believes about a stream's placement, and for how long. Times are durations since the actor started.
+//! Caches a stream's placement at one edge, without I/O.
+//!
+//! Events and lookups set the entry, and a node's failure clears it. It expires sooner while events may be missing.
+//! Times are durations since the actor started.
 
 mod state;
 
@@ -10,7 +13,7 @@ use std::{sync::Arc, time::Duration};
 
 /// How long a placement is valid while cluster events arrive.
 const PLACEMENT_TTL: Duration = Duration::from_secs(30);
-/// The same without events, and for the absence of a publisher.
+/// How long a placement is valid without events. The absence of a publisher is never believed for longer.
 const SHORT_TTL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq)]
@@ -92,24 +95,42 @@ impl PlacementCache {
 
     pub(super) fn update(&mut self, now: Duration, update: &Update) {
         let current = self.placement().cloned();
-        let (applies, seen) = match update {
+        match update {
             Update::Live(placement) => {
                 if self.lookup == Lookup::Running {
                     self.lookup = Lookup::Outdated;
                 }
-                (current.is_none_or(|at| at.epoch <= placement.epoch), Some(Seen::Live(placement.clone())))
+                if current.is_none_or(|at| at.epoch <= placement.epoch) {
+                    self.entry = Some((Seen::Live(placement.clone()), now));
+                }
             }
-            Update::Ended { epoch, .. } => (current.is_some_and(|at| at.epoch <= *epoch), Some(Seen::Absent)),
-            Update::PublisherLeft(session) => (current.is_some_and(|at| at.session == *session), Some(Seen::Absent)),
+            Update::Ended { epoch, .. } => {
+                if current.is_some_and(|at| at.epoch <= *epoch) {
+                    self.entry = Some((Seen::Absent, now));
+                }
+            }
+            Update::PublisherLeft(session) => {
+                if current.is_some_and(|at| at.session == *session) {
+                    self.entry = Some((Seen::Absent, now));
+                }
+            }
             Update::Node { node, service } => {
-                (current.is_some_and(|at| at.node == *node && Some(&at.service) != service.as_ref()), None)
+                if current.is_some_and(|at| at.node == *node && Some(&at.service) != service.as_ref()) {
+                    self.entry = None;
+                }
             }
-            Update::NodeUnreachable(node) => (current.is_some_and(|at| at.node == *node), None),
-            // Events were missed in between.
-            Update::EventBus { healthy } => (!std::mem::replace(&mut self.events_healthy, *healthy) && *healthy, None),
-        };
-        if applies {
-            self.entry = seen.map(|seen| (seen, now));
+            Update::NodeUnreachable(node) => {
+                if current.is_some_and(|at| at.node == *node) {
+                    self.entry = None;
+                }
+            }
+            Update::EventBus { healthy } => {
+                if *healthy && !self.events_healthy {
+                    // Events were missed in between.
+                    self.entry = None;
+                }
+                self.events_healthy = *healthy;
+            }
         }
     }
 

@@ -1,4 +1,7 @@
-//! A stream as other threads see it.
+//! A [`Stream`] is the handle through which other threads use a stream's actor.
+//!
+//! Changes go to the actor's mailbox as commands. What many clients need, such as the placement, the state and the
+//! sessions, is shared and read without a message.
 
 use super::{
     child::{Child, Children, Held},
@@ -66,33 +69,35 @@ impl std::fmt::Debug for Stream {
 
 /// A session's place among those of its stream.
 #[derive(Debug)]
-pub(crate) struct Membership(Stream, Arc<Session>);
+pub(crate) struct Membership {
+    stream: Stream,
+    session: Arc<Session>,
+}
 
 impl Drop for Membership {
     fn drop(&mut self) {
-        let mut sessions = self.0.0.sessions.lock();
-        if sessions.get(&self.1.id()).is_some_and(|member| Arc::ptr_eq(member, &self.1)) {
-            sessions.remove(&self.1.id());
+        let mut sessions = self.stream.0.sessions.lock();
+        if sessions.get(&self.session.id()).is_some_and(|member| Arc::ptr_eq(member, &self.session)) {
+            sessions.remove(&self.session.id());
         }
     }
 }
 
 impl Stream {
     pub(super) fn new(id: StreamId, arbiter: ArbiterHandle) -> (Self, mpsc::Receiver<Command>) {
-        let ((commands, mailbox), publish_turn) = (mpsc::channel(MAILBOX_CAPACITY), Arc::new(Semaphore::new(1)));
-        let (snapshot, state, encoders_changed, children, sessions, requested) = Default::default();
+        let (commands, mailbox) = mpsc::channel(MAILBOX_CAPACITY);
         let shared = Shared {
             id,
             arbiter,
             commands,
-            snapshot,
-            state,
-            encoders_changed,
-            children,
-            sessions,
-            publish_turn,
+            snapshot: RwLock::default(),
+            state: watch::Sender::default(),
+            encoders_changed: watch::Sender::default(),
+            children: Mutex::default(),
+            sessions: Mutex::default(),
+            publish_turn: Arc::new(Semaphore::new(1)),
             pacing: Pacing::default(),
-            requested,
+            requested: AtomicBool::default(),
         };
         (Self(Arc::new(shared)), mailbox)
     }
@@ -152,7 +157,7 @@ impl Stream {
 
     pub(crate) fn join(&self, session: &Arc<Session>) -> Membership {
         self.0.sessions.lock().insert(session.id(), session.clone());
-        Membership(self.clone(), session.clone())
+        Membership { stream: self.clone(), session: session.clone() }
     }
 
     /// Ends a session if the stream has left its node meanwhile. When this returns, the actor has also applied all earlier updates.
@@ -189,7 +194,10 @@ impl Stream {
             // The claim is free for a moment during a takeover, just when the failed edge's viewers come.
             Some(Seen::Absent) => {
                 let state = self.0.state.borrow();
-                state.stand_in.as_ref().and(state.live()).cloned().map(Some).ok_or(ApiError::StreamNotLive)
+                match state.live() {
+                    Some(placement) if state.stand_in.is_some() => Ok(Some(placement.clone())),
+                    Some(_) | None => Err(ApiError::StreamNotLive),
+                }
             }
             None => Ok(None),
         }
@@ -198,12 +206,9 @@ impl Stream {
     /// The placement of a publisher that continues an interrupted stream within `wait`.
     pub(crate) async fn successor(&self, wait: Duration) -> Option<Arc<Placement>> {
         let mut state = self.state();
-        timeout(wait, state.wait_for(|state| state.phase != super::Phase::Interrupted))
-            .await
-            .ok()?
-            .ok()?
-            .live()
-            .cloned()
+        let settled = state.wait_for(|state| state.phase != super::Phase::Interrupted);
+        let settled = timeout(wait, settled).await.ok()?.ok()?;
+        settled.live().cloned()
     }
 
     /// Only one publisher of a stream reserves it through this edge at a time.

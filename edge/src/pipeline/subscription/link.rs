@@ -34,9 +34,33 @@ const ACCEPT_INTERVAL: Duration = Duration::from_millis(40);
 /// How long a subscriber may take nothing.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Its JSON is a list, because a stream id has at most 512 bytes: the stream, the track, its query, the expiry, and the key.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(from = "RequestFields", into = "RequestFields")]
+struct Request {
+    stream: StreamId,
+    track: String,
+    query: Query,
+    /// The Unix time in seconds after which it is refused.
+    expires_at: u64,
+    /// The key of the response, in base64.
+    key: String,
+}
+
+/// The JSON of a [`Request`] is a list, because a stream id has at most 512 bytes.
 #[derive(Serialize, Deserialize)]
-struct Request(StreamId, String, Query, u64, String);
+struct RequestFields(StreamId, String, Query, u64, String);
+
+impl From<Request> for RequestFields {
+    fn from(request: Request) -> Self {
+        Self(request.stream, request.track, request.query, request.expires_at, request.key)
+    }
+}
+
+impl From<RequestFields> for Request {
+    fn from(RequestFields(stream, track, query, expires_at, key): RequestFields) -> Self {
+        Self { stream, track, query, expires_at, key }
+    }
+}
 
 impl Request {
     fn seal(&self, keys: &Keyring) -> Option<String> {
@@ -46,7 +70,8 @@ impl Request {
 
     fn open(text: &str, keys: &Keyring, now: u64) -> Option<Self> {
         let plain = keys.open(Purpose::Peer, &BASE64URL_NOPAD.decode(text.as_bytes()).ok()?)?;
-        serde_json::from_slice(&plain).ok().filter(|Self(.., expires_at, _)| now <= *expires_at)
+        let request: Self = serde_json::from_slice(&plain).ok()?;
+        (now <= request.expires_at).then_some(request)
     }
 }
 
@@ -100,14 +125,14 @@ impl Cipher {
     }
 }
 
-struct Reader {
+struct RecordReader {
     socket: Socket,
     input: BytesMut,
     codec: LengthDelimitedCodec,
     received: IntCounter,
 }
 
-impl Reader {
+impl RecordReader {
     /// Waits for more input.
     async fn fill(&mut self) -> io::Result<()> {
         let mut bytes = Vec::new();
@@ -138,7 +163,9 @@ impl Reader {
 pub(super) async fn open(
     cluster: &Cluster,
     peer: &Peer,
-    (stream, track, query): (&StreamId, &str, Query),
+    stream: &StreamId,
+    track: &str,
+    query: Query,
 ) -> io::Result<Subscription> {
     let own = cluster.peers.region.as_ref().ok_or(io::ErrorKind::Unsupported)?.listen;
     let url = url::Url::parse(&peer.url).map_err(io::Error::other)?;
@@ -147,7 +174,8 @@ pub(super) async fn open(
     let to = found.find(|to| to.is_ipv4() == own.is_ipv4()).ok_or(io::ErrorKind::AddrNotAvailable)?;
 
     let key = BASE64URL_NOPAD.encode(&kit::random::bytes::<32>());
-    let request = Request(stream.clone(), track.to_owned(), query, kit::clock::unix() + REQUEST_LIFE_SECONDS, key);
+    let expires_at = kit::clock::unix() + REQUEST_LIFE_SECONDS;
+    let request = Request { stream: stream.clone(), track: track.to_owned(), query, expires_at, key };
     let sealed = cluster.replica.secrets().and_then(|secrets| request.seal(&secrets.keyring));
     let sealed = sealed.ok_or_else(|| io::Error::other("the cluster secret is not known yet"))?;
     let socket = Socket::reliable(own, BYTES_PER_SECOND_MAX).and_then(|(socket, _)| socket.call(to, &sealed));
@@ -157,11 +185,11 @@ pub(super) async fn open(
     }
     let codec = LengthDelimitedCodec::builder().max_frame_length(BUFFER_SIZE_MAX).new_codec();
     let received = cluster.metrics.nodes.region_bytes.with_label_values(&["received"]);
-    let mut reader = Reader { socket, input: BytesMut::new(), codec, received };
+    let mut reader = RecordReader { socket, input: BytesMut::new(), codec, received };
     reader.fill().await?;
     let salt = *reader.input.first_chunk().ok_or(io::ErrorKind::InvalidData)?;
     reader.input.advance(NONCE_LEN);
-    let mut cipher = Cipher::new(&request.4, salt)?;
+    let mut cipher = Cipher::new(&request.key, salt)?;
     let mut accepted = reader.record(&mut cipher).await?.ok_or(io::ErrorKind::NotFound)?;
     let backlog_len = accepted.try_get_u64()?.try_into().map_err(io::Error::other)?;
     let chunks = stream::try_unfold((reader, cipher), async |(mut reader, mut cipher)| {
@@ -196,11 +224,13 @@ impl Listener {
                 sleep(ACCEPT_INTERVAL).await;
                 continue;
             };
-            let request = socket.stream_id().ok().zip(cluster.replica.secrets());
-            let request =
-                request.and_then(|(text, secrets)| Request::open(&text, &secrets.keyring, kit::clock::unix()));
-            let Some(Request(stream, track, query, _, key)) = request.filter(|_| subscribers.len() < SUBSCRIBERS_MAX)
-            else {
+            let request = match (socket.stream_id(), cluster.replica.secrets()) {
+                (Ok(text), Some(secrets)) if subscribers.len() < SUBSCRIBERS_MAX => {
+                    Request::open(&text, &secrets.keyring, kit::clock::unix())
+                }
+                _ => None,
+            };
+            let Some(Request { stream, track, query, key, .. }) = request else {
                 tracing::debug!(subscribers = subscribers.len(), "refused a connection from another region");
                 continue;
             };
@@ -262,7 +292,10 @@ mod tests {
         let (track, key) = (Track::Mpegts(SessionId::from_bytes([7; 16])), BASE64URL_NOPAD.encode(&[1; 32]));
         let stream = (1..300).rev().find_map(|len| StreamId::parse(&"s".repeat(len)).ok()).unwrap();
         let query = Query { from_ms: u64::MAX, ..track.query() };
-        let sealed = Request(stream, "renditions".into(), query, 4_000_000_000, key).seal(&ours).unwrap();
+        let request = Request { stream, track: "renditions".into(), query, expires_at: 4_000_000_000, key };
+        let released_form = serde_json::json!([request.stream, "renditions", query, 4_000_000_000_u64, request.key]);
+        assert_eq!(serde_json::to_value(&request).unwrap(), released_form);
+        let sealed = request.seal(&ours).unwrap();
         assert!(sealed.len() <= 512, "{}", sealed.len());
         let opens = |keys, now| Request::open(&sealed, keys, now).is_some();
         assert_eq!([opens(&ours, 4_000_000_000), opens(&ours, 4_000_000_001), opens(&theirs, 0)], [true, false, false]);

@@ -16,6 +16,14 @@ use proto::{
 };
 use std::sync::Arc;
 
+/// What control-api is to do about a reservation that is given up.
+#[derive(Clone, Copy)]
+enum Cleanup {
+    Release,
+    /// It also ends the session that the node may have kept.
+    ReleaseAndKick,
+}
+
 /// A reservation that no node has confirmed yet. Dropping it releases it.
 pub(crate) struct Claim {
     cluster: Arc<Cluster>,
@@ -89,22 +97,32 @@ impl Claim {
     pub(crate) async fn release(mut self, error: SrsError) {
         // SRS keeps a WHIP session whose hook was lost. Other protocols end with their connection.
         let has_hung_up = matches!(error, SrsError::HungUp | SrsError::NoHook);
-        if let Some(release) = self.take_release(has_hung_up && self.placement.protocol == Protocol::Webrtc) {
+        let needs_kick = has_hung_up && self.placement.protocol == Protocol::Webrtc;
+        let cleanup = if needs_kick { Cleanup::ReleaseAndKick } else { Cleanup::Release };
+        if let Some(release) = self.take_release(cleanup) {
             release.await;
         }
     }
 
     /// No node was asked.
     pub(crate) async fn cancel(mut self) {
-        if let Some(release) = self.take_release(false) {
+        if let Some(release) = self.take_release(Cleanup::Release) {
             release.await;
         }
     }
 
-    fn take_release(&mut self, needs_kick: bool) -> Option<impl Future<Output = ()> + use<>> {
+    /// The request that releases the reservation, unless that is settled already.
+    fn take_release(&mut self, cleanup: Cleanup) -> Option<impl Future<Output = ()> + use<>> {
+        if !self.pending {
+            return None;
+        }
+        self.pending = false;
         let Placement { stream, session, epoch, node, service, .. } = self.placement.clone();
-        let request = ReleaseRequest { stream, session, epoch, refused_by: needs_kick.then_some((node, service)) };
-        std::mem::take(&mut self.pending).then(|| send_release(self.cluster.clone(), request))
+        let refused_by = match cleanup {
+            Cleanup::Release => None,
+            Cleanup::ReleaseAndKick => Some((node, service)),
+        };
+        Some(send_release(self.cluster.clone(), ReleaseRequest { stream, session, epoch, refused_by }))
     }
 }
 
@@ -126,7 +144,7 @@ fn current_node(cluster: &Cluster, stream: &StreamId) -> Option<Instance> {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        if let Some(release) = self.take_release(false) {
+        if let Some(release) = self.take_release(Cleanup::Release) {
             self.cluster.clean_up(release);
         }
     }

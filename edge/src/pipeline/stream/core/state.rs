@@ -1,4 +1,7 @@
-//! The one lifecycle of a stream, which all of its children follow.
+//! Derives the one lifecycle of a stream, which all of its children follow.
+//!
+//! A stream is live while it has a placement or a [`StandIn`]. Without one it is interrupted, for as long as its
+//! reconnect window is open or its publisher is still connected here. After that it has ended.
 
 use super::PlacementCache;
 use proto::{EdgeId, SessionId, fleet::Placement};
@@ -33,7 +36,7 @@ pub(crate) enum Origin {
 /// A standby that control-api has told to take over. Its edge supplies the other edges while the claim and the node change hands.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct StandIn {
-    /// The one that it expects to get.
+    /// The placement that it expects to get.
     pub(crate) placement: Placement,
     pub(crate) replaces: SessionId,
     /// The edge of that publisher, if it does not respond.
@@ -73,7 +76,7 @@ pub(in crate::pipeline::stream) struct Lifecycle {
     state: State,
     /// When the stream stopped being live.
     interrupted_at: Duration,
-    /// With its expiry.
+    /// The stand-in and its expiry.
     stand_in: Option<(Arc<StandIn>, Duration)>,
     /// The publisher of the latest placement that control-api has announced.
     confirmed: Option<SessionId>,
@@ -89,15 +92,25 @@ impl Lifecycle {
 
     /// The announced placement, unless a stand-in is about to replace it.
     fn live(&mut self, now: Duration, announced: Option<&Arc<Placement>>) -> Option<Arc<Placement>> {
-        self.confirmed = announced.map(|at| at.session).or(self.confirmed);
-        self.stand_in.take_if(|(stand_in, expiry)| {
+        if let Some(at) = announced {
+            self.confirmed = Some(at.session);
+        }
+        if let Some((stand_in, expiry)) = &self.stand_in {
             let Placement { session, epoch, .. } = stand_in.placement;
-            let is_third =
-                |at: &Arc<Placement>| at.epoch >= epoch && ![session, stand_in.replaces].contains(&at.session);
-            now >= *expiry || announced.map_or(self.confirmed == Some(session), is_third)
-        });
-        let expected = self.stand_in.as_ref().map(|(stand_in, _)| &stand_in.placement);
-        expected.filter(|at| self.confirmed != Some(at.session)).cloned().map(Arc::new).or_else(|| announced.cloned())
+            let is_confirmed = self.confirmed == Some(session);
+            let is_over = match announced {
+                // It is over when a third publisher has the stream.
+                Some(at) => at.epoch >= epoch && at.session != session && at.session != stand_in.replaces,
+                // It is also over when it has had the stream and left.
+                None => is_confirmed,
+            };
+            if now >= *expiry || is_over {
+                self.stand_in = None;
+            } else if !is_confirmed {
+                return Some(Arc::new(stand_in.placement.clone()));
+            }
+        }
+        announced.cloned()
     }
 
     /// `window` is what is left of an announced reconnect window.
@@ -114,7 +127,10 @@ impl Lifecycle {
         let live = self.live(now, cache.placement());
         let placement = live.as_ref().or(self.state.placement.as_ref()).cloned();
         let ingest = placement.as_ref().and_then(|at| ingest(at.session));
-        let is_expected = window.map_or(now < self.interrupted_at + UNANNOUNCED_TIMEOUT, |left| !left.is_zero());
+        let is_expected = match window {
+            Some(left) => !left.is_zero(),
+            None => now < self.interrupted_at + UNANNOUNCED_TIMEOUT,
+        };
         let phase = if live.is_some() {
             Phase::Live
         } else if placement.is_none() && !cache.has_looked {
@@ -125,11 +141,13 @@ impl Lifecycle {
             Phase::Ended
         };
         let stand_in = self.stand_in.as_ref().map(|(stand_in, _)| stand_in.clone());
-        let media_since_ms = placement.as_ref().map_or(0, |at| {
-            let is_kept = |known: &Arc<Placement>| known.session == at.session || stand_in.is_some();
-            let known = self.state.placement.as_ref().is_some_and(is_kept).then_some(self.state.media_since_ms);
-            known.map_or(at.since_ms, |known| known.min(at.since_ms))
-        });
+        let media_since_ms = match (&placement, &self.state.placement) {
+            (Some(at), Some(known)) if known.session == at.session || stand_in.is_some() => {
+                self.state.media_since_ms.min(at.since_ms)
+            }
+            (Some(at), _) => at.since_ms,
+            (None, _) => 0,
+        };
         self.state = State { phase, placement, ingest, stand_in, media_since_ms };
         self.state.clone()
     }

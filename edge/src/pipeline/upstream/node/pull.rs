@@ -26,7 +26,7 @@ pub(crate) fn current_buffer(upstream: &Arc<Upstream>, stream: &Stream) -> (Arc<
     (pull.buffer.frames.clone(), pull.demand)
 }
 
-/// The same buffer for a reader that ends with its publisher, and so needs no pull for a local one.
+/// The stream's buffer for a reader that ends with its publisher, and so needs no pull for a local one.
 pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> (Arc<SharedBuffer>, Demand) {
     match origin {
         Origin::Local => {
@@ -49,11 +49,16 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         };
         (buffer, left.boxed())
     } else {
-        let pull = relay.then(|| RtmpPull::hold(upstream, stream)).filter(|pull| !*pull.is_cut_off.borrow())?;
-        (
-            pull.buffer.frames.clone(),
-            async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed(),
-        )
+        if !relay {
+            return None;
+        }
+        let pull = RtmpPull::hold(upstream, stream);
+        if *pull.is_cut_off.borrow() {
+            return None;
+        }
+        let buffer = pull.buffer.frames.clone();
+        let cut_off = async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() };
+        (buffer, cut_off.boxed())
     };
     let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics).with_cues();
     if ingest == Some(Origin::Local) {
