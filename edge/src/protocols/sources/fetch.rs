@@ -1,4 +1,7 @@
-//! The HTTP client of one source. Every request, also after a redirect, goes only to an address that [`Outbound`] permits.
+//! Makes the HTTP requests of one source, with its login and cookies.
+//!
+//! Redirects are followed here, so that every request goes only to an address that [`Outbound`] permits, and the login
+//! only to the source's own server.
 
 use super::error::Error;
 use crate::net::outbound::{self, Outbound};
@@ -23,12 +26,18 @@ const REDIRECTS_MAX: usize = 8;
 const COOKIES_MAX: usize = 64;
 const COOKIE_LEN_MAX: usize = 4_096;
 
-/// What a response is, and its size limit in MiB.
-pub(super) type Limit = (&'static str, usize);
-pub(super) const PLAYLIST: Limit = ("The playlist", 2);
-pub(super) const SEGMENT: Limit = ("A segment", 64);
-pub(super) const AUDIO_SEGMENT: Limit = ("An audio segment", 8);
-pub(super) const KEY: Limit = ("A key", 1);
+/// The size limit of one kind of response.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Limit {
+    /// What an error calls the response.
+    what: &'static str,
+    mib_max: usize,
+}
+
+pub(super) const PLAYLIST: Limit = Limit { what: "The playlist", mib_max: 2 };
+pub(super) const SEGMENT: Limit = Limit { what: "A segment", mib_max: 64 };
+pub(super) const AUDIO_SEGMENT: Limit = Limit { what: "An audio segment", mib_max: 8 };
+pub(super) const KEY: Limit = Limit { what: "A key", mib_max: 1 };
 
 impl Resolve for Outbound {
     fn resolve(&self, name: Name) -> Resolving {
@@ -49,7 +58,7 @@ fn headers(response: &Response, name: HeaderName) -> impl Iterator<Item = &str> 
     response.headers().get_all(name).into_iter().filter_map(|value| str::from_utf8(value.as_bytes()).ok())
 }
 
-/// The outer errors can quote the address.
+/// Keeps only the root cause, because the outer errors can quote the address.
 fn connect_error(url: &Url, error: reqwest::Error) -> Error {
     let error = error.without_url();
     let root = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source()).last();
@@ -79,7 +88,7 @@ impl<'a> Fetcher<'a> {
         })
     }
 
-    /// The source's own origin does, also after an upgrade to HTTPS.
+    /// Whether a request gets the login. Only the source's own origin does, also after an upgrade to HTTPS.
     fn gets_login(&self, url: &Url) -> bool {
         url.origin() == self.source.origin()
             || (url.host() == self.source.host() && [self.source.scheme(), url.scheme()] == ["http", "https"])
@@ -143,16 +152,19 @@ impl<'a> Fetcher<'a> {
         let cookies: Vec<_> =
             self.cookies.lock().get_request_values(url).map(|(name, value)| format!("{name}={value}")).collect();
         let path = &url[Position::BeforePath..Position::AfterQuery];
-        let fields = [
-            (header::AUTHORIZATION, self.gets_login(url).then(|| self.auth.lock().header("GET", path)).flatten()),
-            (header::COOKIE, (!cookies.is_empty()).then(|| cookies.join("; "))),
-            (
-                header::RANGE,
-                range.map(|(start, len)| format!("bytes={start}-{}", start.saturating_add(len).saturating_sub(1))),
-            ),
-        ];
-        let fields = fields.into_iter().filter_map(|(name, value)| Some((name, value?)));
-        let request = fields.fold(self.client.get(url.clone()), |request, (name, value)| request.header(name, value));
+        let mut request = self.client.get(url.clone());
+        if self.gets_login(url)
+            && let Some(authorization) = self.auth.lock().header("GET", path)
+        {
+            request = request.header(header::AUTHORIZATION, authorization);
+        }
+        if !cookies.is_empty() {
+            request = request.header(header::COOKIE, cookies.join("; "));
+        }
+        if let Some((start, len)) = range {
+            let last = start.saturating_add(len).saturating_sub(1);
+            request = request.header(header::RANGE, format!("bytes={start}-{last}"));
+        }
         let response = request.send().await.map_err(|error| connect_error(url, error))?;
         let mut cookies = self.cookies.lock();
         for cookie in headers(&response, header::SET_COOKIE).filter(|cookie| cookie.len() <= COOKIE_LEN_MAX) {
@@ -171,7 +183,7 @@ impl<'a> Fetcher<'a> {
 
 pub(super) struct Body {
     response: Response,
-    /// After redirects.
+    /// The URL after redirects.
     pub(super) url: Url,
     /// A range that the server has ignored.
     range: Option<(u64, u64)>,
@@ -184,15 +196,18 @@ impl Body {
     /// Appends to `data`. False at the end.
     pub(super) async fn fill(&mut self) -> Result<bool, Error> {
         let chunk = timeout(self.idle_timeout, self.response.chunk()).await.map_err(|_| Error::Timeout)?;
-        Ok(chunk.map_err(|_| Error::Closed)?.map(|chunk| self.data.extend_from_slice(&chunk)).is_some())
+        let Some(chunk) = chunk.map_err(|_| Error::Closed)? else { return Ok(false) };
+        self.data.extend_from_slice(&chunk);
+        Ok(true)
     }
 
     pub(super) fn has_encoding(&self, name: &str) -> bool {
         headers(&self.response, header::CONTENT_ENCODING).any(|value| value.to_ascii_lowercase().contains(name))
     }
 
-    /// The limit applies before and after decompression.
-    pub(super) async fn whole(mut self, limit @ (what, mib_max): Limit) -> Result<Bytes, Error> {
+    /// Reads the whole body. The limit applies before and after decompression.
+    pub(super) async fn whole(mut self, limit: Limit) -> Result<Bytes, Error> {
+        let Limit { what, mib_max } = limit;
         let check = |len: usize| if len > mib_max << 20 { Err(Error::TooLarge(what, mib_max)) } else { Ok(()) };
         let (start, end) = self.range.map_or((0, u64::MAX), |(start, len)| (start, start.saturating_add(len)));
         while (self.data.len() as u64) < end && self.fill().await? {

@@ -179,7 +179,10 @@ impl Reader<'_> {
     /// `None` if the segment is missing or damaged.
     async fn read(&mut self, of: &Playable, segment: &Segment, is_first: bool) -> Result<Option<Vec<Item>>, Error> {
         let Some(data) = readable(Box::pin(self.recordings.segment(of, &segment.name)).await)? else { return Ok(None) };
-        let Some(init) = &segment.init else { return Ok(self.stream.segment(&data, is_first).ok()) };
+        let Some(init) = &segment.init else {
+            let items = if is_first { self.stream.first_segment(&data) } else { self.stream.segment(&data) };
+            return Ok(items.ok());
+        };
         let init = readable(Box::pin(self.recordings.segment(of, init)).await)?.and_then(|init| Init::parse(init).ok());
         let items = init.and_then(|init| segments::fmp4(&init, &data, is_first).ok());
         Ok(items.map(|items| self.stream.finish().into_iter().chain(items).collect()))

@@ -1,4 +1,4 @@
-//! Demuxes transport streams, fragmented MP4 and packed audio.
+//! Demuxes what a source has fetched into [`Item`]s: transport streams, fragmented MP4 and packed audio.
 
 use super::{error::Error, sink::Item};
 use bytes::Bytes;
@@ -26,12 +26,11 @@ pub(super) struct TransportStream {
 
 impl Default for TransportStream {
     fn default() -> Self {
-        let (aligner, tracks, has_other_tracks) = Default::default();
         Self {
-            aligner,
+            aligner: Aligner::default(),
             demuxer: Demuxer::new(TrackSelection::default()),
-            tracks,
-            has_other_tracks,
+            tracks: PerTrack::default(),
+            has_other_tracks: false,
             started: Instant::now(),
         }
     }
@@ -42,11 +41,18 @@ impl TransportStream {
         let packets = self.aligner.push(data).map_err(|_| pull::Error::Unreadable("MPEG-TS"))?;
         let now = self.started.elapsed();
         let demuxed = limited(&packets, |piece, out| self.demuxer.push(now, piece, out))?;
-        let (tracks, has_others) = (self.demuxer.tracks(), self.demuxer.has_other_tracks());
-        let expect = (std::mem::replace(&mut self.tracks, tracks) != tracks).then_some(Item::Expect(tracks));
-        let notice = (has_others && !std::mem::replace(&mut self.has_other_tracks, has_others))
-            .then_some(Item::Demuxed(Demuxed::OtherTrack));
-        Ok(expect.into_iter().chain(notice).chain(demuxed.into_iter().map(Item::Demuxed)).collect())
+        let mut items = Vec::with_capacity(demuxed.len());
+        let tracks = self.demuxer.tracks();
+        if tracks != self.tracks {
+            self.tracks = tracks;
+            items.push(Item::Expect(tracks));
+        }
+        if self.demuxer.has_other_tracks() && !self.has_other_tracks {
+            self.has_other_tracks = true;
+            items.push(Item::Demuxed(Demuxed::OtherTrack));
+        }
+        items.extend(demuxed.into_iter().map(Item::Demuxed));
+        Ok(items)
     }
 
     /// The frames that were waiting for their end. What follows is another stream.
@@ -56,11 +62,16 @@ impl TransportStream {
         demuxed.into_iter().map(Item::Demuxed).collect()
     }
 
-    /// Takes a whole segment.
-    pub(super) fn segment(&mut self, data: &[u8], is_discontinuous: bool) -> Result<Vec<Item>, Error> {
-        let mut items = if is_discontinuous { self.finish() } else { Vec::new() };
+    /// Takes a whole segment that continues the stream.
+    pub(super) fn segment(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
         self.demuxer.next_segment();
-        items.extend(self.push(data)?);
+        self.push(data)
+    }
+
+    /// Ends the previous stream, and takes the first segment of another.
+    pub(super) fn first_segment(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
+        let mut items = self.finish();
+        items.extend(self.segment(data)?);
         Ok(items)
     }
 }
@@ -103,9 +114,13 @@ impl Fragmented {
 
     pub(super) fn push(&mut self, data: &[u8]) -> Vec<Item> {
         let frames = self.demuxer.frames(data);
-        let announces = !frames.is_empty() && !std::mem::replace(&mut self.is_announced, true);
-        let tracks = self.demuxer.tracks().filter(|_| announces).map(Demuxed::Track);
-        tracks.chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect()
+        let mut items = Vec::new();
+        if !frames.is_empty() && !self.is_announced {
+            self.is_announced = true;
+            items.extend(self.demuxer.tracks().map(Demuxed::Track).map(Item::Demuxed));
+        }
+        items.extend(frames.into_iter().map(Demuxed::Frame).map(Item::Demuxed));
+        items
     }
 }
 
@@ -121,7 +136,7 @@ impl PackedAudio {
     pub(super) fn push(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
         let ((time, frames), track) =
             (pull::http::split_id3(data), Track::new(TrackId::AUDIO, Codec::Aac, Bytes::new()));
-        let mut time = time.or((!self.has_frames).then_some(MediaTime::ZERO));
+        let mut time = if time.is_none() && !self.has_frames { Some(MediaTime::ZERO) } else { time };
         let demuxed = limited(frames, |piece, out| self.framer.push(&track, time.take(), piece, out))?;
         self.has_frames |= !demuxed.is_empty();
         Ok(demuxed.into_iter().map(Item::Demuxed).collect())

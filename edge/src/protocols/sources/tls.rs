@@ -38,10 +38,15 @@ impl Verifier {
         authorities: Arc<WebPkiServerVerifier>,
         pin: Option<(&str, String)>,
     ) -> Result<Arc<Self>, Error> {
-        let pin = pin
-            .map(|(host, pin)| ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map(|name| (name, pin)));
-        let (pin, algorithms) =
-            (pin.transpose().map_err(|_| Error::Address)?, config.crypto_provider().signature_verification_algorithms);
+        let pin = match pin {
+            Some((host, fingerprint)) => {
+                let name =
+                    ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(|_| Error::Address)?;
+                Some((name, fingerprint))
+            }
+            None => None,
+        };
+        let algorithms = config.crypto_provider().signature_verification_algorithms;
         let verifier = Arc::new(Self { authorities, algorithms, pin, refusal: Mutex::default() });
         config.dangerous().set_certificate_verifier(verifier.clone());
         Ok(verifier)
@@ -54,7 +59,10 @@ impl Verifier {
 
     /// rustls cannot read certificates of X.509 version 1, which many cameras have.
     fn pinned_key(&self, certificate: &[u8]) -> Option<SubjectPublicKeyInfoOwned> {
-        self.pin.as_ref().filter(|(_, pin)| *pin == fingerprint(certificate))?;
+        let (_, pin) = self.pin.as_ref()?;
+        if *pin != fingerprint(certificate) {
+            return None;
+        }
         Some(Certificate::from_der(certificate).ok()?.tbs_certificate.subject_public_key_info)
     }
 }
@@ -97,7 +105,7 @@ impl ServerCertVerifier for Verifier {
         let is_valid = algorithms.any(|algorithm| {
             algorithm.verify_signature(key.subject_public_key.raw_bytes(), message, signed.signature()).is_ok()
         });
-        is_valid.then(HandshakeSignatureValid::assertion).ok_or(CertificateError::BadSignature.into())
+        if is_valid { Ok(HandshakeSignatureValid::assertion()) } else { Err(CertificateError::BadSignature.into()) }
     }
 
     fn verify_tls13_signature(

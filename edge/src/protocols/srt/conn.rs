@@ -317,7 +317,7 @@ impl Conn<'_> {
                 if grant.request.role == Role::Publish {
                     self.caller.pacing.replace(Some(grant.stream.pacing().clone()));
                 }
-                session::start(shared.clone(), grant, socket, (self.tracks, self.encrypted)).await
+                session::start(shared.clone(), grant, socket, self.tracks, self.encrypted).await
             };
             match Box::pin(start).await {
                 Ok(handle) => (self.disconnect, self.ended) = (Some(handle.disconnect), Some(handle.ended)),

@@ -1,4 +1,7 @@
-//! An SRT publisher as the source of a [`Publishing`](crate::pipeline::ingest::Publishing).
+//! Reads an SRT publisher, as the source of a [`Publishing`](crate::pipeline::ingest::Publishing).
+//!
+//! Its transport stream goes unchanged to SRT viewers, and demuxed to ingest. libsrt delivers packets only after the
+//! connection's latency, so reading goes on for that long after the caller has left.
 
 use super::{
     feed::Writer,
@@ -53,7 +56,8 @@ pub(super) struct SrtEncoder {
 
 impl SrtEncoder {
     pub(super) fn new(
-        (socket, disconnect): (Socket, oneshot::Receiver<Disconnect>),
+        socket: Socket,
+        disconnect: oneshot::Receiver<Disconnect>,
         encrypted: bool,
         tracks: TrackSelection,
         feed: Writer,
@@ -155,7 +159,10 @@ impl Encoder for SrtEncoder {
             self.ended = Some(self.finish(how));
         }
         self.ingest.take(frames);
-        self.ended.filter(|_| self.ingest.is_drained()).map_or(Ok(()), Err)
+        match self.ended {
+            Some(how) if self.ingest.is_drained() => Err(how),
+            Some(_) | None => Ok(()),
+        }
     }
 
     fn idle(&self) -> Duration {

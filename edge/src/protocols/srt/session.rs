@@ -1,4 +1,4 @@
-//! The session of a caller whose connection ends at this edge.
+//! Opens the session of an admitted SRT caller, and starts the task that publishes or plays for it.
 
 use super::{feed::Writer, libsrt::Socket, publisher::SrtEncoder, shard::Shared, viewer::Viewer};
 use crate::{
@@ -43,7 +43,8 @@ pub(super) async fn start(
     shared: Arc<Shared>,
     grant: Grant,
     socket: Socket,
-    (tracks, encrypted): (TrackSelection, bool),
+    tracks: TrackSelection,
+    encrypted: bool,
 ) -> Result<Handle, ApiError> {
     let (disconnect, disconnected) = oneshot::channel();
     let ended = CancellationToken::new();
@@ -52,7 +53,7 @@ pub(super) async fn start(
         let publishing = Publishing::open(&shared.broker.upstream, grant, Connect::default()).await?;
         let (upstream, ingest) = (shared.broker.upstream.clone(), publishing.ingest(&shared.broker.upstream));
         let feed = Writer::for_publisher(&upstream, &publishing.stream, ingest.session.id());
-        let mut encoder = SrtEncoder::new((socket, disconnected), encrypted, tracks, feed, ingest);
+        let mut encoder = SrtEncoder::new(socket, disconnected, encrypted, tracks, feed, ingest);
         tokio::task::spawn_local(async move {
             publishing.run(&upstream, &mut encoder, &shared.stop).await;
             drop(on_end);

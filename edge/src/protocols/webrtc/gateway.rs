@@ -1,4 +1,4 @@
-//! The data threads, which carry all WebRTC media over UDP and TCP on one port. [`Gateway`] is their interface to the rest of the edge.
+//! The data threads carry all WebRTC media over UDP and TCP on one port. [`Gateway`] is their interface to the rest of the edge.
 //!
 //! | Module | Job |
 //! |---|---|
@@ -98,6 +98,13 @@ pub(crate) struct Inboxes {
     pub(crate) silent: mpsc::Receiver<Run>,
 }
 
+/// Which edge has answered a session's offer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AnsweredBy {
+    ThisEdge,
+    OtherEdge,
+}
+
 /// What an expected client will do.
 pub(crate) enum Direction {
     Play(FeedId),
@@ -138,7 +145,8 @@ impl Gateway {
         let (mut public, addresses) = socket::bind(settings.webrtc, shares_port, count)?;
         let tcp_address = settings.webrtc_tcp_listen.map(|at| socket::bind_tcp(at, &mut public)).transpose()?;
         let certificate = Certificate::generate().map_err(io::Error::other)?;
-        let encoded = description::encode(&certificate.to_der().map_err(io::Error::other)?);
+        let (certificate_der, key_der) = certificate.to_der().map_err(io::Error::other)?;
+        let encoded = description::encode(&certificate_der, &key_der);
         let (adopt, unknown) = mpsc::channel(WAITING_MAX);
         let (milestones, progress) = mpsc::channel(2 * WAITING_MAX);
         let (silent, silent_nodes) = mpsc::channel(WAITING_MAX);
@@ -211,7 +219,8 @@ impl Gateway {
         handle: String,
         record: &EdgeSession,
         offer: &Offer,
-        (answer, sources): (&Answer, [u32; 2]),
+        answer: &Answer,
+        sources: [u32; 2],
         upload: Option<&NodeLink>,
     ) -> Description {
         Description {
@@ -234,17 +243,19 @@ impl Gateway {
         }
     }
 
-    /// Accepts ICE checks for a session. `adopted`: another edge has answered its offer.
+    /// Accepts ICE checks for a session.
     pub(crate) fn expect(
         &self,
         lease: Lease,
         secrets: &Secrets,
         description: Description,
-        adopted: bool,
+        answered_by: AnsweredBy,
         direction: Direction,
     ) {
-        let certificate =
-            if adopted { description.certificate().map(Arc::new) } else { Some(self.certificate.clone()) };
+        let certificate = match answered_by {
+            AnsweredBy::ThisEdge => Some(self.certificate.clone()),
+            AnsweredBy::OtherEdge => description.certificate().map(Arc::new),
+        };
         let Some(certificate) = certificate else { return };
         let Description { fingerprints, active, repeats_last_flight, formats, sources, upload, rendition, .. } =
             description;
@@ -269,7 +280,9 @@ impl Gateway {
                 }
             }
         };
-        self.registry.metrics.adopted.inc_by(adopted.into());
+        if answered_by == AnsweredBy::OtherEdge {
+            self.registry.metrics.adopted.inc();
+        }
         let key = IntegrityKey::new(&proto::ice::password(&secrets.keyring.current, &proto::ice::ufrag(id)));
         self.registry.expect(Expected { lease, key, terms: Terms { certificate, peer }, media });
     }

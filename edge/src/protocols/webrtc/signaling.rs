@@ -1,5 +1,6 @@
-//! WHIP and WHEP sessions, from the offer until the gateway expects the client. [`resource`] serves their URLs, and [`handover`] covers clients
-//! whose packets reach another edge than their POST did.
+//! Opens WHIP and WHEP sessions, from the offer until the gateway expects the client.
+//!
+//! [`resource`] serves their URLs, and [`handover`] covers clients whose packets reach another edge than their POST did.
 
 mod handover;
 mod resource;
@@ -20,7 +21,7 @@ use crate::{
     cluster::srs::SrsSession,
     error::ApiError,
     pipeline::upstream::Standby,
-    protocols::webrtc::gateway::{Description, Direction, NodeLink, SidePacket},
+    protocols::webrtc::gateway::{AnsweredBy, Description, Direction, NodeLink, SidePacket},
 };
 use proto::{
     SessionId,
@@ -133,7 +134,7 @@ impl Signaling {
         let (answer, sources) =
             gateway.answer(offer, &secrets, &handle.session, &handle.stream).map_err(unanswerable)?;
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes()).map_err(unanswerable)?;
-        let mut description = gateway.describe(sealed.clone(), &grant.record, offer, (&answer, sources), link);
+        let mut description = gateway.describe(sealed.clone(), &grant.record, offer, &answer, sources, link);
         (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
         if grant.request.role == Role::Play && grant.request.replaces.is_some() {
             *self.webrtc.upstream.last_rescue.lock() = Some(tokio::time::Instant::now());
@@ -142,12 +143,17 @@ impl Signaling {
         (description.bounds, description.resumes) = (grant.bounds, grant.request.replaces.is_some());
         self.share(handle.session, &description, &secrets).await;
         let token = grant.commit();
-        let session = self.expect(handle, description, false).await?;
+        let session = self.expect(handle, description, AnsweredBy::ThisEdge).await?;
         Ok((Opened { handle: sealed, answer: answer.text, session: session.id() }, session, token))
     }
 
-    /// Creates the session and makes the gateway expect its client. `adopted`: another edge has answered the offer.
-    async fn expect(&self, handle: Handle, description: Description, adopted: bool) -> Result<Arc<Session>, ApiError> {
+    /// Creates the session and makes the gateway expect its client.
+    async fn expect(
+        &self,
+        handle: Handle,
+        description: Description,
+        answered_by: AnsweredBy,
+    ) -> Result<Arc<Session>, ApiError> {
         let (Broker { cluster, streams, .. }, webrtc) = (&*self.broker, &self.webrtc);
         let Handle { session: id, role, stream, node, service, epoch, srs_session, srs_token, .. } = handle;
         let actor = streams.get(&stream)?;
@@ -170,7 +176,7 @@ impl Signaling {
             EdgeSession { id, stream: stream.clone(), protocol, node, service, epoch, client, credential, opened_ms };
         let lease = self.broker.lease(&actor, record, role, description.bounds, demand);
         let session = lease.session.clone();
-        webrtc.gateway.expect(lease, &secrets, description, adopted, direction);
+        webrtc.gateway.expect(lease, &secrets, description, answered_by, direction);
         if role == Role::Publish {
             let (own, owner, publisher) = (webrtc.clone(), actor.clone(), session.clone());
             actor.spawn(move || publisher::run(own, owner, publisher, codec, side_packets));

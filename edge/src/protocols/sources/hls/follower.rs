@@ -13,9 +13,11 @@ use tokio::{sync::mpsc, time::sleep};
 use url::Url;
 
 /// A playlist is reloaded after half its target duration, within these bounds.
-const RELOAD_INTERVAL: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(5));
+const RELOAD_INTERVAL_MIN: Duration = Duration::from_millis(500);
+const RELOAD_INTERVAL_MAX: Duration = Duration::from_secs(5);
 /// A request may stall for one target duration, within these bounds, and for longer at each retry.
-const IDLE_TIMEOUT: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
+const IDLE_TIMEOUT_MIN: Duration = Duration::from_secs(2);
+const IDLE_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 const ATTEMPTS_MAX: u32 = 3;
 /// After this many failures in a row, a playlist is given up.
@@ -32,6 +34,7 @@ pub(super) enum Role {
 }
 
 impl Role {
+    /// Drops what belongs to an unused track, and gives audio its track ID and language.
     fn apply(self, item: Item) -> Option<Item> {
         let (has_video, audio) = match self {
             Self::Variant(None) => return Some(item),
@@ -73,12 +76,12 @@ impl<'a> Follower<'a> {
         Self { loader: Loader::new(fetcher, limit), role, cursor: Cursor::default(), out }
     }
 
-    /// Audio never ends the pull.
+    /// Follows an audio rendition, and starts again after each error, because audio never ends the pull.
     pub(super) async fn persist(mut self, url: Url) {
         while self.follow(&url, None).await.is_err()
             && self.send(vec![Item::Demuxed(Demuxed::OtherTrack)]).await.is_ok()
         {
-            sleep(RELOAD_INTERVAL.1).await;
+            sleep(RELOAD_INTERVAL_MAX).await;
         }
     }
 
@@ -92,13 +95,13 @@ impl<'a> Follower<'a> {
             .map_err(|_| Error::Interrupted)
     }
 
-    /// Also returns its URL after redirects.
+    /// Loads the playlist with one retry, and returns it with its URL after redirects.
     pub(super) async fn first_playlist(&self, url: &Url) -> Result<(MediaPlaylist, Url), Error> {
-        match self.loader.playlist(url, IDLE_TIMEOUT.1).await {
+        match self.loader.playlist(url, IDLE_TIMEOUT_MAX).await {
             Err(error) if error.is_transient() && !matches!(error, Error::Timeout) => sleep(RETRY_INTERVAL).await,
             result => return result,
         }
-        self.loader.playlist(url, IDLE_TIMEOUT.1).await
+        self.loader.playlist(url, IDLE_TIMEOUT_MAX).await
     }
 
     /// Sends the frames of each new segment, until the playlist ends.
@@ -107,11 +110,13 @@ impl<'a> Follower<'a> {
         let (mut skipped, mut has_break) = (0, true);
         loop {
             let ((due, continues), idle_timeout) =
-                (self.cursor.due(&playlist), playlist.target_duration.clamp(IDLE_TIMEOUT.0, IDLE_TIMEOUT.1));
+                (self.cursor.due(&playlist), playlist.target_duration.clamp(IDLE_TIMEOUT_MIN, IDLE_TIMEOUT_MAX));
             has_break |= !continues && !due.is_empty();
             for segment in due {
                 self.cursor.pass(segment);
-                if std::mem::replace(&mut has_break, segment.is_gap) || segment.is_discontinuous {
+                let starts_anew = has_break || segment.is_discontinuous;
+                has_break = segment.is_gap;
+                if starts_anew {
                     let rest = self.loader.finish();
                     self.send(rest).await?;
                 }
@@ -136,12 +141,12 @@ impl<'a> Follower<'a> {
                 let rest = self.loader.finish();
                 return self.send(rest).await;
             }
-            let interval = (playlist.target_duration / 2).clamp(RELOAD_INTERVAL.0, RELOAD_INTERVAL.1);
+            let interval = (playlist.target_duration / 2).clamp(RELOAD_INTERVAL_MIN, RELOAD_INTERVAL_MAX);
             (playlist, base) = self.reload(url, &base, interval, idle_timeout).await?;
         }
     }
 
-    /// The target of a redirect may hold a session, or may have expired.
+    /// Tries both URLs in turn, because the target of a redirect may hold a session, or may have expired.
     async fn reload(
         &self,
         original: &Url,
@@ -152,11 +157,8 @@ impl<'a> Follower<'a> {
         let mut attempt = 1;
         loop {
             sleep(if attempt == 2 { RETRY_INTERVAL } else { interval }).await;
-            match self
-                .loader
-                .playlist(if attempt % 2 == 1 { redirected } else { original }, idle_timeout * attempt)
-                .await
-            {
+            let url = if attempt % 2 == 1 { redirected } else { original };
+            match self.loader.playlist(url, idle_timeout * attempt).await {
                 Err(error) if error.is_transient() && attempt < RELOADS_MAX => attempt += 1,
                 result => return result,
             }

@@ -22,13 +22,13 @@ pub(super) fn join(base: &Url, uri: &str) -> Result<Url, Error> {
     base.join(uri).map_err(|_| Error::Protocol("HLS"))
 }
 
-/// Also returns the URL after redirects.
+/// Reads a playlist, and returns it with its URL after redirects.
 pub(super) async fn parse(body: Body) -> Result<(Playlist, Url), Error> {
     let url = body.url.clone();
     Ok((Playlist::parse(&body.whole(PLAYLIST).await?).ok_or(Error::Protocol("HLS"))?, url))
 }
 
-/// Some servers omit the padding.
+/// Decrypts AES-128-CBC. Some servers omit the padding.
 fn decrypt(key: &[u8], iv: u128, mut data: Vec<u8>) -> Option<Bytes> {
     let key = DecryptingKey::cbc(UnboundCipherKey::new(&AES_128, key.get(..BLOCK_LEN)?).ok()?).ok()?;
     data.truncate(data.len() / BLOCK_LEN * BLOCK_LEN);
@@ -39,6 +39,7 @@ fn decrypt(key: &[u8], iv: u128, mut data: Vec<u8>) -> Option<Bytes> {
     Some(data.into())
 }
 
+/// What the playlist's initialization section contains.
 enum Header {
     Mp4(Fragmented),
     /// The tables of a transport stream.
@@ -85,8 +86,8 @@ impl<'a> Loader<'a> {
         segment: &Segment,
         idle_timeout: Duration,
     ) -> Result<Vec<Item>, Error> {
-        if let Some(init) =
-            segment.init.as_deref().filter(|init| self.header.as_ref().is_none_or(|(known, _)| known != *init))
+        if let Some(init) = segment.init.as_deref()
+            && self.header.as_ref().is_none_or(|(known, _)| known != init)
         {
             let data = self.fetch(base, init, segment.number, idle_timeout).await?;
             let header =
@@ -95,16 +96,22 @@ impl<'a> Loader<'a> {
         }
         let data = self.fetch(base, &segment.media, segment.number, idle_timeout).await?;
         let items = match (Container::of(&data), self.header.as_mut().map(|(_, header)| header)) {
-            (_, Some(Header::Tables(tables))) => self.stream.segment(&[&**tables, &data].concat(), false),
-            (Some(Container::TransportStream), _) => self.stream.segment(&data, false),
-            (_, Some(Header::Mp4(mp4))) => Some(mp4.push(&data)).filter(|items| !items.is_empty()).ok_or(NOT_MEDIA),
+            (_, Some(Header::Tables(tables))) => self.stream.segment(&[&**tables, &data].concat()),
+            (Some(Container::TransportStream), _) => self.stream.segment(&data),
+            (_, Some(Header::Mp4(mp4))) => {
+                let items = mp4.push(&data);
+                if items.is_empty() { Err(NOT_MEDIA) } else { Ok(items) }
+            }
             (Some(Container::Mp4), None) => Fragmented::new(&data).map(|mut mp4| mp4.push(&data)),
             (Some(Container::Audio), None) => self.audio.push(&data),
             (_, None) => Err(NOT_MEDIA),
         };
-        // The key may have changed under the same URL.
-        self.key.take_if(|_| items.is_err());
-        items.or(Err(NOT_MEDIA))
+        if items.is_err() {
+            // The key may have changed under the same URL.
+            self.key = None;
+            return Err(NOT_MEDIA);
+        }
+        items
     }
 
     async fn fetch(

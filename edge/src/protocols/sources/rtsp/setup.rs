@@ -1,4 +1,7 @@
-//! The requests from OPTIONS to PLAY, with a fallback for each that cameras refuse.
+//! Sets up an RTSP session with the requests OPTIONS, DESCRIBE, SETUP and PLAY.
+//!
+//! Each has a fallback for cameras that refuse it: another form of the URL, the first track alone, or another
+//! [`Delivery`]. A [`Failure`] says which attempt comes next.
 
 use super::{
     connection::{Connection, check},
@@ -57,11 +60,14 @@ impl From<Error> for Failure {
     }
 }
 
-fn location(response: &Message) -> Option<Failure> {
-    response
-        .header("Location")
-        .filter(|_| matches!(response.status(), Some(300..400)))
-        .map(|to| Failure::Redirect(to.to_owned()))
+/// Passes on any response but a redirect.
+fn unless_redirect(response: Message) -> Result<Message, Failure> {
+    if matches!(response.status(), Some(300..400))
+        && let Some(to) = response.header("Location")
+    {
+        return Err(Failure::Redirect(to.to_owned()));
+    }
+    Ok(response)
 }
 
 /// Tries each URL until one is accepted, and returns that too.
@@ -74,7 +80,7 @@ async fn request(
     let mut first_error = None;
     for url in urls {
         let response = match connection.request(method, &url, header).await {
-            Ok(response) => location(&response).map_or(Ok(response), Err)?,
+            Ok(response) => unless_redirect(response)?,
             Err(error) => return Err(first_error.unwrap_or(error).into()),
         };
         let blames_url = !matches!(response.status(), Some(453 | 457 | 461 | 503));
@@ -93,8 +99,8 @@ impl Target<'_> {
         let (mut url, mut login, mut redirects) = (self.url.clone(), self.login.cloned(), 0);
         let (mut tracks_max, mut first_error) = (usize::MAX, None);
         // Only TCP is encrypted.
-        while let Some((delivery, others)) =
-            deliveries.split_first().filter(|(first, _)| **first == Delivery::Tcp || url.scheme() == "rtsp")
+        while let Some((delivery, others)) = deliveries.split_first()
+            && (*delivery == Delivery::Tcp || url.scheme() == "rtsp")
         {
             let connection = Connection::open(self.outbound, url.clone(), login.clone()).await?;
             match Box::pin(self.attempt(connection, *delivery, tracks_max)).await {
@@ -151,7 +157,8 @@ impl Target<'_> {
         let ((response, url), mut receiver) = (played.map_err(|failure| failure.or_retry(retry))?, Receiver::default());
         connection.session_url = url;
         tracks.iter().for_each(|media| receiver.add(media, response.start_of(&media.control)));
-        Ok(Playback::new(connection, routes, receiver, selection.has_others || tracks.len() < selection.tracks.len()))
+        let has_other_tracks = selection.has_others || tracks.len() < selection.tracks.len();
+        Ok(Playback::new(connection, routes, receiver, has_other_tracks))
     }
 
     async fn setup(
@@ -162,13 +169,17 @@ impl Target<'_> {
         number: u16,
     ) -> Result<Route, Failure> {
         let ([local, camera], channels) = (connection.addresses, [2 * number, 2 * number + 1]);
-        let ports = (delivery == Delivery::Udp).then(|| Ports::bind(local.ip())).transpose().map_err(Error::Udp)?;
+        let ports = match delivery {
+            Delivery::Udp => Some(Ports::bind(local.ip()).map_err(Error::Udp)?),
+            Delivery::Tcp | Delivery::Multicast => None,
+        };
         let header = match &ports {
             Some((_, port)) => format!("RTP/AVP;unicast;client_port={port}-{}", port + 1),
             None if delivery == Delivery::Multicast => "RTP/AVP;multicast".to_owned(),
             None => format!("RTP/AVP/TCP;unicast;interleaved={}-{}", channels[0], channels[1]),
         };
-        let transport = Transport::of(&request(connection, "SETUP", urls, Some(("Transport", &header))).await?.0);
+        let (response, _) = request(connection, "SETUP", urls, Some(("Transport", &header))).await?;
+        let transport = Transport::of(&response);
         Ok(match (transport.channels, transport.group, ports) {
             (Some(channels), _, None) => Route::Channels(channels),
             (_, Some(group), _) if !connection.is_secure() => {
@@ -185,7 +196,7 @@ impl Target<'_> {
 async fn describe(connection: &mut Connection) -> Result<(Urls, Selection), Failure> {
     let url = connection.url.to_string();
     match timeout(OPTIONS_TIMEOUT, connection.request("OPTIONS", &url, None)).await {
-        Ok(Ok(response)) => connection.session.options(&location(&response).map_or(Ok(response), Err)?),
+        Ok(Ok(response)) => connection.session.options(&unless_redirect(response)?),
         Ok(Err(Error::Request(..))) | Err(_) => connection.reconnect().await?,
         Ok(Err(error)) => return Err(error.into()),
     }

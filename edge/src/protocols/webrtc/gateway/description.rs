@@ -1,5 +1,7 @@
-//! The state that an edge needs to adopt a session whose offer another edge answered: behind one UDP address, a client's POST and its packets can
-//! reach different edges. It is stored in Redis, sealed with the cluster secret.
+//! A [`Description`] is what an edge needs to adopt a session whose offer another edge has answered.
+//!
+//! Behind one UDP address, a client's POST and its packets can reach different edges. So the description is stored in
+//! Redis, sealed with the cluster secret.
 
 use super::{dtls::Certificate, ice::NodeSession};
 use crate::clients::sessions::Bounds;
@@ -56,7 +58,7 @@ pub(crate) struct Description {
 proto::debug_fields!(Description { formats });
 
 /// Encodes a DER certificate and its key for a [`Description`].
-pub(super) fn encode((certificate, key): &(Vec<u8>, Vec<u8>)) -> (String, String) {
+pub(super) fn encode(certificate: &[u8], key: &[u8]) -> (String, String) {
     (BASE64URL_NOPAD.encode(certificate), BASE64URL_NOPAD.encode(key))
 }
 
@@ -86,6 +88,7 @@ impl Description {
     /// Decodes the certificate whose fingerprint was in the answer.
     pub(super) fn certificate(&self) -> Option<Certificate> {
         let decode = |text: &str| BASE64URL_NOPAD.decode(text.as_bytes()).ok();
-        Certificate::from_der(&decode(&self.certificate.0)?, &decode(&self.certificate.1)?).ok()
+        let (certificate, key) = &self.certificate;
+        Certificate::from_der(&decode(certificate)?, &decode(key)?).ok()
     }
 }

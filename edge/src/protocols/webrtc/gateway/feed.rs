@@ -1,4 +1,7 @@
-//! One data thread's state of a stream.
+//! A [`Feed`] holds one stream's packets at one data thread.
+//!
+//! Its *members* are the connections that receive the stream. The thread serves them all in one *pass*, and the feed
+//! decides when the next pass is due. It also limits how often the source is asked for a keyframe.
 
 use super::{
     core::{DropCounts, Mono},
@@ -7,13 +10,13 @@ use super::{
 use crate::clients::sessions::Session;
 use media::{
     Frame, Share, TrackKind,
-    rtp::{CuePackets, Packets, Pushed, Renditions, Stream, Video, ViewerAudio},
+    rtp::{AudioPacking, CuePackets, Packets, Pushed, Renditions, Stream, Video, ViewerAudio},
 };
 use std::{ops::Range, sync::Arc, time::Duration};
 
 /// The minimum interval between keyframe requests to the source.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_secs(1);
-/// The same when media is lost until the keyframe arrives. Chromium ignores a request within 300 ms of the previous one.
+/// The minimum interval before an urgent request. Chromium ignores a request within 300 ms of the previous one.
 const URGENT_REQUEST_INTERVAL: Duration = Duration::from_millis(320);
 const IDLE_PASS_INTERVAL: Duration = Duration::from_millis(50);
 const RATE_WINDOW: Duration = Duration::from_secs(1);
@@ -22,6 +25,15 @@ const RATE_WINDOW: Duration = Duration::from_secs(1);
 const CROWD_MIN: usize = 20;
 /// The frame interval at 30 fps, and an encoder's usual jitter.
 const AUDIO_HOLD: Duration = Duration::from_millis(45);
+
+/// How soon the source must be asked for a keyframe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Urgency {
+    /// Viewers can cause this as often as they like.
+    Normal,
+    /// Media is lost until the keyframe arrives.
+    Urgent,
+}
 
 pub(super) struct Feed {
     pub(super) id: FeedId,
@@ -37,11 +49,11 @@ pub(super) struct Feed {
     pub(super) others: Vec<usize>,
     /// This thread's pulls of the stream, including a spare.
     pub(super) sources: Vec<u64>,
-    /// Not yet added to the metrics.
+    /// The drops that are not yet added to the metrics.
     pub(super) dropped: DropCounts,
     /// Packets that arrived after later ones, and have not been sent.
     pub(super) late: Vec<(TrackKind, Range<u64>)>,
-    /// Those that the current pass sends.
+    /// The late packets that the current pass sends.
     pub(super) late_due: Vec<(TrackKind, Range<u64>)>,
     /// Its member is a media node, which has a socket of its own.
     pub(super) is_upload: bool,
@@ -55,9 +67,8 @@ pub(super) struct Feed {
     pumped_at: Mono,
     /// When the feed became empty; `None` while it has members.
     pub(super) unwatched: Option<Mono>,
-    pub(super) wants_keyframe: bool,
-    /// Urgent, unlike `wants_keyframe`, which viewers can set as often as they like.
-    pub(super) needs_keyframe: bool,
+    /// The most urgent request for a keyframe that has not been passed on.
+    keyframe_request: Option<Urgency>,
     requested_at: Option<Mono>,
     /// Bytes per second in the previous window.
     pub(super) rate: u64,
@@ -86,8 +97,7 @@ impl Feed {
             again_at: None,
             pumped_at: now,
             unwatched: Some(now),
-            wants_keyframe: false,
-            needs_keyframe: false,
+            keyframe_request: None,
             requested_at: None,
             rate: 0,
             window_start: now,
@@ -133,18 +143,27 @@ impl Feed {
         if due {
             (self.fresh, self.again_at, self.pumped_at) = (false, None, now);
             (self.late_due, self.needs_renditions) = (std::mem::take(&mut self.late), false);
-            self.audio.update(&self.stream, self.members.len() >= CROWD_MIN);
+            let packing = if self.members.len() >= CROWD_MIN { AudioPacking::Joined } else { AudioPacking::Separate };
+            self.audio.update(&self.stream, packing);
         }
         due
     }
 
+    pub(super) fn request_keyframe(&mut self, urgency: Urgency) {
+        self.keyframe_request = self.keyframe_request.max(Some(urgency));
+    }
+
     /// Whether to request a keyframe from the source now.
     pub(super) fn asks_keyframe(&mut self, now: Mono) -> bool {
-        let interval = if self.needs_keyframe { URGENT_REQUEST_INTERVAL } else { KEYFRAME_REQUEST_INTERVAL };
-        let due =
-            (self.wants_keyframe || self.needs_keyframe) && self.requested_at.is_none_or(|at| now >= at + interval);
+        let interval = match self.keyframe_request {
+            Some(Urgency::Urgent) => URGENT_REQUEST_INTERVAL,
+            Some(Urgency::Normal) => KEYFRAME_REQUEST_INTERVAL,
+            None => return false,
+        };
+        let due = self.requested_at.is_none_or(|at| now >= at + interval);
         if due {
-            (self.wants_keyframe, self.needs_keyframe, self.requested_at) = (false, false, Some(now));
+            self.keyframe_request = None;
+            self.requested_at = Some(now);
         }
         due
     }
@@ -202,8 +221,7 @@ mod tests {
     fn an_urgent_keyframe_request_waits_less_than_those_of_viewers() {
         let mut feed = feed();
         let request = |ms: &u64| {
-            feed.wants_keyframe = true;
-            feed.needs_keyframe |= *ms == 100;
+            feed.request_keyframe(if *ms == 100 { Urgency::Urgent } else { Urgency::Normal });
             feed.asks_keyframe(Duration::from_millis(*ms))
         };
         assert_eq!((0..1_500).filter(request).collect::<Vec<_>>(), [0, 320, 1_320]);

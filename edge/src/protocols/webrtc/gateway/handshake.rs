@@ -1,4 +1,6 @@
 //! DTLS handshakes run on their own threads, so that a crowd of new clients does not delay media.
+//!
+//! A data thread passes a connection's DTLS datagrams here as [`Task`]s, and gets its SRTP keys back as a command.
 
 use super::{
     dtls::{Connection, Progress, Terms},
@@ -96,7 +98,8 @@ fn run(registry: &Registry, tasks: &Receiver<(Owner, Task)>) {
                 }
             }
             Ok((owner, Task::End { tell })) => {
-                if let Some(Pending { connection, destination, .. }) = all.remove(&owner).filter(|_| tell)
+                if let Some(Pending { connection, destination, .. }) = all.remove(&owner)
+                    && tell
                     && let Some(alert) = connection.close()
                 {
                     destination.send(&alert, alert.len());
@@ -107,13 +110,13 @@ fn run(registry: &Registry, tasks: &Receiver<(Owner, Task)>) {
         }
         if Instant::now() >= again_at {
             again_at = Instant::now() + RETRANSMIT_INTERVAL;
-            look(registry, &mut all);
+            check_timers(registry, &mut all);
         }
     }
 }
 
 /// Retransmits, and times handshakes out. Of an established connection, only its `close_notify` is kept.
-fn look(registry: &Registry, all: &mut HashMap<Owner, Pending>) {
+fn check_timers(registry: &Registry, all: &mut HashMap<Owner, Pending>) {
     let now = Instant::now();
     for (owner, Pending { connection, .. }) in all.extract_if(|_, pending| now >= pending.until) {
         let Some(alert) = connection.close() else {

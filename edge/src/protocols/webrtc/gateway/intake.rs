@@ -1,8 +1,11 @@
-//! Receiving a stream from one sender: a publisher, or the media node that has it.
+//! Receives a stream from one sender: a publisher, or the media node that has it.
+//!
+//! Each packet is decrypted and validated, and those of the best simulcast layer become frames of the [`Feed`]. In return
+//! the sender gets RTCP: NACKs, keyframe requests and reports on how its packets arrive.
 
 use super::{
     core::{Drop, Layers, Meter, Mono, Reception},
-    feed::Feed,
+    feed::{Feed, Urgency},
     side::{PublisherUpdate, SidePacket},
     srtp::{Decrypted, Decryptor},
 };
@@ -32,6 +35,13 @@ const OWN_SSRC: u32 = 1;
 const FEEDBACK_INTERVAL: Duration = Duration::from_millis(100);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Who sends the stream. Publishers get receiver reports; media nodes do not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SentBy {
+    Publisher,
+    Node,
+}
+
 #[derive(Debug)]
 pub(super) struct Intake {
     formats: PerTrack<Option<Format>>,
@@ -42,8 +52,7 @@ pub(super) struct Intake {
     feedbacks: u8,
     feedback_at: Mono,
     report_at: Mono,
-    /// Publishers get receiver reports; media nodes do not.
-    reports: bool,
+    sent_by: SentBy,
     meter: Meter,
     /// The offset from the sender's NTP clock to ours.
     shift: Option<u64>,
@@ -55,9 +64,12 @@ pub(super) struct Intake {
 }
 
 impl Intake {
-    pub(super) fn new(formats: [Option<Format>; 2], reports: bool) -> Self {
+    pub(super) fn new(formats: [Option<Format>; 2], sent_by: SentBy) -> Self {
         Self {
-            receivers: PerTrack::from_fn(if reports { Receiver::from_publisher } else { Receiver::from_node }),
+            receivers: match sent_by {
+                SentBy::Publisher => PerTrack::from_fn(Receiver::from_publisher),
+                SentBy::Node => PerTrack::from_fn(Receiver::from_node),
+            },
             formats: formats.into(),
             layers: Default::default(),
             receptions: Vec::new(),
@@ -65,7 +77,7 @@ impl Intake {
             feedbacks: 0,
             feedback_at: Mono::ZERO,
             report_at: Mono::ZERO,
-            reports,
+            sent_by,
             meter: Meter::default(),
             shift: None,
             side: None,
@@ -81,7 +93,7 @@ impl Intake {
         match update {
             PublisherUpdate::Keyframe(ssrc) if self.side_requests.contains(&ssrc) => {}
             PublisherUpdate::Keyframe(ssrc) => self.side_requests.push(ssrc),
-            PublisherUpdate::RtmpPullOpened => feed.needs_keyframe = true,
+            PublisherUpdate::RtmpPullOpened => feed.request_keyframe(Urgency::Urgent),
             PublisherUpdate::Converted(timestamp, frame) => {
                 let mut output = Output::default();
                 self.receivers.video.push_frame(now, timestamp, &frame, &mut feed.stream, &mut output);
@@ -106,7 +118,7 @@ impl Intake {
         };
         let found = TrackKind::ALL.into_iter().find_map(|track| Some((track, uses(self.formats[track].as_ref()?)?)));
         let (track, is_retransmission) = found.ok_or(Drop::Protocol)?;
-        if replayed && self.reports {
+        if replayed && self.sent_by == SentBy::Publisher {
             return Err(Drop::Duplicate);
         }
         self.count(now, &header, plain, track);
@@ -119,21 +131,22 @@ impl Intake {
             };
             (ssrc, index, payload) = missing;
         }
-        if payload.is_empty() && self.reports {
+        if payload.is_empty() && self.sent_by == SentBy::Publisher {
             feed.dropped.add(Drop::Padding, 1);
         }
         let is_vp8 = self.formats[track].as_ref().is_some_and(|format| format.vp8);
         let content = Content::parse(track, is_vp8, payload).unwrap_or_else(|| {
             // It keeps its place as padding. A retransmission would be just as invalid, and receivers would wait for it.
             feed.dropped.add(Drop::Malformed, 1);
-            feed.wants_keyframe |= track == TrackKind::Video;
+            if track == TrackKind::Video {
+                feed.request_keyframe(Urgency::Normal);
+            }
             Content::default()
         });
-        let (timestamp, marker) = (header.timestamp, header.marker);
         let packet = Packet {
             sequence: index,
-            timestamp,
-            marker,
+            timestamp: header.timestamp,
+            marker: header.marker,
             keyframe: content.keyframe,
             payload: &content.bytes,
             padding: 0,
@@ -147,7 +160,9 @@ impl Intake {
             self.receptions.retain(|(_, one)| one.ssrc != ssrc);
             self.receivers[track].restart(now, &mut feed.stream, &mut output);
         }
-        feed.wants_keyframe |= self.arrive(now, track, (ssrc, index, timestamp));
+        if self.arrive(now, track, ssrc, &packet) {
+            feed.request_keyframe(Urgency::Normal);
+        }
         self.layers[track].is_h264 = track == TrackKind::Video && !is_vp8;
         let is_top = self.layers[track].take(now, ssrc, packet.keyframe || track == TrackKind::Audio, packet.payload);
         // Only the top layer of VP8 is converted.
@@ -178,13 +193,17 @@ impl Intake {
     fn count(&mut self, now: Mono, header: &Header, plain: &[u8], track: TrackKind) {
         let wide = self.formats[track].as_ref().and_then(|format| format.transport_wide);
         let number = wide.and_then(|id| header.element(plain, id)).and_then(|value| value.first_chunk::<2>());
-        if let Some(number) = number.filter(|_| self.arrivals.len() < FEEDBACK_PACKETS_MAX) {
+        if let Some(number) = number
+            && self.arrivals.len() < FEEDBACK_PACKETS_MAX
+        {
             let micros = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
             self.arrivals.push((u16::from_be_bytes(*number), micros));
         }
     }
 
-    fn arrive(&mut self, now: Mono, track: TrackKind, (ssrc, index, timestamp): (u32, u64, u32)) -> bool {
+    /// Records a packet in its source's statistics. Returns true if so much video is missing that a keyframe is needed.
+    fn arrive(&mut self, now: Mono, track: TrackKind, ssrc: u32, packet: &Packet<'_>) -> bool {
+        let Packet { sequence: index, timestamp, .. } = *packet;
         // SRTP limits the number of SSRCs.
         let at = self.receptions.iter().position(|(_, one)| one.ssrc == ssrc).unwrap_or_else(|| {
             self.receptions.push((track, Reception::new(track, ssrc, index)));
@@ -211,7 +230,7 @@ impl Intake {
     /// Appends the RTCP that is due. Returns the quality of video, or of audio in a stream without video.
     pub(super) fn feedback(&mut self, now: Mono, feed: &mut Feed, out: &mut Vec<u8>) -> Quality {
         let mut quality = Quality::default();
-        if self.reports && now >= self.report_at && !self.receptions.is_empty() {
+        if self.sent_by == SentBy::Publisher && now >= self.report_at && !self.receptions.is_empty() {
             self.report_at = now + REPORT_INTERVAL;
             let losses: Vec<_> = self.receptions.iter_mut().map(|(_, one)| one.loss(now)).collect();
             rtcp::receiver_report(out, OWN_SSRC, &losses);
@@ -228,7 +247,7 @@ impl Intake {
             }
             missing.clear();
             if one.ask(now, &mut missing) && is_top && *track == TrackKind::Video {
-                feed.wants_keyframe = true;
+                feed.request_keyframe(Urgency::Normal);
             }
             if !missing.is_empty() {
                 rtcp::nack(out, OWN_SSRC, one.ssrc, missing.iter().copied());
@@ -237,9 +256,9 @@ impl Intake {
         if let Some(current) = self.layers.video.current {
             let better = self.layers.video.better(now);
             // A standby has no node that requests keyframes, and needs a recent one when it takes over.
-            let is_standby = self.reports && feed.members.is_empty();
+            let is_standby = self.sent_by == SentBy::Publisher && feed.members.is_empty();
             if better.is_some() || (is_standby && feed.stream.viewer_start(TrackKind::Video).is_none()) {
-                feed.wants_keyframe = true;
+                feed.request_keyframe(Urgency::Normal);
             }
             if feed.asks_keyframe(now) {
                 rtcp::keyframe_request(out, OWN_SSRC, better.unwrap_or(current));

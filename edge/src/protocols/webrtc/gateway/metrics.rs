@@ -1,4 +1,6 @@
-//! WebRTC metrics. Each thread counts locally and flushes once per event loop turn, so that packets do not contend for shared counters.
+//! Defines the WebRTC metrics.
+//!
+//! Each thread counts locally and flushes once per event loop turn, so that packets do not contend for shared counters.
 
 use super::{Drop, Sent, core::DropCounts};
 use kit::metrics::{IntCounter, MetricRegistry};
@@ -10,13 +12,20 @@ const DELAY_BUCKETS: [f64; 12] = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.15, 0.2
 
 const DIRECTIONS: [&str; 2] = ["received", "sent"];
 
+/// The series of one direction. Looking them up would cost more than a turn's other counting.
+#[derive(Debug)]
+struct Totals {
+    packets: IntCounter,
+    bytes: IntCounter,
+}
+
 /// One thread's counts since its last flush.
 #[derive(Debug)]
 pub(crate) struct Counts {
-    /// The series of packets and bytes, for [`DIRECTIONS`]. Looking them up would cost more than a turn's other counting.
-    totals: [(IntCounter, IntCounter); 2],
-    /// Packets received, and their bytes.
-    received: (u64, u64),
+    received_totals: Totals,
+    sent_totals: Totals,
+    received_packets: u64,
+    received_bytes: u64,
     sent: Sent,
     dropped: DropCounts,
     moved: u64,
@@ -26,9 +35,20 @@ pub(crate) struct Counts {
 
 impl Counts {
     pub(crate) fn new(WebrtcMetrics { packets, bytes, .. }: &WebrtcMetrics) -> Self {
-        let totals = DIRECTIONS.map(|label| (packets.with_label_values(&[label]), bytes.with_label_values(&[label])));
-        let (received, sent, dropped, moved, any) = Default::default();
-        Self { totals, received, sent, dropped, moved, any }
+        let [received_totals, sent_totals] = DIRECTIONS.map(|label| Totals {
+            packets: packets.with_label_values(&[label]),
+            bytes: bytes.with_label_values(&[label]),
+        });
+        Self {
+            received_totals,
+            sent_totals,
+            received_packets: 0,
+            received_bytes: 0,
+            sent: Sent::default(),
+            dropped: DropCounts::default(),
+            moved: 0,
+            any: false,
+        }
     }
 
     pub(crate) fn drop(&mut self, why: Drop, count: u64) {
@@ -38,8 +58,8 @@ impl Counts {
 
     /// Counts a received RTP packet.
     pub(crate) const fn received(&mut self, bytes: usize) {
-        self.received.0 += 1;
-        self.received.1 += bytes as u64;
+        self.received_packets += 1;
+        self.received_bytes += bytes as u64;
         self.any = true;
     }
 
@@ -52,10 +72,10 @@ impl Counts {
         self.any |= sent.messages + sent.lost > 0;
     }
 
-    /// Counts a client's path change if `moved` is true.
-    pub(crate) fn moved(&mut self, moved: bool) {
-        self.moved += u64::from(moved);
-        self.any |= moved;
+    /// Counts a client's move to another path.
+    pub(crate) const fn path_changed(&mut self) {
+        self.moved += 1;
+        self.any = true;
     }
 }
 
@@ -113,11 +133,10 @@ impl WebrtcMetrics {
             return;
         }
         let sent = std::mem::take(&mut counts.sent);
-        let both = [std::mem::take(&mut counts.received), (sent.packets, sent.bytes)];
-        for (totals, (packets, bytes)) in counts.totals.iter().zip(both) {
-            totals.0.inc_by(packets);
-            totals.1.inc_by(bytes);
-        }
+        counts.received_totals.packets.inc_by(std::mem::take(&mut counts.received_packets));
+        counts.received_totals.bytes.inc_by(std::mem::take(&mut counts.received_bytes));
+        counts.sent_totals.packets.inc_by(sent.packets);
+        counts.sent_totals.bytes.inc_by(sent.bytes);
         for (reason, count) in counts.dropped.take() {
             self.dropped.with_label_values(&[reason.as_str()]).inc_by(count);
         }
@@ -137,12 +156,16 @@ impl WebrtcMetrics {
         let Quality { loss_permille, jitter_ms, round_trip_ms, .. } = quality;
         let all = [(&self.loss, loss_permille), (&self.jitter, jitter_ms), (&self.round_trip, round_trip_ms)];
         for (histogram, number) in all {
-            number.into_iter().for_each(|number| histogram.observe(f64::from(number) / 1_000.0));
+            if let Some(number) = number {
+                histogram.observe(f64::from(number) / 1_000.0);
+            }
         }
     }
 
     /// Records a viewer's time to first frame, if `quality` has it.
     pub(crate) fn first_picture(&self, quality: Quality) {
-        quality.first_picture_ms.into_iter().for_each(|ms| self.first_picture.observe(f64::from(ms) / 1_000.0));
+        if let Some(ms) = quality.first_picture_ms {
+            self.first_picture.observe(f64::from(ms) / 1_000.0);
+        }
     }
 }

@@ -84,8 +84,8 @@ impl Sender {
     pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, late: &[(TrackKind, Range<u64>)], link: &mut Link<'_>) {
         for (kind, number) in late.iter().flat_map(|(kind, numbers)| numbers.clone().map(|number| (*kind, number))) {
             match self {
-                Self::Viewer(viewer) => viewer.send_late(now, feed, (kind, number), link),
-                Self::Node(node) => node.send_late(now, feed, (kind, number), link),
+                Self::Viewer(viewer) => viewer.send_late(now, feed, kind, number, link),
+                Self::Node(node) => node.send_late(now, feed, kind, number, link),
             }
         }
         link.flush();

@@ -1,4 +1,6 @@
-//! Socket binding, and batched sending and receiving.
+//! Binds the WebRTC port, and sends and receives on it in batches.
+//!
+//! Each data thread has sockets of its own on the same port. A [`Destination`] hides whether a peer uses UDP or TCP.
 
 use super::outbox::Outbox;
 use crate::{
@@ -114,7 +116,7 @@ fn bind_once(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<P
     let bind_udp = |at: &SocketAddr| Ok(Arc::new(Udp::new(shared(*at, Type::DGRAM)?.into(), buffers::RECEIVE_BYTES)?));
     let one = |_| Ok(Public { udp: addresses.iter().map(bind_udp).collect::<io::Result<_>>()?, tcp: Vec::new() });
     let mut public = (0..threads).map(one).collect::<io::Result<Vec<_>>>()?;
-    if let Some(first) = addresses.first().filter(|_| tcp) {
+    if tcp && let Some(first) = addresses.first() {
         bind_tcp(*first, &mut public)?;
     }
     Ok((public, addresses))

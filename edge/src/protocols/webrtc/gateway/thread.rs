@@ -16,7 +16,7 @@ pub(super) use monitor::NodeMonitor;
 
 use super::{
     core::{Gate, IDLE, LinkSpeed, Mono, Round},
-    feed::Feed,
+    feed::{Feed, Urgency},
     handshake::{Handshakes, Task},
     ids::{FeedId, Owner},
     mailbox::Receiver,
@@ -316,7 +316,7 @@ impl Thread {
             Command::Publisher(number, update) => self.update_publisher(now, number, update),
             Command::Keyframe(feed) => {
                 if let Some(feed) = self.feeds.get_mut(&feed) {
-                    feed.wants_keyframe = true;
+                    feed.request_keyframe(Urgency::Normal);
                 }
             }
         }

@@ -7,7 +7,7 @@
 use super::Signaling;
 use crate::{
     cluster::replica::Secrets,
-    protocols::webrtc::gateway::{Description, Milestone},
+    protocols::webrtc::gateway::{AnsweredBy, Description, Milestone},
 };
 use futures_util::StreamExt as _;
 use kit::kv::{Cmd, Reply};
@@ -87,7 +87,8 @@ impl Signaling {
         let cluster = &self.broker.cluster;
         let reads = [keys::webrtc_session(&id), keys::session_deleted(&id)].map(|key| Cmd::get(&key));
         let replies = cluster.kv.run(reads.into()).await;
-        let (Ok([sealed, Reply::Nil]), Ok(secrets)) = (replies.as_deref(), cluster.secrets()) else { return };
+        let Ok([sealed, Reply::Nil]) = replies.as_deref() else { return };
+        let Ok(secrets) = cluster.secrets() else { return };
         let Some((description, handle)) = sealed.text().and_then(|text| Description::open(text, &secrets.keyring))
         else {
             return;
@@ -99,7 +100,7 @@ impl Signaling {
             return;
         }
         tracing::info!(session.id = %id, stream.id = %handle.stream, "adopting a session that another edge answered");
-        if let Err(error) = self.expect(handle, description, true).await {
+        if let Err(error) = self.expect(handle, description, AnsweredBy::OtherEdge).await {
             tracing::warn!(session.id = %id, %error, "cannot adopt a session");
         }
     }

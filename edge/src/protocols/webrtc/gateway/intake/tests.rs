@@ -57,7 +57,10 @@ impl Relay {
             now: Mono::from_secs(1),
             inbound: key_pair(),
             outbound: key_pair(),
-            intake: Intake::new([format(AUDIO, None), format(VIDEO, Some(RTX))], upload),
+            intake: Intake::new(
+                [format(AUDIO, None), format(VIDEO, Some(RTX))],
+                if upload { super::SentBy::Publisher } else { super::SentBy::Node },
+            ),
             feed: Feed::new(FeedId { thread: 0, number: 1 }, Mono::ZERO, Budget::new(1 << 30).share(usize::MAX)),
             sender: if upload {
                 Sender::Node(Box::new(NodeSender::new([Some((AUDIO, Ssrc(1))), Some((VIDEO, Ssrc(2)))].into())))
@@ -92,7 +95,7 @@ impl Relay {
     }
 
     fn pump(&mut self) {
-        self.feed.audio.update(&self.feed.stream, false);
+        self.feed.audio.update(&self.feed.stream, media::rtp::AudioPacking::Separate);
         let mut link = Link { srtp: &self.outbound.0, to: &self.destination, batch: &mut self.batch };
         // A node's packets wait for the first sender report.
         if self.sender.send_new(self.now, &self.feed, Round::new().share(), &mut link) {

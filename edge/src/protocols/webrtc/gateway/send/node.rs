@@ -27,7 +27,7 @@ fn cue_packets(feed: &Feed, kind: TrackKind, number: u64) -> impl Iterator<Item 
 }
 
 #[derive(Debug)]
-struct Track {
+struct NodeTrack {
     rtp: RtpSender,
     /// The stream's number of the next packet; `None` before the start.
     next: Option<u64>,
@@ -37,9 +37,9 @@ struct Track {
     is_reported: bool,
 }
 
-impl Track {
+impl NodeTrack {
     /// Sends the packet in this slot, if it has a sequence number and a payload. Returns its size.
-    fn send(&mut self, now: Mono, feed: &Feed, (kind, at): (TrackKind, u64), link: &mut Link<'_>) -> Option<usize> {
+    fn send(&mut self, now: Mono, feed: &Feed, kind: TrackKind, at: u64, link: &mut Link<'_>) -> Option<usize> {
         let mut packet = feed.stream.packet(kind, at / SLOTS)?;
         if at != slot(packet.sequence) {
             let (_, payload) = cue_packets(feed, kind, packet.sequence).find(|(slot, _)| *slot == at)?;
@@ -54,7 +54,7 @@ impl Track {
 
 #[derive(Debug)]
 pub(in crate::protocols::webrtc::gateway) struct NodeSender {
-    tracks: PerTrack<Option<Track>>,
+    tracks: PerTrack<Option<NodeTrack>>,
     pace: Pace,
     reports: ReportTimer,
 }
@@ -62,7 +62,7 @@ pub(in crate::protocols::webrtc::gateway) struct NodeSender {
 impl NodeSender {
     /// Takes each track's payload type and SSRC.
     pub(in crate::protocols::webrtc::gateway) fn new(tracks: PerTrack<Option<(u8, Ssrc)>>) -> Self {
-        let track = |(payload_type, ssrc)| Track {
+        let track = |(payload_type, ssrc)| NodeTrack {
             rtp: RtpSender::new(&Format { payload_type, ..Format::default() }, ssrc),
             next: None,
             sequences: SequenceMap::new(first_sequence()),
@@ -76,17 +76,17 @@ impl NodeSender {
         }
     }
 
+    /// Sends what the node has not had yet. Returns whether more is waiting.
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
         self.pace.refill(now, feed.top_rate());
         TrackKind::ALL.map(|kind| self.send_track(now, feed, kind, link)).contains(&true)
     }
 
     fn send_track(&mut self, now: Mono, feed: &Feed, kind: TrackKind, link: &mut Link<'_>) -> bool {
-        let (Some(track), stream) = (&mut self.tracks[kind], &feed.stream) else { return false };
-        let (Some(mut next), buffered) = (track.next.or_else(|| stream.node_start(kind)), stream.sequences(kind))
-        else {
-            return false;
-        };
+        let Some(track) = &mut self.tracks[kind] else { return false };
+        let stream = &feed.stream;
+        let Some(mut next) = track.next.or_else(|| stream.node_start(kind)) else { return false };
+        let buffered = stream.sequences(kind);
         // SRS leaves the packets that precede a track's first sender report out of RTMP, which would cost HLS the whole first GOP.
         if !track.is_reported {
             (track.is_ready, track.next, self.reports.due_at) = (true, Some(next), Mono::ZERO);
@@ -102,7 +102,7 @@ impl NodeSender {
         while next < buffered.end && self.pace.is_open() {
             for (at, payload) in cue_packets(feed, kind, next) {
                 track.sequences.push(at);
-                track.send(now, feed, (kind, at), link);
+                track.send(now, feed, kind, at, link);
                 self.pace.spend(payload.len());
             }
             let packet = stream.packet(kind, next);
@@ -111,7 +111,7 @@ impl NodeSender {
                 Some(packet) if packet.payload.is_empty() => {}
                 Some(_) | None => track.sequences.push(slot(next)),
             }
-            if let Some(len) = track.send(now, feed, (kind, slot(next)), link) {
+            if let Some(len) = track.send(now, feed, kind, slot(next), link) {
                 self.reports.sent_at = now;
                 self.pace.spend(len);
             }
@@ -122,12 +122,12 @@ impl NodeSender {
         next < buffered.end && !self.pace.is_open()
     }
 
-    pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, (kind, number): (TrackKind, u64), link: &mut Link<'_>) {
+    pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, kind: TrackKind, number: u64, link: &mut Link<'_>) {
         let Some(track) = self.tracks[kind].as_mut().filter(|track| Some(number) < track.next) else { return };
         if track.sequences.is_too_late(slot(number)) {
             link.batch.dropped.add(Drop::Late, feed.stream.packet(kind, number).is_some().into());
         } else {
-            track.send(now, feed, (kind, slot(number)), link);
+            track.send(now, feed, kind, slot(number), link);
         }
     }
 
@@ -140,7 +140,7 @@ impl NodeSender {
             let mut numbers = nack.numbers();
             while self.pace.is_open()
                 && let Some(len) =
-                    numbers.find_map(|wire| track.send(now, feed, (kind, track.sequences.number(wire)?), link))
+                    numbers.find_map(|wire| track.send(now, feed, kind, track.sequences.number(wire)?, link))
             {
                 self.pace.spend(len);
                 count += 1;

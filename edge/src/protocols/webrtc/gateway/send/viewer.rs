@@ -1,4 +1,6 @@
 //! Sends a stream to a WHEP viewer: all audio, and the video that [`media::rtp::Sender`] selects.
+//!
+//! Each pass has a budget of bytes, its [`Pace`]. Audio is charged first, then retransmissions, and then new video.
 
 use super::{Link, ReportTimer, first_sequence, rtp::RtpSender};
 use crate::protocols::webrtc::gateway::{
@@ -37,8 +39,11 @@ impl AudioTrack {
     /// Sends the packet with this number in the feed, if the viewer has passed it. Returns its size.
     #[inline]
     fn send(&mut self, now: Mono, feed: &Feed, number: u64, link: &mut Link<'_>) -> Option<usize> {
-        let sequence = number.checked_sub(self.offset).map(SeqNo).filter(|sequence| *sequence >= self.first)?;
-        let packet = feed.audio.packet(&feed.stream, number).filter(|_| Some(number) < self.next)?;
+        let sequence = SeqNo(number.checked_sub(self.offset)?);
+        if sequence < self.first || number >= self.next? {
+            return None;
+        }
+        let packet = feed.audio.packet(&feed.stream, number)?;
         self.rtp.send_as(now, link, sequence, packet);
         Some(packet.payload.len())
     }
@@ -99,13 +104,19 @@ impl ViewerSender {
         let is_withheld = self.not_before.is_some_and(|earliest| now < earliest);
         let due = if is_withheld { 0..0 } else { self.take_audio(feed, link).unwrap_or_default() };
         self.pace.cap(share.quantum);
-        if let Some(video) = self.video.as_mut().filter(|_| share.is_congested) {
+        if share.is_congested
+            && let Some(video) = &mut self.video
+        {
             video.selector.shed_backlog(now, feed.video());
         }
         self.send_requested(now, feed, link);
         self.send_video(now, feed, link);
         if let Some(audio) = &mut self.audio {
-            due.filter_map(|number| audio.send(now, feed, number, link)).for_each(|_| self.reports.sent_at = now);
+            for number in due {
+                if audio.send(now, feed, number, link).is_some() {
+                    self.reports.sent_at = now;
+                }
+            }
         }
         link.batch.end_message(link.to);
         !self.pace.is_open()
@@ -114,13 +125,18 @@ impl ViewerSender {
     /// The numbers of the audio packets to send now.
     fn take_audio(&mut self, feed: &Feed, link: &mut Link<'_>) -> Option<Range<u64>> {
         let (audio, buffered) = (self.audio.as_mut()?, feed.audio.sequences());
-        let mut start = audio.next.or_else(|| (!buffered.is_empty()).then_some(buffered.end))?;
-        if audio.next.is_none() {
-            audio.offset = start.saturating_sub(audio.first.0);
-        }
+        let mut start = match audio.next {
+            Some(next) => next,
+            None if buffered.is_empty() => return None,
+            None => {
+                audio.offset = buffered.end.saturating_sub(audio.first.0);
+                buffered.end
+            }
+        };
         // A lagging viewer skips to where a new one would start.
         if start < buffered.start {
-            link.batch.dropped.add(Drop::SlowReceiver, buffered.end - std::mem::replace(&mut start, buffered.end));
+            link.batch.dropped.add(Drop::SlowReceiver, buffered.end - start);
+            start = buffered.end;
         }
         let mut end = start;
         while end < buffered.end && self.pace.is_open() {
@@ -143,10 +159,14 @@ impl ViewerSender {
         link.batch.dropped.add(Drop::SlowReceiver, video.selector.take_skipped());
     }
 
-    pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, (kind, number): (TrackKind, u64), link: &mut Link<'_>) {
-        if let (Audio, Some(audio)) = (kind, &mut self.audio) {
-            feed.audio.sequence_of(number).and_then(|number| audio.send(now, feed, number, link));
-        } else if let (Video, Some(video)) = (kind, &mut self.video)
+    pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, kind: TrackKind, number: u64, link: &mut Link<'_>) {
+        if kind == Audio
+            && let Some(audio) = &mut self.audio
+            && let Some(number) = feed.audio.sequence_of(number)
+        {
+            audio.send(now, feed, number, link);
+        } else if kind == Video
+            && let Some(video) = &mut self.video
             && let Some(outgoing) = video.selector.late(now, number, feed.video())
         {
             video.rtp.send(now, link, &outgoing);
@@ -169,17 +189,17 @@ impl ViewerSender {
     #[inline]
     fn send_requested(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) {
         while self.pace.is_open()
-            && let Some(request) = self.requested.pop_front()
+            && let Some((ssrc, wire)) = self.requested.pop_front()
         {
-            if let Some(len) = self.resend(now, feed, request, link) {
+            if let Some(len) = self.resend(now, feed, ssrc, wire, link) {
                 self.pace.spend(len);
                 link.batch.sent.resent += 1;
             }
         }
     }
 
-    /// Returns the packet's size.
-    fn resend(&mut self, now: Mono, feed: &Feed, (ssrc, wire): (Ssrc, u16), link: &mut Link<'_>) -> Option<usize> {
+    /// Retransmits the packet whose header had the sequence number `wire`, and returns its size.
+    fn resend(&mut self, now: Mono, feed: &Feed, ssrc: Ssrc, wire: u16, link: &mut Link<'_>) -> Option<usize> {
         if let Some(video) = self.video.as_mut().filter(|video| video.rtp.ssrc == ssrc) {
             let outgoing = video.selector.retransmit(now, wire, feed.video())?;
             video.rtp.send(now, link, &outgoing);

@@ -6,9 +6,10 @@ use super::{
 };
 use crate::protocols::webrtc::gateway::{
     core::{Check, Datagram, Drop, Mono, Path, Paths, Peer as Address, read},
+    feed::Urgency,
     handshake::Task,
     ids::{FeedId, Owner},
-    intake::Intake,
+    intake::{Intake, SentBy},
     outbox::Outbox,
     registry::{Command, Expected, Found, Media},
     send::{Link, Sender, ViewerSender},
@@ -124,7 +125,7 @@ impl Thread {
                 // A publisher's feed is not shared with other threads.
                 let feed = FeedId { thread: self.number, number: owner.number };
                 self.feed(now, feed).publisher = Some(lease.session.clone());
-                (Flow::In(Box::new(Intake::new(formats, true).with_side(side))), feed, upload)
+                (Flow::In(Box::new(Intake::new(formats, SentBy::Publisher).with_side(side))), feed, upload)
             }
         };
         let client = Client {
@@ -159,7 +160,9 @@ impl Thread {
             Some(Address::Udp(old)) => self.gate.forget(old),
             None => {}
         }
-        self.counts.moved(changed.moved);
+        if changed.moved {
+            self.counts.path_changed();
+        }
         if let Some(back) = client.destination(&self.udp, path) {
             let room = &mut self.scratch.stun;
             binding_success(&check.message.transaction(), path.peer.address(), &client.key, room);
@@ -250,7 +253,7 @@ impl Thread {
                             let mut link = Link { srtp: seal, to, batch: &mut self.scratch.batch };
                             sender.retransmit(now, feed, &nack, &mut link);
                         }
-                        (Message::KeyframeRequest, ..) => feed.wants_keyframe = true,
+                        (Message::KeyframeRequest, ..) => feed.request_keyframe(Urgency::Normal),
                         (Message::TransportFeedback(feedback), Sender::Viewer(viewer), _) => {
                             viewer.twcc_feedback(now, feed, &feedback);
                         }

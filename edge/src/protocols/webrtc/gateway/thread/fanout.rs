@@ -6,7 +6,7 @@ use super::{
 };
 use crate::protocols::webrtc::gateway::{
     core::{Mono, Share, Write},
-    feed::Feed,
+    feed::{Feed, Urgency},
     registry::Command,
     send::{Link, Sender},
 };
@@ -116,7 +116,9 @@ impl Turn {
         if sender.send_new(now, feed, share, &mut link) {
             feed.again_at = Some(again_at);
         }
-        feed.wants_keyframe |= sender.awaits_keyframe();
+        if sender.awaits_keyframe() {
+            feed.request_keyframe(Urgency::Normal);
+        }
         feed.needs_renditions |= matches!(sender, Sender::Viewer(viewer) if viewer.needs_renditions(feed));
         sender.report(now, unix, feed, &mut scratch.reports);
         scratch.send_reports(&mut keys.0, to);

@@ -9,7 +9,7 @@ use crate::protocols::webrtc::gateway::{
     handshake::Task,
     ice::{Node, NodeLink},
     ids::{FeedId, Owner},
-    intake::Intake,
+    intake::{Intake, SentBy},
     send::{NodeSender, Sender},
 };
 use mio::{Interest, unix::SourceFd};
@@ -25,7 +25,7 @@ impl Thread {
     /// Adds a pull to a feed. Of several pulls, the one with new media is forwarded.
     pub(super) fn pull(&mut self, now: Mono, feed: FeedId, link: &NodeLink) {
         let format = |payload_type| Some(Format { payload_type, ..Format::default() });
-        let intake = Intake::new([format(NODE_AUDIO), format(NODE_VIDEO)], false);
+        let intake = Intake::new([format(NODE_AUDIO), format(NODE_VIDEO)], SentBy::Node);
         let source = self.connect(now, feed, link, Flow::In(Box::new(intake)), None);
         self.feed(now, feed).sources.extend(source);
     }
