@@ -28,7 +28,7 @@ const ENTRY_BYTES: usize = 512;
 /// A segment that starts this much earlier has no caption that is still shown.
 const LOOKBACK_MS: u64 = CAPTION_DURATION_MAX_MS as u64 + 10_000;
 
-/// By request and revision.
+/// Caches uploaded captions by request and revision.
 #[derive(Debug)]
 pub(super) struct Uploads(Cache<(CaptionsRequest, u64), Arc<CaptionUploads>>);
 
@@ -88,8 +88,9 @@ impl Recordings {
         let cues = listing.segments.all().flat_map(|entry| listing.cues.of(entry, 0)).map(|(_, cue)| cue);
         let recorded = cues.filter(|cue| cue.kind == CueKind::Caption).map(|cue| CaptionLanguage(cue.language));
         for language in recorded.chain(uploaded.iter().copied()) {
-            let entry = (language, uploaded.contains(&language));
-            if (entry.1 || all.len() < CAPTION_LANGUAGES_MAX) && !all.contains(&entry) {
+            let is_uploaded = uploaded.contains(&language);
+            let entry = (language, is_uploaded);
+            if (is_uploaded || all.len() < CAPTION_LANGUAGES_MAX) && !all.contains(&entry) {
                 all.push(entry);
             }
         }
@@ -173,9 +174,10 @@ impl Recordings {
         let (mut captions, mut start) = (Vec::new(), 0);
         for (index, (first, of)) in recordings.iter().enumerate() {
             let Some(language) = language else { break };
-            let end = recordings
-                .get(index + 1)
-                .map_or_else(|| Ok(segments.duration_ms()), |(next, _)| position(segments, *next))?;
+            let end = match recordings.get(index + 1) {
+                Some((next, _)) => position(segments, *next)?,
+                None => segments.duration_ms(),
+            };
             captions.extend(self.captions(of, language, *first, start..end).await?);
             start = end;
         }

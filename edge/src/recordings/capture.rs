@@ -1,4 +1,7 @@
-//! Copies a stream's segments from its live window to its batch. Never waits for the store.
+//! Copies a stream's segments from its live window to its batch, and never waits for the store.
+//!
+//! Each poll takes the segments that the [`Cursor`] selects. When a rollover is due, it holds one back until control-api
+//! has started the next recording. After a stop, it goes on until the last segment has arrived or is overdue.
 
 use super::{
     Recordings,
@@ -39,9 +42,9 @@ const CUT_RETRY_INTERVAL: Duration = Duration::from_secs(20);
 
 /// What a poll needs of the live window.
 struct Excerpt {
-    /// Those that the cursor has not passed.
+    /// The segments that the cursor has not passed.
     segments: Vec<Segment>,
-    /// It may be open.
+    /// The newest segment, which may be open.
     newest: Option<Listed>,
     has_open: bool,
     position: Option<(u64, u32)>,
@@ -69,7 +72,8 @@ pub(super) struct Capture {
     /// The last publish that ended during the recording.
     ended: Option<EndedPublish>,
     /// The window's position, and when it last changed.
-    progress: (Option<(u64, u32)>, Instant),
+    position: Option<(u64, u32)>,
+    advanced_at: Instant,
     /// Set when this edge learns of the stop.
     deadline: Option<Instant>,
     /// When the last rollover was requested.
@@ -80,14 +84,14 @@ pub(super) struct Capture {
 
 impl Capture {
     pub(super) fn new(shared: Arc<Recordings>, batch: Arc<Batch>, closing: CancellationToken) -> Self {
-        let (cursor, progress) = (Cursor::new(kit::clock::unix_ms()), (None, Instant::now()));
         Self {
             shared,
             batch,
             subscription: None,
-            cursor,
+            cursor: Cursor::new(kit::clock::unix_ms()),
             ended: None,
-            progress,
+            position: None,
+            advanced_at: Instant::now(),
             deadline: None,
             cut_requested_at: None,
             is_complete: false,
@@ -121,7 +125,9 @@ impl Capture {
             Some(subscription) => subscription,
             none => none.insert(self.shared.hls.subscribe(&work.stream, Purpose::Recording).map_err(io::Error::other)?),
         };
-        if let Some(at) = placement.is_none().then(|| subscription.placement()).flatten() {
+        if placement.is_none()
+            && let Some(at) = subscription.placement()
+        {
             self.cursor.observe_publish(at.epoch, at.since_ms);
         }
         let not_before_ms = self.cursor.bounds.not_before_ms;
@@ -139,13 +145,14 @@ impl Capture {
             return Ok(());
         }
 
-        if self.progress.0 != position {
-            self.progress = (position, Instant::now());
+        if self.position != position {
+            self.position = position;
+            self.advanced_at = Instant::now();
         }
         let is_gone = position.is_none() && matches!(placement, Some(Err(ApiError::StreamNotLive)));
-        self.is_complete |= is_gone && self.deadline.is_some() && self.progress.1.elapsed() > IDLE_TIMEOUT;
+        self.is_complete |= is_gone && self.deadline.is_some() && self.advanced_at.elapsed() > IDLE_TIMEOUT;
         let Some(last) = self.cursor.last else { return Ok(()) };
-        let is_drained = !has_open && (is_ended || self.progress.1.elapsed() > IDLE_TIMEOUT);
+        let is_drained = !has_open && (is_ended || self.advanced_at.elapsed() > IDLE_TIMEOUT);
         let is_past_stop = newest.is_some_and(|newest| self.cursor.is_after_stop(&newest));
         self.is_complete |= is_past_stop || (is_drained && self.deadline.is_some());
         // A publish that ended while this edge followed the stream may have had no media.

@@ -37,6 +37,15 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(600);
 const CHECKS_PER_REQUEST: usize = 128;
 const HOLES_MAX: usize = 12;
 
+/// Whether further segments can follow a poll.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PollKind {
+    Periodic,
+    /// The edge is stopping, so all checks are closed.
+    Last,
+}
+
+/// The comparison of one publisher with its segments.
 struct Check {
     session: Arc<Session>,
     /// The date at which the inspector's clock started.
@@ -44,7 +53,8 @@ struct Check {
     /// `None` on standby and after the last segment.
     window: Option<HeldWindow>,
     /// The epochs of its segments. The last is final once the publisher has left.
-    epochs: (u64, u64),
+    first_epoch: u64,
+    last_epoch: u64,
     was_standby: bool,
     /// The epoch, date and sequence number of the last segment that was compared.
     compared: Option<(u64, u64, u64)>,
@@ -58,20 +68,19 @@ struct Check {
 
 impl Check {
     fn new(session: Arc<Session>) -> Self {
-        let (stream, epoch) = (session.record.stream.clone(), session.record.epoch);
-        let (checked_ms, (audio_ms, video_ms, segment_ms, holes, closed)) = (unix_ms(), Default::default());
+        let epoch = session.record.epoch;
+        let checked_ms = unix_ms();
         let report = PublisherCheck {
-            stream,
+            stream: session.record.stream.clone(),
             session: session.id(),
             checked_ms,
-            audio_ms,
-            video_ms,
-            segment_ms,
-            holes,
-            closed,
+            audio_ms: None,
+            video_ms: None,
+            segment_ms: None,
+            holes: Vec::new(),
+            closed: false,
             continues: None,
         };
-        let (window, compared, ended_at, saved, reported_at) = Default::default();
         // A report can be due before the first poll. That of a standby would never be closed, and count as a gap.
         let was_standby = !session.is_on_air();
         let age = session.probe.with(|_, now| now);
@@ -79,30 +88,34 @@ impl Check {
         Self {
             session,
             opened_ms,
-            window,
-            epochs: (epoch, epoch),
+            window: None,
+            first_epoch: epoch,
+            last_epoch: epoch,
             was_standby,
-            compared,
-            ended_at,
+            compared: None,
+            ended_at: None,
             report,
-            saved,
-            reported_at,
+            saved: Vec::new(),
+            reported_at: None,
         }
     }
 
-    fn poll(&mut self, cluster: &Cluster, hls: &Hls, is_last: bool) {
+    fn poll(&mut self, cluster: &Cluster, hls: &Hls, kind: PollKind) {
         if self.session.ended.is_cancelled() {
             self.ended_at.get_or_insert_with(Instant::now);
         }
         let (session, is_standby) = (self.session.clone(), !self.session.is_on_air());
         let live = cluster.replica.placements(|all| all.get(&self.report.stream).map(|at| (at.session, at.epoch)));
-        if let Some((_, epoch)) = live.filter(|(publisher, _)| *publisher == session.id()) {
-            self.epochs.1 = self.epochs.1.max(epoch);
+        if let Some((publisher, epoch)) = live
+            && publisher == session.id()
+        {
+            self.last_epoch = self.last_epoch.max(epoch);
         }
         if std::mem::replace(&mut self.was_standby, is_standby) || is_standby {
             let next = live.map(|(publisher, epoch)| epoch + u64::from(publisher != session.id()));
             let first = session.redundancy.stand_in_epoch.get().copied().or(next).unwrap_or(0);
-            self.epochs = (self.epochs.0.max(first), self.epochs.1.max(first));
+            self.first_epoch = self.first_epoch.max(first);
+            self.last_epoch = self.last_epoch.max(first);
             session.probe.with(|inspector, _| inspector.loss.skip());
         }
         if is_standby {
@@ -111,8 +124,12 @@ impl Check {
         let is_first = self.compared.is_none();
         let samples = Vec::from_iter(self.new_segments(hls).iter().flat_map(Packaged::list));
         let is_twin = session.redundancy.continues.get().is_some() || session.redundancy.overlaps.lock().is_some();
-        let window = self.window.as_ref().filter(|_| is_twin && is_first && !samples.is_empty());
-        let end = window.and_then(|it| it.read(|it| it.open_outline().or(it.segments().next_back()).map(Segment::end)));
+        let end = match &self.window {
+            Some(window) if is_twin && is_first && !samples.is_empty() => {
+                window.read(|window| window.open_outline().or(window.segments().next_back()).map(Segment::end))
+            }
+            Some(_) | None => None,
+        };
         // A twin has skipped its overlap on standby, where a source never is.
         let is_moved_source =
             session.redundancy.continues.get().is_some() && session.redundancy.stand_in_epoch.get().is_none();
@@ -127,7 +144,7 @@ impl Check {
             detector.packaged(&samples);
             detector.expire(now);
             let is_over = |at: Instant| detector.pending_since().is_none() || at.elapsed() >= LAST_SEGMENT_TIMEOUT;
-            if is_last || self.ended_at.is_some_and(is_over) {
+            if kind == PollKind::Last || self.ended_at.is_some_and(is_over) {
                 detector.finish();
                 (self.report.closed, self.window) = (true, None);
             }
@@ -141,15 +158,17 @@ impl Check {
         }
         let Some(window) = &self.window else { return Vec::new() };
         let order = |segment: &Segment| (segment.epoch, segment.unix_ms, segment.sequence);
-        let is_new = |segment: &&Segment| segment.epoch >= self.epochs.0 && Some(order(segment)) > self.compared;
+        let is_new = |segment: &&Segment| segment.epoch >= self.first_epoch && Some(order(segment)) > self.compared;
         let mut segments = window.read(|window| Vec::from_iter(window.segments().filter(is_new).cloned()));
         if self.ended_at.is_none() {
-            self.epochs.1 = segments.iter().map(|segment| segment.epoch).fold(self.epochs.1, u64::max);
+            self.last_epoch = segments.iter().map(|segment| segment.epoch).fold(self.last_epoch, u64::max);
         }
-        segments.retain(|segment| segment.epoch <= self.epochs.1);
+        segments.retain(|segment| segment.epoch <= self.last_epoch);
         if let Some(last) = segments.last() {
             (self.compared, self.report.segment_ms) = (Some(order(last)), Some(last.unix_ms));
-            self.ended_at = self.ended_at.map(|_| Instant::now());
+            if self.ended_at.is_some() {
+                self.ended_at = Some(Instant::now());
+            }
         }
         segments
     }
@@ -206,7 +225,7 @@ impl Checks {
     pub(super) async fn run(&self, mut on_air: broadcast::Receiver<StreamId>) {
         loop {
             tokio::select! {
-                () = tokio::time::sleep_until(next_tick(POLL_INTERVAL)) => self.poll(false),
+                () = tokio::time::sleep_until(next_tick(POLL_INTERVAL)) => self.poll(PollKind::Periodic),
                 Ok(_) = on_air.recv() => self.add_publishers(),
             }
         }
@@ -223,12 +242,11 @@ impl Checks {
         }
     }
 
-    /// The last poll closes all checks, because no more segments follow.
-    pub(super) fn poll(&self, is_last: bool) {
+    pub(super) fn poll(&self, kind: PollKind) {
         self.add_publishers();
         self.by_session.lock().retain(|_, check| {
             if !check.report.closed {
-                check.poll(&self.cluster, &self.hls, is_last);
+                check.poll(&self.cluster, &self.hls, kind);
             }
             let timeout = if check.was_standby { Duration::ZERO } else { REPORT_TIMEOUT };
             !check.session.is_relayed() && check.ended_at.is_none_or(|at| at.elapsed() < timeout)

@@ -43,7 +43,7 @@ const PREFERRED_COST_MAX: u32 = 700;
 #[derive(Debug)]
 pub(super) struct Conversions {
     hls: Arc<Hls>,
-    /// By folder and segment. All languages share them. `None` if browsers decode the original.
+    /// The results by folder and segment. All languages share them. `None` if browsers decode the original.
     frames: Cache<(String, SegmentName), Option<Arc<[Frame]>>>,
     places: Semaphore,
 }
@@ -61,7 +61,7 @@ impl Conversions {
         }
     }
 
-    /// Comes before the input is read.
+    /// Takes a place for a conversion. Call it before the input is read.
     pub(super) fn enter(&self) -> Result<Place<'_>, ApiError> {
         let permit = self.places.try_acquire().map_err(|_| unavailable(Problem::NoCapacity))?;
         Ok(Place { hls: &self.hls, _permit: permit })
@@ -167,7 +167,8 @@ impl Work {
         let start = |frames: &[Frame]| {
             let mut keyframes =
                 frames.iter().enumerate().rev().filter(|(_, frame)| frame.keyframe && Some(frame.pts) <= from);
-            keyframes.next().filter(|(_, frame)| !lacks_idr(frame)).or_else(|| keyframes.next()).map(|(index, _)| index)
+            let (newest, keyframe) = keyframes.next()?;
+            if lacks_idr(keyframe) { keyframes.next().map(|(index, _)| index) } else { Some(newest) }
         };
         for name in earlier {
             if start(&frames).is_some() || from.is_none() {
@@ -230,10 +231,14 @@ impl Work {
         let budget = transcoder.capacity().map_or(0, |capacity| capacity.budget_millicores);
         let mut jobs = self.outputs(|output| job(output).cost() <= budget).into_iter().map(job);
         let cheapest = jobs.next_back().ok_or(Problem::Failed)?;
-        jobs.filter(|job| self.is_replacement || job.cost() <= PREFERRED_COST_MAX)
-            .map(check)
-            .find(Result::is_ok)
-            .unwrap_or_else(|| check(cheapest))
+        for job in jobs {
+            if (self.is_replacement || job.cost() <= PREFERRED_COST_MAX)
+                && let Ok(job) = check(job)
+            {
+                return Ok(job);
+            }
+        }
+        check(cheapest)
     }
 
     /// Best first. A replacement is smaller than the original only if waiting for this edge's budget would never help.

@@ -1,4 +1,7 @@
-//! Decides which segments of a stream's live window belong to a recording. No I/O.
+//! Decides which segments of a stream's live window belong to a recording, without I/O.
+//!
+//! A recording starts at a keyframe shortly before it was requested, and ends with the segment of its stop. After a
+//! rollover, the next one starts exactly where the previous one ends.
 
 use crate::protocols::hls::PREROLL_MS;
 use proto::internal::RecordingBounds;
@@ -64,10 +67,10 @@ impl Cursor {
     /// The index of the segment to capture next.
     pub(super) fn next(&self, window: &[Listed]) -> Option<usize> {
         let index = match self.last {
-            Some(_) => window.iter().position(|next| !self.has_passed(next)),
-            None => self.first(window),
+            Some(_) => window.iter().position(|next| !self.has_passed(next))?,
+            None => self.first(window)?,
         };
-        index.filter(|index| window.get(*index).is_some_and(|segment| !self.is_after_stop(segment)))
+        if self.is_after_stop(window.get(index)?) { None } else { Some(index) }
     }
 
     /// The oldest keyframe of the preroll. Without one, as for an edge that takes over, it is the oldest segment of the recording.

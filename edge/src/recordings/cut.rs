@@ -1,4 +1,4 @@
-//! Cuts a recording to the part that a client may play (docs/cuts.md).
+//! Cuts a recording to the part that a client may play (docs/recordings.md).
 //!
 //! The result is a listing like any other, in which the segments at the two ends are replaced by pieces with names of their own. The reader makes
 //! those on demand, so playlists, downloads, pictures and programmes need not know of them.
@@ -22,6 +22,7 @@ pub(super) use survey::Outlines;
 
 use super::{Playable, Recordings, name::SegmentName, reader::Reader, segments::Entry, store::Listing};
 use crate::error::ApiError;
+use boundary::Reencoding;
 use bounds::{Bounds, Placed};
 use pieces::Piece;
 use proto::{access::Interval, api::Trim};
@@ -128,20 +129,21 @@ impl Recordings {
         let can_encode = self.hls.has_transcoder();
         let key =
             format!("{folder}/{:?}/{can_encode}/{}/{}", of.limits, whole.segments.all().len(), whole.is_complete());
-        Box::pin(self.lists.cut(key, Box::pin(self.cut(of, &whole, can_encode)))).await
+        let reencoding = if can_encode { Reencoding::Allowed } else { Reencoding::Forbidden };
+        Box::pin(self.lists.cut(key, Box::pin(self.cut(of, &whole, reencoding)))).await
     }
 
-    async fn cut(&self, of: &Playable, whole: &Listing, can_encode: bool) -> Result<Listing, ApiError> {
+    async fn cut(&self, of: &Playable, whole: &Listing, reencoding: Reencoding) -> Result<Listing, ApiError> {
         let is_undated = whole.segments.all().any(|entry| entry.date().is_none());
-        let started_ms = match of.limits.interval.filter(|_| is_undated) {
-            Some(interval) => self.pages.started_ms(self.hls.control(), of, interval.from_ms).await?,
-            None => 0,
+        let started_ms = match of.limits.interval {
+            Some(interval) if is_undated => self.pages.started_ms(self.hls.control(), of, interval.from_ms).await?,
+            Some(_) | None => 0,
         };
         let all = Placed::all(&whole.segments, started_ms);
         let bounds = Bounds::find(&all, of.limits, whole.is_complete());
         let reader = self.reader(&of.stream, of.id);
         let survey = Survey::new(&reader, &self.outlines, &all, &bounds);
-        let plan = survey.plan(can_encode).await?;
+        let plan = survey.plan(reencoding).await?;
         Ok(plan.listing(&all, &bounds, &whole.cues))
     }
 

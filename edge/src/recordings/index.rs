@@ -1,4 +1,4 @@
-//! The sample index: the size and timing of every frame, from which an MP4 header is built without reading any media. No I/O.
+//! The sample index has the size and timing of every frame, so that an MP4 header is built without reading any media.
 //!
 //! Each segment has one comment line in a partial playlist. It holds LEB128 integers in base64: per sample its size and flags, then the values that
 //! the previous sample of its track does not predict. Embedded audio has a further line per track.
@@ -71,7 +71,7 @@ pub(super) fn lines(name: SegmentName, init: &Init, data: &Bytes) -> Result<Stri
     lines_of(name, init, data, &cmaf::samples(init, data)?)
 }
 
-/// The same for a segment whose `samples` have been read.
+/// All lines of a segment whose `samples` have been read already.
 pub(super) fn lines_of(
     name: SegmentName,
     init: &Init,
@@ -85,19 +85,26 @@ pub(super) fn lines_of(
     Ok(text)
 }
 
+/// The values that the next sample of a track has, unless its flags say otherwise.
+#[derive(Clone, Copy, Default)]
+struct Prediction {
+    dts: i64,
+    duration: u32,
+}
+
 fn line(name: impl Display, samples: impl IntoIterator<Item = Sample>) -> String {
-    let (mut out, mut predicted) = (Vec::new(), PerTrack::<(i64, u32)>::default());
+    let (mut out, mut predicted) = (Vec::new(), PerTrack::<Prediction>::default());
     for Sample { track, dts, duration, composition_offset, keyframe, size } in samples {
         let fields = [
-            (dts != predicted[track].0).then_some((HAS_DTS, dts.cast_unsigned())),
-            (duration != predicted[track].1).then_some((HAS_DURATION, duration.into())),
+            (dts != predicted[track].dts).then_some((HAS_DTS, dts.cast_unsigned())),
+            (duration != predicted[track].duration).then_some((HAS_DURATION, duration.into())),
             (composition_offset != 0).then_some((HAS_OFFSET, composition_offset.cast_unsigned().into())),
         ];
         let kind = (u64::from(track == TrackKind::Video) * VIDEO) | (u64::from(keyframe) * KEYFRAME);
         let flags = fields.iter().flatten().fold(kind, |flags, (flag, _)| flags | flag);
         write_integer(&mut out, (u64::from(size) << FLAG_BITS) | flags);
         fields.iter().flatten().for_each(|(_, value)| write_integer(&mut out, *value));
-        predicted[track] = (dts.wrapping_add(duration.into()), duration);
+        predicted[track] = Prediction { dts: dts.wrapping_add(duration.into()), duration };
     }
     format!("{COMMENT}{name}:{}\n", BASE64URL_NOPAD.encode(&out))
 }
@@ -116,7 +123,7 @@ impl<'a> Index<'a> {
         self.get(&name.to_string())
     }
 
-    /// The same for one track of its embedded audio.
+    /// The samples of one track of a segment's embedded audio. `None` if its line is missing or damaged.
     pub(super) fn embedded(&self, name: SegmentName, index: u8) -> Option<Vec<Sample>> {
         self.get(&format!("{name}/{index}"))
     }
@@ -127,18 +134,18 @@ impl<'a> Index<'a> {
 }
 
 fn decode(mut input: &[u8]) -> Option<Vec<Sample>> {
-    let (mut samples, mut predicted) = (Vec::new(), PerTrack::<(i64, u32)>::default());
+    let (mut samples, mut predicted) = (Vec::new(), PerTrack::<Prediction>::default());
     while !input.is_empty() {
         let head = read_integer(&mut input)?;
         let track = if head & VIDEO == 0 { TrackKind::Audio } else { TrackKind::Video };
         let mut field =
             |flag: u64, default: u64| if head & flag == 0 { Some(default) } else { read_integer(&mut input) };
-        let dts = field(HAS_DTS, predicted[track].0.cast_unsigned())?.cast_signed();
-        let duration = u32::try_from(field(HAS_DURATION, predicted[track].1.into())?).ok()?;
+        let dts = field(HAS_DTS, predicted[track].dts.cast_unsigned())?.cast_signed();
+        let duration = u32::try_from(field(HAS_DURATION, predicted[track].duration.into())?).ok()?;
         let composition_offset = u32::try_from(field(HAS_OFFSET, 0)?).ok()?.cast_signed();
         let size = u32::try_from(head >> FLAG_BITS).ok()?;
         samples.push(Sample { track, dts, duration, composition_offset, keyframe: head & KEYFRAME != 0, size });
-        predicted[track] = (dts.wrapping_add(duration.into()), duration);
+        predicted[track] = Prediction { dts: dts.wrapping_add(duration.into()), duration };
     }
     Some(samples)
 }

@@ -1,4 +1,7 @@
 //! Reads a recording's files from the store for playback and downloads.
+//!
+//! Each file is verified against the checksum in its name, and all recordings share one cache. MPEG-TS and the pieces of a
+//! cut are not stored, but made on request.
 
 use super::{
     cut::Pieces,
@@ -53,8 +56,15 @@ pub(super) struct Reader {
     pub(super) folder: Folder,
     cache: FileCache,
     pub(super) pieces: Pieces,
-    /// For a time range: the recordings after the first, and the position among them of each of their files.
-    others: Arc<(Vec<Folder>, HashMap<FileName, usize>)>,
+    others: Arc<OtherRecordings>,
+}
+
+/// The recordings of a time range after the first.
+#[derive(Debug, Clone, Default)]
+struct OtherRecordings {
+    folders: Vec<Folder>,
+    /// The position in `folders` of each of their files.
+    files: HashMap<FileName, usize>,
 }
 
 impl Reader {
@@ -62,9 +72,9 @@ impl Reader {
         Self { folder, cache, pieces, others: Arc::default() }
     }
 
-    /// Also reads these segments, from another recording.
+    /// Makes these segments of another recording readable too.
     pub(super) fn include<'a>(&mut self, folder: Folder, entries: impl Iterator<Item = &'a Entry>) {
-        let (folders, files) = Arc::make_mut(&mut self.others);
+        let OtherRecordings { folders, files } = Arc::make_mut(&mut self.others);
         for entry in entries {
             files.insert(FileName::Segment(entry.name), folders.len());
             files.extend(entry.name.init().map(|init| (FileName::Init(init), folders.len())));
@@ -73,13 +83,16 @@ impl Reader {
     }
 
     fn folder_of(&self, file: FileName) -> &Folder {
-        let (folders, files) = &*self.others;
-        files.get(&file.segment().map_or(file, FileName::Segment)).map_or(&self.folder, |position| &folders[*position])
+        let stored = file.segment().map_or(file, FileName::Segment);
+        match self.others.files.get(&stored) {
+            Some(position) => &self.others.folders[*position],
+            None => &self.folder,
+        }
     }
 
     pub(super) async fn inventory(&self) -> Result<Inventory, ApiError> {
         let mut inventory = self.folder.inventory().await?;
-        for folder in &self.others.0 {
+        for folder in &self.others.folders {
             inventory.merge(folder.inventory().await?);
         }
         Ok(inventory)
@@ -151,7 +164,10 @@ impl Reader {
     pub(super) async fn mpegts(&self, name: SegmentName) -> Result<Bytes, ApiError> {
         let data = self.segment(name).await?;
         let Some(init) = name.init() else { return Ok(data) };
-        let init = Some(self.init(init).await?).filter(Init::fits_mpegts).ok_or(ApiError::SegmentNotFound)?;
+        let init = self.init(init).await?;
+        if !init.fits_mpegts() {
+            return Err(ApiError::SegmentNotFound);
+        }
         cmaf::to_mpegts(&init, &data).map_err(|_| DAMAGED)
     }
 

@@ -1,9 +1,12 @@
 //! Reports to control-api, and runs the recorders and uploads that it assigns or that the spool holds.
+//!
+//! Each exchange sends this edge's status, and returns the recordings that it is to work on. At shutdown the edge captures
+//! once more, uploads until the drain's deadline, and gives up its leases.
 
 use super::{
     Recordings,
     batch::Batch,
-    checks::Checks,
+    checks::{Checks, PollKind},
     recorder::{
         Outcome, {self},
     },
@@ -63,7 +66,7 @@ pub(super) struct Scheduler {
     recorders: Workers<RecordingId, RecordingWork, Option<Outcome>>,
     /// How many of the recorders delete.
     deletions: usize,
-    /// Not reported yet.
+    /// The outcomes that are not reported yet.
     outcomes: Vec<Outcome>,
     batches: Vec<Arc<Batch>>,
     uploads: JoinSet<()>,
@@ -75,19 +78,18 @@ pub(super) struct Scheduler {
 impl Scheduler {
     pub(super) fn new(shared: Arc<Recordings>, cluster: Arc<Cluster>) -> Self {
         let checks = Arc::new(Checks::new(cluster.clone(), shared.hls.clone()));
-        let (closing, recorders, deletions, outcomes, batches, uploads, unreadable, wrong_store) = Default::default();
         Self {
             shared,
             cluster,
             checks,
-            closing,
-            recorders,
-            deletions,
-            outcomes,
-            batches,
-            uploads,
-            unreadable,
-            wrong_store,
+            closing: CancellationToken::new(),
+            recorders: Workers::default(),
+            deletions: 0,
+            outcomes: Vec::new(),
+            batches: Vec::new(),
+            uploads: JoinSet::new(),
+            unreadable: HashSet::new(),
+            wrong_store: false,
         }
     }
 
@@ -96,7 +98,7 @@ impl Scheduler {
         let (shared, checks) = (self.shared.clone(), self.checks.clone());
         let all = async { tokio::join!(shared.monitor.run(&shared.store), checks.run(on_air), self.work()) };
         stop.run_until_cancelled(all).await;
-        checks.poll(true);
+        checks.poll(PollKind::Last);
         self.sync_briefly(Intent::Rescue).await;
         self.closing.cancel();
         if timeout(LAST_CAPTURE_TIMEOUT, std::mem::take(&mut self.recorders).join()).await.is_err() {
@@ -242,8 +244,11 @@ impl Scheduler {
                 batch.approve();
             }
             batch.set_reported(&spans);
-            if report.closed && batch.unreported_spans().is_empty() { &mut closed } else { &mut self.batches }
-                .push(batch);
+            if report.closed && batch.unreported_spans().is_empty() {
+                closed.push(batch);
+            } else {
+                self.batches.push(batch);
+            }
         }
         if intent != Intent::Leave {
             self.assign(work);

@@ -1,4 +1,4 @@
-//! The spool: segments on the edge's disk that the store does not have yet. All functions block.
+//! The spool holds segments on the edge's disk until the store has them. All functions block.
 //!
 //! | path | holds |
 //! |---|---|

@@ -87,10 +87,10 @@ fn next_page_ms(page: &Page) -> Option<u64> {
 pub(crate) struct Range {
     pub(super) reader: Reader,
     pub(super) listing: Arc<Listing>,
-    /// Each with the first of its segments in the range.
+    /// The recordings, each with the first of its segments in the range.
     pub(super) recordings: Vec<(SegmentName, Playable)>,
     pub(super) clip: Clip,
-    /// Of the recordings that have limits, in order.
+    /// The cuts of the recordings that have limits, in order.
     cuts: Vec<Arc<Cut>>,
 }
 
@@ -152,7 +152,8 @@ impl Recordings {
         &self,
         control: &Control,
         stream: &StreamId,
-        (from_ms, end): (u64, End),
+        from_ms: u64,
+        end: End,
         admit: impl AsyncFn(RecordingId, Duration) -> Result<Option<Playable>, ApiError>,
     ) -> Result<Range, ApiError> {
         let mut search = Search { picker: Picker::new(from_ms, end), visited: Vec::new(), growing: None };

@@ -1,4 +1,7 @@
 //! Serves a recording with a choice of its audio tracks, and as H.264.
+//!
+//! A request for a playlist leads to an [`Offer`]: a multivariant playlist if it lists audio tracks or subtitles, and
+//! otherwise one variant in one container. The files of a variant are made from the stored segments on request.
 
 use super::{
     Playable, Range, Recordings,
@@ -139,11 +142,18 @@ async fn offer(
     let is_padded = has_late_track && format.preferred.is_some() && tracks != Some(Selection::Stored);
     // A playlist must keep its kind and its URIs when a language is added later.
     let starts_with_several = inits.first().is_some_and(|init| !init.further_audio.is_empty());
-    let lists_audio = format.audio.map_or(starts_with_several && tracks.is_none(), |audio| audio == AudioRequest::All);
-    let is_needed =
-        |selected: &Selection| starts_with_several || lists_audio || matches!(selected, Selection::Muxed(1..));
-    let tracks = tracks.or(Some(presentation.select(format.audio)).filter(is_needed)).unwrap_or_default();
-    let variant = Variant { rendition: Variant::COPY.rendition.filter(|_| converts && tracks.has_video()), tracks };
+    let lists_audio = match format.audio {
+        Some(audio) => audio == AudioRequest::All,
+        None => starts_with_several && tracks.is_none(),
+    };
+    let selected = presentation.select(format.audio);
+    let tracks = match tracks {
+        Some(tracks) => tracks,
+        None if starts_with_several || lists_audio || matches!(selected, Selection::Muxed(1..)) => selected,
+        None => Selection::Stored,
+    };
+    let rendition = if converts && tracks.has_video() { Variant::COPY.rendition } else { None };
+    let variant = Variant { rendition, tracks };
     if !lists_audio && (languages.is_none() || format.captions.is_none()) {
         return Ok(Offer::Media { variant, container, is_padded });
     }
@@ -164,13 +174,14 @@ async fn bitrates(reader: &Reader, segments: &Segments) -> Result<(u64, u64), Ap
     let sizes = try_join_all(measured.iter().map(|entry| reader.size(entry.name))).await?;
     let bitrate = |bytes: u64, ms: u64| bytes * 8_000 / ms.max(PEAK_DURATION_MIN_MS);
     let average = bitrate(sizes.iter().sum(), measured.iter().map(|entry| entry.duration_ms).sum());
-    Ok((
-        sizes.iter().zip(measured).map(|(size, entry)| bitrate(*size, entry.duration_ms)).fold(average, u64::max),
-        average,
-    ))
+    let peak =
+        sizes.iter().zip(measured).map(|(size, entry)| bitrate(*size, entry.duration_ms)).fold(average, u64::max);
+    Ok((peak, average))
 }
 
-/// Also returns whether the video is converted. That takes MPEG-TS, because no init section could describe segments that are yet to be encoded.
+/// Chooses the container, and returns whether the video is converted.
+///
+/// Converted video takes MPEG-TS, because no init section could describe segments that are yet to be encoded.
 fn container(segments: &Segments, inits: &[Init], format: Format) -> Result<(Container, bool), ApiError> {
     let (needs_copy, fits) = (inits.iter().any(Init::needs_copy), inits.iter().all(Init::fits_mpegts));
     Ok(match (format.video, format.requested) {
@@ -185,7 +196,7 @@ fn container(segments: &Segments, inits: &[Init], format: Format) -> Result<(Con
     })
 }
 
-/// In order of their first use. One that is missing or damaged fails only its own segments.
+/// Reads the init sections in order of their first use. One that is missing or damaged fails only its own segments.
 async fn read_inits(reader: &Reader, segments: &Segments) -> Result<Vec<Init>, ApiError> {
     let (mut checksums, mut inits) = (Vec::new(), Vec::new());
     for checksum in segments.all().filter_map(|entry| entry.name.init()) {

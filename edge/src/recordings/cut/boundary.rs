@@ -1,4 +1,7 @@
-//! Decides which frames at the start and at the end of a cut are copied, encoded again or lost. Times are media timestamps in milliseconds. No I/O.
+//! Decides which frames at the start and at the end of a cut are copied, encoded again or lost, without I/O.
+//!
+//! A frame within the cut may refer to one outside it. If such frames can be encoded again, the boundary is *exact*.
+//! Otherwise it moves *inward*, and they are lost. Times are media timestamps in milliseconds.
 
 use media::format::cmaf::{Picture, Timing};
 use std::ops::RangeInclusive;
@@ -9,6 +12,13 @@ const INPUT_FRAMES_MAX: usize = 4_096;
 
 /// A frame and the index of its segment. Lists of them are in decoding order.
 pub(super) type Located = (usize, Picture);
+
+/// Whether frames may be encoded again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reencoding {
+    Allowed,
+    Forbidden,
+}
 
 /// A frame that is encoded again.
 #[derive(Debug, Clone)]
@@ -40,7 +50,7 @@ impl Boundary {
     }
 
     /// `is_final` if no further frame continues these. `None` if playback can start only at a later keyframe.
-    pub(super) fn start(pictures: &[Located], from: i64, is_final: bool, may_encode: bool) -> Option<Self> {
+    pub(super) fn start(pictures: &[Located], from: i64, is_final: bool, reencoding: Reencoding) -> Option<Self> {
         let next = pictures.iter().position(|(_, picture)| picture.keyframe && picture.timing.pts >= from);
         let (before, rest) = pictures.split_at(next.unwrap_or(pictures.len()));
         let keyframe = rest.first().map(|(_, picture)| picture);
@@ -52,39 +62,54 @@ impl Boundary {
         if !pictures.iter().any(|(_, picture)| needed.contains(&picture.timing.pts)) {
             return Some(Self::exact(from, dts, Vec::new()));
         }
-        let gop = before.iter().rposition(|(_, picture)| picture.keyframe).map(|start| before.split_at(start).1);
-        let may_encode = may_encode && keyframe.is_none_or(|keyframe| keyframe.resets_decoder);
-        match gop.filter(|gop| may_encode && can_encode(gop)) {
-            Some(gop) => Some(Self::exact(from, dts, slots(gop, 0, |pts| pts >= from))),
-            None => keyframe.map(|keyframe| Self::inward(keyframe.timing.pts, dts)),
+        if reencoding == Reencoding::Allowed
+            && keyframe.is_none_or(|keyframe| keyframe.resets_decoder)
+            && let Some(start) = before.iter().rposition(|(_, picture)| picture.keyframe)
+            && let Some(gop) = before.get(start..)
+            && can_encode(gop)
+        {
+            return Some(Self::exact(from, dts, slots(gop, 0, |pts| pts >= from)));
         }
+        keyframe.map(|keyframe| Self::inward(keyframe.timing.pts, dts))
     }
 
     /// Any start of the decoding order can be decoded, so only the B-frames that refer to a frame beyond the end need an encoder.
-    pub(super) fn end(pictures: &[Located], to: i64, may_encode: bool) -> Self {
-        let Some((count, first_lost)) = copied(pictures, to) else { return Self::exact(to, i64::MAX, Vec::new()) };
+    pub(super) fn end(pictures: &[Located], to: i64, reencoding: Reencoding) -> Self {
+        let Some(Copied { count, first_lost }) = copied(pictures, to) else {
+            return Self::exact(to, i64::MAX, Vec::new());
+        };
         let (kept, rest) = pictures.split_at(count);
         let dts = rest.first().map_or(i64::MAX, |(_, picture)| picture.timing.dts);
         if first_lost >= to {
             return Self::exact(to, dts, Vec::new());
         }
-        let start = kept.iter().rposition(|(_, picture)| picture.keyframe);
-        match start.map(|start| (start, pictures.split_at(start).1)).filter(|(_, gop)| may_encode && can_encode(gop)) {
-            Some((start, gop)) => Self::exact(to, dts, slots(gop, count - start, |pts| pts < to)),
-            None => Self::inward(first_lost, dts),
+        if reencoding == Reencoding::Allowed
+            && let Some(start) = kept.iter().rposition(|(_, picture)| picture.keyframe)
+            && let Some(gop) = pictures.get(start..)
+            && can_encode(gop)
+        {
+            return Self::exact(to, dts, slots(gop, count - start, |pts| pts < to));
         }
+        Self::inward(first_lost, dts)
     }
 }
 
-/// How many frames play without a hole before `to`, and when the first of the others is shown. `None` if all do.
-fn copied(pictures: &[Located], to: i64) -> Option<(usize, i64)> {
+/// The frames before the end of a cut that need no encoder.
+struct Copied {
+    count: usize,
+    /// When the first of the other frames is shown.
+    first_lost: i64,
+}
+
+/// The frames that play without a hole before `to`. `None` if all do.
+fn copied(pictures: &[Located], to: i64) -> Option<Copied> {
     let first_outside = pictures.iter().position(|(_, picture)| picture.timing.pts >= to)?;
     let mut earliest = i64::MAX;
-    let mut found = (pictures.len(), i64::MAX);
+    let mut found = Copied { count: pictures.len(), first_lost: i64::MAX };
     for (count, (_, picture)) in pictures.iter().enumerate().rev() {
         earliest = earliest.min(picture.timing.pts);
-        if count >= first_outside || picture.timing.pts > found.1 {
-            found = (count, earliest);
+        if count >= first_outside || picture.timing.pts > found.first_lost {
+            found = Copied { count, first_lost: earliest };
         }
     }
     Some(found)
@@ -137,8 +162,8 @@ mod tests {
 
     #[test]
     fn a_cut_on_a_keyframe_needs_no_encoder() {
-        let start = Boundary::start(&pictures(), 11, false, true).unwrap();
-        let end = Boundary::end(&pictures(), 11, true);
+        let start = Boundary::start(&pictures(), 11, false, Reencoding::Allowed).unwrap();
+        let end = Boundary::end(&pictures(), 11, Reencoding::Allowed);
         assert!([start, end].iter().all(|it| it.slots.is_empty() && !it.is_inward && it.dts == 9));
     }
 
@@ -147,10 +172,11 @@ mod tests {
 
         #[test]
         fn a_cut_shows_what_it_reports_and_never_more_than_asked(time in 2_i64..=20, may_encode: bool) {
-            let end = Boundary::end(&pictures(), time, may_encode);
+            let reencoding = if may_encode { Reencoding::Allowed } else { Reencoding::Forbidden };
+            let end = Boundary::end(&pictures(), time, reencoding);
             prop_assert_eq!(shown(&end, |timing| timing.dts < end.dts), Vec::from_iter(2..end.time));
             prop_assert!(end.time <= time && end.is_inward == (end.time < time) && !(end.is_inward && may_encode));
-            let Some(start) = Boundary::start(&pictures(), time, true, may_encode) else {
+            let Some(start) = Boundary::start(&pictures(), time, true, reencoding) else {
                 prop_assert!(time > 11 && !may_encode);
                 return Ok(());
             };

@@ -1,4 +1,7 @@
-//! Finds the segments in which a client's limits lie. No I/O.
+//! Finds the segments in which a client's limits lie, without I/O.
+//!
+//! The limits are on two clocks: a trim has positions in the recording, and an interval has dates. Each gives a [`Span`]
+//! of segments, and at each end the narrower one holds.
 
 use super::Limits;
 use crate::recordings::segments::{Entry, Segments};
@@ -102,18 +105,26 @@ impl Bounds {
         let (end_index, offset_ms) =
             (by_trim.end_index, by_trim.end_offset_ms).min((by_date.end_index, by_date.end_offset_ms));
         let is_complete = is_complete || by_trim.is_reached || by_date.is_reached;
-        let last = end_index.checked_sub(1).and_then(|index| Some((index, all.get(index)?)));
-        let near = last.filter(|(_, last)| offset_ms < last.entry.duration_ms.saturating_add(REORDER_MAX_MS));
-        let settled =
-            |(_, last): (usize, &Placed)| last.position.saturating_add(offset_ms).saturating_sub(REORDER_MAX_MS);
+        let mut end = None;
+        let mut settled_ms = None;
+        if let Some(index) = end_index.checked_sub(1)
+            && let Some(last) = all.get(index)
+            && offset_ms < last.entry.duration_ms.saturating_add(REORDER_MAX_MS)
+        {
+            if is_complete {
+                end = Some(Bound { index, offset_ms });
+            } else {
+                settled_ms = Some(last.position.saturating_add(offset_ms).saturating_sub(REORDER_MAX_MS));
+            }
+        }
         Self {
             indices: start.index..end_index,
-            start: Some(start).filter(|start| *start != Bound::default()),
-            end: near.filter(|_| is_complete).map(|(index, _)| Bound { index, offset_ms }),
+            start: (start != Bound::default()).then_some(start),
+            end,
             is_rewind: interval.to_ms.is_none() && by_date.start > by_trim.start,
             is_complete,
             ends_interval: by_date.is_reached,
-            settled_ms: near.filter(|_| !is_complete).map(settled),
+            settled_ms,
         }
     }
 }

@@ -1,4 +1,7 @@
-//! Makes the listing of a cut, with pieces in place of the segments that it changes. No I/O.
+//! Makes the listing of a cut, with pieces in place of the segments that it changes. It does no I/O.
+//!
+//! Segments of which nothing is kept are left out, and one that would lose a whole track is merged with its neighbour.
+//! Each changed group of segments becomes a [`Piece`], whose name has a fingerprint of what it keeps.
 
 use super::{
     Cut,
@@ -43,9 +46,23 @@ pub(super) struct Plan {
     pub(super) indices: Range<usize>,
     pub(super) start: Option<Side>,
     pub(super) end: Option<Side>,
-    /// Of all segments within the reach of a side.
+    /// The outlines of all segments within the reach of a side.
     pub(super) outlines: BTreeMap<usize, Arc<Outline>>,
     pub(super) is_inward: bool,
+}
+
+/// Which kinds of media some segments have.
+#[derive(Default, PartialEq, Eq)]
+struct Tracks {
+    video: bool,
+    audio: bool,
+}
+
+/// A video frame that is copied or encoded again.
+struct KeptFrame {
+    dts: i64,
+    /// It is known to be a keyframe.
+    keyframe: bool,
 }
 
 /// The segments that become one entry.
@@ -110,9 +127,9 @@ impl Plan {
 
     fn groups(&self, all: &[Placed], bounds: &Bounds) -> Vec<Group> {
         let is_kept =
-            |index: &usize| !self.outlines.contains_key(index) || self.tracks(&(*index..=*index)) != [false; 2];
-        let first = self.indices.clone().find(is_kept);
-        let Some((first, last)) = first.zip(self.indices.clone().rfind(is_kept)) else { return Vec::new() };
+            |index: &usize| !self.outlines.contains_key(index) || self.tracks(&(*index..=*index)) != Tracks::default();
+        let Some(first) = self.indices.clone().find(is_kept) else { return Vec::new() };
+        let Some(last) = self.indices.clone().rfind(is_kept) else { return Vec::new() };
         let mut groups = Vec::from_iter((first..=last).map(|index| index..=index));
         // Players that load a track on its own stall at a segment without frames.
         if self.loses_track(first) {
@@ -121,7 +138,9 @@ impl Plan {
             }
             merge(&mut groups, 0, self.start.as_ref());
         }
-        if let Some(number) = groups.len().checked_sub(2).filter(|_| self.loses_track(last)) {
+        if let Some(number) = groups.len().checked_sub(2)
+            && self.loses_track(last)
+        {
             merge(&mut groups, number, self.end.as_ref());
         }
         let end_ms = |group: &Group| all.get(*group.end()).map(|it| it.position.saturating_add(it.entry.duration_ms));
@@ -131,23 +150,25 @@ impl Plan {
 
     fn loses_track(&self, index: usize) -> bool {
         let Some(outline) = self.outlines.get(&index) else { return false };
-        self.tracks(&(index..=index)) != [!outline.pictures.is_empty(), !outline.audio.is_empty()]
+        let stored = Tracks { video: !outline.pictures.is_empty(), audio: !outline.audio.is_empty() };
+        self.tracks(&(index..=index)) != stored
     }
 
     /// Whether any video and any audio is kept.
-    fn tracks(&self, group: &Group) -> [bool; 2] {
+    fn tracks(&self, group: &Group) -> Tracks {
         let excerpt = self.excerpt(group);
         let mut audio = self.outlines.range(group.clone()).flat_map(|(_, outline)| &outline.audio);
-        [!self.video(group).is_empty(), audio.any(|span| excerpt.covers(span))]
+        Tracks { video: !self.video(group).is_empty(), audio: audio.any(|span| excerpt.covers(span)) }
     }
 
-    /// The decode time of each frame, and whether it is known to be a keyframe.
-    fn video(&self, group: &Group) -> Vec<(i64, bool)> {
+    fn video(&self, group: &Group) -> Vec<KeptFrame> {
         let excerpt = self.excerpt(group);
         let pictures = self.outlines.range(group.clone()).flat_map(|(_, outline)| &outline.pictures);
-        let copied = pictures.filter(|it| excerpt.copies(it.timing)).map(|it| (it.timing.dts, it.keyframe));
+        let copied = pictures
+            .filter(|it| excerpt.copies(it.timing))
+            .map(|it| KeptFrame { dts: it.timing.dts, keyframe: it.keyframe });
         let encoded = excerpt.encoded_runs().flat_map(|run| run.iter().enumerate());
-        copied.chain(encoded.map(|(number, timing)| (timing.dts, number == 0))).collect()
+        copied.chain(encoded.map(|(number, timing)| KeptFrame { dts: timing.dts, keyframe: number == 0 })).collect()
     }
 
     /// The boundaries that apply to these segments.
@@ -195,7 +216,10 @@ impl Plan {
         let slots = self.slots(group);
         let first = slots.iter().map(|slot| *slot.inputs.start()).min();
         let last = slots.iter().map(|slot| *slot.inputs.end()).max();
-        let inputs = first.zip(last).map(|(first, last)| names(first..=last)).unwrap_or_default();
+        let inputs = match (first, last) {
+            (Some(first), Some(last)) => names(first..=last),
+            _ => Vec::new(),
+        };
         Some(Piece { sources: names(group.clone()), excerpt, inputs })
     }
 
@@ -207,10 +231,10 @@ impl Plan {
         let excerpt = self.excerpt(group);
         let video = self.video(group);
         let stored = first.media()?.start..last.media()?.end;
-        let first_dts = video.iter().map(|(dts, _)| *dts).min().unwrap_or(i64::MAX);
+        let first_dts = video.iter().map(|frame| frame.dts).min().unwrap_or(i64::MAX);
         let start_ms = if is_first { first_dts.min(excerpt.span.start).max(stored.start) } else { stored.start };
         let end_ms = if is_last { excerpt.span.end.min(stored.end) } else { stored.end };
-        let keyframe = video.iter().filter(|(_, keyframe)| *keyframe).map(|(dts, _)| *dts).min();
+        let keyframe = video.iter().filter(|frame| frame.keyframe).map(|frame| frame.dts).min();
         // The number keeps it next to its neighbour.
         let name = if is_first { last.entry.name } else { first.entry.name };
         let mark = Mark::new(fingerprint(&excerpt, sources.len()), is_first, is_last);
@@ -237,7 +261,7 @@ fn merge(groups: &mut Vec<Group>, number: usize, side: Option<&Side>) {
     }
 }
 
-/// The same at every edge and in every release, because it becomes part of a URL.
+/// Identifies what a piece keeps. It must be equal at every edge and in every release, because it becomes part of a URL.
 fn fingerprint(Excerpt { span, copied, encoded }: &Excerpt, sources: usize) -> u32 {
     let times = encoded.iter().flat_map(|Timing { dts, pts, .. }| [*dts, *pts]);
     let words =

@@ -1,7 +1,10 @@
 //! Reads the segments around the two ends of a cut.
+//!
+//! It reads back to the keyframe before each end, and at the start also on to the next one. From the outlines of those
+//! segments, [`Boundary`] decides what is kept. Segments in MPEG-TS are only kept or left out whole.
 
 use super::{
-    boundary::{Boundary, Located},
+    boundary::{Boundary, Located, Reencoding},
     bounds::{Bound, Bounds, Placed},
     pieces::{Plan, Side},
 };
@@ -25,7 +28,7 @@ const TS_REORDER_MS: u64 = 1_000;
 const CACHE_BYTES: u64 = 8 * 1024 * 1024;
 const CACHE_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// By folder and segment. A growing recording is cut again with every segment, and must not be read again.
+/// Caches outlines by folder and segment. A growing recording is cut again with every segment, and must not be read again.
 #[derive(Debug)]
 pub(crate) struct Outlines(Cache<(String, SegmentName), Arc<Outline>>);
 
@@ -54,34 +57,43 @@ impl<'a> Survey<'a> {
         Self { reader, cache, all, bounds, plan: Plan::new(bounds.indices.clone()) }
     }
 
-    pub(super) async fn plan(mut self, can_encode: bool) -> Result<Plan, ApiError> {
-        if let Some(start) = self.bounds.start.filter(|_| !self.plan.indices.is_empty()) {
-            self.start(start, can_encode && !self.bounds.is_rewind).await?;
+    pub(super) async fn plan(mut self, reencoding: Reencoding) -> Result<Plan, ApiError> {
+        if let Some(start) = self.bounds.start
+            && !self.plan.indices.is_empty()
+        {
+            let reencoding = if self.bounds.is_rewind { Reencoding::Forbidden } else { reencoding };
+            self.start(start, reencoding).await?;
         }
-        if let Some(end) = self.bounds.end.filter(|_| !self.plan.indices.is_empty()) {
-            self.end(end, can_encode).await?;
+        if let Some(end) = self.bounds.end
+            && !self.plan.indices.is_empty()
+        {
+            self.end(end, reencoding).await?;
         }
         Ok(self.plan)
     }
 
-    async fn start(&mut self, bound: Bound, may_encode: bool) -> Result<(), ApiError> {
+    async fn start(&mut self, bound: Bound, reencoding: Reencoding) -> Result<(), ApiError> {
         let Some(time) = self.time(bound) else { return self.start_of_mpegts(bound).await };
-        if self.try_start(bound.index, time, may_encode).await? {
+        if self.try_start(bound.index, time, reencoding).await? {
             return Ok(());
         }
         self.plan.is_inward = true;
         let unread = self.plan.outlines.keys().next_back().map_or(bound.index, |last| last + 1);
         let has_keyframe = |index: &usize| self.all.get(*index).is_some_and(|it| it.entry.keyframe_ms().is_some());
         let next = (unread..self.bounds.indices.end).find(has_keyframe);
-        match next.and_then(|index| Some((index, self.time(Bound { index, offset_ms: 0 })?))) {
-            Some((index, time)) if self.try_start(index, time, false).await? => {}
-            Some(_) | None => self.plan.indices.start = self.plan.indices.end,
+        if let Some(index) = next
+            && let Some(time) = self.time(Bound { index, offset_ms: 0 })
+            && self.try_start(index, time, Reencoding::Forbidden).await?
+        {
+            return Ok(());
         }
+        // Nothing within the limits can be decoded.
+        self.plan.indices.start = self.plan.indices.end;
         Ok(())
     }
 
     /// False if playback can start only after the segments that were read.
-    async fn try_start(&mut self, index: usize, from: i64, may_encode: bool) -> Result<bool, ApiError> {
+    async fn try_start(&mut self, index: usize, from: i64, reencoding: Reencoding) -> Result<bool, ApiError> {
         let first = self.read_back(index, from).await?;
         let continues = |survey: &Self, last: usize| last + 1 < survey.bounds.indices.end && survey.joins(last + 1);
         let mut last = index;
@@ -93,8 +105,8 @@ impl<'a> Survey<'a> {
             self.read(last).await?;
         }
         let is_final = !continues(self, last) && (self.bounds.is_complete || last + 1 < self.all.len());
-        let may_encode = may_encode && self.fits_encoder(index).await?;
-        let Some(boundary) = Boundary::start(&self.pictures(first..=last), from, is_final, may_encode) else {
+        let reencoding = self.reencoding_at(index, reencoding).await?;
+        let Some(boundary) = Boundary::start(&self.pictures(first..=last), from, is_final, reencoding) else {
             return Ok(false);
         };
         self.plan.indices.start = first;
@@ -110,11 +122,11 @@ impl<'a> Survey<'a> {
         pictures.is_empty() || rest.next().is_some_and(|keyframe| rest.any(|it| it.timing.pts > keyframe.timing.pts))
     }
 
-    async fn end(&mut self, bound: Bound, may_encode: bool) -> Result<(), ApiError> {
+    async fn end(&mut self, bound: Bound, reencoding: Reencoding) -> Result<(), ApiError> {
         let Some(to) = self.time(bound) else { return self.end_of_mpegts(bound).await };
         let first = self.read_back(bound.index, to.saturating_sub(1)).await?;
-        let may_encode = may_encode && self.fits_encoder(bound.index).await?;
-        let boundary = Boundary::end(&self.pictures(first..=bound.index), to, may_encode);
+        let reencoding = self.reencoding_at(bound.index, reencoding).await?;
+        let boundary = Boundary::end(&self.pictures(first..=bound.index), to, reencoding);
         self.plan.is_inward |= boundary.is_inward;
         self.plan.end = Some(Side { index: bound.index, reach: first..=bound.index, boundary });
         Ok(())
@@ -147,14 +159,21 @@ impl<'a> Survey<'a> {
         Ok(outline)
     }
 
-    /// `None` without video.
+    /// The width and height of a segment's video. `None` without video.
     async fn size(&self, index: usize) -> Result<Option<(u16, u16)>, ApiError> {
         let init = self.reader.init(self.name(index)?.init().ok_or(DAMAGED)?).await?;
         Ok(init.tracks.video.and_then(|track| track.format.dimensions))
     }
 
-    async fn fits_encoder(&self, index: usize) -> Result<bool, ApiError> {
-        Ok(self.size(index).await?.is_some_and(|(width, height)| u32::from(width) * u32::from(height) <= PIXELS_MAX))
+    /// Narrows `wanted` to video that fits the encoder.
+    async fn reencoding_at(&self, index: usize, wanted: Reencoding) -> Result<Reencoding, ApiError> {
+        if wanted == Reencoding::Allowed
+            && let Some((width, height)) = self.size(index).await?
+            && u32::from(width) * u32::from(height) <= PIXELS_MAX
+        {
+            return Ok(Reencoding::Allowed);
+        }
+        Ok(Reencoding::Forbidden)
     }
 
     fn name(&self, index: usize) -> Result<SegmentName, ApiError> {
