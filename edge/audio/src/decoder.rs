@@ -50,7 +50,8 @@ enum Format {
 
 impl Format {
     fn decoder(self) -> Option<Box<dyn AudioDecoder>> {
-        let (mut parameters, options) = (AudioCodecParameters::new(), AudioDecoderOptions::default());
+        let mut parameters = AudioCodecParameters::new();
+        let options = AudioDecoderOptions::default();
         Some(match self {
             Self::Aac(config) => {
                 let parameters = parameters.for_codec(CODEC_ID_AAC).with_extra_data(config.into());
@@ -97,7 +98,8 @@ impl Decoder {
 
     /// Decodes the parts of a frame and adds them up. A decoder that fails is dropped, because its state may be inconsistent.
     fn mix<'a>(&mut self, parts: impl IntoIterator<Item = (Format, &'a [u8], f32)>) -> Option<()> {
-        let (mut previous, mut sample_rate) = (std::mem::take(&mut self.decoders).into_iter(), None);
+        let mut previous = std::mem::take(&mut self.decoders).into_iter();
+        let mut sample_rate = None;
         self.mixed.clear();
         for (format, data, gain) in parts {
             let mut decoder = match previous.next() {

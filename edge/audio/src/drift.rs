@@ -39,7 +39,8 @@ impl Drift {
             return Some(Correction::Jump(error));
         }
         let window = self.0.get_or_insert(Window { start: time, least: error, greatest: error });
-        (window.least, window.greatest) = (window.least.min(error), window.greatest.max(error));
+        window.least = window.least.min(error);
+        window.greatest = window.greatest.max(error);
         let Window { least, greatest, .. } = self.0.take_if(|window| (time - window.start).abs() >= WINDOW)?;
         let lasting = MediaTime::ZERO.clamp(least, greatest);
         if lasting.abs() >= GAP_MIN {
@@ -56,7 +57,8 @@ mod tests {
 
     /// The corrections for frames 20 ms apart with these errors in milliseconds.
     fn corrections(errors: impl IntoIterator<Item = i64>) -> Vec<Correction> {
-        let (mut drift, ms) = (Drift::default(), MediaTime::from_millis);
+        let mut drift = Drift::default();
+        let ms = MediaTime::from_millis;
         (0..).zip(errors).filter_map(|(index, error)| drift.observe(ms(index * 20), ms(error))).collect()
     }
 

@@ -22,7 +22,8 @@ impl Resampler {
         if self.current.as_ref().is_none_or(|(current, _)| *current != format) {
             let filter = SincInterpolationParameters::new(FILTER_LEN, WindowFunction::Blackman2)
                 .interpolation(SincInterpolationType::Linear);
-            let (ratio, range) = (f64::from(SAMPLE_RATE) / f64::from(rate), 1.0 + 2.0 * STRETCH_MAX);
+            let ratio = f64::from(SAMPLE_RATE) / f64::from(rate);
+            let range = 1.0 + 2.0 * STRETCH_MAX;
             let resampler = Async::new_sinc(ratio, range, &filter, len, CHANNELS, FixedAsync::Input).map_err(failed)?;
             self.current = Some((format, resampler));
         }

@@ -31,8 +31,10 @@ struct Heard {
 }
 
 fn convert(tags: impl IntoIterator<Item = Tag>) -> Heard {
-    let (mut demuxer, mut converter) = (Demuxer::default(), OpusConverter::new().expect("valid settings"));
-    let (mut packets, mut undecodable) = (Vec::new(), 0);
+    let mut demuxer = Demuxer::default();
+    let mut converter = OpusConverter::new().expect("valid settings");
+    let mut packets = Vec::new();
+    let mut undecodable = 0;
     for frame in tags.into_iter().filter_map(|tag| demuxer.push(tag)) {
         match converter.push(&frame, &mut packets) {
             Err(Error::Undecodable) => undecodable += 1,
@@ -40,7 +42,8 @@ fn convert(tags: impl IntoIterator<Item = Tag>) -> Heard {
         }
     }
     let mut decoder = opus::Decoder::new(48_000, opus::Channels::Stereo).expect("valid settings");
-    let (mut samples, mut decoded) = (vec![[0.0; 2]; 8 * 48_000], [0.0; 2 * 960]);
+    let mut samples = vec![[0.0; 2]; 8 * 48_000];
+    let mut decoded = [0.0; 2 * 960];
     for Packet { time, data } in &packets {
         assert_eq!(decoder.decode_float(data, &mut decoded, false).ok(), Some(960));
         let start = usize::try_from(time.ticks(48_000)).expect("the signal starts late enough");
@@ -153,7 +156,9 @@ fn a_drifting_clock_is_followed_without_a_gap() {
         .cycle()
         .zip(0..3_000)
         .map(|(tag, index)| Tag { timestamp: 1_000 + index * 64 / 3, ..tag.clone() });
-    let (mut demuxer, mut converter, mut packets) = (Demuxer::default(), OpusConverter::new().unwrap(), Vec::new());
+    let mut demuxer = Demuxer::default();
+    let mut converter = OpusConverter::new().unwrap();
+    let mut packets = Vec::new();
     let mut end = 0;
     for frame in tags[..1].iter().cloned().chain(frames.map(stretch)).filter_map(|tag| demuxer.push(tag)) {
         converter.push(&frame, &mut packets).unwrap();
