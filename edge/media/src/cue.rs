@@ -98,7 +98,9 @@ impl Cue {
     /// Takes a record from the front of `input`. `None` if it is truncated or invalid.
     pub fn read(input: &mut Bytes) -> Option<Self> {
         let split = |len: usize, input: &mut Bytes| (len <= input.len().min(DATA_LEN_MAX)).then(|| input.split_to(len));
-        let (id, kind, duration_ms) = (input.try_get_u64().ok()?, input.try_get_u8().ok()?, input.try_get_u32().ok()?);
+        let id = input.try_get_u64().ok()?;
+        let kind = input.try_get_u8().ok()?;
+        let duration_ms = input.try_get_u32().ok()?;
         let language = Language::parse(str::from_utf8(&split(input.try_get_u8().ok()?.into(), input)?).ok()?);
         let data = split(input.try_get_u16().ok()?.into(), input)?;
         Some(Self { id, kind: *CueKind::ALL.get(usize::from(kind))?, language, duration_ms, data })

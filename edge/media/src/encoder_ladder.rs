@@ -69,7 +69,8 @@ impl EncoderLadder {
         self.rungs.values_mut().for_each(|rung| rung.name = None);
         let mut smaller: Vec<_> = self.rungs.values_mut().filter(|rung| area(rung) < main).collect();
         smaller.sort_by_key(|rung| std::cmp::Reverse(area(rung)));
-        let (mut position, mut remaining) = (0, smaller.len());
+        let mut position = 0;
+        let mut remaining = smaller.len();
         for rung in smaller {
             let nearest = nearest_rendition(rung.size) as usize;
             // Each of the remaining tracks needs a name after this one.

@@ -39,10 +39,13 @@ impl GapFiller {
         let (Some(previous), Some((silence, duration))) = (self.previous.replace(frame.dts), &self.silence) else {
             return Vec::new();
         };
-        let (step, duration) = (frame.dts - previous, *duration);
+        let step = frame.dts - previous;
+        let duration = *duration;
         self.missing =
             Some(self.missing + step - duration).filter(|missing| missing.abs() <= GAP_MAX).unwrap_or_default();
-        let (mut frames, mut offset, is_gap) = (Vec::new(), duration, self.missing >= GAP_MIN);
+        let mut frames = Vec::new();
+        let mut offset = duration;
+        let is_gap = self.missing >= GAP_MIN;
         // Timestamps may be rounded to milliseconds.
         while is_gap && self.missing.min(step - offset) + ms(1) >= duration {
             frames.push(frame.with_data(silence.clone()).at(previous + offset));

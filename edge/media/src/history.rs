@@ -85,8 +85,8 @@ mod tests {
 
     #[test]
     fn a_feed_is_compared_only_after_its_first_keyframe() {
-        let (mut history, track) =
-            (History::new(Budget::new(1 << 20).share(1 << 20)), Track::new(TrackId::VIDEO, Codec::H264, ""));
+        let mut history = History::new(Budget::new(1 << 20).share(1 << 20));
+        let track = Track::new(TrackId::VIDEO, Codec::H264, "");
         let marked = [(0, 0x41), (40, 0x41), (80, 0x65), (120, 0x41)].map(|(at, header)| {
             let frame = Frame::new(&track, (ms(at), ms(at)), header == 0x65, vec![0, 0, 0, 2, header, 0x80]);
             history.push(frame.clone());

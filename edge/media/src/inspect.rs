@@ -126,7 +126,8 @@ impl Inspector {
     /// Inspects a normalized frame, if it is of a main track.
     pub fn push(&mut self, now: Duration, frame: &Frame) {
         let Some(format) = frame.format().filter(|_| frame.track.is_main()) else { return };
-        let (codec, data) = (format.codec, frame.data());
+        let codec = format.codec;
+        let data = frame.data();
         if self.configs[frame.kind()] != format.config {
             self.configs[frame.kind()] = format.config.clone();
             if codec == Codec::Aac {
@@ -244,7 +245,8 @@ impl Inspector {
 
     /// The track that has had no frame for a while, although the other one has.
     pub(crate) fn stopped_track(&self) -> Option<TrackKind> {
-        let (audio, video) = (self.audio.as_ref()?.received_at, self.video.as_ref()?.received_at);
+        let audio = self.audio.as_ref()?.received_at;
+        let video = self.video.as_ref()?.received_at;
         (audio.abs_diff(video) >= STOPPED_TRACK_TIMEOUT).then_some(if audio < video {
             TrackKind::Audio
         } else {
@@ -271,7 +273,8 @@ impl Inspector {
             }
         };
         let track = track.get_or_insert_with(|| Track { codec, rate: RateMeter::default(), received_at: now });
-        (track.codec, track.received_at) = (codec, now);
+        track.codec = codec;
+        track.received_at = now;
         track.rate.add(timestamp, bytes);
     }
 

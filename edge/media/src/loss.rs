@@ -109,7 +109,9 @@ impl Track {
         let end = self.settled + self.frames.range(self.settled..).take_while(|frame| frame.time <= time).count();
         while let Some(frame) = self.pending().filter(|_| self.settled < end) {
             if self.settled + 1 == end || Some(frame.time) <= self.position {
-                (self.missing, self.packaged_at, self.surplus) = (None, Some(frame.arrival), MediaTime::ZERO);
+                self.missing = None;
+                self.packaged_at = Some(frame.arrival);
+                self.surplus = MediaTime::ZERO;
                 self.settled += 1;
             } else {
                 self.lose(kind, frame);
@@ -170,9 +172,11 @@ impl LossDetector {
     pub(crate) fn sent(&mut self, now: Duration, kind: TrackKind, codec: Codec, time: MediaTime, data: &[u8]) {
         let newest = self.tracks.audio.newest.max(self.tracks.video.newest);
         if newest.is_some_and(|(newest, _)| time - newest > TOLERANCE) {
-            (self.tracks.audio.is_paused, self.tracks.video.is_paused) = (true, true);
+            self.tracks.audio.is_paused = true;
+            self.tracks.video.is_paused = true;
         }
-        let (track, fingerprint) = (&mut self.tracks[kind], fingerprint(data));
+        let track = &mut self.tracks[kind];
+        let fingerprint = fingerprint(data);
         if let Some(frame) = track.frames.back_mut().filter(|frame| frame.time >= time) {
             frame.fingerprint = fingerprint;
             return;
@@ -182,8 +186,8 @@ impl LossDetector {
         let before = track.newest.and_then(|(_, step)| step);
         let duration = step.zip(before).map(|(step, before)| if step - before > before { before } else { step });
         let duration = duration.filter(|duration| codec != Codec::Opus || *duration <= OPUS_PACKET_MAX);
-        (track.newest, track.is_converted) =
-            (Some((time, step)), !matches!(codec, Codec::H264 | Codec::Aac | Codec::Mp3));
+        track.newest = Some((time, step));
+        track.is_converted = !matches!(codec, Codec::H264 | Codec::Aac | Codec::Mp3);
         let resumes = std::mem::take(&mut track.is_paused);
         if track.frames.len() == track.frames.capacity() {
             track.frames.reserve_exact(FRAMES_GROWTH);
@@ -202,7 +206,9 @@ impl LossDetector {
     pub fn skip(&mut self) {
         for kind in TrackKind::ALL {
             let track = &mut self.tracks[kind];
-            (track.settled, track.missing, track.holes) = (track.frames.len(), None, Vec::new());
+            track.settled = track.frames.len();
+            track.missing = None;
+            track.holes = Vec::new();
         }
     }
 
@@ -210,7 +216,8 @@ impl LossDetector {
     pub fn align(&mut self, end: MediaTime) {
         if let (None, Some((newest, _))) = (self.offset, self.tracks.audio.newest.max(self.tracks.video.newest)) {
             let first = self.pending().map(|frame| frame.time).min().unwrap_or(newest);
-            (self.offset, self.start) = (Some(end - newest), Some(first + end - newest));
+            self.offset = Some(end - newest);
+            self.start = Some(first + end - newest);
         }
     }
 
@@ -245,7 +252,8 @@ impl LossDetector {
         if self.offset.is_none() {
             self.offset = self.pending().map(|frame| frame.time).min().map(|first| sample.time - first);
         }
-        let (offset, track) = (self.offset.as_mut()?, &mut self.tracks[sample.track]);
+        let offset = self.offset.as_mut()?;
+        let track = &mut self.tracks[sample.track];
         let expected = sample.time - *offset - track.skew.unwrap_or_default();
         if let Some(frame) = track.identify(sample, expected) {
             track.identified = Some(frame.time);
@@ -333,9 +341,11 @@ mod tests {
 
     #[test]
     fn a_frame_of_the_previous_loop_is_no_match() {
-        let (mut detector, track) = (LossDetector::default(), TrackKind::Audio);
+        let mut detector = LossDetector::default();
+        let track = TrackKind::Audio;
         for number in 0..600_u32 {
-            let (now, data) = (Duration::from_millis(100) * number, (number % 200).to_be_bytes());
+            let now = Duration::from_millis(100) * number;
+            let data = (number % 200).to_be_bytes();
             // Where a loop overlaps the next, two frames share a timestamp and only one is remembered.
             detector.sent(now, track, Codec::Aac, now.into(), if number == 200 { b"next" } else { &data });
             detector.packaged(&[Packaged {

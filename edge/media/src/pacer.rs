@@ -72,11 +72,13 @@ impl Pacer {
 
     /// Takes a frame from the timeline. Further video tracks follow the pace, but do not set it.
     pub fn push(&mut self, now: Duration, frame: Frame) {
-        let (now, dts) = (MediaTime::from(now), frame.dts);
+        let now = MediaTime::from(now);
+        let dts = frame.dts;
         if frame.track.is_main() || frame.kind() == TrackKind::Audio {
             self.started[frame.kind()] |= frame.track.is_main();
             if now - self.period_start >= PERIOD {
-                (self.lateness, self.period_start) = ([self.lateness[1], None], now);
+                self.lateness = [self.lateness[1], None];
+                self.period_start = now;
             }
             self.lateness[1] = self.lateness[1].max(Some(now - dts - self.tolerance));
         }
@@ -133,7 +135,8 @@ mod tests {
 
     /// Sends video every 40 ms and audio every 20 ms for 10 s. Returns each frame's timestamp and when it left.
     fn pace(arrival: impl Fn(TrackKind, u32) -> u32) -> Vec<(u32, u32)> {
-        let (mut pacer, mut left) = (Pacer::default(), Vec::new());
+        let mut pacer = Pacer::default();
+        let mut left = Vec::new();
         pacer.expect([true; 2].into());
         for now in (0..12_000).step_by(10) {
             let time = Duration::from_millis(now.into());
@@ -165,7 +168,8 @@ mod tests {
 
     #[test]
     fn track_that_never_starts_costs_one_hold() {
-        let (mut pacer, frame) = (Pacer::default(), sample(TrackId::AUDIO, ms(0)));
+        let mut pacer = Pacer::default();
+        let frame = sample(TrackId::AUDIO, ms(0));
         pacer.expect([true; 2].into());
         pacer.push(Duration::ZERO, frame.clone());
         assert_eq!([999, 1_000].map(|now| pacer.pop(Duration::from_millis(now))), [None, Some(frame)]);

@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn decode_timestamps_increase_and_presentation_order_is_kept_once_the_depth_is_known() {
         for gop in [&[0, 1, 2, 3][..], &[3, 1, 2, 6, 4, 5], &[4, 2, 1, 3, 8, 6, 5, 7]] {
-            let (mut times, len) = (DecodeTimes::default(), i64::try_from(gop.len()).unwrap());
+            let mut times = DecodeTimes::default();
+            let len = i64::try_from(gop.len()).unwrap();
             let input: Vec<_> =
                 (0..5).flat_map(|round| gop.iter().map(move |frame| ms(40 * (round * len + frame)))).collect();
             let output: Vec<_> = input.iter().map(|pts| times.next(*pts)).collect();

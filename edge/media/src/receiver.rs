@@ -206,7 +206,8 @@ impl Receiver {
 
     /// Writes a frame of a slate. The source then continues after it, from its next keyframe.
     pub fn insert(&mut self, now: Duration, frame: Frame, buffer: &mut Buffer) {
-        (self.is_interrupted, self.written_at) = (true, Some(now));
+        self.is_interrupted = true;
+        self.written_at = Some(now);
         buffer.push(frame);
     }
 
@@ -227,7 +228,8 @@ impl Receiver {
         let splice = splicer.poll(now, buffer, live);
         self.dropped.before_keyframe += splicer.take_discarded().len() as u64;
         let Some(splice) = splice else { return };
-        (self.splicer, self.mapping) = (None, splice.mapping);
+        self.splicer = None;
+        self.mapping = splice.mapping;
         self.repeated = buffer.track_ends().collect();
         buffer.evict();
         splice.frames.into_iter().for_each(|frame| self.write(now, frame, buffer));

@@ -158,7 +158,8 @@ impl Controller {
             return None;
         }
         let current = self.target(choices)?;
-        let (timing, is_lossy) = (report.timing, report.is_lossy());
+        let timing = report.timing;
+        let is_lossy = report.is_lossy();
         let queue = timing.map(|timing| timing.queue);
         let previous = std::mem::replace(&mut self.queue, queue);
         let is_growing = queue.zip(previous).is_some_and(|(queue, previous)| queue > QUEUE_MAX && queue > previous);
@@ -186,7 +187,8 @@ impl Controller {
             match queue {
                 Some(queue) if queue > QUEUE_MAX => {}
                 Some(queue) => {
-                    let (rate, goal) = (current.rate.max(PROBE_RATE_MIN), next.rate * PROBE_PERCENT / 100);
+                    let rate = current.rate.max(PROBE_RATE_MIN);
+                    let goal = next.rate * PROBE_PERCENT / 100;
                     let probe = Probe {
                         rendition: next.name,
                         rate,
@@ -198,7 +200,11 @@ impl Controller {
                     self.advance_probe(now, probe);
                 }
                 // Without transport-wide feedback a probe cannot be judged, so the viewer tries the rendition itself.
-                None => (self.ceiling, self.raised_at, self.probe_at) = (next.name, Some(now), now + TRIAL_DURATION),
+                None => {
+                    self.ceiling = next.name;
+                    self.raised_at = Some(now);
+                    self.probe_at = now + TRIAL_DURATION;
+                }
             }
         }
         None
@@ -214,13 +220,13 @@ impl Controller {
     /// Raises the probe's rate towards its goal, and steps up once the goal has held.
     fn advance_probe(&mut self, now: Duration, probe: Probe) {
         if probe.held + 1 >= PROBE_REPORTS {
-            (self.probe, self.probe_interval) = (None, PROBE_INTERVAL_MIN);
-            (self.ceiling, self.raised_at) = (probe.rendition, Some(now));
+            self.probe = None;
+            self.probe_interval = PROBE_INTERVAL_MIN;
+            self.ceiling = probe.rendition;
+            self.raised_at = Some(now);
         } else {
-            let (rate, held) = (
-                probe.goal.min(probe.rate * PROBE_GROWTH_PERCENT / 100),
-                probe.held + u32::from(probe.rate >= probe.goal),
-            );
+            let rate = probe.goal.min(probe.rate * PROBE_GROWTH_PERCENT / 100);
+            let held = probe.held + u32::from(probe.rate >= probe.goal);
             self.probe = Some(Probe { rate, held, until: now + PROBE_TIMEOUT, ..probe });
         }
     }
@@ -238,7 +244,9 @@ impl Controller {
         self.probe_at = self.probe_at.max(now + wait);
         let mut below = choices.iter().filter(|choice| choice.name > current.name);
         let next = below.clone().find(|choice| choice.rate * 100 <= arrived * USABLE_PERCENT).or(below.next_back())?;
-        (self.ceiling, self.congested_reports, self.queue) = (next.name, 0, None);
+        self.ceiling = next.name;
+        self.congested_reports = 0;
+        self.queue = None;
         Some(Congestion { pause: arrived * 100 < current.rate * PAUSE_BELOW_PERCENT })
     }
 }

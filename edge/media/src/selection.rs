@@ -97,7 +97,8 @@ impl Selector {
         let [source, own] = &mut self.catalogs;
         let is_overdue = frame.dts - *self.first.get_or_insert(frame.dts) >= CHOICE_TIMEOUT;
         if !Arc::ptr_eq(source, &frame.payload.catalog) || (is_overdue && self.audio.is_none()) {
-            (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
+            *source = frame.payload.catalog.clone();
+            *own = frame.payload.catalog.clone();
             self.audio = choice.resolve(source);
             if self.audio.is_none() && is_overdue {
                 self.audio = Some(TrackId::AUDIO);
@@ -115,7 +116,8 @@ impl Selector {
         }
         let mut frame = frame.clone();
         if is_audio {
-            (frame.track, self.newest_audio) = (TrackId::AUDIO, Some(frame.dts));
+            frame.track = TrackId::AUDIO;
+            self.newest_audio = Some(frame.dts);
         }
         frame.payload.catalog = own.clone();
         Some(frame)
@@ -138,7 +140,8 @@ mod tests {
         {
             let mut selector =
                 Selector::new(Selection::Program { audio: AudioChoice::parse(choice).unwrap(), renditions: false });
-            let (mut cataloger, mut heard) = (Cataloger::default(), Vec::new());
+            let mut cataloger = Cataloger::default();
+            let mut heard = Vec::new();
             for at in (0..20).map(|second| ms(second * 1_000)) {
                 for track in tracks.iter().filter(|track| track.id.is_main() || (ms(1_000)..ms(4_000)).contains(&at)) {
                     let frame = cataloger.attach(Frame::new(track, (at, at), false, track.config.clone()));

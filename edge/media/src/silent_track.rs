@@ -27,8 +27,8 @@ pub struct SilentTrack {
 impl SilentTrack {
     /// `newest_audio` is the timestamp of audio that is already buffered. A track that merely starts late then needs no change of format.
     pub fn new(newest_audio: Option<MediaTime>) -> Option<Self> {
-        let (config, track) =
-            (AudioConfig::from_aac(&PLAIN_AAC)?, Track::new(TrackId::AUDIO, Codec::Aac, PLAIN_AAC.to_vec()));
+        let config = AudioConfig::from_aac(&PLAIN_AAC)?;
+        let track = Track::new(TrackId::AUDIO, Codec::Aac, PLAIN_AAC.to_vec());
         let silence = Frame::audio(&track, ms(0), config.silent_aac_frame()?);
         let (run, newest_silence, catalogs) = Default::default();
         Some(Self { silence, sample_rate: config.sample_rate, run, newest_silence, newest_audio, catalogs })
@@ -49,7 +49,8 @@ impl SilentTrack {
         }
         let [original, extended] = &mut self.catalogs;
         if !Arc::ptr_eq(original, catalog) {
-            (*original, *extended) = (catalog.clone(), catalog.clone());
+            *original = catalog.clone();
+            *extended = catalog.clone();
             self.silence.format().into_iter().for_each(|track| Arc::make_mut(extended).insert(track.clone()));
         }
         let mut emit = |mut frame: Frame| {
@@ -84,7 +85,9 @@ mod tests {
     }
 
     fn audio_times(buffered: Option<MediaTime>, tags: impl IntoIterator<Item = Tag>) -> Vec<i64> {
-        let (mut track, mut demuxer, mut times) = (SilentTrack::new(buffered).unwrap(), Demuxer::default(), Vec::new());
+        let mut track = SilentTrack::new(buffered).unwrap();
+        let mut demuxer = Demuxer::default();
+        let mut times = Vec::new();
         for frame in tags.into_iter().filter_map(|tag| demuxer.push(tag)) {
             track.push(&frame, |frame| times.extend((frame.kind() == TrackKind::Audio).then_some(frame.dts.millis())));
         }

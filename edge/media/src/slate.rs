@@ -34,7 +34,8 @@ impl VideoFormat {
         let last = video().next_back()?;
         let record = &last.format().filter(|format| format.codec == Codec::H264)?.config;
         let sps = DecoderConfig::parse(record)?.video()?;
-        let (steps, span_ms) = (video().count() as u64 - 1, (last.dts - video().next()?.dts).millis().unsigned_abs());
+        let steps = video().count() as u64 - 1;
+        let span_ms = (last.dts - video().next()?.dts).millis().unsigned_abs();
         let frame_rate = (steps * 1_000 + span_ms / 2).checked_div(span_ms).and_then(|rate| u32::try_from(rate).ok());
         Some(Self {
             width: sps.width,
@@ -53,10 +54,8 @@ impl VideoFormat {
             "format=rgb24,scale={shown}:{height}:force_original_aspect_ratio=decrease,format=rgb24,pad={shown}:{height}:-1:-1,\
              scale={width}:{height},setsar={x}/{y},format=yuv420p,loop=-1:1,settb=1/1000,setpts=N*1000/{frame_rate}"
         );
-        let (codec, profile) = (
-            encode(encoder, crate::transcode::Preset::default(), VIDEO_KBPS_MAX, frame_rate, 1),
-            if is_baseline { "-profile:v baseline" } else { "" },
-        );
+        let codec = encode(encoder, crate::transcode::Preset::default(), VIDEO_KBPS_MAX, frame_rate, 1);
+        let profile = if is_baseline { "-profile:v baseline" } else { "" };
         let all = format!(
             "-vf {filter} -frames:v {frame_rate} {codec} {profile} -g {frame_rate} -flvflags no_metadata -f flv pipe:1"
         );
@@ -109,8 +108,8 @@ impl Slate {
     /// `video` is what ffmpeg made with [`VideoFormat::arguments`]. `None` if the format has video and that has none.
     pub fn new(format: &Format, video: Vec<Frame>) -> Option<Self> {
         let silence = format.audio.iter().flat_map(|own| [&own[..], &PLAIN_AAC]).find_map(|config| {
-            let (parsed, track) =
-                (AudioConfig::from_aac(config)?, Track::new(TrackId::AUDIO, Codec::Aac, config.to_vec()));
+            let parsed = AudioConfig::from_aac(config)?;
+            let track = Track::new(TrackId::AUDIO, Codec::Aac, config.to_vec());
             Some((Frame::audio(&track, ms(0), parsed.silent_aac_frame()?), parsed.sample_rate))
         });
         let mut cataloger = Cataloger::default();

@@ -88,7 +88,8 @@ pub struct Source<N = Instance> {
 impl<N: Clone + PartialEq> Source<N> {
     /// A stream to be pulled from wherever it is.
     pub const fn pull() -> Self {
-        let (direction, state) = (Direction::Pull, State::Idle);
+        let direction = Direction::Pull;
+        let state = State::Idle;
         Self { direction, state, node: None, connected_at: None, search: None, backoff: BACKOFF_MIN }
     }
 
@@ -108,7 +109,9 @@ impl<N: Clone + PartialEq> Source<N> {
 
     /// `node` has accepted a connection, which replaces the previous one.
     pub fn connected(&mut self, now: Duration, node: N) {
-        (self.node, self.connected_at, self.search) = (Some(node), Some(now), None);
+        self.node = Some(node);
+        self.connected_at = Some(now);
+        self.search = None;
         if let Direction::Push { not_before } = &mut self.direction {
             *not_before = [not_before[1], now + FAILOVER_WINDOW];
         }
@@ -140,7 +143,8 @@ impl<N: Clone + PartialEq> Source<N> {
             Direction::Push { not_before: [at, _] } if now < at => return (State::FailingOver, Action::Wait(Some(at))),
             Direction::Push { .. } if is_expired => return (State::Ended, Action::End),
             Direction::Pull if candidates.is_empty() => {
-                (self.search, self.backoff) = (None, BACKOFF_MIN);
+                self.search = None;
+                self.backoff = BACKOFF_MIN;
                 return (State::AwaitingPublisher, Action::Wait(None));
             }
             Direction::Push { .. } | Direction::Pull => {}

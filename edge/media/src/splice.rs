@@ -143,7 +143,8 @@ impl<P: Payload + Clone> Splicer<P> {
     ///
     /// `live` is the timestamp that the stream would have reached by `now`, or `None` if it has not started.
     pub(crate) fn poll(&mut self, now: Duration, buffer: &Buffer<P>, live: Option<MediaTime>) -> Option<Splice<P>> {
-        let (arrivals, track) = (self.arrivals?, self.leading_track(buffer)?);
+        let arrivals = self.arrivals?;
+        let track = self.leading_track(buffer)?;
         let Some(live) = live else {
             self.seek_entry_point(track)?;
             return Some(self.finish(Mapping::default(), None));
@@ -161,8 +162,8 @@ impl<P: Payload + Clone> Splicer<P> {
             let error_max = if strict { LATENESS_MAX } else { ESTIMATE_ERROR_MAX };
             let plausible = (overlap.offset() - estimate).abs() <= error_max || self.repetition == Repetition::Expected;
             if (certain && (overlap.caught_up || self.is_full())) || (settled && plausible) {
-                let (mapping, common) =
-                    (Mapping::shift(overlap.offset()), (overlap.known.clone(), overlap.new.clone()));
+                let mapping = Mapping::shift(overlap.offset());
+                let common = (overlap.known.clone(), overlap.new.clone());
                 return Some(self.finish(mapping, Some(common)));
             }
             // The burst has stalled, or else an encoder is playing the same file again.
@@ -187,14 +188,17 @@ impl<P: Payload + Clone> Splicer<P> {
         let estimate = cached.last()?.dts - self.held().next_back()?.dts;
         let overlap = overlap::find(cached.iter(), self.held(), estimate)
             .filter(|overlap| overlap.caught_up || (overlap.offset() - estimate).abs() <= CACHE_LEAD_MAX)?;
-        let (mapping, known, new) = (Mapping::shift(overlap.offset()), overlap.known.clone(), overlap.new.clone());
+        let mapping = Mapping::shift(overlap.offset());
+        let known = overlap.known.clone();
+        let new = overlap.new.clone();
         self.held.retain(|(frame, _)| frame.dts >= new.dts);
         Some(self.finish(mapping, Some((known, new))))
     }
 
     /// The track that decides. Video is preferred, because silent audio frames are all equal and nodes transcode audio separately.
     fn leading_track(&self, buffer: &Buffer<P>) -> Option<TrackKind> {
-        let (first, last) = (self.held().next()?, self.held().next_back()?);
+        let first = self.held().next()?;
+        let last = self.held().next_back()?;
         let has = |track| self.held().any(|frame| frame.track == TrackId::main(track));
         if self.playout == Playout::RealTime || !buffer.has_video() {
             return Some(if has(TrackKind::Audio) { TrackKind::Audio } else { TrackKind::Video });
@@ -238,7 +242,8 @@ impl<P: Payload + Clone> Splicer<P> {
     fn append(&mut self, buffer: &Buffer<P>, track: TrackKind) -> Option<MediaTime> {
         let decoded = buffer.end()? - self.seek_entry_point(track)?;
         let video_pts = |frame: &Frame<P>| (frame.track == TrackId::VIDEO).then_some(frame.pts);
-        let (last, first) = (buffer.frames_from(0).filter_map(video_pts).max(), self.held().find_map(video_pts));
+        let last = buffer.frames_from(0).filter_map(video_pts).max();
+        let first = self.held().find_map(video_pts);
         let offset = match (last, first) {
             (Some(last), Some(first)) => decoded.max(last - first),
             _ => decoded,
@@ -258,7 +263,8 @@ impl<P: Payload + Clone> Splicer<P> {
         let keyframe = self.held().rfind(|frame| frame.keyframe)?.dts;
         self.discard(self.held().take_while(|frame| frame.dts != keyframe).count());
         let due = self.held.iter().rev().map(|(frame, arrival)| (frame.dts, *arrival - arrivals.least_transit));
-        let (mut fast_forwarded, mut next) = (due.collect::<BTreeMap<_, _>>(), None);
+        let mut fast_forwarded = due.collect::<BTreeMap<_, _>>();
+        let mut next = None;
         for (dts, moved) in fast_forwarded.iter_mut().rev() {
             let wanted = if *moved - *dts > LATENESS_MAX { *moved } else { *dts };
             *moved = next.map_or(*dts, |next| wanted.min(next - STEP_MIN));

@@ -45,7 +45,8 @@ mod tests {
 
     /// When the last of 60 s of frames is read, in milliseconds. `sent` is when each is available.
     fn duration(sent: impl Fn(u64) -> u64) -> u128 {
-        let (mut throttle, mut now) = (Throttle::default(), Duration::ZERO);
+        let mut throttle = Throttle::default();
+        let mut now = Duration::ZERO;
         for time in (0..=60_000).step_by(40) {
             now = now.max(Duration::from_millis(sent(time)));
             now += throttle.delay(now, ms(time.cast_signed()));

@@ -151,7 +151,8 @@ impl Timeline {
     /// Announces frames whose clock is unrelated to the earlier ones. They will follow as closely as possible without overlap in any track.
     pub fn append(&mut self, frames: impl IntoIterator<Item = (TrackKind, MediaTime)>) {
         // An empty timeline starts late enough for a track that lags.
-        let (end, mut first) = (self.end().unwrap_or(SKEW_MAX), None);
+        let end = self.end().unwrap_or(SKEW_MAX);
+        let mut first = None;
         let offsets = frames.into_iter().filter_map(|(track, timestamp)| {
             let first = *first.get_or_insert(timestamp);
             let timestamp = timestamp.unwrap_near(first, self.transport.period(track));
@@ -159,9 +160,11 @@ impl Timeline {
             ((timestamp - first).abs() <= SKEW_MAX).then(|| own_end.unwrap_or(end) - timestamp)
         });
         let Some(offset) = offsets.max() else { return };
-        (self.offset, self.independent) = (Some(offset), false);
+        self.offset = Some(offset);
+        self.independent = false;
         for previous in [&mut self.tracks.audio, &mut self.tracks.video].into_iter().flatten() {
-            (previous.offset, previous.generation) = (offset, self.jumps);
+            previous.offset = offset;
+            previous.generation = self.jumps;
         }
     }
 
@@ -216,7 +219,8 @@ impl Timeline {
     }
 
     fn choose_by_arrival(&self, previous: &Previous, now: Duration, track: TrackKind, timestamp: MediaTime) -> Choice {
-        let (tolerance, kept) = (self.transport.tolerance(), self.peek(track, timestamp));
+        let tolerance = self.transport.tolerance();
+        let kept = self.peek(track, timestamp);
         let expected = previous.mapped + previous.elapsed(now).max(STEP_MIN);
         let continuous = previous.mapped - kept <= tolerance.backward && (kept - expected).abs() <= tolerance.gap;
         if continuous { Choice::Keep } else { Choice::Rebase(expected) }
@@ -237,7 +241,8 @@ impl Timeline {
             other.follows = other.generation == previous.generation;
             tolerance.backward = MediaTime::ZERO;
         }
-        let (kept, adopted) = (self.peek(track, timestamp), self.with_newest_offset(track, timestamp));
+        let kept = self.peek(track, timestamp);
+        let adopted = self.with_newest_offset(track, timestamp);
         let newest = self.newest().unwrap_or(previous.mapped);
         if previous.follows && adopted.is_some_and(|adopted| (adopted - newest).abs() <= PAUSE) {
             return Choice::Adopt;
@@ -274,9 +279,11 @@ impl Timeline {
                 (target, self.jumps)
             }
         };
-        let (mut earliest, mut duration) = (MediaTime::ZERO, None);
+        let mut earliest = MediaTime::ZERO;
+        let mut duration = None;
         if let Some(previous) = previous {
-            let (step, frame_max) = (unclamped - previous.unclamped, self.transport.tolerance().frame);
+            let step = unclamped - previous.unclamped;
+            let frame_max = self.transport.tolerance().frame;
             // Messages with equal timestamps are parts of one frame.
             let same_frame = step == MediaTime::ZERO && generation == previous.generation;
             earliest = previous.mapped + if same_frame { MediaTime::ZERO } else { STEP_MIN };

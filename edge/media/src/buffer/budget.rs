@@ -34,7 +34,8 @@ impl Budget {
 
     /// The share of one buffer, which never holds more than `size_max` bytes.
     pub fn share(&self, size_max: usize) -> Share {
-        let (used, mut shares) = (Arc::default(), self.shares());
+        let used = Arc::default();
+        let mut shares = self.shares();
         if shares.len() == shares.capacity() {
             shares.retain(|share| share.strong_count() > 0);
         }

@@ -129,7 +129,9 @@ proptest! {
     #[test]
     fn reader_that_keeps_up_reads_everything(batches in prop::collection::vec(1_i64..30, 1..60)) {
         let mut buffer = buffer();
-        let (mut cursor, mut end, mut all) = (buffer.cursor(), 0, Vec::new());
+        let mut cursor = buffer.cursor();
+        let mut end = 0;
+        let mut all = Vec::new();
         for batch in batches {
             fill(&mut buffer, Video, end..end + batch * 100);
             end += batch * 100;

@@ -153,8 +153,11 @@ pub(crate) struct AdtsHeader {
 impl AdtsHeader {
     pub(crate) fn parse(frame: &[u8]) -> Option<Self> {
         let &[0xFF, flags @ (0xF0 | 0xF1 | 0xF8 | 0xF9), a, b, c, d, e] = frame.first_chunk()? else { return None };
-        let (object_type, rate_index, channels) = ((a >> 6) + 1, a >> 2 & 0x0F, (a & 1) << 2 | b >> 6);
-        let (blocks, crc_len) = (i64::from(e & 3) + 1, if flags & 1 == 0 { 2 } else { 0 });
+        let object_type = (a >> 6) + 1;
+        let rate_index = a >> 2 & 0x0F;
+        let channels = (a & 1) << 2 | b >> 6;
+        let blocks = i64::from(e & 3) + 1;
+        let crc_len = if flags & 1 == 0 { 2 } else { 0 };
         let frame_len = usize::from(b & 3) << 11 | usize::from(c) << 3 | usize::from(d >> 5);
         let duration = MediaTime::from_ticks(1_024 * blocks, *AAC_SAMPLE_RATES.get(usize::from(rate_index))?);
         let config = (channels != 0 && blocks == 1)

@@ -125,7 +125,8 @@ fn read_operating_points(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(),
         let level: u8 = bits.read_var(5, "seq_level_idx")?;
         let tier = level > 7 && bits.read_bit("seq_tier")?;
         if index == 0 {
-            (av1c.seq_level_idx_0, av1c.seq_tier_0) = (level, tier);
+            av1c.seq_level_idx_0 = level;
+            av1c.seq_tier_0 = tier;
         }
         if delay_bits > 0 && bits.read_bit("decoder_model_present_for_this_op")? {
             bits.skip(2 * delay_bits + 1, "operating_parameters_info")?;
@@ -155,7 +156,8 @@ fn read_color_config(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(), Bit
     av1c.monochrome = av1c.seq_profile != 1 && bits.read_bit("mono_chrome")?;
     let is_srgb = bits.read_bit("color_description_present_flag")? && bits.read_var::<u32>(24, "colors")? == SRGB;
     if av1c.monochrome || is_srgb {
-        (av1c.chroma_subsampling_x, av1c.chroma_subsampling_y) = (av1c.monochrome, av1c.monochrome);
+        av1c.chroma_subsampling_x = av1c.monochrome;
+        av1c.chroma_subsampling_y = av1c.monochrome;
         return Ok(());
     }
     bits.skip(1, "color_range")?;
@@ -163,7 +165,8 @@ fn read_color_config(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(), Bit
         av1c.chroma_subsampling_x = bits.read_bit("subsampling_x")?;
         av1c.chroma_subsampling_y = av1c.chroma_subsampling_x && bits.read_bit("subsampling_y")?;
     } else {
-        (av1c.chroma_subsampling_x, av1c.chroma_subsampling_y) = (av1c.seq_profile != 1, av1c.seq_profile == 0);
+        av1c.chroma_subsampling_x = av1c.seq_profile != 1;
+        av1c.chroma_subsampling_y = av1c.seq_profile == 0;
     }
     if av1c.chroma_subsampling_y {
         av1c.chroma_sample_position = bits.read_var(2, "chroma_sample_position")?;

@@ -102,6 +102,7 @@ pub fn codec_string(config: &[u8]) -> Option<String> {
     let compatibility = u32::from_be_bytes(hvcc.general_profile_compatibility_flags).reverse_bits();
     let tier = if hvcc.general_tier_flag { 'H' } else { 'L' };
     let constraints = hvcc.general_constraint_indicator_flags.map(|byte| format!(".{byte:02X}")).concat();
-    let (profile, level) = (hvcc.general_profile_idc, hvcc.general_level_idc);
+    let profile = hvcc.general_profile_idc;
+    let level = hvcc.general_level_idc;
     Some(format!("hvc1.{space}{profile}.{compatibility:X}.{tier}{level}{}", constraints.trim_end_matches(".00")))
 }

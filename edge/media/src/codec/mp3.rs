@@ -35,7 +35,8 @@ impl Header {
 
     /// Also reads layer II, which shares its MPEG-TS stream type. Returns whether the frame is layer III.
     pub fn parse_any_layer(frame: &[u8]) -> Option<(Self, bool)> {
-        let (config, bytes) = (AudioConfig::from_mp3(frame)?, *frame.first_chunk::<4>()?);
+        let config = AudioConfig::from_mp3(frame)?;
+        let bytes = *frame.first_chunk::<4>()?;
         let layer = bytes[1] >> 1 & 3;
         let (samples, bitrates) = match (layer, config.sample_rate < 32_000) {
             (LAYER_III, false) => (1_152_u32, MPEG1_BITRATES),

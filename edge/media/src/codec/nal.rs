@@ -27,7 +27,8 @@ impl ParameterSets {
         if new.is_empty() {
             return false;
         }
-        let (before, Self(sets)) = (self.0.clone(), self);
+        let before = self.0.clone();
+        let Self(sets) = self;
         if keyframe && new.iter().any(|set| syntax.is_sps(set)) {
             sets.retain(|old| new.iter().all(|set| syntax.unit_type(set) != syntax.unit_type(old)));
         }

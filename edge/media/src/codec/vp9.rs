@@ -72,7 +72,8 @@ pub(crate) fn describe(frame: &[u8]) -> Option<(VpcC, (u32, u32))> {
         (true, false) => 3 - read(3)?.count_ones(),
         (true, true) => read(1).map(|_| 3)?,
     };
-    let (width, height) = (read(16)? + 1, read(16)? + 1);
+    let width = read(16)? + 1;
+    let height = read(16)? + 1;
     let [color_primaries, transfer_characteristics, matrix_coefficients] = *COLORS.get(color_space as usize)?;
     let vpcc = VpcC {
         profile: profile.try_into().ok()?,

@@ -55,9 +55,12 @@ impl Embedder {
         // With B-frames, an encoder that reconnects can start before its last cue.
         let is_due = |entry: &&Entry| entry.pts <= frame.pts + ROUNDING || entry.sent.contains(&frame.track);
         let due = self.entries.iter().take_while(is_due).count();
-        let (not_before_ms, mut repeated_len, mut cues) = (std::cell::LazyCell::new(not_before_ms), 0, Vec::new());
+        let not_before_ms = std::cell::LazyCell::new(not_before_ms);
+        let mut repeated_len = 0;
+        let mut cues = Vec::new();
         for Entry { cue, pts, sent } in self.entries.range_mut(..due).rev() {
-            let (age, is_new) = (frame.pts - *pts, !sent.contains(&frame.track));
+            let age = frame.pts - *pts;
+            let is_new = !sent.contains(&frame.track);
             if is_new {
                 sent.push(frame.track);
             } else {

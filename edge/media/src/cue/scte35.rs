@@ -39,7 +39,8 @@ impl Splice {
         let &[TABLE_ID, _, _, 0, high @ 0..0x80, a, b, c, d, _, _, _, _, command, ref body @ ..] = section else {
             return None;
         };
-        let (adjustment, mut body) = (i64::from_be_bytes([0, 0, 0, high & 1, a, b, c, d]), body);
+        let adjustment = i64::from_be_bytes([0, 0, 0, high & 1, a, b, c, d]);
+        let mut body = body;
         let mut splice = Self::default();
         match command {
             SPLICE_INSERT => splice.read_insert(&mut body)?,

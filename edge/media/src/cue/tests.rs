@@ -19,7 +19,9 @@ fn video(codec: Codec, at: i64) -> Frame {
 
 /// What a pull gets of a push with 25 frames and 5 cues a second, if the node's cache starts at `from`.
 fn pull(codec: Codec, pushed: Range<i64>, from: i64, id_offset: u64) -> Vec<(i64, Demuxed)> {
-    let (mut wrapper, mut unwrapper, mut pulled) = (Wrapper::default(), Unwrapper::default(), Vec::new());
+    let mut wrapper = Wrapper::default();
+    let mut unwrapper = Unwrapper::default();
+    let mut pulled = Vec::new();
     for at in pushed.step_by(40) {
         if at % 200 == 0 {
             assert_eq!(wrapper.wrap(&Cue { id: caption(at).id + id_offset, ..caption(at) }.to_frame(ms(at))), None);
@@ -42,7 +44,8 @@ fn pull(codec: Codec, pushed: Range<i64>, from: i64, id_offset: u64) -> Vec<(i64
 fn every_cue_is_buffered_once_after_a_replay_a_twin_and_lost_frames() {
     for codec in [Codec::H264, Codec::Hevc, Codec::Vp9] {
         for (from, id_offset) in [(1_000, 0), (1_000, 1), (2_000, 0), (1_720, 0)] {
-            let (mut receiver, mut buffer) = (Receiver::default(), Buffer::new(Budget::new(1 << 20).share(1 << 20)));
+            let mut receiver = Receiver::default();
+            let mut buffer = Buffer::new(Budget::new(1 << 20).share(1 << 20));
             for (start, items) in
                 [(0, pull(codec, 0..1_500, 0, 0)), (1_500, pull(codec, 1_000..3_200, from, id_offset))]
             {
@@ -96,7 +99,8 @@ proptest! {
     #[test]
     fn sei_keeps_any_bytes_and_the_fingerprint(id: u64, data in prop::collection::vec(0..5_u8, 0..600)) {
         let cue = Cue { id, language: Language::parse("pt-BR"), ..Cue::new(CueKind::Id3, data) };
-        let (unit, plain) = (sei::write([(ms(0), &cue), (ms(3), &cue)]), video(Codec::H264, 0));
+        let unit = sei::write([(ms(0), &cue), (ms(3), &cue)]);
+        let plain = video(Codec::H264, 0);
         prop_assert!(!unit.windows(3).any(|bytes| matches!(bytes, [0, 0, 0..3])));
         let mut frame = plain.with_data(sei::insert(plain.data(), &unit));
         prop_assert_eq!(frame.payload.fingerprint(), plain.payload.fingerprint());

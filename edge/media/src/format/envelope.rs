@@ -61,7 +61,8 @@ impl Wrapper {
             // A stream without video would get a video track at the node only for this.
             source.get(TrackId::VIDEO)?;
         } else if !Arc::ptr_eq(source, &frame.payload.catalog) {
-            (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
+            *source = frame.payload.catalog.clone();
+            *own = frame.payload.catalog.clone();
             let own = Arc::make_mut(own);
             own.retain(is_native);
             if own.get(TrackId::VIDEO).is_none() && !source.tracks().all(is_native) {
@@ -71,7 +72,8 @@ impl Wrapper {
         // SRS empties its cache at each keyframe.
         let keyframe = (frame.track == TrackId::VIDEO && frame.keyframe) || source.get(TrackId::VIDEO).is_none();
         if keyframe || frame.dts - self.repeated_at >= CATALOG_INTERVAL {
-            (self.writer, self.repeated_at) = (Writer::default(), frame.dts);
+            self.writer = Writer::default();
+            self.repeated_at = frame.dts;
         }
         let mut wrapped = frame.clone();
         if let Some(stamp) = &mut wrapped.payload.stamp {
@@ -184,7 +186,9 @@ mod tests {
     }
 
     fn push(frames: &[Frame]) -> Vec<Tag> {
-        let (mut wrapper, mut muxer, mut tags) = (Wrapper::default(), Muxer::absolute(), Vec::new());
+        let mut wrapper = Wrapper::default();
+        let mut muxer = Muxer::absolute();
+        let mut tags = Vec::new();
         frames.iter().filter_map(|frame| wrapper.wrap(frame)).for_each(|frame| assert!(muxer.push(&frame, &mut tags)));
         tags.into_iter().map(Into::into).collect()
     }
@@ -194,7 +198,9 @@ mod tests {
         for sent in [Codec::H264, Codec::Hevc, Codec::Av1, Codec::Vp9].map(stream) {
             let tags = push(&sent);
             assert!(tags.iter().all(|tag| tag.packet().unwrap().codec.is_universal()));
-            let (mut parser, mut unwrapper, mut items) = (Parser::default(), Unwrapper::default(), Vec::new());
+            let mut parser = Parser::default();
+            let mut unwrapper = Unwrapper::default();
+            let mut items = Vec::new();
             let cached = &tags[tags.iter().rposition(Tag::is_keyframe).unwrap()..];
             tags.iter()
                 .filter(|tag| tag.is_header())

@@ -121,9 +121,12 @@ impl Pes {
 /// The frames of a segment, in order. Unknown tracks and malformed packets are skipped.
 pub fn frames(segment: &[u8]) -> Vec<Pes> {
     let mut frames: Vec<Pes> = Vec::new();
-    let (mut pmt_pid, mut codecs, mut open) = (None, HashMap::new(), HashMap::new());
+    let mut pmt_pid = None;
+    let mut codecs = HashMap::new();
+    let mut open = HashMap::new();
     for packet in segment.as_chunks::<PACKET_LEN>().0.iter().filter(|packet| packet[0] == SYNC_BYTE) {
-        let (pid, unit_start) = (pid(packet[1], packet[2]), packet[1] & 0x40 != 0);
+        let pid = pid(packet[1], packet[2]);
+        let unit_start = packet[1] & 0x40 != 0;
         if unit_start && pid == 0 {
             pmt_pid = read_pat(packet);
         } else if unit_start && pmt_pid == Some(pid) {
@@ -174,7 +177,8 @@ fn read_pat(packet: &Packet) -> Option<u16> {
 
 fn read_pmt(packet: &Packet) -> Option<Vec<(u16, Codec)>> {
     let [_, _, high, low, rest @ ..] = section(packet)? else { return None };
-    let (mut entries, mut tracks) = (rest.get(length(*high, *low)..)?, Vec::new());
+    let mut entries = rest.get(length(*high, *low)..)?;
+    let mut tracks = Vec::new();
     while let [stream_type, pid_high, pid_low, high, low, rest @ ..] = entries {
         tracks.extend(Codec::from_stream_type(*stream_type).map(|codec| (pid(*pid_high, *pid_low), codec)));
         entries = rest.get(length(*high, *low)..)?;

@@ -125,7 +125,8 @@ impl Reader {
     /// The first message in whole records. A frame of a track that the catalog lacks is left out.
     pub(super) fn read(&mut self, mut records: Bytes) -> Option<Message> {
         loop {
-            let (record_type, mut body) = (records.try_get_u8().ok()?, field(&mut records)?);
+            let record_type = records.try_get_u8().ok()?;
+            let mut body = field(&mut records)?;
             match record_type {
                 CATALOG => {
                     self.catalog = Arc::new(read_catalog(body)?);
@@ -152,7 +153,9 @@ impl Reader {
         let track = self.catalog.get(read_id(&mut data)?)?.id;
         let keyframe = data.try_get_u8().ok()? != 0 && track.kind == TrackKind::Video;
         let mut time = || Some(MediaTime::from_ticks(data.try_get_i64().ok()?, TIMESCALE));
-        let (dts, pts, delay) = (time()?, time()?, Duration::from_millis(data.try_get_u32().ok()?.into()));
+        let dts = time()?;
+        let pts = time()?;
+        let delay = Duration::from_millis(data.try_get_u32().ok()?.into());
         let payload =
             Sample { catalog_size: std::mem::take(&mut self.catalog_size), ..Sample::new(self.catalog.clone(), data) };
         let mut frame = Frame { track, dts, pts, keyframe, payload };
@@ -176,13 +179,16 @@ fn read_id(input: &mut Bytes) -> Option<TrackId> {
 /// Tracks of a kind or codec that this version does not know are left out.
 fn read_catalog(body: Bytes) -> Option<Catalog> {
     // The catalog outlives the frame that it has arrived with.
-    let (mut catalog, body) = (Catalog::default(), &mut Bytes::copy_from_slice(&body));
+    let mut catalog = Catalog::default();
+    let body = &mut Bytes::copy_from_slice(&body);
     catalog.metadata = Some(field(body)?).filter(|metadata| !metadata.is_empty());
     for _ in 0..u8::MAX {
         if body.is_empty() {
             return Some(catalog);
         }
-        let (id, codec, config) = (read_id(body), CODECS.get(usize::from(body.try_get_u8().ok()?)), field(body)?);
+        let id = read_id(body);
+        let codec = CODECS.get(usize::from(body.try_get_u8().ok()?));
+        let config = field(body)?;
         let language = Language::parse(str::from_utf8(&field(body)?).ok()?);
         let rendition = Rendition::parse(str::from_utf8(&field(body)?).ok()?);
         let derived_from = read_id(&mut field(body)?);
@@ -203,16 +209,19 @@ mod tests {
         let copy = Track::new(TrackId::derived(Rendition::P360), Codec::H264, "record");
         let copy = Track { rendition: Some(Rendition::P360), derived_from: Some(TrackId::VIDEO), ..copy };
         let audio = Track { language: Language::parse("de"), ..Track::new(TrackId::audio(3), Codec::Mp3, "") };
-        let (mut cataloger, times) =
-            (Cataloger::default(), [-1, 3_003].map(|ticks| MediaTime::from_ticks(ticks, 90_000)));
+        let mut cataloger = Cataloger::default();
+        let times = [-1, 3_003].map(|ticks| MediaTime::from_ticks(ticks, 90_000));
         cataloger.push(Demuxed::Metadata("metadata".into()));
         let frames =
             [&copy, &audio, &copy].map(|track| cataloger.attach(Frame::new(track, times.into(), true, "data")));
         let mut messages = vec![Message::Status { converting: true }];
         messages.extend(frames.map(|frame| Message::Frame { frame, delay: Duration::from_millis(70) }));
-        let (mut writer, mut bytes) = (Writer::default(), vec![99, 0, 0, 0, 1, 0]);
+        let mut writer = Writer::default();
+        let mut bytes = vec![99, 0, 0, 0, 1, 0];
         messages.iter().for_each(|message| writer.write(message, &mut bytes));
-        let (mut reader, mut input, mut read) = (Reader::default(), BytesMut::new(), Vec::new());
+        let mut reader = Reader::default();
+        let mut input = BytesMut::new();
+        let mut read = Vec::new();
         for byte in bytes {
             input.extend([byte]);
             read.extend(reader.split_from(&mut input).unwrap());

@@ -49,12 +49,14 @@ impl super::Inspector {
 impl GopMeter {
     /// Adds a frame or a part of one. Timestamps must not decrease.
     pub(super) fn frame(&mut self, timestamp: u64) {
-        let (start, step) = (self.start.get_or_insert(timestamp), timestamp - self.newest.min(timestamp));
+        let start = self.start.get_or_insert(timestamp);
+        let step = timestamp - self.newest.min(timestamp);
         // One long step is a pause, which says nothing about the encoder's keyframe interval. Two are a low frame rate.
         if step > PAUSE_MIN_MS && self.step <= PAUSE_MIN_MS {
             *start = (*start + step).min(timestamp);
         }
-        (self.newest, self.step) = (timestamp, if step > 0 { step } else { self.step });
+        self.newest = timestamp;
+        self.step = if step > 0 { step } else { self.step };
     }
 
     /// Marks the newest frame as a keyframe.
@@ -63,7 +65,10 @@ impl GopMeter {
             self.intervals.truncate(INTERVALS_KEPT - 1);
             self.intervals.push_front(self.current_ms());
         }
-        (self.start, self.has_keyframe, self.recovery_points, self.intra_frames) = (Some(self.newest), true, 0, 0);
+        self.start = Some(self.newest);
+        self.has_keyframe = true;
+        self.recovery_points = 0;
+        self.intra_frames = 0;
     }
 
     /// Adds a NAL unit of the newest frame.

@@ -90,7 +90,8 @@ fn join<'a>(packets: impl Iterator<Item = Packet<'a>>) -> Option<(u64, Box<[u8]>
     // The first byte of an Opus packet, its table of contents, gives its mode and how many frames it has.
     let toc = *first.payload.first()?;
     let start = first.timestamp;
-    let (mut ticks, mut len) = (0, 0);
+    let mut ticks = 0;
+    let mut len = 0;
     let frame = |packet: Packet<'a>| {
         let frame = packet.payload.strip_prefix(&[toc]).filter(|frame| !frame.is_empty())?;
         let follows = packet.timestamp == start.wrapping_add(ticks);
@@ -148,7 +149,8 @@ mod tests {
     #[test]
     fn joining_stops_at_a_gap_another_mode_and_the_limits() {
         let count = |packets: &[Packet<'_>]| join(packets.iter().copied()).map(|(count, _)| count);
-        let (frame, long) = (&[TOC, 1][..], &[TOC; 700][..]);
+        let frame = &[TOC, 1][..];
+        let long = &[TOC; 700][..];
         assert_eq!(count(&[0, 1, 2, 3].map(|number| packet(number, frame))), Some(3));
         assert_eq!(count(&[0, 1, 3].map(|number| packet(number, frame))), Some(2));
         for second in [&[TOC & !4, 1][..], &[TOC], &[]] {
@@ -160,18 +162,20 @@ mod tests {
 
     #[test]
     fn a_late_packet_keeps_its_number_between_joined_ones() {
-        let (mut stream, mut receiver) =
-            (Stream::new(Budget::new(1 << 20).share(1 << 20)), Receiver::from_publisher(Audio));
+        let mut stream = Stream::new(Budget::new(1 << 20).share(1 << 20));
+        let mut receiver = Receiver::from_publisher(Audio);
         let mut receive = |stream: &mut Stream, numbers: &[u8]| {
             for number in numbers {
-                let (now, payload) = (Duration::from_millis(100), [TOC, *number]);
+                let now = Duration::from_millis(100);
+                let payload = [TOC, *number];
                 receiver.push(now, 1, &packet((*number).into(), &payload), stream, &mut Output::default());
             }
         };
         let payloads = |audio: &ViewerAudio, stream: &Stream| -> Vec<_> {
             audio.sequences().map(|number| audio.packet(stream, number).map(|packet| packet.payload.to_vec())).collect()
         };
-        let (mut audio, joined) = (ViewerAudio::default(), |a, b| Some(vec![TOC | 3, 0x82, 1, a, b]));
+        let mut audio = ViewerAudio::default();
+        let joined = |a, b| Some(vec![TOC | 3, 0x82, 1, a, b]);
         receive(&mut stream, &[1, 2, 4, 5]);
         audio.update(&stream, AudioPacking::Joined);
         assert_eq!(payloads(&audio, &stream), [joined(1, 2), None, joined(4, 5)]);

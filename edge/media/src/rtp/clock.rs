@@ -102,7 +102,9 @@ mod tests {
 
     #[test]
     fn sender_reports_take_precedence_over_the_fastest_arrival() {
-        let (mut clock, at, unix) = (Clock::default(), Duration::from_millis, Duration::from_secs(100));
+        let mut clock = Clock::default();
+        let at = Duration::from_millis;
+        let unix = Duration::from_secs(100);
         assert_eq!(clock.sender_report(at(1_000), unix), None);
         clock.arrive(at(1_000), ms(500));
         clock.arrive(at(1_070), ms(533));
@@ -113,7 +115,9 @@ mod tests {
 
     #[test]
     fn reports_stay_linear_when_the_delay_of_both_tracks_changes() {
-        let (mut audio, mut video, mut viewer) = (Clock::default(), Clock::default(), ReportClock::default());
+        let mut audio = Clock::default();
+        let mut video = Clock::default();
+        let mut viewer = ReportClock::default();
         for time in (0..20_000_i64).step_by(20) {
             // A converter starts 600 ms late, catches up, and later falls 300 ms behind. Video starts later, on its own time base.
             let delay = if time < 10_000 { (600 - time / 4).max(0) } else { 300 };
@@ -131,7 +135,8 @@ mod tests {
 
     #[test]
     fn longer_delay_applies_a_second_after_a_pause() {
-        let (mut clock, at) = (Clock::default(), Duration::from_millis);
+        let mut clock = Clock::default();
+        let at = Duration::from_millis;
         for (now, time) in [(0, 0), (1_500, 1_000), (2_000, 1_500), (2_500, 2_000)] {
             clock.arrive(at(now), ms(time));
         }

@@ -57,7 +57,9 @@ impl Depacketizer {
             self.held.insert(sequence, Held { arrival: now, timestamp, marker, keyframe, payload: payload.to_vec() });
         }
         if self.held.len() > PACKETS_MAX {
-            (self.held, self.next, self.checked) = (BTreeMap::new(), None, 0);
+            self.held = BTreeMap::new();
+            self.next = None;
+            self.checked = 0;
         }
     }
 
@@ -70,7 +72,8 @@ impl Depacketizer {
                 self.next = Some(start + 1);
                 continue;
             }
-            (self.next, self.checked) = (Some(start), self.checked.max(start));
+            self.next = Some(start);
+            self.checked = self.checked.max(start);
             while let Some(held) = self.held.get(&self.checked) {
                 self.checked += 1;
                 if held.marker {
@@ -84,7 +87,9 @@ impl Depacketizer {
             if now.saturating_sub(after_gap.arrival) < RETRANSMISSION_TIMEOUT {
                 return None;
             }
-            (self.held, self.next, self.checked) = (self.held.split_off(&self.checked), None, 0);
+            self.held = self.held.split_off(&self.checked);
+            self.next = None;
+            self.checked = 0;
         }
     }
 
@@ -105,7 +110,8 @@ impl Depacketizer {
             None => i64::from(timestamp),
         };
         self.clock = Some((timestamp, ticks));
-        let (payloads, time) = (packets.values().map(|held| &*held.payload), MediaTime::from_ticks(ticks, 90_000));
+        let payloads = packets.values().map(|held| &*held.payload);
+        let time = MediaTime::from_ticks(ticks, 90_000);
         let frame = match self.codec {
             VideoCodec::H264 => {
                 let units = depacketize_h264(payloads);
@@ -143,9 +149,11 @@ mod tests {
         let mut packets: Vec<_> =
             (3..30).flat_map(|number| frame(number).1).filter(|(sequence, _)| *sequence != 37).collect();
         packets.swap(10, 16);
-        let (mut depacketizer, mut frames) = (Depacketizer::new(VideoCodec::H264), Vec::new());
+        let mut depacketizer = Depacketizer::new(VideoCodec::H264);
+        let mut frames = Vec::new();
         for (step, (sequence, payload)) in (0..).zip(packets) {
-            let (now, keyframe) = (Duration::from_millis(step * 13), sequence.is_multiple_of(15));
+            let now = Duration::from_millis(step * 13);
+            let keyframe = sequence.is_multiple_of(15);
             let timestamp = sequence as u32 / 3 * 3_600;
             depacketizer.push(
                 now,

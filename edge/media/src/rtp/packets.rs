@@ -210,7 +210,8 @@ impl Assembly {
     pub(super) fn push(&mut self, now: Duration, packet: &Packet<'_>) {
         self.data.push(&[], packet.payload);
         self.keyframe |= packet.keyframe;
-        (self.data.marker, self.data.arrival) = (packet.marker, Some(now));
+        self.data.marker = packet.marker;
+        self.data.arrival = Some(now);
     }
 
     pub(super) fn is_complete(&self) -> bool {

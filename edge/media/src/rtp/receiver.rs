@@ -118,10 +118,11 @@ impl Receiver {
 
     /// For a source whose frames come from a transcoder. They are packetized here.
     pub fn push_frame(&mut self, now: Duration, timestamp: u32, frame: &Frame, stream: &mut Stream, out: &mut Output) {
-        let (packets, first) =
-            (Packets::from_h264(frame.h264_units(), None), self.run.map_or(0, |run| run.highest + 1));
+        let packets = Packets::from_h264(frame.h264_units(), None);
+        let first = self.run.map_or(0, |run| run.highest + 1);
         for (sequence, payload) in (first..).zip(packets.payloads()) {
-            let (marker, keyframe) = (sequence + 1 == first + packets.count(), frame.keyframe && sequence == first);
+            let marker = sequence + 1 == first + packets.count();
+            let keyframe = frame.keyframe && sequence == first;
             self.push(now, 0, &Packet { sequence, timestamp, marker, keyframe, payload, padding: 0 }, stream, out);
         }
     }
@@ -152,8 +153,8 @@ impl Receiver {
     /// The sequence numbers and timestamps of the following packets are unrelated to the earlier ones.
     pub fn restart(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
         self.flush_if(now, stream, out, |_| true);
-        (self.run, self.state) =
-            (None, State::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Impossible))));
+        self.run = None;
+        self.state = State::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Impossible)));
     }
 
     /// Applies a sender report of the source.
@@ -179,7 +180,8 @@ impl Receiver {
     }
 
     fn map_timestamp(&mut self, now: Duration, packet: &Packet<'_>) -> MediaTime {
-        let (track, timeline) = (self.track, &mut self.timeline);
+        let track = self.track;
+        let timeline = &mut self.timeline;
         let timestamp = MediaTime::from_ticks(packet.timestamp.into(), track.clock_rate());
         let (Some(run), Some(position)) = (self.run, timeline.position(track)) else {
             return timeline.resume(now, track, timestamp);
@@ -188,7 +190,8 @@ impl Receiver {
         if packet.payload.is_empty() {
             return position;
         }
-        let (time, elapsed) = (timeline.peek(track, timestamp), now.saturating_sub(run.arrival));
+        let time = timeline.peek(track, timestamp);
+        let elapsed = now.saturating_sub(run.arrival);
         if packet.sequence <= run.highest {
             return if (time - position).abs() <= REORDER_MAX {
                 time.min(position + B_FRAME_DELAY_MAX)

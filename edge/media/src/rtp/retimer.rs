@@ -48,7 +48,8 @@ impl Retimer {
     /// The new decode and presentation timestamp of a video frame. Both always increase.
     pub(super) fn video(&mut self, now: Duration, dts: MediaTime, pts: MediaTime) -> (MediaTime, MediaTime) {
         self.observe(now.into(), dts);
-        let (dts, pts) = (dts + self.offset, pts + self.offset);
+        let dts = dts + self.offset;
+        let pts = pts + self.offset;
         let after = |(last_dts, last_pts)| (dts.max(last_dts + STEP_MIN), pts.max(last_pts + STEP_MIN));
         *self.video.insert(self.video.map_or((dts, pts), after))
     }
@@ -59,10 +60,12 @@ impl Retimer {
         }
         let transit = now - dts;
         let Some(lead) = self.lead.replace(Lead { dts, arrival: now, transit }) else {
-            (self.offset, self.burst_until) = (transit, now + SETTLE_TIME);
+            self.offset = transit;
+            self.burst_until = now + SETTLE_TIME;
             return;
         };
-        let (elapsed, lateness) = (now - lead.arrival, transit - lead.transit);
+        let elapsed = now - lead.arrival;
+        let lateness = transit - lead.transit;
         let has_paused = (elapsed - (dts - lead.dts)).min(lateness) >= PAUSE_MIN;
         let tolerance = if now <= self.burst_until { BURST_GAIN } else { BURST_MIN };
         if has_paused || lateness + tolerance <= MediaTime::ZERO {

@@ -77,7 +77,8 @@ struct Span {
 impl Span {
     #[inline]
     fn map<'a>(&self, packet: Packet<'a>) -> Packet<'a> {
-        let (count, mut timestamp) = (packet.sequence - self.first, packet.timestamp.wrapping_add(self.shift));
+        let count = packet.sequence - self.first;
+        let mut timestamp = packet.timestamp.wrapping_add(self.shift);
         if self.overlap > 0 && count < OVERLAP_PACKETS_MAX {
             let elapsed = packet.timestamp.wrapping_sub(self.first_timestamp);
             timestamp = timestamp.wrapping_add(self.overlap.saturating_sub(elapsed - elapsed / 8));
@@ -184,7 +185,8 @@ impl Sender {
             self.next += 1;
             if let Some(packet) = stream.packet(TrackKind::Video, self.next - 1).map(|packet| span.map(packet)) {
                 if !packet.payload.is_empty() {
-                    (self.timestamp, self.at_boundary) = (packet.timestamp, packet.marker);
+                    self.timestamp = packet.timestamp;
+                    self.at_boundary = packet.marker;
                 }
                 let earned = packet.payload.len() * RETRANSMISSION_PERCENT / 100;
                 self.budget = (self.budget + earned).min(RETRANSMISSION_BYTES_MAX);
@@ -237,7 +239,8 @@ impl Sender {
         if self.options.not_before.is_some_and(|earliest| stream.arrival(keyframe) < Some(earliest.into())) {
             return None;
         }
-        let (first_index, first_timestamp) = (self.next_index(), keyframe.pts.wrapping_ticks(CLOCK_RATE));
+        let first_index = self.next_index();
+        let first_timestamp = keyframe.pts.wrapping_ticks(CLOCK_RATE);
         let mut next = Span { rendition, first, first_index, first_timestamp, shift: 0, overlap: 0 };
         if let Some(span) = self.span {
             if is_same {
@@ -257,7 +260,9 @@ impl Sender {
         }
         // Retransmissions of what congested the link would congest it again.
         self.previous = self.span.replace(next).filter(|_| !self.paused);
-        (self.next, self.paused, self.skipping) = (first, false, false);
+        self.next = first;
+        self.paused = false;
+        self.skipping = false;
         Some(())
     }
 

@@ -116,7 +116,8 @@ impl Stream {
 
     /// Adds a frame that has the stream's sequence numbers and timestamp.
     pub fn push(&mut self, mut frame: Frame<Packets>) -> Pushed {
-        let (track, sequences) = (frame.kind(), frame.payload.sequences());
+        let track = frame.kind();
+        let sequences = frame.payload.sequences();
         let index = &self.indexes[track];
         if sequences.start < index.first {
             return Pushed::Expired;
@@ -149,7 +150,8 @@ impl Stream {
 
     /// Adds a frame of a [`Bridge`](super::Bridge), which takes the track over from any receiver. Returns it with the stream's numbers.
     pub fn append(&mut self, mut frame: Frame<Packets>) -> (Frame<Packets>, Pushed) {
-        let (track, newest) = (frame.kind(), self.buffer.newest(frame.kind()));
+        let track = frame.kind();
+        let newest = self.buffer.newest(frame.kind());
         let current = self.timeline_offsets[track].filter(|offset| Some(frame.dts + *offset) > newest);
         let offset = current.unwrap_or_else(|| {
             self.generations[track] += 1;
@@ -157,7 +159,8 @@ impl Stream {
             let live = frame.payload.arrival().and_then(|now| self.clocks[track].live(now));
             live.max(newest.map(|newest| newest + STEP_MIN)).map_or(MediaTime::ZERO, |start| start - frame.dts)
         });
-        (frame.payload.first, frame.payload.timeline_offset) = (self.next_sequence(track), Some(offset));
+        frame.payload.first = self.next_sequence(track);
+        frame.payload.timeline_offset = Some(offset);
         let dts = frame.dts + offset;
         let frame = frame.at(dts);
         (frame.clone(), self.push(frame))
@@ -210,7 +213,8 @@ impl Stream {
     pub fn packet(&self, track: TrackKind, sequence: u64) -> Option<Packet<'_>> {
         let Slot { position, timestamp } = self.indexes[track].slot(sequence)?;
         let Frame { keyframe, payload: packets, .. } = self.buffer.get(position)?;
-        let (marker, keyframe) = (packets.has_marker(sequence), *keyframe && sequence == packets.first);
+        let marker = packets.has_marker(sequence);
+        let keyframe = *keyframe && sequence == packets.first;
         let payload = packets.payload(sequence)?;
         Some(Packet { sequence, timestamp, marker, keyframe, payload, padding: packets.padding(sequence) })
     }

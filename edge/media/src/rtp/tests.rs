@@ -51,7 +51,8 @@ impl Rig {
     /// Sends packets of a clip, three to a frame, with sequence numbers and timestamps that depend on the SSRC.
     fn send(&mut self, clip: Clip, packets: Range<u32>, frame_interval_ms: u64) {
         for packet in packets {
-            let (unit, part) = (clip(packet / 3), packet as usize % 3);
+            let unit = clip(packet / 3);
+            let part = packet as usize % 3;
             self.wait(if part == 0 { frame_interval_ms } else { 0 });
             let payload =
                 [&[0x7C, [0x80, 0, 0x40][part] | unit[0] & 0x1F], unit[1..].chunks(1_000).nth(part).unwrap()].concat();
@@ -97,8 +98,8 @@ fn cached(clip: Clip, frames: Range<u32>) -> Result<CachedGop, Unusable> {
     let mut demuxer = Demuxer::default();
     demuxer.push(Tag::avc_config(ms(0), AVC_RECORD));
     for n in frames {
-        let (dts, sample) =
-            (ms((n * 40).into()), annex_b_to_sample(&[&[0, 0, 1, 6, 5, 0, 0, 1], &clip(n)[..]].concat()));
+        let dts = ms((n * 40).into());
+        let sample = annex_b_to_sample(&[&[0, 0, 1, 6, 5, 0, 0, 1], &clip(n)[..]].concat());
         gop.push(&demuxer.push(Tag::avc_frame(dts, dts, n == 0, &sample)).unwrap())?;
     }
     Ok(gop)
@@ -121,7 +122,8 @@ fn video_waits_briefly_for_the_marker_and_audio_does_not() {
 
 #[test]
 fn a_resuming_viewer_does_not_wait_for_the_end_of_a_four_second_gop() {
-    let (mut rig, mut renditions) = (Rig::new(Receiver::from_publisher(Video)), Renditions::default());
+    let mut rig = Rig::new(Receiver::from_publisher(Video));
+    let mut renditions = Renditions::default();
     let frames = [
         (0_u32, 0x65, [true, true]),
         (1_900, 0x41, [true, true]),
@@ -289,7 +291,8 @@ proptest! {
         ),
     ) {
         let mut rig = Rig::new(if from_node { Receiver::from_node(Video) } else { Receiver::from_publisher(Video) });
-        let (mut seen, mut newest) = (HashMap::new(), None);
+        let mut seen = HashMap::new();
+        let mut newest = None;
         for (event, sequence, timestamp, marker, content) in steps {
             match event {
                 0 if from_node => drop(rig.fail_over(40)),

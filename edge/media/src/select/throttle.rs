@@ -73,7 +73,8 @@ impl Throttle {
         let Some(elapsed) = now.checked_sub(limit.changed_at) else { return false };
         if queue > THROTTLED_QUEUE_MAX || report.loses(LOSS_PERCENT_MAX) {
             limit.rate = (limit.rate * DECREASE_PERCENT / 100).max(RATE_MIN);
-            (limit.changed_at, limit.busy_until) = (now + HOLD_DURATION, limit.busy_until.max(now + queue));
+            limit.changed_at = now + HOLD_DURATION;
+            limit.busy_until = limit.busy_until.max(now + queue);
         } else {
             // A long time without reports proves nothing.
             let growth = elapsed.min(2 * HOLD_DURATION).as_millis() * u128::from(limit.rate);

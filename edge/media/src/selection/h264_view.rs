@@ -20,7 +20,8 @@ pub struct H264View {
 impl H264View {
     /// Takes the frames of all tracks. Unless `expects_copy`, audio goes on alone.
     pub fn push(&mut self, frame: Frame, expects_copy: bool, out: &mut Vec<Frame>) {
-        let (track, dts) = (frame.track, frame.dts);
+        let track = frame.track;
+        let dts = frame.dts;
         if track.is_published() {
             self.needs_copy = frame.payload.catalog.needs_copy();
         }
@@ -67,7 +68,9 @@ mod tests {
 
     /// Ten seconds of HEVC. Its copy starts after six, and is 400 ms late.
     fn view(has_copy: bool) -> Vec<Frame> {
-        let (mut view, mut cataloger, mut out) = (H264View::default(), Cataloger::default(), Vec::new());
+        let mut view = H264View::default();
+        let mut cataloger = Cataloger::default();
+        let mut out = Vec::new();
         let frame = |id, codec, at: i64| Frame::new(&Track::new(id, codec, ""), (ms(at), ms(at)), at % 1_000 == 0, "");
         for at in (0..10_000).step_by(40) {
             let published = [frame(TrackId::VIDEO, Codec::Hevc, at), frame(TrackId::AUDIO, Codec::Aac, at)];

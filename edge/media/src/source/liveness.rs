@@ -37,7 +37,8 @@ impl Liveness {
     /// Records how late a timer fired, or how long a node took to respond.
     pub fn record_delay(&mut self, now: Duration, delay: Duration) {
         if now >= self.window_started + DELAY_WINDOW {
-            (self.window_started, self.previous_longest) = (now, std::mem::take(&mut self.longest));
+            self.window_started = now;
+            self.previous_longest = std::mem::take(&mut self.longest);
         }
         self.longest = self.longest.max(delay);
     }

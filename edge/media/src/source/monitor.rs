@@ -163,7 +163,8 @@ impl Monitor {
         self.ticks_until_comparison = self.ticks_until_comparison.saturating_sub(1);
         if std::mem::take(&mut self.has_advanced) {
             if self.ticks_until_comparison == 0 {
-                (self.offset, self.ticks_until_comparison) = (self.compare(), COMPARISON_INTERVAL_TICKS);
+                self.offset = self.compare();
+                self.ticks_until_comparison = COMPARISON_INTERVAL_TICKS;
             }
             self.usual_lead = self.lead().max(self.usual_lead - LEAD_DECAY_PER_TICK).clamp(MediaTime::ZERO, LEAD_MAX);
         }

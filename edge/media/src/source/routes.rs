@@ -79,8 +79,8 @@ mod tests {
 
     #[test]
     fn a_pull_uses_the_publishers_edge_only_while_its_node_is_down() {
-        let (mut source, up) =
-            (Source::pull(), PullRoute { node: Some(instance("a")), has_edge: true, ..PullRoute::default() });
+        let mut source = Source::pull();
+        let up = PullRoute { node: Some(instance("a")), has_edge: true, ..PullRoute::default() };
         let down = PullRoute { is_down: true, ..up.clone() };
         assert_eq!(connect(&mut source, &up), Some(Candidate::Node(instance("a"))));
         assert_eq!(connect(&mut source, &PullRoute { has_edge: false, ..down.clone() }), None);
@@ -92,8 +92,8 @@ mod tests {
 
     #[test]
     fn a_relayed_pull_outlasts_a_change_of_node_within_the_other_region() {
-        let (mut source, far) =
-            (Source::pull(), |node| PullRoute { node: Some(instance(node)), is_relayed: true, ..PullRoute::default() });
+        let mut source = Source::pull();
+        let far = |node| PullRoute { node: Some(instance(node)), is_relayed: true, ..PullRoute::default() };
         assert_eq!(connect(&mut source, &far("a")), Some(Candidate::Relay));
         assert_eq!(connect(&mut source, &far("b")), None);
         assert_eq!(
@@ -104,8 +104,8 @@ mod tests {
 
     #[test]
     fn a_refused_pull_stays_at_the_publishers_edge_until_the_stream_moves() {
-        let (mut source, route) =
-            (Source::pull(), PullRoute { node: Some(instance("a")), has_edge: true, ..PullRoute::default() });
+        let mut source = Source::pull();
+        let route = PullRoute { node: Some(instance("a")), has_edge: true, ..PullRoute::default() };
         assert_eq!(source.poll(Duration::ZERO, &route), Action::Connect(Candidate::Node(instance("a"))));
         let refused = PullRoute { has_refused: true, ..route.clone() };
         assert_eq!(connect(&mut source, &refused), Some(Candidate::Edge(instance("a"))));

@@ -48,11 +48,14 @@ impl Silence {
 
     /// The report to send now. The current state is reported again until [`Self::delivered`] is called.
     pub fn report(&mut self) -> Option<SilenceChange> {
-        let (samples, silent) = (self.empty_samples?, !self.is_receiving());
+        let samples = self.empty_samples?;
+        let silent = !self.is_receiving();
         if self.hold_off > 0 || (silent == self.reported_silent && !self.unconfirmed) {
             return None;
         }
-        (self.reported_silent, self.unconfirmed, self.hold_off) = (silent, true, RETRY_SAMPLES);
+        self.reported_silent = silent;
+        self.unconfirmed = true;
+        self.hold_off = RETRY_SAMPLES;
         Some(if silent { SilenceChange::Silent(Self::SAMPLE_INTERVAL * samples) } else { SilenceChange::Resumed })
     }
 

@@ -24,7 +24,8 @@ impl Route for Usable<'_> {
 
 #[test]
 fn push_tries_other_nodes_before_the_one_that_closed() {
-    let (mut source, route) = (Source::push(ms(0), node(1)), Usable(&[1, 2, 3]));
+    let mut source = Source::push(ms(0), node(1));
+    let route = Usable(&[1, 2, 3]);
     source.disconnected(ms(0));
     let actions = [0, 0, 0, 100].map(|now| source.poll(ms(now), &route));
     let [second, third, first] = [2, 3, 1].map(node).map(Action::Connect);
@@ -40,7 +41,8 @@ fn push_stays_when_its_node_recovers_first() {
 
 #[test]
 fn push_ends_without_a_node_and_pull_awaits_the_publisher() {
-    let (mut push, mut pull) = (Source::push(ms(0), node(1)), Source::pull());
+    let mut push = Source::push(ms(0), node(1));
+    let mut pull = Source::pull();
     for now in [ms(0), FAILOVER_TIMEOUT] {
         push.poll(now, &Usable(&[]));
         pull.poll(now, &Usable(&[]));
@@ -52,7 +54,9 @@ fn push_ends_without_a_node_and_pull_awaits_the_publisher() {
 
 #[test]
 fn pull_backs_off_from_a_node_that_keeps_closing_but_follows_a_move_at_once() {
-    let (mut source, mut now, mut attempts) = (Source::pull(), ms(0), Vec::new());
+    let mut source = Source::pull();
+    let mut now = ms(0);
+    let mut attempts = Vec::new();
     while attempts.len() < 8 {
         match source.poll(now, &Usable(&[1])) {
             Action::Connect(node) => {
@@ -75,7 +79,9 @@ proptest! {
     fn push_never_spins_leaves_a_healthy_node_or_exceeds_its_failover_rate(
         steps in prop::collection::vec((0_u64..3_000, prop::collection::vec(0_u8..3, 0..4), any::<[bool; 2]>()), 0..60),
     ) {
-        let (mut source, mut now, mut failovers) = (Source::push(ms(0), node(0)), ms(0), Vec::new());
+        let mut source = Source::push(ms(0), node(0));
+        let mut now = ms(0);
+        let mut failovers = Vec::new();
         let mut current = Some(node(0));
         for (elapsed, usable, [closes, accepts]) in steps {
             now += ms(elapsed);

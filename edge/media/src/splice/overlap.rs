@@ -45,8 +45,10 @@ pub(crate) fn find<'a, P: Payload>(
     new: impl DoubleEndedIterator<Item = &'a Frame<P>>,
     estimate: MediaTime,
 ) -> Option<Overlap<'a, P>> {
-    let (known, new) = (fingerprints(known), fingerprints(new));
-    let ((last_known, earlier_known), last_new) = (known.split_last()?, new.last()?);
+    let known = fingerprints(known);
+    let new = fingerprints(new);
+    let (last_known, earlier_known) = known.split_last()?;
+    let last_new = new.last()?;
     let ahead = new.iter().map(|new| (last_known, new, true));
     let behind = earlier_known.iter().map(|known| (known, last_new, false));
     let mut candidates: Vec<_> = ahead.chain(behind).filter(|(known, new, _)| known.0 == new.0).collect();

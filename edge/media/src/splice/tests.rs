@@ -77,10 +77,15 @@ impl Sent {
 }
 
 fn broadcast(mut clock: i64, events: &[Event]) -> Vec<Sent> {
-    let (mut sent, mut wall, mut config, mut encoder, mut node) = (Vec::new(), 0, 0, 0, 0);
+    let mut sent = Vec::new();
+    let mut wall = 0;
+    let mut config = 0;
+    let mut encoder = 0;
+    let mut node = 0;
     for (section, event) in (0..).zip([Event::CodecChange].iter().chain(events)) {
         let start = section * SECTION_MS;
-        let (mut from, mut resumes) = (start, start + wall);
+        let mut from = start;
+        let mut resumes = start + wall;
         match *event {
             Event::Jump(step) => clock += step,
             Event::CodecChange => config += 1,
@@ -93,7 +98,8 @@ fn broadcast(mut clock: i64, events: &[Event]) -> Vec<Sent> {
             }
         }
         for id in (from..start + SECTION_MS).filter(|id| id % 40 == 0 || id % 20 == 10) {
-            let (track, captured) = (if id % 40 == 0 { Video } else { Audio }, id + wall);
+            let track = if id % 40 == 0 { Video } else { Audio };
+            let captured = id + wall;
             let arrival = captured.max(resumes);
             sent.push(Sent { track, id, timestamp: id + clock, captured, arrival, config, encoder, node });
         }
@@ -112,7 +118,8 @@ fn assert_playable(played: &[(Sent, i64)]) {
     for track in TrackKind::ALL {
         let frames: Vec<_> = played.iter().filter(|(frame, _)| frame.track == track).collect();
         for pair in frames.windows(2) {
-            let ((previous, before), (frame, timestamp)) = (pair[0], pair[1]);
+            let (previous, before) = pair[0];
+            let (frame, timestamp) = pair[1];
             assert!(timestamp > before && frame.id > previous.id, "{pair:?}");
             let continuous = frame.id - previous.id == if track == Video { 40 } else { 20 };
             assert!(
@@ -124,9 +131,14 @@ fn assert_playable(played: &[(Sent, i64)]) {
 }
 
 fn play_by_rtmp(sent: &[Sent], period: i64) -> Vec<(Sent, i64)> {
-    let (mut receiver, mut buffer) = (crate::Receiver::default(), Buffer::new(Budget::new(1 << 30).share(1 << 30)));
-    let (mut cursor, mut muxer, mut tags, mut node) = (buffer.cursor(), Muxer::default(), Vec::new(), 0);
-    let (mut parser, mut items) = (flv::Parser::default(), Vec::new());
+    let mut receiver = crate::Receiver::default();
+    let mut buffer = Buffer::new(Budget::new(1 << 30).share(1 << 30));
+    let mut cursor = buffer.cursor();
+    let mut muxer = Muxer::default();
+    let mut tags = Vec::new();
+    let mut node = 0;
+    let mut parser = flv::Parser::default();
+    let mut items = Vec::new();
     for frame in sent {
         if std::mem::replace(&mut node, frame.node) != node {
             receiver.switch_source();
@@ -146,7 +158,9 @@ fn play_by_rtmp(sent: &[Sent], period: i64) -> Vec<(Sent, i64)> {
             muxer.push(frame, &mut tags);
         }
     }
-    let (lookup, mut configs, mut played) = (lookup(sent), PerTrack::<u8>::default(), Vec::new());
+    let lookup = lookup(sent);
+    let mut configs = PerTrack::<u8>::default();
+    let mut played = Vec::new();
     for tag in tags {
         let tag: Tag = tag.into();
         let packet = tag.packet().unwrap();
@@ -162,14 +176,20 @@ fn play_by_rtmp(sent: &[Sent], period: i64) -> Vec<(Sent, i64)> {
 
 /// Returns the frames with the wall-clock time that a sender report gives them.
 fn play_by_rtp(sent: &[Sent]) -> Vec<(Sent, i64)> {
-    let (mut stream, mut receivers) =
-        (Stream::new(Budget::new(1 << 30).share(1 << 30)), PerTrack::from_fn(rtp::Receiver::from_node));
-    let (lookup, mut previous, mut played) = (lookup(sent), sent[0], Vec::new());
-    let (mut sequences, mut next) = (PerTrack::<u64>::default(), PerTrack::<Option<u64>>::default());
+    let mut stream = Stream::new(Budget::new(1 << 30).share(1 << 30));
+    let mut receivers = PerTrack::from_fn(rtp::Receiver::from_node);
+    let lookup = lookup(sent);
+    let mut previous = sent[0];
+    let mut played = Vec::new();
+    let mut sequences = PerTrack::<u64>::default();
+    let mut next = PerTrack::<Option<u64>>::default();
     for frame in sent {
-        let (now, track, mut out) = (frame.now(), frame.track, Output::default());
+        let now = frame.now();
+        let track = frame.track;
+        let mut out = Output::default();
         if frame.node != previous.node {
-            (receivers, sequences) = (PerTrack::from_fn(rtp::Receiver::from_node), PerTrack::default());
+            receivers = PerTrack::from_fn(rtp::Receiver::from_node);
+            sequences = PerTrack::default();
         } else if frame.encoder != previous.encoder {
             TrackKind::ALL.into_iter().for_each(|track| receivers[track].restart(now, &mut stream, &mut out));
         }
@@ -187,7 +207,8 @@ fn play_by_rtp(sent: &[Sent]) -> Vec<(Sent, i64)> {
         for (output, _) in
             out.frames.into_iter().filter(|(_, pushed)| matches!(pushed, Pushed::Appended | Pushed::Late))
         {
-            let (numbers, original) = (output.payload.sequences(), lookup(output.payload.payloads().next().unwrap()));
+            let numbers = output.payload.sequences();
+            let original = lookup(output.payload.payloads().next().unwrap());
             assert!(next[track].replace(numbers.end).is_none_or(|next| next == numbers.start));
             assert!(frame.arrival - original.arrival <= 120, "{original:?} was held until {now:?}");
             let (_, reported) = stream.clock(track).sender_report(now, now).unwrap();

@@ -26,7 +26,8 @@ impl Timeline {
     }
 
     fn follow(&mut self, now: Duration, track: TrackId, timestamp: MediaTime) -> MediaTime {
-        let (tolerance, previous) = (self.transport.tolerance(), self.followers.get(&track).copied());
+        let tolerance = self.transport.tolerance();
+        let previous = self.followers.get(&track).copied();
         let common = *self.offset.get_or_insert(timestamp.min(START_MAX) - timestamp);
         let shifted = timestamp + self.tracks[track.kind].map_or(common, |main| main.offset);
         let newest = self.newest().max(previous.map(|previous| previous.mapped)).unwrap_or(shifted);
@@ -65,7 +66,8 @@ mod tests {
         for (jump, lag) in
             [-2_000, 5_000, -900_000, 900_000].into_iter().flat_map(|jump| [-3, 0, 3].map(|lag| (jump, lag)))
         {
-            let (mut timeline, mut mapped) = (Timeline::default(), [Vec::new(), Vec::new()]);
+            let mut timeline = Timeline::default();
+            let mut mapped = [Vec::new(), Vec::new()];
             for step in 0..110_i64 {
                 for (index, number) in
                     [(0, step - 5), (1, step - 5 - lag)].into_iter().filter(|(_, number)| (0..100).contains(number))

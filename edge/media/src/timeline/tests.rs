@@ -65,7 +65,9 @@ fn an_encoder_that_returns_with_other_tracks_is_in_sync() {
 
 #[test]
 fn mpegts_stays_in_sync_when_audio_crosses_a_jump_after_video() {
-    let (frame, hour, period) = (3_600, 324_000_000, 1 << 33);
+    let frame = 3_600;
+    let hour = 324_000_000;
+    let period = 1 << 33;
     for (start, jump) in [(0, hour), (hour, -hour), (hour, -75 * frame), (period - 50 * frame, 0)] {
         let mut timeline = Timeline::new(Transport::MpegTs);
         for (track, n) in (8..100).flat_map(|n| [(Video, n), (Audio, n - 8)]) {
@@ -122,7 +124,9 @@ proptest! {
     fn any_input_is_monotonic_per_track(
         frames in prop::collection::vec((0_u64..5_000, any::<bool>(), prop_oneof![0_u32..5_000, any::<u32>()]), 0..100),
     ) {
-        let (mut timeline, mut now, mut last) = (Timeline::default(), Duration::ZERO, [0, 0]);
+        let mut timeline = Timeline::default();
+        let mut now = Duration::ZERO;
+        let mut last = [0, 0];
         for (elapsed, video, timestamp) in frames {
             now += Duration::from_millis(elapsed);
             let mapped = timeline.map(now, if video { Video } else { Audio }, ms(timestamp.into())).millis();

@@ -37,7 +37,8 @@ fn codes(health: &StreamHealth) -> Vec<&str> {
 fn recommended_settings_are_measured_and_healthy() {
     let (health, media) = health(&format!("{VIDEO} {AUDIO} -b:a 64k"));
     assert_eq!((health.status, codes(&health), health.stalls), (HealthStatus::Good, vec![], 0));
-    let (video, audio) = (health.video.unwrap(), health.audio.unwrap());
+    let video = health.video.unwrap();
+    let audio = health.audio.unwrap();
     assert_eq!((video.codec.as_str(), video.profile.as_deref()), ("H.264", Some("Constrained Baseline")));
     assert_eq!((video.width, video.height, video.frame_rate), (Some(64), Some(36), Some(30.0)));
     assert_eq!((video.keyframe_interval_ms, video.b_frames), (Some(2_000), false));
@@ -122,7 +123,8 @@ fn rtp_is_inspected_across_a_timestamp_wrap() {
     let sps = b"\x67\x42\xc0\x0c\xd9\x01\x41\x9f\x9f\x01\x10\0\0\x03\0\x10\0\0\x03\x03\x20\xf1\x42\xa4\x80";
     let mut inspector = Inspector::default();
     for frame in 0..225_u32 {
-        let (now, timestamp) = (Duration::from_millis(40) * frame, (frame * 3_600).wrapping_sub(500_000));
+        let now = Duration::from_millis(40) * frame;
+        let timestamp = (frame * 3_600).wrapping_sub(500_000);
         let unit_type = if frame % 50 == 0 { 5 } else { 1 };
         let stap_a = [&[24, 0, 25], &sps[..]].concat();
         // The second fragment would read as a B slice if it were taken for a start.
@@ -154,7 +156,8 @@ fn a_track_that_stops_is_named_and_has_no_rate() {
         let tag = [&[tag, 1][..], &[0; 100]].concat();
         let mut inspector = inspect(&format!("{VIDEO} {AUDIO}"), |timestamp| timestamp);
         let mut continue_until = |range: std::ops::Range<u32>| {
-            let (end, tag_type) = (Duration::from_millis(range.end.into()), if track == "audio" { 9 } else { 8 });
+            let end = Duration::from_millis(range.end.into());
+            let tag_type = if track == "audio" { 9 } else { 8 };
             for at in range.step_by(40) {
                 inspector.push(
                     Duration::from_millis(at.into()),

@@ -26,7 +26,8 @@ fn ffmpeg(arguments: &str, input: &[u8]) -> Vec<u8> {
     let mut command = Command::new("ffmpeg");
     command.args(["-v", "error"]).args(arguments.split_whitespace());
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let (mut stdin, input) = (child.stdin.take().unwrap(), input.to_vec());
+    let mut stdin = child.stdin.take().unwrap();
+    let input = input.to_vec();
     let writer = std::thread::spawn(move || stdin.write_all(&input));
     let output = child.wait_with_output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{arguments}");
@@ -47,7 +48,9 @@ fn frames(file: &[u8], stream: &str) -> Vec<String> {
 }
 
 fn demux_with(selection: TrackSelection, datagrams: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Vec<Demuxed> {
-    let (mut aligner, mut demuxer, mut out) = (Aligner::default(), Demuxer::new(selection), Vec::new());
+    let mut aligner = Aligner::default();
+    let mut demuxer = Demuxer::new(selection);
+    let mut out = Vec::new();
     for datagram in datagrams {
         demuxer.push(Duration::ZERO, &aligner.push(datagram.as_ref()).unwrap(), &mut out);
     }
@@ -61,14 +64,17 @@ fn demux(stream: &[u8]) -> Vec<Demuxed> {
 
 /// As in a stream's buffer, all tracks are known before the first frame is read.
 fn normalized(demuxed: &[Demuxed]) -> Vec<Frame> {
-    let (mut normalizer, mut cataloger, mut items) = (Normalizer::default(), Cataloger::default(), Vec::new());
+    let mut normalizer = Normalizer::default();
+    let mut cataloger = Cataloger::default();
+    let mut items = Vec::new();
     demuxed.iter().for_each(|item| normalizer.push(item.clone(), &mut items));
     items.iter().filter_map(|item| item.frame()?.format()).for_each(|track| cataloger.announce(track));
     items.into_iter().filter_map(|item| cataloger.push(item)).collect()
 }
 
 fn tags(demuxed: &[Demuxed]) -> impl Iterator<Item = Tag> {
-    let (mut muxer, mut tags) = (flv::Muxer::absolute(), Vec::new());
+    let mut muxer = flv::Muxer::absolute();
+    let mut tags = Vec::new();
     normalized(demuxed).iter().for_each(|frame| _ = muxer.push(frame, &mut tags));
     tags.into_iter().map(Into::into)
 }
@@ -84,7 +90,8 @@ fn to_flv(demuxed: &[Demuxed]) -> Vec<u8> {
 }
 
 fn remux(demuxed: &[Demuxed]) -> Vec<u8> {
-    let (mut muxer, mut out) = (LiveMuxer::default(), Vec::new());
+    let mut muxer = LiveMuxer::default();
+    let mut out = Vec::new();
     normalized(demuxed).iter().for_each(|frame| muxer.push(frame, &mut out));
     out
 }
@@ -117,7 +124,8 @@ fn demuxed_and_remuxed_frames_decode_as_the_original() {
 fn frames_need_not_be_aligned_with_pes_packets() {
     for (options, shift) in [("-c:v libx264", 1), ("-c:v libx264 -slices 3", 60), ("-c:v libx264 -slices 3", 200)] {
         let stream = encode(&format!("-an {options} -qp 5"));
-        let (mut units, mut shifted) = (Vec::<Vec<u8>>::new(), Vec::new());
+        let mut units = Vec::<Vec<u8>>::new();
+        let mut shifted = Vec::new();
         for packet in stream.chunks(188) {
             let payload = &packet[if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) }..];
             match (pid(packet), packet[1] & 0x40 != 0) {
@@ -127,7 +135,9 @@ fn frames_need_not_be_aligned_with_pes_packets() {
                 _ => {}
             }
         }
-        let (mut carried, mut counter, last) = (Vec::new(), 0_u8, units.len() - 1);
+        let mut carried = Vec::new();
+        let mut counter = 0_u8;
+        let last = units.len() - 1;
         for (index, mut unit) in units.into_iter().enumerate() {
             let rest = unit.split_off(unit.len() - if index == last { 0 } else { shift.min(unit.len() / 2) });
             let start = 9 + usize::from(unit[8]);
@@ -188,14 +198,16 @@ fn audio_tracks_keep_their_language_up_to_the_limit() {
         "-map 0 -map 1 {} -c:v libx264 -c:a mp2 -c:a:0 aac -c:a:1 aac {languages}",
         "-map 2 ".repeat(8)
     ));
-    let (mut demuxer, mut items) = (Demuxer::new(TrackSelection::default()), Vec::new());
+    let mut demuxer = Demuxer::new(TrackSelection::default());
+    let mut items = Vec::new();
     demuxer.push(Duration::ZERO, &stream, &mut items);
     let all = normalized(&items);
     assert_eq!((all[0].payload.catalog.tracks().len(), demuxer.has_other_tracks()), (1 + 8, true));
     for (language, track) in [("en", "a:0"), ("de", "a:1")] {
         let mut selector =
             Selector::new(Selection::Program { audio: AudioChoice::parse(language).unwrap(), renditions: false });
-        let (mut muxer, mut out) = (LiveMuxer::default(), Vec::new());
+        let mut muxer = LiveMuxer::default();
+        let mut out = Vec::new();
         all.iter().filter_map(|frame| selector.select(frame)).for_each(|frame| muxer.push(&frame, &mut out));
         assert_eq!(frames(&out, "a:0"), frames(&stream, track));
     }
@@ -255,7 +267,8 @@ fn datagram_boundaries_and_rtp_headers_do_not_matter() {
 
 #[test]
 fn last_frame_before_a_pause_is_not_held_back() {
-    let (mut demuxer, mut out) = (Demuxer::new(TrackSelection::default()), Vec::new());
+    let mut demuxer = Demuxer::new(TrackSelection::default());
+    let mut out = Vec::new();
     demuxer.push(Duration::ZERO, &CLIP, &mut out);
     assert_eq!(timestamps(&out, TrackKind::Video).len(), 74);
     demuxer.push(Duration::from_millis(100), &[], &mut out);
@@ -264,7 +277,8 @@ fn last_frame_before_a_pause_is_not_held_back() {
 
 #[test]
 fn other_containers_are_refused() {
-    let (file, mut aligner) = (to_flv(&demux(&CLIP)), Aligner::default());
+    let file = to_flv(&demux(&CLIP));
+    let mut aligner = Aligner::default();
     assert!(aligner.push(&file[..100]).is_ok());
     assert_eq!((aligner.finish(), aligner.push(&file[100..])), (Err(NotTransportStream), Err(NotTransportStream)));
     assert_eq!(Aligner::default().finish(), Ok(()));
@@ -272,8 +286,10 @@ fn other_containers_are_refused() {
 
 #[test]
 fn forwarded_stream_is_unchanged_and_starts_at_its_newest_keyframe() {
-    let (mut slicer, mut buffer) = (Slicer::default(), Buffer::new(Budget::new(1 << 30).share(1 << 30)));
-    let (mut early, mut whole) = (buffer.cursor(), Vec::new());
+    let mut slicer = Slicer::default();
+    let mut buffer = Buffer::new(Budget::new(1 << 30).share(1 << 30));
+    let mut early = buffer.cursor();
+    let mut whole = Vec::new();
     for (millis, datagram) in (0..).step_by(10).zip(CLIP.chunks(1_316)) {
         for chunk in slicer.push(Duration::from_millis(millis), datagram.to_vec().into()) {
             buffer.push(chunk);
@@ -298,7 +314,8 @@ proptest! {
             stream[packet * PACKET_LEN + offset] = value;
         }
         let bodies = |demuxed: &[Demuxed]| -> Vec<_> { tags(demuxed).map(|tag| tag.body).collect() };
-        let (damaged, intact) = (bodies(&demux(&stream)), bodies(&demux(&CLIP)));
+        let damaged = bodies(&demux(&stream));
+        let intact = bodies(&demux(&CLIP));
         prop_assert!(damaged.ends_with(&intact[intact.len() - 50..]));
     }
 }

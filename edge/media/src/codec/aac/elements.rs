@@ -152,7 +152,8 @@ impl Parser<'_> {
 
     /// Returns the codeword's index in code order.
     fn codeword(&mut self, codebook: &Codebook) -> Result<usize> {
-        let (mut offset, mut shorter) = (0, 0);
+        let mut offset = 0;
+        let mut shorter = 0;
         for &count in codebook.counts {
             offset = offset * 2 + usize::from(self.flag()?);
             let Some(rest) = offset.checked_sub(count.into()) else { return Ok(shorter + offset) };
@@ -325,7 +326,8 @@ impl Parser<'_> {
     }
 
     fn data_stream(&mut self) -> Result<()> {
-        let (aligned, mut len) = (self.flag()?, self.read(8)?);
+        let aligned = self.flag()?;
+        let mut len = self.read(8)?;
         if len == 255 {
             len += self.read(8)?;
         }
@@ -340,7 +342,9 @@ impl Parser<'_> {
     fn program_config(&mut self) -> Result<usize> {
         self.skip(6);
         let elements = self.read(4)? + self.read(4)? + self.read(4)?;
-        let (low_frequency, data, coupling) = (self.read(2)?, self.read(3)?, self.read(4)?);
+        let low_frequency = self.read(2)?;
+        let data = self.read(3)?;
+        let coupling = self.read(4)?;
         [4, 4, 3].into_iter().try_for_each(|mixdown| self.skip_if_present(mixdown))?;
         let pairs = (0..elements).map(|_| Ok(self.read(5)? >> 4)).sum::<Result<usize>>()?;
         self.skip(4 * (low_frequency + data) + 5 * coupling);
@@ -353,12 +357,16 @@ impl Parser<'_> {
     /// Returns whether the element has spectral band replication, which must follow a channel.
     fn fill(&mut self, count: usize, follows_channel: bool) -> Result<bool> {
         let len = if count == 15 { 14 + self.read(8)? } else { count };
-        let (end, mut has_sbr) = (self.position + 8 * len, false);
+        let end = self.position + 8 * len;
+        let mut has_sbr = false;
         while self.position < end {
             match self.read(4)? {
                 11 => self.dynamic_range()?,
                 13 | 14 if !follows_channel => return Err(Error::Unsupported),
-                extension => (has_sbr, self.position) = (matches!(extension, 13 | 14), end),
+                extension => {
+                    has_sbr = matches!(extension, 13 | 14);
+                    self.position = end;
+                }
             }
         }
         if self.position == end { Ok(has_sbr) } else { Err(Error::Unsupported) }

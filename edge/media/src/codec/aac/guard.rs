@@ -35,7 +35,8 @@ pub struct ChannelGuard {
 impl ChannelGuard {
     /// Takes an `AudioSpecificConfig`.
     pub fn configure(&mut self, config: &[u8]) {
-        (self.config, self.record) = (Some(Config::parse(config)), config.to_vec());
+        self.config = Some(Config::parse(config));
+        self.record = config.to_vec();
     }
 
     /// Whether frames of this `AudioSpecificConfig` must be converted: it has an unusual profile or layout, or fewer channels than earlier frames.
@@ -150,7 +151,8 @@ mod tests {
         let tools = ["-b:a 16k", "-b:a 400k", "-profile:a aac_main", "-profile:a aac_ltp", "-aac_pce 1"];
         for (options, channels) in rates.into_iter().chain(layouts).chain(tools.map(|tool| (tool.to_owned(), 2))) {
             let (config, frames) = encode(&options);
-            let (parsed, mut guard) = (Config::parse(&config).unwrap(), guard(&config));
+            let parsed = Config::parse(&config).unwrap();
+            let mut guard = guard(&config);
             for frame in frames {
                 assert_eq!(layout(&parsed, &frame).map(|layout| layout.channels), Ok(channels), "{options}");
                 assert_eq!(layout(&parsed, &frame[..frame.len() - 1]), Err(Error::Damaged), "{options}");
@@ -221,14 +223,17 @@ mod tests {
     #[test]
     fn mp3_may_not_go_from_stereo_to_mono() {
         let frame = |mode| mp3::Header::parse(&[0xFF, 0xFB, 0x90, mode]).unwrap().silent_frame();
-        let (mut guard, mono, stereo) = (ChannelGuard::default(), frame(0xC0), frame(0));
+        let mut guard = ChannelGuard::default();
+        let mono = frame(0xC0);
+        let stereo = frame(0);
         assert!(guard.accepts_mp3(&mono) && guard.accepts_mp3(&stereo));
         assert!(!guard.accepts_mp3(&mono) && !guard.accepts_mp3(&[&stereo, &[0, 0][..], &mono].concat()));
     }
 
     #[test]
     fn mono_with_sbr_counts_as_stereo() {
-        let (mut guard, silent) = (guard(&[0xEB, 0x09, 0x88, 0x00]), format!("000 0000 {}", "0".repeat(22)));
+        let mut guard = guard(&[0xEB, 0x09, 0x88, 0x00]);
+        let silent = format!("000 0000 {}", "0".repeat(22));
         assert!(guard.passes(&bits(&format!("{silent} 110 0001 1101 0000 111"))));
         assert!(!guard.passes(&bits(&format!("{silent} 111"))));
     }

@@ -159,7 +159,8 @@ mod tests {
         assert_eq!(annex_b_units(KEYFRAME).map(<[u8]>::len).collect::<Vec<_>>(), [25, 2, 2]);
         let record = DecoderConfig::from_annex_b(KEYFRAME).unwrap().to_record().unwrap();
         assert_eq!(record[..8], [1, 0x42, 0xC0, 0x1E, 0xFF, 0xE1, 0, 25]);
-        let (config, sample) = (DecoderConfig::parse(&record).unwrap(), annex_b_to_sample(&[0, 0, 1, 0x65, 0x88]));
+        let config = DecoderConfig::parse(&record).unwrap();
+        let sample = annex_b_to_sample(&[0, 0, 1, 0x65, 0x88]);
         assert_eq!((config.dimensions(), &*sample), (Some((640, 360)), &[0, 0, 0, 2, 0x65, 0x88][..]));
         assert!(config.units(&sample, true).eq(annex_b_units(KEYFRAME)));
         assert_eq!(DecoderConfig::parse(&record[..9]), None);

@@ -65,7 +65,9 @@ impl Sps {
         let bits = &mut BitReader::new(ByteReader::skipping_h264_header(unit));
         bits.skip(24, "profile and level").ok()?;
         let id = number(bits, 31)?;
-        let (mut chroma_format, mut has_colour_planes, mut is_deep) = (1, false, false);
+        let mut chroma_format = 1;
+        let mut has_colour_planes = false;
+        let mut is_deep = false;
         if PROFILES_WITH_CHROMA_FORMAT.contains(&profile_idc) {
             chroma_format = number(bits, 3)?;
             has_colour_planes = chroma_format == 3 && flag(bits)?;
@@ -76,10 +78,13 @@ impl Sps {
                 skip_scaling_lists(bits, if chroma_format == 3 { 12 } else { 8 })?;
             }
         }
-        let (frame_num_bits, order) = (number(bits, 12)? + 4, read_order(bits)?);
+        let frame_num_bits = number(bits, 12)? + 4;
+        let order = read_order(bits)?;
         let _reference_frames = number(bits, 255)?;
         let _allows_frame_num_gaps = flag(bits)?;
-        let (columns, rows, interlaced) = (number(bits, SIDE_MAX)? + 1, number(bits, SIDE_MAX)? + 1, !flag(bits)?);
+        let columns = number(bits, SIDE_MAX)? + 1;
+        let rows = number(bits, SIDE_MAX)? + 1;
+        let interlaced = !flag(bits)?;
         let fields = 1 + u32::from(interlaced);
         bits.skip(fields, "MBAFF and direct inference").ok()?;
         let mut size = [columns * 16, rows * fields * 16];
@@ -91,7 +96,8 @@ impl Sps {
                 *length = length.checked_sub(cropped).filter(|length| *length > 0)?;
             }
         }
-        let ([width, height], macroblocks) = (size, columns * rows * fields);
+        let [width, height] = size;
+        let macroblocks = columns * rows * fields;
         let pixel_aspect = read_aspect(bits).filter(|(x, y)| x != y && *x > 0 && *y > 0);
         Some(Self {
             width,

@@ -35,8 +35,8 @@ pub(crate) struct Sample {
 impl Sample {
     /// Timestamps are rounded down to the resolution of playlists. The duration is left open.
     pub(crate) fn video(format: Arc<Format>, frame: &Frame, data: Bytes) -> Self {
-        let ([dts, pts], (duration, parameter_sets)) =
-            ([frame.dts, frame.pts].map(|time| ms(time.millis())), Default::default());
+        let [dts, pts] = [frame.dts, frame.pts].map(|time| ms(time.millis()));
+        let (duration, parameter_sets) = Default::default();
         Self { format, dts, duration, composition_offset: pts - dts, keyframe: frame.keyframe, parameter_sets, data }
     }
 
@@ -106,7 +106,8 @@ pub(crate) fn fragment(
 }
 
 fn traf(track: &Track, run: &[Sample]) -> Option<Traf> {
-    let (ticks, is_video) = (|time: MediaTime| time.ticks(track.timescale), track.format.kind() == TrackKind::Video);
+    let ticks = |time: MediaTime| time.ticks(track.timescale);
+    let is_video = track.format.kind() == TrackKind::Video;
     let ends = run.iter().skip(1).map(|next| next.dts).chain(run.last().map(Sample::end));
     let entry = |sample: &Sample, end: MediaTime| {
         Some(TrunEntry {
@@ -131,7 +132,8 @@ fn traf(track: &Track, run: &[Sample]) -> Option<Traf> {
 
 /// The samples of one or more fragments, in the order in which they are stored. Their ranges lie within `data` and do not overlap.
 pub fn samples(init: &Init, data: &[u8]) -> Result<Vec<SampleInfo>, Error> {
-    let (mut rest, mut samples) = (data, Vec::new());
+    let mut rest = data;
+    let mut samples = Vec::new();
     while !rest.is_empty() {
         let bounds = data.len() - rest.len()..data.len();
         let (kind, mut body) = take_box(&mut rest)?;
@@ -152,7 +154,8 @@ pub(crate) fn read(init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, E
     let stored = samples(init, data)?;
     Ok(PerTrack::from_fn(|kind| {
         let Some(track) = &init.tracks[kind] else { return Vec::new() };
-        let (format, time) = (Arc::new(track.format.clone()), |ticks| MediaTime::from_ticks(ticks, track.timescale));
+        let format = Arc::new(track.format.clone());
+        let time = |ticks| MediaTime::from_ticks(ticks, track.timescale);
         let sample = |info: &SampleInfo| Sample {
             format: format.clone(),
             dts: time(info.dts.cast_signed()),
@@ -168,7 +171,8 @@ pub(crate) fn read(init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, E
 
 /// `bounds` reaches from the start of the `moof` box to the end of the data.
 fn read_traf(track: &Track, traf: &Traf, bounds: &Range<usize>, samples: &mut Vec<SampleInfo>) -> Option<()> {
-    let (tfhd, trex) = (&traf.tfhd, &track.defaults);
+    let tfhd = &traf.tfhd;
+    let trex = &track.defaults;
     let mut dts = traf.tfdt.as_ref().filter(|_| tfhd.base_data_offset.is_none())?.base_media_decode_time;
     for trun in &traf.trun {
         let mut offset = bounds.start.checked_add(trun.data_offset?.try_into().ok()?)?;
@@ -183,7 +187,8 @@ fn read_traf(track: &Track, traf: &Traf, bounds: &Range<usize>, samples: &mut Ve
             if size == 0 || end > bounds.end || dts > DTS_MAX || samples.len() == SAMPLES_MAX {
                 return None;
             }
-            let (composition_offset, keyframe) = (entry.cts.unwrap_or(0).try_into().ok()?, flags & NON_SYNC == 0);
+            let composition_offset = entry.cts.unwrap_or(0).try_into().ok()?;
+            let keyframe = flags & NON_SYNC == 0;
             samples.push(SampleInfo {
                 track: track.format.kind(),
                 dts,

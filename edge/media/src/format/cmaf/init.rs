@@ -58,13 +58,16 @@ impl Init {
 
     fn parse_tracks(data: Bytes) -> Result<Self, Error> {
         let (moov, language) = read_moov(&data)?;
-        let (mut tracks, trex) = (PerTrack::<Option<Track>>::default(), moov.mvex.unwrap_or_default().trex);
+        let mut tracks = PerTrack::<Option<Track>>::default();
+        let trex = moov.mvex.unwrap_or_default().trex;
         for Trak { tkhd, mdia, .. } in moov.trak {
             let entry = mdia.minf.stbl.stsd.codecs.into_iter().next();
             let format = entry.and_then(Format::from_entry).ok_or(Error::Invalid("unsupported codec"))?;
             let extended = language.filter(|_| format.kind() == TrackKind::Audio);
             let format = Format { language: extended.or_else(|| Language::parse(&mdia.mdhd.language)), ..format };
-            let (id, timescale, kind) = (tkhd.track_id, mdia.mdhd.timescale, format.kind());
+            let id = tkhd.track_id;
+            let timescale = mdia.mdhd.timescale;
+            let kind = format.kind();
             let defaults = trex.iter().find(|trex| trex.track_id == id).cloned().unwrap_or_default();
             if timescale == 0 {
                 return Err(Error::Invalid("zero timescale"));
@@ -122,7 +125,8 @@ fn read_moov(mut data: &[u8]) -> Result<(Moov, Option<Language>), Error> {
 }
 
 fn trak(format: &Format, timescale: u32) -> Trak {
-    let (is_video, (width, height)) = (format.kind() == TrackKind::Video, format.display_size().unwrap_or_default());
+    let is_video = format.kind() == TrackKind::Video;
+    let (width, height) = format.display_size().unwrap_or_default();
     let tkhd = Tkhd {
         track_id: TRACK_IDS[format.kind()],
         enabled: true,

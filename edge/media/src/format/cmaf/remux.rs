@@ -21,14 +21,16 @@ pub fn to_mpegts(init: &Init, data: &Bytes) -> Result<Bytes, Error> {
 /// The frames of all tracks in decoding order, as the packager received them.
 pub fn frames(init: &Init, data: &Bytes) -> Result<Vec<Frame>, Error> {
     let PerTrack { audio, video } = Selection::Stored.received(init, data)?;
-    let (mut tracks, mut frames) = (vec![(TrackId::VIDEO, video), (TrackId::AUDIO, audio)], Vec::new());
+    let mut tracks = vec![(TrackId::VIDEO, video), (TrackId::AUDIO, audio)];
+    let mut frames = Vec::new();
     for index in init.further_audio.keys() {
         tracks.push((TrackId::audio(*index), Selection::Audio(*index).received(init, data)?.audio));
     }
     for (id, samples) in tracks {
         frames.extend(samples.into_iter().map(|sample| {
             // A frame must not keep its whole segment allocated.
-            let (track, data) = (sample.format.to_track(id), sample.data.to_vec());
+            let track = sample.format.to_track(id);
+            let data = sample.data.to_vec();
             Frame::new(&track, (sample.dts, sample.pts()), sample.keyframe && id == TrackId::VIDEO, data)
         }));
     }
@@ -82,7 +84,8 @@ pub(super) fn mux(
     }
 
     let codecs: Option<Vec<_>> = codecs.video.into_iter().chain(codecs.audio).map(stream_codec).collect();
-    let (tracks, mut units) = ([&samples.video, &samples.audio].into_iter(), Vec::new());
+    let tracks = [&samples.video, &samples.audio].into_iter();
+    let mut units = Vec::new();
     for run in tracks.flat_map(|track| track.chunk_by(|a, b| Arc::ptr_eq(&a.format, &b.format))) {
         write_run(run, &mut units).ok_or(UNFIT)?;
     }

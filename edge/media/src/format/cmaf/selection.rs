@@ -77,7 +77,8 @@ impl Selection {
 
     /// MPEG-TS declares formats in-band, so it has deferred audio too, unless that is of another codec.
     pub fn mpegts(self, init: &Init, data: &Bytes) -> Result<Bytes, Error> {
-        let (formats, mut samples) = (self.formats(init), self.received(init, data)?);
+        let formats = self.formats(init);
+        let mut samples = self.received(init, data)?;
         let audio = formats.audio.or(samples.audio.first().map(|sample| &*sample.format)).map(|format| format.codec);
         samples.audio.retain(|sample| Some(sample.format.codec) == audio);
         remux::mux(PerTrack { audio, video: formats.video.map(|format| format.codec) }, samples, cues(data))

@@ -50,7 +50,8 @@ impl Format {
             return Self::from_entry(Hvc1 { visual: visual(dimensions)?, hvcc, ..Hvc1::default() }.into());
         }
         let config = h264::DecoderConfig::from_sets(sets);
-        let (sps, avcc) = (config.video()?, Avcc::decode_body(&mut config.to_record()?.as_slice()).ok()?);
+        let sps = config.video()?;
+        let avcc = Avcc::decode_body(&mut config.to_record()?.as_slice()).ok()?;
         let pasp = sps.pixel_aspect.map(|(x, y)| Pasp { h_spacing: x.into(), v_spacing: y.into() });
         Self::from_entry(Avc1 { visual: visual((sps.width, sps.height))?, avcc, pasp, ..Avc1::default() }.into())
     }

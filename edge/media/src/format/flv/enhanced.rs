@@ -18,7 +18,8 @@ pub(super) fn unwrap(tag: &Tag, mut out: impl FnMut(u8, &Tag)) -> Option<()> {
         out(0, tag);
         return tag.packet().map(drop);
     };
-    let (mut packet_type, mut rest) = (first & 0x0F, tag.body.get(1..)?);
+    let mut packet_type = first & 0x0F;
+    let mut rest = tag.body.get(1..)?;
     while packet_type == MODIFIER {
         let size = match number(&mut rest, 1)? {
             255 => number(&mut rest, 2)?,
@@ -37,7 +38,8 @@ pub(super) fn unwrap(tag: &Tag, mut out: impl FnMut(u8, &Tag)) -> Option<()> {
     let packet_type = multitrack_header & 0x0F;
     let common = if layout == MANY_CODECS { None } else { Some(rest.split_off(..4)?) };
     for _ in 0..=u8::MAX {
-        let (four_cc, id) = (common.or_else(|| rest.split_off(..4))?, *rest.split_off_first()?);
+        let four_cc = common.or_else(|| rest.split_off(..4))?;
+        let id = *rest.split_off_first()?;
         let len = if layout == ONE_TRACK { rest.len() } else { number(&mut rest, 3)? };
         let data = rest.split_off(..len)?;
         out(id, &single_track(tag, first, packet_type, four_cc, data));

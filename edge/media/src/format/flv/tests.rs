@@ -66,7 +66,8 @@ impl Pull {
 
 #[test]
 fn reader_starts_with_headers_and_the_newest_keyframe() {
-    let (mut pull, headers) = (Pull::new(), tags(&[(0, METADATA), (0, AAC_HEADER), (0, AVC_HEADER)]));
+    let mut pull = Pull::new();
+    let headers = tags(&[(0, METADATA), (0, AAC_HEADER), (0, AVC_HEADER)]);
     let mut waiting = pull.reader();
     pull.push(headers.clone());
     assert_eq!(pull.read(&mut waiting), []);
@@ -85,7 +86,8 @@ fn metadata_update_has_timestamp_zero() {
 /// MPEG-TS carries audio in batches of some hundred milliseconds.
 #[test]
 fn late_audio_is_dropped_only_before_the_start() {
-    let (mut pull, sent) = (Pull::new(), tags(&[(0, KEY), (900, DELTA), (1_000, KEY), (800, AAC), (1_100, AAC)]));
+    let mut pull = Pull::new();
+    let sent = tags(&[(0, KEY), (900, DELTA), (1_000, KEY), (800, AAC), (1_100, AAC)]);
     let mut early = pull.reader();
     pull.push(sent.clone());
     assert_eq!((pull.read(&mut early), pull.read(&mut pull.reader())), (sent, tags(&[(0, KEY), (100, AAC)])));
@@ -93,7 +95,9 @@ fn late_audio_is_dropped_only_before_the_start() {
 
 #[test]
 fn timestamps_continue_past_31_and_32_bits() {
-    let (mut demuxer, mut muxer, mut written) = (Demuxer::default(), Muxer::default(), Vec::new());
+    let mut demuxer = Demuxer::default();
+    let mut muxer = Muxer::default();
+    let mut written = Vec::new();
     let sent: Vec<_> = (0..40).map(|step| Tag::avc_frame(ms(step << 27), ms((step << 27) - 40), true, &[9])).collect();
     for (step, tag) in (0..).zip(&sent) {
         let frame = demuxer.push(tag.clone()).unwrap();
@@ -201,14 +205,16 @@ fn audio_only_source_can_follow_one_with_video() {
 }
 
 fn history(millis: Range<i64>) -> History {
-    let (mut history, mut demuxer) = (History::new(Budget::new(1 << 30).share(1 << 30)), Demuxer::default());
+    let mut history = History::new(Budget::new(1 << 30).share(1 << 30));
+    let mut demuxer = Demuxer::default();
     let sent = tags(&[(0, AVC_HEADER)]).into_iter().chain(media(millis, 0));
     sent.filter_map(|tag| demuxer.push(tag)).for_each(|frame| history.push(frame));
     history
 }
 
 fn pushed(frames: &[Frame]) -> Vec<Tag> {
-    let (mut muxer, mut tags) = (Muxer::absolute(), Vec::new());
+    let mut muxer = Muxer::absolute();
+    let mut tags = Vec::new();
     frames.iter().for_each(|frame| assert!(muxer.push(frame, &mut tags)));
     tags.into_iter().map(Into::into).collect()
 }
@@ -230,7 +236,8 @@ fn takeover_passes_the_newest_gop_in_fast_motion() {
     let video = |tags: Vec<Tag>| {
         tags.into_iter().filter(|tag| tag.track() == Some(crate::TrackKind::Video) && !tag.is_header())
     };
-    let (sent, end) = (pushed(&history.newest_gop(0).unwrap()), history.end().wrapping_ticks(1_000));
+    let sent = pushed(&history.newest_gop(0).unwrap());
+    let end = history.end().wrapping_ticks(1_000);
     assert!(sent.iter().all(|tag| (end - 62..=end).contains(&tag.timestamp)), "{sent:?}");
     assert!(video(sent.clone()).is_sorted_by(|one, next| one.timestamp < next.timestamp));
     assert!(video(sent).map(|tag| tag.body).eq(video(media(3_000..3_980, 0).collect()).map(|tag| tag.body)));

@@ -36,7 +36,8 @@ impl Aligner {
             self.in_sync = packet[0] == SYNC_BYTE && (self.in_sync || after.first() == Some(&SYNC_BYTE));
             if self.in_sync {
                 packets.extend_from_slice(packet);
-                (input, self.noise_len) = (after, self.noise_len.saturating_sub(PACKET_LEN));
+                input = after;
+                self.noise_len = self.noise_len.saturating_sub(PACKET_LEN);
             } else {
                 (input, self.noise_len) = (input.get(1..).unwrap_or_default(), self.noise_len + 1);
             }

@@ -43,7 +43,9 @@ pub struct AudioFramer {
 impl AudioFramer {
     /// The following data does not continue the previous.
     pub(super) fn reset(&mut self) {
-        (self.rest, self.next, self.in_sync) = (Vec::new(), None, false);
+        self.rest = Vec::new();
+        self.next = None;
+        self.in_sync = false;
     }
 
     /// `pts` belongs to the first frame that starts in `data`. `track` gives the frames their ID and language.
@@ -59,7 +61,8 @@ impl AudioFramer {
         let mut input = buffer.as_slice();
         while input.len() >= HEADER_LEN {
             let Some(header) = Self::header(input).filter(|header| self.is_plausible(header, input)) else {
-                (input, self.in_sync) = (input.get(1..).unwrap_or_default(), false);
+                input = input.get(1..).unwrap_or_default();
+                self.in_sync = false;
                 continue;
             };
             if input.len() <= data.len() {
@@ -71,7 +74,8 @@ impl AudioFramer {
                 out.push(frame(track, header.format, dts, whole.get(header.skipped..).unwrap_or_default()));
                 self.next = Some(dts + header.duration);
             }
-            (input, self.in_sync) = (rest, true);
+            input = rest;
+            self.in_sync = true;
         }
         self.rest = input.to_vec();
     }
@@ -112,7 +116,8 @@ fn frame(track: &Track, format: Format, dts: MediaTime, data: &[u8]) -> Demuxed 
 /// The first two channels of SMPTE 302M as 16-bit little-endian samples. Its words have their lowest bit first, and four flags after them.
 pub(super) fn unpack_302m(track: &Track, pts: MediaTime, data: &[u8]) -> Option<Demuxed> {
     let ([_, _, channels, depth], words) = data.split_first_chunk()?;
-    let (pairs, bits) = (usize::from(channels >> 6) + 1, 16 + 4 * usize::from(depth >> 4 & 3));
+    let pairs = usize::from(channels >> 6) + 1;
+    let bits = 16 + 4 * usize::from(depth >> 4 & 3);
     let pair_len = bits / 4 + 1;
     let samples = words.chunks_exact(pairs * pair_len).flat_map(|channels| {
         let pair = channels.iter().take(pair_len).rfold(0, |word, byte| word << 8 | u64::from(byte.reverse_bits()));

@@ -27,7 +27,8 @@ impl CueReader {
         mut clock: Option<MediaTime>,
         out: &mut Vec<Demuxed>,
     ) {
-        let (data, unit_start) = (payload(packet), packet[1] & 0x40 != 0);
+        let data = payload(packet);
+        let unit_start = packet[1] & 0x40 != 0;
         if kind == CueKind::Scte35 {
             let period = MediaTime::from_ticks(TIMESTAMP_RANGE, TIMESCALE);
             return out.extend(self.sections.push(unit_start, data).into_iter().filter_map(|section| {
@@ -109,7 +110,8 @@ mod tests {
         let time = |millis: u32| [&[0xfe][..], &(millis * 90).to_be_bytes()].concat();
         let insert = |id| marker(&[&[5, 0, 0, 0, id, 0x7f, 0xef][..], &time(1_200), &time(30_000), &[0; 6]].concat());
         let signal = marker(&[&[6][..], &time(1_600), b"\0\x11\x02\x0fCUEI\0\0\0\x09\x7f\xbf\0\0\x35\0\0"].concat());
-        let (cancel, heartbeat) = (marker(&[5, 0, 0, 0, 2, 0xff, 0, 0]), marker(&[0, 0, 0]));
+        let cancel = marker(&[5, 0, 0, 0, 2, 0xff, 0, 0]);
+        let heartbeat = marker(&[0, 0, 0]);
         let tag = [&b"ID3\x04\0\0\0\0\x02\0"[..], &[7; 256]].concat();
         let read = |section| Splice::parse(section).map(|it| (it.event_id, it.signal, it.duration));
         let out = insert(1);
@@ -130,7 +132,9 @@ mod tests {
                 sections.next().into_iter().flat_map(|section| packets(34, index, &[&[0], &section[..]].concat())),
             );
         }
-        let (mut items, mut scheduler, mut cues) = (Vec::new(), Scheduler::default(), Vec::new());
+        let mut items = Vec::new();
+        let mut scheduler = Scheduler::default();
+        let mut cues = Vec::new();
         Demuxer::new(Default::default()).push(Duration::ZERO, &stream, &mut items);
         for item in items {
             if let Demuxed::Cue(cue, pts) = item {

@@ -93,7 +93,8 @@ impl Demuxer {
     /// Reads the output of an [`Aligner`](super::Aligner). Call it during pauses too, without packets.
     pub fn push(&mut self, now: Duration, packets: &[u8], out: &mut Vec<Demuxed>) {
         for packet in packets.as_chunks::<PACKET_LEN>().0 {
-            let (packet_pid, has_error) = (pid(packet[1], packet[2]), packet[1] & 0x80 != 0);
+            let packet_pid = pid(packet[1], packet[2]);
+            let has_error = packet[1] & 0x80 != 0;
             if packet[1] & 0x40 != 0 && !has_error {
                 self.tables.count(packet_pid);
             }
@@ -145,7 +146,8 @@ impl Demuxer {
 impl Track {
     fn new(id: TrackId, entry: Entry) -> Self {
         let format = crate::Track { language: entry.language, ..crate::Track::new(id, entry.codec, "") };
-        let (kind, framer) = (id.kind, AudioFramer::default());
+        let kind = id.kind;
+        let framer = AudioFramer::default();
         Self {
             kind,
             entry,
@@ -160,7 +162,8 @@ impl Track {
     }
 
     fn push(&mut self, now: Duration, packet: &Packet, clock: &mut Option<MediaTime>, out: &mut Vec<Demuxed>) {
-        let (mut data, unit_start) = (payload(packet), packet[1] & 0x40 != 0);
+        let mut data = payload(packet);
+        let unit_start = packet[1] & 0x40 != 0;
         if data.is_empty() || !self.check_continuity(packet, out) {
             return;
         }
@@ -192,7 +195,8 @@ impl Track {
 
     /// Emits the held frame if the next one starts within the last `new_len` bytes.
     fn complete_held(&mut self, new_len: usize, out: &mut Vec<Demuxed>) -> Option<()> {
-        let (unit, held) = (self.unit.as_mut()?, self.held.as_mut()?);
+        let unit = self.unit.as_mut()?;
+        let held = self.held.as_mut()?;
         let from = unit.data.len().saturating_sub(new_len + FRAME_START_LEN - 1);
         let mut starts = unit.data.get(from..)?.windows(FRAME_START_LEN);
         let at = from + starts.position(|bytes| starts_frame(self.entry.codec, bytes))?;
@@ -288,7 +292,8 @@ fn starts_frame(codec: Codec, bytes: &[u8]) -> bool {
 const fn is_stuffed(packet: &Packet) -> bool {
     const HAS_PCR: u8 = 0x10;
     const OTHER_FIELDS: u8 = 0x0f;
-    let (len, flags) = (packet[4], packet[5]);
+    let len = packet[4];
+    let flags = packet[5];
     let needed = if flags & HAS_PCR == 0 { 1 } else { 7 };
     packet[3] & 0x20 != 0 && (len == 0 || flags == 0 || (flags & OTHER_FIELDS == 0 && len > needed))
 }
@@ -305,7 +310,8 @@ pub(super) fn read_pes_header<'a>(
         return Some((None, len, rest));
     }
     let time = |field: &[u8]| read_timestamp(field).map(|ticks| MediaTime::from_ticks(ticks, TIMESCALE));
-    let (pts, period) = (time(fields)?, MediaTime::from_ticks(TIMESTAMP_RANGE, TIMESCALE));
+    let pts = time(fields)?;
+    let period = MediaTime::from_ticks(TIMESTAMP_RANGE, TIMESCALE);
     let dts = if flags & 0x40 == 0 { pts } else { time(fields.get(5..)?)? };
     let dts = *clock.insert(dts.unwrap_near(clock.unwrap_or(dts), period));
     Some((Some(Timestamps { dts, pts: pts.unwrap_near(dts, period) }), len, rest))

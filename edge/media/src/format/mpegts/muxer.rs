@@ -118,7 +118,8 @@ impl PacketHeader<'_> {
     /// Writes everything that precedes a payload of `len` bytes in a packet.
     fn write(self, len: usize, out: &mut Vec<u8>) {
         let Self { pid, unit_start, counter, adaptation } = self;
-        let ([high, low], end) = (pid.to_be_bytes(), out.len() + PACKET_LEN - len);
+        let [high, low] = pid.to_be_bytes();
+        let end = out.len() + PACKET_LEN - len;
         let control = if len < PAYLOAD_LEN { 0x30 } else { 0x10 };
         out.extend_from_slice(&[SYNC_BYTE, u8::from(unit_start) << 6 | high, low, control | counter]);
         if len < PAYLOAD_LEN {
@@ -153,7 +154,9 @@ impl<'a> Layout<'a> {
     }
 
     fn write(&self, counter: &mut u8, out: &mut Vec<u8>) {
-        let (mut header, mut data, pid) = (&*self.header, &*self.unit.data, stream_type_and_pid(self.unit.codec).1);
+        let mut header = &*self.header;
+        let mut data = &*self.unit.data;
+        let pid = stream_type_and_pid(self.unit.codec).1;
         for index in 0..self.packets {
             let (adaptation, room) = match index {
                 0 => (&*self.adaptation, PAYLOAD_LEN - 1 - self.adaptation.len()),

@@ -63,7 +63,8 @@ impl Slicer {
         }
         let mut chunks = Vec::new();
         for (start, tables) in starts.into_iter().rev() {
-            let (keyframe, packets) = (tables.is_some(), packets.split_off(start));
+            let keyframe = tables.is_some();
+            let packets = packets.split_off(start);
             if !packets.is_empty() {
                 let payload = Chunk { tables: tables.unwrap_or_default(), packets };
                 chunks.push(Frame { track: TrackId::VIDEO, dts: now, pts: now, keyframe, payload });
@@ -79,7 +80,8 @@ impl Slicer {
     }
 
     fn remember_table(&mut self, packet: &Packet) {
-        let (pid, data) = (pid(packet[1], packet[2]), payload(packet));
+        let pid = pid(packet[1], packet[2]);
+        let data = payload(packet);
         let is_unit_start = packet[1] & 0x40 != 0;
         if is_unit_start {
             let table_id = data.first().and_then(|pointer| data.get(1 + usize::from(*pointer)));

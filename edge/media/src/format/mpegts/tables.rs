@@ -111,7 +111,8 @@ impl Tables {
             else {
                 continue;
             };
-            let (id, is_current) = (u16::from_be_bytes([*id_high, *id_low]), version & 1 != 0);
+            let id = u16::from_be_bytes([*id_high, *id_low]);
+            let is_current = version & 1 != 0;
             let program =
                 self.programs.iter_mut().find(|program| (program.number, program.pmt_pid) == (id, packet_pid));
             match (*table_id, program) {
@@ -142,7 +143,8 @@ impl Tables {
         if self.programs.is_empty()
             || (is_whole_table && self.selection.program.is_some_and(|wanted| !is_listed(wanted)))
         {
-            (self.tracks, self.selection_missing) = (BTreeMap::new(), self.selection.program.is_some());
+            self.tracks = BTreeMap::new();
+            self.selection_missing = self.selection.program.is_some();
         }
     }
 
@@ -201,8 +203,8 @@ impl Tables {
 impl Program {
     fn read_pmt(&mut self, body: &[u8]) {
         let [_, _, high, low, rest @ ..] = body else { return };
-        let (mut entries, mut found) =
-            (rest.get(length(*high, *low)..).unwrap_or_default(), PerTrack::<Vec<_>>::default());
+        let mut entries = rest.get(length(*high, *low)..).unwrap_or_default();
+        let mut found = PerTrack::<Vec<_>>::default();
         self.cues.clear();
         while let [stream_type, pid_high, pid_low, high, low, rest @ ..] = entries
             && let Some((descriptors, rest)) = rest.split_at_checked(length(*high, *low))

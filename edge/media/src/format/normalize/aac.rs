@@ -32,7 +32,9 @@ impl Aac {
         // Object type 0 stands for no audio.
         let config @ [8..=u8::MAX, _, ..] = from_adts.as_ref().map_or(&*track.config, |config| config) else { return };
         if self.declared != config {
-            (self.declared, self.config, self.is_checked) = (config.to_vec(), config.to_vec().into(), false);
+            self.declared = config.to_vec();
+            self.config = config.to_vec().into();
+            self.is_checked = false;
         }
         self.announce(track, &self.config.clone(), out);
     }
@@ -70,7 +72,8 @@ impl Aac {
 
     /// ADTS overrides the configuration, which is kept if it only adds that the stream is HE-AAC.
     fn split_adts(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {
-        let (mut dts, mut data) = (frame.dts, frame.data());
+        let mut dts = frame.dts;
+        let mut data = frame.data();
         for _ in 0..ADTS_FRAMES_MAX {
             let Some(header) = AdtsHeader::parse(data) else { return };
             let is_new = |config: &[u8; 2]| Config::parse(&self.config).is_none_or(|known| known.in_adts() != *config);
@@ -91,7 +94,8 @@ impl Aac {
     }
 
     fn hold(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {
-        let (span, count) = ((frame.dts - self.held.first().unwrap_or(&frame).dts).abs(), self.held.len());
+        let span = (frame.dts - self.held.first().unwrap_or(&frame).dts).abs();
+        let count = self.held.len();
         self.held.push(frame);
         if span < CONFIG_TIMEOUT && count < HELD_FRAMES_MAX {
             return;

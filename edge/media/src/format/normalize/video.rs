@@ -126,7 +126,8 @@ impl Video {
     }
 
     fn announce(&mut self, track: &Track, original: Option<Bytes>, out: &mut Vec<Demuxed>) {
-        let (syntax, sets) = (self.syntax, self.sets.units());
+        let syntax = self.syntax;
+        let sets = self.sets.units();
         let Some(record) = original.or_else(|| Some(syntax.write_record(&sets)?.into())) else { return };
         out.push(Demuxed::Track(track.with_config(record.clone())));
         self.announced = Some(Announced { record, sets: self.sets.clone(), format: Format::video(syntax, &sets) });
@@ -155,7 +156,8 @@ impl Video {
 
     /// Android's encoders output start codes, which some libraries leave inside their lengths.
     fn split_lengths<'a>(&self, data: &'a [u8], size: usize) -> Option<Vec<&'a [u8]>> {
-        let (mut units, mut len) = (Vec::new(), 0);
+        let mut units = Vec::new();
+        let mut len = 0;
         for unit in length_prefixed(data, size).take(FRAME_UNITS_MAX) {
             if unit.is_empty() && size < LENGTH_SIZE && len == 0 {
                 return None;

@@ -40,7 +40,8 @@ pub fn h264_padding(len: u8, buffer: &mut [u8; 255]) -> &[u8] {
 /// Calls `packet` with the header, body and padding length of each payload. Units whose type has another meaning in RTP are left out.
 pub(crate) fn packetize_h264<'a>(units: impl Iterator<Item = &'a [u8]>, mut packet: impl FnMut(&[u8], &[u8], u8)) {
     let units = aggregate(units.filter(|unit| (1..STAP_A).contains(&unit_type(unit))));
-    let (plan, mut start) = (plan(&units), 0);
+    let plan = plan(&units);
+    let mut start = 0;
     while let Some(run) = plan.get(start).filter(|_| start < units.len()) {
         for (index, unit) in units.iter().enumerate().take(run.end).skip(start) {
             let is_padded = index + 1 < run.end || run.pads_last;
@@ -53,7 +54,8 @@ pub(crate) fn packetize_h264<'a>(units: impl Iterator<Item = &'a [u8]>, mut pack
 
 /// Joins consecutive small slices into STAP-A payloads. Not in keyframes, where SRS expects a STAP-A to hold the parameter sets.
 fn aggregate<'a>(units: impl Iterator<Item = &'a [u8]>) -> Vec<Cow<'a, [u8]>> {
-    let (mut units, mut payloads) = (units.peekable(), Vec::new());
+    let mut units = units.peekable();
+    let mut payloads = Vec::new();
     while let Some(first) = units.next() {
         let mut len = 1 + STAP_SIZE_LEN + first.len();
         let mut fits = |next: &&[u8]| {
@@ -88,7 +90,8 @@ fn split(unit: &[u8], len: usize) -> Option<Split> {
     let (packets, missing) = if unit.len() <= len {
         (1, len - unit.len())
     } else if len >= FRAGMENT_LEN_MIN && (is_slice || unit.len() > PAYLOAD_LEN_MAX) {
-        let (body, fragment) = (unit.len() - 1, len - FU_HEADER_LEN);
+        let body = unit.len() - 1;
+        let fragment = len - FU_HEADER_LEN;
         (body.div_ceil(fragment), body.next_multiple_of(fragment) - body)
     } else {
         return None;

@@ -80,13 +80,15 @@ fn a_keyframe_gets_its_parameter_sets_and_loses_its_padding() {
 fn sender_reports_follow_the_timestamps_when_a_track_arrives_late() {
     for (audio_delay, video_delay) in [(0, 600), (600, 0)] {
         let mut edge = Edge::new();
-        let (mut audio, mut video) = (None, None);
+        let mut audio = None;
+        let mut video = None;
         for now in (600..=4_600).step_by(40) {
             let [at_audio, at_video] = [now - audio_delay, now - video_delay];
             audio = edge.audio(now, at_audio).filter(|_| at_audio == 4_000).or(audio);
             video = edge.video(now, at_video, &[IDR]).filter(|_| at_video == 4_000).or(video);
         }
-        let (audio, video) = (audio.unwrap(), video.unwrap());
+        let audio = audio.unwrap();
+        let video = video.unwrap();
         let sender = edge.viewer(4_600, &video, None).unwrap();
         assert_eq!(edge.reported_distance(4_600, &sender, &audio, &video), 0);
     }
@@ -94,14 +96,16 @@ fn sender_reports_follow_the_timestamps_when_a_track_arrives_late() {
 
 #[test]
 fn the_bridge_continues_a_stream_from_a_whip_publisher() {
-    let (mut edge, mut out) = (Edge::new(), Output::default());
+    let mut edge = Edge::new();
+    let mut out = Output::default();
     let mut receivers = TrackKind::ALL.map(Receiver::from_publisher);
     let packet =
         |sequence, timestamp| Packet { sequence, timestamp, marker: true, keyframe: true, payload: IDR, padding: 0 };
     for (receiver, timestamp) in receivers.iter_mut().zip([48_000 * 70, 90_000 * 9]) {
         receiver.push(at(1_000), 1, &packet(5, timestamp), &mut edge.stream, &mut out);
     }
-    let (audio, video) = (edge.audio(3_000, 0).unwrap(), edge.video(3_000, 0, &[IDR]).unwrap());
+    let audio = edge.audio(3_000, 0).unwrap();
+    let video = edge.video(3_000, 0, &[IDR]).unwrap();
     for (new, (old, _)) in [&audio, &video].into_iter().zip(&out.frames) {
         assert_eq!((new.pts - old.pts, new.payload.sequences().start), (ms(2_000), old.payload.sequences().end));
     }

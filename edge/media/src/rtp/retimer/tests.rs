@@ -16,13 +16,12 @@ fn play(seconds: i64, audio: impl Fn(i64) -> i64, video: impl Fn(i64) -> i64) ->
         .chain(times(40).map(|time| (video(time), time, true)))
         .collect();
     frames.sort_unstable();
-    let (mut retimer, mut audio, mut video) = (Retimer::default(), Vec::new(), Vec::new());
+    let mut retimer = Retimer::default();
+    let mut audio = Vec::new();
+    let mut video = Vec::new();
     for (arrival, time, is_video) in frames {
-        let (now, sent) = (Duration::from_millis(arrival.cast_unsigned()), |mapped: MediaTime| Sent {
-            time,
-            arrival,
-            mapped: mapped.millis(),
-        });
+        let now = Duration::from_millis(arrival.cast_unsigned());
+        let sent = |mapped: MediaTime| Sent { time, arrival, mapped: mapped.millis() };
         if is_video {
             video.push(sent(retimer.video(now, ms(time), ms(time)).1));
         } else {

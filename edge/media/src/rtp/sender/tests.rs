@@ -85,11 +85,13 @@ impl World {
 
     fn encode(&mut self) {
         for (index, (name, kbps, gop, delay)) in LADDER.into_iter().enumerate() {
-            let (source_time, now) = (self.now - delay, Duration::from_millis(self.now));
+            let source_time = self.now - delay;
+            let now = Duration::from_millis(self.now);
             if self.stopped[index] || !source_time.is_multiple_of(FRAME_MS) {
                 continue;
             }
-            let (number, keyframe) = (source_time / FRAME_MS, (source_time / FRAME_MS).is_multiple_of(gop));
+            let number = source_time / FRAME_MS;
+            let keyframe = (source_time / FRAME_MS).is_multiple_of(gop);
             let mut unit = vec![if keyframe { 0x65 } else { 0x41 }; if keyframe { kbps * 20 } else { kbps * 9 / 2 }];
             unit[1..10].copy_from_slice(&[&[index as u8][..], &number.to_be_bytes()].concat());
             let frame = crate::Frame::from_h264(
@@ -115,8 +117,8 @@ impl World {
         for _ in 0..seconds * 100 {
             self.now += 10;
             self.encode();
-            let (now, video) =
-                (Duration::from_millis(self.now), Video { original: &self.original, renditions: &self.renditions });
+            let now = Duration::from_millis(self.now);
+            let video = Video { original: &self.original, renditions: &self.renditions };
             let mut outgoing = Vec::new();
             let interval = if self.sender.estimator.is_some() { 100 } else { 1_000 };
             if self.now.is_multiple_of(interval) {
@@ -279,13 +281,16 @@ fn link_below_the_smallest_rendition_gets_the_video_that_fits() {
     for (feedback, kbps, dropped_percent_max) in
         [(true, 300, 2), (true, 1_000, 2), (true, 1_800, 2), (false, 1_000, 10)]
     {
-        let (mut world, slow) = (without_ladder(feedback), Link { queue_ms: 250, ..link(kbps) });
+        let mut world = without_ladder(feedback);
+        let slow = Link { queue_ms: 250, ..link(kbps) };
         world.run(5, link(8_000));
         world.run(6, slow);
-        (world.offered, world.dropped) = (0, 0);
+        world.offered = 0;
+        world.dropped = 0;
         let settled = world.frames.len();
         world.run(60, slow);
-        let (load_percent, case) = (world.offered * 8 / 600 / kbps, format!("{kbps} kbit/s, feedback {feedback}"));
+        let load_percent = world.offered * 8 / 600 / kbps;
+        let case = format!("{kbps} kbit/s, feedback {feedback}");
         assert!((15..=100).contains(&load_percent), "{case}: {load_percent}% of the link");
         assert!(world.dropped * 100 <= world.offered * dropped_percent_max, "{case}: {} dropped", world.dropped);
         for pair in world.frames[settled..].windows(2) {
@@ -317,8 +322,8 @@ fn retransmissions_are_limited_to_half_of_the_media() {
     let mut world = without_ladder(true);
     world.run(5, link(8_000));
     let request_all = |world: &mut World| {
-        let (now, video) =
-            (Duration::from_millis(world.now), Video { original: &world.original, renditions: &world.renditions });
+        let now = Duration::from_millis(world.now);
+        let video = Video { original: &world.original, renditions: &world.renditions };
         let newest = (world.sender.next_index() - 1) as u16;
         std::iter::from_fn(|| world.sender.retransmit(now, newest, video)).map(|it| it.packet.payload.len()).sum()
     };
@@ -363,12 +368,13 @@ fn restricted_viewer_waits_for_a_keyframe_that_is_new_enough() {
 
 /// The edge's link carries one packet of a viewer every 10 ms, for 12 s. Returns its largest lag.
 fn share_full_link(world: &mut World) -> MediaTime {
-    let (mut lag_max, mut previous) = (MediaTime::ZERO, None);
+    let mut lag_max = MediaTime::ZERO;
+    let mut previous = None;
     for _ in 0..1_200 {
         world.now += 10;
         world.encode();
-        let (now, video) =
-            (Duration::from_millis(world.now), Video { original: &world.original, renditions: &world.renditions });
+        let now = Duration::from_millis(world.now);
+        let video = Video { original: &world.original, renditions: &world.renditions };
         world.sender.shed_backlog(now, video);
         let Some(Outgoing { packet, .. }) = world.sender.poll(now, video) else { continue };
         if let Some((sequence, timestamp, marker)) =
