@@ -110,7 +110,8 @@ impl Fragments {
     /// Removes the next part, and says whether it is an initialization section.
     pub fn take(&mut self, input: &mut BytesMut) -> Result<Option<(Bytes, bool)>, Error> {
         while let Some(&[a, b, c, d, ref kind @ ..]) = input.get(self.position..).and_then(<[u8]>::first_chunk::<8>) {
-            let (end, kind) = (self.position + u32::from_be_bytes([a, b, c, d]) as usize, *kind);
+            let end = self.position + u32::from_be_bytes([a, b, c, d]) as usize;
+            let kind = *kind;
             if end < self.position + 8 {
                 return Err(Error::Unreadable("fragmented MP4"));
             } else if end > FRAGMENT_LEN_MAX {

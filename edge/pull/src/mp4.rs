@@ -39,7 +39,9 @@ struct Mp4Box<'a> {
 fn boxes(data: &[u8]) -> impl Iterator<Item = Mp4Box<'_>> {
     let mut rest = data;
     std::iter::from_fn(move || {
-        let (offset, size, kind) = (data.len() - rest.len(), rest.try_get_u32().ok()?, rest.split_off(..4)?);
+        let offset = data.len() - rest.len();
+        let size = rest.try_get_u32().ok()?;
+        let kind = rest.split_off(..4)?;
         let len = match size {
             0 => rest.len(),
             1 => usize::try_from(rest.try_get_u64().ok()?).ok()?.checked_sub(16)?,
@@ -116,8 +118,9 @@ impl Stream {
             let data = find(trak, path)?;
             data.get(if data.first()? == &0 { narrow } else { wide }..)?.try_get_u32().ok()
         };
-        let (number, timescale, letters) =
-            (word("tkhd", [12, 20])?, word("mdia/mdhd", [12, 20])?, word("mdia/mdhd", [20, 32])?);
+        let number = word("tkhd", [12, 20])?;
+        let timescale = word("mdia/mdhd", [12, 20])?;
+        let letters = word("mdia/mdhd", [20, 32])?;
         let language: String =
             [26, 21, 16].iter().filter_map(|shift| char::from_u32(0x60 | letters >> shift & 31)).collect();
         let Mp4Box { kind: name, content: entry, .. } = boxes(find(trak, "mdia/minf/stbl/stsd")?.get(8..)?).next()?;
@@ -157,7 +160,8 @@ pub struct Demuxer {
 impl Demuxer {
     /// `None` unless it is an initialization section with video or audio.
     pub fn new(init: &[u8]) -> Option<Self> {
-        let (moov, mut streams) = (find(init, "moov")?, Vec::<Stream>::new());
+        let moov = find(init, "moov")?;
+        let mut streams = Vec::<Stream>::new();
         for mut stream in children(moov, "trak").take(TRACKS_MAX).filter_map(|trak| Stream::parse(moov, trak)) {
             let id = &mut stream.track.id;
             id.index = streams.iter().map(|other| u8::from(other.track.id.kind == id.kind)).sum();
@@ -190,7 +194,8 @@ impl Demuxer {
     /// Reads the samples of one track fragment, up to the first damaged one. `moof` is the offset of its parent box.
     fn read(&mut self, moof: usize, traf: &[u8], samples: &mut Samples<'_>) -> Option<()> {
         let header = &mut find(traf, "tfhd")?;
-        let (present, number) = (header.try_get_u32().ok()?, header.try_get_u32().ok()?);
+        let present = header.try_get_u32().ok()?;
+        let number = header.try_get_u32().ok()?;
         let stream = self.streams.iter_mut().find(|stream| stream.number == number)?;
         // An explicit base counts from the start of a file that we have not seen. Muxers let it point at the `moof` box.
         let base = if present & (BASE_IS_MOOF | HAS_BASE_OFFSET) == 0 { samples.position } else { moof };
@@ -208,7 +213,8 @@ impl Demuxer {
             stream.dts = time.try_get_uint(if *version == 0 { 4 } else { 8 }).ok()?.cast_signed();
         }
         for mut run in children(traf, "trun") {
-            let (present, count) = (run.try_get_u32().ok()?, run.try_get_u32().ok()?);
+            let present = run.try_get_u32().ok()?;
+            let count = run.try_get_u32().ok()?;
             if present & HAS_DATA_OFFSET != 0 {
                 samples.position = base.checked_add_signed(run.try_get_i32().ok()? as isize)?;
             }

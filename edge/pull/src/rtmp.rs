@@ -20,8 +20,8 @@ const PLAYER: &str = "LNX 9,0,124,2";
 
 /// The ways to divide a path into application and stream name, the likeliest first.
 pub fn plans(url: &Url) -> Vec<Plan> {
-    let (path, query) =
-        (url.path().trim_matches('/'), url.query().map(|query| format!("?{query}")).unwrap_or_default());
+    let path = url.path().trim_matches('/');
+    let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
     let plan = |app: String, name| {
         let tc_url = format!("{}://{}/{app}", url.scheme(), url.authority());
         Plan {
@@ -61,8 +61,8 @@ pub fn answer(original: &Plan, description: &str, login: Option<&Login>, nonce: 
             format!("&challenge={nonce}&response={response}{opaque}")
         }
         ("llnw", Some("needauth")) => {
-            let (hash, theirs) =
-                (|text: String| HEXLOWER.encode(&Md5::digest(text)), field("nonce").unwrap_or_default());
+            let hash = |text: String| HEXLOWER.encode(&Md5::digest(text));
+            let theirs = field("nonce").unwrap_or_default();
             let target = hash(format!("publish:/{app}{}", if app.contains('/') { "" } else { "/_definst_" }));
             let secret = hash(format!("{user}:live:{password}"));
             let response = hash(format!("{secret}:{theirs}:00000001:{nonce}:auth:{target}"));

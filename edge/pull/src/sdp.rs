@@ -91,7 +91,8 @@ impl Description {
         let text = String::from_utf8_lossy(data);
         let lines: Vec<_> = std::iter::once("").chain(text::lines(&text)).collect();
         let mut sections = lines.chunk_by(|_, next| !next.starts_with("m="));
-        let (session, parameters) = (sections.next().unwrap_or_default(), typed(&lines, "fmtp").collect::<Vec<_>>());
+        let session = sections.next().unwrap_or_default();
+        let parameters = typed(&lines, "fmtp").collect::<Vec<_>>();
         let media = sections.take(SECTIONS_MAX).map(|section| Media::parse(section, session, &parameters)).collect();
         Self { control: attributes(session, "control").last().unwrap_or_default().to_owned(), media }
     }

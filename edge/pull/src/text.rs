@@ -14,7 +14,8 @@ pub(crate) fn number<T: FromStr>(text: &str) -> Option<T> {
 
 /// Splits at separators outside quotes.
 pub(crate) fn split<'a>(text: &'a str, separators: &'static str) -> impl Iterator<Item = &'a str> {
-    let (mut is_quoted, mut previous) = (false, ' ');
+    let mut is_quoted = false;
+    let mut previous = ' ';
     let separates = move |letter| {
         is_quoted ^= letter == '"' && previous != '\\';
         previous = letter;

@@ -21,7 +21,9 @@ struct Received {
 
 fn demux(clip: &Arc<Clip>, quirks: &[Quirk], start_ms: u64, seconds: u64) -> Vec<Demuxed> {
     let selection = Selection::of(&Description::parse(camera::describe(clip, quirks).as_bytes())).unwrap();
-    let (start, mut receiver, mut out) = (Duration::from_millis(start_ms), Receiver::default(), Output::default());
+    let start = Duration::from_millis(start_ms);
+    let mut receiver = Receiver::default();
+    let mut out = Output::default();
     let mut feed = Feed::new(clip.clone(), quirks, start);
     for (index, media) in selection.tracks.iter().enumerate() {
         assert_eq!(media.control, format!("track={index}"), "{quirks:?}");
@@ -37,7 +39,8 @@ fn demux(clip: &Arc<Clip>, quirks: &[Quirk], start_ms: u64, seconds: u64) -> Vec
 
 /// The frames as ingest sees them.
 fn normalize(items: Vec<Demuxed>) -> Received {
-    let (mut normalizer, mut normalized) = (Normalizer::default(), Vec::new());
+    let mut normalizer = Normalizer::default();
+    let mut normalized = Vec::new();
     items.into_iter().for_each(|item| normalizer.push(item, &mut normalized));
     let (video, audio) =
         normalized.iter().filter_map(Demuxed::frame).cloned().partition(|frame| frame.track == TrackId::VIDEO);
@@ -54,7 +57,8 @@ fn receive(clip: &Arc<Clip>, quirks: &[Quirk]) -> Received {
 
 /// Five seconds have the same frames at the same times, in one configuration.
 fn assert_unharmed(clip: &Arc<Clip>, control: &Received, quirks: &[Quirk]) {
-    let (received, second_pps) = (receive(clip, quirks), [&[0, 0, 0, 4], camera::SECOND_PPS].concat());
+    let received = receive(clip, quirks);
+    let second_pps = [&[0, 0, 0, 4], camera::SECOND_PPS].concat();
     assert!(received.losses == 0 && received.video.len() >= 50 && received.audio.len() >= 78, "{quirks:?}");
     // Audio starts once the first keyframe is known to be complete.
     let audio = received.audio.iter().rev().zip(control.audio.iter().rev());
@@ -160,7 +164,8 @@ async fn a_long_gop_is_joined_at_its_keyframe_and_further_audio_keeps_its_langua
 
 #[tokio::test]
 async fn a_new_resolution_replaces_the_configuration() {
-    let (mut receiver, mut out) = (Receiver::default(), Output::default());
+    let mut receiver = Receiver::default();
+    let mut out = Output::default();
     for (second, size) in [(0, "160x96"), (1, "64x48")] {
         let clip = Clip::encode_for(1, &format!("{H264} -s {size}"), None).await.unwrap();
         if second == 0 {

@@ -14,13 +14,15 @@ pub struct Cursor {
 impl Cursor {
     /// The segments to fetch, and whether they continue the previous one.
     pub fn due<'a>(&self, playlist: &'a MediaPlaylist) -> (&'a [Segment], bool) {
-        let (segments, next) = (&playlist.segments, self.next(&playlist.segments));
+        let segments = &playlist.segments;
+        let next = self.next(&playlist.segments);
         let start = if playlist.has_ended { 0 } else { segments.len().saturating_sub(HOLD_BACK.into()) };
         (segments.get(next.unwrap_or(start)..).unwrap_or_default(), next.is_some())
     }
 
     fn next(&self, segments: &[Segment]) -> Option<usize> {
-        let (last, first) = (self.last.as_ref()?, segments.first()?.number);
+        let last = self.last.as_ref()?;
+        let first = segments.first()?.number;
         let is_last =
             |segment: &Segment| (&segment.media.uri, segment.media.range) == (&last.media.uri, last.media.range);
         let index = usize::try_from(last.number.saturating_add(1).checked_sub(first)?).ok()?;

@@ -100,8 +100,13 @@ impl Playlist {
 
 impl MediaPlaylist {
     fn parse(text: &str) -> Option<Self> {
-        let (mut playlist, mut next, mut first_number, mut range_end) = (Self::default(), Segment::default(), 0_u64, 0);
-        let (mut key, mut init, mut has_new_key) = (None, None, false);
+        let mut playlist = Self::default();
+        let mut next = Segment::default();
+        let mut first_number = 0_u64;
+        let mut range_end = 0;
+        let mut key = None;
+        let mut init = None;
+        let mut has_new_key = false;
         for (tag, value) in tags(text) {
             match tag {
                 "#EXT-X-TARGETDURATION" => playlist.target_duration = seconds(value),
@@ -116,7 +121,10 @@ impl MediaPlaylist {
                 "#EXT-X-KEY" => match Key::parse(value) {
                     // The same key in another format.
                     Some(Key::Unsupported) if has_new_key => {}
-                    new => (has_new_key, key) = (new.is_some(), new.map(Arc::new)),
+                    new => {
+                        has_new_key = new.is_some();
+                        key = new.map(Arc::new);
+                    }
                 },
                 "#EXT-X-MAP" => {
                     let range = attribute(value, "BYTERANGE").and_then(|text| range(text, 0));
@@ -126,8 +134,10 @@ impl MediaPlaylist {
                 "" if playlist.segments.len() == SEGMENTS_MAX => return None,
                 "" => {
                     range_end = next.media.range.map_or(0, |(offset, len)| offset.saturating_add(len));
-                    (next.media.uri, next.media.key, next.init, has_new_key) =
-                        (value.to_owned(), key.clone(), init.clone(), false);
+                    next.media.uri = value.to_owned();
+                    next.media.key = key.clone();
+                    next.init = init.clone();
+                    has_new_key = false;
                     next.number = first_number.saturating_add(playlist.segments.len() as u64);
                     playlist.segments.push(std::mem::take(&mut next));
                 }
@@ -154,7 +164,9 @@ impl Key {
 }
 
 fn variants(text: &str) -> Vec<Variant> {
-    let (mut variants, mut audio, mut pending) = (Vec::new(), Vec::new(), None);
+    let mut variants = Vec::new();
+    let mut audio = Vec::new();
+    let mut pending = None;
     for (tag, value) in tags(text) {
         match tag {
             "#EXT-X-STREAM-INF" => pending = Some(value),

@@ -48,7 +48,9 @@ impl Timeline {
             .filter(|(_, offset)| STEPS.contains(&step(*offset)))
             .min_by_key(|(_, offset)| step(*offset).abs());
         let (passed, offset) = best.unwrap_or((0, track.newest + track.step - dts));
-        (track.offset, track.step, track.newest) = (offset, step(offset).clamp(ms(1), ms(1_000)), dts + offset);
+        track.offset = offset;
+        track.step = step(offset).clamp(ms(1), ms(1_000));
+        track.newest = dts + offset;
         track.offers.drain(..passed);
         for other in self.tracks.iter_mut().filter(|other| best.is_none() && other.id != id) {
             other.offers.push_back(offset);
@@ -64,7 +66,8 @@ mod tests {
 
     #[test]
     fn tracks_stay_in_sync_when_one_is_two_discontinuities_ahead() {
-        let (mut timeline, times) = (Timeline::default(), [1_000_000, 1_000_100, 0, 100, 500_000, 502_100]);
+        let mut timeline = Timeline::default();
+        let times = [1_000_000, 1_000_100, 0, 100, 500_000, 502_100];
         timeline.map(TrackId::VIDEO, ms(999_900), None);
         timeline.map(TrackId::AUDIO, ms(999_930), None);
         let video = times.map(|time| timeline.map(TrackId::VIDEO, ms(time), None).millis() - 1_000_000);

@@ -51,7 +51,9 @@ mod tests {
         let unfinished = &image[..image.len() - 2];
         let body = [b"--a\r\nContent-Length: 3\r\n\r\n", &image[..], b"\0--b\n--b\n\n", unfinished, image].concat();
         for len in 1..body.len() {
-            let (mut images, mut input, mut found) = (Images::default(), BytesMut::new(), Vec::new());
+            let mut images = Images::default();
+            let mut input = BytesMut::new();
+            let mut found = Vec::new();
             for piece in body.chunks(len) {
                 input.extend(piece);
                 found.extend(std::iter::from_fn(|| images.take(&mut input).unwrap()));

@@ -97,8 +97,8 @@ impl Audio {
                 if self.partial.is_empty()
                     && let Some((header, is_layer_3)) = mp3::Header::parse_any_layer(data)
                 {
-                    (self.frame_duration, *codec) =
-                        (header.frame_duration, if is_layer_3 { Codec::Mp3 } else { Codec::Mp2 });
+                    self.frame_duration = header.frame_duration;
+                    *codec = if is_layer_3 { Codec::Mp3 } else { Codec::Mp2 };
                 }
                 self.split(data, |data| data.split_off(..mp3::Header::parse_any_layer(data)?.0.frame_len.max(1)))
             }
@@ -175,7 +175,8 @@ fn loas(frame: Vec<u8>) -> Option<Vec<u8>> {
 
 /// Repacks eight samples, so that the first one is in the highest bits.
 fn reverse_samples(group: &[u8]) -> impl Iterator<Item = u8> {
-    let (bits, input) = (group.len(), group.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)));
+    let bits = group.len();
+    let input = group.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte));
     let output = (0..8).fold(0_u64, |word, sample| word << bits | input >> (sample * bits) & ((1 << bits) - 1));
     output.to_be_bytes().into_iter().skip(8 - bits)
 }

@@ -136,8 +136,8 @@ impl TrackClock {
             self.has_b_frames |= is_b_frame;
             return !is_b_frame && newest + self.interval() - time > JITTER_MAX;
         }
-        let (lead, may_lead) =
-            (time - session - ARRIVAL_TOLERANCE, self.has_b_frames || self.history.len() < HISTORY_FRAMES / 2);
+        let lead = time - session - ARRIVAL_TOLERANCE;
+        let may_lead = self.has_b_frames || self.history.len() < HISTORY_FRAMES / 2;
         lead > MediaTime::ZERO && lead > if may_lead { REORDERING_MAX } else { self.interval() }
     }
 }
@@ -199,14 +199,17 @@ impl Clock {
         let live = self.live_offset.map_or(MediaTime::MIN, |offset| slowest_clock(now) + offset);
         let session = self.position(now).max(live);
         let track = self.tracks.get_mut(index)?;
-        let (previous, mut time, latest) = (track.position?, track.time(timestamp)?, track.history.back().copied());
+        let previous = track.position?;
+        let mut time = track.time(timestamp)?;
+        let latest = track.history.back().copied();
         track.offered_shift.take_if(|(_, since)| now.saturating_sub(*since) > OFFER_TIMEOUT);
         let is_repeated = latest.is_some() && timestamp == previous.timestamp;
         track.repeat_memory = if is_repeated { REPEAT_MEMORY_FRAMES } else { track.repeat_memory.saturating_sub(1) };
         if !is_repeated && track.has_jumped(time, previous.newest, session) {
             time = time + self.cross_jump(now, index, time)?;
         }
-        let (is_ahead, track) = (index > 0 && self.is_ahead(now, time), self.tracks.get_mut(index)?);
+        let is_ahead = index > 0 && self.is_ahead(now, time);
+        let track = self.tracks.get_mut(index)?;
         let shown = match time {
             _ if is_repeated => previous.at(now).max(previous.newest + ms(1)),
             time if latest.is_some() && time <= previous.newest && !track.is_b_frame(time, previous.newest) => {
@@ -237,7 +240,8 @@ impl Clock {
     /// Returns the shift that continues the track.
     fn cross_jump(&mut self, now: Duration, index: usize, time: MediaTime) -> Option<MediaTime> {
         let track = self.tracks.get_mut(index)?;
-        let (next, by_arrival) = (track.position?.newest + track.interval(), track.position?.at(now));
+        let next = track.position?.newest + track.interval();
+        let by_arrival = track.position?.at(now);
         let own = if by_arrival - next > ARRIVAL_TOLERANCE { by_arrival - time } else { next - time };
         let fits = |shift: &MediaTime| [own, next - time].iter().any(|own| (*shift - *own).abs() <= ARRIVAL_TOLERANCE);
         let adopted = track.offered_shift.take().map(|(shift, _)| shift).filter(fits);
@@ -357,13 +361,15 @@ mod tests {
 
     /// The distance of audio from video after each second. The closures give audio's timestamp and its report's error, in milliseconds.
     fn skews(seconds: u32, audio: impl Fn(u32) -> u32, report: impl Fn(u32) -> Option<i32>) -> Vec<i64> {
-        let (mut clock, mut skews) = (Clock::default(), vec![0; seconds as usize]);
+        let mut clock = Clock::default();
+        let mut skews = vec![0; seconds as usize];
         for (index, kind) in [TrackKind::Video, TrackKind::Audio].into_iter().enumerate() {
             clock.add(kind, 1_000, None);
             clock.start(Duration::ZERO, index, 0);
         }
         for millis in (0..seconds * 1_000).step_by(40) {
-            let (now, second) = (Duration::from_millis(millis.into()), millis / 1_000);
+            let now = Duration::from_millis(millis.into());
+            let second = millis / 1_000;
             if let Some(error) = report(second).filter(|_| millis % 1_000 == 0) {
                 clock.report(0, millis, u64::from(second + 1) << 32);
                 clock.report(1, audio(millis).wrapping_add_signed(error), u64::from(second + 1) << 32);
@@ -415,7 +421,8 @@ mod tests {
     #[test]
     fn a_step_of_any_size_keeps_the_tracks_in_sync() {
         for (step, at) in (-3_000..3_000).step_by(37).flat_map(|step| [(step, 2_000), (step, 2_040)]) {
-            let (mut clock, mut offsets) = (Clock::default(), [None; 2]);
+            let mut clock = Clock::default();
+            let mut offsets = [None; 2];
             for (index, kind) in [TrackKind::Video, TrackKind::Audio].into_iter().enumerate() {
                 clock.add(kind, 1_000, None);
                 clock.start(Duration::ZERO, index, 0);

@@ -85,7 +85,9 @@ impl Jpeg {
         frame: &mut Vec<u8>,
     ) -> Option<()> {
         let last_table = u8::try_from(self.tables.len().checked_sub(1)?).ok()?;
-        let ([w0, w1], [h0, h1], sampling) = (width.to_be_bytes(), height.to_be_bytes(), 0x21 + (kind & 1));
+        let [w0, w1] = width.to_be_bytes();
+        let [h0, h1] = height.to_be_bytes();
+        let sampling = 0x21 + (kind & 1);
         // DQT, DRI, SOF0 and SOS.
         let segments: [(u8, &[u8]); 4] = [
             (0xDB, &self.tables.concat()),

@@ -112,7 +112,8 @@ impl Nal {
             self.drop_fragment(out);
         }
         let payload = packet.payload.strip_prefix(&START_CODE).unwrap_or(packet.payload);
-        let (payload, timestamp) = (payload.strip_prefix(&[0, 0, 1]).unwrap_or(payload), packet.timestamp);
+        let payload = payload.strip_prefix(&[0, 0, 1]).unwrap_or(payload);
+        let timestamp = packet.timestamp;
         let order_len = 2 * usize::from(self.has_order);
         match (self.codec, unit_type(self.codec, payload), payload) {
             (H264, H264_FRAGMENT, [first, flags, body @ ..]) => {
@@ -210,7 +211,8 @@ impl Nal {
 
     fn unit(&mut self, timestamp: u32, unit: &[u8], out: &mut Vec<Unit>) {
         const RECOVERY_POINT: u8 = 6;
-        let (role, kind) = (self.role(unit), unit_type(self.codec, unit));
+        let role = self.role(unit);
+        let kind = unit_type(self.codec, unit);
         match role {
             Role::Slice { is_first } => _ = self.slice(timestamp, is_first, out),
             Role::ParameterSet | Role::Prefix | Role::Delimiter => self.boundary(timestamp, out),
@@ -237,7 +239,8 @@ impl Nal {
         if self.role(set) != Role::ParameterSet || set.len() > SET_LEN_MAX {
             return;
         }
-        let (codec, kind) = (self.codec, unit_type(self.codec, set));
+        let codec = self.codec;
+        let kind = unit_type(self.codec, set);
         // A PPS without an SPS is an addition.
         let replaces = self.new_sets & 1 << kind == 0 && (self.new_sets != 0 || !matches!(kind, 8 | 34));
         self.sets.retain(|old| old != set && !(replaces && unit_type(codec, old) == kind));
@@ -274,7 +277,8 @@ impl Nal {
 
     fn finish(&mut self, out: &mut Vec<Unit>) {
         let Some(Current { timestamp, is_damaged, .. }) = self.current.take() else { return };
-        let (mut data, keyframe) = (std::mem::take(&mut self.data), std::mem::take(&mut self.keyframe));
+        let mut data = std::mem::take(&mut self.data);
+        let keyframe = std::mem::take(&mut self.keyframe);
         (self.timestamp, self.frames) = (Some(timestamp), self.frames + 1);
         let has_new_sets = std::mem::take(&mut self.new_sets) != 0;
         if is_damaged {

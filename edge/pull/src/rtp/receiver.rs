@@ -52,7 +52,8 @@ impl Selection {
             all.sort_by_key(|media| usable(media).map_or(2, |(_, payload)| u8::from(payload.codec == Codec::Mjpeg)));
             all
         };
-        let (video, audio) = (of_kind(TrackKind::Video), of_kind(TrackKind::Audio));
+        let video = of_kind(TrackKind::Video);
+        let audio = of_kind(TrackKind::Audio);
         let main = video.first().or(audio.first()).ok_or(None)?;
         if usable(main).is_none() {
             let format = main.formats.first().cloned().unwrap_or_default();
@@ -285,14 +286,16 @@ impl Stream {
             match listed.cloned().or(Format::assigned(header.payload_type)).as_ref().map(Payload::new) {
                 Some(Some(payload)) if payload.kind() == self.track.id.kind => {
                     set_rate(payload.rate);
-                    (self.depacketizer, self.track.codec, self.track.config) =
-                        (payload.depacketizer, payload.codec, payload.config.into());
+                    self.depacketizer = payload.depacketizer;
+                    self.track.codec = payload.codec;
+                    self.track.config = payload.config.into();
                 }
                 None if is_first => {}
                 _ => return false,
             }
         }
-        (self.payload_type, self.foreign_packets) = (header.payload_type, 0);
+        self.payload_type = header.payload_type;
+        self.foreign_packets = 0;
         true
     }
 }

@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn order_is_restored_across_wraps_losses_and_restarts() {
-        let (mut reorder, mut out) = (Reorder::default(), Vec::new());
+        let mut reorder = Reorder::default();
+        let mut out = Vec::new();
         for (millis, sequence) in
             [(0, 65_534), (1, 0), (2, 0), (3, 65_535), (4, 2), (300, 3), (301, 1), (302, 5), (303, 40_000)]
         {

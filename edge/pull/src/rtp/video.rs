@@ -85,7 +85,8 @@ impl Framing {
             }
             Self::Vp8 => vp8_payload(payload).map(|vp8| (first & 0x17 == 0x10, vp8.starts_keyframe, vp8.data))?,
             Self::Vp9 => {
-                let (data, starts) = (vp9_data(payload)?, first & 0x08 != 0);
+                let data = vp9_data(payload)?;
+                let starts = first & 0x08 != 0;
                 (starts, starts && data.first()? & 0xCC == 0x80, data)
             }
         };
@@ -117,7 +118,9 @@ fn append_av1(mut data: &[u8], obu: &mut Vec<u8>, frame: &mut Current) -> Option
     const HAS_SIZE: u8 = 2;
     const SEQUENCE_HEADER: u8 = 1;
     let flags = data.split_off_first()?;
-    let (continues, is_unfinished, count) = (flags & 0x80 != 0, flags & 0x40 != 0, usize::from(flags >> 4 & 3));
+    let continues = flags & 0x80 != 0;
+    let is_unfinished = flags & 0x40 != 0;
+    let count = usize::from(flags >> 4 & 3);
     if continues == obu.is_empty() || frame.data.len() + obu.len() + data.len() > FRAME_LEN_MAX {
         return None;
     }
@@ -153,7 +156,8 @@ mod tests {
 
     #[test]
     fn av1_units_are_joined_and_get_their_sizes() {
-        let (mut video, mut out) = (Video::new(Framing::Av1(Vec::new())), Vec::new());
+        let mut video = Video::new(Framing::Av1(Vec::new()));
+        let mut out = Vec::new();
         for (payload, marker) in [(&b"\x68\x02\x08s\x30a"[..], false), (&[0x90; 200], true), (b"\x90b", true)] {
             video.push(Packet { timestamp: 0, marker, follows_loss: false, payload }, &mut out);
         }

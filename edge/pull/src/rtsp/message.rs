@@ -148,7 +148,9 @@ impl Reader {
         let Some(end) = end else { return Ok(None) };
         let head = String::from_utf8_lossy(&self.input.split_to(end)).replace(",\r\n ", ", ").replace(",\r\n\t", ", ");
         let message = Message { head, body: Bytes::new() };
-        (self.searched, self.noise_len, self.has_responses) = (0, 0, true);
+        self.searched = 0;
+        self.noise_len = 0;
+        self.has_responses = true;
         match message.header("Content-Length").and_then(text::number).unwrap_or(0) {
             len @ ..=BODY_LEN_MAX => Ok(Some((message, len))),
             _ => Err(Error::TooLarge("A response", BODY_LEN_MAX)),
@@ -165,7 +167,8 @@ mod tests {
         let input = b"\r\nRTSP/1.0 200\ncontent-length:  2 \n\nabc\0$\0\0\0$\x02\0\x02\x80!noise$\xF0\xFF\xFF\x80\
                       OPTIONS * RTSP/1.0\r\n\r\nRTSP/1.0  401 No\r\nCSeq: 1\r\n$\x01\0\x01\x81";
         for len in 1..input.len() {
-            let (mut reader, mut found) = (Reader::default(), Vec::new());
+            let mut reader = Reader::default();
+            let mut found = Vec::new();
             for piece in input.chunks(len) {
                 reader.input.extend(piece);
                 found.extend(std::iter::from_fn(|| reader.pop().unwrap()).map(|incoming| match incoming {
