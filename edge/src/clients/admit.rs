@@ -96,7 +96,8 @@ pub struct Admission {
 
 impl Admission {
     pub fn new(config: &Config, kv: Kv, replica: Replica, control: Control, metrics: Metrics) -> Self {
-        let (mode, limiter) = (config.auth, Limiter::new(config.rate_limit));
+        let mode = config.auth;
+        let limiter = Limiter::new(config.rate_limit);
         let issuers = Issuers::new(&config.token_issuers);
         let no_such_key = moka::sync::Cache::builder().max_capacity(NEGATIVE_MAX).time_to_live(NEGATIVE_FOR).build();
         let no_such_stream = moka::sync::Cache::builder().max_capacity(NEGATIVE_MAX).time_to_live(NEGATIVE_FOR).build();

@@ -156,8 +156,10 @@ impl Broker {
         bounds: Bounds,
         demand: Option<Demand>,
     ) -> Lease {
-        let (broker, replica) = (self.clone(), &self.cluster.replica);
-        let (id, token) = (record.id, record.credential.token());
+        let broker = self.clone();
+        let replica = &self.cluster.replica;
+        let id = record.id;
+        let token = record.credential.token();
         let mut session = Session::new(record, role);
         session.bounds = bounds;
         let session = Arc::new(session);
@@ -173,8 +175,8 @@ impl Broker {
         }
         // The stream's owner can neither see nor end a preview, so it must not outlast its token.
         if let Some(expires_at) = bounds.expires_at.filter(|_| token.is_some_and(|token| token.is_preview())) {
-            let (left, replica) =
-                (Duration::from_secs(expires_at).saturating_sub(kit::clock::since_epoch()), replica.clone());
+            let left = Duration::from_secs(expires_at).saturating_sub(kit::clock::since_epoch());
+            let replica = replica.clone();
             tokio::spawn(lease.session.ended.clone().run_until_cancelled_owned(async move {
                 tokio::time::sleep(left).await;
                 replica.learn_closed(id);

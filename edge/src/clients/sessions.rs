@@ -54,7 +54,8 @@ struct Table {
 
 impl Table {
     fn insert(&mut self, session: Arc<Session>) {
-        let (id, stream) = (session.id(), session.record.stream.clone());
+        let id = session.id();
+        let stream = session.record.stream.clone();
         self.remove(id);
         if session.is_hls() {
             self.hls_count += 1;
@@ -129,7 +130,8 @@ impl Sessions {
 
     /// A viewer without a connection, which is reported like any other until the lease is dropped. Benchmarks use it.
     pub fn simulate_viewer(&self, record: proto::internal::EdgeSession) -> Lease {
-        let (sessions, session) = (self.clone(), Session::new(record, proto::session::Role::Play));
+        let sessions = self.clone();
+        let session = Session::new(record, proto::session::Role::Play);
         let lease = Lease::new(self, session.into(), Box::new(move |session, _| sessions.report_departure(session)));
         self.report_start(&lease.session);
         lease

@@ -176,7 +176,8 @@ impl Issuer {
     }
 
     async fn run(&self, http: &reqwest::Client, kv: &Kv) {
-        let (name, kept) = (&self.config.issuer, keys::issuer(&self.config.issuer));
+        let name = &self.config.issuer;
+        let kept = keys::issuer(&self.config.issuer);
         if let Ok(reply) = kv.one(Cmd::get(&kept)).await
             && let Some(keys) = reply.text().and_then(|text| IssuerKeys::read(text.as_bytes()).ok())
         {
@@ -266,7 +267,9 @@ mod tests {
         let kv = Redis::connect(&RedisConfig::read(&mut env)).await.unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let jwks_url = format!("http://{}/keys", listener.local_addr().unwrap());
-        let (issuer, audience, stream_claim) = ("us".into(), "live".into(), "stream".into());
+        let issuer = "us".into();
+        let audience = "live".into();
+        let stream_claim = "stream".into();
         let all = Issuers::new(&[TokenIssuer { issuer, jwks_url, audience, stream_claim }]);
         let cam = StreamId::parse("cam").unwrap();
         let ((known, key), (stranger, _)) = (token("a", "cam"), token("b", "cam"));

@@ -126,7 +126,8 @@ mod tests {
         #[test]
         fn never_more_than_rate_and_burst(per_second in 1_u32..20, burst in 1_u32..20, waits in proptest::collection::vec(0_u64..400, 1..100)) {
             let limiter = Limiter::new(RateLimit::On { per_second, burst });
-            let (mut now, mut passed) = (0, 0_u64);
+            let mut now = 0;
+            let mut passed = 0_u64;
             for wait in waits {
                 now += wait;
                 if limiter.locally("x", IpAddr::from([1, 1, 1, 1]), Duration::from_millis(now)).is_ok() { passed += 1; }

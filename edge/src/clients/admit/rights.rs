@@ -125,11 +125,13 @@ impl Admission {
     pub async fn publish(&self, ask: Ask<'_>) -> Result<Admitted, ApiError> {
         let open = self.mode == AuthMode::Open;
         let claimed = if open { Ok(None) } else { self.claimed(Role::Publish, ask).await.map(Some) };
-        let (mut question, mut taken) = (None, None);
+        let mut question = None;
+        let mut taken = None;
         match &claimed {
             Ok(Some(Claimed::Key { hash })) => question = Some(Cmd::get(&keys::stream_key(hash))),
             Ok(Some(Claimed::Token(claims))) if claims.single_use => {
-                (question, taken) = (Some(take(&claims.jti, &ask.session)), Some(claims.jti));
+                question = Some(take(&claims.jti, &ask.session));
+                taken = Some(claims.jti);
             }
             Ok(Some(Claimed::Token(claims))) => question = Some(Cmd::get(&keys::token(&claims.jti))),
             Ok(None) | Err(_) => {}
@@ -265,7 +267,8 @@ impl Admission {
         let mut replies =
             self.ask_for_viewer(Role::Play.as_str(), ask.client, is_entitled, commands).await?.map(Vec::into_iter);
         let mut next = |wanted: bool| if wanted { replies.as_mut().and_then(Iterator::next) } else { None };
-        let (stream, token) = (next(!open), next(claimed.is_ok()));
+        let stream = next(!open);
+        let token = next(claimed.is_ok());
         let placement = next(want_placement).and_then(|reply| reply.json::<Placement>().ok().flatten());
         let by = |credential, taken, bounds| Ok(Admitted { credential, taken, placement, bounds });
         if open {
@@ -428,7 +431,8 @@ mod tests {
 
     fn check(text: &str, secrets: &Secrets, role: Role, now_unix: u64) -> Result<Claimed, ApiError> {
         let cam = stream("cam");
-        let (client, session) = ([192, 0, 2, 1].into(), SessionId::from_bytes([0; 16]));
+        let client = [192, 0, 2, 1].into();
+        let session = SessionId::from_bytes([0; 16]);
         read(text, secrets, &Issuers::new(&[]), role, Ask { stream: &cam, credential: None, client, session }, now_unix)
     }
 

@@ -120,7 +120,8 @@ impl World {
 
     /// A viewer's, of the issuer that [`world_on`] trusts.
     fn foreign_token(&self, stream: &str, exp: u64) -> String {
-        let (iss, aud) = ("https://id.example".into(), "live".into());
+        let iss = "https://id.example".into();
+        let aud = "live".into();
         let stream = StreamId::parse(stream).unwrap();
         let jti = TokenId::from_bytes([2; 16]);
         let claims = MediaClaims {
@@ -144,13 +145,15 @@ impl World {
     }
 
     async fn publish_as(&self, session: u8, credential: &str) -> Result<Admitted, ApiError> {
-        let (stream, session) = (cam(), SessionId::from_bytes([session; 16]));
+        let stream = cam();
+        let session = SessionId::from_bytes([session; 16]);
         let ask = Ask { stream: &stream, credential: Some(credential), client: [192, 0, 2, 1].into(), session };
         self.admission.publish(ask).await
     }
 
     async fn play(&self, credential: Option<&str>) -> Result<Admitted, ApiError> {
-        let (stream, session) = (cam(), SessionId::from_bytes([9; 16]));
+        let stream = cam();
+        let session = SessionId::from_bytes([9; 16]);
         self.admission.play(Ask { stream: &stream, credential, client: [192, 0, 2, 1].into(), session }, true).await
     }
 }
@@ -158,7 +161,8 @@ impl World {
 #[tokio::test]
 async fn tokens_pass_on_signature_unless_revoked_and_single_use_ones_wait() {
     let world = world("off");
-    let (once, many) = (world.token(Role::Publish, true), world.token(Role::Publish, false));
+    let once = world.token(Role::Publish, true);
+    let many = world.token(Role::Publish, false);
     assert_eq!(world.publish(&once).await.unwrap_err(), ApiError::Unavailable { dependency: "Redis" });
     assert!(world.publish(&many).await.unwrap().taken.is_none());
     assert!(world.metrics.registry.text().contains("keystone_edge_degraded_total{decision=\"token\"} 1"));
@@ -171,7 +175,8 @@ async fn tokens_pass_on_signature_unless_revoked_and_single_use_ones_wait() {
 #[tokio::test]
 async fn a_redis_that_fell_back_in_time_revives_neither_revoked_tokens_nor_those_used_here() {
     let world = world_on(Kv::new(FellBack), "off");
-    let (once, many) = (world.token(Role::Publish, true), world.token(Role::Publish, false));
+    let once = world.token(Role::Publish, true);
+    let many = world.token(Role::Publish, false);
     assert!(world.publish_as(1, &once).await.is_ok());
     assert!(world.publish_as(1, &once).await.is_ok(), "asked again by its holder");
     assert_eq!(world.publish_as(2, &once).await.unwrap_err(), ApiError::TokenInvalid(Fault::Used));
@@ -242,8 +247,10 @@ async fn a_trusted_issuers_token_is_good_though_no_store_lists_it() {
         tokio::task::yield_now().await;
     }
     let admitted = world.play(Some(&token)).await.unwrap();
-    let (jti, expires_at) = (admitted.credential.token(), admitted.bounds.expires_at.unwrap());
-    let (session, edge) = (SessionId::from_bytes([9; 16]), EdgeId::parse("e").unwrap());
+    let jti = admitted.credential.token();
+    let expires_at = admitted.bounds.expires_at.unwrap();
+    let session = SessionId::from_bytes([9; 16]);
+    let edge = EdgeId::parse("e").unwrap();
     let value = proto::viewer::Viewer { session, token: jti, client: None, edge, seat: None, minted_at: 0, expires_at };
     assert_eq!(world.admission.standing(&cam(), &value).await, Ok(Standing::Unknown), "it is not taken for revoked");
     assert_eq!(world.publish(&token).await.unwrap_err(), ApiError::TokenScope(ScopeFault::Action));

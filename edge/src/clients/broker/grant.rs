@@ -68,7 +68,9 @@ pub(crate) struct Permit {
 
 impl Permit {
     pub(super) async fn new(broker: Arc<Broker>, request: SessionRequest) -> Result<Self, ApiError> {
-        let (deadline, opened_ms, session) = (Instant::now() + OPEN_TIMEOUT, kit::clock::unix_ms(), new_session_id());
+        let deadline = Instant::now() + OPEN_TIMEOUT;
+        let opened_ms = kit::clock::unix_ms();
+        let session = new_session_id();
         broker.cluster.secrets()?;
         if broker.cluster.replica.sessions.is_full() {
             return Err(ApiError::EdgeFull);
@@ -101,7 +103,8 @@ impl Permit {
     pub(super) fn for_source(broker: Arc<Broker>, request: SessionRequest) -> Self {
         let credential = proto::internal::source_credential(&request.stream);
         let admitted = Admitted { credential, taken: None, placement: None, bounds: Bounds::default() };
-        let (token, deadline) = (TokenUse { broker: broker.clone(), taken: None }, Instant::now() + OPEN_TIMEOUT);
+        let token = TokenUse { broker: broker.clone(), taken: None };
+        let deadline = Instant::now() + OPEN_TIMEOUT;
         Self { broker, request, session: new_session_id(), admitted, token, opened_ms: kit::clock::unix_ms(), deadline }
     }
 
@@ -158,12 +161,14 @@ impl Grant {
 
     /// The node did not accept. Returns a grant for another attempt if that can help, and otherwise counts the refusal.
     pub async fn failed(self, error: SrsError) -> Result<Self, ApiError> {
-        let (cluster, role) = (self.broker.cluster.clone(), self.request.role);
+        let cluster = self.broker.cluster.clone();
+        let role = self.request.role;
         self.retry(error).await.inspect_err(|error| cluster.metrics.admission(role, error.row().code))
     }
 
     pub(crate) async fn retry(mut self, mut error: SrsError) -> Result<Self, ApiError> {
-        let (broker, request) = (&*self.broker, &self.request);
+        let broker = &*self.broker;
+        let request = &self.request;
         let EdgeSession { node, service, stream, credential, opened_ms, .. } = &self.record;
         broker.upstream.keeper.erred(node, service, error);
         tracing::warn!(
@@ -201,10 +206,13 @@ impl Grant {
 
     /// Opens a session that the node has accepted, or a standby. One without a `transport` is relayed.
     pub(crate) async fn open<T: Transport + Send + 'static>(self, transport: Option<T>) -> Result<Lease, ApiError> {
-        let (broker, stream, standby) = (self.broker.clone(), self.stream.clone(), self.standby());
+        let broker = self.broker.clone();
+        let stream = self.stream.clone();
+        let standby = self.standby();
         let lease = broker.lease(&stream, self.record.clone(), self.request.role, self.bounds, None);
         lease.session.relayed.store(transport.is_none(), Ordering::Relaxed);
-        let (token, session) = (self.commit(), lease.session.clone());
+        let token = self.commit();
+        let session = lease.session.clone();
         match session.role {
             Role::Publish => broker.publisher(stream, session, standby).start(transport).await?,
             Role::Play => stream.check(&session).await?,

@@ -46,7 +46,8 @@ type Placed = Result<(EdgeSession, Place), ApiError>;
 impl Client<'_> {
     /// `known` is a placement that admission has read along with the credential.
     pub(super) async fn place_viewer(&self, actor: &Stream, known: Option<Placement>, claim: SeatClaim) -> Placed {
-        let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
+        let cluster = &self.broker.cluster;
+        let stream = &self.request.stream;
         let placement = match actor.locate(known).await {
             Err(offline @ ApiError::StreamNotLive) => {
                 if self.request.replaces.is_some()
@@ -143,7 +144,8 @@ impl Client<'_> {
         if self.request.srt.is_some() {
             return None;
         }
-        let (cluster, standby) = (&self.broker.cluster, Standby { backup: self.request.backup });
+        let cluster = &self.broker.cluster;
+        let standby = Standby { backup: self.request.backup };
         // A session URL must name a node. Epoch 0 precedes every claim, so the takeover looks like a failover from there.
         let mut nodes = cluster.nodes.look(NodeTable::in_use).into_iter();
         let record =
@@ -154,7 +156,8 @@ impl Client<'_> {
 
     fn record(&self, Reservation { node, service, epoch }: Reservation) -> EdgeSession {
         let SessionRequest { protocol, client, .. } = *self.request;
-        let (stream, credential) = (self.request.stream.clone(), self.credential.clone());
+        let stream = self.request.stream.clone();
+        let credential = self.credential.clone();
         EdgeSession {
             id: self.session,
             stream,

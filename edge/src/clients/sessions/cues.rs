@@ -48,7 +48,8 @@ impl Inbox {
 
     /// `None` above the rate limit. Closing the receiver withdraws the cue.
     pub(crate) fn push(&self, cue: Cue) -> Option<oneshot::Receiver<u64>> {
-        let (mut state, (sender, response)) = (self.state.lock(), oneshot::channel());
+        let mut state = self.state.lock();
+        let (sender, response) = oneshot::channel();
         let admitted =
             Rate::per_second(POSTS_PER_SECOND, POSTS_PER_SECOND).take(state.rate_state, micros(self.started.elapsed()));
         state.rate_state = admitted.ok()?;

@@ -174,7 +174,8 @@ proto::debug_fields!(Lease { session });
 
 impl Lease {
     pub(crate) fn new(sessions: &Sessions, session: Arc<Session>, on_end: OnEnd) -> Self {
-        let (session, end_reason) = (sessions.insert(session), EndReason::ConnectionLost);
+        let session = sessions.insert(session);
+        let end_reason = EndReason::ConnectionLost;
         Self { session, end_reason, sessions: sessions.clone(), on_end: Some(on_end) }
     }
 

@@ -39,7 +39,8 @@ fn session_ends_by_id_and_leaves_the_table_with_its_lease() {
     let lease = |number, role| {
         Lease::new(&sessions, Session::new(record(number, Protocol::Rtmp), role).into(), Box::new(|_, _| ()))
     };
-    let (publisher, viewer) = (lease(1, Role::Publish), lease(2, Role::Play));
+    let publisher = lease(1, Role::Publish);
+    let viewer = lease(2, Role::Play);
     assert_eq!(sessions.counts(), (2, 1));
     sessions.end(&id(1));
     assert!(publisher.session.ended.is_cancelled());
@@ -52,7 +53,8 @@ fn session_ends_by_id_and_leaves_the_table_with_its_lease() {
 #[test]
 fn removing_a_replaced_session_keeps_its_successor() {
     let sessions = Sessions::default();
-    let (replaced, successor) = (hls(&sessions, 1, false), hls(&sessions, 1, true));
+    let replaced = hls(&sessions, 1, false);
+    let successor = hls(&sessions, 1, true);
     sessions.remove(&replaced);
     assert_eq!(sessions.hls_count(), 1);
     sessions.remove(&successor);
@@ -111,7 +113,8 @@ fn hls_timeout_is_three_segments_and_at_least_ten_seconds() {
 
 #[test]
 fn anonymous_segments_are_shared_among_the_viewers_at_an_address() {
-    let (sessions, cam) = (Sessions::default(), "cam".parse().unwrap());
+    let sessions = Sessions::default();
+    let cam = "cam".parse().unwrap();
     let viewers = [hls(&sessions, 1, true), hls(&sessions, 2, false)];
     (0..4).for_each(|_| sessions.credit(&cam, [192, 0, 2, 1].into(), 10));
     sessions.credit(&cam, [192, 0, 2, 9].into(), 10);
@@ -120,7 +123,8 @@ fn anonymous_segments_are_shared_among_the_viewers_at_an_address() {
 
 #[test]
 fn egress_includes_ended_sessions_and_anonymous_clients_once() {
-    let (sessions, cam) = (Sessions::default(), StreamId::parse("cam").unwrap());
+    let sessions = Sessions::default();
+    let cam = StreamId::parse("cam").unwrap();
     let [stays, leaves] = [1, 2].map(|number| hls(&sessions, number, number == 1));
     assert_eq!(sessions.owned_hls_count(), 1);
     stays.traffic.sent(1);
