@@ -85,10 +85,12 @@ impl Load {
                 continue;
             }
             let (at, cpu) = std::mem::replace(&mut previous, (Instant::now(), self.cpu.used()));
-            let (elapsed, (sent, viewers)) = (previous.0 - at, sessions.take_egress());
+            let elapsed = previous.0 - at;
+            let (sent, viewers) = sessions.take_egress();
             let used = previous.1.zip(cpu).map(|(now, before)| now.saturating_sub(before)).unwrap_or_default();
             let mbps = sent.values().sum::<u64>() as f64 * 8e-6 / elapsed.as_secs_f64();
-            let (link, was_full) = (self.link.take().div_duration_f64(elapsed).min(1.0), self.is_link_full());
+            let link = self.link.take().div_duration_f64(elapsed).min(1.0);
+            let was_full = self.is_link_full();
             self.estimate.lock().sample(Usage { cores: used.div_duration_f64(elapsed), mbps, link }, viewers);
             metrics.link_full.set(self.is_link_full().into());
             if self.is_link_full() && !was_full {

@@ -64,7 +64,8 @@ impl Nodes {
     pub fn new(upstreams: &[Upstream], zone: Option<&str>, region: Option<String>) -> (Self, mpsc::Receiver<Input>) {
         let (watch_inbox, inbox) = mpsc::channel(OBSERVATIONS_MAX);
         let table = Arc::new(RwLock::new(NodeTable::new(upstreams)));
-        let (zone, activity) = (zone.map(|name| Zone(name.into())), NodeActivity::default());
+        let zone = zone.map(|name| Zone(name.into()));
+        let activity = NodeActivity::default();
         (Self { table, watch_inbox, zone, region, changed: Sender::new(()), activity }, inbox)
     }
 
@@ -133,7 +134,8 @@ impl Nodes {
                 let count = |id| load(u32::try_from(all.on_node(id)).unwrap_or(u32::MAX));
                 ring.members().iter().map(|member| (member.id.clone(), count(&member.id))).collect()
             });
-            let (zone, region) = (self.zone.as_ref(), self.region.as_deref());
+            let zone = self.zone.as_ref();
+            let region = self.region.as_deref();
             let policy = Policy { zone, region, unfit: &table.unfit(srt), ..Policy::default() };
             let decision = decide(ring, &loads, stream.as_str().as_bytes(), &policy);
             if let Some(refusal) = decision.refusal {

@@ -211,13 +211,15 @@ impl Peers {
     /// Reads the list of edges. During an outage of Redis the last one stays.
     pub(crate) async fn refresh(&self) {
         let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
-        let (mut known, listed_at) = (self.known.write(), Instant::now());
+        let mut known = self.known.write();
+        let listed_at = Instant::now();
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
         for EdgeInfo { id, url, region, region_port, state, transcoding, transcoding_jobs, .. } in listed {
             let (failed_probes, has_detour, connected_probes) = known
                 .get(&id)
                 .map_or((0, false, 0), |peer| (peer.failed_probes, peer.has_detour, peer.connected_probes));
-            let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
+            let draining = state == EdgeState::Draining;
+            let transcoding_jobs = transcoding_jobs.into();
             known.insert(
                 id.clone(),
                 Peer {

@@ -310,7 +310,8 @@ pub(crate) mod tests {
 
     #[test]
     fn a_lookup_that_races_a_stream_change_is_not_cached() {
-        let (replica, cam) = (Replica::new(None), StreamId::parse("cam").unwrap());
+        let replica = Replica::new(None);
+        let cam = StreamId::parse("cam").unwrap();
         let asked_at = replica.changes(&cam);
         replica.forget_stream(&cam);
         replica.learn_visibility(&cam, &access(Visibility::Public), asked_at);
@@ -322,7 +323,8 @@ pub(crate) mod tests {
     #[test]
     fn revocations_end_with_their_tokens() {
         let replica = Replica::new(None);
-        let (old, new) = (TokenId::from_bytes([1; 16]), TokenId::from_bytes([2; 16]));
+        let old = TokenId::from_bytes([1; 16]);
+        let new = TokenId::from_bytes([2; 16]);
         replica.learn_revoked(old, 10);
         replica.learn_revoked(new, 1000);
         replica.forget_revoked(500);

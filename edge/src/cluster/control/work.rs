@@ -90,7 +90,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn events_advance_a_tick_and_do_not_shift_the_later_ones() {
-        let (origin, (events, changes)) = (Instant::now(), watch::channel(()));
+        let origin = Instant::now();
+        let (events, changes) = watch::channel(());
         let mut ticks = Ticks { origin, interval: Duration::from_secs(2), due: origin, changes };
         for (count, expected_ms) in [(0, 0), (0, 2_000), (100, 2_250), (1, 2_500), (0, 4_000)] {
             (0..count).for_each(|_| events.send_replace(()));

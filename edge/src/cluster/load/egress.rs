@@ -39,7 +39,8 @@ mod tests {
 
     #[test]
     fn segments_are_evened_out_and_a_stream_without_viewers_disappears() {
-        let (mut egress, cam) = (Egress::default(), StreamId::parse("cam").unwrap());
+        let mut egress = Egress::default();
+        let cam = StreamId::parse("cam").unwrap();
         for second in 0..15 {
             let segment = (second % 2 == 0).then(|| (cam.clone(), 250_000));
             egress.sample(Duration::from_secs(1), segment.into_iter().collect());

@@ -36,7 +36,8 @@ pub(super) struct Estimate {
 impl Estimate {
     pub(super) fn sample(&mut self, usage: Usage, viewers: u32) {
         self.samples = [usage, self.samples[0]];
-        (self.viewers, self.admitted) = (viewers, [0, self.admitted[0], self.admitted[1]]);
+        self.viewers = viewers;
+        self.admitted = [0, self.admitted[0], self.admitted[1]];
         let link = self.measured().link;
         let limit = if self.is_link_full() { LINK_RELIEVED } else { LINK_LIMIT };
         let is_full = link + link / f64::from(viewers.max(1)) > limit;
@@ -59,7 +60,8 @@ impl Estimate {
 
     /// Counts a new viewer if it fits within `limit`. A viewer always fits on an edge that has none.
     pub(super) fn admit(&mut self, limit: Usage) -> bool {
-        let (measured, recent) = (self.measured(), self.admitted.iter().sum::<u32>());
+        let measured = self.measured();
+        let recent = self.admitted.iter().sum::<u32>();
         let each = if self.viewers == 0 {
             VIEWER_DEFAULT
         } else {
@@ -90,7 +92,8 @@ mod tests {
 
     /// `arrivals` viewers ask each second for a minute, and each admitted one uses `each`. Returns how many there are in the end.
     fn crowd(limit: Usage, base_cores: f64, each: Usage, arrivals: u32) -> u32 {
-        let (mut estimate, mut viewers) = (Estimate::default(), 0);
+        let mut estimate = Estimate::default();
+        let mut viewers = 0;
         for _ in 0..60 {
             let count = f64::from(viewers);
             estimate.sample(
@@ -121,15 +124,16 @@ mod tests {
 
     #[test]
     fn crowd_fills_the_cores_that_publishers_leave() {
-        let (limit, each) =
-            (Usage { cores: 1.7, mbps: f64::INFINITY, link: 0.0 }, Usage { cores: 0.001, mbps: 2.0, link: 0.0 });
+        let limit = Usage { cores: 1.7, mbps: f64::INFINITY, link: 0.0 };
+        let each = Usage { cores: 0.001, mbps: 2.0, link: 0.0 };
         assert!((1_190..=1_200).contains(&crowd(limit, 0.5, each, 100)));
         assert_eq!(crowd(limit, 3.6, each, 100), 0);
     }
 
     #[test]
     fn handshakes_do_not_turn_away_a_crowd_that_fits() {
-        let (mut estimate, limit) = (Estimate::default(), Usage { cores: 1.7, ..UNLIMITED });
+        let mut estimate = Estimate::default();
+        let limit = Usage { cores: 1.7, ..UNLIMITED };
         for viewers in (100..1_000).step_by(200) {
             assert!((0..200).all(|_| estimate.admit(limit)), "at {viewers} viewers");
             let count = f64::from(viewers);
@@ -179,7 +183,8 @@ mod tests {
 
     #[test]
     fn room_returns_when_viewers_leave() {
-        let (mut estimate, limit) = (Estimate::default(), Usage { cores: 1.0, mbps: 10.0, link: 0.0 });
+        let mut estimate = Estimate::default();
+        let limit = Usage { cores: 1.0, mbps: 10.0, link: 0.0 };
         let mut admits_at = |mbps, viewers| {
             (0..2).for_each(|_| estimate.sample(Usage { cores: 0.0, mbps, link: 0.0 }, viewers));
             estimate.admit(limit)

@@ -39,7 +39,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_new_packets_of_a_node_end_its_silence() {
-        let (activity, step) = (NodeActivity::default(), Duration::from_millis(100));
+        let activity = NodeActivity::default();
+        let step = Duration::from_millis(100);
         let [node, other, third] = ["a", "b", "c"].map(|id| NodeId::parse(id).unwrap());
         let before = Instant::now();
         advance(step).await;

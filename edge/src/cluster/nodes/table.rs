@@ -249,7 +249,8 @@ impl NodeTable {
                 return false;
             }
         }
-        let (was, answered) = (std::mem::replace(&mut node.own, Own::Fails), !node.fixed || node.service.is_some());
+        let was = std::mem::replace(&mut node.own, Own::Fails);
+        let answered = !node.fixed || node.service.is_some();
         let state = node.state();
         self.ring.set_state(id, state);
         was != Own::Fails && answered

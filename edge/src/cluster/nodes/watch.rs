@@ -55,7 +55,8 @@ proto::debug_fields!(Watch { witness });
 impl Watch {
     /// Receives observations from `inbox`.
     pub fn new(keeper: Keeper, srs: SrsClient, control: Control, inbox: mpsc::Receiver<Input>) -> Self {
-        let (witness, calls) = (Witness::default(), FuturesUnordered::new());
+        let witness = Witness::default();
+        let calls = FuturesUnordered::new();
         Self {
             keeper,
             srs,
@@ -100,7 +101,8 @@ impl Watch {
     }
 
     fn probe(&self, node: NodeId) {
-        let (keeper, srs) = (self.keeper.clone(), self.srs.clone());
+        let keeper = self.keeper.clone();
+        let srs = self.srs.clone();
         self.calls.push(async move { Done::Probed(look(&keeper, &srs, &node).await) }.boxed());
     }
 
@@ -178,7 +180,8 @@ pub async fn round(keeper: &Keeper, srs: &SrsClient) {
             Ok(versions) => match nodes.change(|table| table.record_versions(*index, &versions)) {
                 Ok(answer) => {
                     keeper.record_answer(&answer);
-                    let (node, before) = (answer.id, answer.before);
+                    let node = answer.id;
+                    let before = answer.before;
                     let outcome = if before.is_some() { ProbeOutcome::OtherRun } else { ProbeOutcome::Answered };
                     nodes.sign(Input::Observation { node, service: before.unwrap_or(answer.service), outcome });
                 }

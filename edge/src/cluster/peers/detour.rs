@@ -113,7 +113,8 @@ async fn race<T, E>(
     delay: Duration,
     detour: impl Future<Output = Option<T>>,
 ) -> Result<(T, Route), E> {
-    let (mut direct, mut detour) = (pin!(direct), pin!(detour));
+    let mut direct = pin!(direct);
+    let mut detour = pin!(detour);
     let hedge = async {
         sleep(delay).await;
         detour.as_mut().await

@@ -82,7 +82,8 @@ proto::debug_fields!(Feed { subscribed });
 impl Feed {
     /// Receives events from now on.
     pub fn new(edge: &EdgeId, kv: Kv, replica: Replica, listener: Arc<dyn Listener>, metrics: Metrics) -> Self {
-        let (messages, channels) = (kv.messages(), [keys::EVENTS.to_owned(), keys::edge_channel(edge)]);
+        let messages = kv.messages();
+        let channels = [keys::EVENTS.to_owned(), keys::edge_channel(edge)];
         Self {
             kv,
             channels,
@@ -231,7 +232,8 @@ impl Feed {
         let now = kit::clock::unix();
         let revoked = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(now).arg("+inf").arg("WITHSCORES");
         let revoked = revoked.arg("LIMIT").num(0).num(super::REVOKED_MAX);
-        let (number, members) = (Cmd::get(keys::EVENTS_NUMBER), Cmd::get(keys::MEMBERS));
+        let number = Cmd::get(keys::EVENTS_NUMBER);
+        let members = Cmd::get(keys::MEMBERS);
         let commands = vec![number, Cmd::get(keys::SECRETS), Cmd::hgetall(keys::CONTROLS), members, revoked];
         let replies = self.kv.run(commands).await?;
         let [number, secrets, controls, members, revoked] = <[_; 5]>::try_from(replies).map_err(|_| KvError::Shape)?;

@@ -206,7 +206,8 @@ mod tests {
     #[test]
     fn a_node_change_ends_its_streams_and_keeps_their_homes() {
         let mut all = Placements::default();
-        let (cam, pub_) = (StreamId::parse("cam").unwrap(), StreamId::parse("pub").unwrap());
+        let cam = StreamId::parse("cam").unwrap();
+        let pub_ = StreamId::parse("pub").unwrap();
         all.live(placement("cam", "n1", 4));
         all.live(placement("pub", "n2", 2));
         assert_eq!(all.node_changed(&NodeId::parse("n1").unwrap(), Some(&ServiceId::parse("run").unwrap())), 0);
@@ -220,7 +221,8 @@ mod tests {
 
     #[test]
     fn the_reconnect_window_closes_on_expiry_cancellation_or_a_new_publish() {
-        let (mut all, cam) = (Placements::default(), StreamId::parse("cam").unwrap());
+        let mut all = Placements::default();
+        let cam = StreamId::parse("cam").unwrap();
         let reason = EndReason::ConnectionLost;
         let ended =
             |epoch, reconnect_ms| Event::StreamEnded { stream: cam.clone(), epoch, owner: None, reason, reconnect_ms };

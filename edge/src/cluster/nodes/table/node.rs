@@ -113,7 +113,8 @@ impl Node {
         let back = was == Some(NodeState::Down) && member.state != NodeState::Down;
         // An `SRS_UPSTREAM` node must respond first, and is polled only while it is not marked as failing.
         if (restarted.is_some() || back) && (!self.fixed || self.own == Own::Fails) {
-            (self.own, self.silences) = (Own::Nothing, 0);
+            self.own = Own::Nothing;
+            self.silences = 0;
         }
         if member.state == NodeState::Down && was != Some(NodeState::Down) {
             return Some(Change::Lost(member.id.clone()));

@@ -107,7 +107,8 @@ fn two_timeouts_or_one_refused_connection_mark_a_node_down() {
 #[test]
 fn timeouts_mark_only_one_healthy_member_down_at_a_time() {
     let mut table = NodeTable::new(&[]);
-    let (one, other) = (node("n1"), node("n2"));
+    let one = node("n1");
+    let other = node("n2");
     let both = |version, state| members(version, &[member("n1", "r", state), member("n2", "r", NodeState::Up)]);
     table.learn(&both(1, NodeState::Up)).unwrap();
     let silent = |table: &mut NodeTable, id| (0..5).any(|_| table.fails(id, ProbeOutcome::Silent));
@@ -191,7 +192,8 @@ fn addresses_come_from_the_setting_and_states_from_the_membership() {
 #[test]
 fn without_control_api_all_edges_choose_the_same_home_or_none() {
     let all = ["n1", "n2", "n3"].map(|id| member(id, "run", NodeState::Up));
-    let (mut here, mut there) = (NodeTable::new(&[]), NodeTable::new(&[]));
+    let mut here = NodeTable::new(&[]);
+    let mut there = NodeTable::new(&[]);
     here.learn(&members(1, &all)).unwrap();
     there.learn(&members(1, &all)).unwrap();
     let (home, _) = here.home(b"cam", None).unwrap();

@@ -135,7 +135,8 @@ mod tests {
         #[test]
         fn every_loss_is_noticed_and_only_losses(lost in proptest::collection::vec(any::<bool>(), 1..40), reads in proptest::collection::vec(any::<bool>(), 40), start in 0_u64..1000) {
             let mut numbers = at(start);
-            let (mut missed, mut lost_any) = (false, false);
+            let mut missed = false;
+            let mut lost_any = false;
             for (n, (lost, read)) in (start + 1..).zip(lost.iter().zip(&reads)) {
                 if *read {
                     missed |= numbers.asked(n) == Missed;

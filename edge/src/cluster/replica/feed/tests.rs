@@ -94,7 +94,8 @@ async fn everything_is_read_at_start_kept_fresh_by_events_and_read_again_after_a
     let mut env = Env::new([("REDIS_ADDR".to_owned(), server.addr())]);
     let kv = Redis::connect(&RedisConfig::read(&mut env)).await.unwrap();
     fill(&kv).await;
-    let (replica, recorder) = (Replica::new(None), Arc::new(Recorder::default()));
+    let replica = Replica::new(None);
+    let recorder = Arc::new(Recorder::default());
     let mut feed =
         Feed::new(&EdgeId::parse("edge").unwrap(), kv.clone(), replica.clone(), recorder.clone(), Metrics::default());
     feed.first().await;
@@ -107,7 +108,8 @@ async fn everything_is_read_at_start_kept_fresh_by_events_and_read_again_after_a
     let running = tokio::spawn(feed.run(stop.clone()));
     let tell =
         async |event: Event| kv.one(Cmd::publish(keys::EVENTS, serde_json::to_vec(&event).unwrap())).await.unwrap();
-    let (gone, jti) = (SessionId::from_bytes([9; 16]), TokenId::from_bytes([6; 16]));
+    let gone = SessionId::from_bytes([9; 16]);
+    let jti = TokenId::from_bytes([6; 16]);
     let stream = StreamId::parse("s7").unwrap();
     kv.one(Cmd::publish(keys::EVENTS, "{\"event\":\"of_the_future\"}")).await.unwrap();
     kv.one(Cmd::del(&keys::placement(&stream))).await.unwrap();
