@@ -372,7 +372,9 @@ impl Hooks {
         let Some(role) = core::asks(hook.action) else { return };
         let secrets = self.keeper.replica.secrets();
         if let Ok((stream, ticket)) = core::ticket(hook, &from, secrets.as_ref().map(|secrets| &secrets.keyring)) {
-            let (session, protocol, epoch) = (ticket.session, ticket.protocol, ticket.epoch);
+            let session = ticket.session;
+            let protocol = ticket.protocol;
+            let epoch = ticket.epoch;
             let held = Held { stream, session, role, protocol, epoch, since_ms: kit::clock::unix_ms() };
             self.state(|state| state.bound.bind(from, held));
         }

@@ -47,7 +47,8 @@ pub(crate) async fn registration(
     if let Err(error) = forget_the_dead(&cluster.kv).await {
         tracing::debug!(%error, "cannot remove stale edges from Redis");
     }
-    let (mut ticks, mut leaving_reported) = (ticks(SIGN_EVERY), false);
+    let mut ticks = ticks(SIGN_EVERY);
+    let mut leaving_reported = false;
     let mut counted = (Instant::now(), cluster.metrics.answered());
     loop {
         tokio::select! {
@@ -55,7 +56,8 @@ pub(crate) async fn registration(
             () = cluster.drain.started.cancelled(), if !leaving_reported => leaving_reported = true,
             _ = ticks.tick() => {}
         }
-        let (before, now) = (counted, (Instant::now(), cluster.metrics.answered()));
+        let before = counted;
+        let now = (Instant::now(), cluster.metrics.answered());
         counted = now;
         for job in transcoder.jobs() {
             let Some(stream) = &job.stream else { continue };
@@ -76,10 +78,14 @@ pub(crate) async fn registration(
 
 async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requests_per_second: u64) {
     let cluster = &transcoder.cluster;
-    let (table, is_draining) = (&cluster.replica.sessions, cluster.drain.started.is_cancelled());
+    let table = &cluster.replica.sessions;
+    let is_draining = cluster.drain.started.is_cancelled();
     // A drain does not wait for HLS viewers, because their next request goes to another edge.
-    let ((connections, publishers), hls) = (table.counts(), if is_draining { 0 } else { table.owned_hls_count() });
-    let (sessions, publishers, egress) = ((connections + hls) as u64, publishers as u64, cluster.load.egress_kbps());
+    let (connections, publishers) = table.counts();
+    let hls = if is_draining { 0 } else { table.owned_hls_count() };
+    let sessions = (connections + hls) as u64;
+    let publishers = publishers as u64;
+    let egress = cluster.load.egress_kbps();
     let load = EdgeLoad {
         requests_per_second,
         publishers,

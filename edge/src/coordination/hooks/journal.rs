@@ -286,7 +286,9 @@ mod tests {
     proptest! {
         #[test]
         fn everything_is_handed_in_once_and_in_order(steps in proptest::collection::vec((0_usize..5, 0_usize..9), 1..40)) {
-            let (mut journal, mut pushed, mut sent) = (Journal::default(), 0_u64, Vec::new());
+            let mut journal = Journal::default();
+            let mut pushed = 0_u64;
+            let mut sent = Vec::new();
             for (come, limit) in steps {
                 for _ in 0..come {
                     journal.push(client("a"), entry(pushed, 1));

@@ -29,10 +29,14 @@ type Samples = HashMap<SessionId, Sample>;
 pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop: CancellationToken) {
     let mut usage = Reporter::new(&cluster);
     let forever = async {
-        let (mut ticks, mut last_own, mut last_others) = (ticks(COUNT_INTERVAL), Samples::new(), Samples::new());
+        let mut ticks = ticks(COUNT_INTERVAL);
+        let mut last_own = Samples::new();
+        let mut last_others = Samples::new();
         for round in 0_u64.. {
             ticks.tick().await;
-            let (mut own, mut others, now_ms) = (Vec::new(), Vec::new(), kit::clock::unix_ms());
+            let mut own = Vec::new();
+            let mut others = Vec::new();
+            let now_ms = kit::clock::unix_ms();
             let sessions = cluster.replica.sessions.filter(|_| true);
             let is_due = round.is_multiple_of((1 + (sessions.len() / VIEWERS_PER_INTERVAL) as u64).min(INTERVALS_MAX));
             for session in sessions {

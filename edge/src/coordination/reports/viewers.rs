@@ -85,7 +85,9 @@ async fn report_changes(cluster: &Cluster) -> bool {
         if batch.opened.is_empty() && batch.closed.is_empty() {
             break;
         }
-        let (edge, opened, closed) = (cluster.edge.clone(), batch.opened.clone(), batch.closed.clone());
+        let edge = cluster.edge.clone();
+        let opened = batch.opened.clone();
+        let closed = batch.closed.clone();
         if send(cluster, &SessionsRequest { edge, opened, closed, alive: Vec::new() }).await.is_err() {
             cluster.replica.sessions.return_batch(batch);
             return false;
@@ -97,7 +99,8 @@ async fn report_changes(cluster: &Cluster) -> bool {
 /// Lists every reported session, so that both sides detect lost reports and events.
 async fn confirm_all(cluster: &Cluster) {
     for sessions in cluster.replica.sessions.filter(Session::is_reported).chunks(SESSIONS_BATCH_MAX) {
-        let (edge, alive) = (cluster.edge.clone(), sessions.iter().map(|session| session.id()).collect());
+        let edge = cluster.edge.clone();
+        let alive = sessions.iter().map(|session| session.id()).collect();
         if send(cluster, &SessionsRequest { edge, opened: Vec::new(), closed: Vec::new(), alive }).await.is_err() {
             return;
         }
@@ -114,7 +117,8 @@ async fn send(Cluster { control, replica, .. }: &Cluster, request: &SessionsRequ
 
 async fn sweep_hls(cluster: &Cluster, admission: &Admission) {
     let sessions = &cluster.replica.sessions;
-    let (now_ms, unix_ms) = (sessions.now_ms(), kit::clock::unix_ms());
+    let now_ms = sessions.now_ms();
+    let unix_ms = kit::clock::unix_ms();
     let announcement = |id: &SessionId| {
         let seen_at = unix_ms.saturating_sub(sessions.get(id)?.polling.idle_ms(now_ms));
         Some(Cmd::set(&keys::hls_seen(id), seen_at.to_string(), Some(ANNOUNCEMENT_TTL)))

@@ -124,7 +124,8 @@ fn a_publisher_is_admitted_and_ended() {
 #[test]
 fn a_publisher_that_moved_is_admitted_under_the_next_epoch() {
     let mut case = Case::new();
-    let (first, next) = (case.ticket(Role::Publish, 1), case.ticket_of(Role::Publish, 1, 5));
+    let first = case.ticket(Role::Publish, 1);
+    let next = case.ticket_of(Role::Publish, 1, 5);
     case.step(&hook("on_publish", "a", &first));
     assert!(matches!(case.step(&hook("on_publish", "b", &next)), Own::Opens(_, held) if held.epoch == 5));
     assert_eq!(case.decide(&hook("on_publish", "a", &first)), Own::No(No::Replayed));
@@ -143,7 +144,8 @@ fn on_close_names_no_stream_and_ends_what_its_client_held() {
 #[test]
 fn admission_needs_an_unexpired_ticket_with_the_right_scope() {
     let mut case = Case::new();
-    let (publish, play) = (case.ticket(Role::Publish, 1), case.ticket(Role::Play, 2));
+    let publish = case.ticket(Role::Publish, 1);
+    let play = case.ticket(Role::Play, 2);
     assert_eq!(case.decide(&bare("on_publish", "a")), Own::No(No::NoTicket));
     assert_eq!(case.decide(&bare("on_play", "a")), Own::No(No::NoTicket));
     assert_eq!(case.decide(&hook("on_publish", "a", &play)), Own::No(No::Misfit));
@@ -178,7 +180,8 @@ fn without_secrets_no_client_is_admitted() {
 #[test]
 fn a_newer_publisher_wins_and_viewers_stay_at_its_home() {
     let mut case = Case::new();
-    let (publish, play) = (case.ticket(Role::Publish, 1), case.ticket(Role::Play, 2));
+    let publish = case.ticket(Role::Publish, 1);
+    let play = case.ticket(Role::Play, 2);
     let of = |case: &mut Case, placement, hook: &Hook| {
         case.placement = Some(placement);
         case.decide(hook)
