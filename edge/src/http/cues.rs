@@ -65,8 +65,9 @@ fn parse(body: &[u8]) -> Result<Cue, ApiError> {
 }
 
 pub(super) async fn post(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
-    let (id, credential, client) =
-        (request::stream(&req)?, request::credential(&req)?, request::client(&req, &services)?);
+    let id = request::stream(&req)?;
+    let credential = request::credential(&req)?;
+    let client = request::client(&req, &services)?;
     let body = request::body(&req, body, BODY_LEN_MAX).await;
     // No session is opened.
     let ask = Ask { stream: &id, credential: credential.as_deref(), client, session: SessionId::from_bytes([0; 16]) };
@@ -106,7 +107,8 @@ fn publisher(cluster: &Cluster, id: SessionId) -> Option<Arc<Session>> {
 }
 
 async fn accept(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> HttpResult {
-    let (kind, result) = (cue.kind, submit(cluster, publisher, cue).await);
+    let kind = cue.kind;
+    let result = submit(cluster, publisher, cue).await;
     cluster.metrics.media.cue(kind, result.is_ok());
     Ok(HttpResponse::Ok().json(json!({ "id": result?.to_string() })))
 }

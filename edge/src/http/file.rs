@@ -123,7 +123,8 @@ impl ResponseError for Refused {
         if self.0 != ApiError::StreamNotLive {
             return self.0.error_response();
         }
-        let (row, detail) = (Row { status: StatusCode::NOT_FOUND, ..self.0.row() }, self.to_string());
+        let row = Row { status: StatusCode::NOT_FOUND, ..self.0.row() };
+        let detail = self.to_string();
         Problem { retry_after: self.0.retry_after(), ..Problem::new(row, &detail) }.response()
     }
 }
@@ -223,7 +224,8 @@ mod pieces_tests {
             let whole: Bytes = (0_u8..251).cycle().take(len).collect::<Vec<_>>().into();
             assert_eq!(Pieces(whole.clone()).size(), BodySize::Sized(len as u64));
             let mut pieces = pin!(Pieces(whole.clone()));
-            let (mut joined, mut longest) = (Vec::new(), 0);
+            let mut joined = Vec::new();
+            let mut longest = 0;
             while let Some(Ok(piece)) = poll_fn(|cx| pieces.as_mut().poll_next(cx)).await {
                 longest = longest.max(piece.len());
                 joined.extend_from_slice(&piece);

@@ -52,7 +52,8 @@ pub(super) async fn metrics(req: HttpRequest, services: web::Data<Services>) -> 
         return Err(ApiError::RouteNotFound);
     }
     services.hls.count();
-    let (budget, media) = (&services.broker.upstream.budget, &services.cluster.metrics.media);
+    let budget = &services.broker.upstream.budget;
+    let media = &services.cluster.metrics.media;
     media.buffer_bytes.set(gauge(budget.used()));
     media.buffer_limit.set(gauge(budget.limit()));
     let (sessions, publishers) = services.cluster.replica.sessions.counts();
@@ -99,7 +100,8 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
         ready,
         detail: if ready { good } else { bad }.to_owned(),
     };
-    let (known, answer) = (format!("{controls} known"), format!("{up} of {all} answer"));
+    let known = format!("{controls} known");
+    let answer = format!("{up} of {all} answer");
     let none = "none: neither control-api enrolled one nor SRS_UPSTREAM names one";
     vec![
         if peers.is_cut_off() {

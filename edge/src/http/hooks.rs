@@ -27,7 +27,8 @@ pub(super) async fn srs(
     payload: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResult {
-    let (from, credentials) = (source(&req, &services, "unread")?, credentials(path)?);
+    let from = source(&req, &services, "unread")?;
+    let credentials = credentials(path)?;
     services.hooks.limit("unread", RateClass::Hook, from)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
     services.hooks.hook(from, &credentials, body.into()).await.map(to_response)
@@ -40,7 +41,8 @@ pub(super) async fn heartbeat(
     payload: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResult {
-    let (from, credentials) = (source(&req, &services, "heartbeat")?, credentials(path)?);
+    let from = source(&req, &services, "heartbeat")?;
+    let credentials = credentials(path)?;
     services.hooks.limit("heartbeat", RateClass::Heartbeat, from)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
     services.hooks.beat("heartbeat", from, Some(credentials), None, body.into()).await.map(to_response)

@@ -64,7 +64,8 @@ pub(super) async fn thumbnail(req: HttpRequest, services: web::Data<Services>) -
 /// `{stream}.flv`: HTTP-FLV without an end, from the newest keyframe on. A client is answered when there is media. One that falls behind goes on at a later
 /// keyframe, and is cut when it has not taken anything for a while.
 pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let (stream, ask) = (stream(&req, "flv")?, ask(&req, &services)?);
+    let stream = stream(&req, "flv")?;
+    let ask = ask(&req, &services)?;
     let mut answer = HttpResponse::Ok();
     answer.insert_header((header::CONTENT_TYPE, FLV)).insert_header((header::CACHE_CONTROL, "no-store"));
     if req.method() == Method::HEAD {

@@ -36,7 +36,8 @@ fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
 
 /// Opens a track for another edge. As a `relay`, this edge fetches the track if it does not have it.
 pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay: bool) -> Option<Feed> {
-    let (streams, channels) = (&services.broker.streams, &services.hls.channels);
+    let streams = &services.broker.streams;
+    let channels = &services.hls.channels;
     let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;
     let urgency = stream.pacing().require(track.pace());
     let feed = match track {
@@ -69,7 +70,8 @@ pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -
 /// The packager's election.
 pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     authorize(&Method::GET, &req, &services)?;
-    let (stream, channels) = (stream(&req)?, &services.hls.channels);
+    let stream = stream(&req)?;
+    let channels = &services.hls.channels;
     match request::last(&req) {
         "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
         // Only version 0.4 asks here. Without an answer, it would replicate the window for each thumbnail.

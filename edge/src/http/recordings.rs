@@ -225,7 +225,8 @@ fn name_suffix(clip: Clip) -> String {
 }
 
 fn clip(req: &HttpRequest) -> Result<Clip, ApiError> {
-    let (from_ms, to_ms) = (position_ms(req, "from")?.unwrap_or(0), position_ms(req, "to")?);
+    let from_ms = position_ms(req, "from")?.unwrap_or(0);
+    let to_ms = position_ms(req, "to")?;
     if to_ms.is_some_and(|to_ms| to_ms <= from_ms) {
         return Err(ApiError::BadRequest("`to` must be greater than `from`".to_owned()));
     }

@@ -67,7 +67,8 @@ pub(super) async fn post(
     body: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResult {
-    let (stream, token) = (request::stream(&req)?, request::value(req.query_string(), "token"));
+    let stream = request::stream(&req)?;
+    let token = request::value(req.query_string(), "token");
     let wanted = wanted(&req, &services, role, stream, token)?;
     let [takeover, backup, defer] = ["takeover", "backup", "defer"].map(|name| request::flag(&req, name));
     let wanted = wanted.with_tracks(|name| request::value(req.query_string(), name).filter(|_| role == Role::Play));

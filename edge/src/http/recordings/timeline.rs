@@ -104,7 +104,8 @@ pub(crate) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 
 /// `timeline.mp4?from={time}&to={time}`.
 pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let (from, to) = (time(&req, "from")?, time(&req, "to")?);
+    let from = time(&req, "from")?;
+    let to = time(&req, "to")?;
     let (recordings, range) = open(&req, &services, Content::Media, unix_ms(from), end_at(unix_ms(from), to)?).await?;
     let [from, to] = [from, to]
         .map(|time| time.format(format_description!("[year][month][day]T[hour][minute][second]Z")).unwrap_or_default());
@@ -114,7 +115,8 @@ pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
 
 /// `timeline/captions.json?from={time}&to={time}&language={tag}`.
 pub(crate) async fn captions(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let (language, from_ms) = (language(&req)?, unix_ms(time(&req, "from")?));
+    let language = language(&req)?;
+    let from_ms = unix_ms(time(&req, "from")?);
     let (recordings, range) =
         open(&req, &services, Content::Description, from_ms, end_at(from_ms, time(&req, "to")?)?).await?;
     respond_json(&req, &Box::pin(recordings.range_transcript(&range, language)).await?)
