@@ -98,7 +98,8 @@ impl Horizon {
 
 /// Looks the stream's rights up whenever a change has removed them from the cache. Never returns.
 async fn refresh(cluster: Arc<Cluster>, stream: StreamId) {
-    let (replica, mut events) = (&cluster.replica, cluster.replica.stream_events.subscribe());
+    let replica = &cluster.replica;
+    let mut events = cluster.replica.stream_events.subscribe();
     loop {
         let asked_at = replica.changes(&stream);
         if replica.visibility(&stream).is_none() {

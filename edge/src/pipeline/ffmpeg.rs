@@ -64,7 +64,8 @@ impl Command {
 
     /// Replaces the standard output by `count` pipes, from [`FIRST_OUTPUT_FD`] on. They end only once this command is dropped.
     pub(crate) fn output_pipes(&mut self, count: usize) -> io::Result<Vec<pipe::Receiver>> {
-        let (mut mappings, mut pipes) = (Vec::new(), Vec::new());
+        let mut mappings = Vec::new();
+        let mut pipes = Vec::new();
         for child_fd in (FIRST_OUTPUT_FD.into()..).take(count) {
             let (reader, writer) = io::pipe()?;
             mappings.push(FdMapping { parent_fd: writer.into(), child_fd });
@@ -86,13 +87,15 @@ impl Command {
             stdout.take(len_max + 1).read_to_end(&mut out).await.map(|_| out)
         };
         let (out, _) = tokio::join!(read, write);
-        let (out, status) = (out?, child.wait().await?);
+        let out = out?;
+        let status = child.wait().await?;
         (status.success() && (1..=len_max).contains(&(out.len() as u64))).then(|| out.into()).ok_or_else(no_frame)
     }
 
     /// A child inherits the seccomp filter and priority of the thread that starts it, so each gets a thread of its own.
     pub(crate) fn spawn(&mut self) -> io::Result<Child> {
-        let (filter, runtime) = (seccomp::filter(self.uses_hardware).map_err(io::Error::other)?, Handle::current());
+        let filter = seccomp::filter(self.uses_hardware).map_err(io::Error::other)?;
+        let runtime = Handle::current();
         let child = std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().name("spawn-ffmpeg".into()).spawn_scoped(scope, || {
                 let _runtime = runtime.enter();

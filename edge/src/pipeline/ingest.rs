@@ -211,7 +211,8 @@ impl Ingest {
                 Demuxed::Frame(frame) => {
                     self.session.activity.media_received();
                     self.session.probe.with(|inspector, now| inspector.push(now, &frame));
-                    let (sent_pts, frame) = (frame.pts, self.timeline.place(self.started.elapsed(), frame));
+                    let sent_pts = frame.pts;
+                    let frame = self.timeline.place(self.started.elapsed(), frame);
                     self.cues.scheduler.place(&frame, sent_pts);
                     if !self.undecided.0.is_empty() || (is_optional(&frame) && self.awaits_policy()) {
                         self.undecided.1 += size_of::<Frame>() + frame.data().len();

@@ -104,7 +104,9 @@ impl Playback {
         let copy = self.stream.child::<CopyPull>(&self.upstream);
         self.reader = Reader::new(copy.buffer.clone(), self.selection, &self.upstream.cluster.metrics);
         self.reader.set_not_before(self.not_before_ms);
-        (self.demand, self.may_switch, self.offset) = (copy.demand, false, None);
+        self.demand = copy.demand;
+        self.may_switch = false;
+        self.offset = None;
     }
 }
 

@@ -234,7 +234,8 @@ impl Subscription {
         query: Query,
         response_timeout: Duration,
     ) -> io::Result<Self> {
-        let (peers, edge) = (cluster.peers.clone(), peer.id.clone());
+        let peers = cluster.peers.clone();
+        let edge = peer.id.clone();
         let (response, route) =
             timeout(response_timeout, peers.send(peer, path, query)).await?.map_err(io::Error::other)?;
         let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;

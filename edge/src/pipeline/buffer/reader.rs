@@ -306,7 +306,8 @@ mod tests {
 
     #[test]
     fn slow_reader_skips_and_is_counted_while_another_reads_everything() {
-        let (mut stream, metrics) = (Stream::new(), Metrics::default());
+        let mut stream = Stream::new();
+        let metrics = Metrics::default();
         let [mut slow, mut fast] = [(); 2].map(|()| Reader::new(stream.0.clone(), Selection::All, &metrics));
         for at in (0..9_000).step_by(100) {
             assert_eq!(fast.ready().now_or_never(), None);

@@ -30,7 +30,8 @@ impl FlvInput {
             return self.push_part(whole, ingest);
         }
         // The first part has the timestamp of the aggregate message (RTMP specification, 7.1.6).
-        let (mut rest, mut offset) = (&*whole.body, None);
+        let mut rest = &*whole.body;
+        let mut offset = None;
         while !rest.is_empty() {
             let part = Tag::take(&mut rest).ok_or(ChunkError::Aggregate)?;
             let offset = *offset.get_or_insert(whole.timestamp.wrapping_sub(part.timestamp));

@@ -245,7 +245,8 @@ impl Publishing {
 
     /// Continues under a new session if this one has lost the stream to its standby, and the encoder still sends.
     async fn readmit(&mut self, upstream: &Upstream, encoder: &mut impl Encoder) -> Option<()> {
-        let (old, was_standing_in) = (self.lease.session.clone(), self.stands_in_from.take().is_some());
+        let old = self.lease.session.clone();
+        let was_standing_in = self.stands_in_from.take().is_some();
         let mut readmission =
             self.readmission.take().filter(|_| was_standing_in || old.redundancy.has_standby.load(Relaxed))?;
         readmission.is_allowed(old.id()).await.then_some(())?;

@@ -74,7 +74,8 @@ impl StreamActor {
     }
 
     fn tick(&mut self, ctx: &mut Context<Self>) {
-        let (now, shared) = (Instant::now(), &self.stream.0);
+        let now = Instant::now();
+        let shared = &self.stream.0;
         let unused = shared.children.lock().take_unused(now);
         drop(unused);
         if shared.requested.swap(false, Relaxed) || !self.stream.is_unused() {
@@ -118,7 +119,8 @@ impl StreamActor {
     }
 
     fn share_state(&mut self, ctx: &mut Context<Self>) {
-        let (now, window) = (self.started.elapsed(), self.reconnect_window());
+        let now = self.started.elapsed();
+        let window = self.reconnect_window();
         let state = self.lifecycle.state(now, &self.placement, window, |publisher| self.stream.ingest(publisher));
         if let Some(timer) = self.window_timer.take() {
             ctx.cancel_future(timer);
@@ -143,7 +145,8 @@ impl StreamActor {
             return;
         }
         self.looked_up_at = Instant::now();
-        let (lookup, stream) = (self.streams.lookup.clone(), self.stream.id().clone());
+        let lookup = self.streams.lookup.clone();
+        let stream = self.stream.id().clone();
         ctx.spawn(async move { lookup.place(&stream).await }.into_actor(self).map(|result, actor, ctx| {
             let result = result.map(|found| found.filter(|placement| !actor.streams.lookup.has_ended(placement)));
             actor.placement.finish_lookup(actor.started.elapsed(), result == Ok(None));
@@ -158,7 +161,8 @@ impl StreamActor {
 
     /// Follows a failover whose event cannot arrive. Requests do not wait for this, because control-api may be unavailable too.
     fn verify(&self, ctx: &mut Context<Self>) {
-        let (control, stream) = (self.streams.lookup.control.clone(), self.stream.id().clone());
+        let control = self.streams.lookup.control.clone();
+        let stream = self.stream.id().clone();
         ctx.spawn(async move { control.route(&stream).await }.into_actor(self).map(|result, actor, ctx| {
             actor.verify_at = Some(Instant::now() + VERIFY_INTERVAL);
             let is_newer =

@@ -81,7 +81,8 @@ impl Children {
     }
 
     pub(super) fn insert<T: Child>(&mut self, key: u8, child: Arc<T>, stop: CancellationToken) -> Held<T> {
-        let (held, used_at) = (Held { child: child.clone(), demand: Demand::default() }, Instant::now());
+        let held = Held { child: child.clone(), demand: Demand::default() };
+        let used_at = Instant::now();
         self.0.push(Entry {
             key,
             child,

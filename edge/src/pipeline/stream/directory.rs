@@ -46,7 +46,8 @@ impl Streams {
         let index = actors.hasher().hash_one(id) % self.arbiters.len() as u64;
         let arbiter = &self.arbiters[usize::try_from(index).unwrap_or(0)];
         let (stream, mailbox) = Stream::new(id.clone(), arbiter.handle());
-        let (streams, own) = (self.clone(), stream.clone());
+        let streams = self.clone();
+        let own = stream.clone();
         arbiter.spawn_fn(move || StreamActor::start(streams, own, mailbox));
         actors.insert(id.clone(), stream.clone());
         Ok(stream)

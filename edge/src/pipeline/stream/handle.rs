@@ -137,9 +137,11 @@ impl Stream {
     pub(crate) fn child<T: Child>(&self, context: &T::Context) -> Held<T> {
         let mut children = self.0.children.lock();
         children.hold(T::key(context)).unwrap_or_else(|| {
-            let (child, stop) = (Arc::new(T::new(context, self)), CancellationToken::new());
-            let (held, context, stream) =
-                (children.insert(T::key(context), child.clone(), stop.clone()), context.clone(), self.clone());
+            let child = Arc::new(T::new(context, self));
+            let stop = CancellationToken::new();
+            let held = children.insert(T::key(context), child.clone(), stop.clone());
+            let context = context.clone();
+            let stream = self.clone();
             self.spawn(async move || child.run(context, stream, stop).await);
             held
         })

@@ -79,10 +79,13 @@ fn cam() -> StreamId {
 
 impl World {
     fn new(redis: &[(String, String)]) -> Self {
-        let (gets, gate) = (Arc::new(AtomicUsize::new(0)), Arc::new(tokio::sync::Semaphore::new(1)));
+        let gets = Arc::new(AtomicUsize::new(0));
+        let gate = Arc::new(tokio::sync::Semaphore::new(1));
         let values = Mutex::new(redis.iter().cloned().collect());
         let kv = Kv::new(MapStore { values, gets: gets.clone(), gate: gate.clone() });
-        let (edge, metrics, replica) = (EdgeId::parse("e").unwrap(), Metrics::default(), Replica::new(None));
+        let edge = EdgeId::parse("e").unwrap();
+        let metrics = Metrics::default();
+        let replica = Replica::new(None);
         replica.set_events_healthy(true);
         let control = Control::new(&[], replica.clone(), edge.clone(), metrics.clone()).unwrap();
         let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
@@ -117,7 +120,8 @@ async fn until(what: &str, holds: impl Fn() -> bool) {
 
 #[actix_web::test]
 async fn concurrent_viewers_share_one_lookup() {
-    let (stream, live) = (cam(), placement("n1", 1));
+    let stream = cam();
+    let live = placement("n1", 1);
     let world = World::new(&[(keys::placement(&stream), serde_json::to_string(&*live).unwrap())]);
     let held = world.gate.acquire().await.unwrap();
     let mut requests: Vec<_> = (0..100).map(|_| Box::pin(world.stream.locate(None))).collect();
@@ -133,7 +137,8 @@ async fn concurrent_viewers_share_one_lookup() {
 #[actix_web::test]
 async fn events_update_the_snapshot() {
     let World { streams, .. } = World::new(&[]);
-    let (actor, live) = (streams.get(&cam()).unwrap(), placement("n1", 3));
+    let actor = streams.get(&cam()).unwrap();
+    let live = placement("n1", 3);
     streams.event(&Event::StreamLive { placement: (*live).clone(), owner: None, moved: false });
     until("it is live", || actor.peek() == Some(Seen::Live(live.clone()))).await;
     let reason = EndReason::ClientLeft;
@@ -174,7 +179,8 @@ async fn failover_ends_only_relayed_sessions_including_those_still_opening() {
 
 #[actix_web::test]
 async fn revocations_end_their_sessions_even_if_the_event_was_missed() {
-    let (world, token) = (World::new(&[]), |number| TokenId::from_bytes([number; 16]));
+    let world = World::new(&[]);
+    let token = |number| TokenId::from_bytes([number; 16]);
     let viewer = |number| {
         world.viewer(EdgeSession {
             credential: Credential::Token { jti: token(number) },
@@ -262,7 +268,8 @@ async fn a_placement_that_was_read_before_its_end_does_not_revive_the_stream() {
 
 #[actix_web::test]
 async fn viewers_find_a_stand_in_while_the_claim_is_free() {
-    let (world, old) = (World::new(&[]), placement("n1", 1));
+    let world = World::new(&[]);
+    let old = placement("n1", 1);
     assert!(matches!(world.stream.locate(None).await, Err(ApiError::StreamNotLive)));
     let mut early = std::pin::pin!(world.stream.successor(Duration::from_secs(60)));
     assert_eq!(early.as_mut().now_or_never(), None);

@@ -110,7 +110,8 @@ impl Cipher {
     }
 
     fn seal(&mut self, kind: Record, data: &[u8]) -> io::Result<Vec<u8>> {
-        let (nonce, mut record) = (self.next_nonce(), [data, &[kind as u8]].concat());
+        let nonce = self.next_nonce();
+        let mut record = [data, &[kind as u8]].concat();
         self.key.seal_in_place_append_tag(nonce, Aad::empty(), &mut record).map_err(io::Error::other)?;
         Ok([&u32::try_from(record.len()).map_err(io::Error::other)?.to_be_bytes()[..], &record].concat())
     }
@@ -289,7 +290,8 @@ mod tests {
     fn the_longest_request_fits_a_stream_id_and_opens_only_in_its_cluster_and_minute() {
         let [ours, theirs] =
             ["a", "b"].map(|text| Keyring { current: ClusterSecret::from_setting(text), previous: None });
-        let (track, key) = (Track::Mpegts(SessionId::from_bytes([7; 16])), BASE64URL_NOPAD.encode(&[1; 32]));
+        let track = Track::Mpegts(SessionId::from_bytes([7; 16]));
+        let key = BASE64URL_NOPAD.encode(&[1; 32]);
         let stream = (1..300).rev().find_map(|len| StreamId::parse(&"s".repeat(len)).ok()).unwrap();
         let query = Query { from_ms: u64::MAX, ..track.query() };
         let request = Request { stream, track: "renditions".into(), query, expires_at: 4_000_000_000, key };

@@ -23,7 +23,8 @@ impl Subscription {
         let Some(region) = cluster.nodes.region.clone().filter(|_| is_relayed) else {
             return Self::open(cluster, origin, stream, track).await;
         };
-        let (mut hops, mut relay) = (cluster.peers.relays(&region, stream).into_iter(), None);
+        let mut hops = cluster.peers.relays(&region, stream).into_iter();
+        let mut relay = None;
         let Self { backlog_len, chunks } = loop {
             let Some(peer) = hops.next() else { break Self::open(cluster, origin, stream, track).await? };
             match Self::open(cluster, (&peer, true), stream, track).await {
@@ -39,7 +40,9 @@ impl Subscription {
         let edge = relay.clone().unwrap_or_else(|| origin.0.id.clone());
         tracing::info!(stream.id = %stream, peer = %edge, track = track.name(), "subscribed to a stream of another region");
 
-        let (peers, stream, started) = (cluster.peers.clone(), stream.clone(), Instant::now());
+        let peers = cluster.peers.clone();
+        let stream = stream.clone();
+        let started = Instant::now();
         let best = move || peers.relays(&region, &stream).into_iter().next().map(|relay| relay.id);
         let skipped = best();
         // Edges that join or leave change the relay. The subscriber then comes back, so that only one copy crosses.

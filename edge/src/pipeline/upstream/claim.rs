@@ -67,7 +67,8 @@ impl Claim {
             result => (result?, true),
         };
         let ReserveRequest { session, protocol, .. } = request;
-        let (since_ms, edge) = (kit::clock::unix_ms(), Some(cluster.edge.clone()));
+        let since_ms = kit::clock::unix_ms();
+        let edge = Some(cluster.edge.clone());
         let placement = Placement { stream, node, service, epoch, session, protocol, since_ms, edge };
         Ok(Self { cluster: cluster.clone(), placement, pending })
     }

@@ -33,7 +33,8 @@ impl Default for Demands {
 impl Demands {
     /// Waits until the stream's on-demand source is live. `None` at once if it has none.
     pub(crate) async fn start_source(&self, control: &Control, stream: &Stream) -> Option<Arc<Placement>> {
-        let (Self { recent, awaited, changed }, id) = (self, stream.id());
+        let Self { recent, awaited, changed } = self;
+        let id = stream.id();
         let request = async {
             let exists = control.demand(id).await.is_ok_and(|exists| exists);
             let mut awaited = awaited.lock();

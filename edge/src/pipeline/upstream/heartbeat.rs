@@ -31,7 +31,8 @@ const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(2);
 
 /// `None` unless the publisher is connected to this edge.
 pub(crate) fn serve(upstream: &Arc<Upstream>, stream: &Stream, publisher: SessionId) -> Option<Feed> {
-    let (origin, cluster) = (stream.ingest(publisher)?, upstream.cluster.clone());
+    let origin = stream.ingest(publisher)?;
+    let cluster = upstream.cluster.clone();
     let session = cluster.replica.sessions.get(&publisher)?;
     session.redundancy.has_standby.store(true, Relaxed);
     let buffer = (origin == Origin::Local).then(|| node::source(upstream, stream, origin).0);
@@ -54,7 +55,8 @@ pub(crate) fn serve(upstream: &Arc<Upstream>, stream: &Stream, publisher: Sessio
 
 /// Keeps a standby's monitor on the current publisher, and signals each change of its verdict. Never returns.
 pub(super) async fn watch(upstream: &Arc<Upstream>, stream: &Stream, standby: &Session, changed: &Notify) {
-    let (mut state, redundancy) = (stream.state(), &standby.redundancy);
+    let mut state = stream.state();
+    let redundancy = &standby.redundancy;
     let mut successor = async |previous: SessionId| {
         let next =
             state.wait_for(|state| state.live().is_some_and(|at| ![previous, standby.id()].contains(&at.session)));
@@ -64,7 +66,8 @@ pub(super) async fn watch(upstream: &Arc<Upstream>, stream: &Stream, standby: &S
     while let Some(at) = next {
         *redundancy.monitor.lock() = Some((at.clone(), Box::new(Monitor::new(redundancy.is_flapping.load(Relaxed)))));
         let tick = async {
-            let (started, mut previous) = (Instant::now(), Some((false, None)));
+            let started = Instant::now();
+            let mut previous = Some((false, None));
             loop {
                 sleep(Monitor::INTERVAL).await;
                 let verdict = redundancy.with_monitor(|monitor| {
@@ -104,7 +107,8 @@ impl Drop for SharedEdge {
 
 /// Never returns.
 async fn listen(upstream: &Arc<Upstream>, stream: &Stream, standby: &Session, at: &Placement) {
-    let (cluster, mut backoff) = (&upstream.cluster, Monitor::INTERVAL);
+    let cluster = &upstream.cluster;
+    let mut backoff = Monitor::INTERVAL;
     loop {
         // A placement that was made during an outage may name its edge only later.
         let current = stream.state().borrow().live().filter(|now| now.session == at.session).cloned();

@@ -52,7 +52,8 @@ impl Prober {
         let mut probes = JoinSet::new();
         let mut stream_events = self.keeper.replica.stream_events.subscribe();
         let mut is_resting = false;
-        let (mut changed, mut carriers) = (self.keeper.nodes.changed.subscribe(), self.carriers());
+        let mut changed = self.keeper.nodes.changed.subscribe();
+        let mut carriers = self.carriers();
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
@@ -117,7 +118,9 @@ impl Prober {
             witnesses.push(self.srs.versions(&witness.api, Liveness::PROBE_TIMEOUT));
         }
         let is_kept = || self.keeper.nodes.look(|table| table.keeps(&instance.node, &instance.service));
-        let (mut ticks, mut witnessed, was_kept) = (sample_ticks(), false, is_kept());
+        let mut ticks = sample_ticks();
+        let mut witnessed = false;
+        let was_kept = is_kept();
         loop {
             tokio::select! {
                 biased;

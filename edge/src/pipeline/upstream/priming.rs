@@ -22,7 +22,8 @@ const fn needs_priming(version: &Version) -> bool {
 
 /// Asks each new instance of a node for its version. Never returns.
 pub(crate) async fn learn_versions(nodes: Nodes, srs: SrsClient) {
-    let (mut changed, mut known) = (nodes.changed.subscribe(), HashMap::<NodeId, Option<ServiceId>>::new());
+    let mut changed = nodes.changed.subscribe();
+    let mut known = HashMap::<NodeId, Option<ServiceId>>::new();
     loop {
         let in_use = nodes.look(NodeTable::in_use);
         known.retain(|id, service| in_use.iter().any(|node| node.id == *id && node.service == *service));

@@ -51,7 +51,8 @@ fn is_replaced(state: &State, publisher: SessionId) -> bool {
 impl<'a, T: PullTransport> Pull<'a, T> {
     /// Pulls until `stop`.
     pub(crate) async fn run(upstream: &'a Upstream, stream: &Stream, transport: T, stop: CancellationToken) {
-        let (state, nodes_changed) = (stream.state(), upstream.cluster.nodes.changed.subscribe());
+        let state = stream.state();
+        let nodes_changed = upstream.cluster.nodes.changed.subscribe();
         let mut pull = Self {
             upstream,
             state,
@@ -68,7 +69,8 @@ impl<'a, T: PullTransport> Pull<'a, T> {
     }
 
     fn route(&self) -> PullRoute {
-        let (cluster, live) = (&self.upstream.cluster, self.state.borrow().live().cloned());
+        let cluster = &self.upstream.cluster;
+        let live = self.state.borrow().live().cloned();
         let Some(at) = live else { return PullRoute::default() };
         let node = Some(instance(&at));
         PullRoute {
@@ -96,7 +98,9 @@ impl<'a, T: PullTransport> Pull<'a, T> {
     }
 
     async fn pull_from_node(&mut self, at: &Placement, instance: &Instance) -> bool {
-        let (Instance { node, service }, stream, protocol) = (instance, &at.stream, T::PROTOCOL.as_str());
+        let Instance { node, service } = instance;
+        let stream = &at.stream;
+        let protocol = T::PROTOCOL.as_str();
         let result = self.connect_to_node(at, instance).await;
         match result {
             Ok(()) => tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node"),
@@ -174,7 +178,8 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
     }
 
     async fn connect(&mut self, candidate: &Candidate) -> bool {
-        let (mut state, live) = (self.state.clone(), self.state.borrow().live().cloned());
+        let mut state = self.state.clone();
+        let live = self.state.borrow().live().cloned();
         let Some(at) = live else { return false };
         let node = &match candidate {
             Candidate::Node(node) | Candidate::Edge(node) => node.clone(),

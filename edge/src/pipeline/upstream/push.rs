@@ -68,13 +68,15 @@ impl<'a, T: Transport> Push<'a, T> {
             tracing::warn!(node = %record.node, stream.id = %record.stream, %error, "cannot push to a media node");
             self.upstream.keeper.erred(&record.node, &record.service, *error);
         })?;
-        (self.instance, self.is_leaving) = (instance.clone(), false);
+        self.instance = instance.clone();
+        self.is_leaving = false;
         Ok(())
     }
 
     /// Lets control-api find a publisher that crashes one node after another. A node that is only drained is still up.
     fn report_failure(&mut self) {
-        let (cluster, Instance { node, service }) = (self.upstream.cluster.clone(), self.instance.clone());
+        let cluster = self.upstream.cluster.clone();
+        let Instance { node, service } = self.instance.clone();
         let has_failed = cluster.nodes.get(&node).is_some_and(|at| !at.up || at.service.as_ref() != Some(&service));
         if !has_failed || self.reported.replace(self.instance.clone()).as_ref() == Some(&self.instance) {
             return;
@@ -90,7 +92,8 @@ impl<'a, T: Transport> Push<'a, T> {
 
     /// A healthy node also hangs up on a publisher that was kicked, and the event may arrive later. That is no reason to fail over.
     async fn check_session(&self) {
-        let (cluster, id) = (&self.upstream.cluster, self.session.id());
+        let cluster = &self.upstream.cluster;
+        let id = self.session.id();
         if cluster.control.session(&id).await.is_ok_and(|known| known.is_none_or(|known| known.closed_at.is_some())) {
             cluster.replica.learn_closed(id);
         }
@@ -105,7 +108,8 @@ impl<T> Route for Push<'_, T> {
 
     /// The successor comes first, because other edges have a pull waiting there.
     fn candidates(&self) -> Vec<Instance> {
-        let (cluster, stream) = (&self.upstream.cluster, &self.session.record.stream);
+        let cluster = &self.upstream.cluster;
+        let stream = &self.session.record.stream;
         let successor = cluster.nodes.look(|table| table.successor(stream, &self.instance.node));
         let others = cluster.nodes.proposed(stream, &cluster.replica, None).unwrap_or_default();
         successor.into_iter().chain(others).filter(|node| self.keeps(node)).collect()

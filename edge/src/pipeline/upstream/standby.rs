@@ -63,7 +63,8 @@ impl Standby {
 impl Task {
     /// Returns when the publisher is on air or its session has ended.
     pub(super) async fn stand_by(&self, standby: Standby, push: &mut Push<'_, impl Transport>) {
-        let (verdict_changed, stand_in) = (Notify::new(), Announcement::default());
+        let verdict_changed = Notify::new();
+        let stand_in = Announcement::default();
         // With a copy of the HLS window, it can continue the playlist and the recording of an edge that is gone.
         let _demands = (self.session.record.protocol != Protocol::Webrtc).then(|| (self.on_air)(&self.stream));
         tokio::select! {
@@ -160,7 +161,8 @@ impl Task {
 
     /// Tells all edges while this publisher stands in. Never returns.
     async fn announce(&self, stand_in: &Announcement) {
-        let (cluster, id) = (&self.upstream.cluster, self.session.id());
+        let cluster = &self.upstream.cluster;
+        let id = self.session.id();
         let started = stand_in.subscribe().wait_for(Option::is_some).await.ok().and_then(|started| started.clone());
         while let Some(stand_in) = started.as_ref().filter(|_| !self.session.ended.is_cancelled()) {
             self.stream.stand_in(stand_in.clone());
@@ -187,7 +189,8 @@ impl Task {
     }
 
     async fn renew(&self, standby: Standby, state: StandbyState, stalled: Option<SessionId>) -> StandbyAnswer {
-        let (cluster, record) = (&self.upstream.cluster, &self.session.record);
+        let cluster = &self.upstream.cluster;
+        let record = &self.session.record;
         if self.awaits_client() {
             return StandbyAnswer::Wait;
         }
@@ -225,7 +228,8 @@ impl Task {
         failed: &mut Option<NodeId>,
         push: &mut Push<'_, impl Transport>,
     ) -> Result<(), ApiError> {
-        let (cluster, record) = (&self.upstream.cluster, self.session.record.clone());
+        let cluster = &self.upstream.cluster;
+        let record = self.session.record.clone();
         let request = ReserveRequest {
             region: None,
             stream: record.stream,

@@ -164,10 +164,8 @@ mod tests {
             session: SessionId::from_bytes([session; 16]),
             ..Placement::clone(&placement("n1", epoch))
         };
-        let (live, ended) = (
-            |session, epoch| Update::Live(at(session, epoch).into()),
-            |epoch| Update::Ended { epoch, left_node: false },
-        );
+        let live = |session, epoch| Update::Live(at(session, epoch).into());
+        let ended = |epoch| Update::Ended { epoch, left_node: false };
         for (updates, seconds, expected) in [
             (vec![ended(1)], 1, Some(at(2, 2))),
             (vec![live(1, 2)], 1, Some(at(2, 2))),
@@ -176,7 +174,8 @@ mod tests {
             (vec![live(2, 2), ended(2)], 1, None),
             (vec![], 3, Some(at(1, 1))),
         ] {
-            let (mut lifecycle, mut cache) = (Lifecycle::default(), PlacementCache::new(true));
+            let mut lifecycle = Lifecycle::default();
+            let mut cache = PlacementCache::new(true);
             lifecycle.stand_in(
                 Duration::ZERO,
                 StandIn { placement: at(2, 2), replaces: at(1, 1).session, lost: None }.into(),
@@ -197,7 +196,8 @@ mod tests {
             since_ms,
             ..Placement::clone(&placement("n1", epoch))
         };
-        let (mut lifecycle, mut cache) = (Lifecycle::default(), PlacementCache::new(true));
+        let mut lifecycle = Lifecycle::default();
+        let mut cache = PlacementCache::new(true);
         let stand_in = StandIn { placement: at(2, 2, 100), replaces: at(1, 1, 100).session, lost: None };
         lifecycle.stand_in(Duration::ZERO, stand_in.into());
         for (seconds, at, expected) in
@@ -211,8 +211,9 @@ mod tests {
 
     #[test]
     fn a_stream_ends_when_its_window_has_closed_and_its_publisher_has_left() {
-        let (mut lifecycle, mut cache, seconds) =
-            (Lifecycle::default(), PlacementCache::new(true), Duration::from_secs);
+        let mut lifecycle = Lifecycle::default();
+        let mut cache = PlacementCache::new(true);
+        let seconds = Duration::from_secs;
         let mut phase = |cache: &_, now, window: Option<u64>, ingest| {
             lifecycle.state(seconds(now), cache, window.map(seconds), |_| ingest).phase
         };

@@ -162,7 +162,8 @@ async fn require_pace(cluster: &Cluster, stream: &Stream) {
 
 /// Feeds the probe of a relayed SRT publisher from its node, because the edge cannot decrypt it. Never returns.
 pub(crate) async fn inspect(cluster: &Cluster, session: &Session) {
-    let (stream, node) = (&session.record.stream, session.first_node());
+    let stream = &session.record.stream;
+    let node = session.first_node();
     let open = async || Target::for_pull(cluster, stream, &node, Protocol::Rtmp)?.play_rtmp().await;
     loop {
         match open().await {

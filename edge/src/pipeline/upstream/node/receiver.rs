@@ -75,7 +75,9 @@ impl<'a> Receiver<'a> {
 
     fn switch(&mut self, input: Input) {
         self.intake.lock().switch_source(matches!(input, Input::Node(..)));
-        (self.input, self.failing_since, self.stand_in) = (Some(input), None, None);
+        self.input = Some(input);
+        self.failing_since = None;
+        self.stand_in = None;
         self.is_cut_off.send_replace(false);
     }
 
@@ -123,7 +125,8 @@ async fn first_frame(node: &mut Opened, intake: &Mutex<Intake>, items: &mut Vec<
 
 /// Opens a pull, and skips its frames up to those that `intake` is getting from elsewhere. Returns the items that are still needed.
 async fn catch_up(target: &Target, intake: &Mutex<Intake>) -> Result<(Opened, Vec<Demuxed>), SrsError> {
-    let (mut opened, mut items) = (target.play_rtmp().await?, Vec::<Demuxed>::new());
+    let mut opened = target.play_rtmp().await?;
+    let mut items = Vec::<Demuxed>::new();
     while !items.iter().filter_map(Demuxed::frame).any(|frame| intake.lock().has_recent(frame)) {
         items.retain(|item| item.frame().is_none());
         opened.receive(&mut items).await.ok_or(SrsError::HungUp)?;
@@ -135,7 +138,8 @@ impl Transport for Receiver<'_> {
     const PROTOCOL: Protocol = Protocol::Rtmp;
 
     async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
-        let (intake, mut caught_up) = (self.intake, None);
+        let intake = self.intake;
+        let mut caught_up = None;
         // The stand-in's edge delivers until the node does, so that viewers have no second pause.
         if self.stream.state().borrow().live().is_some_and(|at| Some(at.session) == self.stand_in) {
             tokio::select! {
@@ -165,7 +169,8 @@ impl Transport for Receiver<'_> {
 
     async fn lost(&mut self) {
         let Some(input) = &mut self.input else { return };
-        let (mut items, publisher) = (Vec::new(), self.stream.state().borrow().live().map(|at| at.session));
+        let mut items = Vec::new();
+        let publisher = self.stream.state().borrow().live().map(|at| at.session);
         loop {
             let wait = self.intake.lock().poll_interval();
             match timeout(wait, input.receive(&mut items)).await {
@@ -182,7 +187,8 @@ impl Transport for Receiver<'_> {
                         Input::Node(node, _) if self.intake.lock().is_splicing() => node.request_flush(),
                         // The encoder has paused, or packets between this edge and the node are being dropped.
                         Input::Node(_, instance) if self.stream.state().borrow().live().is_some() => {
-                            let (prober, instance) = (self.upstream.prober.clone(), instance.clone());
+                            let prober = self.upstream.prober.clone();
+                            let instance = instance.clone();
                             actix::spawn(async move { prober.probe(&instance).await });
                         }
                         Input::Node(..) | Input::Edge(..) => {}
