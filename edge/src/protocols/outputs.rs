@@ -101,7 +101,8 @@ impl Shared {
 
     /// Reports the state of an output from the bytes that its sender adds to `sent`. Returns when it has stalled.
     async fn monitor(&self, item: &OutputWork, sent: &AtomicU64) -> OutputError {
-        let (started, mut progress) = (Instant::now(), Progress::default());
+        let started = Instant::now();
+        let mut progress = Progress::default();
         let meter = Meter { cluster: &self.cluster, item, sent };
         loop {
             tokio::time::sleep(PROGRESS_INTERVAL).await;

@@ -149,7 +149,8 @@ struct Threads {
 impl Threads {
     /// Starts `count` threads. They end, with all their connections, when `stop` is cancelled.
     fn start(count: usize, stop: &CancellationToken) -> Self {
-        let (mut inboxes, mut ends) = (Vec::new(), Vec::new());
+        let mut inboxes = Vec::new();
+        let mut ends = Vec::new();
         for _ in 0..count.max(1) {
             let (inbox, given) = mpsc::channel(WAITING_MAX);
             let stop = stop.clone();
@@ -191,7 +192,8 @@ fn run(mut given: mpsc::Receiver<Accepted>, stop: &CancellationToken) {
             return;
         }
     };
-    let (local, tasks) = (LocalSet::new(), TaskTracker::new());
+    let local = LocalSet::new();
+    let tasks = TaskTracker::new();
     local.block_on(&runtime, async {
         loop {
             let next = tokio::select! {

@@ -21,7 +21,9 @@ pub(super) async fn play(
     media: &mut FlvPlayback,
     stop: &CancellationToken,
 ) -> Ended {
-    let (mut ended, mut stopping, mut paused) = (pin!(lease.session.ended.cancelled()), pin!(stop.cancelled()), false);
+    let mut ended = pin!(lease.session.ended.cancelled());
+    let mut stopping = pin!(stop.cancelled());
+    let mut paused = false;
     loop {
         while !paused
             && client.has_room()

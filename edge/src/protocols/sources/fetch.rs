@@ -101,7 +101,8 @@ impl<'a> Fetcher<'a> {
         range: Option<(u64, u64)>,
         idle_timeout: Duration,
     ) -> Result<Body, Error> {
-        let (mut redirects, mut challenges) = (0, 0);
+        let mut redirects = 0;
+        let mut challenges = 0;
         loop {
             let response = timeout(idle_timeout, self.send(&url, range)).await.map_err(|_| Error::Timeout)??;
             let status = response.status().as_u16();

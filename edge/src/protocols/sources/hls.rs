@@ -31,7 +31,8 @@ pub(super) async fn pull(fetcher: &Fetcher<'_>, url: Url, body: Body, sink: &mut
             return tokio::try_join!(follow, play(delay, vec![segments], sink)).map(drop);
         }
     };
-    let (mut variants, mut error) = (variants.into_iter(), None);
+    let mut variants = variants.into_iter();
+    let mut error = None;
     let (variant, url, first) = loop {
         let Some(variant) = variants.next() else { return Err(error.unwrap_or(Error::Protocol("HLS"))) };
         let url = join(&base, &variant.uri)?;
@@ -43,7 +44,8 @@ pub(super) async fn pull(fetcher: &Fetcher<'_>, url: Url, body: Body, sink: &mut
     };
     main.role = role(&variant);
     let delay = first.0.start_delay();
-    let (mut playlists, mut renditions) = (vec![segments], Vec::new());
+    let mut playlists = vec![segments];
+    let mut renditions = Vec::new();
     for (index, rendition) in (0..).zip(&variant.audio) {
         let Some(Ok(url)) = rendition.uri.as_ref().map(|uri| join(&base, uri)) else { continue };
         let (out, segments) = mpsc::channel(PREFETCHED);

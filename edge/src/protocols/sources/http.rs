@@ -106,7 +106,8 @@ async fn read(
 }
 
 async fn fragments(body: Body, sink: &mut Sink) -> Result<(), Error> {
-    let (mut fragments, mut mp4) = (Fragments::default(), None);
+    let mut fragments = Fragments::default();
+    let mut mp4 = None;
     read(body, sink, |data| {
         let Some((part, is_init)) = fragments.take(data)? else { return Ok(None) };
         if is_init {
@@ -119,9 +120,12 @@ async fn fragments(body: Body, sink: &mut Sink) -> Result<(), Error> {
 
 async fn images(body: Body, sink: &mut Sink) -> Result<(), Error> {
     let _urgency = sink.urgency();
-    let (mut images, track, started) =
-        (Images::default(), Track::new(TrackId::VIDEO, Codec::Mjpeg, Vec::new()), Instant::now());
-    let (mut time, mut count, mut items) = (MediaTime::ZERO, 0_u64, Vec::new());
+    let mut images = Images::default();
+    let track = Track::new(TrackId::VIDEO, Codec::Mjpeg, Vec::new());
+    let started = Instant::now();
+    let mut time = MediaTime::ZERO;
+    let mut count = 0_u64;
+    let mut items = Vec::new();
     read(body, sink, |data| {
         let Some(image) = images.take(data)? else { return Ok(None) };
         (time, count) = ((time + IMAGE_INTERVAL_MIN).max(started.elapsed().into()), count + 1);

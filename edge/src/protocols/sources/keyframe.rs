@@ -25,11 +25,14 @@ pub(super) const EARLY_MAX: usize = 64;
 
 /// Returns the keyframe, or `None` without video. `early` gets the headers and the last item, and none of the frames before that.
 pub(super) async fn first(items: &mut mpsc::Receiver<Item>, early: &mut Vec<Item>) -> Result<Option<Frame>, Error> {
-    let (mut parser, mut normalizer, mut has_video, mut started) =
-        (Parser::default(), Normalizer::default(), false, None);
+    let mut parser = Parser::default();
+    let mut normalizer = Normalizer::default();
+    let mut has_video = false;
+    let mut started = None;
     loop {
         let item = timeout(2 * MEDIA_TIMEOUT, items.recv()).await.ok().flatten().ok_or(Error::Silent)?;
-        let (mut raw, mut normalized) = (Vec::new(), Vec::new());
+        let mut raw = Vec::new();
+        let mut normalized = Vec::new();
         match &item {
             Item::Raw(tag) => {
                 for part in parts(tag) {

@@ -49,8 +49,10 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
         .into_iter()
         .map(|segments| Queue { segments, items: VecDeque::new(), is_late: false, shift: MediaTime::ZERO })
         .collect();
-    let (mut playout, started, mut position, mut audio_timeout) =
-        (Playout::default(), Instant::now(), None, AUDIO_TIMEOUT.0);
+    let mut playout = Playout::default();
+    let started = Instant::now();
+    let mut position = None;
+    let mut audio_timeout = AUDIO_TIMEOUT.0;
     loop {
         let mut deadline = None;
         for queue in &mut queues {
@@ -73,7 +75,8 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
             if deadline.is_none() {
                 let Some(next) = queue.items.front() else { return Ok(()) };
                 let Some(time) = timestamp(next) else { break };
-                (position, deadline) = (position.or(Some(time)), Some(Instant::now() + audio_timeout));
+                position = position.or(Some(time));
+                deadline = Some(Instant::now() + audio_timeout);
             }
         }
         let waiting = queues.iter_mut().enumerate().filter(|(_, queue)| !queue.items.is_empty());
@@ -87,7 +90,8 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
             } else if position > Some(time + LATENESS_MAX) {
                 continue;
             }
-            (queue.is_late, audio_timeout) = (false, AUDIO_TIMEOUT.1);
+            queue.is_late = false;
+            audio_timeout = AUDIO_TIMEOUT.1;
             let now = Instant::now();
             let due = now + playout.delay(now - started, time);
             while Instant::now() < due {

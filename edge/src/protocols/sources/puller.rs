@@ -34,7 +34,8 @@ impl Puller {
         login: Option<&Login>,
         sink: &mut Sink,
     ) -> Result<(), Error> {
-        let (url, mut tls) = (Url::parse(&address.url).map_err(|_| Error::Address)?, (*self.outbound.tls).clone());
+        let url = Url::parse(&address.url).map_err(|_| Error::Address)?;
+        let mut tls = (*self.outbound.tls).clone();
         let pin = url.host_str().zip(address.fingerprint.clone());
         let verifier = Verifier::install(&mut tls, self.authorities.clone(), pin)?;
         let outbound = &Outbound { tls: Arc::new(tls), pacing: sink.pacing.clone(), ..self.outbound.clone() };

@@ -32,7 +32,8 @@ async fn open(
     original: &Plan,
     login: Option<&Login>,
 ) -> Result<Opened<Box<dyn Socket>>, Error> {
-    let (is_secure, mut plan) = (url.scheme() == "rtmps", original.clone());
+    let is_secure = url.scheme() == "rtmps";
+    let mut plan = original.clone();
     let port = url.port().unwrap_or(if is_secure { RTMPS_PORT } else { RTMP_PORT });
     for _ in 0..CONNECTIONS_MAX {
         let socket = outbound.connect(url.host_str().ok_or(Error::Address)?, port, is_secure).await?;

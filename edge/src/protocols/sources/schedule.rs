@@ -132,7 +132,8 @@ impl Reader<'_> {
         };
         self.due_ms = now_ms - offset_ms;
         loop {
-            let (began_ms, is_whole_round) = (self.due_ms, first == 0);
+            let began_ms = self.due_ms;
+            let is_whole_round = first == 0;
             for (recording, playlist) in playables.iter().zip(&mut playlists) {
                 if playlist.is_empty() && first == 0 {
                     *playlist = self.playlist(recording).await?;
@@ -190,7 +191,9 @@ impl Reader<'_> {
 
     /// Queues the segments that are readable and not overdue.
     async fn queue(&mut self, of: &Playable, segments: &[Segment]) -> Result<(), Error> {
-        let (mut follows_gap, mut misses, mut is_intact) = (true, 0, true);
+        let mut follows_gap = true;
+        let mut misses = 0;
+        let mut is_intact = true;
         for segment in segments {
             if misses == MISSES_MAX || self.playback.removed.borrow().contains(&of.id) {
                 break;
@@ -203,7 +206,8 @@ impl Reader<'_> {
             match self.read(of, segment, follows_gap || segment.is_discontinuous).await? {
                 Some(items) if self.playback.enter(of.id) => {
                     self.due_ms += segment.duration_ms;
-                    (follows_gap, misses) = (false, 0);
+                    follows_gap = false;
+                    misses = 0;
                     self.out.send(items).await.map_err(|_| Error::Interrupted)?;
                 }
                 Some(_) => self.stream = TransportStream::default(),

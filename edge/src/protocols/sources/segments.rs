@@ -134,8 +134,8 @@ pub(super) struct PackedAudio {
 impl PackedAudio {
     /// Without a timestamp in an ID3 tag, it continues the previous data.
     pub(super) fn push(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
-        let ((time, frames), track) =
-            (pull::http::split_id3(data), Track::new(TrackId::AUDIO, Codec::Aac, Bytes::new()));
+        let (time, frames) = pull::http::split_id3(data);
+        let track = Track::new(TrackId::AUDIO, Codec::Aac, Bytes::new());
         let mut time = if time.is_none() && !self.has_frames { Some(MediaTime::ZERO) } else { time };
         let demuxed = limited(frames, |piece, out| self.framer.push(&track, time.take(), piece, out))?;
         self.has_frames |= !demuxed.is_empty();

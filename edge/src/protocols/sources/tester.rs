@@ -48,8 +48,8 @@ impl SourceTester {
                     .jpeg(&frame)
                     .await
                     .inspect_err(|error| tracing::info!(%error, "cannot decode a source's keyframe"));
-                let (video_codec, jpeg) =
-                    (Some(frame.codec().name().to_owned()), jpeg.ok().map(|jpeg| BASE64.encode(&jpeg)));
+                let video_codec = Some(frame.codec().name().to_owned());
+                let jpeg = jpeg.ok().map(|jpeg| BASE64.encode(&jpeg));
                 return Some(SourceTest { failure: None, video_codec, jpeg });
             }
             Ok(Err(error)) => {

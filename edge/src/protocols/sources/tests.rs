@@ -66,14 +66,17 @@ async fn pull_at(pacing: Option<Pacing>, url: &str, fingerprint: Option<String>,
     url.set_password(None).and(url.set_username("")).unwrap();
     let address = SourceAddress { url: url.into(), logins: Vec::new(), fingerprint };
     let (mut sink, mut items) = Sink::new(pacing);
-    let (mut pulled, mut error) = (Pulled { items: Vec::new(), error: None }, None);
+    let mut pulled = Pulled { items: Vec::new(), error: None };
+    let mut error = None;
     let read = async {
         error = PULLER.pull(&address, login.as_ref(), &mut sink).await.err();
         drop(sink);
         tokio::time::sleep(TEST_TIMEOUT).await;
     };
     let collect = async {
-        let (mut parser, mut normalizer, mut raw) = (flv::Parser::default(), Normalizer::default(), Vec::new());
+        let mut parser = flv::Parser::default();
+        let mut normalizer = Normalizer::default();
+        let mut raw = Vec::new();
         while pulled.track(TrackId::VIDEO).len() < frames
             && let Some(item) = items.recv().await
         {
@@ -135,7 +138,8 @@ async fn an_rtmp_server_gets_the_answer_to_its_challenge() {
 
 #[tokio::test]
 async fn multicast_is_received_only_from_allowed_groups() {
-    let (files, sender) = (Files::encode().await.unwrap(), UdpSocket::bind("127.0.0.1:0").await.unwrap());
+    let files = Files::encode().await.unwrap();
+    let sender = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     sender.set_multicast_ttl_v4(0).unwrap();
     for (scheme, len, query) in [("udp", 1_316, ""), ("udp", 1_472, "&sources=127.0.0.1"), ("rtp", 1_316, "")] {
         let group = group(77);
@@ -179,7 +183,9 @@ mod processes {
             return;
         }
         let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
-        let (mut cameras, mut origins, mut urls) = (Vec::new(), Vec::new(), Vec::new());
+        let mut cameras = Vec::new();
+        let mut origins = Vec::new();
+        let mut urls = Vec::new();
         for quirk in [Quirk::EndlessFrame, Quirk::EndlessHeader, Quirk::HugeDescription] {
             cameras.push(camera(&clip, &[quirk]).await);
         }
@@ -204,7 +210,8 @@ mod processes {
         let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
         let camera = camera(&clip, &[Quirk::DigestQop, Quirk::TwoPictureSets, Quirk::SecondSession]).await;
         let origin = Origin::start(files.clone(), "", &[OriginQuirk::Digest, OriginQuirk::Gzip]).await.unwrap();
-        let (server, login) = (RtmpServer::start(files).await.unwrap(), format!("{USER}:{PASSWORD}"));
+        let server = RtmpServer::start(files).await.unwrap();
+        let login = format!("{USER}:{PASSWORD}");
         for url in [
             camera.url(),
             format!("rtmp://{login}@{}/live/cam", server.address()),

@@ -26,10 +26,8 @@ pub(super) async fn join(
     }
     outbound.addresses(&group.ip().to_string(), group.port()).await?;
     let open = || -> io::Result<_> {
-        let (socket, interface) = (
-            Socket::new(Domain::for_address(group), Type::DGRAM.nonblocking(), None)?,
-            interface.unwrap_or(Ipv4Addr::UNSPECIFIED),
-        );
+        let socket = Socket::new(Domain::for_address(group), Type::DGRAM.nonblocking(), None)?;
+        let interface = interface.unwrap_or(Ipv4Addr::UNSPECIFIED);
         socket.set_reuse_address(true)?;
         buffers::resize(&socket, buffers::RECEIVE_BYTES)?;
         // Bound to the group, it gets neither unicast nor other groups at this port.
@@ -58,8 +56,11 @@ fn addresses(url: &Url, name: &str) -> Result<Vec<Ipv4Addr>, Error> {
 pub(super) async fn pull(outbound: &Outbound, url: &Url, sink: &mut Sink) -> Result<(), Error> {
     let group = url.authority().parse().map_err(|_| Error::Address)?;
     let socket = join(outbound, group, addresses(url, "localaddr")?.pop(), &addresses(url, "sources")?).await?;
-    let (mut stream, mut reorder, started) = (TransportStream::default(), Reorder::default(), Instant::now());
-    let (mut datagram, mut ordered) = (Vec::with_capacity(DATAGRAM_LEN_MAX), Vec::new());
+    let mut stream = TransportStream::default();
+    let mut reorder = Reorder::default();
+    let started = Instant::now();
+    let mut datagram = Vec::with_capacity(DATAGRAM_LEN_MAX);
+    let mut ordered = Vec::new();
     let mut has_rtp = true;
     loop {
         datagram.clear();

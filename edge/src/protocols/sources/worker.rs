@@ -74,7 +74,8 @@ struct Worker {
 
 impl Worker {
     async fn run(self) {
-        let (mut worked_at, mut logged) = (Instant::now(), None);
+        let mut worked_at = Instant::now();
+        let mut logged = None;
         while self.work.has_changed().is_ok() && !self.sources.stop.is_cancelled() {
             let (item, started) = (self.work.borrow().clone(), Instant::now());
             if item.leaving {
@@ -142,7 +143,8 @@ impl Worker {
     ///
     /// Setting the same source again ends a wait, but does not interrupt a `running` attempt.
     async fn until_changed(&self, item: &SourceWork, running: Option<&Playback>) -> Ended {
-        let (mut work, mut known) = (self.work.clone(), item.clone());
+        let mut work = self.work.clone();
+        let mut known = item.clone();
         let has_changed = move |now: &SourceWork| {
             let was_set = known.revision.zip(now.revision).is_some_and(|(old, new)| old != new);
             let continues = match (running, &known.input, &now.input) {
@@ -197,7 +199,8 @@ impl Worker {
 
     /// Ends only with an error.
     async fn read(&self, input: &SourceInput, playback: &Playback, mut sink: Sink) -> Error {
-        let (sources, sink) = (&*self.sources, &mut sink);
+        let sources = &*self.sources;
+        let sink = &mut sink;
         let result = match input {
             SourceInput::Recordings(schedule) => {
                 Box::pin(schedule::play(sources.recordings.as_deref(), schedule, playback, sink)).await
@@ -267,7 +270,8 @@ impl Worker {
         if timeout(START_TIMEOUT, start).await.ok().flatten().is_none() {
             return Error::Silent;
         }
-        let (broker, unknown) = (&self.sources.broker, IpAddr::from(Ipv4Addr::UNSPECIFIED));
+        let broker = &self.sources.broker;
+        let unknown = IpAddr::from(Ipv4Addr::UNSPECIFIED);
         let request = SessionRequest::new(Role::Publish, Protocol::Rtmp, self.id.clone(), None, unknown);
         let request = SessionRequest { backup: item.backup, replaces: self.work.borrow().replaces, ..request };
         let open = async {

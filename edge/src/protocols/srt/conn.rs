@@ -320,7 +320,10 @@ impl Conn<'_> {
                 session::start(shared.clone(), grant, socket, self.tracks, self.encrypted).await
             };
             match Box::pin(start).await {
-                Ok(handle) => (self.disconnect, self.ended) = (Some(handle.disconnect), Some(handle.ended)),
+                Ok(handle) => {
+                    self.disconnect = Some(handle.disconnect);
+                    self.ended = Some(handle.ended);
+                }
                 Err(error) => return self.refuse(refused(error)),
             }
         } else {
@@ -344,7 +347,8 @@ impl Conn<'_> {
     /// What the grant holds is given back by the runtime that admission runs on.
     fn give_back(&mut self) {
         let _main = self.shard.shared.main.enter();
-        (self.grant, self.invitation) = (None, None);
+        self.grant = None;
+        self.invitation = None;
     }
 
     /// True if there was one.

@@ -72,7 +72,9 @@ impl Child for FeedCopy {
 
 impl FeedCopy {
     async fn follow(&self, upstream: &Upstream, stream: &Stream) {
-        let (mut subscriber, mut publisher, mut failures) = (Subscriber::new(stream), None, 0);
+        let mut subscriber = Subscriber::new(stream);
+        let mut publisher = None;
+        let mut failures = 0;
         loop {
             let at = subscriber.next_attempt().await;
             if publisher.replace(at.session) != Some(at.session) {
@@ -99,7 +101,8 @@ impl FeedCopy {
     }
 
     async fn copy(&self, upstream: &Upstream, at: &Placement, mut subscription: Subscription) {
-        let (mut writer, mut aligner) = (Writer::new(upstream), Aligner::default());
+        let mut writer = Writer::new(upstream);
+        let mut aligner = Aligner::default();
         writer.buffer.send_modify(|buffer| buffer.expect_cached_gop(at.since_ms));
         self.0.send_replace(Some((at.session, Some(writer.buffer.subscribe()))));
         while let Some(packets) = subscription.next().await.ok().flatten().and_then(|chunk| aligner.push(&chunk).ok()) {
@@ -113,7 +116,8 @@ pub(super) async fn open(upstream: &Arc<Upstream>, stream: &Stream, publisher: S
     if let Some(feed) = own(stream, publisher) {
         return Some(Reader::new(feed, None));
     }
-    let (copy, mut state) = (stream.child::<FeedCopy>(upstream), stream.state());
+    let copy = stream.child::<FeedCopy>(upstream);
+    let mut state = stream.state();
     let mut current = copy.0.subscribe();
     let feed = tokio::select! {
         biased;
@@ -138,7 +142,8 @@ impl Writer {
 
     /// The feed of a publisher at this edge. It lasts as long as its writer.
     pub(super) fn for_publisher(upstream: &Upstream, stream: &Stream, publisher: SessionId) -> Self {
-        let (mut writer, feeds) = (Self::new(upstream), stream.child::<OwnFeeds>(&()));
+        let mut writer = Self::new(upstream);
+        let feeds = stream.child::<OwnFeeds>(&());
         feeds.0.lock().push((publisher, writer.buffer.subscribe()));
         writer.listed = Some((feeds, publisher));
         writer

@@ -56,14 +56,17 @@ impl Listener {
         let (sockets, address) = bind(at, threads)?;
         let limits = |open| ConnectionLimits { open, pending: open };
         let permits = Permits::new(limits(CALLERS_MAX), limits(CALLERS_PER_ADDRESS_MAX));
-        let (stop, main) = (CancellationToken::new(), Handle::current());
+        let stop = CancellationToken::new();
+        let main = Handle::current();
         let mut started = Self { address, threads: Vec::with_capacity(threads), stop: stop.clone().drop_guard() };
         let loopback = Loopback::get(threads).map_err(io::Error::other)?;
         let admission = Admission::new(broker.clone(), settings.clone());
         let shared = Arc::new(Shared { broker: broker.clone(), admission, loopback, main, stop });
         let drops = DropMetrics::start(&broker.cluster.metrics.registry);
         for socket in sockets {
-            let (shared, drops, permits) = (shared.clone(), drops.clone(), permits.clone());
+            let shared = shared.clone();
+            let drops = drops.clone();
+            let permits = permits.clone();
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_io()
                 .enable_time()
@@ -267,7 +270,8 @@ impl Dispatcher {
         let Ok(session) = Session::new(self.shard.now(), datagram, request.role) else { return };
         let caller = Rc::new(Caller::new(train.from, train.local, session));
         self.callers.insert(&caller);
-        let (this, conclusion) = (self.clone(), datagram.to_vec());
+        let this = self.clone();
+        let conclusion = datagram.to_vec();
         tokio::task::spawn_local(async move {
             let Self { shard, callers, .. } = &*this;
             shard.metrics.callers.inc();

@@ -29,14 +29,16 @@ fn latency(round_trip: Duration) -> Duration {
 /// `conclusion` is the caller's first. A caller that ignores probes is judged by the duration of its handshake.
 pub(super) async fn minimum_latency(shard: &Shard, caller: &Caller, conclusion: &[u8]) -> Duration {
     let Ok(conclusion) = Handshake::read(conclusion) else { return LATENCY_MIN };
-    let (mut shortest, started) = (conclusion.elapsed(), Instant::now());
+    let mut shortest = conclusion.elapsed();
+    let started = Instant::now();
     for number in 1..=PROBES_MAX {
         if latency(shortest) == LATENCY_MIN || shortest > HANDSHAKE_DURATION_MAX || started.elapsed() > PROBING_TIMEOUT
         {
             break;
         }
         // The cookie tells the response apart from a retransmission of an earlier conclusion.
-        let (cookie, sent) = (conclusion.cookie.wrapping_add(number), Instant::now());
+        let cookie = conclusion.cookie.wrapping_add(number);
+        let sent = Instant::now();
         let response = caller.probe(shard, &induction_reply(&conclusion, cookie), cookie);
         let Ok(Ok(())) = timeout(shortest + PROBE_MARGIN, response).await else { break };
         shortest = shortest.min(sent.elapsed());

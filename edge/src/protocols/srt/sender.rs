@@ -41,7 +41,8 @@ impl<F: Fn(u64)> Sender<F> {
 
     /// Sends a stream's frames until the connection fails.
     pub(crate) async fn remux(&mut self, media: &mut Playback) -> Result<Infallible, Error> {
-        let (mut muxer, mut packets) = (LiveMuxer::default(), Vec::new());
+        let mut muxer = LiveMuxer::default();
+        let mut packets = Vec::new();
         media.catalog().await;
         loop {
             media.read(|frame| muxer.push(frame, &mut packets));

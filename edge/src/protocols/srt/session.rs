@@ -27,7 +27,8 @@ pub(super) struct Handle {
 
 /// Opens the session of a caller that is relayed to its node. The health of a publisher is measured there.
 pub(super) async fn relay(grant: Grant) -> Result<Lease, ApiError> {
-    let (cluster, stream) = (grant.broker.cluster.clone(), grant.stream.clone());
+    let cluster = grant.broker.cluster.clone();
+    let stream = grant.stream.clone();
     let lease = grant.relay().await?;
     if lease.session.is_publisher() {
         let session = lease.session.clone();
@@ -51,7 +52,8 @@ pub(super) async fn start(
     let on_end = ended.clone().drop_guard();
     if grant.request.role == Role::Publish {
         let publishing = Publishing::open(&shared.broker.upstream, grant, Connect::default()).await?;
-        let (upstream, ingest) = (shared.broker.upstream.clone(), publishing.ingest(&shared.broker.upstream));
+        let upstream = shared.broker.upstream.clone();
+        let ingest = publishing.ingest(&shared.broker.upstream);
         let feed = Writer::for_publisher(&upstream, &publishing.stream, ingest.session.id());
         let mut encoder = SrtEncoder::new(socket, disconnected, encrypted, tracks, feed, ingest);
         tokio::task::spawn_local(async move {
@@ -59,7 +61,8 @@ pub(super) async fn start(
             drop(on_end);
         });
     } else {
-        let (stream, lease) = (grant.stream.clone(), grant.open_viewer());
+        let stream = grant.stream.clone();
+        let lease = grant.open_viewer();
         tokio::task::spawn_local(async move {
             let viewer = Viewer { upstream: &shared.broker.upstream, stream: &stream, session: &lease.session };
             tokio::select! {

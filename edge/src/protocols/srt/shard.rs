@@ -35,7 +35,8 @@ pub(super) struct Shard {
 
 impl Shard {
     pub(super) fn new(shared: Arc<Shared>, socket: Socket, drops: DropMetrics) -> Self {
-        let (metrics, room) = (shared.broker.cluster.metrics.srt.clone(), RefCell::new(Room::new()));
+        let metrics = shared.broker.cluster.metrics.srt.clone();
+        let room = RefCell::new(Room::new());
         Self { shared, socket, metrics, drops, room, outputs: RefCell::default(), started: Instant::now() }
     }
 

@@ -36,7 +36,8 @@ async fn replaced(state: &mut watch::Receiver<State>, publisher: SessionId) {
 impl Viewer<'_> {
     /// Follows the stream from one publisher to the next, until the connection fails.
     pub(super) async fn play(&self, socket: Socket) -> Result<Infallible, Error> {
-        let (mut sender, mut state) = (Sender::new(socket, |len| self.session.traffic.sent(len)), self.stream.state());
+        let mut sender = Sender::new(socket, |len| self.session.traffic.sent(len));
+        let mut state = self.stream.state();
         let _urgency = self.stream.pacing().require(Pace::Buffer);
         let not_before_ms = self.session.bounds.not_before_ms;
         loop {

@@ -156,7 +156,8 @@ impl Gateway {
         let inboxes = registry.open(wakers);
         let (handshakes, mut threads) = Handshakes::start(count.div_ceil(THREADS_PER_HANDSHAKE_THREAD), &registry)?;
         for (number, ((public, poll), commands)) in public.into_iter().zip(polls).zip(inboxes).enumerate() {
-            let (registry, handshakes) = (registry.clone(), handshakes.clone());
+            let registry = registry.clone();
+            let handshakes = handshakes.clone();
             let nodes = NodeMonitor::new(silent.clone(), activity.clone());
             let start = Start {
                 registry,
@@ -263,7 +264,8 @@ impl Gateway {
         let EdgeSession { id, node, service, .. } = &lease.session.record;
         let media = match direction {
             Direction::Publish { lost, side } => {
-                let (run, certificate) = ((node.clone(), service.clone()), certificate.clone());
+                let run = (node.clone(), service.clone());
+                let certificate = certificate.clone();
                 Media::Publish {
                     formats,
                     side,
@@ -271,7 +273,8 @@ impl Gateway {
                 }
             }
             Direction::Play(feed) => {
-                let ([audio, video], [audio_ssrc, video_ssrc]) = (formats, sources);
+                let [audio, video] = formats;
+                let [audio_ssrc, video_ssrc] = sources;
                 Media::Play {
                     feed,
                     formats: [audio.zip(Some(core::Ssrc(audio_ssrc))), video.zip(Some(core::Ssrc(video_ssrc)))].into(),

@@ -56,7 +56,8 @@ impl Webrtc {
         let Target { instance: Instance { node, service }, address, stream, ticket, .. } = target;
         target.prime().await;
         let socket = webrtc_address(address).await?;
-        let (ufrag, own_ufrag) = (ice::ufrag(&target.session), kit::random::letters(UFRAG_LEN));
+        let ufrag = ice::ufrag(&target.session);
+        let own_ufrag = kit::random::letters(UFRAG_LEN);
         let (offer, sources) = self.gateway.node_offer(role, &own_ufrag, tracks);
         let secrets = self.upstream.cluster.replica.secrets().ok_or(SrsError::Unreachable)?;
         let password = ice::password(&secrets.keyring.current, &ufrag);

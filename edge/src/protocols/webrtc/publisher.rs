@@ -92,8 +92,8 @@ async fn receive_video(
     // Most publishers send one layer of H.264, and never a packet here.
     let Some(first) = packets.recv().await else { return };
     let (sources, converter, vp8_size) = Default::default();
-    let (mut video, mut ticks) =
-        (Video { transcoder, gateway, stream, session, sources, converter, vp8_size }, interval(TICK_INTERVAL));
+    let mut video = Video { transcoder, gateway, stream, session, sources, converter, vp8_size };
+    let mut ticks = interval(TICK_INTERVAL);
     video.receive(codec, &first);
     loop {
         let converted = async {

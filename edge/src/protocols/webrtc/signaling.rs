@@ -54,11 +54,13 @@ pub(crate) struct Signaling {
 impl Signaling {
     /// Opens a session. This runs in its own task, which undoes everything if the client has disconnected meanwhile.
     pub(crate) async fn open(&self, request: SessionRequest, offer: Vec<u8>) -> Result<Opened, ApiError> {
-        let (cluster, role) = (&self.broker.cluster, request.role);
+        let cluster = &self.broker.cluster;
+        let role = request.role;
         if cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
-        let ((respond, response), this) = (oneshot::channel(), self.clone());
+        let (respond, response) = oneshot::channel();
+        let this = self.clone();
         let task = async move {
             let metrics = &this.broker.cluster.metrics;
             let result = Box::pin(this.negotiate(request, &offer)).await;
@@ -80,7 +82,8 @@ impl Signaling {
         request: SessionRequest,
         offer: &[u8],
     ) -> Result<(Opened, Arc<Session>, TokenUse), ApiError> {
-        let (webrtc, offer) = (&self.webrtc, self.parse(&request, offer).await?);
+        let webrtc = &self.webrtc;
+        let offer = self.parse(&request, offer).await?;
         Span::current().record("stream.id", field::display(&request.stream));
         let mut grant = Grant::new(self.broker.clone(), request).await?;
         let pushed = loop {
@@ -96,7 +99,8 @@ impl Signaling {
         if pushed.is_some() {
             grant.target.enable_gop_cache(&self.broker.cluster).await;
         }
-        let (id, (link, connection)) = (grant.record.id, pushed.unzip());
+        let id = grant.record.id;
+        let (link, connection) = pushed.unzip();
         let handle = handle(&grant, &offer, connection.as_ref().map(|connection| &connection.names));
         let result = self.answer(grant, &offer, handle, link.as_ref()).await;
         if let (Err(_), Some(connection)) = (&result, &connection) {
@@ -130,17 +134,20 @@ impl Signaling {
         handle: Handle,
         link: Option<&NodeLink>,
     ) -> Result<(Opened, Arc<Session>, TokenUse), ApiError> {
-        let (gateway, secrets) = (&self.webrtc.gateway, self.broker.cluster.secrets()?);
+        let gateway = &self.webrtc.gateway;
+        let secrets = self.broker.cluster.secrets()?;
         let (answer, sources) =
             gateway.answer(offer, &secrets, &handle.session, &handle.stream).map_err(unanswerable)?;
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes()).map_err(unanswerable)?;
         let mut description = gateway.describe(sealed.clone(), &grant.record, offer, &answer, sources, link);
-        (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
+        description.backup = grant.request.backup;
+        description.rendition = grant.request.rendition;
         if grant.request.role == Role::Play && grant.request.replaces.is_some() {
             *self.webrtc.upstream.last_rescue.lock() = Some(tokio::time::Instant::now());
         }
         description.audio_track = WhepFeed::resolve(&self.webrtc, &grant.stream, grant.request.audio).await;
-        (description.bounds, description.resumes) = (grant.bounds, grant.request.replaces.is_some());
+        description.bounds = grant.bounds;
+        description.resumes = grant.request.replaces.is_some();
         self.share(handle.session, &description, &secrets).await;
         let token = grant.commit();
         let session = self.expect(handle, description, AnsweredBy::ThisEdge).await?;
@@ -157,8 +164,10 @@ impl Signaling {
         let (Broker { cluster, streams, .. }, webrtc) = (&*self.broker, &self.webrtc);
         let Handle { session: id, role, stream, node, service, epoch, srs_session, srs_token, .. } = handle;
         let actor = streams.get(&stream)?;
-        let (secrets, lost) = (cluster.secrets()?, CancellationToken::new());
-        let ((side, side_packets), codec) = (mpsc::channel(SidePacket::QUEUE_MAX), description.video_codec());
+        let secrets = cluster.secrets()?;
+        let lost = CancellationToken::new();
+        let (side, side_packets) = mpsc::channel(SidePacket::QUEUE_MAX);
+        let codec = description.video_codec();
         let (direction, demand) = match role {
             Role::Play => {
                 let feed = actor.child::<WhepFeed>(&(webrtc.clone(), description.audio_track));
@@ -171,16 +180,21 @@ impl Signaling {
             return Ok(session);
         }
         let Description { client, asked_ms: opened_ms, backup, .. } = description;
-        let (protocol, credential, tracks) = (Protocol::Webrtc, description.credential.clone(), description.media());
+        let protocol = Protocol::Webrtc;
+        let credential = description.credential.clone();
+        let tracks = description.media();
         let record =
             EdgeSession { id, stream: stream.clone(), protocol, node, service, epoch, client, credential, opened_ms };
         let lease = self.broker.lease(&actor, record, role, description.bounds, demand);
         let session = lease.session.clone();
         webrtc.gateway.expect(lease, &secrets, description, answered_by, direction);
         if role == Role::Publish {
-            let (own, owner, publisher) = (webrtc.clone(), actor.clone(), session.clone());
+            let own = webrtc.clone();
+            let owner = actor.clone();
+            let publisher = session.clone();
             actor.spawn(move || publisher::run(own, owner, publisher, codec, side_packets));
-            let (instance, names) = (session.first_node(), SrsSession::of(&srs_session, &srs_token));
+            let instance = session.first_node();
+            let names = SrsSession::of(&srs_session, &srs_token);
             let connection = names.map(|names| Connection { instance, stream, names, lost });
             let standby = connection.is_none().then_some(Standby { backup });
             let push = WebrtcPush { webrtc: webrtc.clone(), session: session.clone(), tracks, connection };
@@ -195,7 +209,8 @@ impl Signaling {
 fn handle(grant: &Grant, offer: &Offer, names: Option<&SrsSession>) -> Handle {
     let EdgeSession { id: session, stream, node, service, epoch, .. } = grant.record.clone();
     let (srs_session, srs_token) = names.map(|names| (names.name.clone(), names.token.clone())).unwrap_or_default();
-    let (role, client_ufrag_hash) = (grant.request.role, ufrag_hash(offer.ufrag()));
+    let role = grant.request.role;
+    let client_ufrag_hash = ufrag_hash(offer.ufrag());
     Handle { session, role, stream, node, service, epoch, client_ufrag_hash, srs_session, srs_token }
 }
 

@@ -66,7 +66,8 @@ impl WhepFeed {
 
     async fn fill(&self, feed: &RenditionFeed<'_>, audio: u8, stream: &Stream, stop: &CancellationToken) {
         let webrtc = feed.webrtc;
-        let (mut state, mut is_successor) = (stream.state(), false);
+        let mut state = stream.state();
+        let mut is_successor = false;
         loop {
             let live = stop.run_until_cancelled(state.wait_for(|state| state.live().is_some())).await;
             let Some(at) = live.and_then(|state| state.ok()?.live().cloned()) else { return };

@@ -125,7 +125,9 @@ impl PendingClient {
 
     /// Has the request granted, and opened at a node. The client may send a little meanwhile, and may go.
     pub(super) async fn grant(&mut self, broker: &Arc<Broker>, server: &Server, ask: &Ask, client: IpAddr) -> Granted {
-        let (role, stream, credential) = (ask.role, ask.identity.stream.clone(), ask.identity.credential.clone());
+        let role = ask.role;
+        let stream = ask.identity.stream.clone();
+        let credential = ask.identity.credential.clone();
         let wanted = SessionRequest::new(role, Protocol::Rtmp, stream, credential, client)
             .with_tracks(|name| ask.identity.param(name).map(Into::into));
         let wanted = SessionRequest {

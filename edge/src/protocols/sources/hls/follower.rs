@@ -107,10 +107,11 @@ impl<'a> Follower<'a> {
     /// Sends the frames of each new segment, until the playlist ends.
     pub(super) async fn follow(&mut self, url: &Url, first: Option<(MediaPlaylist, Url)>) -> Result<(), Error> {
         let (mut playlist, mut base) = if let Some(first) = first { first } else { self.first_playlist(url).await? };
-        let (mut skipped, mut has_break) = (0, true);
+        let mut skipped = 0;
+        let mut has_break = true;
         loop {
-            let ((due, continues), idle_timeout) =
-                (self.cursor.due(&playlist), playlist.target_duration.clamp(IDLE_TIMEOUT_MIN, IDLE_TIMEOUT_MAX));
+            let (due, continues) = self.cursor.due(&playlist);
+            let idle_timeout = playlist.target_duration.clamp(IDLE_TIMEOUT_MIN, IDLE_TIMEOUT_MAX);
             has_break |= !continues && !due.is_empty();
             for segment in due {
                 self.cursor.pass(segment);

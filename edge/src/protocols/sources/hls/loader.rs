@@ -76,7 +76,8 @@ impl<'a> Loader<'a> {
 
     /// The frames that were waiting for their end. After a restart, the same URLs may have another key and header.
     pub(super) fn finish(&mut self) -> Vec<Item> {
-        (self.key, self.header) = (None, None);
+        self.key = None;
+        self.header = None;
         self.stream.finish()
     }
 

@@ -72,7 +72,8 @@ pub(super) fn check(method: &str, response: Message) -> Result<Message, Error> {
 
 impl Connection {
     pub(super) async fn open(outbound: &Outbound, url: Url, login: Option<Login>) -> Result<Self, Error> {
-        let ((socket, addresses), (reader, unread)) = (connect(outbound, &url).await?, Default::default());
+        let (socket, addresses) = connect(outbound, &url).await?;
+        let (reader, unread) = Default::default();
         Ok(Self {
             outbound: outbound.clone(),
             session_url: url.to_string(),

@@ -47,10 +47,12 @@ fn ports(routes: &mut [Route]) -> impl Iterator<Item = (usize, &mut Ports)> {
 
 impl Playback {
     pub(super) fn new(connection: Connection, routes: Vec<Route>, receiver: Receiver, has_other_tracks: bool) -> Self {
-        let (is_udp, started) = (matches!(routes.first(), Some(Route::Ports(_))), Instant::now());
+        let is_udp = matches!(routes.first(), Some(Route::Ports(_)));
+        let started = Instant::now();
         let interval =
             connection.session.keep_alive_interval().min(if is_udp { REPORT_INTERVAL } else { Duration::MAX });
-        let (mut keep_alives, mut output) = (interval_at(started + interval, interval), Output::default());
+        let mut keep_alives = interval_at(started + interval, interval);
+        let mut output = Output::default();
         keep_alives.set_missed_tick_behavior(MissedTickBehavior::Delay);
         output.items.extend(receiver.video().map(Demuxed::Track));
         output.items.extend(has_other_tracks.then_some(Demuxed::OtherTrack));

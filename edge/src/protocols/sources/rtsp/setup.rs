@@ -96,8 +96,11 @@ async fn request(
 impl Target<'_> {
     /// Each attempt has a new connection, because cameras get confused by a refused request.
     pub(super) async fn play(&self, mut deliveries: &[Delivery]) -> Result<Playback, Error> {
-        let (mut url, mut login, mut redirects) = (self.url.clone(), self.login.cloned(), 0);
-        let (mut tracks_max, mut first_error) = (usize::MAX, None);
+        let mut url = self.url.clone();
+        let mut login = self.login.cloned();
+        let mut redirects = 0;
+        let mut tracks_max = usize::MAX;
+        let mut first_error = None;
         // Only TCP is encrypted.
         while let Some((delivery, others)) = deliveries.split_first()
             && (*delivery == Delivery::Tcp || url.scheme() == "rtsp")
@@ -113,9 +116,14 @@ impl Target<'_> {
                         redirect(&url, login, &to).ok_or(Error::Unsupported("a redirect to another protocol"))?;
                     redirects += 1;
                 }
-                Err(Failure::Audio(error)) => (tracks_max, first_error) = (1, first_error.or(Some(error))),
+                Err(Failure::Audio(error)) => {
+                    tracks_max = 1;
+                    first_error = first_error.or(Some(error));
+                }
                 Err(Failure::Delivery(error)) => {
-                    (deliveries, tracks_max, first_error) = (others, usize::MAX, first_error.or(Some(error)))
+                    deliveries = others;
+                    tracks_max = usize::MAX;
+                    first_error = first_error.or(Some(error));
                 }
                 Err(Failure::Final(Error::NoLogin(_))) if self.login.is_some() => {
                     return Err(Error::Unsupported(
@@ -135,7 +143,8 @@ impl Target<'_> {
         tracks_max: usize,
     ) -> Result<Playback, Failure> {
         let (urls, selection) = describe(&mut connection).await?;
-        let (mut routes, mut tracks) = (Vec::new(), Vec::new());
+        let mut routes = Vec::new();
+        let mut tracks = Vec::new();
         for (number, media) in (0..).zip(&selection.tracks).take(tracks_max) {
             match self.setup(&mut connection, urls.track(&media.control), delivery, number).await {
                 Ok(route) => {
@@ -154,7 +163,8 @@ impl Target<'_> {
             played => played,
         };
         let retry = if selection.tracks.len().min(tracks_max) > 1 { Failure::Audio } else { Failure::Delivery };
-        let ((response, url), mut receiver) = (played.map_err(|failure| failure.or_retry(retry))?, Receiver::default());
+        let (response, url) = played.map_err(|failure| failure.or_retry(retry))?;
+        let mut receiver = Receiver::default();
         connection.session_url = url;
         tracks.iter().for_each(|media| receiver.add(media, response.start_of(&media.control)));
         let has_other_tracks = selection.has_others || tracks.len() < selection.tracks.len();
@@ -168,7 +178,8 @@ impl Target<'_> {
         delivery: Delivery,
         number: u16,
     ) -> Result<Route, Failure> {
-        let ([local, camera], channels) = (connection.addresses, [2 * number, 2 * number + 1]);
+        let [local, camera] = connection.addresses;
+        let channels = [2 * number, 2 * number + 1];
         let ports = match delivery {
             Delivery::Udp => Some(Ports::bind(local.ip()).map_err(Error::Udp)?),
             Delivery::Tcp | Delivery::Multicast => None,

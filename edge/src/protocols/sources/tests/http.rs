@@ -8,8 +8,8 @@ const AUDIO_FRAMES: usize = 92;
 /// `what` is a file's name, or the lines of a multivariant playlist.
 async fn pull_from(files: &Arc<Files>, what: &str, quirks: &[OriginQuirk]) -> Pulled {
     let origin = Origin::start(files.clone(), what, quirks).await.unwrap();
-    let (scheme, path) =
-        (if quirks.contains(&Tls) { "https" } else { "http" }, if what.starts_with('#') { "index.m3u8" } else { what });
+    let scheme = if quirks.contains(&Tls) { "https" } else { "http" };
+    let path = if what.starts_with('#') { "index.m3u8" } else { what };
     pull(&format!("{scheme}://{USER}:{PASSWORD}@{}/{path}", origin.address()), origin.fingerprint(), ALL).await
 }
 
@@ -23,7 +23,9 @@ fn with_audio(renditions: &[&str]) -> String {
 
 #[tokio::test]
 async fn hls_loses_no_frame_to_a_quirk_or_a_failed_request() {
-    let (files, separate, packed) = (Files::encode().await.unwrap(), with_audio(&["audio"]), with_audio(&["packed"]));
+    let files = Files::encode().await.unwrap();
+    let separate = with_audio(&["audio"]);
+    let packed = with_audio(&["packed"]);
     let harmless =
         [Tls, Digest, Cookie, Gzip, Redirect(None), LooseSyntax, NoMediaSequence, ReloadFails, SegmentBreaksOff];
     let single = harmless.into_iter().chain([Basic, EmptyReload, SegmentHangs, Discontinuity, Restart]);
@@ -54,7 +56,8 @@ async fn hls_loses_no_frame_to_a_quirk_or_a_failed_request() {
 
 #[tokio::test]
 async fn a_bad_segment_costs_only_itself_and_bad_audio_no_video() {
-    let (files, no_audio) = (Files::encode().await.unwrap(), with_audio(&["gone"]));
+    let files = Files::encode().await.unwrap();
+    let no_audio = with_audio(&["gone"]);
     let cases = [
         ("muxed.m3u8", SegmentMissing, vec![1_100]),
         ("muxed.m3u8", SegmentIsText, vec![1_100]),

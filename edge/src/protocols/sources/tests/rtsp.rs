@@ -7,7 +7,8 @@ async fn assert_plays(clip: &Arc<Clip>, quirks: &[Quirk], frames: usize) -> Came
     let camera = camera(clip, quirks).await;
     let pulled = pull(&camera.url(), camera.fingerprint(), frames).await;
     assert_eq!((pulled.message(), camera.sessions()), (String::new(), 1), "{quirks:?}");
-    let (video, audio) = (pulled.track(TrackId::VIDEO), pulled.track(TrackId::AUDIO).len());
+    let video = pulled.track(TrackId::VIDEO);
+    let audio = pulled.track(TrackId::AUDIO).len();
     assert!(video.iter().enumerate().all(|(number, frame)| frame.keyframe == (number % 10 == 0)), "{quirks:?}");
     assert!(!pulled.items.contains(&Demuxed::Loss) && audio > frames, "{quirks:?}: {audio} audio frames");
     camera
@@ -15,8 +16,8 @@ async fn assert_plays(clip: &Arc<Clip>, quirks: &[Quirk], frames: usize) -> Came
 
 #[tokio::test]
 async fn each_quirk_and_seeded_combinations_play_in_one_session() {
-    let (clip, all) =
-        (Clip::encode(H264, Some(AAC)).await.unwrap(), [Quirk::SESSION, Quirk::DESCRIPTION, Quirk::PACKETS].concat());
+    let clip = Clip::encode(H264, Some(AAC)).await.unwrap();
+    let all = [Quirk::SESSION, Quirk::DESCRIPTION, Quirk::PACKETS].concat();
     let cases = Quirk::SESSION.iter().map(|quirk| vec![*quirk]).chain((0..30).map(|seed| Quirk::choose(seed, &all)));
     let cases =
         cases.chain([vec![Quirk::Tls, Quirk::Digest], vec![Quirk::UdpOnly, Quirk::Reordering], vec![Quirk::SilentTcp]]);
@@ -56,7 +57,8 @@ async fn a_redirect_passes_the_guard_and_keeps_the_login_at_its_host() {
     for (host, expected) in [(1, ""), (2, "another host"), (3, "SOURCE_NETWORKS")] {
         let target = Camera::start(([127, 0, 0, host], 0).into(), clip.clone(), &[Quirk::Basic]).await.unwrap();
         let first = camera(&clip, &[Quirk::Basic, Quirk::Redirect(target.address())]).await;
-        let (message, requests) = (pull(&first.url(), None, 1).await.message(), target.requests());
+        let message = pull(&first.url(), None, 1).await.message();
+        let requests = target.requests();
         assert!(message.contains(expected) && message.is_empty() == (host == 1), "{message}");
         assert_eq!(
             (requests.iter().any(|it| !it.header("Authorization").is_empty()), requests.is_empty()),
@@ -85,7 +87,8 @@ async fn errors_name_the_step_and_no_secret() {
         tokio::try_join!(Clip::encode(H264, None), Clip::encode("-c:v h263 -s 128x96", None), Files::encode()).unwrap();
     let (locked, old, udp) =
         tokio::join!(camera(&clip, &[Quirk::Digest]), camera(&old, &[]), camera(&clip, &[Quirk::Tls, Quirk::UdpOnly]));
-    let (web, at) = (Origin::start(files, "", &[]).await.unwrap(), locked.address());
+    let web = Origin::start(files, "", &[]).await.unwrap();
+    let at = locked.address();
     assert_eq!(
         pull(&format!("rtsp://{USER}:wrong@{at}/"), None, 1).await.message(),
         "The camera rejected the password."

@@ -120,7 +120,8 @@ impl Feed {
         let elapsed = now.saturating_sub(self.window_start);
         if elapsed >= RATE_WINDOW {
             self.rate = u64::try_from(u128::from(self.window_bytes) * 1_000 / elapsed.as_millis()).unwrap_or(u64::MAX);
-            (self.window_start, self.window_bytes) = (now, 0);
+            self.window_start = now;
+            self.window_bytes = 0;
         }
         if frame.kind() == TrackKind::Video {
             self.renditions.measure_original(now, frame);
@@ -141,8 +142,11 @@ impl Feed {
     pub(super) fn take_turn(&mut self, now: Mono) -> bool {
         let due = self.fresh || now >= self.again_at.unwrap_or(self.pumped_at + IDLE_PASS_INTERVAL);
         if due {
-            (self.fresh, self.again_at, self.pumped_at) = (false, None, now);
-            (self.late_due, self.needs_renditions) = (std::mem::take(&mut self.late), false);
+            self.fresh = false;
+            self.again_at = None;
+            self.pumped_at = now;
+            self.late_due = std::mem::take(&mut self.late);
+            self.needs_renditions = false;
             let packing = if self.members.len() >= CROWD_MIN { AudioPacking::Joined } else { AudioPacking::Separate };
             self.audio.update(&self.stream, packing);
         }

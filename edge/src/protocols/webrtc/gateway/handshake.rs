@@ -47,7 +47,8 @@ pub(super) struct Handshakes {
 impl Handshakes {
     /// Starts `count` threads; they end when the last inbox is dropped.
     pub(super) fn start(count: usize, registry: &Arc<Registry>) -> std::io::Result<(Self, Vec<JoinHandle<()>>)> {
-        let (mut inboxes, mut threads) = (Vec::new(), Vec::new());
+        let mut inboxes = Vec::new();
+        let mut threads = Vec::new();
         for number in 0..count {
             let (sender, tasks) = mailbox::channel(WAITING_MAX);
             let registry = registry.clone();
@@ -140,7 +141,8 @@ fn advance(registry: &Registry, all: &mut HashMap<Owner, Pending>, owner: Owner,
     match progress {
         Progress::Wait => {}
         Progress::Done(keys) => {
-            (pending.done, pending.until) = (true, Instant::now() + LINGER);
+            pending.done = true;
+            pending.until = Instant::now() + LINGER;
             registry.tell(owner.thread, Command::Secured(owner.number, keys));
         }
         Progress::Over(why) => {

@@ -123,7 +123,8 @@ impl Intake {
         }
         self.count(now, &header, plain, track);
         let mut payload = header.payload(plain).ok_or(Drop::Malformed)?;
-        let (mut ssrc, mut index) = (header.ssrc, index);
+        let mut ssrc = header.ssrc;
+        let mut index = index;
         if is_retransmission {
             let Some(missing) = self.missing(track, payload) else {
                 feed.dropped.add(Drop::Padding, 1);

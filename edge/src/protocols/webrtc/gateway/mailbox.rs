@@ -26,7 +26,8 @@ pub(super) struct Receiver<T> {
 }
 
 pub(super) fn channel<T>(droppable_max: usize) -> (Sender<T>, Receiver<T>) {
-    let ((sender, receiver), droppable) = (mpsc::channel(), Arc::<AtomicUsize>::default());
+    let (sender, receiver) = mpsc::channel();
+    let droppable = Arc::<AtomicUsize>::default();
     (Sender { queue: sender, droppable: droppable.clone(), droppable_max }, Receiver { queue: receiver, droppable })
 }
 

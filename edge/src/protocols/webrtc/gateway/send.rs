@@ -53,7 +53,8 @@ impl ReportTimer {
     }
 
     fn reported(&mut self, now: Mono) {
-        (self.due_at, self.sent_at) = (now + REPORT_INTERVAL, now);
+        self.due_at = now + REPORT_INTERVAL;
+        self.sent_at = now;
     }
 }
 

@@ -86,7 +86,8 @@ impl SendQueue {
 
     /// Must precede datagrams for another receiver, and [`Self::flush`].
     pub(super) fn end_message(&mut self, destination: &Destination) {
-        let (range, segment_len) = (self.start..self.bytes.len(), self.segment_len);
+        let range = self.start..self.bytes.len();
+        let segment_len = self.segment_len;
         if std::mem::take(&mut self.segments) == 0 || range.is_empty() {
             return;
         }
@@ -125,10 +126,12 @@ mod tests {
         let receivers: Vec<_> = (0..2 * MESSAGES_MAX).map(|_| UdpSocket::bind("127.0.0.1:0").unwrap()).collect();
         let mut addresses: Vec<_> = receivers.iter().map(|receiver| receiver.local_addr().unwrap()).collect();
         addresses.insert(5, "127.0.0.1:0".parse().unwrap());
-        let (mut queue, lengths, from) = (SendQueue::default(), [900, 900, 300, 300, 1_000], "127.0.0.2".parse().ok());
+        let mut queue = SendQueue::default();
+        let lengths = [900, 900, 300, 300, 1_000];
+        let from = "127.0.0.2".parse().ok();
         for to in addresses {
-            let (destination, fill) =
-                (Destination::Udp { socket: public[0].udp[0].clone(), to, from }, to.port() % 251);
+            let destination = Destination::Udp { socket: public[0].udp[0].clone(), to, from };
+            let fill = to.port() % 251;
             for len in lengths {
                 queue.add(&destination, len, |out| out.extend(vec![u8::try_from(fill).unwrap(); len]));
             }
@@ -138,7 +141,8 @@ mod tests {
         let count = receivers.len() as u64;
         assert_eq!((queue.sent.packets, queue.sent.messages, queue.sent.lost), (5 * count, 3 * count, 5));
         for receiver in receivers {
-            let (mut bytes, fill) = ([0; 1_500], receiver.local_addr().unwrap().port() % 251);
+            let mut bytes = [0; 1_500];
+            let fill = receiver.local_addr().unwrap().port() % 251;
             for expected in lengths {
                 let (len, sender) = receiver.recv_from(&mut bytes).unwrap();
                 assert_eq!((len, Some(sender.ip())), (expected, from));

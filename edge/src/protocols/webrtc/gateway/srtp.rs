@@ -142,7 +142,8 @@ impl Keys {
                     Cipher::Gcm { key: LessSafeKey::new(UnboundKey::new(algorithm, key).ok()?), salt }
                 }
                 Profile::Aes128CmSha1 => {
-                    let (mut sign, mut salt) = ([0; 20], [0; 14]);
+                    let mut sign = [0; 20];
+                    let mut salt = [0; 14];
                     derive(first + 1, &mut sign);
                     derive(first + 2, &mut salt);
                     let key = EncryptingKey::ctr(UnboundCipherKey::new(&AES_128, key).ok()?).ok()?;
@@ -362,7 +363,8 @@ mod tests {
     #[test]
     fn session_keys_are_derived_as_the_standard_has_it() {
         let hex = |text: &str| data_encoding::HEXUPPER.decode(text.as_bytes()).unwrap();
-        let (key, salt) = (hex("E1F97A0D3E018BE0D64FA32C06DE4139"), hex("0EC675AD498AFEEBB6960B3AABE6"));
+        let key = hex("E1F97A0D3E018BE0D64FA32C06DE4139");
+        let salt = hex("0EC675AD498AFEEBB6960B3AABE6");
         let Keys { rtp: Cipher::Counter { salt, mac, .. }, .. } =
             Keys::new(Profile::Aes128CmSha1, &key, &salt).unwrap()
         else {

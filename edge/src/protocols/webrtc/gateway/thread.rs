@@ -334,7 +334,8 @@ impl Thread {
         };
         let due: Vec<u64> = self.peers.iter().filter(|(_, peer)| over(peer)).map(|(number, _)| *number).collect();
         due.into_iter().for_each(|number| self.close(number));
-        let (here, peers) = (self.number, &self.peers);
+        let here = self.number;
+        let peers = &self.peers;
         self.gate.keep(|_, owner| owner.thread != here || peers.contains_key(&owner.number));
         self.leave_unwatched(now);
         for feed in self.feeds.values_mut() {

@@ -52,7 +52,8 @@ async fn offer(
     started: &CancellationToken,
 ) -> Result<(), Error> {
     let mut connection = Target::for_pull(&webrtc.upstream.cluster, stream, node, Protocol::Rtmp)?.play_rtmp().await?;
-    let (mut gop, mut changed) = (CachedGop::default(), false);
+    let mut gop = CachedGop::default();
+    let mut changed = false;
     loop {
         if let Ok(frame) = timeout(DRAINED_TIMEOUT, connection.next_frame()).await {
             changed |= gop.push(&frame.ok_or(SrsError::HungUp)?).map_err(Error::Gop)?;

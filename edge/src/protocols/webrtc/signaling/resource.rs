@@ -109,7 +109,8 @@ impl Signaling {
 
     /// Writes to Redis too, so that every edge responds with 404 as soon as the client has its response.
     async fn mark_deleted(&self, handle: &Handle) {
-        let (cluster, gateway) = (&self.broker.cluster, &self.webrtc.gateway);
+        let cluster = &self.broker.cluster;
+        let gateway = &self.webrtc.gateway;
         self.broker.mark_ended(handle.session, &handle.stream, handle.role, handle.epoch);
         if let Some(session) = cluster.replica.sessions.get(&handle.session) {
             gateway.cut(&session);

@@ -42,20 +42,27 @@ impl Ladder {
 pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut Reader) {
     feed.until_status().await;
     let Webrtc { upstream, gateway } = feed.webrtc;
-    let (mut bridge, mut ladder, started_ms) = (Bridge::default(), None::<Ladder>, kit::clock::unix_ms());
-    let (mut opus, mut packets) = (Opus::new(upstream, stream.clone()), Vec::new());
-    let (mut cues, horizon) = (Embedder::default(), Horizon::new(&upstream.cluster, stream.id()));
+    let mut bridge = Bridge::default();
+    let mut ladder = None::<Ladder>;
+    let started_ms = kit::clock::unix_ms();
+    let mut opus = Opus::new(upstream, stream.clone());
+    let mut packets = Vec::new();
+    let mut cues = Embedder::default();
+    let horizon = Horizon::new(&upstream.cluster, stream.id());
     loop {
         tokio::select! {
             () = reader.ready() => {}
             () = opus.receive_converted(&mut packets) => {}
         }
-        let (now, unix_ms, newest_audio) = (gateway.now(), kit::clock::unix_ms(), reader.newest(TrackKind::Audio));
+        let now = gateway.now();
+        let unix_ms = kit::clock::unix_ms();
+        let newest_audio = reader.newest(TrackKind::Audio);
         let on_gateway_clock = |received_ms: u64| {
             MediaTime::from(now) - MediaTime::from_millis(unix_ms.saturating_sub(received_ms).cast_signed())
         };
         let is_stale = |frame: &Frame| newest_audio.is_some_and(|newest| newest - frame.dts > AUDIO_BACKLOG_MAX);
-        let (mut frames, mut input) = (Vec::new(), reader.dated_frames().into_iter());
+        let mut frames = Vec::new();
+        let mut input = reader.dated_frames().into_iter();
         loop {
             frames.extend(packets.drain(..).filter_map(|packet| bridge.audio(now, packet.time, &packet.data)));
             let Some((mut frame, received_ms)) = input.next() else { break };

@@ -36,7 +36,8 @@ pub(super) struct Opus {
 
 impl Opus {
     pub(super) fn new(upstream: &Upstream, stream: Stream) -> Self {
-        let (transcoder, metrics) = (upstream.transcoder.clone(), upstream.cluster.metrics.media.clone());
+        let transcoder = upstream.transcoder.clone();
+        let metrics = upstream.cluster.metrics.media.clone();
         Self { stream, transcoder, metrics, converter: None, ffmpeg: None }
     }
 

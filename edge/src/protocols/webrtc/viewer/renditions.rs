@@ -52,7 +52,8 @@ impl<'a> RenditionFeed<'a> {
 
     /// Takes the derived tracks and simulcast layers from the publisher's edge. Never returns.
     pub(super) async fn follow(&self, stream: &Stream) {
-        let (Webrtc { upstream, gateway }, mut subscriber) = (self.webrtc, Subscriber::new(stream));
+        let Webrtc { upstream, gateway } = self.webrtc;
+        let mut subscriber = Subscriber::new(stream);
         loop {
             let at = subscriber.next_attempt().await;
             let mut messages = match Renditions::subscribe(upstream, stream, &at, Track::Renditions).await {
@@ -64,7 +65,8 @@ impl<'a> RenditionFeed<'a> {
                 }
             };
             subscriber.connected(&at);
-            let (mut started, mut state) = (HashSet::new(), stream.state());
+            let mut started = HashSet::new();
+            let mut state = stream.state();
             while let Some(message) = tokio::select! {
                 biased;
                 message = messages.next() => message,

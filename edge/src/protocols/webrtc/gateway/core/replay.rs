@@ -59,7 +59,8 @@ mod tests {
 
         #[test]
         fn window_agrees_with_a_set(steps in prop::collection::vec(-140_i64..140, 1..200)) {
-            let (mut window, mut seen) = (ReplayWindow::<2>::EMPTY, BTreeSet::<u64>::new());
+            let mut window = ReplayWindow::<2>::EMPTY;
+            let mut seen = BTreeSet::<u64>::new();
             for step in steps {
                 let highest = seen.last().copied().unwrap_or_default();
                 let index = highest.saturating_add_signed(step);

@@ -66,8 +66,10 @@ impl Round {
         let since = self.reported_until.or(is_blocked.then_some(started_at));
         self.reported_until = since.and(Some(now));
         if !is_blocked && self.waiting.is_empty() {
-            let (duration, largest) = (now.saturating_sub(started_at), std::mem::take(&mut self.largest_turn));
-            (self.started_at, self.was_congested) = (None, self.reported_until.take().is_some());
+            let duration = now.saturating_sub(started_at);
+            let largest = std::mem::take(&mut self.largest_turn);
+            self.started_at = None;
+            self.was_congested = self.reported_until.take().is_some();
             if self.was_congested && duration > DURATION_TARGET {
                 self.quantum = (self.quantum.min(largest) / 2).max(QUANTUM_MIN);
             } else if !self.was_congested || duration < DURATION_TARGET / 2 {
@@ -96,7 +98,9 @@ mod tests {
 
     /// One round of viewers that each have a burst to send. Returns its duration, and the time reported as waiting.
     fn play(round: &mut Round, now: &mut Mono, mbps: u64, blocks: bool) -> (Duration, Duration) {
-        let (start, mut waited, mut served) = (*now, Duration::ZERO, Vec::new());
+        let start = *now;
+        let mut waited = Duration::ZERO;
+        let mut served = Vec::new();
         round.add(start, &Vec::from_iter(0..VIEWERS));
         while let Some(viewer) = round.next_viewer() {
             let bytes = round.share().quantum.min(BURST);
@@ -112,7 +116,8 @@ mod tests {
 
     #[test]
     fn a_slow_link_shortens_turns_until_it_recovers() {
-        let (mut round, mut now) = (Round::new(), Mono::ZERO);
+        let mut round = Round::new();
+        let mut now = Mono::ZERO;
         for count in 0..30 {
             let (duration, waited) = play(&mut round, &mut now, 50, true);
             assert_eq!(waited, duration);
@@ -125,7 +130,8 @@ mod tests {
 
     #[test]
     fn a_slow_cpu_is_not_a_full_link() {
-        let (mut round, mut now) = (Round::new(), Mono::ZERO);
+        let mut round = Round::new();
+        let mut now = Mono::ZERO;
         assert_eq!(play(&mut round, &mut now, 50, false).1, Duration::ZERO);
         assert_eq!(round.share().quantum, QUANTUM_MAX);
     }

@@ -106,7 +106,8 @@ fn a_source_that_floods_is_dropped_unread_and_the_known_are_not() {
 fn media_goes_to_the_first_path_until_another_is_nominated() {
     let mut paths = Paths::new(s(0));
     assert_eq!(paths.chosen, None);
-    let (wifi, cable) = (udp("192.0.2.1:1"), udp("192.0.2.2:2"));
+    let wifi = udp("192.0.2.1:1");
+    let cable = udp("192.0.2.2:2");
     assert_eq!(paths.check(s(1), wifi, false), Checked { evicted: None, moved: false });
     assert_eq!(paths.check(s(1), cable, false), Checked { evicted: None, moved: false });
     assert_eq!(paths.chosen, Some(wifi), "checking a second path moves nothing");
@@ -120,7 +121,8 @@ fn media_goes_to_the_first_path_until_another_is_nominated() {
 #[test]
 fn a_client_that_roams_without_nominating_is_followed_once_the_old_path_is_silent() {
     let mut paths = Paths::new(s(0));
-    let (wifi, mobile) = (udp("192.0.2.1:1"), udp("198.51.100.7:7"));
+    let wifi = udp("192.0.2.1:1");
+    let mobile = udp("198.51.100.7:7");
     paths.check(s(1), wifi, true);
     paths.received(s(5), wifi.peer);
     assert!(!paths.check(s(5) + SILENT / 2, mobile, false).moved);

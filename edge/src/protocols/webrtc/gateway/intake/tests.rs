@@ -263,7 +263,8 @@ fn sender_reports_advance_audio_for_the_node_only() {
         relay.send(AUDIO, 1, 0, OPUS);
         relay.send(AUDIO, 2, 960, OPUS);
         relay.send(VIDEO, 1, 0, IDR);
-        let (mut reports, mut times) = (Vec::new(), [0; 3]);
+        let mut reports = Vec::new();
+        let mut times = [0; 3];
         // The node has had its first reports, which are dated ahead.
         relay.now += Duration::from_secs(2);
         relay.sender.report(relay.now, Duration::from_secs(100), &relay.feed, &mut reports);

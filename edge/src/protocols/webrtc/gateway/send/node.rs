@@ -89,7 +89,9 @@ impl NodeSender {
         let buffered = stream.sequences(kind);
         // SRS leaves the packets that precede a track's first sender report out of RTMP, which would cost HLS the whole first GOP.
         if !track.is_reported {
-            (track.is_ready, track.next, self.reports.due_at) = (true, Some(next), Mono::ZERO);
+            track.is_ready = true;
+            track.next = Some(next);
+            self.reports.due_at = Mono::ZERO;
             return true;
         }
         // A lagging node skips to where a new one would start, and sees one loss.
@@ -161,8 +163,8 @@ impl NodeSender {
             let time = time.wrapping_ticks(kind.clock_rate());
             // SRS measures the clock between two reports, and drops what comes before it has them. They must not wrap, or be zero.
             let ahead = if time > kind.clock_rate() { 0 } else { 2 };
-            let (ntp, time) =
-                (ntp.wrapping_add(u64::from(ahead) * NTP_SECOND), time.wrapping_add(ahead * kind.clock_rate()));
+            let ntp = ntp.wrapping_add(u64::from(ahead) * NTP_SECOND);
+            let time = time.wrapping_add(ahead * kind.clock_rate());
             track.rtp.report(now, (ntp.wrapping_sub(NTP_SECOND), time.wrapping_sub(kind.clock_rate())), out);
             track.rtp.report(now, (ntp, time), out);
             self.reports.reported(now);
@@ -199,7 +201,9 @@ mod tests {
         let mut feed = Feed::new(FeedId { thread: 0, number: 0 }, Mono::ZERO, Budget::new(1 << 20).share(1 << 20));
         let mut sender = NodeSender::new([Some((111, Ssrc(1))), Some((96, Ssrc(2)))].into());
         for (ms, track, ssrc) in [(1_000, TrackKind::Audio, 1), (1_100, TrackKind::Video, 2)] {
-            let (now, mut reports, keyframe) = (Duration::from_millis(ms), Vec::new(), track == TrackKind::Video);
+            let now = Duration::from_millis(ms);
+            let mut reports = Vec::new();
+            let keyframe = track == TrackKind::Video;
             let packet =
                 Packet { sequence: 1, timestamp: 0, marker: true, keyframe, payload: &[0x65, 0x80], padding: 0 };
             Receiver::from_publisher(track).push(now, ssrc, &packet, &mut feed.stream, &mut Output::default());

@@ -43,11 +43,13 @@ impl RtpSender {
 
     #[inline]
     pub(super) fn send(&mut self, now: Mono, link: &mut Link<'_>, outgoing: &Outgoing<'_>) {
-        let (Outgoing { packet, rtx_index, transport_wide }, Link { srtp, to, batch }) = (outgoing, link);
+        let Outgoing { packet, rtx_index, transport_wide } = outgoing;
+        let Link { srtp, to, batch } = link;
         let mut add = |payload_type, ssrc: Ssrc, sequence: SeqNo, payload: &[u8], padding: u8| {
             let header = Header::new(payload_type, packet.marker, sequence.wire(), packet.timestamp, ssrc.0);
             let header = header.padded(padding > 0);
-            let (plain, extended) = (header.to_bytes(), self.twcc_id.zip(*transport_wide));
+            let plain = header.to_bytes();
+            let extended = self.twcc_id.zip(*transport_wide);
             let extended = extended.map(|(id, number)| header.with_extension(id, number.to_be_bytes()));
             let head = extended.as_ref().map_or(&plain[..], |extended| extended);
             let mut filler;

@@ -82,7 +82,8 @@ impl ViewerSender {
             offset: 0,
         });
         let video = tracks.video.map(|(format, ssrc)| {
-            let (rtx, transport_wide) = (format.retransmission.is_some(), format.transport_wide.is_some());
+            let rtx = format.retransmission.is_some();
+            let transport_wide = format.transport_wide.is_some();
             let options =
                 SenderOptions { first_index: first_sequence().0, rtx, transport_wide, pinned, not_before, resumes };
             VideoTrack { rtp: RtpSender::new(&format, ssrc), selector: Selector::new(options) }
@@ -124,7 +125,8 @@ impl ViewerSender {
 
     /// The numbers of the audio packets to send now.
     fn take_audio(&mut self, feed: &Feed, link: &mut Link<'_>) -> Option<Range<u64>> {
-        let (audio, buffered) = (self.audio.as_mut()?, feed.audio.sequences());
+        let audio = self.audio.as_mut()?;
+        let buffered = feed.audio.sequences();
         let mut start = match audio.next {
             Some(next) => next,
             None if buffered.is_empty() => return None,

@@ -139,7 +139,8 @@ impl Thread {
             close_alert: None,
             closing_until: None,
         };
-        let (consent_ends, end) = (client.consent_ends(now), End::Client(Box::new(client)));
+        let consent_ends = client.consent_ends(now);
+        let end = End::Client(Box::new(client));
         self.peers
             .insert(owner.number, Peer { end, flow, feed, destination: None, keys: None, partner: None, consent_ends });
     }
@@ -196,7 +197,8 @@ impl Thread {
         if let Some(lease) = peer.lease() {
             self.registry.connected(&lease.session);
         }
-        let (feed, sends) = (peer.feed, matches!(peer.flow, Flow::Out(_)));
+        let feed = peer.feed;
+        let sends = matches!(peer.flow, Flow::Out(_));
         if sends {
             self.watch(now, feed, number);
         } else if let End::Client(client) = &mut peer.end

@@ -90,7 +90,8 @@ impl Thread {
         }
         let interest = if is_blocked { Interest::READABLE | Interest::WRITABLE } else { Interest::READABLE };
         for (at, udp) in self.udp.iter().enumerate() {
-            let (fd, token) = (udp.socket.as_raw_fd(), Socket::Public(at).token());
+            let fd = udp.socket.as_raw_fd();
+            let token = Socket::Public(at).token();
             if let Err(error) = self.poll.registry().reregister(&mut SourceFd(&fd), token, interest) {
                 tracing::error!(%error, "cannot wait for the WebRTC socket to become writable");
             }

@@ -102,7 +102,8 @@ impl NodeMonitor {
                 continue;
             };
             node.check_at = Mono::ZERO;
-            (run.asked, run.ask_at) = (number, now + CHECK_DELAY);
+            run.asked = number;
+            run.ask_at = now + CHECK_DELAY;
             if silent >= SILENCE_TIMEOUT && now >= run.reported_at + SILENCE_REPORT_INTERVAL {
                 run.reported_at = now;
                 if self.silent.try_send(run.run.clone()).is_err() {

@@ -44,7 +44,8 @@ impl Thread {
             client.upload = Some(link);
             return;
         }
-        let (feed, before) = (peer.feed, peer.partner.take());
+        let feed = peer.feed;
+        let before = peer.partner.take();
         let upload = self.connect_upload(now, feed, &link, client);
         if let Some(peer) = self.peers.get_mut(&client) {
             peer.partner = upload;
@@ -138,7 +139,8 @@ impl Thread {
     /// Runs the timers: ICE checks, RTCP feedback and reordering.
     pub(super) fn tick(&mut self, now: Mono) {
         self.nodes.tick(now, &mut self.peers);
-        let (mut gone, mut done) = (Vec::new(), Vec::new());
+        let mut gone = Vec::new();
+        let mut done = Vec::new();
         for (number, peer) in &mut self.peers {
             if let End::Node(node) = &mut peer.end
                 && (node.lost.is_cancelled() || !node.check(now, &mut self.scratch.stun))

@@ -32,7 +32,9 @@ impl Thread {
         let is_upload = self.peers.get(&number).is_some_and(|peer| peer.lease().is_none());
         let feed = self.feed(now, id);
         feed.members.push(number);
-        (feed.unwatched, feed.fresh, feed.is_upload) = (None, true, is_upload);
+        feed.unwatched = None;
+        feed.fresh = true;
+        feed.is_upload = is_upload;
         if id.thread != here && !known {
             self.registry.tell(id.thread, Command::Subscribe(id, here));
         }
@@ -135,7 +137,8 @@ impl Thread {
 
     /// Drops the replicas of other threads' feeds that have had no members for a while.
     pub(super) fn leave_unwatched(&mut self, now: Mono) {
-        let (here, registry) = (self.number, &self.registry);
+        let here = self.number;
+        let registry = &self.registry;
         self.feeds.retain(|id, feed| {
             let stays = id.thread == here || feed.unwatched.is_none_or(|since| now.saturating_sub(since) < LINGER);
             if !stays {

@@ -77,7 +77,8 @@ impl Thread {
     }
 
     fn watch_connection(&mut self, connection: Connection) {
-        let (outbox, number) = (connection.outbox.clone(), connection.number);
+        let outbox = connection.outbox.clone();
+        let number = connection.number;
         self.tcp.all.insert(number, connection);
         let interest = Interest::READABLE | Interest::WRITABLE;
         let token = Socket::Connection(usize::try_from(number).unwrap_or_default()).token();
@@ -126,7 +127,8 @@ impl Thread {
     /// Handles the complete frames. A connection belongs to one session, and its first frame must be a check.
     fn frames(&mut self, now: Mono, number: u64, outbox: &Arc<Outbox>) -> Result<(), Close> {
         let Some(connection) = self.tcp.all.get_mut(&number) else { return Ok(()) };
-        let (mut reader, mut owner) = (std::mem::take(&mut connection.reader), connection.owner);
+        let mut reader = std::mem::take(&mut connection.reader);
+        let mut owner = connection.owner;
         let path = Path { peer: Address::Tcp(number, connection.peer), local: None };
         let was = owner;
         while let Some(frame) = reader.frame()? {
@@ -146,7 +148,8 @@ impl Thread {
             self.tcp.unverified_count = self.tcp.unverified_count.saturating_sub(1);
         }
         if let Some(connection) = self.tcp.all.get_mut(&number) {
-            (connection.reader, connection.owner) = (reader, owner);
+            connection.reader = reader;
+            connection.owner = owner;
         }
         Ok(())
     }

@@ -72,7 +72,8 @@ fn the_best_layer_takes_over_with_a_keyframe() {
 
 #[test]
 fn the_largest_layer_takes_over_at_its_first_keyframe() {
-    let (small, large) = (b"\x67\x42\xc0\x1e\xd9\x01\x41\x9f\x9f", b"\x67\x42\xc0\x1e\xd9\0\xa0\x2f\xf9\x70\x11");
+    let small = b"\x67\x42\xc0\x1e\xd9\x01\x41\x9f\x9f";
+    let large = b"\x67\x42\xc0\x1e\xd9\0\xa0\x2f\xf9\x70\x11";
     let mut layers = Layers::default();
     layers.is_h264 = true;
     assert!(layers.take(ms(0), 1, true, small) && layers.take(ms(5), 2, true, large));

@@ -94,7 +94,8 @@ proptest! {
     fn no_report_gives_absurd_numbers(
         steps in proptest::collection::vec((0_u64..20_000, any::<[u32; 5]>(), any::<u8>(), 0_u64..9, any::<[bool; 3]>()), 1..60)
     ) {
-        let (mut meter, mut now) = (Meter::default(), 0);
+        let mut meter = Meter::default();
+        let mut now = 0;
         for (later, [ssrc, highest, jitter, middle, held], fraction, index, [marker, key, sound]) in steps {
             now += later;
             meter.reported(ms(now), u64::from(middle % 4) << 16);
