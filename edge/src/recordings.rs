@@ -236,7 +236,8 @@ impl Recordings {
         listing: &Listing,
         at_ms: u64,
     ) -> Result<(Arc<Jpeg>, bool), ApiError> {
-        let (segments, duration_ms) = (&listing.segments, listing.segments.duration_ms());
+        let segments = &listing.segments;
+        let duration_ms = listing.segments.duration_ms();
         let name = match reader.preceding_keyframe(segments, at_ms.min(duration_ms)).await? {
             Some((_, name)) => name,
             None => reader.next_keyframe(segments, at_ms).await?.ok_or(ApiError::ThumbnailAbsent)?,

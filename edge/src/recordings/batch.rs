@@ -240,12 +240,16 @@ impl Batch {
     /// Uploads until capturing has ended and the queue is empty, or the recording is deleted.
     pub(super) async fn upload(self: Arc<Self>, shared: Arc<Recordings>) {
         let folder = shared.store.recording(&self.key.stream, self.key.recording);
-        let (mut uploader, mut backoff) = (None, Backoff::default());
+        let mut uploader = None;
+        let mut backoff = Backoff::default();
         let drain = async {
             let mut failing = None;
             while let Some(entries) = self.next_entries().await {
                 match self.upload_entries(&shared, &folder, &mut uploader, &entries).await {
-                    Ok(()) => (backoff, failing) = (Backoff::default(), None),
+                    Ok(()) => {
+                        backoff = Backoff::default();
+                        failing = None;
+                    }
                     Err(error) => {
                         failing.get_or_insert_with(|| shared.monitor.upload_failed());
                         let delay = backoff.failed(&shared.metrics, &folder, &error);

@@ -80,7 +80,8 @@ impl Recordings {
         listing: &Listing,
         recordings: &[&Playable],
     ) -> Result<Vec<(CaptionLanguage, bool)>, ApiError> {
-        let (mut uploaded, mut all) = (Vec::new(), Vec::new());
+        let mut uploaded = Vec::new();
+        let mut all = Vec::new();
         for of in recordings {
             uploaded
                 .extend(self.uploaded(of, None).await?.languages.iter().filter_map(|tag| CaptionLanguage::parse(tag)));
@@ -170,8 +171,10 @@ impl Recordings {
         language: Option<CaptionLanguage>,
     ) -> Result<Transcript, ApiError> {
         let languages = self.languages(listing, &Vec::from_iter(recordings.iter().map(|(_, of)| of))).await?;
-        let (language, segments) = (language.or(languages.first().map(|(first, _)| *first)), &listing.segments);
-        let (mut captions, mut start) = (Vec::new(), 0);
+        let language = language.or(languages.first().map(|(first, _)| *first));
+        let segments = &listing.segments;
+        let mut captions = Vec::new();
+        let mut start = 0;
         for (index, (first, of)) in recordings.iter().enumerate() {
             let Some(language) = language else { break };
             let end = match recordings.get(index + 1) {

@@ -241,7 +241,8 @@ fn listed(segment: &Segment) -> Listed {
 }
 
 fn entry(segment: &Segment, samples: &[cmaf::SampleInfo]) -> Entry {
-    let (start_ms, end_ms) = (segment.start.millis(), segment.end().millis());
+    let start_ms = segment.start.millis();
+    let end_ms = segment.end().millis();
     let fmp4 = Some(Checksums { init: checksum(&segment.init.data), data: checksum(&segment.data), cut: None });
     let keyframe_ms = first_keyframe(segment, samples).map(|dts| (dts.millis() - start_ms).try_into().unwrap_or(0));
     let prefers_ts = segment.init.audio().any(|(_, format)| format.codec == Codec::Mp3);

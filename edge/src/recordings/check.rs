@@ -16,7 +16,8 @@ pub async fn check_recordings(config: &Config) -> anyhow::Result<Vec<String>> {
     let control = connect(config).await?;
     // A row exists before its files do, so reading the store first does not take a new recording for an orphan.
     let mut orphans = store.recordings().await.context("cannot list the store")?;
-    let (mut differences, mut after) = (Vec::new(), None);
+    let mut differences = Vec::new();
+    let mut after = None;
     loop {
         let page = control.recording_inventory(after).await.context("cannot list the recordings")?;
         let Some(last) = page.last() else { break };
@@ -27,7 +28,8 @@ pub async fn check_recordings(config: &Config) -> anyhow::Result<Vec<String>> {
             if !entry.ready {
                 continue;
             }
-            let (listing, stored) = (folder.read(Listing::default()).await?, folder.inventory().await?);
+            let listing = folder.read(Listing::default()).await?;
+            let stored = folder.inventory().await?;
             match (listing.is_complete(), listing.segments.all().filter(|entry| !stored.has_files(entry)).count()) {
                 (true, 0) => {}
                 (true, count) => {

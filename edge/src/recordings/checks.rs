@@ -104,7 +104,8 @@ impl Check {
         if self.session.ended.is_cancelled() {
             self.ended_at.get_or_insert_with(Instant::now);
         }
-        let (session, is_standby) = (self.session.clone(), !self.session.is_on_air());
+        let session = self.session.clone();
+        let is_standby = !self.session.is_on_air();
         let live = cluster.replica.placements(|all| all.get(&self.report.stream).map(|at| (at.session, at.epoch)));
         if let Some((publisher, epoch)) = live
             && publisher == session.id()
@@ -146,7 +147,8 @@ impl Check {
             let is_over = |at: Instant| detector.pending_since().is_none() || at.elapsed() >= LAST_SEGMENT_TIMEOUT;
             if kind == PollKind::Last || self.ended_at.is_some_and(is_over) {
                 detector.finish();
-                (self.report.closed, self.window) = (true, None);
+                self.report.closed = true;
+                self.window = None;
             }
             self.update_report(detector, now);
         });
@@ -165,7 +167,8 @@ impl Check {
         }
         segments.retain(|segment| segment.epoch <= self.last_epoch);
         if let Some(last) = segments.last() {
-            (self.compared, self.report.segment_ms) = (Some(order(last)), Some(last.unix_ms));
+            self.compared = Some(order(last));
+            self.report.segment_ms = Some(last.unix_ms);
             if self.ended_at.is_some() {
                 self.ended_at = Some(Instant::now());
             }
@@ -174,12 +177,13 @@ impl Check {
     }
 
     fn update_report(&mut self, detector: &mut LossDetector, now: Duration) {
-        let (now_ms, report) = (unix_ms(), &mut self.report);
+        let now_ms = unix_ms();
+        let report = &mut self.report;
         let date = |at: Duration| self.opened_ms + u64::try_from(at.as_millis()).unwrap_or(0);
         report.continues = self.session.redundancy.continues.get().copied();
         report.checked_ms = date(detector.pending_since().unwrap_or(now));
-        (report.audio_ms, report.video_ms) =
-            (detector.packaged_at().audio.map(date), detector.packaged_at().video.map(date));
+        report.audio_ms = detector.packaged_at().audio.map(date);
+        report.video_ms = detector.packaged_at().video.map(date);
         report.holes.retain(|hole| !self.saved.contains(hole) || hole.until_ms + HOLE_LIFETIME_MS > now_ms);
         for found in detector.take_holes() {
             let hole = MediaHole {
@@ -236,7 +240,8 @@ impl Checks {
         let is_checked = |session: &Session| {
             session.is_publisher() && session.is_connected() && !session.is_relayed() && !session.ended.is_cancelled()
         };
-        let (publishers, mut checks) = (self.cluster.replica.sessions.filter(is_checked), self.by_session.lock());
+        let publishers = self.cluster.replica.sessions.filter(is_checked);
+        let mut checks = self.by_session.lock();
         for session in publishers {
             checks.entry(session.id()).or_insert_with(|| Check::new(session));
         }

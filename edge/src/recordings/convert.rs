@@ -161,8 +161,10 @@ impl Work {
             frames.retain(|frame| frame.track == TrackId::VIDEO);
             Ok::<_, ApiError>(frames)
         };
-        let ((earlier, next), mut frames) = (neighbours(segments, name), video(name).await?);
-        let (from, frame_rate) = (first_pts(&frames), frame_rate(&frames));
+        let (earlier, next) = neighbours(segments, name);
+        let mut frames = video(name).await?;
+        let from = first_pts(&frames);
+        let frame_rate = frame_rate(&frames);
         // Leading frames refer to the GOP before their keyframe, and an intra refresh is complete only at the next one.
         let start = |frames: &[Frame]| {
             let mut keyframes =

@@ -146,7 +146,8 @@ mod tests {
 
     /// The captured sequences, and whether a loss was noticed.
     fn capture(cursor: &mut Cursor, window: &[Listed]) -> (Vec<u64>, bool) {
-        let (mut sequences, mut loss) = (Vec::new(), false);
+        let mut sequences = Vec::new();
+        let mut loss = false;
         while let Some(index) = cursor.next(window) {
             sequences.push(window[index].sequence);
             loss |= cursor.follows_loss(&window[index]);
@@ -163,12 +164,14 @@ mod tests {
 
     #[test]
     fn a_rollover_gives_each_segment_to_one_recording() {
-        let (window, mut first) = (window(1, 0..14), started(0, 1, 0));
+        let window = window(1, 0..14);
+        let mut first = started(0, 1, 0);
         first.bounds.rollover_ms = Some(11_000);
         capture(&mut first, &window[..1]);
         let cut = window.iter().find(|segment| first.is_cut(segment, 2_000)).unwrap().unix_ms;
         first.bounds.next = Some(proto::RecordingId::from_bytes([1; 16]));
-        (first.stopped_ms, first.ended_epoch) = (Some(cut), Some(1));
+        first.stopped_ms = Some(cut);
+        first.ended_epoch = Some(1);
         assert_eq!(capture(&mut first, &window), (Vec::from_iter(1..10), false));
         let mut second = Cursor::new(cut);
         second.bounds.continues = true;

@@ -93,7 +93,8 @@ struct Prediction {
 }
 
 fn line(name: impl Display, samples: impl IntoIterator<Item = Sample>) -> String {
-    let (mut out, mut predicted) = (Vec::new(), PerTrack::<Prediction>::default());
+    let mut out = Vec::new();
+    let mut predicted = PerTrack::<Prediction>::default();
     for Sample { track, dts, duration, composition_offset, keyframe, size } in samples {
         let fields = [
             (dts != predicted[track].dts).then_some((HAS_DTS, dts.cast_unsigned())),
@@ -134,7 +135,8 @@ impl<'a> Index<'a> {
 }
 
 fn decode(mut input: &[u8]) -> Option<Vec<Sample>> {
-    let (mut samples, mut predicted) = (Vec::new(), PerTrack::<Prediction>::default());
+    let mut samples = Vec::new();
+    let mut predicted = PerTrack::<Prediction>::default();
     while !input.is_empty() {
         let head = read_integer(&mut input)?;
         let track = if head & VIDEO == 0 { TrackKind::Audio } else { TrackKind::Video };
@@ -159,7 +161,8 @@ fn write_integer(out: &mut Vec<u8>, mut value: u64) {
 }
 
 fn read_integer(input: &mut &[u8]) -> Option<u64> {
-    let (mut value, mut shift) = (0, 0);
+    let mut value = 0;
+    let mut shift = 0;
     loop {
         let byte = *input.split_off_first()?;
         value |= u64::from(byte & 0x7F).checked_shl(shift)?;

@@ -182,7 +182,8 @@ impl Lists {
     ) -> Result<Bytes, ApiError> {
         let permit = self.renders.clone().acquire_owned().await;
         let render = move || {
-            let (container, complete) = (Some(listing.segments.container(request.container)), listing.is_complete());
+            let container = Some(listing.segments.container(request.container));
+            let complete = listing.is_complete();
             let options = Options {
                 container,
                 complete,

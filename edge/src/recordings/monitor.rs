@@ -123,9 +123,11 @@ impl Monitor {
         prepare: fn(PathBuf) -> io::Result<()>,
         field: fn(&mut Health) -> &mut Option<Disk>,
     ) {
-        let (mut failing, mut was_full) = (false, false);
+        let mut failing = false;
+        let mut was_full = false;
         loop {
-            let (path, min_free_bytes) = (folder.to_owned(), self.config.min_free_bytes);
+            let path = folder.to_owned();
+            let min_free_bytes = self.config.min_free_bytes;
             let disk =
                 blocking(move || prepare(path.clone()).and_then(|()| measure(&path, min_free_bytes, was_full))).await;
             was_full = disk.as_ref().is_ok_and(|disk| disk.full);
@@ -163,8 +165,8 @@ impl Monitor {
 fn measure(folder: &Path, min_free_bytes: Option<u64>, was_full: bool) -> io::Result<Disk> {
     access(folder, Access::WRITE_OK)?;
     let stats = statvfs(folder)?;
-    let (free_bytes, size) =
-        (stats.f_bavail.saturating_mul(stats.f_frsize), stats.f_blocks.saturating_mul(stats.f_frsize));
+    let free_bytes = stats.f_bavail.saturating_mul(stats.f_frsize);
+    let size = stats.f_blocks.saturating_mul(stats.f_frsize);
     let reserve_bytes = min_free_bytes.unwrap_or(kit::env::default_min_free_bytes(size));
     let margin = if was_full { reserve_bytes / 10 } else { 0 };
     Ok(Disk { free_bytes, reserve_bytes, full: free_bytes < reserve_bytes + margin })

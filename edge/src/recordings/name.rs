@@ -114,7 +114,8 @@ impl FileName {
             ["init", init] => Self::Init(hex(init)?),
             [sequence] => {
                 let sequence: u64 = sequence.parse().ok()?;
-                let (epoch, number) = (sequence >> TS_NUMBER_BITS, sequence % (1 << TS_NUMBER_BITS));
+                let epoch = sequence >> TS_NUMBER_BITS;
+                let number = sequence % (1 << TS_NUMBER_BITS);
                 Self::Segment(SegmentName { epoch, number, fmp4: None })
             }
             [epoch, number, init, data, ref mark @ ..] => {

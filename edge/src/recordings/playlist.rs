@@ -79,18 +79,23 @@ fn header(segments: &Segments, Options { container, complete, form, .. }: Option
 
 pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
     let Options { mut prefix, mut suffix, container, complete, locations, .. } = options;
-    let (is_ts, is_stored) = (container == Some(Container::Ts), container.is_none());
-    let ((mut out, skipped), mut locations) = (header(segments, options), locations.iter().peekable());
-    let (mut map, mut is_map_due) = (String::new(), false);
+    let is_ts = container == Some(Container::Ts);
+    let is_stored = container.is_none();
+    let (mut out, skipped) = header(segments, options);
+    let mut locations = locations.iter().peekable();
+    let mut map = String::new();
+    let mut is_map_due = false;
     let dated = |entry| Some(options.cues?.of(entry, entry.date()?));
     let mut ranges = DateRanges::new(segments.all().filter_map(dated).flatten(), 0);
     for (number, (previous, entry)) in segments.with_previous().enumerate() {
         if let Some(location) = locations.next_if(|location| location.first == entry.name) {
-            (prefix, suffix) = (&location.prefix, &location.suffix);
+            prefix = &location.prefix;
+            suffix = &location.suffix;
         }
         let previous_init = previous.and_then(|previous| previous.name.init());
         if let Some(init) = entry.name.init().filter(|init| !is_ts && previous_init != Some(*init)) {
-            (map, is_map_due) = (format!("#EXT-X-MAP:URI=\"{prefix}{}{suffix}\"\n", FileName::Init(init)), true);
+            map = format!("#EXT-X-MAP:URI=\"{prefix}{}{suffix}\"\n", FileName::Init(init));
+            is_map_due = true;
         }
         if number < skipped {
             continue;
@@ -112,7 +117,8 @@ pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
             out.extend(["#EXT-X-PROGRAM-DATE-TIME:", &date, "\n"]);
         }
         let file = if is_ts { FileName::MpegTs(entry.name) } else { FileName::Segment(entry.name) };
-        let (seconds, ms) = (entry.duration_ms / 1_000, entry.duration_ms % 1_000);
+        let seconds = entry.duration_ms / 1_000;
+        let ms = entry.duration_ms % 1_000;
         out.push_str(&format!("#EXTINF:{seconds}.{ms:03},\n{prefix}{file}{suffix}\n"));
     }
     if complete {
@@ -129,7 +135,10 @@ pub(super) fn render_continuation(segments: &Segments, options: Options<'_>) -> 
 
 /// The segments of a playlist in the store. Unknown lines are skipped.
 pub(super) fn parse(text: &str) -> impl Iterator<Item = Entry> {
-    let (mut duration_ms, mut discontinuity, mut follows_loss, mut details) = (0, false, false, None);
+    let mut duration_ms = 0;
+    let mut discontinuity = false;
+    let mut follows_loss = false;
+    let mut details = None;
     text.lines().filter_map(move |line| {
         if let Some(duration) = line.strip_prefix("#EXTINF:") {
             let (seconds, ms) = duration.trim_end_matches(',').split_once('.').unwrap_or((duration, "0"));
@@ -145,7 +154,9 @@ pub(super) fn parse(text: &str) -> impl Iterator<Item = Entry> {
         }
         let name = SegmentName::parse(line.rsplit('/').next()?)?;
         let entry = Entry { name, duration_ms, discontinuity, follows_loss, details };
-        (discontinuity, follows_loss, details) = (false, false, None);
+        discontinuity = false;
+        follows_loss = false;
+        details = None;
         Some(entry)
     })
 }
@@ -189,7 +200,8 @@ mod tests {
                 let entry = if is_fmp4 { fmp4 } else { legacy };
                 Entry { duration_ms: duration.into(), discontinuity, follows_loss, ..entry(epoch.into(), number.into()) }
             });
-            let (segments, options) = (entries.collect(), Options { prefix: "../", ..Options::default() });
+            let segments = entries.collect();
+            let options = Options { prefix: "../", ..Options::default() };
             let text = render(&segments, options);
             let parsed: Segments = parse(&format!("{text}{junk}\n{DETAILS_COMMENT}{junk}\n#EXTINF:{junk}")).collect();
             prop_assert_eq!(parsed.gaps(), segments.gaps());

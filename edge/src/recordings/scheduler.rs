@@ -95,7 +95,8 @@ impl Scheduler {
 
     /// Records until a drain's handover or `stop`, and uploads until the drain's deadline. What is left then stays in the spool.
     pub(super) async fn run(mut self, on_air: broadcast::Receiver<StreamId>, stop: CancellationToken) {
-        let (shared, checks) = (self.shared.clone(), self.checks.clone());
+        let shared = self.shared.clone();
+        let checks = self.checks.clone();
         let all = async { tokio::join!(shared.monitor.run(&shared.store), checks.run(on_air), self.work()) };
         stop.run_until_cancelled(all).await;
         checks.poll(PollKind::Last);
@@ -156,7 +157,8 @@ impl Scheduler {
     }
 
     async fn adopt_abandoned(&mut self) {
-        let (path, limit) = (self.shared.spool.clone(), BATCHES_MAX.saturating_sub(self.batches.len()));
+        let path = self.shared.spool.clone();
+        let limit = BATCHES_MAX.saturating_sub(self.batches.len());
         // The monitor reports a spool that cannot be used.
         let Ok(spool::Abandoned { batches, unreadable }) = blocking(move || spool::abandoned(&path, limit)).await
         else {
@@ -175,7 +177,8 @@ impl Scheduler {
     }
 
     fn status(&self, intent: Intent) -> RecorderStatus {
-        let (health, leaving) = (self.shared.monitor.health(), intent == Intent::Leave);
+        let health = self.shared.monitor.health();
+        let leaving = intent == Intent::Leave;
         let busy =
             self.recorders.len().saturating_sub(self.deletions).max(self.batches.len().saturating_sub(BATCHES_MAX));
         let unable = leaving || health.problem() == Some(StorageProblem::SpoolUnwritable);
@@ -200,7 +203,8 @@ impl Scheduler {
         let full = status.problem == Some(StorageProblem::DiskFull);
         let wanted = if intent == Intent::Rescue { u64::MAX } else { RECORDINGS_PER_REQUEST };
         let room = if full { 0 } else { status.capacity.min(wanted) };
-        let (mut finished, mut deleted) = (Vec::new(), Vec::new());
+        let mut finished = Vec::new();
+        let mut deleted = Vec::new();
         for outcome in self.outcomes.iter().take(WORK_ENTRIES_MAX) {
             match outcome {
                 Outcome::Finished(recording) => finished.push(*recording),
@@ -214,7 +218,9 @@ impl Scheduler {
     async fn sync(&mut self, intent: Intent) -> bool {
         let status = self.status(intent);
         self.update_metrics(&status);
-        let (reports, checks, spans) = (status.batches.clone(), status.checks.clone(), status.spans.clone());
+        let reports = status.batches.clone();
+        let checks = status.checks.clone();
+        let spans = status.spans.clone();
         let response = self.cluster.control.recordings(&self.request(status, intent)).await;
         let RecordingsResponse { work, discard, wrong_store, checks_saved } = match response {
             Ok(response) => response,

@@ -234,7 +234,8 @@ pub(super) mod tests {
 
     #[test]
     fn the_longer_version_of_a_segment_is_kept() {
-        let (whole, partial) = (fmp4(1, 0), Entry { duration_ms: 400, ..fmp4(1, 0) });
+        let whole = fmp4(1, 0);
+        let partial = Entry { duration_ms: 400, ..fmp4(1, 0) };
         for order in [[whole, partial], [partial, whole]] {
             assert_eq!(Segments::from_iter(order).duration_ms(), 2_000);
         }

@@ -94,7 +94,8 @@ impl Directory {
     pub(super) fn create(spool: &Path, key: &BatchKey) -> io::Result<Self> {
         let name = format!("{}.{}.{}", key.stream, key.recording, key.batch);
         // Other edges must not find it before it is locked.
-        let (hidden, path) = (spool.join(format!(".{name}")), spool.join(name));
+        let hidden = spool.join(format!(".{name}"));
+        let path = spool.join(name);
         DirBuilder::new().recursive(true).mode(0o700).create(&hidden)?;
         let mut lock = File::create(hidden.join(LOCK))?;
         lock.try_lock()?;
@@ -113,7 +114,8 @@ impl Directory {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        let (mut mark, mut entries) = (Vec::new(), Vec::new());
+        let mut mark = Vec::new();
+        let mut entries = Vec::new();
         (&lock).take(LOCK_LEN_MAX).read_to_end(&mut mark)?;
         version::check(&String::from_utf8_lossy(&mark)).map_err(io::Error::other)?;
         for item in fs::read_dir(&path)? {

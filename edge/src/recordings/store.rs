@@ -129,8 +129,8 @@ impl Store {
 
     /// Writes, lists and deletes an object.
     pub(super) async fn probe(&self) -> Result<(), (StorageProblem, StoreError)> {
-        let (path, unavailable) =
-            (Path::from_iter([OWN_FOLDER, "probe"]), |error| (StorageProblem::StoreUnavailable, error));
+        let path = Path::from_iter([OWN_FOLDER, "probe"]);
+        let unavailable = |error| (StorageProblem::StoreUnavailable, error);
         self.put(path.clone(), "probe".into(), PutMode::Overwrite).await.map_err(unavailable)?;
         self.list(OWN_FOLDER.into(), BULK_TIMEOUT).await.map_err(unavailable)?;
         self.remove(vec![path]).await.map_err(|error| (StorageProblem::DeleteDenied, error))

@@ -211,7 +211,9 @@ impl Recordings {
             End::At(_) => (picker.is_full || growing.is_none(), picker.media_ms == 0),
             End::After(_) => (!picker.is_full && growing.is_none(), picker.media_ms == 0 && growing.is_none()),
         };
-        let (mut reader, mut recordings, mut cues) = (None::<Reader>, Vec::new(), Cues::default());
+        let mut reader = None::<Reader>;
+        let mut recordings = Vec::new();
+        let mut cues = Cues::default();
         for picked in picker.picked.chunk_by(|a, b| a.recording == b.recording) {
             let (playable, own_listing) = &visited[picked[0].recording];
             picked.iter().for_each(|picked| cues.copy(&own_listing.cues, picked.entry.name));

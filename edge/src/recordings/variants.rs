@@ -92,7 +92,8 @@ impl Recordings {
             FileName::Segment(name) | FileName::MpegTs(name) => name.init(),
         };
         let Some(checksum) = checksum.filter(|_| variant != Variant::ORIGINAL) else { return reader.file(file).await };
-        let (init, tracks) = (reader.init(checksum).await?, variant.tracks);
+        let init = reader.init(checksum).await?;
+        let tracks = variant.tracks;
         let stored = |name| reader.file(FileName::Segment(name));
         let body = match file {
             _ if tracks.is_empty(&init) => return Err(ApiError::SegmentNotFound),
@@ -137,7 +138,8 @@ async fn offer(
         });
     }
     let inits = read_inits(reader, segments).await?;
-    let (presentation, (container, converts)) = (Presentation::new(&inits), container(segments, &inits, format)?);
+    let presentation = Presentation::new(&inits);
+    let (container, converts) = container(segments, &inits, format)?;
     let has_late_track = inits.first().is_some_and(|first| inits.iter().any(|later| adds_track(first, later)));
     let is_padded = has_late_track && format.preferred.is_some() && tracks != Some(Selection::Stored);
     // A playlist must keep its kind and its URIs when a language is added later.
@@ -158,7 +160,8 @@ async fn offer(
         return Ok(Offer::Media { variant, container, is_padded });
     }
     let (peak, average) = Box::pin(bitrates(reader, segments)).await?;
-    let (audio, attributes) = (presentation.audio_group(tracks, &uri), presentation.attributes(variant));
+    let audio = presentation.audio_group(tracks, &uri);
+    let attributes = presentation.attributes(variant);
     let (text, subtitles) = languages.map(|known| format.caption_request().group(&known, &uri)).unwrap_or_default();
     Ok(Offer::Multivariant(format!(
         "#EXTM3U\n{audio}{text}#EXT-X-STREAM-INF:BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{attributes}{subtitles}\n{}\n",
@@ -183,7 +186,8 @@ async fn bitrates(reader: &Reader, segments: &Segments) -> Result<(u64, u64), Ap
 ///
 /// Converted video takes MPEG-TS, because no init section could describe segments that are yet to be encoded.
 fn container(segments: &Segments, inits: &[Init], format: Format) -> Result<(Container, bool), ApiError> {
-    let (needs_copy, fits) = (inits.iter().any(Init::needs_copy), inits.iter().all(Init::fits_mpegts));
+    let needs_copy = inits.iter().any(Init::needs_copy);
+    let fits = inits.iter().all(Init::fits_mpegts);
     Ok(match (format.video, format.requested) {
         (Some(VideoMode::H264), Some(Container::Fmp4)) if needs_copy => {
             return Err(ApiError::BadRequest("a converted recording is MPEG-TS; leave out format=fmp4".into()));
@@ -198,7 +202,8 @@ fn container(segments: &Segments, inits: &[Init], format: Format) -> Result<(Con
 
 /// Reads the init sections in order of their first use. One that is missing or damaged fails only its own segments.
 async fn read_inits(reader: &Reader, segments: &Segments) -> Result<Vec<Init>, ApiError> {
-    let (mut checksums, mut inits) = (Vec::new(), Vec::new());
+    let mut checksums = Vec::new();
+    let mut inits = Vec::new();
     for checksum in segments.all().filter_map(|entry| entry.name.init()) {
         if checksums.len() < INSPECTED_INITS_MAX && !checksums.contains(&checksum) {
             checksums.push(checksum);

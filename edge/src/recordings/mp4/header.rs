@@ -36,12 +36,14 @@ pub(super) fn header(tracks: &Tracks, written: &TableWriter, blocks: &[TableLeng
         Mvhd { timescale: MOVIE_TIMESCALE, rate: 1.into(), volume: 1.into(), next_track_id: 1, ..Mvhd::default() };
     let mut traks = Pieces::new();
     for (slot, start) in starts {
-        let (mut trak, progress) = (tracks.trak(slot)?.clone(), &written.tracks[slot]);
+        let mut trak = tracks.trak(slot)?.clone();
+        let progress = &written.tracks[slot];
         set_timing(&mut trak, progress, start - origin)?;
         trak.tkhd.track_id = mvhd.next_track_id;
         // Without this, QuickTime plays all languages at once.
         if slot != VIDEO && written.tracks.len() > audio_slot(1) {
-            (trak.tkhd.alternate_group, trak.tkhd.enabled) = (1, slot == audio_slot(0));
+            trak.tkhd.alternate_group = 1;
+            trak.tkhd.enabled = slot == audio_slot(0);
         }
         mvhd.next_track_id += 1;
         mvhd.duration = mvhd.duration.max(trak.tkhd.duration);

@@ -74,7 +74,8 @@ impl Movie {
     /// `None` if a segment has no index, or a change of format needs FFmpeg.
     pub(super) async fn open(reader: &Reader, selection: &Selection) -> Result<Option<Self>, ApiError> {
         let Some(sources) = sources(selection) else { return Ok(None) };
-        let (mut tracks, mut inits) = (Tracks::default(), HashMap::new());
+        let mut tracks = Tracks::default();
+        let mut inits = HashMap::new();
         let too_varied = ApiError::DownloadFailed {
             reason: "its formats do not fit one MP4; use `from` and `to` to download each part",
         };
@@ -128,15 +129,20 @@ impl Movie {
         let blocks: Vec<(usize, Source)> = blocks.filter_map(|block| Some((block.len(), *block.last()?))).collect();
         let read = |(count, last): (usize, Source)| async move { (count, reader.part(last.part, last.name).await) };
         let mut parts = stream::iter(blocks).map(read).buffered(CONCURRENT_INDEX_READS);
-        let (mut writer, mut awaits_keyframe) = (TableWriter::default(), false);
-        let (mut lengths, mut media) = (Vec::<TableLengths>::new(), Vec::with_capacity(self.sources.len()));
+        let mut writer = TableWriter::default();
+        let mut awaits_keyframe = false;
+        let mut lengths = Vec::<TableLengths>::new();
+        let mut media = Vec::with_capacity(self.sources.len());
         while let Some((count, part)) = parts.next().await {
-            let (part, mut rows, sources) = (part?, Rows::default(), media.len()..media.len() + count);
+            let part = part?;
+            let mut rows = Rows::default();
+            let sources = media.len()..media.len() + count;
             let index = Index::new(&part);
             self.blocks.push(Block { sources: sources.clone(), writer: writer.clone() });
             for number in sources {
                 self.sources[number].awaits_keyframe |= awaits_keyframe;
-                let (mut source, offset) = (self.sources[number], writer.offset);
+                let mut source = self.sources[number];
+                let offset = writer.offset;
                 self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
                 (awaits_keyframe, self.sources[number].embedded) = (source.awaits_keyframe, source.embedded);
                 media.push((usize::try_from(writer.offset - offset).map_err(|_| DAMAGED)?, Piece::Segment(number)));
@@ -219,7 +225,8 @@ impl Movie {
         let first = self.pieces.partition_point(|(piece, _)| piece.end <= start);
         let numbers = first..self.pieces.partition_point(|(piece, _)| piece.start < end);
         let read = move |number: usize| {
-            let (movie, reader) = (self.clone(), reader.clone());
+            let movie = self.clone();
+            let reader = reader.clone();
             async move {
                 let (at, piece) = &movie.pieces[number];
                 let bytes = movie.read_piece(&reader, piece).await?;
@@ -246,7 +253,9 @@ impl Movie {
     async fn read_rows(&self, reader: &Reader, block: &Block) -> Result<Rows, ApiError> {
         let last = self.sources[block.sources.end - 1];
         let part = reader.part(last.part, last.name).await?;
-        let (index, mut writer, mut rows) = (Index::new(&part), block.writer.clone(), Rows::default());
+        let index = Index::new(&part);
+        let mut writer = block.writer.clone();
+        let mut rows = Rows::default();
         writer.offset += self.header_len as u64;
         for mut source in self.sources[block.sources.clone()].iter().copied() {
             self.write_rows(&mut source, &index, &mut writer, &mut rows)?;

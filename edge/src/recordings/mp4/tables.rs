@@ -64,8 +64,8 @@ impl TableWriter {
             return;
         }
         self.tracks.resize(self.tracks.len().max(slot + 1), Progress::default());
-        let (track, [durations, offsets, keyframes, chunks, sizes, positions]) =
-            (&mut self.tracks[slot], &mut rows[slot]);
+        let track = &mut self.tracks[slot];
+        let [durations, offsets, keyframes, chunks, sizes, positions] = &mut rows[slot];
         track.chunks = track.chunks.saturating_add(1);
         let count = u32::try_from(samples.len()).unwrap_or(u32::MAX);
         if !chunks.ends_with(&[count, sample_entry]) {

@@ -38,7 +38,8 @@ impl Folder {
         if self.store.folder().is_some() {
             return Ok(None);
         }
-        let (path, options) = (self.child(&name.to_string()), GetOptions { head: true, ..GetOptions::default() });
+        let path = self.child(&name.to_string());
+        let options = GetOptions { head: true, ..GetOptions::default() };
         let head = self.store.call(READ_TIMEOUT, |objects| async move {
             Ok(found(objects.get_opts(&path, options).await)?.map(|object| object.attributes))
         });
@@ -56,7 +57,8 @@ impl Folder {
     pub(super) async fn read_tail(&self, segments: &mut Segments) -> StoreResult<()> {
         let last = segments.all().next_back().map(|entry| entry.name);
         let Some(mut last) = last.filter(|_| self.store.folder().is_none()) else { return Ok(()) };
-        let (prefix, offset) = (self.path.clone(), self.child(&last.to_string()));
+        let prefix = self.path.clone();
+        let offset = self.child(&last.to_string());
         let later = self.store.call(READ_TIMEOUT, |objects| async move {
             objects.list_with_offset(Some(&prefix), &offset).take(2 * UNLISTED_MAX).try_collect::<Vec<_>>().await
         });
