@@ -16,10 +16,13 @@ async fn tested(world: &World) -> EdgeInfo {
 
 #[actix_web::test]
 async fn edge_offers_its_budget_only_if_the_encoder_works() {
-    let (good, bad) = (World::start().await, World::with(1, &[("EDGE_TRANSCODE_ENCODER", "h264_absent")]).await);
-    let (good, bad) = (tested(&good).await, tested(&bad).await);
+    let good = World::start().await;
+    let bad = World::with(1, &[("EDGE_TRANSCODE_ENCODER", "h264_absent")]).await;
+    let good = tested(&good).await;
+    let bad = tested(&bad).await;
     assert!(good.transcoding.is_some() && bad.transcoding.is_none());
-    let (good, bad) = (good.encoder_test.unwrap(), bad.encoder_test.unwrap());
+    let good = good.encoder_test.unwrap();
+    let bad = bad.encoder_test.unwrap();
     assert_eq!((good.encoder.as_str(), good.error), ("libx264", None));
     assert!(bad.error.as_ref().unwrap().contains("Unknown encoder 'h264_absent'"), "{bad:?}");
 }

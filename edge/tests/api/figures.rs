@@ -11,7 +11,8 @@ const MEASUREMENT: Duration = Duration::from_secs(14);
 #[actix_web::test]
 async fn counters_of_alerts_start_at_zero() {
     let folder = std::env::temp_dir().join(format!("keystone-figures-{}", kit::random::letters(12)));
-    let (store, spool) = (format!("file://{}/store", folder.display()), format!("{}/spool", folder.display()));
+    let store = format!("file://{}/store", folder.display());
+    let spool = format!("{}/spool", folder.display());
     std::fs::create_dir_all(folder.join("store")).unwrap();
     let world = World::with(1, &[("RECORDINGS_URL", &store), ("RECORDINGS_SPOOL", &spool)]).await;
     let scrape = world.get(0, "/metrics").await.text().await.unwrap();
@@ -29,8 +30,10 @@ async fn watch(cdn_mode: &str) -> (u64, EdgeInfo, serde_json::Value) {
     until("the stream is live", is_live).await;
     let (playlist, _) = (world.viewer(0, "").await, world.viewer(0, "").await);
     let list = world.reload_until(0, &playlist, |list| !list.uris.is_empty()).await;
-    let (segment, start) = (format!("/live/{}", list.uris[0]), Instant::now());
-    let (mut ticks, mut bytes) = (interval(Duration::from_millis(100)), 0);
+    let segment = format!("/live/{}", list.uris[0]);
+    let start = Instant::now();
+    let mut ticks = interval(Duration::from_millis(100));
+    let mut bytes = 0;
     while ticks.tick().await < start + MEASUREMENT {
         for path in [&playlist, &segment] {
             bytes += world.get(0, path).await.error_for_status().unwrap().bytes().await.unwrap().len() as u64;

@@ -191,7 +191,8 @@ async fn a_failover_while_redis_is_down_is_learnt_from_control_api() {
 async fn a_publisher_who_moved_and_came_back_is_ended_by_control_api() {
     let mut world = World::of_members(1, &[]).await;
     let (publisher, _) = world.publish_new("live").await;
-    let (session, node) = (world.truth.sessions()[0], world.node());
+    let session = world.truth.sessions()[0];
+    let node = world.node();
     world.truth.go_live(&stream("live"), &node.node, &node.run(), 9, session);
     let other = world.add_edge().await;
     let path = publisher.url.split_once("/rtc/").unwrap().1;

@@ -67,10 +67,12 @@ async fn viewers_share_what_the_node_sends_once() {
 #[actix_web::test]
 async fn a_viewer_whose_edge_cannot_pull_from_the_node_gets_every_frame_from_the_publishers_edge() {
     let (mut world, nodes) = World::with_media(1, &[]).await;
-    let (other, tags) = (super::hls_cluster::add_peer(&mut world).await, clip(8, ""));
+    let other = super::hls_cluster::add_peer(&mut world).await;
+    let tags = clip(8, "");
     let is_end_of_sequence = |tag: &Tag| tag.tag_type == kind::VIDEO && tag.body[1] == 2;
     let tags: Vec<_> = tags.into_iter().filter(|tag| !is_end_of_sequence(tag)).collect();
-    let ((first, rest), mut publisher) = (split(&tags, 1_500), world.publish_rtmp().await);
+    let (first, rest) = split(&tags, 1_500);
+    let mut publisher = world.publish_rtmp().await;
     let (missed, rest) = split(rest, 1_900);
     let mut file = Vec::new();
     publisher.send_tags(first).await;
@@ -96,13 +98,16 @@ async fn a_viewer_whose_edge_cannot_pull_from_the_node_gets_every_frame_from_the
 async fn frames_before_the_next_nodes_cached_gop_come_from_the_publishers_edge() {
     let (mut world, nodes) = World::with_media(2, &[]).await;
     world.truth.announce_protocol(Protocol::Rtmp);
-    let (other, tags) = (super::hls_cluster::add_peer(&mut world).await, clip(8, "-bf 0"));
-    let ((first, rest), mut publisher) = (split(&tags, 1_500), world.publish_rtmp().await);
+    let other = super::hls_cluster::add_peer(&mut world).await;
+    let tags = clip(8, "-bf 0");
+    let (first, rest) = split(&tags, 1_500);
+    let mut publisher = world.publish_rtmp().await;
     let ((rest, _), home) = (split(rest, 2_990), usize::from(nodes[0].names().is_empty()));
     publisher.send_tags(first).await;
     let mut viewers = Vec::new();
     for edge in [0, other] {
-        let (mut response, mut file) = (world.get(edge, "/live/cam.flv").await, Vec::new());
+        let mut response = world.get(edge, "/live/cam.flv").await;
+        let mut file = Vec::new();
         read_through(&mut response, first, &mut file).await;
         viewers.push((response, file));
     }

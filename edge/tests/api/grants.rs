@@ -78,7 +78,8 @@ async fn a_lease_ends_with_the_event_and_the_session_with_the_lease() {
     let lease = broker.grant(publish(&world)).await.unwrap().relay().await.unwrap();
     let viewer = broker.grant(wanted(Role::Play, &cam(), None)).await.unwrap().relay().await.unwrap();
     until("both are counted", || async { world.metric("keystone_edge_sessions").await == Some(2) }).await;
-    let (id, stream) = (viewer.session.id(), cam());
+    let id = viewer.session.id();
+    let stream = cam();
     world.truth.tell(&Event::SessionClosed { id, stream, owner: None, reason: EndReason::Kicked });
     assert!(ends(&viewer).await, "a kick ends it");
     assert!(!lease.session.ended.is_cancelled());
@@ -102,7 +103,8 @@ async fn a_lease_ends_with_the_token_that_let_it_in_and_that_of_an_srt_publisher
     world.truth.tell(&Event::TokenRevoked { jti, expires_at: kit::clock::unix() + 60 });
     assert!(ends(&viewer).await);
     assert!(!lease.session.ended.is_cancelled());
-    let (epoch, reason) = (1, EndReason::NodeLost);
+    let epoch = 1;
+    let reason = EndReason::NodeLost;
     world.truth.tell(&Event::StreamEnded { stream: private, epoch, owner: None, reason, reconnect_ms: 0 });
     assert!(ends(&lease).await);
 }

@@ -52,7 +52,8 @@ async fn heartbeats_and_registrations_pass_too() {
 async fn a_control_api_that_is_silent_or_broken_is_passed_over() {
     let hangs = FakeControl::start(Does::Hangs, Does::Hangs).await;
     let broken = FakeControl::start(Does::Says(503, "{}"), Does::HangsUp).await;
-    let (gone, good) = (FakeControl::unavailable().await, FakeControl::good().await);
+    let gone = FakeControl::unavailable().await;
+    let good = FakeControl::good().await;
     let world = world(&[&hangs, &gone, &broken, &good], &[]).await;
     let began = Instant::now();
     assert_eq!(world.code("on_publish", "c1", "?token=t").await, 0);
@@ -78,7 +79,8 @@ async fn a_slow_answer_counts_where_the_edge_could_only_say_no() {
 
 #[actix_web::test]
 async fn with_every_control_api_unavailable_only_a_ticket_is_accepted() {
-    let (one, two) = (FakeControl::unavailable().await, FakeControl::unavailable().await);
+    let one = FakeControl::unavailable().await;
+    let two = FakeControl::unavailable().await;
     let world = world(&[&one, &two], &[]).await;
     let of = |role, session| format!("?kst={}", ticket(role, session, 1, 30));
     for param in ["", "?token=t", "?key=sk_cam_x_y", "?kst=AAAA"] {

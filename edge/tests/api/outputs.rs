@@ -98,7 +98,8 @@ struct Platform {
 impl Platform {
     async fn accept(server: &TcpListener, key: &str) -> Self {
         let (mut socket, _) = timeout(TIMEOUT, server.accept()).await.unwrap().unwrap();
-        let (mut hello, mut response) = ([0; HELLO_LEN], Vec::new());
+        let mut hello = [0; HELLO_LEN];
+        let mut response = Vec::new();
         socket.read_exact(&mut hello).await.unwrap();
         Accept::default().receive(&hello, &[0; NOISE_LEN], &mut response).unwrap();
         socket.write_all(&response).await.unwrap();
@@ -146,7 +147,8 @@ impl Platform {
 
 #[actix_web::test]
 async fn output_uses_the_assigned_stream_id_and_reports_a_later_error() {
-    let (restream, server) = (Restream::start().await, server().await);
+    let restream = Restream::start().await;
+    let server = server().await;
     restream.world.truth.live_on(restream.world.node(), "cam", 1);
     let mut platform = restream.send_to(&server, "secret").await;
     let video = platform.message(kind::VIDEO).await;
@@ -163,7 +165,9 @@ async fn output_uses_the_assigned_stream_id_and_reports_a_later_error() {
 
 #[actix_web::test]
 async fn output_follows_edits_and_is_not_live_without_media() {
-    let (restream, first, second) = (Restream::start().await, server().await, server().await);
+    let restream = Restream::start().await;
+    let first = server().await;
+    let second = server().await;
     let mut old = restream.send_to(&first, "old").await;
     let _edited_key = restream.send_to(&first, "new").await;
     assert_eq!(old.command("deleteStream").await.1.arg(1), Some(&Value::Number(STREAM_ID.into())));
@@ -174,7 +178,8 @@ async fn output_follows_edits_and_is_not_live_without_media() {
 
 #[actix_web::test]
 async fn output_stays_connected_but_is_not_live_during_the_reconnect_window() {
-    let (restream, server) = (Restream::start().await, server().await);
+    let restream = Restream::start().await;
+    let server = server().await;
     let world = &restream.world;
     world.truth.live_on(world.node(), "cam", 1);
     let mut platform = restream.send_to(&server, "secret").await;

@@ -77,7 +77,8 @@ fn seconds(tags: &[Tag]) -> f64 {
 impl World {
     /// Two nodes, and an edge with its store and spool in `folder`.
     async fn with_store(folder: &Folder, settings: &[(&str, &str)]) -> (Self, Vec<FakeRtmp>) {
-        let (url, spool) = (folder.url(), folder.0.join("spool").display().to_string());
+        let url = folder.url();
+        let spool = folder.0.join("spool").display().to_string();
         let defaults =
             [("RECORDINGS_URL", url.as_str()), ("RECORDINGS_SPOOL", &spool), ("RECORDINGS_MIN_FREE_MB", "0")];
         Self::with_media(2, &[&defaults, settings].concat()).await
@@ -85,7 +86,8 @@ impl World {
 
     /// A complete recording of these RTMP publishes.
     async fn recorded(folder: &Folder, settings: &[(&str, &str)], publishes: &[&[Tag]]) -> Self {
-        let ((world, _nodes), mut recorded) = (Self::with_store(folder, settings).await, 0.0);
+        let (world, _nodes) = Self::with_store(folder, settings).await;
+        let mut recorded = 0.0;
         let mut last = None;
         for tags in publishes {
             let mut publisher = world.publish_rtmp().await;
@@ -138,7 +140,8 @@ impl World {
 
 #[actix_web::test]
 async fn every_frame_plays_in_both_containers_as_mp4_and_from_the_store() {
-    let (folder, tags) = (Folder::new(), clip(7, "-bf 0"));
+    let folder = Folder::new();
+    let tags = clip(7, "-bf 0");
     let (world, nodes) = World::with_store(&folder, &[]).await;
     let growing = world.record_from(&nodes[0], &tags).await;
     assert!(growing.text.contains("TYPE:EVENT") && growing.uris[0].ends_with(".m4s"), "{}", growing.text);
@@ -147,7 +150,8 @@ async fn every_frame_plays_in_both_containers_as_mp4_and_from_the_store() {
     assert!(growing.text.contains(date), "{}", growing.text);
 
     world.truth.ended("cam", 1);
-    let (finished, path) = (world.finish().await, format!("/live/cam/{ID}.m3u8"));
+    let finished = world.finish().await;
+    let path = format!("/live/cam/{ID}.m3u8");
     assert!(finished.duration_ms.abs_diff(7_000) < 60 && finished.gaps == 0, "{finished:?}");
     let complete = world.reload_until(0, &path, List::is_ended).await;
     assert!(complete.text.starts_with(&growing.text.replace("EVENT", "VOD")), "{}", complete.text);
@@ -168,11 +172,13 @@ async fn every_frame_plays_in_both_containers_as_mp4_and_from_the_store() {
 
 #[actix_web::test]
 async fn an_unavailable_store_is_reported_and_costs_no_segment() {
-    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let folder = Folder::new();
+    let tags = clip(8, "");
     let (world, nodes) = World::with_store(&folder, &[]).await;
     let (first, rest) = split(&tags, 2_000);
     world.record_from(&nodes[0], first).await;
-    let (here, elsewhere) = (folder.0.join("cam"), folder.0.join("elsewhere"));
+    let here = folder.0.join("cam");
+    let elsewhere = folder.0.join("elsewhere");
     std::fs::rename(&here, &elsewhere).unwrap();
     std::fs::write(&here, "no folder").unwrap();
     nodes[0].feed(rest);
@@ -213,7 +219,8 @@ async fn a_bucket_is_as_good_as_a_folder() {
     let folder = Folder::new();
     std::fs::create_dir_all(folder.0.join("bucket")).unwrap();
     let port = kit::testing::free_port();
-    let (address, keys) = (format!("127.0.0.1:{port}"), "keystone-recordings,secret-of-the-bucket");
+    let address = format!("127.0.0.1:{port}");
+    let keys = "keystone-recordings,secret-of-the-bucket";
     let mut command = std::process::Command::new("rclone");
     command.args(["serve", "s3", "--addr", &address, "--auth-key", keys]).arg(&folder.0);
     let Ok(mut server) = command.stderr(std::process::Stdio::null()).spawn() else {

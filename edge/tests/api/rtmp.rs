@@ -106,7 +106,8 @@ async fn players_share_what_the_node_sends_once() {
 async fn refusals_have_a_readable_reason() {
     let (world, _nodes) = World::with_rtmp(1, &[]).await;
     let publish = |name: &str| {
-        let (at, name) = (world.rtmp(), name.to_owned());
+        let at = world.rtmp();
+        let name = name.to_owned();
         async move { Caller::connect(at, Role::Publish, TC_URL, &name).await }
     };
     let caller = publish("cam").await;
@@ -177,10 +178,12 @@ async fn a_kick_cuts_both_within_a_second_and_says_so() {
     let mut player = Caller::connect(world.rtmp(), Role::Play, TC_URL, "cam").await.accepted();
     let began = Instant::now();
     for id in world.lease_ids(0) {
-        let (stream, reason) = (StreamId::parse("cam").unwrap(), EndReason::Kicked);
+        let stream = StreamId::parse("cam").unwrap();
+        let reason = EndReason::Kicked;
         world.truth.tell(&Event::SessionClosed { id, stream, owner: None, reason });
     }
-    let (of_publisher, of_player) = (publisher.last_words().await, player.last_words().await);
+    let of_publisher = publisher.last_words().await;
+    let of_player = player.last_words().await;
     assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
     let (level, code, words) = of_publisher.last().unwrap();
     assert_eq!((level.as_str(), code.as_str()), ("error", "NetStream.Unpublish.Success"));
@@ -243,7 +246,8 @@ async fn failover_does_not_wait_for_a_probe_once_the_cluster_has_given_up_the_no
     let home = usize::from(nodes[0].names().is_empty());
     // Without a response from any node, a probe lasts until its timeout.
     world.nodes.iter().for_each(FakeSrs::freeze_api);
-    let (probes, failed_at) = (world.nodes[home].asked(), Instant::now());
+    let probes = world.nodes[home].asked();
+    let failed_at = Instant::now();
     nodes[home].kill();
     until("the node is probed", || async { world.nodes[home].asked() > probes }).await;
     let mut members = world.rtmp_members(&nodes);
@@ -285,7 +289,8 @@ async fn a_proxy_that_is_trusted_says_who_the_client_is() {
 #[actix_web::test]
 async fn rtmps_is_the_same_behind_tls() {
     let fixtures = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/tls");
-    let (cert, key) = (format!("{fixtures}/server.pem"), format!("{fixtures}/server.key"));
+    let cert = format!("{fixtures}/server.pem");
+    let key = format!("{fixtures}/server.key");
     let settings =
         [("RTMP_TLS_CERT", cert.as_str()), ("RTMP_TLS_KEY", key.as_str()), ("EDGE_RTMPS_LISTEN", "127.0.0.1:0")];
     let (world, nodes) = World::with_rtmp(1, &settings).await;

@@ -49,14 +49,16 @@ async fn w16_after_delete_everything_is_404() {
 async fn w16_after_delete_every_edge_answers_404_at_once() {
     let mut world = World::start().await;
     let other = world.add_edge().await;
-    let (publisher, viewer) = (world.publish().await, world.play().await);
+    let publisher = world.publish().await;
+    let viewer = world.play().await;
     let elsewhere = |session: &Opened| world.at(other, &session.url[session.url.find("/rtc").unwrap()..]);
     for url in [elsewhere(&publisher), elsewhere(&viewer)] {
         until("the other edge knows it", || async { status(&world, &url).await == 204 }).await;
     }
     world.truth.late_ends();
     // Deleted where it was opened, and where it was not.
-    let (there, here) = (elsewhere(&publisher), viewer.url.clone());
+    let there = elsewhere(&publisher);
+    let here = viewer.url.clone();
     assert_eq!(delete(&world, &publisher.url).await.status(), 200);
     assert_eq!(delete(&world, &elsewhere(&viewer)).await.status(), 200);
     for (url, etag) in [(there, &publisher.etag), (here, &viewer.etag)] {

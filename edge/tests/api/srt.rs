@@ -83,7 +83,8 @@ async fn a_publisher_reaches_its_node_with_a_ticket_in_place_of_its_key() {
     let (_, socket, stream_id, _) = &seen.conclusions[0];
     assert_eq!(*socket, open.caller.id, "socket ids are end to end");
     let ticket = stream_id.strip_prefix("#!::r=live/cam,m=publish,kst=").unwrap();
-    let (node, service) = (&srt.world.node().node, &srt.world.node().run());
+    let node = &srt.world.node().node;
+    let service = &srt.world.node().run();
     let keyring = srt.world.truth.keyring();
     let ticket = Ticket::open(ticket, keyring, Scope { node, service, stream: &cam() }).unwrap();
     assert_eq!((ticket.role, ticket.protocol), (Role::Publish, Protocol::Srt));
@@ -140,7 +141,8 @@ async fn only_viewers_of_a_relayed_publisher_are_relayed() {
     assert_eq!(viewer.media().await, b"seen");
 
     let other = srt.world.truth.add_stream("other", Visibility::Public);
-    let (node, service) = (srt.world.node().node.clone(), srt.world.node().run());
+    let node = srt.world.node().node.clone();
+    let service = srt.world.node().run();
     srt.world.truth.go_live(&other, &node, &service, 1, proto::SessionId::from_bytes([9; 16]));
     assert_eq!(srt.refused("live/other").await, 11, "the edge serves it, and has no passphrase");
 }
@@ -187,7 +189,8 @@ async fn an_event_ends_both_sides_at_once() {
     let seen = srt.nodes[0].seen();
     let session = |index: usize| {
         let text = seen.conclusions[index].2.rsplit('=').next().unwrap().to_owned();
-        let (node, service) = (&srt.world.node().node, &srt.world.node().run());
+        let node = &srt.world.node().node;
+        let service = &srt.world.node().run();
         Ticket::open(&text, srt.world.truth.keyring(), Scope { node, service, stream: &cam() }).unwrap().session
     };
     let reason = EndReason::Kicked;
@@ -232,7 +235,8 @@ async fn a_node_that_does_not_answer_is_followed_by_the_next() {
     let mut members = srt.world.members();
     let gone = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     for (member, address) in members.iter_mut().zip([gone, srt.nodes[1].address]) {
-        (member.at.srt, member.at.srt_encrypted) = (Some(address.to_string()), true);
+        member.at.srt = Some(address.to_string());
+        member.at.srt_encrypted = true;
     }
     srt.world.truth.members(&members);
     until("known", || async { srt.world.metric("keystone_edge_membership_version").await == Some(3) }).await;

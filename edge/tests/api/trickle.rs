@@ -41,7 +41,8 @@ async fn w25_a_restart_is_422() {
 async fn w26_tags_are_strong_quoted_and_unique() {
     let world = World::start().await;
     let publisher = world.publish().await;
-    let (first, second) = (world.play().await, world.play().await);
+    let first = world.play().await;
+    let second = world.play().await;
     let tags = [publisher.etag, first.etag, second.etag];
     for tag in &tags {
         assert!(tag.len() > 2 && tag.starts_with('"') && tag.ends_with('"'), "{tag}");

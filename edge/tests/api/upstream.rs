@@ -148,7 +148,8 @@ async fn another_node_takes_it_when_the_first_hangs_up() {
 #[actix_web::test]
 async fn without_redis_plain_tokens_pass_by_signature_and_sessions_can_be_ended() {
     let mut world = World::start().await;
-    let (first, second) = (world.token("cam", Role::Publish), world.token("other", Role::Publish));
+    let first = world.token("cam", Role::Publish);
+    let second = world.token("other", Role::Publish);
     world.truth.add_stream("other", Visibility::Public);
     let session = Opened::of(world.post("/rtc/v1/whip/cam", &first, fixture("pub.sdp")).await).await;
     world.redis.kill();

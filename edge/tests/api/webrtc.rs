@@ -99,7 +99,8 @@ async fn only_a_signed_check_is_answered() {
 #[actix_web::test]
 async fn a_client_that_roams_is_followed() {
     let (world, opened) = published().await;
-    let (wifi, mobile) = (Client::of(&opened).await, Client::of(&opened).await);
+    let wifi = Client::of(&opened).await;
+    let mobile = Client::of(&opened).await;
     wifi.check(1, true).await;
     wifi.answered(1).await;
     // A check alone moves nothing, and is answered where it came from.
@@ -116,7 +117,8 @@ async fn a_client_that_roams_is_followed() {
 async fn another_edge_goes_on_with_a_session_whose_answer_this_one_gave() {
     let mut world = World::start().await;
     let other = world.add_edge().await;
-    let (publisher, viewer) = (world.publish().await, world.play().await);
+    let publisher = world.publish().await;
+    let viewer = world.play().await;
     let to = world.webrtc[other];
     for opened in [publisher, viewer] {
         let client = Client { to, ..Client::of(&opened).await };

@@ -198,7 +198,8 @@ async fn w44_turn_servers_are_named_with_credentials_of_the_session() {
     let secret = "sixteen bytes or more";
     let world = World::with(1, &[("TURN_URLS", "turns:relay.example:443"), ("TURN_SECRET", secret)]).await;
     let response = world.whip("pub.sdp").await;
-    let (link, session) = (header(&response, "link").to_owned(), header(&response, "x-keystone-session").to_owned());
+    let link = header(&response, "link").to_owned();
+    let session = header(&response, "x-keystone-session").to_owned();
     let issued =
         |now| proto::turn::Credentials::new(secret, &session, now).link(&"turns:relay.example:443".parse().unwrap());
     assert!((0..10).any(|age| issued(kit::clock::unix() - age) == link), "{link}");
@@ -269,7 +270,8 @@ async fn w55_a_second_publisher_is_409_and_never_hangs() {
 #[actix_web::test]
 async fn a_publisher_that_names_its_own_session_replaces_that_and_no_other() {
     let world = World::start().await;
-    let (first, elsewhere) = (world.publish().await, world.publish_new("other").await.0);
+    let first = world.publish().await;
+    let elsewhere = world.publish_new("other").await.0;
     let viewer = world.play().await;
     let naming = async |url: &str| {
         let request = world.request(Method::POST, &world.url("/rtc/v1/whip/cam")).header("Content-Type", SDP);

@@ -99,7 +99,8 @@ impl FakeControl {
 
     pub(crate) fn does(&self, hooks: Does, journal: Does) {
         let mut state = self.state.lock().unwrap();
-        (state.hooks, state.journal) = (hooks, journal);
+        state.hooks = hooks;
+        state.journal = journal;
     }
 
     pub(crate) fn comes_back(&self) {
@@ -171,7 +172,8 @@ pub(crate) fn ticket_by(protocol: Protocol, role: Role, session: [u8; 16], epoch
         edge: EdgeId::parse("edge-other").unwrap(),
         credential: None,
     };
-    let (node, service) = (NodeId::parse("n0").unwrap(), ServiceId::parse("9j51a805").unwrap());
+    let node = NodeId::parse("n0").unwrap();
+    let service = ServiceId::parse("9j51a805").unwrap();
     ticket.seal(&keyring().current, Scope { node: &node, service: &service, stream: &cam() })
 }
 

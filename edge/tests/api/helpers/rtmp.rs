@@ -94,7 +94,8 @@ struct Host {
 impl FakeRtmp {
     pub(crate) async fn start(node: NodeId, service: ServiceId, truth: Arc<Truth>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (address, state) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(State::default())));
+        let address = listener.local_addr().unwrap();
+        let state = Arc::new(Mutex::new(State::default()));
         let host = Host { node, service, truth, state: state.clone() };
         let killed = CancellationToken::new();
         let alive = killed.clone();
@@ -189,7 +190,9 @@ impl Host {
     async fn talk(&self, stream: &mut TcpStream, client: &str) -> std::io::Result<()> {
         let manner = self.state.lock().unwrap().manner;
         let mut server = Server::new(Box::new([5; NOISE_LEN]));
-        let (mut read, mut out, mut all) = (Vec::new(), Vec::new(), Vec::new());
+        let mut read = Vec::new();
+        let mut out = Vec::new();
+        let mut all = Vec::new();
         let ask = loop {
             let (used, progress) = server.receive(&read, &mut out).map_err(std::io::Error::other)?;
             read.drain(..used);
@@ -312,7 +315,9 @@ impl Host {
     /// Frames for ever, as fast as they are taken.
     async fn play(&self, stream: &mut TcpStream, mut server: Server, mut read: Vec<u8>) -> std::io::Result<()> {
         let (decoder, _) = server.lend().map_err(std::io::Error::other)?;
-        let (mut reader, mut encoder, mut out) = (Reader::of(decoder, MESSAGE_LEN_MAX), Encoder::default(), Vec::new());
+        let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
+        let mut encoder = Encoder::default();
+        let mut out = Vec::new();
         encoder.set_chunk_size(session::CHUNK_SIZE);
         let mut stamp = 0;
         loop {
@@ -344,7 +349,9 @@ impl Host {
 
 /// The stream's name in every command that has it, out of all that a client sent.
 fn names_in(bytes: &[u8], stream: &str) -> Vec<String> {
-    let (mut reader, mut rest, mut names) = (Reader::new(MESSAGE_LEN_MAX), &bytes[1 + 2 * BLOCK_LEN..], Vec::new());
+    let mut reader = Reader::new(MESSAGE_LEN_MAX);
+    let mut rest = &bytes[1 + 2 * BLOCK_LEN..];
+    let mut names = Vec::new();
     while let (used, Some(message)) = reader.next(rest).unwrap() {
         rest = &rest[used..];
         let Ok(command) = message::Command::read(message.header.kind, &message.payload) else { continue };

@@ -72,7 +72,8 @@ impl FakeSrs {
 
     pub(crate) async fn start(node: &str, truth: Arc<Truth>) -> Self {
         let state = Arc::new(Mutex::new(State::default()));
-        let (node, service) = (NodeId::parse(node).unwrap(), ServiceId::parse("9j51a805").unwrap());
+        let node = NodeId::parse(node).unwrap();
+        let service = ServiceId::parse("9j51a805").unwrap();
         let inner = Node { node: node.clone(), service: service.clone(), state: state.clone(), truth: truth.clone() };
         let any = "127.0.0.1:0".parse().unwrap();
         let (address, listening) = wire::serve_at(any, move |request| inner.handle(request)).await;
@@ -82,7 +83,8 @@ impl FakeSrs {
 
     /// As `SRS_UPSTREAM` names it.
     pub(crate) fn upstream(&self) -> String {
-        let (api, rtc) = (self.address, self.rtc.local_addr().unwrap().port());
+        let api = self.address;
+        let rtc = self.rtc.local_addr().unwrap().port();
         format!("http://{api}?id={}&http={}&rtc={rtc}", self.node, api.port())
     }
 
@@ -221,7 +223,8 @@ impl Node {
         let local = super::sdp::value(&sdp, "a=ice-ufrag:").unwrap_or_default().to_owned();
         let mut state = self.state.lock().unwrap();
         state.drawn += 1;
-        let (client_id, token) = (format!("cl{:06}", state.drawn), format!("tok{:06}", state.drawn));
+        let client_id = format!("cl{:06}", state.drawn);
+        let token = format!("tok{:06}", state.drawn);
         let ticket = request.param("kst").unwrap_or_default();
         let hook = Hook {
             node: &self.node,

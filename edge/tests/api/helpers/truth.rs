@@ -217,8 +217,8 @@ impl Truth {
     /// Tells of an edge's own sessions and writes them as control-api does: a session that is there was told of.
     fn carried(&self, asked: &SessionsRequest) {
         const TELL: &str = "for _, event in ipairs(ARGV) do redis.call('PUBLISH', KEYS[1], event) end";
-        let (mut tell, mut write) =
-            (["EVAL", TELL, "1", keys::EVENTS].map(str::to_owned).to_vec(), vec!["MSET".to_owned()]);
+        let mut tell = ["EVAL", TELL, "1", keys::EVENTS].map(str::to_owned).to_vec();
+        let mut write = vec!["MSET".to_owned()];
         for one in &asked.opened {
             let session = json!({"id": one.id, "stream": one.stream, "role": "play", "protocol": one.protocol, "node": one.node,
                 "service": one.service, "client_id": one.id.to_string(), "edge": asked.edge, "epoch": one.epoch,
@@ -362,7 +362,8 @@ impl Truth {
         if open_bearer(bearer, &self.keyring, kit::clock::unix()).is_err() {
             return problem(401, "bearer");
         }
-        let (path, last) = (request.path.as_str(), request.path.rsplit('/').next().unwrap_or_default());
+        let path = request.path.as_str();
+        let last = request.path.rsplit('/').next().unwrap_or_default();
         match path.rsplit_once('/').map(|(head, _)| head) {
             _ if path.starts_with("/internal/v1/nodes/") => {
                 let node = last.strip_suffix(":report").unwrap().to_owned();

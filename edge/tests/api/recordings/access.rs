@@ -112,7 +112,8 @@ async fn every_media_url_follows_every_change_of_access() {
     if !has_ffmpeg("every_media_url_follows_every_change_of_access") {
         return;
     }
-    let (clip, tags) = ([encode(1, "")], live::clip(8, ""));
+    let clip = [encode(1, "")];
+    let tags = live::clip(8, "");
     for row in &EXPECTED[1..] {
         let folder = Folder::new();
         let (world, nodes) = World::with_store(&folder, &[("EDGE_RATE_LIMIT", "off")]).await;
@@ -147,14 +148,16 @@ async fn only_sessions_that_the_owner_can_see_outlast_their_token() {
     let world = World::with_segments(1, &[]).await;
     world.truth.add_stream("cam", Visibility::Private);
     world.viewer(0, &format!("?token={}", world.token("cam", Role::Play))).await;
-    let (mut sessions, expiry) = (Vec::new(), kit::clock::unix() + 3);
+    let mut sessions = Vec::new();
+    let expiry = kit::clock::unix() + 3;
     for jti in [TOKEN, preview()] {
         let token = world.token_with("cam", Role::Play, |claims| (claims.jti, claims.exp) = (jti, expiry));
         let flv = world.get(0, &format!("/live/cam.flv?token={token}")).await.error_for_status().unwrap();
         sessions.push((world.viewer(0, &format!("?token={token}")).await, flv));
     }
     // A value whose session nobody reports, such as a playback value of 0.2.0.
-    let (session, edge) = (SessionId::from_bytes([3; 16]), "gone".parse().unwrap());
+    let session = SessionId::from_bytes([3; 16]);
+    let edge = "gone".parse().unwrap();
     let value = Viewer {
         session,
         token: Some(TOKEN),
@@ -167,7 +170,8 @@ async fn only_sessions_that_the_owner_can_see_outlast_their_token() {
     let unreported =
         format!("/live/cam.fmp4.m3u8?v={}", value.seal(&world.truth.keyring().current, &"cam".parse().unwrap()));
     assert_eq!(world.get(0, &unreported).await.status(), 200);
-    let ((preview_hls, preview_flv), (viewer_hls, _viewer_flv)) = (sessions.remove(1), sessions.remove(0));
+    let (preview_hls, preview_flv) = sessions.remove(1);
+    let (viewer_hls, _viewer_flv) = sessions.remove(0);
     for path in [preview_hls, unreported] {
         until("it is refused", || async {
             assert_eq!(world.get(0, &viewer_hls).await.status(), 200);

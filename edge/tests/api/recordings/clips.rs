@@ -78,7 +78,8 @@ impl Folder {
     /// Stores a complete recording of `cam` with the segments of one or more publishes.
     pub(super) fn store(&self, world: &World, publishes: &[Vec<Vec<u8>>]) -> RecordingId {
         let id = RecordingId::from_bytes(kit::random::bytes());
-        let (path, mut index) = (self.0.join(format!("cam/{id}")), "#EXTM3U\n".to_owned());
+        let path = self.0.join(format!("cam/{id}"));
+        let mut index = "#EXTM3U\n".to_owned();
         fs::create_dir_all(&path).unwrap();
         for (epoch, segments) in publishes.iter().enumerate() {
             for (number, segment) in segments.iter().enumerate() {

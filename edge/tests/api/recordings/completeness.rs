@@ -50,8 +50,8 @@ async fn a_standby_is_not_reported() {
     let folder = Folder::new();
     let (world, _nodes) = World::with_store(&folder, &[]).await;
     let _primary = world.publish_rtmp().await;
-    let (primary, checked) =
-        (world.lease_ids(0), || world.truth.recordings(|all| Vec::from_iter(all.checks.keys().copied())));
+    let primary = world.lease_ids(0);
+    let checked = || world.truth.recordings(|all| Vec::from_iter(all.checks.keys().copied()));
     // Reports and polls are periodic, so each standby meets another phase of them.
     for _ in 0..10 {
         while_sending(&mut backup(&world).await, standby_is(&world, StandbyState::Ready)).await;
@@ -63,10 +63,13 @@ async fn a_standby_is_not_reported() {
 
 #[actix_web::test]
 async fn a_twin_whose_claim_has_a_later_epoch_than_its_first_segment_has_no_holes() {
-    let (folder, tags) = (Folder::new(), clip(40, "-an -g 100"));
+    let folder = Folder::new();
+    let tags = clip(40, "-an -g 100");
     let (world, _nodes) = World::with_store(&folder, &[]).await;
     let mut primary = world.publish_rtmp().await;
-    let (replaces, mut twin, mut tags) = (world.lease_ids(0).pop(), backup(&world).await, tags.iter());
+    let replaces = world.lease_ids(0).pop();
+    let mut twin = backup(&world).await;
+    let mut tags = tags.iter();
     world.truth.skip_epoch("cam");
     let check = || world.truth.recordings(|all| all.checks.values().find(|it| Some(it.session) != replaces).cloned());
     let mut pace = tokio::time::interval(Duration::from_millis(50));
@@ -102,9 +105,11 @@ async fn video_that_no_segment_has_is_reported() {
 #[actix_web::test]
 async fn an_edge_that_stops_saves_every_frame_also_before_it_has_the_lease() {
     for has_lease in [true, false] {
-        let (folder, tags) = (Folder::new(), clip(5, ""));
+        let folder = Folder::new();
+        let tags = clip(5, "");
         let (mut world, nodes) = World::with_store(&folder, &[]).await;
-        let (mut publisher, (first, rest)) = (world.publish_rtmp().await, split(&tags, 3_000));
+        let mut publisher = world.publish_rtmp().await;
+        let (first, rest) = split(&tags, 3_000);
         publisher.send_tags(first).await;
         if has_lease {
             world.truth.record(ID, "cam", RecordingTask::Record);
@@ -133,7 +138,8 @@ async fn an_edge_that_stops_saves_every_frame_also_before_it_has_the_lease() {
 
 #[actix_web::test]
 async fn a_drain_waits_for_the_spool_and_shows_it() {
-    let (folder, tags) = (Folder::new(), clip(6, "-an"));
+    let folder = Folder::new();
+    let tags = clip(6, "-an");
     let (world, nodes) = World::with_store(&folder, &[("EDGE_DRAIN_DEADLINE_SECONDS", "600")]).await;
     fs::write(folder.0.join("cam"), "no folder").unwrap();
     nodes[0].feed(&tags);

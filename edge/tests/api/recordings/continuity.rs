@@ -10,7 +10,8 @@ use proto::internal::{EndedPublish, RecordingTask};
 
 #[actix_web::test]
 async fn a_failover_repeats_no_frame_and_is_no_discontinuity() {
-    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let folder = Folder::new();
+    let tags = clip(8, "");
     let (world, nodes) = World::with_store(&folder, &[]).await;
     world.record_from(&nodes[0], split(&tags, 5_000).0).await;
     nodes[1].feed(&[&tags[..2], split(&tags, 4_000).1].concat());
@@ -23,7 +24,8 @@ async fn a_failover_repeats_no_frame_and_is_no_discontinuity() {
 
 #[actix_web::test]
 async fn another_edge_continues_without_a_gap_or_a_repeat() {
-    let (folder, tags) = (Folder::new(), clip(8, "-g 70"));
+    let folder = Folder::new();
+    let tags = clip(8, "-g 70");
     let (mut world, nodes) = World::with_store(&folder, &[]).await;
     let (first, rest) = split(&tags, 4_000);
     world.record_from(&nodes[0], first).await;
@@ -67,7 +69,8 @@ async fn a_broadcast_that_ends_before_the_lease_is_recorded_whole_and_without_it
     let folder = Folder::new();
     let (world, _nodes) = World::with_store(&folder, &[]).await;
     let current = || world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
-    let (clips, mut last) = ([clip(4, "-s 32x32"), clip(5, "")], None);
+    let clips = [clip(4, "-s 32x32"), clip(5, "")];
+    let mut last = None;
     for tags in &clips {
         let mut publisher = world.publish_rtmp().await;
         publisher.send_tags(tags).await;

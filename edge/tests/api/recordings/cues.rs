@@ -93,7 +93,8 @@ impl World {
 
 #[actix_web::test]
 async fn threefive_reads_the_markers_of_live_and_recorded_playlists() {
-    let (folder, [start, end]) = (Folder::new(), ["out", "in"].map(|kind| threefive(WRITE_MARKER, kind)));
+    let folder = Folder::new();
+    let [start, end] = ["out", "in"].map(|kind| threefive(WRITE_MARKER, kind));
     let (world, _nodes) =
         broadcast(&folder, &[], &[(500, CueKind::Scte35, &start), (1_500, CueKind::Scte35, &end)]).await;
     let live = List::of(world.get(0, &world.viewer(0, "").await).await).await;
@@ -107,7 +108,9 @@ async fn threefive_reads_the_markers_of_live_and_recorded_playlists() {
 
 #[actix_web::test]
 async fn captions_play_live_at_any_edge_and_are_listed_without_the_recorded_media() {
-    let (folder, playlist, texts) = (Folder::new(), format!("{ID}.m3u8"), ["Is this on?", "<i>Q&A"]);
+    let folder = Folder::new();
+    let playlist = format!("{ID}.m3u8");
+    let texts = ["Is this on?", "<i>Q&A"];
     let (mut world, _nodes) = broadcast(&folder, &[], &CAPTIONS).await;
     let other = add_peer(&mut world).await;
     assert_eq!(world.subtitles(other, "/live/", "cam.m3u8").await.0, texts);
@@ -135,7 +138,9 @@ async fn captions_play_live_at_any_edge_and_are_listed_without_the_recorded_medi
 
 #[actix_web::test]
 async fn captions_follow_rights_trims_rollovers_and_uploads() {
-    let (folder, now_ms, open) = (Folder::new(), kit::clock::unix_ms(), RecordingAccess::default());
+    let folder = Folder::new();
+    let now_ms = kit::clock::unix_ms();
+    let open = RecordingAccess::default();
     let (world, _nodes) = broadcast(&folder, &[], &CAPTIONS).await;
     world.truth.ended("cam", 1);
     world.finish().await;
@@ -158,8 +163,8 @@ async fn captions_follow_rights_trims_rollovers_and_uploads() {
     assert_eq!(world.transcript(&format!("{corrected}/captions.json")).await, ["3000-4000 corrected"]);
     assert_eq!(world.subtitles(0, "/live/cam/", &format!("{corrected}.m3u8?captions=all")).await.0, ["corrected"]);
 
-    let (private, token) =
-        (copy(RecordingAccess { private: true, ..open }), world.token_with("cam", Role::Play, |_| {}));
+    let private = copy(RecordingAccess { private: true, ..open });
+    let token = world.token_with("cam", Role::Play, |_| {});
     let (_, first) = world.subtitles(0, "/live/cam/", &format!("{private}.m3u8?captions=all&token={token}")).await;
     let segment = first.rsplit(['/', '?']).nth(1).unwrap();
     for file in [segment, "captions.json", "captions.vtt"] {
@@ -195,7 +200,8 @@ async fn a_cut_within_a_segment_removes_the_cues_outside_it() {
 
 #[actix_web::test]
 async fn a_growing_recording_in_a_bucket_lists_its_newest_caption() {
-    let (folder, bucket) = (Folder::new(), Bucket::start().await);
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
     let (world, _nodes) = broadcast(&folder, &bucket.settings(), &[(7_500, CueKind::Caption, b"Goodbye")]).await;
     let file = format!("{ID}/captions.json");
     until("it is listed", || async { world.transcript(&file).await == ["7500-8000 Goodbye"] }).await;

@@ -64,7 +64,8 @@ async fn a_new_edge_completes_it(mut world: World, bucket: &Bucket, folder: &Fol
 
 #[actix_web::test]
 async fn a_recording_survives_a_hanging_store_and_a_restart() {
-    let (folder, bucket) = (Folder::new(), Bucket::start().await);
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
     let (world, nodes) = World::with_store(&folder, &bucket.settings()).await;
     broadcast_while_the_store_hangs(&world, &nodes[0], &bucket).await;
     stop_edge(&world).await;
@@ -73,7 +74,8 @@ async fn a_recording_survives_a_hanging_store_and_a_restart() {
 
 #[actix_web::test]
 async fn a_recording_survives_a_hanging_store_and_a_killed_edge() {
-    let (folder, bucket) = (Folder::new(), Bucket::start().await);
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
     let (world, nodes) = World::with_store(&folder, &bucket.settings()).await;
     stop_edge(&world).await;
     let mut edge = edge_program(&world).spawn().unwrap();
@@ -86,7 +88,8 @@ async fn a_recording_survives_a_hanging_store_and_a_killed_edge() {
 
 #[actix_web::test]
 async fn the_spool_of_a_deleted_recording_is_not_uploaded() {
-    let (folder, bucket) = (Folder::new(), Bucket::start().await);
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
     let (mut world, nodes) = World::with_store(&folder, &bucket.settings()).await;
     broadcast_while_the_store_hangs(&world, &nodes[0], &bucket).await;
     stop_edge(&world).await;
@@ -99,7 +102,8 @@ async fn the_spool_of_a_deleted_recording_is_not_uploaded() {
 
 #[actix_web::test]
 async fn a_bucket_that_refuses_deletes_gets_a_complete_recording_with_content_types() {
-    let (folder, bucket) = (Folder::new(), Bucket::start().await);
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
     bucket.state().refuses_deletes = true;
     let world = World::recorded(&folder, &bucket.settings(), &[&clip(2, "")]).await;
     assert_eq!(world.metric("keystone_edge_recording_storage_problem{problem=\"delete_denied\"}").await, Some(1));
@@ -136,7 +140,8 @@ async fn only_edges_that_share_a_store_report_the_same_marker() {
         until("it is reported", || async { reported().is_some() }).await;
         reported()
     };
-    let (shared, separate) = (Folder::new(), Folder::new());
+    let shared = Folder::new();
+    let separate = Folder::new();
     let first = marker(&shared).await;
     assert_eq!(marker(&shared).await, first);
     assert_ne!(marker(&separate).await, first);
@@ -165,7 +170,9 @@ async fn check_recordings_lists_the_differences_between_store_and_database() {
 
 /// Records 39 segments, kills the edge, destroys its spool, and has another edge complete the recording. Returns the PUT requests per segment.
 async fn puts_with_a_crash(drops_metadata: bool) -> f64 {
-    let (folder, bucket, tags) = (Folder::new(), Bucket::start().await, clip(40, "-an -bf 0 -g 10"));
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
+    let tags = clip(40, "-an -bf 0 -g 10");
     bucket.state().drops_metadata = drops_metadata;
     let (mut world, nodes) = World::with_store(&folder, &bucket.settings()).await;
     stop_edge(&world).await;

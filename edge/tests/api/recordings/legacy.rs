@@ -38,8 +38,10 @@ async fn an_mp4_has_exactly_the_tracks_with_media() {
     if !has_ffmpeg("an_mp4_has_exactly_the_tracks_with_media") {
         return;
     }
-    let (both, mp3) = (encode(6, ""), encode(2, "-c:a libmp3lame -ar 11025"));
-    let (video, audio) = (without(AUDIO_PID, &both), without(VIDEO_PID, &both));
+    let both = encode(6, "");
+    let mp3 = encode(2, "-c:a libmp3lame -ar 11025");
+    let video = without(AUDIO_PID, &both);
+    let audio = without(VIDEO_PID, &both);
     check(vec![
         ("both", vec![both.clone()], 120, &[("h264", 12.0), ("aac", 12.0)]),
         ("video only", vec![video.clone()], 120, &[("h264", 12.0)]),
@@ -59,9 +61,12 @@ async fn an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps() {
     if !has_ffmpeg("an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps") {
         return;
     }
-    let (long, early, late) = (encode(10, ""), encode(2, ""), encode(2, "-output_ts_offset 3600"));
+    let long = encode(10, "");
+    let early = encode(2, "");
+    let late = encode(2, "-output_ts_offset 3600");
     let paused = |pid| vec![[&long[..1], &without(pid, &long[1..8]), &long[8..]].concat()];
-    let (twenty, eight) = ([("h264", 20.0), ("aac", 20.0)], [("h264", 8.0), ("aac", 8.0)]);
+    let twenty = [("h264", 20.0), ("aac", 20.0)];
+    let eight = [("h264", 8.0), ("aac", 8.0)];
     check(vec![
         ("video pauses", paused(VIDEO_PID), 60, &twenty),
         ("audio pauses", paused(AUDIO_PID), 200, &twenty),
@@ -90,7 +95,8 @@ async fn an_incomplete_download_never_looks_whole() {
     if !has_ffmpeg("an_incomplete_download_never_looks_whole") {
         return;
     }
-    let (folder, mut segments) = (Folder::new(), encode(20, ""));
+    let folder = Folder::new();
+    let mut segments = encode(20, "");
     let (world, _) = World::with_store(&folder, &[]).await;
     let missing = folder.store(&world, std::slice::from_ref(&segments));
     fs::remove_file(folder.0.join(format!("cam/{missing}/0000000000000018.ts"))).unwrap();
@@ -110,7 +116,8 @@ async fn an_incomplete_download_never_looks_whole() {
 
 #[actix_web::test]
 async fn clips_and_thumbnails_go_back_to_a_segment_with_a_keyframe() {
-    let (folder, segments) = (Folder::new(), encode(7, "-g 60 -bf 0"));
+    let folder = Folder::new();
+    let segments = encode(7, "-g 60 -bf 0");
     let (world, _) = World::with_store(&folder, &[]).await;
     let id = folder.store(&world, &[segments[1..].to_vec()]);
     let source = Decoded::from_bytes(&segments.concat()).video();
@@ -121,7 +128,9 @@ async fn clips_and_thumbnails_go_back_to_a_segment_with_a_keyframe() {
 
 #[actix_web::test]
 async fn an_old_edges_recording_and_spool_are_continued_and_completed() {
-    let (folder, old, tags) = (Folder::new(), encode(2, "-bf 0"), clip(2, "-bf 0 -vf negate"));
+    let folder = Folder::new();
+    let old = encode(2, "-bf 0");
+    let tags = clip(2, "-bf 0 -vf negate");
     let (world, nodes) = World::with_store(&folder, &[]).await;
     let spool = folder.0.join(format!("spool/cam.{ID}.7"));
     for (path, content) in [

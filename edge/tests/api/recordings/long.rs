@@ -10,11 +10,14 @@ const MEMORY_GROWTH_MAX_KB: u64 = 96 * 1024;
 
 /// Replaces the recording by a day of hard links to its first segment.
 fn repeat_first_segment(folder: &Folder) {
-    let (root, mut index) = (folder.recording(), String::new());
+    let root = folder.recording();
+    let mut index = String::new();
     let part = fs::read_to_string(fs::read_dir(root.join("parts")).unwrap().next().unwrap().unwrap().path()).unwrap();
     let line = |prefix: &str| part.lines().find(|line| line.starts_with(prefix)).unwrap();
-    let (details, samples) = (line("#KEYSTONE-SEGMENT").rsplit_once(',').unwrap().0, line("#KEYSTONE-SAMPLES"));
-    let (original, duration) = (samples.split(':').nth(1).unwrap(), line("#EXTINF"));
+    let details = line("#KEYSTONE-SEGMENT").rsplit_once(',').unwrap().0;
+    let samples = line("#KEYSTONE-SAMPLES");
+    let original = samples.split(':').nth(1).unwrap();
+    let duration = line("#EXTINF");
     for (id, numbers) in Vec::from_iter(0..SEGMENTS).chunks(128).enumerate() {
         let mut part = String::new();
         for number in numbers {
@@ -35,7 +38,8 @@ fn peak_memory_kb(pid: u32) -> u64 {
 
 #[actix_web::test]
 async fn a_day_is_served_within_bounded_memory() {
-    let (folder, tags) = (Folder::new(), clip(3, "-an -bf 0 -s 128x96 -vf noise=alls=60:allf=t -qp 10"));
+    let folder = Folder::new();
+    let tags = clip(3, "-an -bf 0 -s 128x96 -vf noise=alls=60:allf=t -qp 10");
     let world = World::recorded(&folder, &[], &[&tags]).await;
     repeat_first_segment(&folder);
     let address = format!("127.0.0.1:{}", kit::testing::free_port());
@@ -43,16 +47,18 @@ async fn a_day_is_served_within_bounded_memory() {
     let edge = edge_program(&world).env("EDGE_LISTEN", &address).spawn().unwrap();
     let is_ready = async || http.get(format!("http://{address}/readyz")).send().await?.error_for_status();
     until("the edge is ready", || async { is_ready().await.is_ok() }).await;
-    let (url, idle_kb) = (format!("http://{address}/live/cam/{ID}"), peak_memory_kb(edge.id().unwrap()));
+    let url = format!("http://{address}/live/cam/{ID}");
+    let idle_kb = peak_memory_kb(edge.id().unwrap());
 
     let playlist = http.get(format!("{url}.m3u8")).header("accept-encoding", "gzip").send().await.unwrap();
     assert_eq!(header(&playlist, "content-encoding"), "gzip");
-    let (compressed, mut text) = (playlist.bytes().await.unwrap(), String::new());
+    let compressed = playlist.bytes().await.unwrap();
+    let mut text = String::new();
     flate2::read::GzDecoder::new(&*compressed).read_to_string(&mut text).unwrap();
     assert_eq!(text.matches("#EXTINF:2.000,").count(), SEGMENTS);
 
-    let (mut download, mut received) =
-        (http.get(format!("{url}.mp4")).header("range", "bytes=100000000-").send().await.unwrap(), 0);
+    let mut download = http.get(format!("{url}.mp4")).header("range", "bytes=100000000-").send().await.unwrap();
+    let mut received = 0;
     assert!(download.content_length() > Some(u32::MAX.into()), "offsets need 64 bits");
     while received < 2 * MEMORY_GROWTH_MAX_KB * 1024 {
         received += download.chunk().await.unwrap().unwrap().len() as u64;

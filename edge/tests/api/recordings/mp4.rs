@@ -12,11 +12,14 @@ const NO_FFMPEG: &[(&str, &str)] = &[("EDGE_FFMPEG", "off")];
 
 #[actix_web::test]
 async fn any_edge_serves_any_range_of_the_same_file() {
-    let (folder, tags) = (Folder::new(), clip(8, "-bf 0"));
+    let folder = Folder::new();
+    let tags = clip(8, "-bf 0");
     let mut world = World::recorded(&folder, NO_FFMPEG, &[&tags]).await;
-    let (other, path) = (world.add_edge().await, format!("/live/cam/{ID}.mp4"));
+    let other = world.add_edge().await;
+    let path = format!("/live/cam/{ID}.mp4");
     let response = world.get(0, &path).await;
-    let (etag, whole) = (header(&response, "etag"), response.bytes().await.unwrap());
+    let etag = header(&response, "etag");
+    let whole = response.bytes().await.unwrap();
     let head = world.http.head(world.url(&path)).send().await.unwrap();
     assert_eq!([header(&head, "content-length"), header(&head, "accept-ranges")], [&whole.len().to_string(), "bytes"]);
     let get = |name: &str, value: &str| world.http.get(world.at(other, &path)).header(name, value);
@@ -34,7 +37,8 @@ async fn any_edge_serves_any_range_of_the_same_file() {
 
 #[actix_web::test]
 async fn clips_and_thumbnails_start_at_the_preceding_keyframe() {
-    let (folder, tags) = (Folder::new(), clip(12, "-bf 0 -g 250 -force_key_frames 0,7,7.5"));
+    let folder = Folder::new();
+    let tags = clip(12, "-bf 0 -g 250 -force_key_frames 0,7,7.5");
     let world = World::recorded(&folder, &[], &[&tags]).await;
     let source = Decoded::from_tags(&tags).video();
     for (query, frames) in
@@ -63,11 +67,13 @@ async fn clips_and_thumbnails_start_at_the_preceding_keyframe() {
 
 #[actix_web::test]
 async fn an_edge_that_just_found_no_segment_serves_the_first_ones() {
-    let (folder, tags) = (Folder::new(), clip(4, ""));
+    let folder = Folder::new();
+    let tags = clip(4, "");
     let (mut world, nodes) = World::with_store(&folder, &[]).await;
     world.record_from(&nodes[0], &tags).await;
     for extension in ["mp4", "m3u8"] {
-        let (other, hidden) = (world.add_edge().await, folder.0.join("hidden"));
+        let other = world.add_edge().await;
+        let hidden = folder.0.join("hidden");
         fs::rename(folder.recording(), &hidden).unwrap();
         refused(world.get(other, &format!("/live/cam/{ID}.m3u8")).await, 404, "recording-not-found").await;
         fs::rename(&hidden, folder.recording()).unwrap();
@@ -77,7 +83,8 @@ async fn an_edge_that_just_found_no_segment_serves_the_first_ones() {
 
 #[actix_web::test]
 async fn a_growing_recording_has_ranges_only_for_a_fixed_clip() {
-    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let folder = Folder::new();
+    let tags = clip(8, "");
     let (world, nodes) = World::with_store(&folder, &[]).await;
     let (first, rest) = split(&tags, 4_000);
     world.record_from(&nodes[0], first).await;
@@ -85,7 +92,8 @@ async fn a_growing_recording_has_ranges_only_for_a_fixed_clip() {
         let request = world.http.get(world.url(&format!("/live/cam/{ID}.mp4?{query}")));
         request.header("range", "bytes=10-").send().await.unwrap()
     };
-    let (whole, before) = (get("").await, get("to=3").await);
+    let whole = get("").await;
+    let before = get("to=3").await;
     assert_eq!((whole.status().as_u16(), header(&whole, "accept-ranges")), (200, "none".into()));
     assert_eq!(header(&world.get(0, &format!("/live/cam/{ID}.jpg?at=7")).await, "cache-control"), "no-store");
     nodes[0].feed(rest);
@@ -100,14 +108,16 @@ async fn tracks_may_join_pause_and_change_their_resolution() {
     let clips = ["-an", "-s 96x48 -profile:v baseline", "-vn", ""].map(|options| clip(2, options));
     let folder = Folder::new();
     let world = World::recorded(&folder, NO_FFMPEG, &clips.each_ref().map(Vec::as_slice)).await;
-    let (mp4, sources) = (world.download(ID, "").await, clips.map(|tags| Decoded::from_tags(&tags)));
+    let mp4 = world.download(ID, "").await;
+    let sources = clips.map(|tags| Decoded::from_tags(&tags));
     assert_eq!(mp4.video(), sources.iter().flat_map(Decoded::video).collect::<Vec<_>>());
     mp4.assert_in_sync_with(&sources[3]);
 }
 
 #[actix_web::test]
 async fn mp3_without_video_downloads_and_plays_as_mpegts() {
-    let (folder, tags) = (Folder::new(), clip(4, "-vn -c:a libmp3lame -ar 44100"));
+    let folder = Folder::new();
+    let tags = clip(4, "-vn -c:a libmp3lame -ar 44100");
     let world = World::recorded(&folder, NO_FFMPEG, &[&tags]).await;
     assert_eq!(world.download(ID, "").await.audio(), Decoded::from_tags(&tags).audio());
     assert!(world.download(ID, "from=3").await.audio().len().abs_diff(44_100 / 1_152) <= 3);
@@ -131,7 +141,8 @@ async fn missing_and_damaged_files_fail_the_download() {
     let world = World::recorded(&folder, &[], &[&clip(4, "")]).await;
     let file = |suffix| folder.recording().join(folder.files().iter().rfind(|name| name.ends_with(suffix)).unwrap());
     let check = async || edge_program(&world).arg("check-recordings").output().await.unwrap().stdout;
-    let (path, moved) = (format!("/live/cam/{ID}.mp4"), folder.0.join("moved"));
+    let path = format!("/live/cam/{ID}.mp4");
+    let moved = folder.0.join("moved");
     assert!(check().await.ends_with(b"agree.\n"));
     for file in [".m4s", ".mp4", "parts"].map(file) {
         fs::rename(&file, &moved).unwrap();

@@ -55,7 +55,8 @@ async fn three_recordings(folder: &Folder, second: RecordingAccess) -> (World, V
     for (number, access) in (0..).zip([RecordingAccess::default(), second, RecordingAccess::default()]) {
         let started_ms = START_MS + number * 4_000;
         let id = add(&world, folder, &folder.recording(), (started_ms, started_ms + 4_000), access);
-        let (path, mut own) = (folder.0.join(format!("cam/{id}")), String::new());
+        let path = folder.0.join(format!("cam/{id}"));
+        let mut own = String::new();
         for (segment, text) in (0..).zip(index.split("#KEYSTONE-SEGMENT:").skip(1)) {
             if segment / 2 == number {
                 own += &format!("#KEYSTONE-SEGMENT:{},{}", START_MS + segment * 2_000, text.split_once(',').unwrap().1);
@@ -121,7 +122,8 @@ async fn a_private_recording_needs_a_token_and_has_the_same_uris_at_every_edge()
     refused(world.get(0, "/live/cam/timeline.jpg?at=2025-10-26T01:00Z").await, 404, "range-empty").await;
     let other = world.add_edge().await;
     for file in [format!("{}.m3u8?token={token}", ids[1]), format!("timeline.m3u8?{WHOLE}&token={token}")] {
-        let (first, second) = (world.list_of(&file).await.text, kit::clock::unix());
+        let first = world.list_of(&file).await.text;
+        let second = kit::clock::unix();
         until("the clock has moved on", || async { kit::clock::unix() > second }).await;
         assert_eq!(List::of(world.get(other, &format!("/live/cam/{file}")).await).await.text, first);
     }
@@ -172,7 +174,8 @@ async fn recordings_of_every_release_are_whole_on_the_timeline() {
         ("0.2.0", "vbqqveqrvr4z/13d3d6bb9123483fa43fac5ef4be2d2a", 1_798_311_182_923, 26),
         ("0.3.0", "qfod2m7enpz9/56a3dd61213b46e4a0f4b4abadde90b2", 1_798_558_754_700, 29),
     ] {
-        let (folder, source) = (Folder::new(), format!("../tests/compat/tests/{release}/data/recordings/{recording}"));
+        let folder = Folder::new();
+        let source = format!("../tests/compat/tests/{release}/data/recordings/{recording}");
         let (world, _) = World::with_store(&folder, &[]).await;
         let id = add(&world, &folder, source.as_ref(), (started_ms, started_ms + 20_000), RecordingAccess::default());
         // SRS ended the recording of 0.1.0 with an empty access unit, which FFmpeg reports.
@@ -196,7 +199,8 @@ async fn recordings_of_every_release_are_whole_on_the_timeline() {
 
 #[actix_web::test]
 async fn a_rollover_whose_response_comes_late_neither_loses_nor_repeats_a_frame() {
-    let (folder, tags) = (Folder::new(), clip(8, "-an -bf 0"));
+    let folder = Folder::new();
+    let tags = clip(8, "-an -bf 0");
     let (world, nodes) = World::with_store(&folder, &[]).await;
     let (first, rest) = split(&tags, 2_000);
     nodes[0].feed(first);
@@ -207,13 +211,16 @@ async fn a_rollover_whose_response_comes_late_neither_loses_nor_repeats_a_frame(
     nodes[0].feed(rest);
     let cut = || world.truth.recordings(|all| all.batches.values().find_map(|batch| batch.cut_ms));
     until("the edge asks for a rollover", || async { cut().is_some() }).await;
-    let (cut_ms, next) = (cut().unwrap(), RecordingId::from_bytes([6; 16]));
+    let cut_ms = cut().unwrap();
+    let next = RecordingId::from_bytes([6; 16]);
     world.has_recorded(0, 8.0).await;
 
     world.truth.record(next, "cam", RecordingTask::Record);
     world.truth.recordings(|all| {
         let details = all.details();
-        (details.started_ms, details.bounds.continues, details.bounds.rollover_ms) = (cut_ms, true, None);
+        details.started_ms = cut_ms;
+        details.bounds.continues = true;
+        details.bounds.rollover_ms = None;
     });
     let path = format!("/live/cam/{next}.m3u8");
     until("the next has begun", || async { world.get(0, &path).await.status() == 200 }).await;

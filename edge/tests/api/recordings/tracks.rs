@@ -41,8 +41,8 @@ pub(super) fn enhanced(seconds: u32, options: &str) -> (Vec<Tag>, Vec<String>) {
     let four_cc = &format.codec_string.as_bytes()[..4];
     let tags = cmaf::frames(&init, &file.clone().into()).unwrap().into_iter().map(|frame| {
         let offset = (frame.pts - frame.dts).millis().to_be_bytes();
-        let (first, offset) =
-            (if frame.keyframe { 0x91 } else { 0xA1 }, if four_cc == b"hvc1" { &offset[5..] } else { &[] });
+        let first = if frame.keyframe { 0x91 } else { 0xA1 };
+        let offset = if four_cc == b"hvc1" { &offset[5..] } else { &[] };
         Tag::new(9, frame.dts.wrapping_ticks(1_000), [&[first], four_cc, offset, frame.data()].concat())
     });
     let config = Tag::new(9, 0, [&[0x90], four_cc, &format.config].concat());
@@ -108,7 +108,8 @@ async fn play_live(world: &World, edge: usize, uri: &str, seconds: f64) -> Decod
 
 /// Runs `check` while the tags are published in real time.
 async fn during(world: &World, tags: &[Tag], check: impl Future<Output = ()>) {
-    let (mut publisher, start) = (world.publish_rtmp().await, Instant::now());
+    let mut publisher = world.publish_rtmp().await;
+    let start = Instant::now();
     let send = async {
         for tag in tags {
             sleep_until(start + Duration::from_millis(tag.timestamp.into())).await;
@@ -124,7 +125,8 @@ async fn during(world: &World, tags: &[Tag], check: impl Future<Output = ()>) {
 #[actix_web::test]
 async fn other_codecs_pass_unchanged_without_a_transcoder() {
     for options in [HEVC, AV1, VP9] {
-        let (folder, (tags, expected)) = (Folder::new(), enhanced(7, options));
+        let folder = Folder::new();
+        let (tags, expected) = enhanced(7, options);
         let (world, _nodes) = original_world(&folder, "off").await;
         let publisher = record(&world, &tags).await;
         let multivariant = List::of(world.get(0, "/live/cam.m3u8").await).await;
@@ -149,11 +151,12 @@ async fn a_recording_is_converted_by_segments_that_have_every_frame_once() {
     for (case, video) in
         videos.into_iter().chain([clip(7, "-an -x264-params open-gop=1:b-adapt=0:bframes=2")]).enumerate()
     {
-        let (folder, audio) = (Folder::new(), clip(7, "-vn"));
+        let folder = Folder::new();
+        let audio = clip(7, "-vn");
         let (world, _nodes) = original_world(&folder, "1").await;
         finish(&world, record(&world, &merge(&[&video, &audio])).await).await;
-        let (list, mut times) =
-            (List::of(world.get(0, &format!("/live/cam/{ID}.m3u8?video=h264")).await).await, Vec::new());
+        let list = List::of(world.get(0, &format!("/live/cam/{ID}.m3u8?video=h264")).await).await;
+        let mut times = Vec::new();
         for uri in &list.uris {
             let mut frames = media::format::mpegts::frames(&world.fetch(&format!("/live/cam/{uri}")).await);
             frames.retain(|frame| frame.codec == media::format::mpegts::Codec::H264);
@@ -161,7 +164,8 @@ async fn a_recording_is_converted_by_segments_that_have_every_frame_once() {
             times.extend(frames.iter().map(|frame| frame.timing().1));
         }
         assert!(times.is_sorted_by(|a, b| a < b), "case {case}: {times:?}");
-        let (converted, original) = (play(&world, "video=h264").await, world.download(ID, "").await);
+        let converted = play(&world, "video=h264").await;
+        let original = world.download(ID, "").await;
         assert_eq!(
             (times.len(), converted.video().len(), converted.audio()),
             (70, 70, original.audio()),
@@ -236,12 +240,13 @@ async fn television_without_idr_frames_has_a_copy_for_browsers() {
 
 #[actix_web::test]
 async fn languages_and_the_encoders_ladder_play_and_every_language_is_recorded() {
-    let (folder, main, second) =
-        (Folder::new(), clip(7, "-s 320x180 -aspect 16:9"), clip(7, "-s 256x144 -aspect 16:9 -af volume=0.5"));
+    let folder = Folder::new();
+    let main = clip(7, "-s 320x180 -aspect 16:9");
+    let second = clip(7, "-s 256x144 -aspect 16:9 -af volume=0.5");
     let (world, _nodes) = original_world(&folder, "off").await;
     let publisher = record(&world, &merge(&[&main, &second_track(&second)])).await;
-    let ([main, second], list) =
-        ([&main, &second].map(|tags| Decoded::from_tags(tags)), List::of(world.get(0, "/live/cam.m3u8").await).await);
+    let [main, second] = [&main, &second].map(|tags| Decoded::from_tags(tags));
+    let list = List::of(world.get(0, "/live/cam.m3u8").await).await;
     for (position, expected) in [&main, &second].into_iter().enumerate() {
         assert_eq!(play_live(&world, 0, &list.uris[position], 6.9).await.video(), expected.video());
         assert_eq!(play_live(&world, 0, &list.tagged("#EXT-X-MEDIA:")[position], 6.9).await.audio(), expected.audio());
@@ -253,7 +258,8 @@ async fn languages_and_the_encoders_ladder_play_and_every_language_is_recorded()
     let german = play(&world, "audio=de&format=fmp4").await;
     assert_eq!((german.video(), german.audio()), (main.video(), second.audio()));
     for (file, language, expected) in [("m3u8", "de-CH", &second), ("mp4", "deu", &second), ("mp4", "eng", &main)] {
-        let (url, map) = (world.url(&format!("/live/cam/{ID}.{file}")), format!("a:m:language:{language}"));
+        let url = world.url(&format!("/live/cam/{ID}.{file}"));
+        let map = format!("a:m:language:{language}");
         let decode = move || Decoded::from_input(&["-i", &url, "-map", "0:v", "-map", &format!("0:{map}")]);
         let decoded = tokio::task::spawn_blocking(decode).await.unwrap();
         assert_eq!((decoded.video(), decoded.audio()), (main.video(), expected.audio()), "{file} {language}");
@@ -266,7 +272,9 @@ async fn languages_and_the_encoders_ladder_play_and_every_language_is_recorded()
 
 #[actix_web::test]
 async fn a_download_has_all_of_an_audio_track_that_starts_within_a_gop() {
-    let (folder, video, audio) = (Folder::new(), clip(7, "-an"), clip(7, "-vn"));
+    let folder = Folder::new();
+    let video = clip(7, "-an");
+    let audio = clip(7, "-vn");
     let late = [&[Tag { timestamp: 2_900, ..audio[0].clone() }], split(&audio, 2_900).1].concat();
     let saved = World::recorded(&folder, &[], &[&merge(&[&video, &late])]).await.download(ID, "").await;
     assert_eq!((saved.video(), saved.audio()), (Decoded::from_tags(&video).video(), Decoded::from_tags(&late).audio()));

@@ -47,7 +47,8 @@ const COOKIE: u32 = 0x00c0_0c1e;
 impl SrtNode {
     pub(crate) async fn start(behave: Behave) -> Self {
         let udp = Arc::new(UdpSocket::bind("127.0.0.1:0").await.unwrap());
-        let (address, seen) = (udp.local_addr().unwrap(), Arc::<Mutex<Seen>>::default());
+        let address = udp.local_addr().unwrap();
+        let seen = Arc::<Mutex<Seen>>::default();
         let task = tokio::spawn(serve(udp.clone(), seen.clone(), behave));
         Self { address, udp, seen, task }
     }

@@ -60,8 +60,10 @@ async fn every_datagram_of_a_joined_batch_is_looked_at() {
 #[actix_web::test]
 async fn a_check_names_one_session() {
     let (world, own) = published().await;
-    let (own, victim) = (Client::of(&own).await, Client::of(&world.play().await).await);
-    let (mine, other) = (format!("{}:peer", own.ufrag), format!("{}:peer", victim.ufrag));
+    let own = Client::of(&own).await;
+    let victim = Client::of(&world.play().await).await;
+    let mine = format!("{}:peer", own.ufrag);
+    let other = format!("{}:peer", victim.ufrag);
     let key = IntegrityKey::new(&own.password);
     let mut bytes = Vec::new();
     let named = Writer::binding(Class::Request, &[1; 12], &mut bytes).attribute(kind::USERNAME, mine.as_bytes());

@@ -10,7 +10,8 @@ use proto::api::{HealthStatus, Rendition};
 
 /// Reads a response until it has this many video frames.
 pub(crate) async fn watch(world: &World, edge: usize, query: &str, frames: usize) -> Vec<u8> {
-    let (mut response, mut file) = (world.get(edge, &format!("/live/cam.flv?{query}")).await, Vec::new());
+    let mut response = world.get(edge, &format!("/live/cam.flv?{query}")).await;
+    let mut file = Vec::new();
     assert_eq!(response.status(), 200);
     while track(&file, TrackKind::Video).len() < frames {
         file.extend(response.chunk().await.unwrap().unwrap());
