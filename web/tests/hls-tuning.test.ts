@@ -6,14 +6,20 @@ const SEGMENTS = { partTarget: 0, partHoldBack: 0, targetduration: 2 };
 const TICK = 0.1;
 
 /** Plays for `seconds` from the hold-back. `delay` is how late media arrives at a given time. */
-function simulate(targets: typeof PARTS, seconds: number, delay: (now: number) => number, pacer = new Pacer()) {
+function simulate(
+  targets: typeof PARTS,
+  seconds: number,
+  delay: (now: number) => number,
+  pacer = new Pacer(),
+  delivery?: "pushed",
+) {
   const step = targets.partTarget || targets.targetduration;
   const result = { stalls: 0, skips: 0, rateChanges: 0, latency: 0 };
   let [position, end, previousRate, stalled] = [-(targets.partHoldBack || 4), 0, 1, false];
   pacer.sample(0, 0, targets);
   for (let now = 0; now < seconds; now += TICK) {
     end = Math.max(end, Math.floor((now - delay(now)) / step) * step);
-    const { rate, skip } = pacer.sample(now, end - position, targets);
+    const { rate, skip } = pacer.sample(now, end - position, targets, delivery);
     result.skips += Number(skip > 0);
     result.rateChanges += Number(rate !== previousRate);
     result.latency = now - position;
@@ -41,6 +47,15 @@ test.each([
   const result = simulate(PARTS, 30, (now) => outage(now, seconds));
   expect(result).toMatchObject({ stalls: 1, ...expected });
   expect(result.latency).toBeLessThan(0.8);
+});
+
+test("pushed parts play closer to live, except after a stall", () => {
+  const saving = (delay: (now: number) => number) =>
+    simulate(PARTS, 60, delay).latency - simulate(PARTS, 60, delay, new Pacer(), "pushed").latency;
+  const jitter = (now: number) => 0.03 * Math.abs(Math.sin(now * 7));
+  expect(saving(jitter)).toBeGreaterThan(0.07);
+  expect(simulate(PARTS, 600, jitter, new Pacer(), "pushed")).toMatchObject({ stalls: 0, skips: 0, rateChanges: 2 });
+  expect(saving((now) => outage(now, 1.5))).toBeCloseTo(0, 1);
 });
 
 test("Safari skips ahead instead of changing the rate", () => {

@@ -1,6 +1,7 @@
-/** A loader for hls.js that repeats late requests. The first complete response wins. */
+/** A loader for hls.js that takes what the edge pushes, requests the rest, and repeats late requests. The first complete response wins. */
 import type { HlsConfig, Loader, LoaderCallbacks, LoaderConfiguration, LoaderContext, LoaderStats } from "hls.js/light";
 import { Hedging } from "./hedging";
+import type { Push } from "./hls-push";
 
 /** A response that has started is late when it makes no progress for this long. */
 const BODY_TIMEOUT_MS = 1_000;
@@ -12,11 +13,11 @@ const BEHIND_STATUSES = [400, 404];
 type Request = Loader<LoaderContext>;
 
 /** `blockMs` returns how long a blocking playlist reload normally waits. */
-export function hedgedLoader(Base: HlsConfig["loader"], blockMs: () => number): HlsConfig["loader"] {
+export function hedgedLoader(Base: HlsConfig["loader"], blockMs: () => number, push?: Push): HlsConfig["loader"] {
   const hedging = new Hedging();
   return class extends HedgedLoader {
     constructor(config: HlsConfig) {
-      super(() => new Base(config), hedging, blockMs);
+      super(() => new Base(config), hedging, blockMs, push);
     }
   };
 }
@@ -34,19 +35,26 @@ class HedgedLoader implements Request {
     readonly create: () => Request,
     readonly hedging: Hedging,
     readonly blockMs: () => number,
+    readonly push: Push | undefined,
   ) {
     this.#original = create();
     this.stats = this.#original.stats;
   }
 
   load(context: LoaderContext, config: LoaderConfiguration, callbacks: LoaderCallbacks<LoaderContext>): void {
-    const { hedging, stats } = this;
+    const { hedging, push, stats } = this;
     const blockMs = context.url.includes("_HLS_msn=") ? this.blockMs() : 0;
-    const send = (request: Request, index: number): void => {
+    const inLane = (index: number): string => {
       const lane = hedging.lane(performance.now(), index);
-      const url = lane ? `${context.url}${context.url.includes("?") ? "&" : "?"}lane=${lane}` : context.url;
+      return lane ? `${context.url}${context.url.includes("?") ? "&" : "?"}lane=${lane}` : context.url;
+    };
+    const timing = { partMs: blockMs, roundTripMs: hedging.roundTripMs };
+    const pushed = push?.request({ ...context, url: inLane(0) }, stats, timing);
+    const hasOrdinary = (): boolean => this.#requests.some((request) => request !== pushed);
+    const send = (request: Request, index: number): void => {
+      const url = inLane(index);
       this.#requests.push(request);
-      this.#whenLate(hedging.delay(blockMs, index), repeat);
+      this.#whenLate(hedging.delay(blockMs, index), late);
       request.load(
         { ...context, url },
         { ...config },
@@ -55,15 +63,23 @@ class HedgedLoader implements Request {
             // The multivariant playlist opens a session. It is the first request, so it is never repeated.
             hedging.enabled ||= Boolean(request.getResponseHeader?.("x-keystone-peers"));
             hedging.responded(performance.now(), blockMs, index, own.loading.first - own.loading.start);
+            if (request !== pushed) push?.responded(context, request);
             this.#finish(request);
             Object.assign(stats, own);
             callbacks.onProgress?.(stats, context, response.data as ArrayBuffer, details);
-            callbacks.onSuccess(lane ? { ...response, url: context.url } : response, stats, context, details);
+            callbacks.onSuccess(
+              url === context.url ? response : { ...response, url: context.url },
+              stats,
+              context,
+              details,
+            );
           },
           onError: (error, _, details) => {
             this.#requests = this.#requests.filter((other) => other !== request);
-            if (BEHIND_STATUSES.includes(error.code) && this.#requests.length === 0) repeat();
-            if (this.#requests.length > 0) return;
+            if (request === pushed && !hasOrdinary()) send(this.create(), this.#repeats);
+            if (BEHIND_STATUSES.includes(error.code) && !hasOrdinary()) repeat();
+            // A pushed request has no timeout, so it is not left to wait alone.
+            if (hasOrdinary()) return;
             this.#finish();
             callbacks.onError(error, context, details, stats);
           },
@@ -81,8 +97,13 @@ class HedgedLoader implements Request {
       if (this.#requests.length === IN_FLIGHT_MAX) this.#requests.splice(1, 1)[0]?.destroy();
       send(this.create(), ++this.#repeats);
     };
+    const late = (): void => {
+      repeat();
+      // Even without another edge to ask, a proxy may be holding the pushed response back.
+      if (!hasOrdinary()) send(this.create(), ++this.#repeats);
+    };
     this.context = context;
-    send(this.#original, 0);
+    send(pushed ?? this.#original, 0);
   }
 
   abort(): void {

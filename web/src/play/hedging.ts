@@ -26,6 +26,12 @@ export class Hedging {
   #losses = 0;
   #preferred = { lane: 0, until: 0 };
 
+  /** The shortest recent time to a first byte. */
+  get roundTripMs(): number {
+    const { immediate } = this.#samples;
+    return immediate.length > 0 ? Math.min(...immediate) : 0;
+  }
+
   /** How long to wait for a request that has been repeated so many times. `blockMs` is the part duration for a blocking reload, otherwise 0. */
   delay(blockMs: number, repeats: number): number {
     const late = LATE_FACTOR * usual(this.#samples.immediate) + LATE_MARGIN_MS;

@@ -4,6 +4,7 @@ import { Problem } from "../../rtc/src/problem";
 import { common } from "../text/common";
 import { hedgedLoader } from "./hedged-loader";
 import { followCues } from "./hls-cues";
+import { Push } from "./hls-push";
 import { holdBack, holdLatency, LIVE_CONFIG } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, LIVE_EDGE, startAt } from "./keyframe";
 import { liveController } from "./long-gop";
@@ -90,11 +91,12 @@ function libraryFeed(
   lost: () => void,
 ): Feed {
   const blockMs = (): number => 1000 * (hls.latestLevelDetails?.partTarget ?? 0);
+  const push = new Push();
   const hls: Hls = new Library({
     ...LIVE_CONFIG,
     autoStartLoad: false,
     streamController: liveController(Library),
-    loader: hedgedLoader(audioOnly ? audioOnlyLoader(Library) : Library.DefaultConfig.loader, blockMs),
+    loader: hedgedLoader(audioOnly ? audioOnlyLoader(Library) : Library.DefaultConfig.loader, blockMs, push),
   });
   const feed: Feed = {
     hls,
@@ -117,7 +119,8 @@ function libraryFeed(
   // hls.js replaces its MediaSource after some errors, and leaves the element paused.
   hls.on(Library.Events.MEDIA_DETACHED, () => queueMicrotask(lost));
   hls.once(Library.Events.DESTROYING, followCues(video, hls, "live"));
-  holdLatency(hls, video);
+  hls.once(Library.Events.DESTROYING, () => push.close());
+  holdLatency(hls, video, () => push.isSteady);
   followLiveEdge(Library, hls, video, lost);
   followPlaylist(Library, hls, video, feed, lost);
   hls.loadSource(url);

@@ -40,6 +40,11 @@ const OBSERVATION_MAX = 60;
 /** Stalls are forgotten when the buffer has not run low for this long. */
 const STALL_MEMORY = 90;
 
+/** A pushed part crosses the network once, and a requested one three times, so less jitter has to be covered. */
+const PUSHED_BUFFER_SAVING = 0.1;
+const PUSHED_CATCH_UP_THRESHOLD = 0.07;
+
+type Delivery = "requested" | "pushed";
 type Targets = Pick<LevelDetails, "partHoldBack" | "partTarget" | "targetduration">;
 
 /** Distance from the live edge. Without parts: one target duration until the next segment is complete, and one until a reload shows it. */
@@ -64,16 +69,24 @@ export class Pacer {
   }
 
   /** Takes the media buffered ahead of the playhead. Returns the playback rate, and how far to skip. */
-  sample(now: number, buffered: number, targets: Targets): { rate: number; skip: number } {
+  sample(
+    now: number,
+    buffered: number,
+    targets: Targets,
+    delivery: Delivery = "requested",
+  ): { rate: number; skip: number } {
     const step = targets.partTarget || targets.targetduration;
     if (buffered < CATCH_UP_THRESHOLD) this.#drainedAt = now;
     if (now - this.#drainedAt > STALL_MEMORY) this.#observation = OBSERVATION_MIN;
     const since = now - Math.max(this.#observation, 2 * step);
     this.#levels = [...this.#levels.filter(({ at }) => at > since), { at: now, buffered }];
-    const unused = Math.min(...this.#levels.map((level) => level.buffered)) - (holdBack(targets) - step);
+    const isTight = delivery === "pushed" && this.#observation === OBSERVATION_MIN;
+    const needed = holdBack(targets) - step - (isTight ? PUSHED_BUFFER_SAVING : 0);
+    const tolerated = isTight ? Math.max(PUSHED_CATCH_UP_THRESHOLD, step / 3) : Math.max(CATCH_UP_THRESHOLD, step / 2);
+    const unused = Math.min(...this.#levels.map((level) => level.buffered)) - needed;
     const skip = unused > Math.max(this.#steady ? STEADY_SKIP_THRESHOLD : SKIP_THRESHOLD, step) ? unused : 0;
     if (skip > 0 || unused <= 0 || this.#steady) this.#rate = 1;
-    else if (unused > Math.max(CATCH_UP_THRESHOLD, step / 2)) this.#rate = CATCH_UP_RATE;
+    else if (unused > tolerated) this.#rate = CATCH_UP_RATE;
     return { rate: this.#rate, skip };
   }
 }
@@ -118,7 +131,7 @@ function loadLastParts(hls: Hls): void {
 }
 
 /** Keeps playback near the live edge, and at the quality that the link carries, until `hls` is destroyed. */
-export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
+export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): boolean => false): void {
   measureFastLinks(hls);
   loadLastParts(hls);
   // Safari rebuffers whenever the playback rate changes.
@@ -141,7 +154,13 @@ export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
       joined = true;
       if (behind > holdBack(playlist)) video.currentTime += behind;
     }
-    const { rate, skip } = pacer.sample(performance.now() / 1000, playing ? bufferedAhead(video) : 0, playlist);
+    const buffered = playing ? bufferedAhead(video) : 0;
+    const { rate, skip } = pacer.sample(
+      performance.now() / 1000,
+      buffered,
+      playlist,
+      isPushed() ? "pushed" : "requested",
+    );
     if (video.playbackRate !== rate) video.playbackRate = rate;
     if (skip > 0) video.currentTime += skip;
   }, SAMPLE_INTERVAL_MS);

@@ -1,0 +1,122 @@
+/** Receives the playlists and parts that an edge pushes for one rendition. Times are in milliseconds. */
+import { type Position, type Transfer, type Update, UpdateReader } from "./hls-push-wire";
+
+/** The edge ends a response after twice this time, and expects the next request. One that ends sooner has failed. */
+export const HEALTHY_DURATION_MS = 10_000;
+/** With more parts waiting, hls.js is paused or loads whole segments. */
+const UNCLAIMED_PARTS_MAX = 16;
+/** Browsers have six HTTP/1.1 connections per host, for all tabs and frames together. Only so many are held. */
+const HELD_CONNECTIONS_MAX = 2;
+/** How many recent parts show whether the response keeps up, and the share of their duration that receiving them may take. */
+const JUDGED_PARTS_MIN = 3;
+const JUDGED_PARTS_MAX = 10;
+const BUSY_SHARE_MAX = 0.85;
+
+/** If parts take about as long to arrive as to play, either a queue is growing on the way, or a proxy holds back the end of each until the next. */
+function isLagging(transfersMs: number[], partMs: number): boolean {
+  const busyMs = transfersMs.reduce((sum, each) => sum + each, 0);
+  return transfersMs.length >= JUDGED_PARTS_MIN && busyMs > BUSY_SHARE_MAX * partMs * transfersMs.length;
+}
+
+/** Runs `receive` unless that could leave other requests without a connection. Insecure pages have no locks, and so cannot tell. */
+async function withConnection(origin: string, receive: () => Promise<void>): Promise<void> {
+  const loaded = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
+  if (loaded.some(({ name, nextHopProtocol }) => name.startsWith(`${origin}/`) && /^h[23]/.test(nextHopProtocol)))
+    return receive();
+  for (let slot = 0; slot < HELD_CONNECTIONS_MAX; slot++) {
+    const name = `keystone-push ${slot} ${origin}`;
+    const hasRun = await navigator.locks?.request(name, { ifAvailable: true }, async (lock) => {
+      if (lock) await receive();
+      return Boolean(lock);
+    });
+    if (hasRun) return;
+  }
+}
+
+export class PushStream {
+  /** While it is `closing`, only a part that hls.js already waits for is completed. */
+  state: "open" | "closing" | "closed" = "open";
+  latest: Update | undefined;
+  /** The parts that hls.js has not taken yet, oldest first. */
+  readonly parts = new Map<string, Transfer>();
+  readonly #watchers = new Set<() => void>();
+  readonly #aborted = new AbortController();
+  readonly #transfersMs: number[] = [];
+
+  /** `playlist` and `next` are those of the blocking reload that it replaces. */
+  constructor(
+    readonly playlist: URL,
+    public next: Position,
+    readonly partMs: number,
+  ) {}
+
+  get isSteady(): boolean {
+    return this.state === "open" && this.#transfersMs.length === JUDGED_PARTS_MAX;
+  }
+
+  /** Resolves when it has closed. */
+  async run(): Promise<void> {
+    // Ordinary requests take over, and report the error if it concerns them too.
+    await withConnection(this.playlist.origin, () => this.#receive()).catch(() => undefined);
+    this.state = "closed";
+    this.#aborted.abort();
+    this.#notify();
+  }
+
+  close(): void {
+    if (this.state !== "open") return;
+    this.state = "closing";
+    this.#notify();
+    if (this.#watchers.size === 0) this.#aborted.abort();
+  }
+
+  /** Calls `changed` whenever bytes arrive or the state changes. */
+  watch(changed: () => void): void {
+    this.#watchers.add(changed);
+  }
+
+  unwatch(changed: () => void): void {
+    this.#watchers.delete(changed);
+    if (this.state === "closing" && this.#watchers.size === 0) this.#aborted.abort();
+  }
+
+  /** Removes a part, and those before it, which hls.js has skipped. */
+  take(name: string): Transfer | undefined {
+    const part = this.parts.get(name);
+    for (const older of this.parts.keys()) if (this.parts.has(name)) this.parts.delete(older);
+    return part;
+  }
+
+  #notify(): void {
+    for (const changed of [...this.#watchers]) changed();
+  }
+
+  async #receive(): Promise<void> {
+    const url = new URL(this.playlist);
+    url.pathname = url.pathname.replace(/m3u8$/, "push");
+    url.searchParams.delete("_HLS_skip");
+    while (this.state === "open") {
+      url.searchParams.set("_HLS_msn", String(this.next.msn));
+      url.searchParams.set("_HLS_part", String(this.next.part));
+      const { ok, body } = await fetch(url.href, { cache: "no-store", signal: this.#aborted.signal });
+      if (!ok || !body) return;
+      const startedAt = performance.now();
+      const reader = new UpdateReader(body);
+      for (let update = await reader.next(); update; update = await reader.next()) await this.#accept(update, reader);
+      if (performance.now() - startedAt < HEALTHY_DURATION_MS) return;
+    }
+  }
+
+  async #accept(update: Update, reader: UpdateReader): Promise<void> {
+    this.latest = update;
+    this.next = update.next;
+    for (const [name, part] of update.parts) this.parts.set(name, part);
+    this.#notify();
+    for (const part of update.parts.values()) {
+      const startedAt = performance.now();
+      await reader.fill(part, () => this.#notify());
+      if (this.#transfersMs.push(performance.now() - startedAt) > JUDGED_PARTS_MAX) this.#transfersMs.shift();
+    }
+    if (this.parts.size > UNCLAIMED_PARTS_MAX || isLagging(this.#transfersMs, this.partMs)) this.close();
+  }
+}
