@@ -47,7 +47,7 @@ impl Sample {
         let after = count_packets(viewers);
         let cpu = process.thread_times()?.since(&threads);
         let seconds = started.elapsed().as_secs_f64();
-        ensure!(after.0 > before.0, "no packets arrived");
+        ensure!(after.received > before.received, "no packets arrived");
         Ok(Self {
             cores: cpu.as_secs_f64() / seconds,
             packets_per_second: (after.received - before.received) as f64 / seconds,
