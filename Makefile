@@ -17,6 +17,7 @@ TRIALS := $(BUILT)/release/keystone-trials
 # enable dev-dependencies), so that all commands share one build of each crate.
 BUILD := $(CARGO) build --locked --workspace --examples
 STAGE := tests/stage.sh
+REPORTS := .keystone/reports
 # Passed to `keystone-dev demo` and `keystone up`: make demo DEMO_ARGS="--for 30s --json"
 DEMO_ARGS ?=
 UP_ARGS ?=
@@ -47,8 +48,8 @@ ifneq ($(TEST_ARGS),)
 PARTS.quick := selected
 PARTS.cluster := system
 endif
-# What the page is built from
-PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
+# What the web UI and its manual are built from
+PAGE := $(shell find web docs -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
 COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
@@ -168,19 +169,23 @@ containers: web
 		$(MAKE) --no-print-directory build-optimised && export PROGRAMS=$(BUILT)/release; \
 	fi && exec tests/containers.sh $(CONTAINERS_ARGS)
 
-docs: ### Build the documentation site into .keystone/docs
+docs: setup-demo-tools ### Build the manual into web/dist/docs, and check its links
 	@deploy/docs.sh
 
 # Debug builds overload two cores in real-time trials.
 build-optimised: setup
 	@$(CARGO) build --locked --release --workspace --bins
 
-chaos: build-optimised ## Inject failures into a loaded cluster and write docs/chaos.md (CHAOS_ARGS="--only node")
-	@exec $(TRIALS) chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
+$(REPORTS):
+	@mkdir -p $@
+chaos matrix hostile: | $(REPORTS)
 
-matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
+chaos: build-optimised ## Inject failures into a loaded cluster and write a report (CHAOS_ARGS="--only node")
+	@exec $(TRIALS) chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write $(REPORTS)/chaos.md)
+
+matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write a report (MATRIX_ARGS="--only srt")
 	@tests/clients/setup matrix && deploy/setup.sh mediamtx
-	@exec $(TRIALS) matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
+	@exec $(TRIALS) matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write $(REPORTS)/matrix.md)
 
 hosts: build-optimised web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
 	@deploy/setup.sh hosts
@@ -194,8 +199,8 @@ players: build-optimised ## Play live and recorded HLS in third-party players (P
 	@tests/clients/setup players
 	@exec $(TRIALS) players $(PLAYERS_ARGS)
 
-hostile: build-optimised ## Test a local edge under floods and malformed input and write docs/hostile.md (HOSTILE_ARGS="--only stun")
-	@exec $(TRIALS) hostile $(if $(HOSTILE_ARGS),$(HOSTILE_ARGS),--write docs/hostile.md)
+hostile: build-optimised ## Test a local edge under floods and malformed input and write a report (HOSTILE_ARGS="--only stun")
+	@exec $(TRIALS) hostile $(if $(HOSTILE_ARGS),$(HOSTILE_ARGS),--write $(REPORTS)/hostile.md)
 
 BENCH_ARGS ?=
 bench: web ### Run the benchmarks (bench/README.md)

@@ -12,8 +12,9 @@ bundle=$work/keystone/deploy
 mkdir -p "$bundle" "$out"
 git -C "$deploy" ls-files -z .env.example 'docker-compose.*.yml' ':!docker-compose.dev.yml' Caddyfile.option-a srs.conf.container turnserver.conf \
     files prometheus grafana helm/keystone k8s | tar -C "$deploy" --null --files-from - --dereference --hard-dereference -c | tar -C "$bundle" -x
-# There is no source to build from, so each `build:` goes, with its two lines.
-sed -Ei -e "s#keystone-(app|web):latest#$registry/\1:$version#" -e '/^ +build:$/,+2d' "$bundle"/docker-compose.*.yml "$bundle/.env.example"
+# There is no source to build from, so each `build:` goes, with its lines.
+sed -Ei -e "s#keystone-(app|web):latest#$registry/\1:$version#" -e '/^ +build:$/,+2d' -e '/^ +additional_contexts:/d' \
+    "$bundle"/docker-compose.*.yml "$bundle/.env.example"
 sed -Ei "s#: keystone-(app|web)\$#: $registry/\1#" "$bundle/helm/keystone/values.yaml"
 sed -Ei "s#registry.example.com/keystone#$registry#" "$bundle"/k8s/overlays/*/kustomization.yaml
 tar -C "$work" --owner=0 --group=0 --sort=name -czf "$out/keystone-deploy_$version.tar.gz" keystone

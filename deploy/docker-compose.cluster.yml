@@ -420,6 +420,7 @@ services:
     build:
       context: ../web
       args: { VITE_API_BASE: /api, VITE_RTC_BASE: /rtc }
+      additional_contexts: { docs: ../docs }
     user: "101:101"
     tmpfs: ["/tmp:size=64m"]
     deploy: { resources: { limits: { memory: 64m } } }

@@ -14,6 +14,8 @@ services:
     security_opt: ["no-new-privileges:true"]
     logging: { driver: json-file, options: { max-size: 10m, max-file: "5" } }
     command: ["--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus", "--storage.tsdb.retention.time=15d"]
+    environment:
+      KEYSTONE_URL: ${SITE_URL:-${EDGE_BASE_URL:-http${KEYSTONE_DOMAIN:+s}://${KEYSTONE_DOMAIN:-localhost}}}
     ports: ["127.0.0.1:9090:9090"]
     volumes:
       - ./prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Builds the documentation into .keystone/docs; a menu's page or a heading that is not there is an error.
+# Builds the manual into web/dist/docs. A broken link or redirect, or a page that the menu lacks, is an error.
 set -eu
 cd "$(dirname "$0")/.."
-exec .keystone/venv/bin/properdocs build --strict --config-file deploy/properdocs.yml
+PATH="$PWD/.keystone/bin:$PATH"
+exec node web/manual/build.ts --strict "$@"

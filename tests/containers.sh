@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs Keystone in containers, as the manual describes (`make test-containers`, docs/development.md).
+# Runs Keystone in containers, as the manual describes (`make test-containers`, tests/README.md).
 #   tests/containers.sh [-k NAME]
 # With a Docker engine, it needs free ports 80, 443, 1935, 8000, 8083 and 10080.
 # If PROGRAMS names a folder with optimised control-api, edge-gateway and keystone, it uses an emulated guest instead, which needs SRS,

@@ -66,6 +66,9 @@ nginx_conf() {
             >"$work/nginx/nginx.conf" && nginx -t -q -p "$work/nginx" -c "$work/nginx/nginx.conf"
 }
 check "nginx.conf of the page" nginx nginx_conf
+check "the manual, from current Caddy" caddy python -B tests/manual/test_site.py Caddy
+check "the manual, from the system's Caddy" "$system_caddy" env CADDY="$system_caddy" python -B tests/manual/test_site.py Caddy
+check "the manual, from nginx" nginx python -B tests/manual/test_site.py Nginx
 srs=${SRS_BIN:-srs}
 # An SRS built with the address sanitizer reports leaks at exit and then looks as if it had failed.
 srs_conf() { mkdir -p "$work/objs" && ASAN_OPTIONS=detect_leaks=0 "$srs" -t -c "$PWD/$1"; }

@@ -77,6 +77,8 @@ try {
   browser = await launch();
   const page = await browser.newPage();
   page.setDefaultTimeout(PLAY_TIMEOUT_MS);
+  await page.goto(new URL("/docs/", api).href);
+  assert.equal(await page.title(), "Getting started · Keystone manual");
   assert.equal((await page.goto(new URL(`/watch/${stream.id}`, api).href)).status(), 200);
   await plays(page, 30, PLAY_TIMEOUT_MS);
   await page.waitForFunction(isAudible, undefined, { polling: 100 });

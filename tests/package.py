@@ -187,6 +187,8 @@ class PackageTest(unittest.TestCase):
             unit = self.machine.read(f"usr/lib/systemd/system/{service}.service").decode()
             self.assertTrue(self.machine.read(re.findall(r"Documentation=file:(\S+)", unit)[0]))
         self.assertEqual(self.machine.read("usr/share/keystone/web/index.html"), b"current")
+        for page in re.findall(r"\S+\.md", (RELEASES / PREVIOUS_VERSION / "package/files.txt").read_text()):
+            self.assertTrue(self.machine.read(page), page)
 
     def start_released(self) -> None:
         self.machine.apt("install", self.released)

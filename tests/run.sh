@@ -39,8 +39,9 @@ nextest() {
     case " $* " in *" -p "* | *" --package"*) ;; *) set -- --workspace $unbuilt "$@" ;; esac
     with_stores cargo nextest run --locked --config-file tests/nextest.toml --profile "$profile" -E "$filter" "$@"
 }
-# trial NAME: a real-time trial, with optimised programs.
-trial() { make -s build-optimised && "$built/release/keystone-trials" "$1"; }
+# trial NAME [ARGUMENT…]: a real-time trial, with optimised programs.
+trial() { make -s build-optimised && "$built/release/keystone-trials" "$@"; }
+reported_trial() { mkdir -p .keystone/reports && trial "$1" --write ".keystone/reports/$1.md"; }
 
 part_selected() { nextest default "not $slow" "$@"; }
 part_unit() { nextest default "not $slow & not $long & not $system" --config "$one_root" "$@"; }
@@ -90,11 +91,11 @@ part_audit() {
         echo "skipped advisories: their database cannot be fetched"
     fi
 }
-part_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && trial matrix; }
+part_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && reported_trial matrix; }
 part_players() { tests/clients/setup players && trial players; }
-part_chaos() { trial chaos; }
+part_chaos() { reported_trial chaos; }
 part_drill() { trial drill; }
-part_hostile() { trial hostile; }
+part_hostile() { reported_trial hostile; }
 part_hosts() { deploy/setup.sh hosts && trial hosts; }
 part_scenarios() { deploy/setup.sh hosts && trial scenarios; }
 part_upgrade() { make -s build-optimised && tests/upgrade.sh "$built/release"; }

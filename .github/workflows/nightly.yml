@@ -30,6 +30,14 @@ jobs:
       - run: make "test-$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: reports-${{ matrix.stage }}
+          path: |
+            .keystone/reports/*.md
+            .keystone/stages/*.log
+          include-hidden-files: true
 
   # 2,000 sequences of the access model, in four shares.
   access:

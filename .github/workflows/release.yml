@@ -88,7 +88,7 @@ jobs:
             docker buildx build --push --no-cache --provenance mode=max --sbom true -t "$IMAGES/$name:$TAG-$ARCH" "$@"
           }
           build app -f Dockerfile.app --build-arg "KEYSTONE_VERSION=${TAG#v} ($(git rev-parse --short HEAD))" .
-          build web web
+          build web --build-context docs=docs web
           build all -f Dockerfile.all --build-arg "KEYSTONE_IMAGE=$IMAGES/app:$TAG-$ARCH" --build-arg "KEYSTONE_WEB_IMAGE=$IMAGES/web:$TAG-$ARCH" .
         env:
           ARCH: ${{ matrix.arch }}

@@ -18,6 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 /// Builds into `dist` and returns an expression of type `Option<EmbeddedWebUi>`.
 fn build_web_ui(dist: &Path) -> Result<String, Box<dyn Error>> {
     println!("cargo::rerun-if-changed=../../web");
+    println!("cargo::rerun-if-changed=../../docs");
     if !Command::new("sh").arg("../build-web.sh").arg(dist).status()?.success() {
         return Err("the web UI could not be built; see the messages above".into());
     }

@@ -12,7 +12,7 @@ wait_for() { timeout 180 sh -c "until $1; do sleep 1; done"; }
 frames() { sed -n 's/^frame=//p' "$work/progress" | tail -n 1; }
 
 docker build -t keystone-app:check -f Dockerfile.app .
-docker build -t keystone-web:check web
+docker build -t keystone-web:check --build-context docs=docs web
 kind create cluster --name keystone-check --wait 3m
 kind load docker-image --name keystone-check keystone-app:check keystone-web:check
 node=$(kubectl get nodes -o jsonpath='{.items[0].status.addresses[?(@.type=="InternalIP")].address}')

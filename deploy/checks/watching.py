@@ -59,20 +59,20 @@ def main():
     tests = yaml.safe_load((DEPLOY / "prometheus/rules.test.yml").read_text())["tests"]
     fires = {case["alertname"] for test in tests for case in test["alert_rule_test"] if case.get("exp_alerts")}
     rests = {case["alertname"] for test in tests for case in test["alert_rule_test"] if not case.get("exp_alerts")}
-    pages = {page.stem for page in (DOCS / "runbooks").glob("Keystone*.md")}
-    index = (DOCS / "runbooks/README.md").read_text()
+    index = (DOCS / "alerts.md").read_text()
+    pages = set(re.findall(r"^### (Keystone\w+)$", index, re.M))
     for rule in rules:
         name = rule["alert"]
         look(name, rule["expr"])
-        if not rule["annotations"]["runbook_url"].endswith(f"/runbooks/{name}.html"):
+        if not rule["annotations"]["runbook_url"].endswith(f"/docs/alerts.html#{name.lower()}"):
             faults.append(f"{name}: its runbook_url is another's")
         if rule["labels"]["severity"] not in {"info", "warning", "critical"}:
             faults.append(f"{name}: severity {rule['labels']['severity']}")
-        if f"[{name}]({name}.md) | {rule['labels']['severity']}" not in index:
-            faults.append(f"{name}: docs/runbooks/README.md does not list it so")
+        if f"### {name}\n\n`{rule['labels']['severity']}`" not in index:
+            faults.append(f"{name}: docs/alerts.md does not list it so")
     for what, have in [("test in which it fires", fires), ("test in which it rests", rests), ("runbook", pages)]:
         faults += [f"{name}: no {what}" for name in sorted(names - have)]
-    faults += [f"docs/runbooks/{page}.md is of no alert" for page in sorted(pages - names)]
+    faults += [f"docs/alerts.md: {page} is of no alert" for page in sorted(pages - names)]
     uids = set()
     for file in sorted((DEPLOY / "grafana").glob("*.json")):
         board = json.loads(file.read_text())

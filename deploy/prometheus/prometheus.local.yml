@@ -3,6 +3,8 @@ global:
   # Longer than the 2 s for which a scrape of control-api waits for a Postgres that is silent: else it counts as down itself.
   scrape_interval: 3s
   evaluation_interval: 2s
+  external_labels:
+    keystone_url: "{$ORIGIN}"
 rule_files: [rules.yml]
 scrape_configs:
   - job_name: control-api

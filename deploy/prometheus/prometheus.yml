@@ -2,6 +2,9 @@
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
+  external_labels:
+    # Alerts link to the manual at this address, such as https://live.example.com. Prometheus 3 takes it from its environment.
+    keystone_url: ${KEYSTONE_URL}
 rule_files: [rules.yml]
 scrape_configs:
   - job_name: control-api

@@ -14,7 +14,7 @@ caddyfile=$(sed -e '1,/^{$/{/^#/d}' -e "$site" -e '/{$BIND}/,+1d' -e '/#https /d
     -e 's/grace_period 3s/grace_period 10s/' "$(dirname "$0")/../Caddyfile.local")
 case $caddyfile in *'{$'*) echo "deploy/Caddyfile.local has a variable that is not known here" >&2 && exit 1 ;; esac
 cat <<CADDYFILE
-# /etc/caddy/Caddyfile of a VM (docs/hosting.md, option B). Set $settings, separated by spaces.
+# /etc/caddy/Caddyfile of a VM (docs/vms.md). Set $settings, separated by spaces.
 # After a change: systemctl restart caddy. Without \`admin\`, it cannot reload.
 $caddyfile
 CADDYFILE

@@ -1,4 +1,4 @@
-"""An operator's handler of SRS's hooks (docs/callback.md)."""
+"""An operator's handler of SRS's hooks (docs/limits.md)."""
 
 import json
 import threading

@@ -1,4 +1,4 @@
-"""Installs Keystone with the commands of docs/compose.md, container.md and kubernetes.md, and uses it. Start it with tests/containers.sh."""
+"""Installs Keystone with the commands of docs/container.md and kubernetes.md, and uses it. Start it with tests/containers.sh."""
 
 import contextlib
 import json
@@ -62,7 +62,7 @@ class Deployments(unittest.TestCase):
 
     def test_compose(self):
         settings = Path("deploy/.env.example").read_text()
-        for name in row(section("compose.md", "1. Configure"), "`POSTGRES_PASSWORD`")[:-1]:
+        for name in row(section("container.md", "1. Configure"), "`POSTGRES_PASSWORD`")[:-1]:
             settings = settings.replace(f"\n{name}=\n", f"\n{name}={secrets.token_hex()}\n")
         Path("deploy/.env").write_text(settings)
         report(f"Compose: the project is named {NAME}, and deploy/.env has only the four secrets filled in")
@@ -72,9 +72,9 @@ class Deployments(unittest.TestCase):
         self.addCleanup(self.assert_nothing_left)
         self.addCleanup(shell, f"{COMPOSE} down --volumes")
         self.addCleanup(shell, f"{COMPOSE} logs >>'{log_file('compose')}'")
-        start = commands("compose.md", "2. Start")
+        start = commands("container.md", "2. Start")
         shell(start)
-        shell(commands("compose.md", "3. Create an administrator"), f"{PASSWORD}\n")
+        shell(commands("container.md", "3. Create an administrator"), f"{PASSWORD}\n")
         user = User("http://localhost", "you@example.com", PASSWORD)
 
         def wait_until_healthy():
@@ -92,7 +92,7 @@ class Deployments(unittest.TestCase):
         recorded.end()
         checksum = recorded.download_recording()
         report("published by RTMP, decoded from HLS, WHEP, port 8083, the thumbnail and the recording")
-        print(shell(commands("compose.md", "4. Check it").replace("YOUR PASSWORD", PASSWORD)))
+        print(shell(commands("container.md", "4. Check it").replace("YOUR PASSWORD", PASSWORD)))
 
         shell(f"{COMPOSE} logs >'{log_file('compose')}'; {COMPOSE} down")
         shell(start)

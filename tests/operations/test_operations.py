@@ -285,7 +285,7 @@ class Operations(unittest.TestCase):
         self.addCleanup(run, *control, "stop")
         first, second = (f"postgres://postgres@127.0.0.1/{name}?sslmode=disable" for name in ["postgres", "second"])
         old, new, bare = Server(DATABASE_URL=first), Server(DATABASE_URL=second), Server(DATABASE_URL=first)
-        page = section("operations.md", "With your own PostgreSQL")
+        page = section("backups.md", "With your own PostgreSQL")
         with outgoing_connection(POSTGRES_PORT), old.up():
             old.change_password()
             recorded = old.record()

@@ -27,7 +27,10 @@ pub async fn run(args: Doctor, config: Config) -> anyhow::Result<ExitCode> {
     if args.api.json {
         say::out(&report(&findings));
     } else {
-        findings.iter().flat_map(lines).for_each(|line| say::out(&line));
+        let site = site_origin(&facts);
+        for finding in &findings {
+            lines(finding, site).iter().for_each(|line| say::out(line));
+        }
         say::out(&summary(&findings));
     }
     let failed = findings.iter().any(|finding| finding.verdict == Verdict::Fail);
@@ -53,10 +56,26 @@ fn report(findings: &[Finding]) -> String {
     .to_string()
 }
 
-fn lines(finding: &Finding) -> Vec<String> {
+/// Where people open the web UI, if that is known.
+fn site_origin(facts: &facts::Facts) -> Option<&str> {
+    let configured = facts.setting("SITE_URL").or_else(|| facts.setting("EDGE_BASE_URL"));
+    configured.or_else(|| facts.api.as_deref()?.strip_suffix("/api"))
+}
+
+/// The installation's own copy of the page that a remedy names as `docs/NAME.md`.
+fn manual_url(remedy: &str, site: &str) -> Option<String> {
+    let (_, rest) = remedy.split_once("docs/")?;
+    let (page, _) = rest.split_once(".md")?;
+    Some(format!("{}/docs/{page}.html", site.trim_end_matches('/')))
+}
+
+fn lines(finding: &Finding, site: Option<&str>) -> Vec<String> {
     let mut lines = vec![format!("{:<7}  {:<14}  {}", finding.verdict.as_str(), finding.check, finding.reason)];
     if matches!(finding.verdict, Verdict::Fail | Verdict::Warn) && !finding.remedy.is_empty() {
         lines.push(format!("{:25}-> {}", "", finding.remedy));
+        if let Some(url) = site.and_then(|site| manual_url(&finding.remedy, site)) {
+            lines.push(format!("{:25}-> {url}", ""));
+        }
     }
     lines
 }
@@ -75,4 +94,16 @@ fn summary(findings: &[Finding]) -> String {
 pub async fn probe(url: &str) -> anyhow::Result<ExitCode> {
     local::ready::Ready::Http { url: url.to_owned() }.probe().await.map_err(|why| anyhow::anyhow!("{url}: {why}"))?;
     Ok(ExitCode::SUCCESS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::manual_url;
+
+    #[test]
+    fn a_remedy_links_to_the_page_that_it_names() {
+        let url = manual_url("install SRS 5 or later (docs/install.md)", "https://live.example.com/");
+        assert_eq!(url.as_deref(), Some("https://live.example.com/docs/install.html"));
+        assert_eq!(manual_url("restart the edge", "https://live.example.com"), None);
+    }
 }

@@ -35,6 +35,7 @@ pub fn specs(plan: &Plan, config: &Config) -> Result<Vec<Spec>, ClusterError> {
         ("CONTROLS", on_loopback(shape.controls, |i| ports.control(i), ", ")),
         ("EDGES", on_loopback(shape.edges, |i| ports.edge_http(i), ", ")),
         ("DRILL", on_loopback(1, |_| ports.drill(), ", ")),
+        ("ORIGIN", plan.site_origin()),
     ];
     write(&spec.dir.join("prometheus.yml"), &fill(TEMPLATE, &services).map_err(DataError::from)?)?;
     write(&spec.dir.join("nodes.json"), &nodes(plan))?;

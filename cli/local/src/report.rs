@@ -56,6 +56,7 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     rows.extend(Some(plan.site_origin()).filter(|site| site != origin).map(|site| ("site".into(), site)));
     rows.extend(plan.options.https_origin(ports).map(|origin| ("HTTPS".into(), origin)));
     rows.push(("API".into(), format!("{origin}/api/v1/streams   (docs: {origin}/api/docs)")));
+    rows.push(("manual".into(), format!("{origin}/docs/")));
     rows.push(("WHIP, WHEP".into(), format!("{origin}/rtc/v1/whip/STREAM   {origin}/rtc/v1/whep/STREAM")));
     let at = |port| std::net::SocketAddr::new(plan.options.host, port);
     let has_rtmp = !is_off(plan, "EDGE_RTMP_LISTEN");

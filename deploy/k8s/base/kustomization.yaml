@@ -1,4 +1,4 @@
-# What every cluster has. Secrets are not in the tree: deploy/k8s/make-secrets.sh prints them (docs/hosting.md, option C).
+# What every cluster has. Secrets are not in the tree: deploy/k8s/make-secrets.sh prints them (docs/kubernetes.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: keystone

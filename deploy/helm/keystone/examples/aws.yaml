@@ -1,4 +1,4 @@
-# EKS with IPv4 pods and the AWS Load Balancer Controller; RDS, ElastiCache and S3 (docs/clouds.md).
+# EKS with IPv4 pods and the AWS Load Balancer Controller; RDS, ElastiCache and S3 (docs/kubernetes.md).
 host: live.example.com
 
 # An Elastic IP belongs to one load balancer and one subnet, so two zones take four.

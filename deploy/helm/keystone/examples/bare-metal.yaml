@@ -1,4 +1,4 @@
-# Your own machines with MetalLB, an Ingress controller and an S3-compatible store (docs/clouds.md).
+# Your own machines with MetalLB, an Ingress controller and an S3-compatible store (docs/kubernetes.md).
 host: live.example.com
 
 media:

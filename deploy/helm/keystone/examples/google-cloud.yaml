@@ -1,4 +1,4 @@
-# GKE Standard with public nodes and Workload Identity; Cloud SQL, Memorystore and Cloud Storage (docs/clouds.md).
+# GKE Standard with public nodes and Workload Identity; Cloud SQL, Memorystore and Cloud Storage (docs/kubernetes.md).
 host: live.example.com
 
 media:
