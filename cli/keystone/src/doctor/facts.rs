@@ -43,6 +43,8 @@ pub struct Facts {
     pub clocks: Vec<(String, i64)>,
     /// Each folder's path, free bytes and total bytes.
     pub disks: Vec<(String, u64, u64)>,
+    /// This machine's default congestion control for TCP, which a proxy on it uses.
+    pub congestion: Option<ProbeResult<String>>,
     /// Unix seconds at which all this was gathered.
     pub now: i64,
 }

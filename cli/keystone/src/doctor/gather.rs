@@ -17,6 +17,7 @@ use url::Url;
 
 /// Maximum number of entries read per list.
 const LIST_MAX: usize = 1_000;
+const CONGESTION_FILE: &str = "/proc/sys/net/ipv4/tcp_congestion_control";
 
 /// Gathers all facts that are available from this machine.
 pub(super) async fn gather(args: &Doctor, config: &Config) -> anyhow::Result<Facts> {
@@ -38,6 +39,8 @@ pub(super) async fn gather(args: &Doctor, config: &Config) -> anyhow::Result<Fac
     public(&mut facts).await;
     relays(&mut facts).await;
     if facts.on_server {
+        let congestion = std::fs::read_to_string(CONGESTION_FILE).map(|name| name.trim().to_owned());
+        facts.congestion = Some(congestion.map_err(|error| format!("cannot read {CONGESTION_FILE}: {error}")));
         facts.srs_confs = folder.as_deref().map(confs).unwrap_or_default();
         facts.disks = folder.as_deref().into_iter().chain([Path::new("/")]).filter_map(disk).collect();
         facts.disks.dedup_by(|a, b| (a.1 >> 24, a.2) == (b.1 >> 24, b.2));

@@ -98,6 +98,7 @@ pub fn judge(facts: &Facts) -> Vec<Finding> {
     all.extend(problems::judge(facts));
     all.extend(clocks(facts));
     all.extend(disks(facts));
+    all.push(congestion(facts));
     all
 }
 
@@ -256,6 +257,21 @@ fn disks(facts: &Facts) -> Vec<Finding> {
         }
     };
     facts.disks.iter().map(judge).collect()
+}
+
+/// Edges choose BBR for their own clients, but a proxy's connections have the default of its machine.
+fn congestion(facts: &Facts) -> Finding {
+    match &facts.congestion {
+        None => skipped("congestion", NO_SETTINGS),
+        Some(Err(why)) => skipped("congestion", why),
+        Some(Ok(name)) if name.starts_with("bbr") => ok("congestion", format!("TCP on this machine uses {name}")),
+        Some(Ok(name)) => warn(
+            "congestion",
+            format!("TCP on this machine uses {name}: HLS and HTTP-FLV stall for distant viewers with packet loss"),
+            "on the machines of the proxy and the edges, put `net.ipv4.tcp_congestion_control=bbr` into /etc/sysctl.d/, \
+             run `sysctl --system`, and restart the proxy",
+        ),
+    }
 }
 
 #[cfg(test)]

@@ -30,9 +30,9 @@ async fn ask(data: &Path, changed: &[(&str, &str)]) -> (bool, Vec<Value>) {
     let report: Value = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(&output.stderr)));
     assert_eq!(report["healthy"] == true, output.status.success(), "exit code and JSON agree: {report}");
-    // How full this machine's disk is is not for the test to say.
-    let findings: Vec<Value> =
-        report["checks"].as_array().unwrap().iter().filter(|finding| finding["check"] != "disk").cloned().collect();
+    // The test controls neither this machine's disk nor its kernel.
+    let is_controlled = |finding: &&Value| finding["check"] != "disk" && finding["check"] != "congestion";
+    let findings: Vec<Value> = report["checks"].as_array().unwrap().iter().filter(is_controlled).cloned().collect();
     (findings.iter().all(|finding| finding["verdict"] != "FAIL"), findings)
 }
 

@@ -89,6 +89,7 @@ fn well() -> Facts {
         }],
         clocks: vec![("Postgres".to_owned(), 12)],
         disks: vec![("/".to_owned(), 50 << 30, 100 << 30)],
+        congestion: Some(Ok("bbr".to_owned())),
         on_server: true,
         recordings_enabled: true,
         storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2], ..Storage::default() })),
@@ -131,7 +132,8 @@ fn set(facts: &mut Facts, name: &str, value: &str) {
 
 #[test]
 fn each_fault_is_found_by_its_check_with_a_remedy() {
-    let cases: [(&str, Verdict, Damage); 35] = [
+    let cases: [(&str, Verdict, Damage); 36] = [
+        ("congestion", Verdict::Warn, |f| f.congestion = Some(Ok("cubic".to_owned()))),
         ("quotas", Verdict::Warn, |f| report(f).registration_open = true),
         ("seals", Verdict::Warn, |f| report(f).seals.stale = 3),
         ("seals", Verdict::Fail, |f| report(f).seals.unreadable = 1),
