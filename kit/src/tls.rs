@@ -1,12 +1,15 @@
 //! TLS client and server configurations, with a single crypto provider. Server certificates are always verified.
 
+mod certificate;
+
+use certificate::ReloadingCertificate;
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig, SignatureScheme,
     client::{
         WebPkiServerVerifier,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName, UnixTime, pem::PemObject as _},
+    pki_types::{CertificateDer, DnsName, ServerName, UnixTime, pem::PemObject as _},
 };
 use std::{path::Path, sync::Arc};
 
@@ -162,15 +165,13 @@ impl PrivateTrust {
 }
 
 /// A server configuration from PEM files with a certificate chain and a private key, without client authentication.
+///
+/// New connections get a renewed certificate without a restart.
 pub fn server_config(cert_file: &Path, key_file: &Path) -> Result<ServerConfig, String> {
-    let at = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let chain: Vec<_> =
-        CertificateDer::pem_file_iter(cert_file).and_then(Iterator::collect).map_err(|error| at(cert_file, &error))?;
-    let key = PrivateKeyDer::from_pem_file(key_file).map_err(|error| at(key_file, &error))?;
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config.map_err(|error| error.to_string())?.with_no_client_auth();
-    config.with_single_cert(chain, key).map_err(|error| at(cert_file, &error))
+    Ok(config.with_cert_resolver(Arc::new(ReloadingCertificate::read(cert_file, key_file)?)))
 }
 
 /// Checks that the first certificate of a PEM file is for `host`, a DNS name or an IP address.
