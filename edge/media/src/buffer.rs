@@ -1,4 +1,4 @@
-//! The newest GOPs of a stream.
+//! Keeps the newest GOPs of a stream in memory.
 //!
 //! The buffer knows nothing about its readers. Each has a [`Cursor`], and one that falls behind skips to the newest keyframe, so a slow reader holds
 //! no memory and delays no other reader. It [holds](Buffer::hold_from) frames only for lossless readers.
@@ -106,16 +106,15 @@ impl Cursor {
 
 impl<P: Payload> Buffer<P> {
     pub fn new(share: Share) -> Self {
-        let (frames, entry_points, newest) = Default::default();
         Self {
-            frames,
+            frames: VecDeque::new(),
             first: 0,
             current_from: 0,
             held_from: u64::MAX,
-            entry_points,
+            entry_points: VecDeque::new(),
             now_ms: 0,
             source: None,
-            newest,
+            newest: PerTrack::default(),
             further: BTreeMap::new(),
             audio_only_since: None,
             size: 0,

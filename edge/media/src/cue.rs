@@ -1,4 +1,4 @@
-//! Captions and timed metadata.
+//! Cues carry a stream's captions and timed metadata.
 //!
 //! A cue is a frame of [`TrackId::CUES`], and precedes the video frame that it belongs to. All kinds share that track, which keeps them in order.
 //!

@@ -1,4 +1,4 @@
-//! Container and payload formats.
+//! These modules convert between frames and the container and payload formats at the borders of the edge.
 
 pub mod cmaf;
 pub mod envelope;

@@ -36,7 +36,8 @@ impl GapFiller {
                 Some((config.silent_aac_frame()?.into(), MediaTime::from_ticks(SAMPLES_PER_FRAME, config.sample_rate)))
             });
         }
-        let (Some(previous), Some((silence, duration))) = (self.previous.replace(frame.dts), &self.silence) else {
+        let Some(previous) = self.previous.replace(frame.dts) else { return Vec::new() };
+        let Some((silence, duration)) = &self.silence else {
             return Vec::new();
         };
         let step = frame.dts - previous;
@@ -49,7 +50,8 @@ impl GapFiller {
         // Timestamps may be rounded to milliseconds.
         while is_gap && self.missing.min(step - offset) + ms(1) >= duration {
             frames.push(frame.with_data(silence.clone()).at(previous + offset));
-            (offset, self.missing) = (offset + duration, self.missing - duration);
+            offset = offset + duration;
+            self.missing = self.missing - duration;
         }
         frames
     }

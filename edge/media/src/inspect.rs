@@ -1,4 +1,7 @@
 //! Measures what a publisher sends.
+//!
+//! The [`Inspector`] sees each frame or RTP packet, and keeps formats, rates, keyframe intervals and faults. It only
+//! collects these facts; [`crate::health`] turns them into warnings.
 
 pub(crate) mod gop;
 mod meter;
@@ -76,7 +79,7 @@ pub struct Conversions {
     pub keeps_original: bool,
     /// The H.264 copy. `None` until the video has been judged.
     pub webrtc: Option<Conversion>,
-    /// Of AAC that edges cannot turn into Opus without ffmpeg.
+    /// The conversion of AAC that edges cannot turn into Opus without ffmpeg.
     pub webrtc_audio: Conversion,
     pub ladder: Conversion,
     /// The source and the ladder's renditions, or nothing.
@@ -125,7 +128,10 @@ pub struct Inspector {
 impl Inspector {
     /// Inspects a normalized frame, if it is of a main track.
     pub fn push(&mut self, now: Duration, frame: &Frame) {
-        let Some(format) = frame.format().filter(|_| frame.track.is_main()) else { return };
+        if !frame.track.is_main() {
+            return;
+        }
+        let Some(format) = frame.format() else { return };
         let codec = format.codec;
         let data = frame.data();
         if self.configs[frame.kind()] != format.config {
@@ -140,13 +146,17 @@ impl Inspector {
         if frame.keyframe {
             let video = codec.video().filter(|video| !video.is_universal);
             self.original = video.and_then(|video| frame.dimensions().zip((video.codec_string)(&format.config)));
-            self.video_config.take_if(|_| codec != Codec::H264);
+            if codec != Codec::H264 {
+                self.video_config = None;
+            }
         }
         if codec == Codec::H264 && h264::is_repeat(data) {
             return;
         }
         self.frame(now, frame.kind(), codec, frame.dts.wrapping_ticks(1_000), data.len(), data);
-        if let Some(syntax) = codec.syntax().filter(|_| !self.captions) {
+        if !self.captions
+            && let Some(syntax) = codec.syntax()
+        {
             self.captions = h264::length_prefixed(data, 4).any(|unit| syntax.has_captions(unit));
         }
         if codec == Codec::H264 {
@@ -163,7 +173,10 @@ impl Inspector {
     /// `None` for a codec that is not carried, and until enough video has arrived.
     pub fn video_profile(&self) -> Option<VideoProfile> {
         let track = self.video.as_ref()?;
-        let rate = track.rate.frame_rate().filter(|_| track.rate.span_ms() >= VIDEO_PROBE_MS)?;
+        if track.rate.span_ms() < VIDEO_PROBE_MS {
+            return None;
+        }
+        let rate = track.rate.frame_rate()?;
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
         let frame_rate = (rate.round() as u32).max(1);
         if let Some(((width, height), _)) = self.original {
@@ -199,7 +212,8 @@ impl Inspector {
 
     pub fn fault(&mut self, now: Duration, fault: Fault) {
         let (at, count) = self.faults.entry(fault).or_default();
-        (*at, *count) = (now, *count + 1);
+        *at = now;
+        *count += 1;
     }
 
     /// Inspects each packet of a frame.
@@ -247,11 +261,10 @@ impl Inspector {
     pub(crate) fn stopped_track(&self) -> Option<TrackKind> {
         let audio = self.audio.as_ref()?.received_at;
         let video = self.video.as_ref()?.received_at;
-        (audio.abs_diff(video) >= STOPPED_TRACK_TIMEOUT).then_some(if audio < video {
-            TrackKind::Audio
-        } else {
-            TrackKind::Video
-        })
+        if audio.abs_diff(video) < STOPPED_TRACK_TIMEOUT {
+            return None;
+        }
+        Some(if audio < video { TrackKind::Audio } else { TrackKind::Video })
     }
 
     /// `data` is empty if the frame cannot be inspected.

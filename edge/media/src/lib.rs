@@ -1,4 +1,4 @@
-//! Frames, codecs, timestamps and stream health, without I/O or a clock.
+//! This crate handles frames, codecs, timestamps and stream health, without I/O or a clock.
 //!
 //! A stream is a [`Catalog`] of [`Track`]s and their [`Frame`]s. Containers exist only at its borders. A publisher's frames are first
 //! [normalized](format::normalize). Then every source takes the same path: a [`Timeline`] removes its timestamp discontinuities, a splicer joins

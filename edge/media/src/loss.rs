@@ -16,7 +16,7 @@ use std::{collections::VecDeque, time::Duration};
 const TOLERANCE: MediaTime = ms(500);
 /// How long frames are remembered. One that is not in a segment by then is lost.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The same for a frame that the segments have passed by [`TRACK_SKEW_MAX`].
+/// A frame that the segments have passed by [`TRACK_SKEW_MAX`] is lost after only this long.
 const OVERTAKEN_TIMEOUT: Duration = Duration::from_secs(5);
 const TRACK_SKEW_MAX: MediaTime = ms(3_000);
 /// How far from its expected place a frame is recognized without being unique.
@@ -47,6 +47,7 @@ pub struct Hole {
     pub duration: MediaTime,
 }
 
+/// A frame that the publisher has sent.
 #[derive(Debug, Clone, Copy)]
 struct Sent {
     time: MediaTime,
@@ -57,8 +58,9 @@ struct Sent {
     resumes: bool,
 }
 
+/// The frames that were sent on one track, and how far the segments account for them.
 #[derive(Debug, Default)]
-struct Track {
+struct SentTrack {
     frames: VecDeque<Sent>,
     /// How many of `frames` are known to be packaged or lost.
     settled: usize,
@@ -80,7 +82,7 @@ struct Track {
     holes: Vec<Hole>,
 }
 
-impl Track {
+impl SentTrack {
     fn pending(&self) -> Option<Sent> {
         self.frames.get(self.settled).copied()
     }
@@ -107,7 +109,9 @@ impl Track {
     /// Accounts for a sample at `time`: the last frame up to there is packaged, and those since the previous sample are lost.
     fn advance(&mut self, kind: TrackKind, time: MediaTime) {
         let end = self.settled + self.frames.range(self.settled..).take_while(|frame| frame.time <= time).count();
-        while let Some(frame) = self.pending().filter(|_| self.settled < end) {
+        while self.settled < end
+            && let Some(frame) = self.pending()
+        {
             if self.settled + 1 == end || Some(frame.time) <= self.position {
                 self.missing = None;
                 self.packaged_at = Some(frame.arrival);
@@ -124,7 +128,8 @@ impl Track {
         self.settled += 1;
         let empty = Hole { track, from: arrival, until: arrival, duration: MediaTime::ZERO };
         let hole = self.missing.get_or_insert(empty);
-        (hole.until, hole.duration) = (arrival, hole.duration + duration);
+        hole.until = arrival;
+        hole.duration = hole.duration + duration;
         if hole.duration > TOLERANCE {
             let is_full = self.holes.len() >= HOLES_MAX;
             match self.holes.last_mut() {
@@ -157,7 +162,7 @@ impl Track {
 /// Compares one publisher with its segments. Its memory is bounded.
 #[derive(Debug, Default)]
 pub struct LossDetector {
-    tracks: PerTrack<Track>,
+    tracks: PerTrack<SentTrack>,
     /// The playlist's timeline minus the publisher's.
     offset: Option<MediaTime>,
     compared_at: Option<Duration>,
@@ -258,7 +263,8 @@ impl LossDetector {
         if let Some(frame) = track.identify(sample, expected) {
             track.identified = Some(frame.time);
             if !sample.is_long() || frame.resumes {
-                (*offset, track.skew) = (*offset + expected - frame.time, Some(track.skew.unwrap_or_default()));
+                *offset = *offset + expected - frame.time;
+                track.skew = Some(track.skew.unwrap_or_default());
             }
             return Some(frame.time);
         }
@@ -267,7 +273,8 @@ impl LossDetector {
         }
         let Some(next) = track.pending() else { return Some(expected) };
         if track.skew.is_none() && !sample.is_long() {
-            let skew = Some(expected - next.time).filter(|skew| *skew <= SYNC_ERROR_MAX).unwrap_or_default();
+            let lateness = expected - next.time;
+            let skew = if lateness <= SYNC_ERROR_MAX { lateness } else { MediaTime::ZERO };
             track.skew = Some(skew);
             return Some(expected - skew);
         }
@@ -308,10 +315,10 @@ impl LossDetector {
     pub(crate) fn has_no_output(&self, now: Duration, kind: TrackKind) -> bool {
         let track = &self.tracks[kind];
         let since = track.missing.map(|hole| hole.from).or_else(|| track.pending().map(|frame| frame.arrival));
-        self.compared_at.is_some_and(|at| now.saturating_sub(at) <= COMPARISON_TIMEOUT)
-            && since
-                .zip(track.frames.back())
-                .is_some_and(|(since, newest)| newest.arrival.saturating_sub(since) >= OUTPUT_TIMEOUT)
+        let Some(since) = since else { return false };
+        let Some(newest) = track.frames.back() else { return false };
+        let is_compared = self.compared_at.is_some_and(|at| now.saturating_sub(at) <= COMPARISON_TIMEOUT);
+        is_compared && newest.arrival.saturating_sub(since) >= OUTPUT_TIMEOUT
     }
 
     /// No more segments follow.

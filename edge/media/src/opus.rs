@@ -1,4 +1,4 @@
-//! A publisher's own Opus, which WebRTC viewers get unchanged.
+//! Passes on a publisher's own Opus, which WebRTC viewers get unchanged.
 //!
 //! The main audio track has its conversion to AAC, for all other outputs. The original packets travel beside it as [`TrackId::OPUS`]. That track
 //! is in no catalog, so only the readers that ask for it see it.

@@ -1,4 +1,4 @@
-//! The timing of sources that lack what an encoder's connection gives: decode timestamps, or the pace of real time.
+//! Gives pulled sources the timing that an encoder's connection has by itself: decode timestamps, and the pace of real time.
 
 use crate::{MediaTime, time::ms};
 use std::{cmp::Reverse, collections::BinaryHeap, time::Duration};
@@ -26,9 +26,9 @@ impl DecodeTimes {
             *self = Self::default();
         }
         // Keeping a timestamp back delays all later ones by a frame.
-        let deepens = self.previous.filter(|previous| pts < *previous && self.pending.len() < REORDER_DEPTH_MAX);
+        let deepens = self.previous.is_some_and(|previous| pts < previous) && self.pending.len() < REORDER_DEPTH_MAX;
         self.pending.push(Reverse(pts));
-        let smallest = if deepens.is_some() { None } else { self.pending.pop().map(|Reverse(smallest)| smallest) };
+        let smallest = if deepens { None } else { self.pending.pop().map(|Reverse(smallest)| smallest) };
         let dts = smallest.max(self.previous.map(|previous| previous + ms(1))).unwrap_or(pts);
         self.previous = Some(dts);
         (dts, pts.max(dts))

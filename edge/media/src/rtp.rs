@@ -1,4 +1,4 @@
-//! Sequence numbers on top of frames.
+//! Carries frames as numbered RTP packets, for WebRTC.
 //!
 //! A [`Receiver`] turns the packets of one source into frames of [`Packets`] with the stream's own sequence numbers and timestamps. A [`Bridge`]
 //! packetizes whole frames instead. A [`Stream`] buffers them and finds each packet by its number. Sequence numbers are extended to 64 bits and never

@@ -30,8 +30,14 @@ impl SilentTrack {
         let config = AudioConfig::from_aac(&PLAIN_AAC)?;
         let track = Track::new(TrackId::AUDIO, Codec::Aac, PLAIN_AAC.to_vec());
         let silence = Frame::audio(&track, ms(0), config.silent_aac_frame()?);
-        let (run, newest_silence, catalogs) = Default::default();
-        Some(Self { silence, sample_rate: config.sample_rate, run, newest_silence, newest_audio, catalogs })
+        Some(Self {
+            silence,
+            sample_rate: config.sample_rate,
+            run: None,
+            newest_silence: None,
+            newest_audio,
+            catalogs: Default::default(),
+        })
     }
 
     /// Passes a frame to `out`, after any silence that is due.
@@ -51,13 +57,17 @@ impl SilentTrack {
         if !Arc::ptr_eq(original, catalog) {
             *original = catalog.clone();
             *extended = catalog.clone();
-            self.silence.format().into_iter().for_each(|track| Arc::make_mut(extended).insert(track.clone()));
+            if let Some(track) = self.silence.format() {
+                Arc::make_mut(extended).insert(track.clone());
+            }
         }
         let mut emit = |mut frame: Frame| {
             frame.payload.catalog = extended.clone();
             out(&frame);
         };
-        self.run.take_if(|_| self.newest_silence.is_some_and(|newest| frame.dts - newest > GAP_MAX));
+        if self.newest_silence.is_some_and(|newest| frame.dts - newest > GAP_MAX) {
+            self.run = None;
+        }
         let (start, count) = self.run.get_or_insert((frame.dts, 0));
         for _ in 0..=GAP_MAX.ticks(self.sample_rate) / AAC_FRAME_SAMPLES {
             let at = *start + MediaTime::from_ticks(*count * AAC_FRAME_SAMPLES, self.sample_rate);
@@ -65,7 +75,8 @@ impl SilentTrack {
                 break;
             }
             emit(self.silence.clone().at(at));
-            (*count, self.newest_silence) = (*count + 1, Some(at));
+            *count += 1;
+            self.newest_silence = Some(at);
         }
         emit(frame.clone());
     }

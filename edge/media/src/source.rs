@@ -1,4 +1,4 @@
-//! The failover state machine of every connection from an edge to a media node or another edge, whatever its protocol and direction.
+//! This state machine fails over every connection from an edge to a media node or another edge, whatever its protocol and direction.
 //!
 //! The caller polls a [`Source`], performs the [`Action`], reports what happened, and polls again. A [`Route`] says where the stream belongs.
 //! [`Liveness`] decides when a node has failed, and [`Silence`] when a publisher has. A [`Monitor`] does so for a standby.
@@ -35,7 +35,7 @@ pub trait Route<N = Instance> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum State {
+pub enum SourceState {
     /// Not polled yet.
     Idle,
     Live,
@@ -76,7 +76,7 @@ struct Search<N> {
 #[derive(Debug)]
 pub struct Source<N = Instance> {
     direction: Direction,
-    state: State,
+    state: SourceState,
     /// The node of the latest connection.
     node: Option<N>,
     /// `None` once that connection has closed.
@@ -89,7 +89,7 @@ impl<N: Clone + PartialEq> Source<N> {
     /// A stream to be pulled from wherever it is.
     pub const fn pull() -> Self {
         let direction = Direction::Pull;
-        let state = State::Idle;
+        let state = SourceState::Idle;
         Self { direction, state, node: None, connected_at: None, search: None, backoff: BACKOFF_MIN }
     }
 
@@ -99,7 +99,7 @@ impl<N: Clone + PartialEq> Source<N> {
         Self { direction, node: Some(node), connected_at: Some(now), ..Self::pull() }
     }
 
-    pub const fn state(&self) -> State {
+    pub const fn state(&self) -> SourceState {
         self.state
     }
 
@@ -125,11 +125,11 @@ impl<N: Clone + PartialEq> Source<N> {
     }
 
     pub fn poll(&mut self, now: Duration, route: &impl Route<N>) -> Action<N> {
-        let (state, action) = if self.state == State::Ended {
-            (State::Ended, Action::End)
+        let (state, action) = if self.state == SourceState::Ended {
+            (SourceState::Ended, Action::End)
         } else if self.is_connected() && self.node.as_ref().is_some_and(|node| route.keeps(node)) {
             self.search = None;
-            (State::Live, Action::Wait(None))
+            (SourceState::Live, Action::Wait(None))
         } else {
             self.fail_over(now, route.candidates())
         };
@@ -137,15 +137,17 @@ impl<N: Clone + PartialEq> Source<N> {
         action
     }
 
-    fn fail_over(&mut self, now: Duration, candidates: Vec<N>) -> (State, Action<N>) {
+    fn fail_over(&mut self, now: Duration, candidates: Vec<N>) -> (SourceState, Action<N>) {
         let is_expired = self.search.as_ref().is_some_and(|search| now >= search.started + FAILOVER_TIMEOUT);
         match self.direction {
-            Direction::Push { not_before: [at, _] } if now < at => return (State::FailingOver, Action::Wait(Some(at))),
-            Direction::Push { .. } if is_expired => return (State::Ended, Action::End),
+            Direction::Push { not_before: [at, _] } if now < at => {
+                return (SourceState::FailingOver, Action::Wait(Some(at)));
+            }
+            Direction::Push { .. } if is_expired => return (SourceState::Ended, Action::End),
             Direction::Pull if candidates.is_empty() => {
                 self.search = None;
                 self.backoff = BACKOFF_MIN;
-                return (State::AwaitingPublisher, Action::Wait(None));
+                return (SourceState::AwaitingPublisher, Action::Wait(None));
             }
             Direction::Push { .. } | Direction::Pull => {}
         }
@@ -164,7 +166,7 @@ impl<N: Clone + PartialEq> Source<N> {
             }
             None => Action::Wait(Some(*search.retry_at.get_or_insert(now + self.backoff))),
         };
-        (State::FailingOver, action)
+        (SourceState::FailingOver, action)
     }
 }
 

@@ -44,7 +44,10 @@ impl Frame {
 
     /// A keyframe's stamp and time of receipt, as they travel.
     pub(crate) fn write_stamp(&self) -> Option<Vec<u8>> {
-        let stamp = self.payload.stamp.filter(|_| self.starts_gop())?;
+        if !self.starts_gop() {
+            return None;
+        }
+        let stamp = self.payload.stamp?;
         let received_ms = self.payload.received_ms?.to_be_bytes();
         let dts = stamp.dts.ticks(TIMESCALE).to_be_bytes();
         Some([&stamp.publisher.0[..], &[stamp.overlaps.into()], &dts, &received_ms].concat())
@@ -70,7 +73,7 @@ pub(crate) struct PublisherClock {
     offset: MediaTime,
     /// The newest timestamp of each track.
     ends: BTreeMap<TrackId, MediaTime>,
-    /// The same for the tracks that the connection is still repeating.
+    /// The newest known timestamp of each track that the connection is still repeating.
     repeats_until: BTreeMap<TrackId, MediaTime>,
 }
 
@@ -90,7 +93,9 @@ impl PublisherClock {
 
     /// Moves a frame to the publisher's clock, and stamps it. `None` if it has passed before.
     pub(crate) fn place(&mut self, mut frame: Frame) -> Option<Frame> {
-        if let Some(stamp) = frame.payload.stamp.filter(|_| frame.starts_gop()) {
+        if let Some(stamp) = frame.payload.stamp
+            && frame.starts_gop()
+        {
             self.stamp = stamp;
             self.offset = stamp.dts - frame.dts;
             // A push that returns to its node replays on the connections that it had.

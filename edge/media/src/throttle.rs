@@ -30,7 +30,7 @@ impl Throttle {
         Duration::from_millis(((position - limit).millis() / SPEED_MAX).max(0).cast_unsigned())
     }
 
-    /// The same for a publisher whose conversion is `lag` behind. That slows it down as far as real time, and no further.
+    /// How long a publisher waits whose conversion is `lag` behind. That slows it down as far as real time, and no further.
     pub fn conversion_delay(&mut self, now: Duration, position: MediaTime, lag: MediaTime) -> Duration {
         let offset = position - MediaTime::from(now);
         let lead = offset - *self.live_offset.get_or_insert(offset);

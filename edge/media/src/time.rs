@@ -1,4 +1,4 @@
-//! Media time, in one unit for all tracks and protocols.
+//! [`MediaTime`] is the one unit of timestamps for all tracks and protocols. Each converts to and from its own clock rate.
 
 use std::{
     fmt,

@@ -264,7 +264,10 @@ impl Timeline {
 
     /// `None` if that offset does not fit the frame.
     fn with_newest_offset(&self, track: TrackKind, timestamp: MediaTime) -> Option<MediaTime> {
-        let shifted = timestamp + self.offset.filter(|_| !self.independent)?;
+        if self.independent {
+            return None;
+        }
+        let shifted = timestamp + self.offset?;
         let newest = self.newest().unwrap_or(shifted);
         Some(shifted.unwrap_near(newest, self.transport.period(track))).filter(|at| (*at - newest).abs() <= SKEW_MAX)
     }

@@ -1,4 +1,7 @@
-//! The tracks of a stream.
+//! Describes the tracks of a stream.
+//!
+//! A [`TrackId`] names a track by its kind and index, and index 0 is the main track of that kind. A [`Track`] adds the codec
+//! and its configuration, and a [`Catalog`] has all tracks at one time.
 
 pub use proto::Language;
 

@@ -1,4 +1,4 @@
-//! One memory limit for all buffers, divided with max-min fairness.
+//! Divides one memory limit among all buffers, with max-min fairness.
 //!
 //! While the buffers together exceed the limit, they get a common size cap: the highest that fits. Only buffers above it evict, so a large stream
 //! cannot displace smaller ones. Each buffer applies the cap on its own thread.

@@ -1,4 +1,6 @@
-//! Sample rate and channel count of AAC, MP3 and Opus.
+//! Reads the sample rate and channel count of AAC, MP3 and Opus from their headers.
+//!
+//! For AAC it also builds a silent frame of the same format.
 
 use h264_reader::rbsp::{BitRead as _, BitReader};
 

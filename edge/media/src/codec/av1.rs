@@ -1,4 +1,6 @@
-//! AV1 sequence headers (AV1 bitstream specification, 5.3 and 5.5) and their description in MP4 (AV1-ISOBMFF).
+//! Reads AV1 sequence headers (AV1 bitstream specification, 5.3 and 5.5), and describes them for MP4 (AV1-ISOBMFF).
+//!
+//! A frame of AV1 is a *temporal unit*, which is a list of open bitstream units (OBUs).
 
 use h264_reader::rbsp::{BitRead, BitReader, BitReaderError};
 use mp4_atom::{Atom as _, Av1c};
@@ -40,7 +42,9 @@ fn leb128(data: &mut &[u8]) -> Option<usize> {
 /// The `av1C` record of a temporal unit that has a sequence header.
 pub fn config(temporal_unit: &[u8]) -> Option<Vec<u8>> {
     let mut record = Vec::new();
-    describe(temporal_unit)?.0.encode_body(&mut record).ok().map(|()| record)
+    let (av1c, _) = describe(temporal_unit)?;
+    av1c.encode_body(&mut record).ok()?;
+    Some(record)
 }
 
 /// Whether the first frame is a key frame that is shown at once.
@@ -52,7 +56,8 @@ pub fn is_keyframe(temporal_unit: &[u8]) -> bool {
 
 /// The maximum width and height. `None` if the record lacks its optional sequence header.
 pub fn size(config: &[u8]) -> Option<(u32, u32)> {
-    Some(describe(config_obus(config))?.1)
+    let (_, dimensions) = describe(config_obus(config))?;
+    Some(dimensions)
 }
 
 /// As in the `codecs` parameter (AV1-ISOBMFF, 5).
@@ -78,11 +83,24 @@ pub fn without_delimiter(temporal_unit: &[u8]) -> &[u8] {
 pub(crate) fn describe(data: &[u8]) -> Option<(Av1c, (u32, u32))> {
     let obu = obus(data).find(|obu| obu.obu_type == SEQUENCE_HEADER && obu.whole.len() <= SEQUENCE_HEADER_LEN_MAX)?;
     let mut av1c = Av1c { config_obus: obu.whole.to_vec(), ..Av1c::default() };
-    let size = read_sequence_header(&mut BitReader::new(obu.payload), &mut av1c).ok()?;
+    let mut bits = BitReader::new(obu.payload);
+    let size = read_up_to_colors(&mut bits, &mut av1c).ok()?;
+    let colors = read_colors(&mut bits, &mut av1c).ok()?;
+    read_subsampling(&mut bits, &mut av1c, colors).ok()?;
     (av1c.seq_profile <= 2).then_some((av1c, size))
 }
 
-fn read_sequence_header(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(u32, u32), BitReaderError> {
+/// The transfer function in an `av1C` record, as a code of ITU-T H.273.
+pub(crate) fn transfer(config: &[u8]) -> Option<u8> {
+    let obu = obus(config_obus(config)).find(|obu| obu.obu_type == SEQUENCE_HEADER)?;
+    let mut bits = BitReader::new(obu.payload);
+    let mut av1c = Av1c::default();
+    read_up_to_colors(&mut bits, &mut av1c).ok()?;
+    let [_, _, transfer, _] = read_colors(&mut bits, &mut av1c).ok()??.to_be_bytes();
+    Some(transfer)
+}
+
+fn read_up_to_colors(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(u32, u32), BitReaderError> {
     av1c.seq_profile = bits.read_var(3, "seq_profile")?;
     bits.skip(1, "still_picture")?;
     let is_reduced = bits.read_bit("reduced_still_picture_header")?;
@@ -103,7 +121,6 @@ fn read_sequence_header(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(u32
         skip_inter_tools(bits)?;
     }
     bits.skip(3, "superres, CDEF and restoration")?;
-    read_color_config(bits, av1c)?;
     Ok((width + 1, height + 1))
 }
 
@@ -150,12 +167,16 @@ fn skip_inter_tools(bits: &mut impl BitRead) -> Result<(), BitReaderError> {
     bits.skip(3 * has_order_hint, "order_hint_bits_minus_1")
 }
 
-fn read_color_config(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<(), BitReaderError> {
+/// Returns the primaries, the transfer function and the matrix in one byte each, if the header has them.
+fn read_colors(bits: &mut impl BitRead, av1c: &mut Av1c) -> Result<Option<u32>, BitReaderError> {
     av1c.high_bitdepth = bits.read_bit("high_bitdepth")?;
     av1c.twelve_bit = av1c.seq_profile == 2 && av1c.high_bitdepth && bits.read_bit("twelve_bit")?;
     av1c.monochrome = av1c.seq_profile != 1 && bits.read_bit("mono_chrome")?;
-    let is_srgb = bits.read_bit("color_description_present_flag")? && bits.read_var::<u32>(24, "colors")? == SRGB;
-    if av1c.monochrome || is_srgb {
+    bits.read_bit("color_description_present_flag")?.then(|| bits.read_var(24, "colors")).transpose()
+}
+
+fn read_subsampling(bits: &mut impl BitRead, av1c: &mut Av1c, colors: Option<u32>) -> Result<(), BitReaderError> {
+    if av1c.monochrome || colors == Some(SRGB) {
         av1c.chroma_subsampling_x = av1c.monochrome;
         av1c.chroma_subsampling_y = av1c.monochrome;
         return Ok(());

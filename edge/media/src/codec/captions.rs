@@ -34,7 +34,10 @@ pub fn move_before_slices(codec: Codec, sample: &[u8]) -> Option<Vec<u8>> {
             slices.get_or_insert(start..end).end = end;
         }
     }
-    let slices = slices.filter(|_| end == sample.len())?;
+    if end != sample.len() {
+        return None;
+    }
+    let slices = slices?;
     let tail = sample.get(slices.end..)?;
     let is_caption = |unit: &&[u8]| {
         let is_suffix = syntax == Syntax::H265 && h265::unit_type(unit) == h265::SUFFIX_SEI;

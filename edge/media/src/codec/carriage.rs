@@ -1,4 +1,4 @@
-//! What ingest, FLV and HLS need to know about each codec that passes unchanged.
+//! Describes each codec that passes unchanged, so that ingest, FLV and HLS need no cases of their own for it.
 
 use super::{av1, h264, h265, nal::Syntax, vp9};
 use mp4_atom::{Av01, Codec as Entry, Visual, Vp09};

@@ -1,4 +1,4 @@
-//! H.264 parameter sets and slice types (ITU-T H.264, 7.3).
+//! Classifies the NAL units of H.264, and reads its parameter sets and slice types (ITU-T H.264, 7.3). It decodes no pictures.
 
 mod framing;
 mod repeat;
@@ -128,7 +128,7 @@ pub(crate) fn write_length_prefixed<'a>(out: &mut Vec<u8>, units: impl Iterator<
     }
 }
 
-/// The same in an allocation of exactly their size.
+/// Writes NAL units with 4-byte lengths into an allocation of exactly their size.
 pub(crate) fn to_sample<'a>(units: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<u8> {
     let mut sample = Vec::with_capacity(units.clone().map(|unit| size_of::<u32>() + unit.len()).sum());
     write_length_prefixed(&mut sample, units);

@@ -1,4 +1,4 @@
-//! Frames of MPEG audio layer III (ISO/IEC 11172-3, 2.4.2.3; ISO/IEC 13818-3).
+//! Splits MPEG audio layer III into frames by their headers, and builds silent ones (ISO/IEC 11172-3, 2.4.2.3; ISO/IEC 13818-3).
 
 use super::audio::AudioConfig;
 use crate::MediaTime;
@@ -33,7 +33,7 @@ impl Header {
         Self::parse_any_layer(frame).and_then(|(header, is_layer_3)| is_layer_3.then_some(header))
     }
 
-    /// Also reads layer II, which shares its MPEG-TS stream type. Returns whether the frame is layer III.
+    /// Reads a header of layer III, or of layer II, which shares its MPEG-TS stream type. Returns whether it is layer III.
     pub fn parse_any_layer(frame: &[u8]) -> Option<(Self, bool)> {
         let config = AudioConfig::from_mp3(frame)?;
         let bytes = *frame.first_chunk::<4>()?;

@@ -1,4 +1,6 @@
-//! What H.264 and H.265 have in common: frames of NAL units, and parameter sets.
+//! Handles what H.264 and H.265 have in common: frames of NAL units, and parameter sets.
+//!
+//! The two number their unit types differently. [`Syntax`] hides that, so that one piece of code serves both.
 
 use super::{h264, h265};
 use mp4_atom::{Atom as _, Hvcc};
@@ -68,12 +70,16 @@ impl Syntax {
 
     /// The decoder configuration record of these parameter sets. `None` unless they include an SPS and a PPS.
     pub(crate) fn write_record(self, sets: &[&[u8]]) -> Option<Vec<u8>> {
-        sets.iter().find(|set| self.is_pps(set))?;
+        if !sets.iter().any(|set| self.is_pps(set)) {
+            return None;
+        }
         if self == Self::H264 {
             return h264::DecoderConfig::from_sets(sets).to_record();
         }
         let mut record = Vec::new();
-        h265::describe(sets)?.0.encode_body(&mut record).ok().map(|()| record)
+        let (hvcc, _) = h265::describe(sets)?;
+        hvcc.encode_body(&mut record).ok()?;
+        Some(record)
     }
 
     /// Padding of a constant bitrate.
@@ -114,7 +120,8 @@ impl Syntax {
 
     /// Whether the header can be that of a NAL unit. No H.265 encoder uses the upper 32 layers.
     pub(crate) fn is_valid(self, unit: &[u8]) -> bool {
-        unit.first().is_some_and(|header| header & if self == Self::H264 { 0x80 } else { 0x81 } == 0)
+        let forbidden_bits = if self == Self::H264 { 0x80 } else { 0x81 };
+        unit.first().is_some_and(|header| header & forbidden_bits == 0)
     }
 
     pub(crate) fn is_parameter_set(self, unit: &[u8]) -> bool {
@@ -134,7 +141,10 @@ impl Syntax {
             Self::H264 => (h264::is_slice(self.unit_type(unit)), 1),
             Self::H265 => (self.unit_type(unit) < h265::VPS, 2),
         };
-        unit.get(header_len..).filter(|_| is_slice).map(h264::is_first_slice)
+        if !is_slice {
+            return None;
+        }
+        unit.get(header_len..).map(h264::is_first_slice)
     }
 
     /// Whether decoding can start at the frame with this unit. After a recovery point, it may take more frames to get a complete image.

@@ -1,4 +1,4 @@
-//! The timing and meaning of an ad marker (ANSI/SCTE 35, `splice_info_section`).
+//! Reads the timing and meaning of an ad marker (ANSI/SCTE 35, `splice_info_section`).
 
 use crate::MediaTime;
 use bytes::Buf as _;
@@ -79,7 +79,9 @@ impl Splice {
             && let Some(&[tag, len]) = descriptors.split_off(..2)
         {
             let descriptor = descriptors.split_off(..usize::from(len))?;
-            if let Some(mut fields) = descriptor.strip_prefix(b"CUEI").filter(|_| tag == SEGMENTATION_DESCRIPTOR) {
+            if tag == SEGMENTATION_DESCRIPTOR
+                && let Some(mut fields) = descriptor.strip_prefix(b"CUEI")
+            {
                 self.read_segmentation(&mut fields)?;
             }
         }

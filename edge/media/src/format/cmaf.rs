@@ -1,4 +1,4 @@
-//! Fragmented MP4 (ISO/IEC 14496-12) and its conversion to MPEG-TS.
+//! Writes and reads fragmented MP4 (ISO/IEC 14496-12), and converts it to MPEG-TS.
 //!
 //! Players see at most one audio and one video track. Any other audio is embedded in boxes that they skip, and a [`Selection`] extracts it.
 

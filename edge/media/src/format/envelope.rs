@@ -82,7 +82,9 @@ impl Wrapper {
         }
         if is_native(frame.format()?) {
             // Video without a configuration is passed on unparsed.
-            if let Some(stamp) = wrapped.write_stamp().filter(|_| !frame.config().is_empty()) {
+            if let Some(stamp) = wrapped.write_stamp()
+                && !frame.config().is_empty()
+            {
                 let unit = user_data::write(stamp::SEI_UUID, &stamp);
                 wrapped.payload.data = user_data::insert(frame.data(), &unit).into();
             }

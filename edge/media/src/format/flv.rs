@@ -1,4 +1,4 @@
-//! FLV tags, which are also the payloads of RTMP media messages (FLV specification 10.1, annex E; Enhanced RTMP v2).
+//! Reads and writes FLV tags, which are also the payloads of RTMP media messages (FLV specification 10.1, annex E; Enhanced RTMP v2).
 
 mod demuxer;
 mod enhanced;

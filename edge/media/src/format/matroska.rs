@@ -60,8 +60,11 @@ pub(crate) fn header(track: TrackKind, codec_id: &str, private: &[u8], frame_rat
 /// A cluster with one block. Several `frames`, at most 256, are laced, and only the first has a timestamp.
 pub(crate) fn cluster(pts_ms: u64, keyframe: bool, frames: &[&[u8]]) -> Vec<u8> {
     let laced = frames.split_last().map_or(&[][..], |(_, others)| others);
+    // The block starts with its track number, its offset from the cluster's timestamp, and its flags.
     let mut head = vec![0x81, 0, 0, u8::from(keyframe) << 7 | u8::from(!laced.is_empty()) << 1];
-    head.extend(u8::try_from(laced.len()).ok().filter(|count| *count > 0));
+    if let Ok(count @ 1..) = u8::try_from(laced.len()) {
+        head.push(count);
+    }
     for frame in laced {
         head.extend(std::iter::repeat_n(0xFF, frame.len() / 255).chain(u8::try_from(frame.len() % 255)));
     }

@@ -1,4 +1,4 @@
-//! MPEG transport streams (ISO/IEC 13818-1).
+//! Reads and writes MPEG transport streams (ISO/IEC 13818-1).
 //!
 //! A live stream passes an [`Aligner`], and then a [`Demuxer`] for its frames or a [`Slicer`] to be forwarded whole. [`LiveMuxer`] writes one.
 //! [`frames`] and [`Writer`] change only the timestamps of stored segments, whose tables and PES headers each fit one packet.
@@ -73,7 +73,11 @@ pub struct Pes {
 impl Pes {
     fn start(codec: Codec, packet: &Packet) -> Option<Self> {
         let [0, 0, 1, _, _, _, _, flags, _, timestamps @ ..] = payload(packet) else { return None };
-        let pts = read_timestamp(timestamps).filter(|_| flags & 0x80 != 0)?;
+        let has_pts = flags & 0x80 != 0;
+        if !has_pts {
+            return None;
+        }
+        let pts = read_timestamp(timestamps)?;
         let dts = if flags & 0x40 == 0 { pts } else { read_timestamp(timestamps.get(5..)?)? };
         Some(Self { codec, dts, pts, packets: vec![*packet] })
     }

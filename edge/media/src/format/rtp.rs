@@ -1,4 +1,4 @@
-//! The RTP payload formats of H.264 (RFC 6184) and VP8 (RFC 7741).
+//! Reads the RTP payload formats of H.264 (RFC 6184) and VP8 (RFC 7741), and writes that of H.264.
 
 mod packetizer;
 
@@ -65,7 +65,9 @@ pub(crate) fn depacketize_h264<'a>(payloads: impl Iterator<Item = &'a [u8]>) -> 
                 if fu & FU_START != 0 {
                     units.push(vec![header & 0xE0 | fu & 0x1F]);
                 }
-                units.last_mut().into_iter().for_each(|unit| unit.extend_from_slice(body));
+                if let Some(unit) = units.last_mut() {
+                    unit.extend_from_slice(body);
+                }
             }
             _ => units.push(payload.to_vec()),
         }

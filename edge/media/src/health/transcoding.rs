@@ -1,4 +1,4 @@
-//! The part of stream health that describes conversions and renditions.
+//! Writes the part of stream health that describes conversions and renditions.
 
 use super::Code;
 use crate::{
@@ -20,7 +20,10 @@ pub(super) fn is_undecided(inspector: &Inspector, now: Duration) -> bool {
 /// `None` if some browsers cannot play the original by HLS.
 pub(super) fn webrtc_from_viewers(inspector: &Inspector) -> Option<u32> {
     let suits_hls = inspector.gop.has_regular_keyframes() && super::unusual_format(inspector).is_none();
-    let measured = inspector.video_profile().filter(|_| suits_hls)?;
+    if !suits_hls {
+        return None;
+    }
+    let measured = inspector.video_profile()?;
     // Rounded, so that the stream's status does not change with every measurement.
     let frame_rate = FRAME_RATE_DEFAULT * if measured.frame_rate > FRAME_RATE_DEFAULT * 4 / 3 { 2 } else { 1 };
     let source = VideoProfile { frame_rate, ..measured };

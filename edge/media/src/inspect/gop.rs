@@ -1,4 +1,4 @@
-//! The GOP structure of a video track.
+//! Measures the GOP structure of a video track: where a new viewer can start decoding, and whether WebRTC can play it.
 
 use crate::codec::h264::Nal;
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! Frame rate, bitrate and stalls.
+//! Measures a track's frame rate and bitrate over a sliding window, and counts the stalls of a stream.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -30,7 +30,10 @@ impl RateMeter {
     }
 
     pub(super) fn span_ms(&self) -> u64 {
-        self.frames.front().zip(self.frames.back()).map_or(0, |(first, last)| last.0 - first.0)
+        match (self.frames.front(), self.frames.back()) {
+            (Some((first, _)), Some((last, _))) => last - first,
+            _ => 0,
+        }
     }
 
     /// Rounded to one decimal, which is what millisecond timestamps resolve.

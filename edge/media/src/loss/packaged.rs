@@ -1,4 +1,4 @@
-//! What the loss detector needs to know about the samples of a segment.
+//! Lists the samples of a segment with what the loss detector needs to trace each back to a frame that was sent.
 
 use super::TOLERANCE;
 use crate::{

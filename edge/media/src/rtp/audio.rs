@@ -95,7 +95,8 @@ fn join<'a>(packets: impl Iterator<Item = Packet<'a>>) -> Option<(u64, Box<[u8]>
     let frame = |packet: Packet<'a>| {
         let frame = packet.payload.strip_prefix(&[toc]).filter(|frame| !frame.is_empty())?;
         let follows = packet.timestamp == start.wrapping_add(ticks);
-        (ticks, len) = (ticks + frame_ticks(toc), len + frame.len());
+        ticks += frame_ticks(toc);
+        len += frame.len();
         (follows && ticks <= JOINED_TICKS_MAX && len <= JOINED_LEN_MAX).then_some(frame)
     };
     let frames: Vec<_> = packets.map_while(frame).collect();

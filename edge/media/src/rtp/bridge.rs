@@ -57,7 +57,7 @@ impl Bridge {
         self.packetize_audio(now, time, OPUS_DURATION, packet)
     }
 
-    /// The same for a frame of [`TrackId::OPUS`].
+    /// Packetizes a publisher's own Opus, which is a frame of [`TrackId::OPUS`].
     pub fn original_audio(&mut self, now: Duration, frame: &Frame) -> Option<Frame<Packets>> {
         let duration = opus::packet_duration(frame.data())?;
         let time = self.original_end.filter(|end| (*end - frame.dts).abs() <= JITTER_MAX).unwrap_or(frame.dts);

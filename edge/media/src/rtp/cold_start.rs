@@ -1,11 +1,13 @@
-//! The beginning of the current GOP, for a WebRTC pull that joined in its middle. SRS caches a GOP for RTMP players only.
+//! Supplies the beginning of the current GOP to a WebRTC pull that joined in its middle.
+//!
+//! SRS caches a GOP for RTMP players only, so those frames come from an RTMP pull and are packetized here.
 
 use super::{
     Packets,
     stream::{START_AGE_MAX, START_BYTES_MAX},
 };
 use crate::{
-    Frame, Payload as _, TrackId,
+    Frame, MediaTime, Payload as _, TrackId,
     codec::{
         Codec,
         h264::{DecoderConfig, Nal, is_idr},
@@ -43,10 +45,14 @@ impl CachedGop {
         }
         let keyframe = is_idr(config.sample_units(frame.data())) == Some(true);
         if keyframe {
-            (self.frames, self.size) = Default::default();
+            self.frames = Vec::new();
+            self.size = 0;
         }
-        let start = self.frames.first().map(|first| first.dts).or(keyframe.then_some(frame.dts));
-        let age = frame.dts - start.ok_or(Unusable::NoIdrFrame)?;
+        let age = match self.frames.first() {
+            Some(first) => frame.dts - first.dts,
+            None if keyframe => MediaTime::ZERO,
+            None => return Err(Unusable::NoIdrFrame),
+        };
         let payload = Packets::from_h264(config.units(frame.data(), keyframe), None);
         self.size += payload.size();
         // Allocations are up to twice as large as their content.

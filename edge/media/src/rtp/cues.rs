@@ -1,4 +1,4 @@
-//! The packets that add cues to a WHIP publisher's video.
+//! Makes the packets that add cues to a WHIP publisher's video.
 //!
 //! They have no sequence numbers in the publisher's stream. They are kept as long as their frames, so that every node gets the same packets.
 
@@ -28,7 +28,10 @@ impl CuePackets {
         not_before_ms: impl FnOnce() -> u64,
     ) {
         let sequence = frame.payload.content_start();
-        let Some(payload) = frame.payload.payload(sequence).filter(|_| frame.track == TrackId::VIDEO) else { return };
+        if frame.track != TrackId::VIDEO {
+            return;
+        }
+        let Some(payload) = frame.payload.payload(sequence) else { return };
         let starts_frame = h264_slice_data(payload).next().is_some_and(|(starts, data)| starts && is_first_slice(data));
         // SRS leaves whatever precedes an SPS out of RTMP.
         if !starts_frame || h264_pixels(payload).is_some() {

@@ -1,4 +1,4 @@
-//! The RTP packets of a frame.
+//! Holds the RTP packets of a frame, without the header fields that differ between receivers.
 
 use crate::{
     Frame, MediaTime, Payload, TrackId, TrackKind,

@@ -33,7 +33,7 @@ pub struct Output {
 }
 
 #[derive(Debug)]
-enum State {
+enum ReceiverState {
     Splicing(Box<Splicer<Packets>>),
     Spliced(Link),
 }
@@ -79,13 +79,13 @@ pub struct Receiver {
     run: Option<Run>,
     timeline: Timeline,
     assembly: Option<Assembly>,
-    state: State,
+    state: ReceiverState,
 }
 
 impl Receiver {
     /// For a pull. Several can serve one stream, and the last that starts to deliver replaces the others.
     pub fn from_node(track: TrackKind) -> Self {
-        let state = State::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Possible)));
+        let state = ReceiverState::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Possible)));
         Self { track, from_node: true, run: None, timeline: Timeline::new(Transport::Rtp), assembly: None, state }
     }
 
@@ -103,7 +103,7 @@ impl Receiver {
             self.restart(now, stream, out);
         }
         if self.run.is_none() && !self.from_node {
-            self.state = State::Spliced(Link::append(stream, self.track, packet.sequence, Mapping::default()));
+            self.state = ReceiverState::Spliced(Link::append(stream, self.track, packet.sequence, Mapping::default()));
         }
         let time = self.map_timestamp(now, packet);
         if self.run.is_none_or(|run| packet.sequence > run.highest) {
@@ -137,10 +137,13 @@ impl Receiver {
     ///
     /// When an encoder reconnects, SRS repeats its last sequence number, or goes back by up to 128. That packet holds the new parameter sets.
     pub fn is_restart(&self, now: Duration, packet: &Packet<'_>, stream: &Stream) -> bool {
-        let Some(run) = self.run.filter(|_| self.from_node && !self.is_replaced(stream)) else { return false };
+        let Some(run) = self.run else { return false };
+        if !self.from_node || self.is_replaced(stream) {
+            return false;
+        }
         let known = match &self.state {
-            State::Splicing(splicer) => splicer.held().find_map(|frame| frame.payload.payload(packet.sequence)),
-            State::Spliced(link) => {
+            ReceiverState::Splicing(splicer) => splicer.held().find_map(|frame| frame.payload.payload(packet.sequence)),
+            ReceiverState::Spliced(link) => {
                 link.sequence(packet.sequence).and_then(|sequence| Some(stream.packet(self.track, sequence)?.payload))
             }
         };
@@ -154,12 +157,12 @@ impl Receiver {
     pub fn restart(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
         self.flush_if(now, stream, out, |_| true);
         self.run = None;
-        self.state = State::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Impossible)));
+        self.state = ReceiverState::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Impossible)));
     }
 
     /// Applies a sender report of the source.
     pub fn report(&self, ntp: u64, timestamp: u32, stream: &mut Stream) {
-        if let State::Spliced(link) = &self.state
+        if let ReceiverState::Spliced(link) = &self.state
             && !self.is_replaced(stream)
         {
             let time = self.timeline.peek(self.track, MediaTime::from_ticks(timestamp.into(), self.track.clock_rate()));
@@ -168,7 +171,7 @@ impl Receiver {
     }
 
     fn is_replaced(&self, stream: &Stream) -> bool {
-        matches!(&self.state, State::Spliced(link) if link.generation != stream.generations[self.track])
+        matches!(&self.state, ReceiverState::Spliced(link) if link.generation != stream.generations[self.track])
     }
 
     fn ends_frame(&self, packet: &Packet<'_>) -> bool {
@@ -213,8 +216,8 @@ impl Receiver {
     fn flush_if(&mut self, now: Duration, stream: &mut Stream, out: &mut Output, due: impl FnOnce(&Assembly) -> bool) {
         let Some(frame) = self.assembly.take_if(|assembly| due(assembly)).map(Assembly::finish) else { return };
         match &mut self.state {
-            State::Spliced(link) => write(link, frame, stream, out),
-            State::Splicing(splicer) => {
+            ReceiverState::Spliced(link) => write(link, frame, stream, out),
+            ReceiverState::Splicing(splicer) => {
                 splicer.push(now, frame);
                 self.splice(now, stream, out);
             }
@@ -222,7 +225,8 @@ impl Receiver {
     }
 
     fn splice(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
-        let (State::Splicing(splicer), track) = (&mut self.state, self.track) else { return };
+        let ReceiverState::Splicing(splicer) = &mut self.state else { return };
+        let track = self.track;
         let live = stream.clocks[track].live(now);
         let mut splice = splicer.poll(now, &stream.buffer, live);
         let discarded = splicer.take_discarded();
@@ -239,7 +243,7 @@ impl Receiver {
                 known.payload.content_start().wrapping_sub(new.payload.content_start()).cast_signed();
         }
         frames.into_iter().for_each(|frame| write(&link, frame, stream, out));
-        self.state = State::Spliced(link);
+        self.state = ReceiverState::Spliced(link);
     }
 }
 

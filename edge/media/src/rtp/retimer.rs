@@ -40,7 +40,10 @@ impl Retimer {
     /// The new timestamp of an audio packet; `None` if it overlaps the previous one.
     pub(super) fn audio(&mut self, now: Duration, time: MediaTime, duration: MediaTime) -> Option<MediaTime> {
         self.observe(now.into(), time);
-        let time = Some(time + self.offset).filter(|time| Some(*time) >= self.audio_end)?;
+        let time = time + self.offset;
+        if self.audio_end.is_some_and(|end| time < end) {
+            return None;
+        }
         self.audio_end = Some(time + duration);
         Some(time)
     }
@@ -48,12 +51,17 @@ impl Retimer {
     /// The new decode and presentation timestamp of a video frame. Both always increase.
     pub(super) fn video(&mut self, now: Duration, dts: MediaTime, pts: MediaTime) -> (MediaTime, MediaTime) {
         self.observe(now.into(), dts);
-        let dts = dts + self.offset;
-        let pts = pts + self.offset;
-        let after = |(last_dts, last_pts)| (dts.max(last_dts + STEP_MIN), pts.max(last_pts + STEP_MIN));
-        *self.video.insert(self.video.map_or((dts, pts), after))
+        let mut dts = dts + self.offset;
+        let mut pts = pts + self.offset;
+        if let Some((last_dts, last_pts)) = self.video {
+            dts = dts.max(last_dts + STEP_MIN);
+            pts = pts.max(last_pts + STEP_MIN);
+        }
+        self.video = Some((dts, pts));
+        (dts, pts)
     }
 
+    /// Moves the offset if this frame ends a pause or belongs to a burst. A slow drift is only followed.
     fn observe(&mut self, now: MediaTime, dts: MediaTime) {
         if self.lead.is_some_and(|lead| dts <= lead.dts) {
             return;
@@ -69,7 +77,8 @@ impl Retimer {
         let has_paused = (elapsed - (dts - lead.dts)).min(lateness) >= PAUSE_MIN;
         let tolerance = if now <= self.burst_until { BURST_GAIN } else { BURST_MIN };
         if has_paused || lateness + tolerance <= MediaTime::ZERO {
-            (self.offset, self.burst_until) = (self.offset + lateness, now + SETTLE_TIME);
+            self.offset = self.offset + lateness;
+            self.burst_until = now + SETTLE_TIME;
             return;
         }
         let share = |divisor: i64| MediaTime::from_ticks(elapsed.ticks(90_000).max(0) / divisor, 90_000);

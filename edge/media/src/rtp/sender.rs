@@ -1,4 +1,4 @@
-//! One viewer's video: which packet of which rendition it gets next, and under which number.
+//! Decides which packet of which rendition one viewer gets next, and under which number.
 //!
 //! An SRTP index must never be used for two different packets. Media indexes only grow, and each [`Span`] of them is tied to one rendition for good.
 //! Whatever is sent again goes on the RTX stream under a new index. Without RTX it is repeated byte for byte, and so carries no transport-wide number.
@@ -33,7 +33,7 @@ const RETRANSMISSION_PERCENT: usize = 50;
 const RETRANSMISSION_BYTES_MAX: usize = 192 * 1024;
 /// A throttled viewer skips to the next keyframe once it is this far behind.
 const LAG_MAX: MediaTime = ms(400);
-/// The same when the edge's own link delays it. A keyframe for a large audience can occupy that link for half as long.
+/// A viewer that the edge's own link delays skips at this lag. A keyframe for a large audience can occupy that link for half as long.
 const BACKLOG_MAX: MediaTime = ms(800);
 
 /// What a viewer has negotiated and asked for.
@@ -303,7 +303,10 @@ impl Sender {
     pub fn retransmit<'a>(&mut self, now: Duration, sequence: u16, video: Video<'a>) -> Option<Outgoing<'a>> {
         let [.., high, low] = self.next_index().to_be_bytes();
         let distance = u16::from_be_bytes([high, low]).wrapping_sub(sequence);
-        let index = self.next_index().checked_sub(distance.into()).filter(|_| distance > 0 && !self.paused)?;
+        if distance == 0 || self.paused {
+            return None;
+        }
+        let index = self.next_index().checked_sub(distance.into())?;
         let span = self.span.into_iter().chain(self.previous).find(|span| span.first_index <= index)?;
         let packet = video.packet(span.rendition, span.first + (index - span.first_index))?;
         self.budget = self.budget.checked_sub(packet.payload.len())?;
@@ -349,7 +352,9 @@ impl Sender {
         if self.controller.target(choices).map(|choice| choice.name) > self.rendition() {
             return self.estimator.iter_mut().for_each(|estimator| estimator.forget());
         }
-        if let Some(floor) = self.controller.floor(choices).filter(|_| self.controller.probe_rate(now) == 0) {
+        if let Some(floor) = self.controller.floor(choices)
+            && self.controller.probe_rate(now) == 0
+        {
             if self.throttle.observe(now, report, floor.rate) {
                 self.paused = true;
                 self.estimator.iter_mut().for_each(|estimator| estimator.forget());

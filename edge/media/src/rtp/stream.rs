@@ -1,4 +1,4 @@
-//! A buffer of RTP frames, indexed by sequence number.
+//! Buffers a stream's RTP frames, and finds each packet by its sequence number.
 //!
 //! A sequence number belongs to the first packet that claims it, and is never reassigned. Senders derive SRTP indexes from these numbers and take
 //! every packet from here, so no index is used for two different packets.
@@ -14,7 +14,7 @@ const PACKETS_MAX: u64 = 4_096;
 /// A viewer starts at the newest keyframe unless more than this has followed, which would take too long to catch up with.
 pub(super) const START_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) const START_AGE_MAX: MediaTime = ms(2_000);
-/// The same for a viewer who continues a broken session, and has a frozen picture until then.
+/// A viewer who continues a broken session may start at a keyframe this old, because its picture is frozen until then.
 pub(super) const RESUME_AGE_MAX: MediaTime = ms(5_000);
 /// Repeats, and frames that are this far apart and this small, show a still screen. Its next keyframe may be far off, so viewers start at an older one.
 const STILL_STEP_MIN: MediaTime = ms(95);
@@ -101,14 +101,13 @@ impl Stream {
     pub const SIZE_MAX: usize = 10 * 1024 * 1024;
 
     pub fn new(share: Share) -> Self {
-        let (indexes, clocks, generations, timeline_offsets, cached_gop) = Default::default();
         Self {
             buffer: Buffer::new(share),
-            indexes,
-            clocks,
-            generations,
-            timeline_offsets,
-            cached_gop,
+            indexes: PerTrack::default(),
+            clocks: PerTrack::default(),
+            generations: PerTrack::default(),
+            timeline_offsets: PerTrack::default(),
+            cached_gop: Vec::new(),
             gop_bytes: 0,
             is_still: false,
         }

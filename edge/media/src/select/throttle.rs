@@ -1,4 +1,7 @@
 //! Limits the video rate of a viewer whose link is slower than the smallest rendition.
+//!
+//! After lasting congestion the limit starts a little below what arrived. It falls with each further sign of congestion,
+//! grows without one, and ends when it is well above the video's rate.
 
 use super::{LOSS_PERCENT_MAX, QUEUE_MAX, Report, USABLE_PERCENT};
 use std::time::Duration;
@@ -62,10 +65,15 @@ impl Throttle {
         let Some(limit) = &mut self.limit else {
             let is_congested = queue > QUEUE_MAX
                 || report.loses(if queue > super::PROBE_QUEUE_MAX { LOSS_PERCENT_MAX } else { POLICED_LOSS_PERCENT });
-            self.congested_since = self.congested_since.or(Some(now)).filter(|_| is_congested);
-            if self.congested_since.take_if(|since| now >= *since + CONGESTION_DURATION).is_none() {
+            if !is_congested {
+                self.congested_since = None;
                 return false;
             }
+            let since = *self.congested_since.get_or_insert(now);
+            if now < since + CONGESTION_DURATION {
+                return false;
+            }
+            self.congested_since = None;
             let rate = (report.arrived(video_rate) * USABLE_PERCENT / 100).max(RATE_MIN);
             self.limit = Some(Limit { rate, changed_at: now + HOLD_DURATION, busy_until: now + queue });
             return true;
@@ -80,7 +88,9 @@ impl Throttle {
             let growth = elapsed.min(2 * HOLD_DURATION).as_millis() * u128::from(limit.rate);
             limit.rate += u64::try_from(growth / GROWTH_DURATION.as_millis()).unwrap_or_default();
             limit.changed_at = now;
-            self.limit.take_if(|limit| limit.rate > RELEASE_FACTOR * video_rate);
+            if limit.rate > RELEASE_FACTOR * video_rate {
+                self.limit = None;
+            }
         }
         false
     }

@@ -1,4 +1,7 @@
-//! A stream for receivers that take only H.264.
+//! Presents a stream to receivers that take only H.264.
+//!
+//! H.264 passes unchanged. For any other codec, its H.264 copy becomes the main video. That copy is later than its source,
+//! so audio is held back until the copy has reached the same time.
 
 use crate::{Cataloger, Frame, MediaTime, Track, TrackId, TrackKind, time::ms};
 use proto::api::Rendition;
@@ -28,9 +31,13 @@ impl H264View {
         if !self.needs_copy {
             self.release(|_| true, out);
             self.has_keyframe = false;
-            out.extend((track == TrackId::VIDEO || track.kind == TrackKind::Audio).then_some(frame));
+            if track == TrackId::VIDEO || track.kind == TrackKind::Audio {
+                out.push(frame);
+            }
         } else if track.kind == TrackKind::Audio {
-            frame.format().into_iter().for_each(|format| self.cataloger.announce(format));
+            if let Some(format) = frame.format() {
+                self.cataloger.announce(format);
+            }
             self.audio.push_back(frame.moved_to(track));
             if expects_copy && !self.has_keyframe {
                 self.audio.retain(|held| dts - held.dts <= HOLD_MAX);
@@ -38,7 +45,8 @@ impl H264View {
             let may_wait = expects_copy && self.audio.len() < HELD_FRAMES_MAX;
             self.release(|held| !may_wait || dts - held > HOLD_MAX, out);
         } else if track == TrackId::derived(Rendition::Source) && (self.has_keyframe || frame.keyframe) {
-            if !std::mem::replace(&mut self.has_keyframe, true) {
+            if !self.has_keyframe {
+                self.has_keyframe = true;
                 self.audio.retain(|held| held.dts >= dts);
             }
             self.release(|held| held < dts, out);

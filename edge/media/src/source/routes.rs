@@ -1,4 +1,4 @@
-//! Where an edge gets a stream from.
+//! Says where an edge can get a stream from, and in which order the failover state machine tries those places.
 
 use super::{Instance, Route};
 use proto::SessionId;
@@ -41,8 +41,8 @@ impl Route<Candidate> for PullRoute {
         if self.has_stand_in {
             return self.node.clone().map(Candidate::Edge).into_iter().collect();
         }
-        let node = self.node.clone().filter(|_| !(self.is_down && self.has_edge));
-        let edge = self.node.clone().filter(|_| self.has_edge && (self.is_down || self.has_refused));
+        let node = if self.is_down && self.has_edge { None } else { self.node.clone() };
+        let edge = if self.has_edge && (self.is_down || self.has_refused) { self.node.clone() } else { None };
         node.map(Candidate::Node).into_iter().chain(edge.map(Candidate::Edge)).collect()
     }
 }

@@ -36,7 +36,7 @@ fn push_tries_other_nodes_before_the_one_that_closed() {
 fn push_stays_when_its_node_recovers_first() {
     let mut source = Source::push(ms(0), node(1));
     assert_eq!(source.poll(ms(0), &Usable(&[2])), Action::Connect(node(2)));
-    assert_eq!((source.poll(ms(50), &Usable(&[2, 1])), source.state()), (Action::Wait(None), State::Live));
+    assert_eq!((source.poll(ms(50), &Usable(&[2, 1])), source.state()), (Action::Wait(None), SourceState::Live));
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn push_ends_without_a_node_and_pull_awaits_the_publisher() {
         push.poll(now, &Usable(&[]));
         pull.poll(now, &Usable(&[]));
     }
-    assert_eq!((push.state(), pull.state()), (State::Ended, State::AwaitingPublisher));
+    assert_eq!((push.state(), pull.state()), (SourceState::Ended, SourceState::AwaitingPublisher));
     assert_eq!(push.poll(ms(60_000), &Usable(&[1])), Action::End);
     assert_eq!(pull.poll(ms(60_000), &Usable(&[1])), Action::Connect(node(1)));
 }

@@ -9,7 +9,7 @@ const FRAMES_MAX: usize = 1_024;
 /// How many alignments are verified. Only repeating content has more than one.
 const CANDIDATES_MAX: usize = 16;
 
-/// The same frame in the known and in the new sequence. It is the last frame of at least one of them.
+/// A frame that both the known and the new sequence have. It is the last frame of at least one of them.
 pub(crate) struct Overlap<'a, P> {
     pub(crate) known: &'a Frame<P>,
     pub(crate) new: &'a Frame<P>,

@@ -90,11 +90,18 @@ fn broadcast(mut clock: i64, events: &[Event]) -> Vec<Sent> {
             Event::Jump(step) => clock += step,
             Event::CodecChange => config += 1,
             Event::Failover { outage } => {
-                (from, resumes, node, clock) = (start - GOP_MS, resumes + outage, node + 1, 77)
+                from = start - GOP_MS;
+                resumes += outage;
+                node += 1;
+                clock = 77;
             }
             Event::NewEncoder { outage, burst, clock_step, new_node } => {
-                (resumes, wall, clock) = (resumes + outage, wall + outage - burst, clock + clock_step);
-                (config, encoder, node) = (config + 1, encoder + 1, node + u8::from(new_node));
+                resumes += outage;
+                wall = wall + outage - burst;
+                clock += clock_step;
+                config += 1;
+                encoder += 1;
+                node += u8::from(new_node);
             }
         }
         for id in (from..start + SECTION_MS).filter(|id| id % 40 == 0 || id % 20 == 10) {
@@ -193,7 +200,8 @@ fn play_by_rtp(sent: &[Sent]) -> Vec<(Sent, i64)> {
         } else if frame.encoder != previous.encoder {
             TrackKind::ALL.into_iter().for_each(|track| receivers[track].restart(now, &mut stream, &mut out));
         }
-        (previous, sequences[track]) = (*frame, sequences[track] + 1);
+        previous = *frame;
+        sequences[track] += 1;
         let timestamp = ms(frame.timestamp).wrapping_ticks(track.clock_rate());
         let packet = Packet {
             sequence: sequences[track],

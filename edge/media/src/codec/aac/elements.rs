@@ -47,7 +47,7 @@ pub(super) fn layout(config: &Config, frame: &[u8]) -> Result<Layout> {
     walk(config, frame, drop)
 }
 
-/// The same as [`layout`], and passes each element to `visit`.
+/// Finds a frame's [`layout`], and passes each of its elements to `visit`.
 pub(super) fn walk(config: &Config, frame: &[u8], mut visit: impl FnMut(Element)) -> Result<Layout> {
     let mut parser = Parser { config, frame, position: 0 };
     let mut layout = Layout::default();
@@ -157,7 +157,8 @@ impl Parser<'_> {
         for &count in codebook.counts {
             offset = offset * 2 + usize::from(self.flag()?);
             let Some(rest) = offset.checked_sub(count.into()) else { return Ok(shorter + offset) };
-            (offset, shorter) = (rest, shorter + usize::from(count));
+            offset = rest;
+            shorter += usize::from(count);
         }
         Err(Error::Damaged)
     }

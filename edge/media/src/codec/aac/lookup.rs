@@ -1,4 +1,4 @@
-//! The [`tables`] in a form that takes one step per codeword and per section.
+//! Turns the [`tables`] into lookup tables, with which skipping AAC's coded data takes one step per codeword and per section.
 
 use super::tables::{self, Bands, Codebook};
 use std::sync::LazyLock;

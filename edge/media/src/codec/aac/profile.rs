@@ -64,7 +64,7 @@ impl Core {
     }
 }
 
-/// With the core's sample rate.
+/// Parses a configuration whose core is plain AAC-LC, and returns it with the core's sample rate.
 fn lc_config(config: &[u8]) -> Option<(Config, u32)> {
     let config = Config::parse(config)?;
     let rate = *AAC_SAMPLE_RATES.get(usize::from(config.rate_index))?;

@@ -1,4 +1,4 @@
-//! What is needed to skip over AAC's coded data (ISO/IEC 14496-3, subpart 4).
+//! These tables of the standard are needed to skip over AAC's coded data without decoding it (ISO/IEC 14496-3, subpart 4).
 
 /// A canonical Huffman code.
 pub(super) struct Codebook {

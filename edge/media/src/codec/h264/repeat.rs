@@ -1,4 +1,4 @@
-//! Frames that show the previous frame again (ITU-T H.264, 7.3.2.2 and 7.3.3).
+//! Builds H.264 frames that show the previous frame again (ITU-T H.264, 7.3.2.2 and 7.3.3).
 //!
 //! All their macroblocks are skipped, and no frame refers to them, so the encoder's later frames decode exactly as without them. They bring their own
 //! picture parameter set, which selects CAVLC whatever the encoder uses.

@@ -61,7 +61,10 @@ pub(crate) struct Sps {
 
 impl Sps {
     pub(crate) fn parse(unit: &[u8]) -> Option<Self> {
-        let (SPS, &[_, profile_idc, constraints, ..]) = (unit_type(unit), unit) else { return None };
+        if unit_type(unit) != SPS {
+            return None;
+        }
+        let &[_, profile_idc, constraints, ..] = unit else { return None };
         let bits = &mut BitReader::new(ByteReader::skipping_h264_header(unit));
         bits.skip(24, "profile and level").ok()?;
         let id = number(bits, 31)?;

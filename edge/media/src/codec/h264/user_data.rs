@@ -1,4 +1,4 @@
-//! Unregistered user data in SEI units (ITU-T H.264, annex D). A UUID names the format of the payload.
+//! Writes and reads unregistered user data in SEI units (ITU-T H.264, annex D). A UUID names the format of the payload.
 
 use super::{SEI, is_slice, length_prefixed, unit_type, write_length_prefixed};
 use crate::{Frame, codec::Codec};

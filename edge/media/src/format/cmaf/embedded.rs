@@ -1,4 +1,4 @@
-//! Audio that is stored beside a file's own tracks, in `uuid` boxes at the top level. Readers that do not know them, such as 0.3, see an ordinary file.
+//! Stores audio beside a file's own tracks, in `uuid` boxes at the top level. Readers that do not know them, such as 0.3, see an ordinary file.
 //!
 //! A box holds the index of an audio track, followed by one of these:
 //!

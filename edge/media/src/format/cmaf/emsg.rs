@@ -1,4 +1,4 @@
-//! Cues as ID3 tags in `emsg` boxes, which precede the fragment with their frame.
+//! Stores cues as ID3 tags in `emsg` boxes, which precede the fragment with their frame.
 //!
 //! Each tag starts with a `PRIV` frame that holds the whole cue, so segments need no other copy of it.
 

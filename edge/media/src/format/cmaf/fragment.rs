@@ -1,4 +1,4 @@
-//! Movie fragments: a `moof` box and the `mdat` box with its samples.
+//! Writes and reads movie fragments. Each is a `moof` box that lists samples, and an `mdat` box with their bytes.
 
 use super::{Error, Format, Init, Track, take_box};
 use crate::{Frame, MediaTime, PerTrack, TrackKind, time::ms};
@@ -36,8 +36,15 @@ impl Sample {
     /// Timestamps are rounded down to the resolution of playlists. The duration is left open.
     pub(crate) fn video(format: Arc<Format>, frame: &Frame, data: Bytes) -> Self {
         let [dts, pts] = [frame.dts, frame.pts].map(|time| ms(time.millis()));
-        let (duration, parameter_sets) = Default::default();
-        Self { format, dts, duration, composition_offset: pts - dts, keyframe: frame.keyframe, parameter_sets, data }
+        Self {
+            format,
+            dts,
+            duration: MediaTime::default(),
+            composition_offset: pts - dts,
+            keyframe: frame.keyframe,
+            parameter_sets: Bytes::default(),
+            data,
+        }
     }
 
     pub(crate) fn extend(&mut self, slices: &[u8]) {
@@ -86,6 +93,7 @@ pub(crate) fn fragment(
     let traf = runs().map(|(track, run)| traf(track, run)).collect::<Option<_>>().ok_or(OUT_OF_RANGE)?;
     let sequence_number = u32::try_from(number % u64::from(u32::MAX)).unwrap_or_default() + 1;
     let mut moof = Moof { mfhd: Mfhd { sequence_number }, traf };
+    // The box has the offsets of the samples, which depend on its own size. So it is encoded twice.
     let mut draft = Vec::with_capacity(MOOF_CAPACITY);
     moof.encode(&mut draft)?;
     let data_start = draft.len() + BOX_HEADER_LEN;
@@ -149,7 +157,7 @@ pub fn samples(init: &Init, data: &[u8]) -> Result<Vec<SampleInfo>, Error> {
     Ok(samples)
 }
 
-/// The same samples by track, ready to be written again.
+/// The samples of one or more fragments by track, ready to be written again.
 pub(crate) fn read(init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, Error> {
     let stored = samples(init, data)?;
     Ok(PerTrack::from_fn(|kind| {
@@ -173,7 +181,10 @@ pub(crate) fn read(init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, E
 fn read_traf(track: &Track, traf: &Traf, bounds: &Range<usize>, samples: &mut Vec<SampleInfo>) -> Option<()> {
     let tfhd = &traf.tfhd;
     let trex = &track.defaults;
-    let mut dts = traf.tfdt.as_ref().filter(|_| tfhd.base_data_offset.is_none())?.base_media_decode_time;
+    if tfhd.base_data_offset.is_some() {
+        return None;
+    }
+    let mut dts = traf.tfdt.as_ref()?.base_media_decode_time;
     for trun in &traf.trun {
         let mut offset = bounds.start.checked_add(trun.data_offset?.try_into().ok()?)?;
         if samples.last().is_some_and(|previous| previous.range.end > offset) {
@@ -197,7 +208,8 @@ fn read_traf(track: &Track, traf: &Traf, bounds: &Range<usize>, samples: &mut Ve
                 keyframe,
                 range: offset..end,
             });
-            (dts, offset) = (dts + u64::from(duration), end);
+            dts += u64::from(duration);
+            offset = end;
         }
     }
     Some(())

@@ -1,4 +1,6 @@
-//! The initialization section.
+//! Writes and reads the initialization section, which describes the tracks of the segments that follow it.
+//!
+//! Players see at most one video and one audio track in it. Each further audio track has an embedded section of its own.
 
 use super::{Error, Format, Track, elng, embedded, take_box};
 use crate::{Language, PerTrack, TrackKind, codec::Codec};
@@ -51,9 +53,11 @@ impl Init {
     }
 
     pub(super) fn parse_audio(data: Bytes) -> Result<Self, Error> {
-        Some(Self::parse_tracks(data)?)
-            .filter(|init| init.tracks.video.is_none())
-            .ok_or(Error::Invalid("embedded video"))
+        let init = Self::parse_tracks(data)?;
+        if init.tracks.video.is_some() {
+            return Err(Error::Invalid("embedded video"));
+        }
+        Ok(init)
     }
 
     fn parse_tracks(data: Bytes) -> Result<Self, Error> {

@@ -1,8 +1,8 @@
-//! Sample entries of the codecs that HLS carries.
+//! Builds and reads the MP4 sample entries of the codecs that HLS carries. Each describes a codec and its configuration.
 
 use crate::{
     Language, TrackKind,
-    codec::{Codec, aac, audio::AudioConfig, carriage::visual, h264, h265, nal::Syntax, vp9},
+    codec::{Codec, aac, audio::AudioConfig, av1, carriage::visual, h264, h265, nal::Syntax, vp9},
 };
 use bytes::Bytes;
 use mp4_atom::{Atom as _, Audio, Av01, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Pasp, Vp09, esds};
@@ -12,6 +12,9 @@ const AAC: u8 = 0x40;
 const MPEG2_AUDIO: u8 = 0x69;
 const MPEG1_AUDIO: u8 = 0x6B;
 const AUDIO_STREAM: u8 = 5;
+/// Transfer functions (ITU-T H.273, table 3).
+const PQ: u8 = 16;
+const HLG: u8 = 18;
 
 /// A track of an initialization section.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,6 +71,22 @@ impl Format {
         let Entry::Avc1(Avc1 { pasp: Some(pasp), .. }) = &self.entry else { return self.dimensions };
         let pixel_aspect = pasp.h_spacing.try_into().ok().zip(pasp.v_spacing.try_into().ok());
         Some((h264::display_width(width.into(), pixel_aspect).try_into().ok()?, height))
+    }
+
+    /// The `VIDEO-RANGE` of HDR video. HLS has none for H.264, and takes a variant without it for SDR.
+    pub fn hdr_range(&self) -> Option<&'static str> {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "MP4 has many codecs that HLS does not carry")]
+        let transfer = match &self.entry {
+            Entry::Hvc1(_) => h265::transfer(&self.config)?,
+            Entry::Av01(_) => av1::transfer(&self.config)?,
+            Entry::Vp09(entry) => entry.vpcc.transfer_characteristics,
+            _ => return None,
+        };
+        match transfer {
+            PQ => Some("PQ"),
+            HLG => Some("HLG"),
+            _ => None,
+        }
     }
 
     pub(crate) fn aac(config: &[u8]) -> Option<Self> {

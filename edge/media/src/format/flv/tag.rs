@@ -1,4 +1,4 @@
-//! The FLV tag and file header (FLV specification 10.1, E.2 to E.4).
+//! Reads and writes FLV tags, and writes the file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
 use crate::{MediaTime, TrackKind};
@@ -101,7 +101,8 @@ impl<B: Buf + Clone> Tag<B> {
     /// Appends the tag and its trailing size field. The body must be shorter than 16 MiB, as every RTMP message is.
     pub fn write(&self, out: &mut Vec<u8>) {
         let len = u32::try_from(self.body.remaining()).unwrap_or(u32::MAX);
-        let ([_, s2, s1, s0], [t3, t2, t1, t0]) = (len.to_be_bytes(), self.timestamp.to_be_bytes());
+        let [_, s2, s1, s0] = len.to_be_bytes();
+        let [t3, t2, t1, t0] = self.timestamp.to_be_bytes();
         out.extend_from_slice(&[self.tag_type, s2, s1, s0, t2, t1, t0, t3, 0, 0, 0]);
         out.put(self.body.clone());
         out.extend_from_slice(&len.saturating_add(HEADER_LEN).to_be_bytes());

@@ -78,7 +78,8 @@ fn reader_starts_with_headers_and_the_newest_keyframe() {
 
 #[test]
 fn metadata_update_has_timestamp_zero() {
-    let (mut pull, update): (_, Body) = (Pull::new(), (kind::DATA, &[3]));
+    let mut pull = Pull::new();
+    let update: Body = (kind::DATA, &[3]);
     pull.push(tags(&[(0, METADATA), (0, KEY), (40, update), (40, DELTA)]));
     assert_eq!(pull.read(&mut pull.reader()), tags(&[(0, METADATA), (0, KEY), (0, update), (40, DELTA)]));
 }
@@ -144,7 +145,8 @@ fn video_that_joins_mid_gop_starts_with_its_sequence_header() {
 
 #[test]
 fn only_changed_headers_are_sent_and_mp3_has_none() {
-    let (mono, mp3): (Body, Body) = ((kind::AUDIO, &[0xAF, 0, 0x12, 0x08]), (kind::AUDIO, &[0x2F, 0xFF]));
+    let mono: Body = (kind::AUDIO, &[0xAF, 0, 0x12, 0x08]);
+    let mp3: Body = (kind::AUDIO, &[0x2F, 0xFF]);
     let mut pull = Pull::new();
     let mut reader = pull.reader();
     pull.push(tags(&[(0, AAC_HEADER), (0, AAC), (0, AAC_HEADER), (20, AAC), (0, mono), (40, AAC), (60, mp3)]));

@@ -39,7 +39,8 @@ impl Aligner {
                 input = after;
                 self.noise_len = self.noise_len.saturating_sub(PACKET_LEN);
             } else {
-                (input, self.noise_len) = (input.get(1..).unwrap_or_default(), self.noise_len + 1);
+                input = input.get(1..).unwrap_or_default();
+                self.noise_len += 1;
             }
         }
         input.clone_into(&mut self.rest);

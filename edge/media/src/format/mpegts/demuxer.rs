@@ -41,7 +41,7 @@ struct Unit {
 }
 
 #[derive(Debug)]
-struct Track {
+struct ElementaryStream {
     kind: TrackKind,
     entry: Entry,
     format: crate::Track,
@@ -59,7 +59,7 @@ struct Track {
 #[derive(Debug)]
 pub struct Demuxer {
     tables: Tables,
-    tracks: BTreeMap<TrackId, Track>,
+    tracks: BTreeMap<TrackId, ElementaryStream>,
     cues: BTreeMap<u16, CueReader>,
     /// The latest decode timestamp, without wraps.
     clock: Option<MediaTime>,
@@ -138,12 +138,12 @@ impl Demuxer {
             .extract_if(.., |id, track| listed.get(id) != Some(&track.entry))
             .for_each(|(_, mut track)| track.finish(out));
         for (id, entry) in listed {
-            self.tracks.entry(*id).or_insert_with(|| Track::new(*id, *entry));
+            self.tracks.entry(*id).or_insert_with(|| ElementaryStream::new(*id, *entry));
         }
     }
 }
 
-impl Track {
+impl ElementaryStream {
     fn new(id: TrackId, entry: Entry) -> Self {
         let format = crate::Track { language: entry.language, ..crate::Track::new(id, entry.codec, "") };
         let kind = id.kind;

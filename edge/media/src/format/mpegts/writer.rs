@@ -57,10 +57,13 @@ impl Writer {
         let Some((pid, counter)) = self.tracks.get_mut(&frame.codec) else { return };
         let [high, low] = pid.to_be_bytes();
         for (index, mut packet) in frame.packets.iter().copied().enumerate() {
-            (packet[1], packet[2], packet[3]) = ((packet[1] & 0xe0) | high, low, (packet[3] & 0xf0) | *counter);
+            packet[1] = (packet[1] & 0xe0) | high;
+            packet[2] = low;
+            packet[3] = (packet[3] & 0xf0) | *counter;
             *counter = (*counter + 1) % 16;
             write_pcr(&mut packet, dts);
             let offset = payload_offset(&packet);
+            // The first packet has the PES header, with a presentation timestamp and maybe a decode timestamp.
             if let (0, Some([flags, _, timestamps @ ..])) = (index, packet.get_mut(offset + 7..)) {
                 let count = if *flags & 0x40 == 0 { 1 } else { 2 };
                 let fields = timestamps.as_chunks_mut::<5>().0.iter_mut().take(count);

@@ -1,4 +1,4 @@
-//! AAC, raw or in ADTS, whose configuration may be wrong or missing.
+//! Brings AAC into one form: raw frames after their configuration. It may arrive in ADTS, and its configuration may be wrong or missing.
 
 use crate::{
     Demuxed, Frame, FrameMaker, MediaTime, Track,

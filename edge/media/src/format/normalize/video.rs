@@ -178,7 +178,8 @@ impl Video {
 
     /// Passes on the frame that consists of `units`. If they have no slice, their sets and SEI wait for the next frame.
     fn frame(&mut self, track: &Track, frame: &Frame, units: &[&[u8]], out: &mut Vec<Demuxed>) {
-        let (syntax, &Frame { dts, pts, keyframe: is_flagged, .. }) = (self.syntax, frame);
+        let syntax = self.syntax;
+        let &Frame { dts, pts, keyframe: is_flagged, .. } = frame;
         let own_sets: Vec<_> = units.iter().copied().filter(|unit| syntax.is_parameter_set(unit)).collect();
         let Some(first_slice) = units.iter().position(|unit| syntax.starts_frame(unit).is_some()) else {
             self.has_new_sets |= self.sets.update(syntax, &own_sets, true);

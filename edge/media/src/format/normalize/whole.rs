@@ -1,4 +1,4 @@
-//! Video whose keyframes describe its format, such as AV1 and VP9.
+//! Normalizes video whose keyframes describe its format, such as AV1 and VP9. Its configuration is taken from those keyframes.
 
 use super::CONFIG_LEN_MAX;
 use crate::{Demuxed, Frame, FrameMaker, Track, codec::carriage::WholeFrames};
@@ -34,7 +34,10 @@ impl Whole {
             self.config = Some(config.into());
         }
         let sample = data.slice_ref((self.codec.sample)(data));
-        let Some(config) = self.config.clone().filter(|_| !sample.is_empty()) else { return Demuxed::Unusable(frame) };
+        if sample.is_empty() {
+            return Demuxed::Unusable(frame);
+        }
+        let Some(config) = self.config.clone() else { return Demuxed::Unusable(frame) };
         Demuxed::Frame(self.maker.make(&track.with_config(config), (frame.dts, frame.pts), keyframe, sample))
     }
 }

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 
 const FU_HEADER_LEN: usize = 2;
 const STAP_SIZE_LEN: usize = 2;
-/// The same as in SRS. With all headers a packet fits the minimum MTU of IPv6.
+/// SRS uses this limit too. With all headers a packet fits the minimum MTU of IPv6.
 const PAYLOAD_LEN_MAX: usize = 1_200 + FU_HEADER_LEN;
 /// Receivers expect the slice header in the first fragment.
 const FRAGMENT_LEN_MIN: usize = 256;
@@ -42,7 +42,9 @@ pub(crate) fn packetize_h264<'a>(units: impl Iterator<Item = &'a [u8]>, mut pack
     let units = aggregate(units.filter(|unit| (1..STAP_A).contains(&unit_type(unit))));
     let plan = plan(&units);
     let mut start = 0;
-    while let Some(run) = plan.get(start).filter(|_| start < units.len()) {
+    while start < units.len()
+        && let Some(run) = plan.get(start)
+    {
         for (index, unit) in units.iter().enumerate().take(run.end).skip(start) {
             let is_padded = index + 1 < run.end || run.pads_last;
             let padding = split(unit, run.len).and_then(|split| split.padding).filter(|_| is_padded);
@@ -63,7 +65,9 @@ fn aggregate<'a>(units: impl Iterator<Item = &'a [u8]>) -> Vec<Cow<'a, [u8]>> {
             unit_type(first) == NON_IDR_SLICE && next.first() == first.first() && len <= PAYLOAD_LEN_MAX
         };
         let others: Vec<_> = std::iter::from_fn(|| units.next_if(&mut fits)).collect();
-        if let (Some(header), false) = (first.first(), others.is_empty()) {
+        if let Some(header) = first.first()
+            && !others.is_empty()
+        {
             let mut joined = vec![header & 0xE0 | STAP_A];
             for unit in std::iter::once(first).chain(others) {
                 let [.., high, low] = unit.len().to_be_bytes();
@@ -114,7 +118,7 @@ struct Run {
     len: usize,
     /// The frame's last packet is padded, so that an audio packet can end the message.
     pads_last: bool,
-    /// Including the rest of the frame.
+    /// The cost of this run and of the rest of the frame.
     cost: usize,
 }
 
@@ -145,7 +149,9 @@ fn plan(units: &[Cow<'_, [u8]>]) -> Vec<Run> {
                 cost += usize::from(padding);
             }
         }
-        plan.get_mut(start).into_iter().for_each(|run| *run = best);
+        if let Some(run) = plan.get_mut(start) {
+            *run = best;
+        }
     }
     plan
 }

@@ -3,6 +3,7 @@
 #![expect(clippy::cast_possible_truncation, reason = "small numbers, and sequence numbers that wrap")]
 
 mod copy;
+mod full_link;
 
 use super::*;
 use crate::{
@@ -327,7 +328,8 @@ fn retransmissions_are_limited_to_half_of_the_media() {
         let newest = (world.sender.next_index() - 1) as u16;
         std::iter::from_fn(|| world.sender.retransmit(now, newest, video)).map(|it| it.packet.payload.len()).sum()
     };
-    let (saved, before): (usize, _) = (request_all(&mut world), world.offered);
+    let saved: usize = request_all(&mut world);
+    let before = world.offered;
     world.run(1, link(8_000));
     let percent = request_all(&mut world) as u64 * 100 / (world.offered - before);
     assert!(saved <= RETRANSMISSION_BYTES_MAX && (40..=50).contains(&percent), "{saved} bytes, then {percent}%");
@@ -360,44 +362,10 @@ fn restricted_viewer_waits_for_a_keyframe_that_is_new_enough() {
         world.now += 100;
         let not_before = Some(Duration::from_millis(not_before_ms));
         world.sender = Sender::new(SenderOptions { pinned: Some(pinned), not_before, ..SenderOptions::default() });
-        (world.sealed, world.frames, world.in_flight) = Default::default();
+        world.sealed.clear();
+        world.frames.clear();
+        world.in_flight.clear();
         world.run(2, link(10_000));
         assert_eq!(world.frames[0].2 * FRAME_MS, first_ms, "{pinned:?}");
     }
-}
-
-/// The edge's link carries one packet of a viewer every 10 ms, for 12 s. Returns its largest lag.
-fn share_full_link(world: &mut World) -> MediaTime {
-    let mut lag_max = MediaTime::ZERO;
-    let mut previous = None;
-    for _ in 0..1_200 {
-        world.now += 10;
-        world.encode();
-        let now = Duration::from_millis(world.now);
-        let video = Video { original: &world.original, renditions: &world.renditions };
-        world.sender.shed_backlog(now, video);
-        let Some(Outgoing { packet, .. }) = world.sender.poll(now, video) else { continue };
-        if let Some((sequence, timestamp, marker)) =
-            previous.replace((packet.sequence, packet.timestamp, packet.marker))
-        {
-            assert_eq!(packet.sequence, sequence + 1, "a gap would cause NACKs");
-            assert!(packet.timestamp.wrapping_sub(timestamp) <= 90 * FRAME_MS as u32 || (marker && packet.keyframe));
-        }
-        lag_max = lag_max.max(world.sender.lag(video).unwrap_or_default());
-    }
-    lag_max
-}
-
-#[test]
-fn a_full_link_at_the_edge_costs_the_end_of_each_gop() {
-    let mut world = World::new(true, true, Some(Source));
-    assert!(share_full_link(&mut world) < ms(2_000));
-    assert!(world.sender.take_skipped() > 0);
-}
-
-#[test]
-fn a_full_link_at_the_edge_moves_viewers_down_the_ladder() {
-    let mut world = World::new(true, true, None);
-    share_full_link(&mut world);
-    assert_eq!(world.sender.rendition(), Some(P240));
 }
