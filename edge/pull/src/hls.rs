@@ -1,4 +1,4 @@
-//! The decisions of an HLS client (RFC 8216).
+//! Makes the decisions of an HLS client (RFC 8216): what a playlist says, which segments are new, and when they play.
 
 mod cursor;
 mod playlist;

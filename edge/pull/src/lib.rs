@@ -1,4 +1,4 @@
-//! The protocols of cameras and other servers, without I/O or a clock.
+//! This crate reads the protocols of cameras and other servers, without I/O or a clock.
 //!
 //! Few cameras follow the specifications, so every parser reads only what it needs, and damage costs only the damaged frame. Size limits apply
 //! while reading. Arguments named `now` are the time since any fixed instant.

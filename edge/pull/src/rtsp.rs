@@ -1,4 +1,4 @@
-//! The messages of an RTSP 1.0 client (RFC 2326).
+//! Writes the requests of an RTSP 1.0 client, and reads the responses (RFC 2326).
 
 mod message;
 mod session;

@@ -1,4 +1,4 @@
-//! Lenient reading of the text protocols.
+//! Splits the text of RTSP, SDP and playlists into lines, fields and numbers. It is lenient, because few servers follow the grammar.
 
 use std::str::FromStr;
 

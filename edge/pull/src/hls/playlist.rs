@@ -1,4 +1,4 @@
-//! Reads the tags that a client needs. Unknown and malformed ones are ignored.
+//! Parses another server's HLS playlists. It reads only the tags that a client needs, and ignores unknown and malformed ones.
 
 use crate::{AUDIO_TRACKS_MAX, text};
 use media::Language;
@@ -77,10 +77,9 @@ fn seconds(text: &str) -> Duration {
 }
 
 fn range(text: &str, default_offset: u64) -> Option<(u64, u64)> {
-    Some((
-        text.split_once('@').and_then(|(_, offset)| text::number(offset)).unwrap_or(default_offset),
-        text::number(text)?,
-    ))
+    let offset = text.split_once('@').and_then(|(_, offset)| text::number(offset)).unwrap_or(default_offset);
+    let len = text::number(text)?;
+    Some((offset, len))
 }
 
 /// Each line's tag and value. A URI has no tag.
@@ -92,7 +91,10 @@ fn tags(text: &str) -> impl Iterator<Item = (&str, &str)> {
 impl Playlist {
     pub fn parse(data: &[u8]) -> Option<Self> {
         let text = String::from_utf8_lossy(data);
-        let text = Some(text.trim_start_matches('\u{feff}').trim_start()).filter(|text| text.starts_with("#EXT"))?;
+        let text = text.trim_start_matches('\u{feff}').trim_start();
+        if !text.starts_with("#EXT") {
+            return None;
+        }
         let variants = variants(text);
         Some(if variants.is_empty() { Self::Media(MediaPlaylist::parse(text)?) } else { Self::Multivariant(variants) })
     }
@@ -119,7 +121,7 @@ impl MediaPlaylist {
                 "#EXT-X-GAP" => next.is_gap = true,
                 "#EXT-X-BYTERANGE" => next.media.range = range(value, range_end),
                 "#EXT-X-KEY" => match Key::parse(value) {
-                    // The same key in another format.
+                    // This tag repeats the previous key in another format.
                     Some(Key::Unsupported) if has_new_key => {}
                     new => {
                         has_new_key = new.is_some();

@@ -13,7 +13,7 @@ const START_DISTANCE_MAX: MediaTime = ms(60_000);
 const OFFERS_MAX: usize = 8;
 
 #[derive(Debug)]
-struct Track {
+struct TrackTiming {
     id: TrackId,
     offset: MediaTime,
     newest: MediaTime,
@@ -24,7 +24,7 @@ struct Track {
 
 #[derive(Debug, Default)]
 pub struct Timeline {
-    tracks: Vec<Track>,
+    tracks: Vec<TrackTiming>,
     start: Option<MediaTime>,
 }
 
@@ -35,11 +35,11 @@ impl Timeline {
         let is_current = |offset: &MediaTime| (dts + *offset - position).abs() <= START_DISTANCE_MAX;
         let shared = self.tracks.first().map(|first| first.offset).filter(is_current);
         // After an outage, a track starts anew.
-        let is_known = |track: &&mut Track| track.id == id && position - track.newest <= *STEPS.end();
+        let is_known = |track: &&mut TrackTiming| track.id == id && position - track.newest <= *STEPS.end();
         let Some(track) = self.tracks.iter_mut().find(is_known) else {
             let offset = shared.unwrap_or(position - dts);
             self.tracks.retain(|track| track.id != id);
-            self.tracks.push(Track { id, offset, newest: dts + offset, step: ms(1), offers: VecDeque::new() });
+            self.tracks.push(TrackTiming { id, offset, newest: dts + offset, step: ms(1), offers: VecDeque::new() });
             return dts + offset;
         };
         let step = |offset| dts + offset - track.newest;

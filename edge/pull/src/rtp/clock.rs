@@ -92,7 +92,8 @@ impl TrackClock {
 
     fn shift(&mut self, by: MediaTime) {
         if let Some(position) = &mut self.position {
-            (position.time, position.newest) = (position.time + by, position.newest + by);
+            position.time = position.time + by;
+            position.newest = position.newest + by;
         }
     }
 

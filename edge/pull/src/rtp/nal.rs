@@ -279,7 +279,8 @@ impl Nal {
         let Some(Current { timestamp, is_damaged, .. }) = self.current.take() else { return };
         let mut data = std::mem::take(&mut self.data);
         let keyframe = std::mem::take(&mut self.keyframe);
-        (self.timestamp, self.frames) = (Some(timestamp), self.frames + 1);
+        self.timestamp = Some(timestamp);
+        self.frames += 1;
         let has_new_sets = std::mem::take(&mut self.new_sets) != 0;
         if is_damaged {
             return out.push(Unit::Damaged);

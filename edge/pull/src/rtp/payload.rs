@@ -42,7 +42,7 @@ pub(super) struct Payload {
     pub(super) depacketizer: Depacketizer,
     pub(super) codec: Codec,
     pub(super) config: Vec<u8>,
-    /// Of its RTP timestamps.
+    /// The clock rate of its RTP timestamps.
     pub(super) rate: u32,
 }
 
@@ -88,6 +88,7 @@ impl Payload {
         Some(Self { depacketizer, codec, config: Vec::new(), rate: format.rate.unwrap_or(VIDEO_RATE) })
     }
 
+    /// Uncompressed audio and telephone codecs, which a [`wave_format`] describes.
     fn samples(format: &Format) -> Option<Self> {
         let (codec, tag, framing, bits) = match &*format.name.replace('.', "") {
             "PCMA" | "G711A" => (Codec::Alaw, 6, Framing::Whole, 8),
@@ -118,6 +119,7 @@ impl Payload {
         Some(Self { depacketizer: Depacketizer::Audio(Audio::new(framing, AMR_FRAME_DURATION)), codec, config, rate })
     }
 
+    /// Audio codecs whose frames or configuration describe their own format.
     fn audio(format: &Format) -> Option<Self> {
         let (codec, framing, config, rate) = match &*format.name {
             "MPEG4-GENERIC" | "AAC" => {

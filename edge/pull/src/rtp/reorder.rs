@@ -1,4 +1,6 @@
 //! Restores the order of one track's packets from UDP, and drops duplicates.
+//!
+//! Packets after a gap are held until it is filled, or until they have waited too long or take too much memory.
 
 use proto::wire::rtp::{Header, is_rtcp};
 use std::{collections::BTreeMap, time::Duration};
@@ -10,13 +12,20 @@ const HELD_LEN_MAX: usize = 1 << 20;
 const STEP_MAX: u16 = 1_000;
 const LATE_PACKETS_MAX: usize = 32;
 
+#[derive(Debug)]
+struct HeldPacket {
+    arrival: Duration,
+    sequence: u16,
+    packet: Vec<u8>,
+}
+
 #[derive(Debug, Default)]
 pub struct Reorder {
     /// The SSRC, and the sequence number that is due.
     due: Option<(u32, u16)>,
     /// The key in `held` that is due.
     position: u64,
-    held: BTreeMap<u64, (Duration, u16, Vec<u8>)>,
+    held: BTreeMap<u64, HeldPacket>,
     held_len: usize,
     late_packets: usize,
 }
@@ -27,11 +36,15 @@ impl Reorder {
         let Some(header) = Header::parse(&packet).filter(|_| !is_rtcp(&packet)) else { return out.extend([packet]) };
         let due = self.due.filter(|(ssrc, _)| *ssrc == header.ssrc && self.late_packets < LATE_PACKETS_MAX);
         let step = due.map(|(_, due)| header.sequence.wrapping_sub(due).cast_signed());
-        let step = step.filter(|step| step.unsigned_abs() <= STEP_MAX).unwrap_or_else(|| {
-            self.release(Duration::MAX, out);
-            self.due = Some((header.ssrc, header.sequence));
-            0
-        });
+        let step = match step {
+            Some(step) if step.unsigned_abs() <= STEP_MAX => step,
+            Some(_) | None => {
+                // A new sequence starts with this packet.
+                self.release(Duration::MAX, out);
+                self.due = Some((header.ssrc, header.sequence));
+                0
+            }
+        };
         self.late_packets = if step < 0 { self.late_packets + 1 } else { 0 };
         if step == 0 && self.held.is_empty() {
             self.due = Some((header.ssrc, header.sequence.wrapping_add(1)));
@@ -40,7 +53,7 @@ impl Reorder {
         if let Ok(step) = u64::try_from(step) {
             self.held.entry(self.position + step).or_insert_with(|| {
                 self.held_len += packet.len();
-                (now, header.sequence, packet)
+                HeldPacket { arrival: now, sequence: header.sequence, packet }
             });
         }
         self.release(now, out);
@@ -49,11 +62,12 @@ impl Reorder {
     fn release(&mut self, now: Duration, out: &mut impl Extend<Vec<u8>>) {
         while let Some(first) = self.held.first_entry()
             && (*first.key() == self.position
-                || now.saturating_sub(first.get().0) >= REORDER_TIMEOUT
+                || now.saturating_sub(first.get().arrival) >= REORDER_TIMEOUT
                 || self.held_len > HELD_LEN_MAX)
         {
-            let (position, (_, sequence, packet)) = first.remove_entry();
-            (self.position, self.held_len) = (position + 1, self.held_len - packet.len());
+            let (position, HeldPacket { sequence, packet, .. }) = first.remove_entry();
+            self.position = position + 1;
+            self.held_len -= packet.len();
             self.due = self.due.map(|(ssrc, _)| (ssrc, sequence.wrapping_add(1)));
             out.extend([packet]);
         }

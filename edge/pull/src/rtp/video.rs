@@ -1,4 +1,4 @@
-//! Video whose frames end at a marker bit or a new timestamp: JPEG, MPEG-2 (RFC 2250), MPEG-4 (RFC 6416), VP8, VP9 (RFC 9628) and AV1.
+//! Assembles video whose frames end at a marker bit or a new timestamp: JPEG, MPEG-2 (RFC 2250), MPEG-4 (RFC 6416), VP8, VP9 (RFC 9628) and AV1.
 
 use super::{Packet, Unit, jpeg::Jpeg};
 use crate::{FRAME_LEN_MAX, text::find};
