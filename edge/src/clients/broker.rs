@@ -174,7 +174,9 @@ impl Broker {
             lease.session.ended.cancel();
         }
         // The stream's owner can neither see nor end a preview, so it must not outlast its token.
-        if let Some(expires_at) = bounds.expires_at.filter(|_| token.is_some_and(|token| token.is_preview())) {
+        if let Some(expires_at) = bounds.expires_at
+            && token.is_some_and(|token| token.is_preview())
+        {
             let left = Duration::from_secs(expires_at).saturating_sub(kit::clock::since_epoch());
             let replica = replica.clone();
             tokio::spawn(lease.session.ended.clone().run_until_cancelled_owned(async move {
@@ -195,7 +197,9 @@ impl Broker {
         if !session.is_publisher() {
             replica.sessions.report_departure(session);
             // The viewers of an edge that stops need longer to return.
-            if let Some(seat) = self.admission.seat_of(session.into()).filter(|_| !drain.over.is_cancelled()) {
+            if let Some(seat) = self.admission.seat_of(session.into())
+                && !drain.over.is_cancelled()
+            {
                 let admission = self.admission.clone();
                 self.cluster.clean_up(async move { admission.vacate([seat]).await });
             }

@@ -1,4 +1,4 @@
-//! The session table: every publisher and viewer of this edge, whatever its protocol.
+//! The session table has every publisher and viewer of this edge, whatever its protocol.
 //!
 //! A connection holds its row through a [`Lease`], and stops when [`Session::ended`] is cancelled. HLS has no connection, so its rows time out
 //! ([`hls`]). Each stream's actor has the stream's sessions, and decides when they end. This table is the index for packets and cluster
@@ -172,7 +172,8 @@ impl Sessions {
 
     /// The bytes sent to each stream's viewers since the previous call, and how many viewers got any.
     pub(crate) fn take_egress(&self) -> (HashMap<StreamId, u64>, u32) {
-        let (mut totals, mut viewers) = (std::mem::take(&mut self.table.lock().egress), 0);
+        let mut totals = std::mem::take(&mut self.table.lock().egress);
+        let mut viewers = 0;
         for session in self.filter(|session| !session.is_publisher()) {
             let bytes = session.traffic.take_sent();
             add_bytes(&mut totals, &session.record.stream, bytes);

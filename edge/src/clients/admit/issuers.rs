@@ -1,4 +1,4 @@
-//! Tokens that a company's own service signs: trusted by the keys that it publishes, without a call to it or to control-api.
+//! Verifies tokens that a company's own service signs. It uses the keys that the service publishes, and needs no call to it or to control-api.
 //!
 //! Keys are read every few minutes, and at once when a token names one that is not known. They are kept in Redis too, so that an edge that starts while the
 //! issuer is unavailable has them.
@@ -272,7 +272,8 @@ mod tests {
         let stream_claim = "stream".into();
         let all = Issuers::new(&[TokenIssuer { issuer, jwks_url, audience, stream_claim }]);
         let cam = StreamId::parse("cam").unwrap();
-        let ((known, key), (stranger, _)) = (token("a", "cam"), token("b", "cam"));
+        let (known, key) = token("a", "cam");
+        let (stranger, _) = token("b", "cam");
         let unknown = Some(Err(ApiError::Unavailable { dependency: "the token's issuer" }));
         assert_eq!(all.verify(&known, &cam, 1), unknown, "its keys were never read");
         let stop = CancellationToken::new();

@@ -1,4 +1,4 @@
-//! How many requests an address may make: counted by Redis for all edges, in memory while that is unavailable.
+//! Limits how many requests an address may make. Redis counts them for all edges, and each edge counts in memory while Redis is unavailable.
 
 use crate::{config::RateLimit, error::ApiError};
 use kit::{

@@ -1,4 +1,4 @@
-//! Viewer limits (docs/limits.md). Under a limit, each session holds a seat in Redis, which its edge renews.
+//! Enforces viewer limits (docs/limits.md). Under a limit, each session holds a seat in Redis, which its edge renews.
 //!
 //! The session table cannot decide this: it learns of a viewer a report later, and by then a crowd has passed.
 
@@ -103,9 +103,9 @@ impl<'a> From<&'a Session> for Occupant<'a> {
 pub(crate) enum Arrival {
     /// With a player's id, any. Otherwise those that are no longer renewed.
     New,
-    /// The same, but it only asks whether there is a seat.
+    /// It counts as [`Self::New`], but only asks whether there is a seat.
     Asking,
-    /// Also that of this session, whose URL the client has shown.
+    /// It may also take the seat of this session, whose URL the client has shown.
     Replacing(SessionId),
     /// Only those that are no longer renewed, so that two sessions do not displace each other in turn.
     Continuing,

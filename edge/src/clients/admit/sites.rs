@@ -1,4 +1,4 @@
-//! Whether pages of another site may play a stream.
+//! Decides whether a page of another site may play a stream, by the list of sites that the stream's owner keeps.
 
 use super::Admission;
 use crate::error::ApiError;

@@ -1,4 +1,4 @@
-//! The right to open one session. Dropping a grant releases its reservation and its single-use token.
+//! A grant is the right to open one session. Dropping it releases its reservation and its single-use token.
 
 use super::{
     Broker, SessionRequest,
@@ -39,7 +39,9 @@ impl TokenUse {
 
     /// Returns the token before the client gets an error, so that it can retry at once.
     async fn refund_on_error<T>(&mut self, result: Result<T, ApiError>) -> Result<T, ApiError> {
-        if let Some((token, session)) = self.taken.take_if(|_| result.is_err()) {
+        if result.is_err()
+            && let Some((token, session)) = self.taken.take()
+        {
             self.broker.admission.give_back(token, session).await;
         }
         result
@@ -223,7 +225,8 @@ impl Grant {
 
     /// Counts the admission and keeps the reservation.
     pub(crate) fn commit(self) -> TokenUse {
-        let (EdgeSession { id, stream, protocol, node, .. }, role) = (&self.record, self.request.role);
+        let EdgeSession { id, stream, protocol, node, .. } = &self.record;
+        let role = self.request.role;
         self.broker.cluster.metrics.admission(role, "ok");
         tracing::info!(
             session.id = %id, stream.id = %stream, role = role.as_str(), protocol = protocol.as_str(), %node,

@@ -1,4 +1,4 @@
-//! The posted cues of a publisher, until the task or thread that has its video takes them.
+//! Queues the cues that are posted to a publisher, until the task or thread that has its video takes them.
 
 use kit::rate::Rate;
 use media::cue::Cue;
@@ -17,12 +17,12 @@ const TAKEN_MAX: usize = 32;
 pub(crate) struct Inbox {
     /// For [`media::cue::Embedder::unit`].
     pub(crate) not_before_ms: Box<dyn Fn() -> u64 + Send + Sync>,
-    state: Mutex<State>,
+    state: Mutex<CueQueues>,
     started: Instant,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct CueQueues {
     /// Each with the request that waits for its ID.
     waiting: VecDeque<(Cue, oneshot::Sender<u64>)>,
     taken: VecDeque<Cue>,

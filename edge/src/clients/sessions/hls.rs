@@ -1,4 +1,4 @@
-//! HLS sessions. They last while requests arrive, at this edge or any other. Times are [`Sessions::now_ms`].
+//! HLS sessions have no connection, so they last while requests arrive, at this edge or any other. Times are [`Sessions::now_ms`].
 
 use super::{Amount, Session, Sessions, add_bytes};
 use proto::{SessionId, StreamId, api::UsageKind, internal::EdgeSession, limits::SeatClaim, session::Role};

@@ -1,4 +1,4 @@
-//! Session starts and ends that wait to be reported. No media node knows the viewers that an edge serves itself, so no hook reports them.
+//! Queues the starts and ends of sessions until they are reported. No media node knows the viewers that an edge serves itself, so no hook reports them.
 
 use super::{Session, Sessions, Table};
 use proto::{

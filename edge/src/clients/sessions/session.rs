@@ -1,4 +1,4 @@
-//! A row of the session table, and the guard through which a connection holds it.
+//! A [`Session`] is a row of the session table, and a [`Lease`] is the guard through which a connection holds it.
 
 use super::{
     Sessions,

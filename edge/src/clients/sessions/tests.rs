@@ -138,7 +138,8 @@ fn egress_includes_ended_sessions_and_anonymous_clients_once() {
 #[test]
 fn session_of_another_edge_is_announced_while_it_is_served() {
     let sessions = Sessions::default();
-    let (_, foreign) = (hls(&sessions, 1, true), hls(&sessions, 2, false));
+    hls(&sessions, 1, true);
+    let foreign = hls(&sessions, 2, false);
     assert_eq!(sessions.take_announcements(3_000), [id(2)]);
     foreign.polling.seen(3_500, Duration::from_secs(2));
     assert_eq!([4_000, 6_100, 9_900].map(|now| sessions.take_announcements(now).len()), [0, 1, 0]);

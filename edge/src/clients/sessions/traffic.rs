@@ -1,4 +1,4 @@
-//! Counters that data threads write and reporting tasks read.
+//! Counts the bytes and keeps the connection quality of a session. Data threads write these values, and reporting tasks read them.
 
 use proto::{
     api::Rendition,
