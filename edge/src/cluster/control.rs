@@ -1,4 +1,4 @@
-//! Client of control-api's internal API: claims, keys, visibility, routes, sessions.
+//! Calls control-api's internal API for claims, keys, visibility, routes and sessions.
 //!
 //! Any control-api can serve a request. After a refused connection, a timeout or a 503, the next one is tried. The one
 //! that responded last is tried first.

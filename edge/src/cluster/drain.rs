@@ -1,4 +1,4 @@
-//! Draining: the edge takes no new sessions, passes its work to other edges, and stops once it has no sessions and its spool is uploaded, or at
+//! A draining edge takes no new sessions, passes its work to other edges, and stops once it has no sessions and its spool is uploaded, or at
 //! a deadline.
 
 use crate::{

@@ -45,8 +45,14 @@ impl Load {
         };
         let limit = Usage { cores, mbps: limits.bandwidth_mbps.map_or(f64::INFINITY, f64::from), link: LINK_LIMIT };
         let receive_buffer_bytes = buffers::configure(limits.socket_buffer_bytes.map(|bytes| bytes as usize))?;
-        let (estimate, egress, link) = Default::default();
-        Ok(Self { cpu, limit, estimate, egress, link, receive_buffer_bytes })
+        Ok(Self {
+            cpu,
+            limit,
+            estimate: Mutex::default(),
+            egress: Mutex::default(),
+            link: LinkMeter::default(),
+            receive_buffer_bytes,
+        })
     }
 
     /// What the viewers of each stream have received from this edge lately, in kbit/s.
@@ -55,7 +61,7 @@ impl Load {
     }
 
     pub(crate) fn admit_viewer(&self) -> Result<(), ApiError> {
-        self.estimate.lock().admit(self.limit).then_some(()).ok_or(ApiError::EdgeFull)
+        if self.estimate.lock().admit(self.limit) { Ok(()) } else { Err(ApiError::EdgeFull) }
     }
 
     pub(crate) fn is_link_full(&self) -> bool {
@@ -74,20 +80,27 @@ impl Load {
         (self.utilization().into_iter().fold(0.0, f64::max) * 100.0).round() as u32
     }
 
-    /// Never returns.
+    /// Samples the usage every second, and never returns.
     #[expect(clippy::cast_precision_loss, reason = "the bytes of one second are far below 2^53")]
     pub(crate) async fn measure(&self, sessions: &Sessions, metrics: &MediaMetrics) {
-        let mut previous = (Instant::now(), self.cpu.used());
+        let mut sampled_at = Instant::now();
+        let mut cpu_before = self.cpu.used();
         loop {
             sleep_until(next_tick(SAMPLE_INTERVAL)).await;
             // After the start or a late tick, the sample would be too short.
-            if previous.0.elapsed() < SAMPLE_INTERVAL / 2 {
+            if sampled_at.elapsed() < SAMPLE_INTERVAL / 2 {
                 continue;
             }
-            let (at, cpu) = std::mem::replace(&mut previous, (Instant::now(), self.cpu.used()));
-            let elapsed = previous.0 - at;
+            let now = Instant::now();
+            let cpu_now = self.cpu.used();
+            let elapsed = now - sampled_at;
+            let used = match (cpu_now, cpu_before) {
+                (Some(cpu_now), Some(cpu_before)) => cpu_now.saturating_sub(cpu_before),
+                _ => Duration::ZERO,
+            };
+            sampled_at = now;
+            cpu_before = cpu_now;
             let (sent, viewers) = sessions.take_egress();
-            let used = previous.1.zip(cpu).map(|(now, before)| now.saturating_sub(before)).unwrap_or_default();
             let mbps = sent.values().sum::<u64>() as f64 * 8e-6 / elapsed.as_secs_f64();
             let link = self.link.take().div_duration_f64(elapsed).min(1.0);
             let was_full = self.is_link_full();

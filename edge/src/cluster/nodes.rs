@@ -1,4 +1,4 @@
-//! The media nodes: their ids, instances and health, and their order of preference for a stream.
+//! Keeps track of the media nodes: their ids, instances and health, and their order of preference for a stream.
 //!
 //! They come from the membership that control-api publishes, and from `SRS_UPSTREAM`. [`NodeTable`] holds their state,
 //! and [`witness::Witness`] decides when to probe and report a failing node; both are pure. [`watch`] does the I/O.
@@ -111,7 +111,7 @@ impl Nodes {
         if self.look(|table| table.in_trouble(node)) && self.service(node).as_ref() == Some(service) {
             drop(self.change(|table| table.answers(node, service)));
             self.changed.send_replace(());
-            self.sign(Input::Observation {
+            self.tell_watch(Input::Observation {
                 node: node.clone(),
                 service: service.clone(),
                 outcome: ProbeOutcome::Answered,
@@ -172,8 +172,8 @@ impl Nodes {
         error == SrsError::TimedOut && self.activity.silence(node) < BUSY_SILENCE_MAX
     }
 
-    fn sign(&self, sign: Input) {
-        if self.watch_inbox.try_send(sign).is_err() {
+    fn tell_watch(&self, input: Input) {
+        if self.watch_inbox.try_send(input).is_err() {
             tracing::debug!("a report about a media node was dropped: the queue is full");
         }
     }
@@ -228,7 +228,7 @@ impl Keeper {
     /// again. Its streams then look up their placement again.
     pub(crate) fn failed(&self, node: &NodeId, service: &ServiceId, outcome: ProbeOutcome) -> bool {
         let went_down = self.take_out_of_use(node, outcome);
-        self.nodes.sign(Input::Observation { node: node.clone(), service: service.clone(), outcome });
+        self.nodes.tell_watch(Input::Observation { node: node.clone(), service: service.clone(), outcome });
         went_down
     }
 
@@ -249,7 +249,7 @@ impl Keeper {
             SrsError::NotListening => drop(self.failed(node, service, ProbeOutcome::Refused)),
             SrsError::Unreachable => drop(self.failed(node, service, ProbeOutcome::Silent)),
             SrsError::TimedOut | SrsError::HungUp | SrsError::NoHook => {
-                self.nodes.sign(Input::Look { node: node.clone(), service: service.clone(), tell: false });
+                self.nodes.tell_watch(Input::Look { node: node.clone(), service: service.clone(), tell: false });
             }
             SrsError::Busy | SrsError::Refused | SrsError::Offer | SrsError::NameTaken | SrsError::BadAnswer(_) => {}
         }
@@ -274,15 +274,15 @@ impl Keeper {
         match change {
             Change::Lost(node) => {
                 self.ended(&node, None);
-                self.nodes.sign(Input::Over(node));
+                self.nodes.tell_watch(Input::Over(node));
             }
             Change::Restarted(node, service) => {
                 self.ended(&node, Some(&service));
-                self.nodes.sign(Input::Over(node));
+                self.nodes.tell_watch(Input::Over(node));
             }
             Change::Suspect(node) => {
                 if let Some(service) = self.nodes.service(&node) {
-                    self.nodes.sign(Input::Look { node, service, tell: true });
+                    self.nodes.tell_watch(Input::Look { node, service, tell: true });
                 }
             }
         }

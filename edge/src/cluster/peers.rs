@@ -1,4 +1,4 @@
-//! The other edges: which exist, whether they are reachable, and requests to them.
+//! Finds the other edges in Redis, probes whether they are reachable, and sends requests to them.
 
 mod detour;
 
@@ -41,7 +41,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 const NEIGHBOURS: usize = 6;
 /// A peer is kept this long after Redis last listed it, which gives it time to register with an empty Redis.
 const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
-/// Also the timeout of a probe.
+/// The time between probes, which is also their timeout.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const DETOUR_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// So many probes in a row must fail.
@@ -102,7 +102,7 @@ pub(crate) struct Peers {
     control: Control,
     /// As of the latest round of probes.
     is_control_lost: AtomicBool,
-    /// Also has the links to nodes, control-apis and Redis.
+    /// The links that lose packets: to other edges, and also to nodes, control-apis and Redis.
     pub(crate) lossy: LossyLinks,
     http: reqwest::Client,
     known: RwLock<BTreeMap<EdgeId, Peer>>,
@@ -116,8 +116,17 @@ impl Peers {
         replica: Replica,
         control: Control,
     ) -> reqwest::Result<Self> {
-        let (is_control_lost, lossy, known) = Default::default();
-        Ok(Self { edge, region, kv, replica, control, is_control_lost, lossy, http: srs::http_client()?, known })
+        Ok(Self {
+            edge,
+            region,
+            kv,
+            replica,
+            control,
+            is_control_lost: AtomicBool::default(),
+            lossy: LossyLinks::default(),
+            http: srs::http_client()?,
+            known: RwLock::default(),
+        })
     }
 
     pub(crate) fn filter(&self, wanted: impl Fn(&Peer) -> bool) -> Vec<Peer> {
@@ -147,7 +156,9 @@ impl Peers {
 
     /// A peer has not responded. It is probed, and no relay, until it does.
     pub(crate) fn suspect(&self, edge: &EdgeId) {
-        self.known.write().get_mut(edge).into_iter().for_each(|peer| peer.failed_probes = peer.failed_probes.max(1));
+        if let Some(peer) = self.known.write().get_mut(edge) {
+            peer.failed_probes = peer.failed_probes.max(1);
+        }
     }
 
     /// The peers that follow this edge by id, those of its region first, and the suspects.

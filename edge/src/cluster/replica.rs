@@ -1,4 +1,4 @@
-//! The edge's in-memory copy of Redis state, which lets it work during an outage: secrets, control-apis, revocations,
+//! The replica is the edge's in-memory copy of Redis state, which lets it work during an outage: secrets, control-apis, revocations,
 //! placements and closed sessions.
 //!
 //! [`feed`] loads it at startup, after every reconnect and periodically, and applies events in between.
@@ -48,7 +48,7 @@ pub struct Secrets {
 proto::debug_fields!(Secrets { tokens });
 
 #[derive(Debug, Default)]
-struct State {
+struct Replicated {
     secrets: Option<Arc<Secrets>>,
     controls: Vec<ControlInfo>,
     revoked: HashMap<TokenId, u64>,
@@ -59,7 +59,7 @@ struct State {
 /// Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Replica {
-    state: Arc<RwLock<State>>,
+    state: Arc<RwLock<Replicated>>,
     fixed: Option<Keyring>,
     closed: moka::sync::Cache<SessionId, Option<EndReason>>,
     visibility: Arc<rules::Rules>,
@@ -80,7 +80,7 @@ impl Replica {
         let secrets =
             fixed.clone().map(|keyring| Arc::new(Secrets { keyring, stream_key: None, tokens: MediaKeys::default() }));
         Self {
-            state: Arc::new(RwLock::new(State { secrets, ..State::default() })),
+            state: Arc::new(RwLock::new(Replicated { secrets, ..Replicated::default() })),
             fixed,
             closed,
             visibility: Arc::default(),
@@ -90,11 +90,11 @@ impl Replica {
         }
     }
 
-    fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
+    fn read<T>(&self, look: impl FnOnce(&Replicated) -> T) -> T {
         look(&self.state.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn write<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+    fn write<T>(&self, change: impl FnOnce(&mut Replicated) -> T) -> T {
         change(&mut self.state.write().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -194,7 +194,7 @@ impl Replica {
         self.visibility.get(stream)
     }
 
-    /// The same, if `json` is their text, which then need not be parsed.
+    /// The stream's known access rules, if `json` is their text, which then need not be parsed.
     pub(crate) fn unchanged_visibility(&self, stream: &StreamId, json: &[u8]) -> Option<StreamAccess> {
         self.visibility.matching(stream, json)
     }
@@ -219,7 +219,7 @@ impl Replica {
         self.sessions.end(&session);
     }
 
-    /// The same, with control-api's reason. A viewer that was only presumed lost with this edge continues, and is reported again.
+    /// Ends a session with control-api's reason. A viewer that was only presumed lost with this edge continues, and is reported again.
     pub fn learn_ended(&self, session: SessionId, reason: EndReason) {
         if is_presumed(reason) && self.sessions.report_again(&session) {
             return;

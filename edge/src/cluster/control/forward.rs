@@ -1,4 +1,4 @@
-//! Requests to another edge through control-api.
+//! Builds the requests that control-api forwards to another edge, if this one cannot reach it.
 
 use super::{Control, TRIED_MAX};
 use proto::internal::{FORWARD_PATH, ForwardRequest, bearer};

@@ -1,4 +1,4 @@
-//! The lookups of recordings.
+//! Asks control-api about recordings.
 
 use super::{Control, ControlError, LOOKUP_MAX, RECORDINGS_TIMEOUT};
 use proto::{

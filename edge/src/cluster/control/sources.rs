@@ -1,4 +1,4 @@
-//! The requests for sources and slates.
+//! Asks control-api to start an on-demand source, and for a stream's slate.
 
 use super::{Control, ControlError, LOOKUP_MAX, RECORDINGS_TIMEOUT, found};
 use proto::{

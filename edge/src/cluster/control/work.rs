@@ -1,4 +1,4 @@
-//! The exchange in which this edge gets all its work.
+//! Gets all of this edge's work from control-api in one exchange.
 //!
 //! Sources, restreams, recordings and policies each have their own loop, so that one that stalls does not cost the others their leases. The loops
 //! tick together, and their requests share one [`WorkRequest`].

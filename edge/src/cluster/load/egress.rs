@@ -1,4 +1,4 @@
-//! The bitrate that an edge sends to the viewers of each stream.
+//! Measures the bitrate that an edge sends to the viewers of each stream, as the mean of recent samples.
 
 use proto::StreamId;
 use std::{

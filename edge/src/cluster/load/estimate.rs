@@ -65,7 +65,8 @@ impl Estimate {
         let each = if self.viewers == 0 {
             VIEWER_DEFAULT
         } else {
-            let ([newest, _], viewers) = (self.samples, f64::from(self.viewers));
+            let [newest, _] = self.samples;
+            let viewers = f64::from(self.viewers);
             let mbps = newest.mbps.max(measured.mbps) / viewers;
             let cores_max = (VIEWER_DEFAULT.cores + mbps * CORES_PER_MBPS_MAX).min(VIEWER_CORES_MAX);
             Usage {

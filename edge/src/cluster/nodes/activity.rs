@@ -1,4 +1,4 @@
-//! When each node last sent anything to this edge.
+//! Remembers when each node last sent anything to this edge.
 //!
 //! SRS polls its TCP sockets only when its UDP queue is empty. So a busy node forwards media while its API looks frozen.
 

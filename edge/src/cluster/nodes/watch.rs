@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 /// How often `SRS_UPSTREAM` nodes are asked for their version, which shows their id, instance and reachability. Other
 /// members are not polled.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// Also the timeout of a poll.
+/// The timeout of a probe and of a poll.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The sleep while no probe is scheduled.
 const IDLE: Duration = Duration::from_secs(3600);
@@ -183,7 +183,7 @@ pub async fn round(keeper: &Keeper, srs: &SrsClient) {
                     let node = answer.id;
                     let before = answer.before;
                     let outcome = if before.is_some() { ProbeOutcome::OtherRun } else { ProbeOutcome::Answered };
-                    nodes.sign(Input::Observation { node, service: before.unwrap_or(answer.service), outcome });
+                    nodes.tell_watch(Input::Observation { node, service: before.unwrap_or(answer.service), outcome });
                 }
                 Err(why) => tracing::error!(api = %api, %why, "media node is not used: it {why}"),
             },

@@ -72,14 +72,12 @@ impl Peers {
 
     /// `None` unless the peer itself responds. Another region has its own [`crate::pipeline::subscription::link`].
     pub(super) async fn detour(&self, peer: &Peer, path: &str, query: Option<String>) -> Option<Response> {
-        let ticket = self.ticket(path).filter(|_| !self.is_far(peer))?;
-        for request in self.control.forwards(&ForwardRequest {
-            edge: peer.id.clone(),
-            path: path.to_owned(),
-            query,
-            ticket,
-            body: None,
-        }) {
+        if self.is_far(peer) {
+            return None;
+        }
+        let ticket = self.ticket(path)?;
+        let forward = ForwardRequest { edge: peer.id.clone(), path: path.to_owned(), query, ticket, body: None };
+        for request in self.control.forwards(&forward) {
             if let Some(response) = request.send().await.ok().filter(|response| is_from(response, peer)) {
                 return Some(response);
             }
@@ -123,7 +121,10 @@ async fn race<T, E>(
         biased;
         result = &mut direct => match result {
             Ok(response) => Ok((response, Route::Direct)),
-            Err(error) => Ok((timeout(FALLBACK_TIMEOUT, detour).await.ok().flatten().ok_or(error)?, Route::Detour)),
+            Err(error) => match timeout(FALLBACK_TIMEOUT, detour).await {
+                Ok(Some(response)) => Ok((response, Route::Detour)),
+                Ok(None) | Err(_) => Err(error),
+            },
         },
         response = hedge => match response {
             Some(response) => Ok((response, Route::Detour)),

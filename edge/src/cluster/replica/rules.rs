@@ -1,4 +1,4 @@
-//! The access rules of streams as they were last looked up. A join reads them several times, so a read does no bookkeeping.
+//! Caches the access rules of streams as they were last looked up. A join reads them several times, so a read does no bookkeeping.
 
 use parking_lot::RwLock;
 use proto::{StreamId, access::StreamAccess};

@@ -1,4 +1,4 @@
-//! One node: its state in the membership, and this edge's own observations.
+//! Derives one node's state from what the membership says, and from this edge's own observations.
 
 use super::{Change, SILENCES_MAX};
 use crate::config::Upstream;
