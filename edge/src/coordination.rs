@@ -1,4 +1,4 @@
-//! What this edge does for control-api: it forwards the nodes' [`hooks`], sends `reports`, and runs `workers` for the jobs that it is given.
+//! These modules work for control-api: the edge forwards the nodes' [`hooks`], sends `reports`, and runs `workers` for the jobs that it is given.
 
 pub mod hooks;
 pub(crate) mod reports;

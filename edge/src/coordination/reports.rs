@@ -1,4 +1,4 @@
-//! What this edge tells the rest of the cluster, again and again: that it is here, what its sessions carry, and which viewers only it knows.
+//! Tells the rest of the cluster at intervals that this edge is running, what its sessions carry, and which viewers only it knows.
 
 pub(crate) mod health;
 mod traffic;
@@ -36,7 +36,7 @@ fn ticks(every: Duration) -> Interval {
     ticks
 }
 
-/// Signs this edge, which listens there, into `ks:edges` until `stop`, then signs it off.
+/// Keeps this edge and its address registered in `ks:edges` until `stop`, and then removes it.
 pub(crate) async fn registration(
     transcoder: Arc<Transcoder>,
     config: Arc<Config>,

@@ -1,4 +1,4 @@
-//! Tasks that control-api gives to this edge: one for each item, told when it changes, and ended when it is another edge's.
+//! Runs one task for each item of work that control-api gives to this edge. A task is told when its item changes, and ends when another edge gets it.
 
 use std::{collections::HashMap, future::Future, hash::Hash};
 use tokio::{
@@ -6,7 +6,7 @@ use tokio::{
     task::{AbortHandle, JoinError, JoinSet},
 };
 
-/// Dropped, all tasks end.
+/// All tasks end when this is dropped.
 pub(crate) struct Workers<K, T, O> {
     running: HashMap<K, (watch::Sender<T>, AbortHandle)>,
     tasks: JoinSet<O>,

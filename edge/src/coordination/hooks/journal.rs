@@ -1,4 +1,4 @@
-//! An ordered journal of the hooks that this edge has decided and not yet submitted to a control-api.
+//! Keeps the hooks that this edge has decided by itself in order, until it can submit them to a control-api.
 
 use super::{Hooks, JournalChange, core::Client};
 use crate::cluster::control::ControlError;
