@@ -1,4 +1,4 @@
-//! Everything a request may be refused with, and the one table from kind to status, code and title.
+//! Defines every error with which a request may be refused, and the one table that gives each its status, code and title.
 //!
 //! `detail` is for clients. Causes of 5xx are logged where they are found, once. docs/errors.md lists the table; a test compares the two.
 
