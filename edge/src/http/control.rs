@@ -1,4 +1,4 @@
-//! Requests of control-api. Without an internal bearer, these routes do not exist.
+//! Serves the requests of control-api. Without an internal bearer, these routes do not exist.
 
 use super::{HttpResult, Services, request};
 use crate::error::ApiError;

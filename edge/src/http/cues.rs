@@ -1,4 +1,4 @@
-//! `POST /rtc/v1/cues/{stream}`, and its way from any edge to the publisher's (docs/captions.md).
+//! Serves `POST /rtc/v1/cues/{stream}`. Any edge accepts a cue, and passes it to the publisher's edge (docs/captions.md).
 
 use super::{HttpResult, Services, request};
 use crate::{

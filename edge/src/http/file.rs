@@ -1,4 +1,4 @@
-//! Answers that are files: entity tags, ranges, what caches may do; and which status a refusal has where a player asks for a file.
+//! Responds with files: it handles entity tags, ranges and cache headers, and chooses the status of an error where a player expects a file.
 
 use crate::error::ApiError;
 use actix_web::{
@@ -20,7 +20,7 @@ use std::{
     task::{Context, Poll},
 };
 
-/// Answers with a file, or a part of it, or that it has not changed. How many of its bytes that sends.
+/// Responds with a file, a part of it, or that it has not changed. It also returns how many of the file's bytes that sends.
 pub(super) fn answer(
     req: &HttpRequest,
     body: Bytes,

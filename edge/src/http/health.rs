@@ -1,4 +1,4 @@
-//! `/healthz`, `/readyz`, `/metrics`, and what an SRS says of itself.
+//! Serves `/healthz`, `/readyz` and `/metrics`, and describes the edge in the form in which SRS describes itself.
 
 use super::{HttpResult, Services, request};
 use crate::{

@@ -1,4 +1,4 @@
-//! HTTP-FLV and thumbnails of live streams (docs/hls.md).
+//! Serves HTTP-FLV and the thumbnails of live streams (docs/hls.md).
 
 use super::{
     Services,

@@ -1,4 +1,4 @@
-//! Recordings under `/live/{stream}/`: playlist, segments, pictures, and all of it as one MP4.
+//! Serves recordings under `/live/{stream}/`: their playlists, segments and pictures, and each as one MP4.
 
 pub(super) mod captions;
 pub(super) mod cut;
@@ -71,8 +71,8 @@ impl Target {
         let playback = services.hls.playback(&self.stream, &self.ask).await?;
         let mut is_rewinding = false;
         let admit = async {
-            let mut playable =
-                Playable::new(self.stream.clone(), self.id, playback.admit(self.id, Duration::ZERO).await?);
+            let (value, access) = playback.admit(self.id, Duration::ZERO).await?;
+            let mut playable = Playable::new(self.stream.clone(), self.id, value, access);
             is_rewinding = rewind::admit(req, &playback, &self.recordings, content, [&mut playable]).await?;
             Ok::<_, ApiError>(playable)
         };

@@ -1,4 +1,4 @@
-//! WHIP (RFC 9725), WHEP (draft-ietf-wish-whep-04), their session URLs, and both of SRS's own forms of them.
+//! Serves WHIP (RFC 9725), WHEP (draft-ietf-wish-whep-04), their session URLs, and both of SRS's own forms of them.
 //!
 //! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer, `?takeover=1` ends an own publisher that is still there,
 //! `?backup=1` marks a backup encoder, `?rendition=` pins a viewer to one rendition, and `?audio=` chooses its audio track.
@@ -163,18 +163,22 @@ pub(super) async fn srs_post(
     }
     let name = query.stream.filter(|name| !name.is_empty());
     let name = name.ok_or_else(|| ApiError::BadRequest("`stream` is missing".to_owned()))?;
-    open(&req, body, &services, srs_wanted(&req, &services, role, (query.app.unwrap_or(APP), name), &query)?).await
+    open(&req, body, &services, srs_wanted(&req, &services, role, query.app.unwrap_or(APP), name, &query)?).await
 }
 
-/// The same for an application and a raw name; a stream that cannot exist is not found.
+/// Reads a request that names its stream as SRS does, by an application and a raw name. A stream that cannot exist is not found.
 fn srs_wanted(
     req: &HttpRequest,
     services: &Services,
     role: Role,
-    (app, name): (&str, &str),
+    app: &str,
+    name: &str,
     query: &SrsQuery<'_>,
 ) -> Result<SessionRequest, ApiError> {
-    let stream = StreamId::parse(name).ok().filter(|_| app == APP).ok_or(ApiError::StreamNotFound)?;
+    if app != APP {
+        return Err(ApiError::StreamNotFound);
+    }
+    let stream = StreamId::parse(name).map_err(|_| ApiError::StreamNotFound)?;
     let token = query.token.filter(|token| !token.is_empty()).map(str::to_owned);
     wanted(req, services, role, stream, token)
 }
@@ -215,7 +219,7 @@ async fn srs_json(req: &HttpRequest, body: web::Payload, services: &Services, ro
     let url = StreamUrl::parse(&streamurl).ok_or_else(|| {
         ApiError::BadRequest("`streamurl` must be like webrtc://host/live/stream?token=..".to_owned())
     })?;
-    let wanted = srs_wanted(req, services, role, (url.app, url.stream), &SrsQuery::parse(url.query)?)?;
+    let wanted = srs_wanted(req, services, role, url.app, url.stream, &SrsQuery::parse(url.query)?)?;
     let wanted = SessionRequest { query: url.query.to_owned(), ..wanted };
     check_site(req, services, &wanted).await?;
     services.signaling.open(wanted, sdp.into_bytes()).await

@@ -1,4 +1,4 @@
-//! All captions of a recording in one language.
+//! Serves all captions of a recording in one language, as JSON or as subtitles.
 
 use super::{Content, HttpResult, admit};
 use crate::{

@@ -1,4 +1,4 @@
-//! The part of a recording that viewers would get, for a manager to see before publishing it.
+//! Shows a manager which part of a recording viewers would get, before it is published.
 
 use super::{Content, HttpResult, admit, clip};
 use crate::{http::Services, recordings::Preview};

@@ -52,8 +52,8 @@ async fn open_within<'a>(
     let ask = media::ask(req, services)?;
     let playback = services.hls.range_playback(&stream, &ask).await?;
     let admit = async |id, delay| match playback.admit(id, delay).await {
-        Ok(admitted) => {
-            let mut playable = Playable::new(stream.clone(), id, admitted);
+        Ok((value, access)) => {
+            let mut playable = Playable::new(stream.clone(), id, value, access);
             if let Some(interval) = interval {
                 playable.limits = playable.limits.within_interval(interval);
             }

@@ -1,4 +1,4 @@
-//! The `format`, `video`, `audio` and `captions` parameters of recordings' playlists.
+//! Reads the `format`, `video`, `audio` and `captions` parameters of recordings' playlists, and writes them into the URIs of variants.
 
 use crate::{
     error::ApiError,
