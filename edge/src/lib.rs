@@ -1,4 +1,4 @@
-//! edge-gateway: the address that publishers and viewers reach.
+//! edge-gateway is the service that publishers and viewers connect to.
 //!
 //! The [`protocols`] get their sessions from [`clients`], and exchange frames with each stream's `pipeline`. `recordings` store its segments.
 //! [`cluster`] is what this edge knows of the other members, and [`coordination`] what it does for control-api.
