@@ -1,4 +1,4 @@
-//! Stream health, buffer memory, and frames dropped on the RTMP and FLV paths.
+//! Defines the metrics of stream health, buffer memory, and frames dropped on the RTMP and FLV paths.
 
 proto::labels! {
     /// Why a frame or other media message was not forwarded.

@@ -1,4 +1,4 @@
-//! SRT handshakes, callers and datagrams.
+//! Defines the metrics of SRT handshakes, callers and datagrams.
 
 use kit::metrics::{IntCounter, IntCounterVec, IntGauge, MetricRegistry};
 

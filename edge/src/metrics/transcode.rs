@@ -1,4 +1,4 @@
-//! The transcoding budget and its jobs.
+//! Defines the metrics of the transcoding budget and its jobs.
 
 kit::metrics! {
     pub struct TranscodeMetrics {
