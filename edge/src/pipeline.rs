@@ -1,4 +1,4 @@
-//! The path of a stream's frames through this edge, whatever the protocol.
+//! The pipeline is the path of a stream's frames through this edge, whatever the protocol.
 //!
 //! | Module | Job |
 //! |---|---|

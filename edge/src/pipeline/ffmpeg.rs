@@ -1,4 +1,4 @@
-//! The only way to start ffmpeg. It decodes untrusted input, so it gets no secrets, no network and limited memory.
+//! Starts every ffmpeg of the edge. That program decodes untrusted input, so it gets no secrets, no network and limited memory.
 
 mod seccomp;
 
@@ -79,7 +79,8 @@ impl Command {
     pub(crate) async fn output(&mut self, input: &[u8], len_max: u64) -> io::Result<Bytes> {
         let mut child = self.spawn()?;
         let no_frame = || io::Error::other(format!("ffmpeg decoded no frame, or wrote more than {len_max} bytes"));
-        let (Some(mut stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else { return Err(no_frame()) };
+        let mut stdin = child.stdin.take().ok_or_else(no_frame)?;
+        let stdout = child.stdout.take().ok_or_else(no_frame)?;
         // ffmpeg may close its input once it has a frame.
         let write = async move { stdin.write_all(input).await.ok() };
         let read = async {

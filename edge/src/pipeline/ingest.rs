@@ -143,7 +143,8 @@ impl Ingest {
 
     /// How long to wait before more is read, from a publisher that can be slowed down.
     pub(crate) fn delay(&mut self) -> Duration {
-        let (Some(position), now) = (self.timeline.newest(), self.started.elapsed()) else { return Duration::ZERO };
+        let Some(position) = self.timeline.newest() else { return Duration::ZERO };
+        let now = self.started.elapsed();
         self.throttle.delay(now, position).max(self.throttle.conversion_delay(now, position, self.conversion.lag()))
     }
 
@@ -269,9 +270,10 @@ impl Ingest {
         if layers.len() < tracks().filter(|track| track.rendition.is_some()).count() {
             self.fault(Fault::HlsOnlyRendition);
         }
-        self.session
-            .probe
-            .with(|inspector, _| (inspector.audio_tracks, inspector.conversions.layers) = (audio, layers));
+        self.session.probe.with(|inspector, _| {
+            inspector.audio_tracks = audio;
+            inspector.conversions.layers = layers;
+        });
     }
 
     fn awaits_policy(&self) -> bool {
@@ -370,7 +372,9 @@ impl Ingest {
         if self.pacer.is_none() && self.skew.push(&frame) {
             self.expect(self.announced);
         }
-        frame.format().into_iter().for_each(|track| self.cataloger.announce(track));
+        if let Some(track) = frame.format() {
+            self.cataloger.announce(track);
+        }
         match &mut self.pacer {
             Some(pacer) => pacer.push(now.saturating_sub(waited), frame),
             None => self.ready.push(frame),

@@ -1,4 +1,4 @@
-//! How promptly an edge handles the frames of a publisher.
+//! Decides how promptly an edge handles the frames of a publisher.
 //!
 //! Most of a stream's cost is in waking threads, so a stream that nobody waits for is read and pushed in batches. Whoever needs more holds an
 //! [`Urgency`], and the most urgent one decides. The timers of all streams fire at the same instants, so that a thread wakes once for them.
@@ -25,9 +25,9 @@ pub(crate) const BATCH_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) enum Pace {
     /// Frames wait in the socket for the next batch.
     Batches,
-    /// Into the buffer. The node still gets batches.
+    /// Each frame goes into the buffer at once. The node still gets batches.
     Buffer,
-    /// Also to the node, from which another edge pulls.
+    /// Each frame goes at once into the buffer and to the node, from which another edge pulls.
     Node,
 }
 

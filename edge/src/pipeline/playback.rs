@@ -1,4 +1,4 @@
-//! What an RTMP, HTTP-FLV or SRT viewer or a restream reads of a stream: one video and one audio track.
+//! Reads one video and one audio track of a stream, for an RTMP, HTTP-FLV or SRT viewer or for a restream.
 
 mod copy;
 mod flv;

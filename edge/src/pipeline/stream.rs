@@ -1,4 +1,4 @@
-//! One actor per stream. It owns the stream at this edge: its [`State`], its sessions, and its [`Child`]ren.
+//! Each stream has one actor. It owns the stream at this edge: its [`State`], its sessions, and its [`Child`]ren.
 //!
 //! | Child | Job | Runs for |
 //! |---|---|---|

@@ -1,4 +1,4 @@
-//! Connections to media nodes. A stream's actor runs them; [`node`] and `webrtc::node` have their [`Transport`]s.
+//! Connects streams to their media nodes. A stream's actor runs the connections; [`node`] and `webrtc::node` have their [`Transport`]s.
 //!
 //! | Module | Job |
 //! |---|---|

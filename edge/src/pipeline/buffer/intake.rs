@@ -28,6 +28,13 @@ pub(crate) struct Intake {
     metrics: MediaMetrics,
 }
 
+/// Where a pull gets its frames.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PulledFrom {
+    Node,
+    Edge,
+}
+
 impl Intake {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
         let now = Instant::now();
@@ -52,12 +59,15 @@ impl Intake {
     }
 
     /// The following frames come from a new pull. A media node keeps the publisher's timestamps; another edge does not.
-    pub(crate) fn switch_source(&mut self, is_node: bool) {
+    pub(crate) fn switch_source(&mut self, from: PulledFrom) {
         if self.is_local {
             return;
         }
         self.buffer.expect_cached_gop();
-        let previous = std::mem::replace(&mut self.publisher, self.buffer.publisher().filter(|_| is_node));
+        let previous = self.publisher.take();
+        if from == PulledFrom::Node {
+            self.publisher = self.buffer.publisher();
+        }
         if previous.is_some() && previous == self.publisher {
             self.receiver.fail_over();
         } else {

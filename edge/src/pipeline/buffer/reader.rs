@@ -69,7 +69,7 @@ impl Reader {
         self.hold(publisher, 0)
     }
 
-    /// The same with cues, and without what an earlier packager has had.
+    /// Reads without loss and with cues, but leaves out what an earlier packager has had.
     pub(crate) fn for_packager(self, publisher: SessionId) -> Self {
         let packaged_until = self.buffer.contents.read().packaged_until;
         self.with_cues().hold(publisher, packaged_until)
@@ -176,7 +176,9 @@ impl Reader {
         let mut written_ms = None;
         self.visit(usize::MAX, |frame, contents, position| {
             // Simulcast layers are for WebRTC viewers only.
-            if let Some(publish) = contents.publish_at(position).filter(|_| !frame.track.is_layer()) {
+            if let Some(publish) = contents.publish_at(position)
+                && !frame.track.is_layer()
+            {
                 written_ms = Some(contents.frames.time());
                 frames.push((publish, frame.clone()));
             }
@@ -237,7 +239,7 @@ impl Reader {
         self.buffer.wait_until(|buffer| buffer.read(&mut self.cursor.clone()).is_some()).await;
     }
 
-    /// The same without being woken for frames before this timestamp.
+    /// Waits as [`Self::ready`] does, but is not woken for frames before this timestamp.
     pub(crate) async fn ready_at(&self, time: MediaTime) {
         self.buffer.wait_for_time(time).await;
         self.ready().await;

@@ -1,4 +1,4 @@
-//! The one buffer of a stream at this edge, and the decision who writes it.
+//! Owns the one buffer of a stream at this edge, and decides who writes it.
 //!
 //! A local publisher writes it until the cluster has another under a later epoch. No node stands between that publisher and this edge's viewers,
 //! so the epoch alone keeps a replaced one off the air. At all other times a pull writes it, if a reader needs one.

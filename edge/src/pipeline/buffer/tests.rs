@@ -52,7 +52,7 @@ impl Edge {
 
     fn pull(&self, numbers: Range<u8>) {
         let mut intake = self.0.intake.lock();
-        intake.switch_source(true);
+        intake.switch_source(super::PulledFrom::Node);
         numbers.for_each(|number| intake.push(Demuxed::Frame(frame(number))));
     }
 }

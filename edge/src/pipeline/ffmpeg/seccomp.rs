@@ -1,4 +1,4 @@
-//! The system calls that ffmpeg is denied: those that reach the network or another process.
+//! Builds the filter that denies ffmpeg the system calls that reach the network or another process.
 
 use seccompiler::{
     BackendError, BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,

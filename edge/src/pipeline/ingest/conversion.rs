@@ -1,4 +1,6 @@
-//! The tracks of a publisher that are converted for all viewers.
+//! Converts a publisher's tracks at ingest, for all viewers, if their codec cannot be passed on.
+//!
+//! Each such track gets a converter with its first frame, and loses it when its codec needs none any more.
 
 use crate::{
     clients::sessions::Session,
@@ -56,6 +58,7 @@ impl Conversion {
         policy.owner.is_some() || policy.video.is_some()
     }
 
+    /// Sets [`Self::keeps_original`] from the stream's current settings.
     pub(super) fn decide(&mut self) {
         self.keeps_original = self.policy.borrow().video == Some(VideoMode::Original);
     }
@@ -82,7 +85,10 @@ impl Conversion {
             *due = Instant::now() + CAPACITY_CHECK_INTERVAL;
             let result =
                 self.transcoder.check(&self.policy, &Job::Audio { container: Container::Matroska, surround: None }, 0);
-            result.map_or_else(media::Conversion::Impossible, |()| media::Conversion::Available)
+            match result {
+                Ok(()) => media::Conversion::Available,
+                Err(problem) => media::Conversion::Impossible(problem),
+            }
         } else if self.webrtc_audio.take().is_some() {
             media::Conversion::Unneeded
         } else {

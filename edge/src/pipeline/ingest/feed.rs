@@ -1,4 +1,4 @@
-//! Where a publisher's frames go: into the stream's buffer while it is on air, and into its own history while it stands by.
+//! Directs a publisher's frames into the stream's buffer while it is on air, and into its own history while it stands by.
 
 use crate::{
     clients::sessions::Session,

@@ -1,4 +1,4 @@
-//! The messages of an RTMP publisher, or of an RTMP or HTTP-FLV source.
+//! Passes the FLV messages of an RTMP publisher, or of an RTMP or HTTP-FLV source, to ingest.
 
 use super::{Ingest, cues};
 use crate::metrics::DropReason;

@@ -1,5 +1,7 @@
-//! The task of an RTMP or SRT publisher, or of a source. It writes the encoder's frames into the stream's buffer, and runs the push that reads them.
-//! The stream's actor decides which node that goes to, and whether there is one yet.
+//! Runs the task of an RTMP or SRT publisher, or of a source.
+//!
+//! It writes the encoder's frames into the stream's buffer, and runs the push that reads them. The stream's actor decides
+//! which node that goes to, and whether there is one yet.
 
 use super::{Ingest, feed::PublisherFeed, push::Push, readmission::Readmission};
 use crate::{
@@ -212,7 +214,7 @@ impl Publishing {
                     if self.push.is_none() {
                         on_air_at = Instant::now();
                     }
-                    self.urgency.take_if(|_| on_air_at.elapsed() >= STARTUP_DURATION);
+                    if self.urgency.is_some() && on_air_at.elapsed() >= STARTUP_DURATION { self.urgency = None; }
                     // After this edge was suspended, timers fire before sockets become readable.
                     let is_idle = encoder.idle() >= CLIENT_TIMEOUT;
                     (std::mem::replace(&mut was_idle, is_idle) && is_idle).then_some(Ended::Slow)
@@ -249,7 +251,9 @@ impl Publishing {
         let was_standing_in = self.stands_in_from.take().is_some();
         let mut readmission =
             self.readmission.take().filter(|_| was_standing_in || old.redundancy.has_standby.load(Relaxed))?;
-        readmission.is_allowed(old.id()).await.then_some(())?;
+        if !readmission.is_allowed(old.id()).await {
+            return None;
+        }
         if let Some(push) = self.push.take() {
             tokio::task::spawn_local(push.finish().await_kick());
         }

@@ -1,4 +1,4 @@
-//! A publisher's RTMP connection to its node. It is a reader of the stream's buffer, so a slow node delays nobody at this edge.
+//! Pushes a publisher's frames to its node by RTMP. The push is a reader of the stream's buffer, so a slow node delays nobody at this edge.
 
 use crate::{
     cluster::KICK_TIMEOUT,

@@ -1,7 +1,7 @@
 //! Brings the H.264 copy of a stream and its audio from the publisher's edge, once for all readers at this one.
 
 use crate::pipeline::{
-    buffer::{Intake, Publish, SharedBuffer},
+    buffer::{Intake, Publish, PulledFrom, SharedBuffer},
     renditions::Renditions,
     stream::{Child, LINGER, Stream},
     subscription::{Messages, Subscriber, Track},
@@ -46,7 +46,7 @@ impl CopyPull {
             subscriber.connected(&at);
             let since_ms = stream.state().borrow().media_since_ms;
             self.buffer.follow(Publish { since_ms, ..(&*at).into() });
-            intake.lock().switch_source(false);
+            intake.lock().switch_source(PulledFrom::Edge);
             tokio::select! {
                 () = receive(messages, intake) => {}
                 () = subscriber.replaced(&at) => {}

@@ -1,4 +1,4 @@
-//! A playback as FLV tags, with timestamps that start at 0.
+//! Turns a playback into FLV tags, with timestamps that start at 0.
 
 use super::Playback;
 use crate::metrics::DropReason;

@@ -1,4 +1,7 @@
-//! The actor of one stream.
+//! Runs the actor of one stream.
+//!
+//! It applies cluster events and lookups to the stream's placement, and publishes the state that follows. It also ends
+//! the sessions that cannot go on, and stops the children that nobody needs. Frames never pass through it.
 
 use super::{
     Stream, Streams,

@@ -1,4 +1,4 @@
-//! What an actor runs for its stream, for as long as somebody needs it.
+//! A [`Child`] is a task that an actor runs for its stream. It starts on demand, and runs for as long as somebody holds a [`Demand`] for it.
 
 use super::Stream;
 use std::{

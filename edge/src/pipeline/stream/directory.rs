@@ -1,4 +1,4 @@
-//! The running actors by stream, and the routing of cluster events to them.
+//! Finds or starts the actor of each stream, and routes cluster events to the running ones.
 
 use super::{Child, Lookup, Stream, actor::StreamActor, core::Update, handle::Command};
 use crate::{cluster::nodes::StreamEvents, error::ApiError, metrics::Metrics};

@@ -240,7 +240,8 @@ impl Child for Counted {
 
 #[actix_web::test]
 async fn a_child_is_shared_and_outlasts_its_last_demand() {
-    let (World { stream, .. }, running) = (World::new(&[]), Arc::default());
+    let World { stream, .. } = World::new(&[]);
+    let running = Arc::default();
     let held = [stream.child::<Counted>(&running), stream.child(&running)];
     assert!(std::ptr::eq(&*held[0], &*held[1]));
     until("it runs", || running.load(Ordering::SeqCst) == 1).await;

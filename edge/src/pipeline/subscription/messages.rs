@@ -1,4 +1,4 @@
-//! Subscriptions that carry catalogs and frames.
+//! Sends and receives catalogs and frames as the bytes of a subscription.
 
 use super::{Feed, Subscription};
 use bytes::BytesMut;

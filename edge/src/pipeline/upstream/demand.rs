@@ -44,7 +44,9 @@ impl Demands {
             }
             exists
         };
-        recent.get_with_by_ref(id, Box::pin(request)).await.then_some(())?;
+        if !recent.get_with_by_ref(id, Box::pin(request)).await {
+            return None;
+        }
         let mut state = stream.state();
         timeout(START_TIMEOUT, state.wait_for(|state| state.live().is_some())).await.ok()?.ok()?.live().cloned()
     }

@@ -1,4 +1,4 @@
-//! The one failover loop. All decisions are made by [`Source`].
+//! Runs the one failover loop of all pushes and pulls. It only performs actions; [`Source`] makes all decisions.
 
 use media::source::{Action, Route, Source};
 use tokio::time::{Instant, timeout_at};

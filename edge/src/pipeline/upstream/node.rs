@@ -1,4 +1,4 @@
-//! Opening a stream at its media node, as a client of that node.
+//! Opens a stream at its media node, as an RTMP client of that node.
 
 mod pull;
 mod push;
@@ -113,7 +113,7 @@ impl Opened {
         Some(is_valid)
     }
 
-    /// The same as the node has it.
+    /// Parses the next message as the node has it, without unwrapping its envelope.
     async fn parse_next(&mut self, items: &mut Vec<Demuxed>) -> Option<bool> {
         loop {
             let Message { header, payload } = self.next_message().await?;

@@ -1,4 +1,4 @@
-//! The task of one publisher: it waits on standby if another encoder is on air, then keeps the push alive and reports silence.
+//! Runs the task of one publisher: it waits on standby if another encoder is on air, then keeps the push alive and reports silence.
 
 use super::{Standby, Transport, Upstream, push::Push};
 use crate::{

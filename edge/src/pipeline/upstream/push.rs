@@ -124,7 +124,8 @@ impl<T: Transport> Link<Instance> for Push<'_, T> {
     /// The session already has the claim, so a higher epoch is all that the node's hook needs.
     async fn connect(&mut self, instance: &Instance) -> bool {
         self.report_failure();
-        let (from, EdgeSession { id, stream, .. }) = (self.instance.node.clone(), &self.session.record);
+        let from = self.instance.node.clone();
+        let EdgeSession { id, stream, .. } = &self.session.record;
         let result = self.publish(instance, self.epoch + 1).await;
         match result {
             Ok(()) => {

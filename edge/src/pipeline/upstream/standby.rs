@@ -1,4 +1,4 @@
-//! A standby encoder: it renews its lease, watches the publisher on air, and takes over (docs/reconnect.md).
+//! A standby encoder renews its lease, watches the publisher on air, and takes over when that fails (docs/reconnect.md).
 
 use super::{Claim, Transport, heartbeat, publisher::Task, push::Push};
 use crate::{
@@ -83,7 +83,8 @@ impl Task {
         verdict_changed: &Notify,
         stand_in: &Announcement,
     ) {
-        let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.stream.encoders_changed());
+        let EdgeSession { id, stream, .. } = &self.session.record;
+        let mut changed = self.stream.encoders_changed();
         let mut failed = None;
         while !self.session.ended.is_cancelled() {
             let state = if self.silence.borrow().is_receiving() { StandbyState::Ready } else { StandbyState::Silent };
@@ -150,7 +151,8 @@ impl Task {
         let state = self.stream.state().borrow().clone();
         let is_wanted = state.phase != Phase::Ended && (failure.is_some() || common.is_some());
         let at = state.placement.filter(|at| is_wanted && at.session == replaces)?;
-        let (EdgeSession { id, protocol, .. }, edge) = (&self.session.record, Some(self.upstream.cluster.edge.clone()));
+        let EdgeSession { id, protocol, .. } = &self.session.record;
+        let edge = Some(self.upstream.cluster.edge.clone());
         let lost = at.edge.clone().filter(|_| failure == Some(Failure::Edge) && at.edge != edge);
         let placement =
             Placement { session: *id, protocol: *protocol, epoch: at.epoch + 1, edge, ..Placement::clone(&at) };
@@ -164,7 +166,9 @@ impl Task {
         let cluster = &self.upstream.cluster;
         let id = self.session.id();
         let started = stand_in.subscribe().wait_for(Option::is_some).await.ok().and_then(|started| started.clone());
-        while let Some(stand_in) = started.as_ref().filter(|_| !self.session.ended.is_cancelled()) {
+        while let Some(stand_in) = started.as_ref()
+            && !self.session.ended.is_cancelled()
+        {
             self.stream.stand_in(stand_in.clone());
             for peer in cluster.peers.filter(|_| true) {
                 let request = cluster.peers.post(&peer, STAND_IN_PATH).json(&**stand_in).timeout(ANNOUNCE_INTERVAL);

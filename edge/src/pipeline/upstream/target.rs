@@ -1,4 +1,4 @@
-//! A node to connect to, with the ticket that stands in for the client's credential there.
+//! A target is a node to connect to, with the ticket that stands in for the client's credential there.
 
 use crate::{
     clients::sessions::new_session_id,

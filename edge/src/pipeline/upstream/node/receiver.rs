@@ -1,4 +1,4 @@
-//! The connections of a pull, to a node or to another edge, and the change from one to the next without a gap.
+//! Receives the frames of a pull from a node or from another edge, and changes from one connection to the next without a gap.
 
 use super::Opened;
 use crate::{
@@ -6,7 +6,7 @@ use crate::{
     cluster::srs::SrsError,
     metrics::DropReason,
     pipeline::{
-        buffer::Intake,
+        buffer::{Intake, PulledFrom},
         stream::Stream,
         subscription::{Messages, Subscription, Track},
         upstream::{PullTransport, Target, Transport, Upstream},
@@ -74,7 +74,8 @@ impl<'a> Receiver<'a> {
     }
 
     fn switch(&mut self, input: Input) {
-        self.intake.lock().switch_source(matches!(input, Input::Node(..)));
+        let from = if matches!(input, Input::Node(..)) { PulledFrom::Node } else { PulledFrom::Edge };
+        self.intake.lock().switch_source(from);
         self.input = Some(input);
         self.failing_since = None;
         self.stand_in = None;
