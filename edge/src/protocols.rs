@@ -1,4 +1,4 @@
-//! The protocols by which media enters and leaves. Each converts to and from frames, and knows nothing of the others.
+//! Media enters and leaves by these protocols. Each converts to and from frames, and knows nothing of the others.
 //!
 //! Clients connect to [`rtmp`], [`srt`], [`webrtc`] and `hls`. With `sources` and `outputs`, the edge is the client of another server.
 

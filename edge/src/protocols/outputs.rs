@@ -217,7 +217,8 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>,
 async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
     let mut pause = AGAIN.0;
     loop {
-        let (item, began) = (work.borrow_and_update().clone(), Instant::now());
+        let item = work.borrow_and_update().clone();
+        let began = Instant::now();
         let error = match send(&shared, &item, &mut work).await {
             Ok(true) => {
                 pause = AGAIN.0;

@@ -1,4 +1,4 @@
-//! RTMP (docs/rtmp.md). A client's connection is a task on one of a few threads, each with a runtime of its own.
+//! Serves RTMP publishers and players (docs/rtmp.md). A client's connection is a task on one of a few threads, each with a runtime of its own.
 //!
 //! | Module | Job |
 //! |---|---|
@@ -22,7 +22,7 @@ use std::time::Duration;
 
 /// The limits on connections, and on those that have not named a stream yet.
 const CONNECTIONS_MAX: ConnectionLimits = ConnectionLimits { open: 20_000, pending: 4_000 };
-/// The same for one address, which may be a venue behind a NAT.
+/// The limits on the connections of one address, which may be a venue behind a NAT.
 const PER_ADDRESS_MAX: ConnectionLimits = ConnectionLimits { open: 5_000, pending: 50 };
 /// It includes TLS and the PROXY header.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! Sources: cameras, other servers and recordings that this edge pulls and publishes (docs/camera.md).
+//! Sources are cameras, other servers and recordings that this edge pulls and publishes (docs/cameras.md).
 //!
 //! | Module | Job |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! SRT publishers and viewers, on one UDP port (docs/srt.md).
+//! Serves SRT publishers and viewers on one UDP port (docs/srt.md).
 //!
 //! A few threads share the port, and the kernel keeps each caller at one of them. A thread answers the handshake ([`proto::wire::srt`]), has the caller
 //! admitted, and relays its datagrams to libsrt on loopback. It also runs the caller's session.

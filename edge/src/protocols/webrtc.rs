@@ -1,4 +1,4 @@
-//! WHIP and WHEP (docs/webrtc.md). Clients have their connections with this edge, and media nodes have the edge as their only WebRTC client.
+//! Serves WHIP and WHEP (docs/webrtc.md). Clients have their connections with this edge, and media nodes have the edge as their only WebRTC client.
 //!
 //! | Module | Job |
 //! |---|---|

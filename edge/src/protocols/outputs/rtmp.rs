@@ -1,4 +1,4 @@
-//! Publishing to another platform's server by RTMP, with TLS or without.
+//! Publishes a stream to another platform's server by RTMP, with TLS or without.
 
 use super::{END_WITHIN, OutputError, Shared};
 use crate::{

@@ -45,7 +45,8 @@ pub(super) async fn send(
 
 async fn connect(shared: &Shared, item: &OutputWork) -> Result<Socket, OutputError> {
     let url = Url::parse(&item.url).map_err(|_| OutputError::Address)?;
-    let (Some(host), Some(port)) = (url.host_str(), url.port()) else { return Err(OutputError::Address) };
+    let host = url.host_str().ok_or(OutputError::Address)?;
+    let port = url.port().ok_or(OutputError::Address)?;
     let found = shared.outbound.addresses(host, port).await?;
     let at = *found.first().ok_or(OutputError::Address)?;
     let latency = item.latency_ms.map(|millis| Duration::from_millis(millis.into()));

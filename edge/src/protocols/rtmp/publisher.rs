@@ -1,4 +1,4 @@
-//! An RTMP client as the source of a [`Publishing`](crate::pipeline::ingest::Publishing).
+//! Reads an RTMP publisher, as the source of a [`Publishing`](crate::pipeline::ingest::Publishing).
 
 use super::conn::{broken, command};
 use crate::{

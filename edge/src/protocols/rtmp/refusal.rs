@@ -1,4 +1,4 @@
-//! What a refusal is called in RTMP. The words are those of every other protocol, with what to do about it.
+//! Turns a refusal into an RTMP status. Its text is that of every other protocol, with advice on what to do about it.
 
 use crate::error::ApiError;
 use proto::session::Role;

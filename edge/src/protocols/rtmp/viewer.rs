@@ -1,4 +1,4 @@
-//! An RTMP player.
+//! Sends a stream to an RTMP player.
 
 use super::{
     Event, Peer,

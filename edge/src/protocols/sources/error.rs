@@ -1,4 +1,4 @@
-//! Why a source is not live. The texts are for the stream's owner, and never have a path, a query or a credential.
+//! Explains why a source is not live. The texts are for the stream's owner, and never have a path, a query or a credential.
 
 use crate::{
     error::ApiError,

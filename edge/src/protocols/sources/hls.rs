@@ -1,4 +1,7 @@
 //! Pulls HLS: the best variant that works, and its audio renditions.
+//!
+//! Each media playlist has a [`Follower`], and the playout interleaves their segments in real time. If the variant fails
+//! later, the next one with the same tracks takes its place.
 
 mod follower;
 mod loader;
@@ -77,6 +80,7 @@ async fn play(delay: Duration, playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: 
     playout::play(playlists, sink).await
 }
 
+/// Which tracks come from a variant's own segments.
 fn role(variant: &Variant) -> Role {
     match (0..).zip(&variant.audio).find(|(_, rendition)| rendition.uri.is_none()) {
         Some((index, own)) => Role::Variant(Some((TrackId::audio(index), own.language))),

@@ -1,4 +1,6 @@
 //! Pulls an HTTP address: a playlist, or one endless response.
+//!
+//! The first bytes of the response decide its format.
 
 use super::{
     error::Error,
@@ -38,7 +40,8 @@ pub(super) async fn pull(outbound: &Outbound, url: Url, login: Option<&Login>, s
         Container::Playlist => return Box::pin(hls::pull(&fetcher, url, body, sink)).await,
         Container::Flv => {
             read(body, sink, |data| {
-                Ok(take_tag(data)?.map(|tag| Vec::from_iter((!tag.body.is_empty()).then_some(Item::Raw(tag)))))
+                let Some(tag) = take_tag(data)? else { return Ok(None) };
+                Ok(Some(if tag.body.is_empty() { Vec::new() } else { vec![Item::Raw(tag)] }))
             })
             .await?
         }
@@ -59,9 +62,10 @@ pub(super) async fn pull(outbound: &Outbound, url: Url, login: Option<&Login>, s
 
 async fn recognize(body: &mut Body) -> Result<Container, Error> {
     while body.data.len() <= TAGS_LEN_MAX && split_id3(&body.data).1.len() < SNIFF_LEN_MAX && body.fill().await? {
-        if let Some(container) =
-            body.has_encoding("deflate").then_some(Container::Playlist).or_else(|| Container::of(&body.data))
-        {
+        if body.has_encoding("deflate") {
+            return Ok(Container::Playlist);
+        }
+        if let Some(container) = Container::of(&body.data) {
             return Ok(container);
         }
     }
@@ -128,7 +132,8 @@ async fn images(body: Body, sink: &mut Sink) -> Result<(), Error> {
     let mut items = Vec::new();
     read(body, sink, |data| {
         let Some(image) = images.take(data)? else { return Ok(None) };
-        (time, count) = ((time + IMAGE_INTERVAL_MIN).max(started.elapsed().into()), count + 1);
+        time = (time + IMAGE_INTERVAL_MIN).max(started.elapsed().into());
+        count += 1;
         items.push(Item::Demuxed(Demuxed::Frame(Frame::new(&track, (time, time), true, image))));
         // Only a second image shows that this is video.
         Ok(Some(if count > 1 { std::mem::take(&mut items) } else { Vec::new() }))

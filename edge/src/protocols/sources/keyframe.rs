@@ -60,7 +60,9 @@ pub(super) async fn first(items: &mut mpsc::Receiver<Item>, early: &mut Vec<Item
             early.push(item);
             return Ok(keyframe.cloned());
         }
-        early.extend((!is_media && early.len() < EARLY_MAX).then_some(item));
+        if !is_media && early.len() < EARLY_MAX {
+            early.push(item);
+        }
     }
 }
 

@@ -56,7 +56,9 @@ impl Playback {
     fn set_readable(&self, id: RecordingId, is_readable: bool) {
         let mut unreadable = self.unreadable.borrow_mut();
         unreadable.retain(|other| *other != id);
-        unreadable.extend((!is_readable).then_some(id));
+        if !is_readable {
+            unreadable.push(id);
+        }
     }
 
     /// Notes that a segment is about to be queued. False if its recording was removed.
@@ -78,7 +80,7 @@ fn trim(schedule: &Schedule, id: RecordingId) -> Option<Trim> {
 /// Its recordings, each within its trim.
 fn playables(schedule: &Schedule) -> Vec<Playable> {
     let access = |id| RecordingAccess { trim: trim(schedule, id), ..RecordingAccess::default() };
-    schedule.recordings.iter().map(|(stream, id)| Playable::new(stream.clone(), *id, (None, access(*id)))).collect()
+    schedule.recordings.iter().map(|(stream, id)| Playable::new(stream.clone(), *id, None, access(*id))).collect()
 }
 
 struct Segment {
@@ -97,7 +99,7 @@ pub(super) async fn play(
 ) -> Result<(), Error> {
     let recordings = recordings.ok_or(Error::Unsupported("recordings at an edge that has no store"))?;
     let (out, receiver) = mpsc::channel(PREFETCHED);
-    let reader = Reader { recordings, playback, out, stream: TransportStream::default(), due_ms: 0 };
+    let reader = ScheduleReader { recordings, playback, out, stream: TransportStream::default(), due_ms: 0 };
     tokio::try_join!(reader.run(schedule), super::playout::play(vec![receiver], sink)).map(drop)
 }
 
@@ -109,7 +111,8 @@ fn readable<T>(result: Result<T, ApiError>) -> Result<Option<T>, Error> {
     }
 }
 
-struct Reader<'a> {
+/// Reads a schedule's segments from the store, and queues them for playout.
+struct ScheduleReader<'a> {
     recordings: &'a Recordings,
     playback: &'a Playback,
     out: mpsc::Sender<Vec<Item>>,
@@ -118,7 +121,7 @@ struct Reader<'a> {
     due_ms: u64,
 }
 
-impl Reader<'_> {
+impl ScheduleReader<'_> {
     async fn run(mut self, schedule: &Schedule) -> Result<(), Error> {
         let playables = playables(schedule);
         let mut playlists = Vec::new();
@@ -212,7 +215,9 @@ impl Reader<'_> {
                 }
                 Some(_) => self.stream = TransportStream::default(),
                 None => {
-                    (follows_gap, misses, is_intact) = (true, misses + 1, false);
+                    follows_gap = true;
+                    misses += 1;
+                    is_intact = false;
                     self.playback.set_readable(of.id, false);
                 }
             }

@@ -1,4 +1,4 @@
-//! The connection test: pulls an address until its first keyframe, without publishing it.
+//! Tests a source's address by pulling it until its first keyframe, without publishing it.
 
 use super::{error::Error, keyframe, puller::Puller, sink::Sink};
 use crate::{

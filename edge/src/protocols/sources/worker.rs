@@ -1,4 +1,4 @@
-//! One source, from when control-api gives it to this edge until it takes it away.
+//! Runs one source, from when control-api gives it to this edge until it takes it away.
 
 use super::{
     Sources,
@@ -77,7 +77,8 @@ impl Worker {
         let mut worked_at = Instant::now();
         let mut logged = None;
         while self.work.has_changed().is_ok() && !self.sources.stop.is_cancelled() {
-            let (item, started) = (self.work.borrow().clone(), Instant::now());
+            let item = self.work.borrow().clone();
+            let started = Instant::now();
             if item.leaving {
                 let mut work = self.work.clone();
                 self.sources

@@ -1,4 +1,7 @@
 //! Decides where a caller's connection ends, and with which passphrase.
+//!
+//! It normally ends at this edge, with the stream's own passphrase or else the shared one. If only the nodes have a
+//! passphrase, an encrypted caller is relayed to its node.
 
 use super::refusal::reason;
 use crate::{
@@ -110,13 +113,11 @@ impl Admission {
 
     /// No edge has the transport stream of a relayed publisher.
     async fn plays_relayed_publisher(&self, grant: &Grant) -> bool {
-        let publisher = grant.placement().filter(|at| at.protocol == Protocol::Srt);
-        match publisher.filter(|_| grant.node().at.srt_port() == Some(SrtPort::Encrypted)) {
-            Some(publisher) => {
-                super::feed::open(&self.broker.upstream, &grant.stream, publisher.session).await.is_none()
-            }
-            None => false,
+        let Some(publisher) = grant.placement() else { return false };
+        if publisher.protocol != Protocol::Srt || grant.node().at.srt_port() != Some(SrtPort::Encrypted) {
+            return false;
         }
+        super::feed::open(&self.broker.upstream, &grant.stream, publisher.session).await.is_none()
     }
 }
 

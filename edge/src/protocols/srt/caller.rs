@@ -1,4 +1,6 @@
-//! One caller: its machine, and the two ways its datagrams go. Owned by one thread; its loop and the caller's task both step the machine.
+//! Relays one caller's datagrams to its backend and back, as the caller's state machine decides.
+//!
+//! One thread owns the caller. That thread's loop and the caller's task both advance the machine.
 
 use super::{
     drops::DropReason,

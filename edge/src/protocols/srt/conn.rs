@@ -1,4 +1,4 @@
-//! One caller's task, from its conclusion to its end: admission, the handshake with its backend, and the relay of what that sends.
+//! Runs one caller's task from its conclusion handshake on: it has the caller admitted, connects it to its backend, and relays what that sends.
 
 use super::{
     admission::{Admitted, Backend, refused},

@@ -1,4 +1,4 @@
-//! The original transport streams of SRT publishers, for SRT viewers.
+//! Provides the original transport streams of SRT publishers to SRT viewers.
 //!
 //! The publisher's edge buffers the stream. Another edge subscribes to it, once for all its viewers.
 
@@ -49,7 +49,7 @@ fn own(stream: &Stream, publisher: SessionId) -> Option<Shared> {
 
 /// [`Track::Mpegts`].
 pub(crate) fn serve_mpegts(stream: &Stream, publisher: SessionId) -> Option<Feed> {
-    let reader = Reader::new(own(stream, publisher)?, None);
+    let reader = ChunkReader::new(own(stream, publisher)?, None);
     Some(Feed::new(Vec::new(), stream::unfold(reader, async |mut reader| Some((reader.next().await?, reader)))))
 }
 
@@ -112,9 +112,9 @@ impl FeedCopy {
 }
 
 /// The feed of this publisher; `None` if no reachable edge terminates it, or if it is no longer live.
-pub(super) async fn open(upstream: &Arc<Upstream>, stream: &Stream, publisher: SessionId) -> Option<Reader> {
+pub(super) async fn open(upstream: &Arc<Upstream>, stream: &Stream, publisher: SessionId) -> Option<ChunkReader> {
     if let Some(feed) = own(stream, publisher) {
-        return Some(Reader::new(feed, None));
+        return Some(ChunkReader::new(feed, None));
     }
     let copy = stream.child::<FeedCopy>(upstream);
     let mut state = stream.state();
@@ -124,7 +124,7 @@ pub(super) async fn open(upstream: &Arc<Upstream>, stream: &Stream, publisher: S
         found = current.wait_for(|copy| copy.as_ref().is_some_and(|(id, _)| *id == publisher)) => found.ok()?.clone()?.1?,
         _ = state.wait_for(|state| state.has_left(publisher)) => return None,
     };
-    Some(Reader::new(feed, Some(copy.demand)))
+    Some(ChunkReader::new(feed, Some(copy.demand)))
 }
 
 pub(super) struct Writer {
@@ -176,14 +176,14 @@ impl Drop for Writer {
 }
 
 /// Starts at the newest keyframe, and skips to a later one if it falls behind.
-pub(super) struct Reader {
+pub(super) struct ChunkReader {
     buffer: watch::Receiver<Buffer<Chunk>>,
     cursor: Cursor,
     has_started: bool,
     _demand: Option<Demand>,
 }
 
-impl Reader {
+impl ChunkReader {
     fn new(buffer: Shared, demand: Option<Demand>) -> Self {
         let cursor = buffer.borrow().cursor();
         Self { buffer, cursor, has_started: false, _demand: demand }

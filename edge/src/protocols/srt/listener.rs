@@ -1,4 +1,4 @@
-//! The port, and the threads behind it.
+//! Binds the SRT port, and runs the threads that share it.
 
 use super::{
     CALLERS_MAX, CALLERS_PER_ADDRESS_MAX,

@@ -1,4 +1,4 @@
-//! The libsrt listeners that admitted callers are relayed to.
+//! Runs the libsrt listeners that admitted callers are relayed to.
 //!
 //! libsrt must decide on a caller synchronously, whereas admission takes requests to other services. So the edge admits a caller first, and
 //! then presents it here under a random stream id that works once. A listener starts with its first caller, because its threads poll,

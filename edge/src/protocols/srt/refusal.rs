@@ -1,4 +1,4 @@
-//! What a refusal is to an SRT caller. docs/srt.md has the same table; a test compares them.
+//! Turns a refusal into the reject reason that an SRT caller gets. docs/srt.md has the same table; a test compares them.
 
 use crate::error::ApiError;
 use proto::wire::srt::reject;

@@ -1,4 +1,4 @@
-//! What callers share: those of all threads, and those of one.
+//! Holds the state that SRT callers share: one part for all threads, and a shard for each thread.
 
 use super::{
     admission::Admission,

@@ -1,4 +1,4 @@
-//! UDP in bursts: many datagrams a system call, in and out.
+//! Receives and sends many UDP datagrams with one system call. Consecutive ones of the same sender and size form a *train*.
 
 use crate::net::socket::{Loss, Message, WaitTime, Writer, allow_fragments, buffers};
 use quinn_udp::{RecvMeta, UdpSocketState};

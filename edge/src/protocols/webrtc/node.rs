@@ -1,4 +1,4 @@
-//! WHIP to and WHEP from media nodes. The signaling happens here; the gateway's threads carry the media.
+//! Pushes to media nodes by WHIP, and pulls from them by WHEP. The signaling happens here; the gateway's threads carry the media.
 
 mod cold_start;
 
@@ -186,14 +186,17 @@ impl WebrtcPull {
 
     async fn check_spare(&mut self) -> Result<(), SrsError> {
         let Some(Connection { stream, instance, .. }) = &self.connection else { return Ok(()) };
-        let (Upstream { cluster, keeper, .. }, gateway) = (&*self.webrtc.upstream, &self.webrtc.gateway);
+        let Upstream { cluster, keeper, .. } = &*self.webrtc.upstream;
+        let gateway = &self.webrtc.gateway;
         let successor = cluster.nodes.look(|table| table.successor(stream, &instance.node));
         let has_spare = successor.as_ref().is_some_and(|successor| self.has_spare_at(successor));
         if has_spare && !self.spare_is_primer {
             return Ok(());
         }
         Self::release(&self.webrtc, self.spare.take_if(|_| !has_spare));
-        if let Some(next) = successor.filter(|_| gateway.pulls() <= SPARES_MAX) {
+        if let Some(next) = successor
+            && gateway.pulls() <= SPARES_MAX
+        {
             let target = Target::for_pull(cluster, stream, &next, Self::PROTOCOL)?;
             let opened =
                 self.open(&target).await.inspect_err(|error| keeper.erred(&next.node, &next.service, *error))?;

@@ -1,4 +1,7 @@
-//! The video of a WHIP publisher that is not forwarded as it arrives: VP8 is converted, and the smaller simulcast layers become renditions.
+//! Handles the video of a WHIP publisher that is not forwarded as it arrives.
+//!
+//! The data thread passes those packets here. VP8 is converted and sent back to it, and the smaller simulcast layers become
+//! renditions.
 
 use super::Webrtc;
 use crate::{
@@ -91,8 +94,15 @@ async fn receive_video(
 ) {
     // Most publishers send one layer of H.264, and never a packet here.
     let Some(first) = packets.recv().await else { return };
-    let (sources, converter, vp8_size) = Default::default();
-    let mut video = Video { transcoder, gateway, stream, session, sources, converter, vp8_size };
+    let mut video = Video {
+        transcoder,
+        gateway,
+        stream,
+        session,
+        sources: HashMap::new(),
+        converter: None,
+        vp8_size: bytes::Bytes::default(),
+    };
     let mut ticks = interval(TICK_INTERVAL);
     video.receive(codec, &first);
     loop {
@@ -149,17 +159,24 @@ impl Video {
                 |(width, height)| RenditionInfo { name: media::nearest_rendition((width, height)), width, height };
             source.info = frame.dimensions().map(name_layer).filter(|info| !taken.contains(&info.name));
         }
-        let add = Renditions::for_layers(&self.stream).filter(|_| self.session.is_on_air());
-        if let Some((add, RenditionInfo { name, .. })) = add.zip(source.info) {
+        if let Some(add) = Renditions::for_layers(&self.stream)
+            && self.session.is_on_air()
+            && let Some(RenditionInfo { name, .. }) = source.info
+        {
             let frame = source.embed_cues(frame, &self.session);
-            add(frame.with_format(|track| (track.id, track.rendition) = (TrackId::layer(name), Some(name))));
+            add(frame.with_format(|track| {
+                track.id = TrackId::layer(name);
+                track.rendition = Some(name);
+            }));
         }
     }
 
     fn convert(&mut self, ssrc: u32, frame: Frame) {
         self.session.activity.media_received();
         // Browsers change the size with their bandwidth, and each needs a new process. A keyframe has it at this offset (RFC 6386, section 9.1).
-        if let Some(size) = frame.data().get(6..10).filter(|_| frame.keyframe) {
+        if frame.keyframe
+            && let Some(size) = frame.data().get(6..10)
+        {
             self.vp8_size = size.to_vec().into();
         }
         let frame = frame.with_format(|track| track.config = self.vp8_size.clone());
@@ -167,7 +184,8 @@ impl Video {
         self.converter.take_if(|(source, _)| *source != ssrc);
         let new =
             || (ssrc, Converter::new(self.transcoder.clone(), &self.stream, self.session.clone(), TrackId::VIDEO));
-        self.converter.get_or_insert_with(new).1.push(&frame);
+        let (_, converter) = self.converter.get_or_insert_with(new);
+        converter.push(&frame);
     }
 
     fn forward(&self, frame: Frame) {

@@ -161,7 +161,8 @@ impl Signaling {
         description: Description,
         answered_by: AnsweredBy,
     ) -> Result<Arc<Session>, ApiError> {
-        let (Broker { cluster, streams, .. }, webrtc) = (&*self.broker, &self.webrtc);
+        let Broker { cluster, streams, .. } = &*self.broker;
+        let webrtc = &self.webrtc;
         let Handle { session: id, role, stream, node, service, epoch, srs_session, srs_token, .. } = handle;
         let actor = streams.get(&stream)?;
         let secrets = cluster.secrets()?;

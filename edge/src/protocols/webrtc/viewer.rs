@@ -1,4 +1,4 @@
-//! The feed of the WHEP viewers who hear one audio track of a stream. It outlasts a change of publisher, and takes its input by the current one's protocol.
+//! Fills the feed of the WHEP viewers who hear one audio track of a stream. It outlasts a change of publisher, and takes its input by the current one's protocol.
 
 mod bridge;
 mod opus;

@@ -132,7 +132,8 @@ impl<'a> Follower<'a> {
                     Err(error) if !error.is_transient() => return Err(error),
                     Err(error) if skipped + 1 == SKIPPED_MAX => return Err(Error::Segment(Box::new(error))),
                     Err(_) => {
-                        (skipped, has_break) = (skipped + 1, true);
+                        skipped += 1;
+                        has_break = true;
                         vec![Item::Demuxed(Demuxed::Loss)]
                     }
                 };

@@ -1,4 +1,4 @@
-//! The control connection to a camera.
+//! Runs the control connection to a camera: it sends requests, and reads responses and interleaved packets.
 
 use crate::{
     net::outbound::{Outbound, Socket},
@@ -73,23 +73,23 @@ pub(super) fn check(method: &str, response: Message) -> Result<Message, Error> {
 impl Connection {
     pub(super) async fn open(outbound: &Outbound, url: Url, login: Option<Login>) -> Result<Self, Error> {
         let (socket, addresses) = connect(outbound, &url).await?;
-        let (reader, unread) = Default::default();
         Ok(Self {
             outbound: outbound.clone(),
             session_url: url.to_string(),
             url,
             socket,
             addresses,
-            reader,
+            reader: Reader::default(),
             rate: RateLimit::default(),
-            unread,
+            unread: VecDeque::new(),
             session: Session::new(login),
         })
     }
 
     pub(super) async fn reconnect(&mut self) -> Result<(), Error> {
         self.socket = Box::new(tokio::io::empty());
-        ((self.socket, self.addresses), self.reader) = (connect(&self.outbound, &self.url).await?, Reader::default());
+        (self.socket, self.addresses) = connect(&self.outbound, &self.url).await?;
+        self.reader = Reader::default();
         Ok(())
     }
 
@@ -164,7 +164,10 @@ impl Connection {
 impl Drop for Connection {
     /// Cameras allow few sessions, and some keep one until it expires.
     fn drop(&mut self) {
-        let (true, Ok(runtime)) = (self.session.is_established(), Handle::try_current()) else { return };
+        if !self.session.is_established() {
+            return;
+        }
+        let Ok(runtime) = Handle::try_current() else { return };
         let request = self.session.request("TEARDOWN", &self.session_url, None);
         let mut socket = std::mem::replace(&mut self.socket, Box::new(tokio::io::empty()));
         runtime.spawn(async move {

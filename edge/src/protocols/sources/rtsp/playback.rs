@@ -1,4 +1,4 @@
-//! A session after PLAY: receives its packets, and keeps it alive.
+//! Receives the packets of an RTSP session after PLAY, and keeps the session alive.
 
 use super::{connection::Connection, ports::Ports};
 use crate::protocols::sources::{
@@ -55,7 +55,9 @@ impl Playback {
         let mut output = Output::default();
         keep_alives.set_missed_tick_behavior(MissedTickBehavior::Delay);
         output.items.extend(receiver.video().map(Demuxed::Track));
-        output.items.extend(has_other_tracks.then_some(Demuxed::OtherTrack));
+        if has_other_tracks {
+            output.items.push(Demuxed::OtherTrack);
+        }
         Self {
             connection,
             is_connected: true,

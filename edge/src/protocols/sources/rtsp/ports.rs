@@ -1,4 +1,4 @@
-//! The UDP sockets of one track.
+//! Receives one track of a camera on two UDP sockets, for RTP and RTCP, and puts its packets in order.
 
 use crate::{
     net::{outbound::Outbound, socket::buffers},
@@ -34,19 +34,18 @@ pub(super) struct Ports {
 
 impl Ports {
     fn new(sockets: [UdpSocket; 2]) -> Self {
-        let (senders, camera, reorder, packets) = Default::default();
         Self {
             sockets,
-            senders,
-            camera,
+            senders: Vec::new(),
+            camera: None,
             ssrc: u32::from_be_bytes(kit::random::bytes()),
-            reorder,
-            packets,
+            reorder: Reorder::default(),
+            packets: VecDeque::new(),
             spare: Vec::new(),
         }
     }
 
-    /// Also returns the port for RTP.
+    /// Binds the sockets for RTP and RTCP, and returns them with the port for RTP.
     pub(super) fn bind(local: IpAddr) -> io::Result<(Self, u16)> {
         let bind = |port| {
             let socket = std::net::UdpSocket::bind((local, port))?;
@@ -89,7 +88,8 @@ impl Ports {
 
     /// Some cameras end a session that has no receiver reports.
     pub(super) async fn report(&self) {
-        let (Some([_, reports]), mut packet) = (self.camera, Vec::new()) else { return };
+        let Some([_, reports]) = self.camera else { return };
+        let mut packet = Vec::new();
         rtcp::receiver_report(&mut packet, self.ssrc, &[]);
         self.sockets[1].send_to(&packet, reports).await.ok();
     }

@@ -1,4 +1,4 @@
-//! The host candidates in answers.
+//! Chooses the host candidates in answers, which are the addresses at which clients reach this edge.
 
 use crate::config::{MediaSettings, PublicAddr};
 use proto::wire::sdp::{Host, Over};

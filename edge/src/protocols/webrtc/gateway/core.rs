@@ -1,4 +1,4 @@
-//! WebRTC logic without I/O: datagrams, addresses and times are passed in as values.
+//! These modules make the gateway's decisions without I/O: datagrams, addresses and times are passed in as values.
 //!
 //! | module | decides |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! DTLS-SRTP (RFC 5764) with OpenSSL: the handshake and the export of SRTP keys.
+//! Performs the DTLS handshake with OpenSSL, and exports the SRTP keys (RFC 5764).
 //!
 //! OpenSSL is used because some clients have RSA certificates (GStreamer before 1.26), and every Rust DTLS implementation that accepts those brings
 //! a second cryptography library with it (CONTRIBUTING.md).
@@ -237,7 +237,9 @@ impl Connection {
     /// Processes a datagram, if there is one, and retransmits a flight when that is due. `send` is called for each outgoing datagram.
     pub(super) fn advance(&mut self, now: Mono, datagram: Option<&[u8]>, mut send: impl FnMut(&[u8])) -> Progress {
         let inbox = &mut self.stream.get_mut().received;
-        if let Some(datagram) = datagram.filter(|_| inbox.len() < WAITING_MAX) {
+        if let Some(datagram) = datagram
+            && inbox.len() < WAITING_MAX
+        {
             inbox.push_back(datagram.to_vec());
         }
         let progress = if self.done { self.read() } else { self.handshake() };

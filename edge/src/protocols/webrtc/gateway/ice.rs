@@ -1,4 +1,4 @@
-//! The ICE client of one session at a media node.
+//! Acts as the ICE client of one session at a media node: it sends checks, and notices when the node stops responding.
 
 use super::{
     core::Mono,

@@ -1,4 +1,4 @@
-//! Identifiers that include the owning data thread.
+//! These identifiers include the data thread that owns a stream or connection, so that a command can be sent there.
 
 /// A stream, and the thread that reads its source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

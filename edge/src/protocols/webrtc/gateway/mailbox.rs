@@ -1,4 +1,4 @@
-//! A thread's queue. Commands and packets keep their order, but only packets are dropped under overload.
+//! A mailbox is a thread's queue. Commands and packets keep their order, but only packets are dropped under overload.
 
 use std::{
     sync::{

@@ -1,4 +1,4 @@
-//! The send queue of an ICE-TCP connection (RFC 4571).
+//! Frames datagrams for an ICE-TCP connection (RFC 4571), and queues them while its socket is full.
 
 use mio::net::TcpStream;
 use std::{

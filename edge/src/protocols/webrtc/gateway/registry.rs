@@ -1,4 +1,7 @@
-//! State that the threads share: their inboxes, and the lookup of the thread that owns a session.
+//! Holds what the data threads share: their inboxes, and the lookup of the thread that owns a session.
+//!
+//! A session is *expected* once its offer has been answered. The thread that gets its first valid ICE check then *holds*
+//! it, and everybody else reaches the connection by a [`Command`] to that thread.
 
 use super::{
     Milestone,

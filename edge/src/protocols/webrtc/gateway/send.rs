@@ -1,4 +1,4 @@
-//! Sending a stream to one receiver.
+//! Sends a stream to one receiver.
 //!
 //! [`ViewerSender`] and [`NodeSender`] decide which packets their receiver gets, and under which sequence numbers. For each track, an
 //! [`rtp::RtpSender`] encrypts them.

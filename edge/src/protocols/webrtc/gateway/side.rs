@@ -1,4 +1,4 @@
-//! Messages between the data threads and the tasks of publishers and renditions.
+//! Defines the messages between the data threads and the tasks of publishers and renditions.
 
 use media::{
     Frame,

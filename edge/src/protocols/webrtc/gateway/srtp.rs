@@ -1,5 +1,7 @@
-//! SRTP and SRTCP (RFC 3711, 7714), designed for fan-out: the payload is read from the shared buffer and encrypted directly into the send
-//! buffer. No key schedule is computed per packet.
+//! Encrypts and decrypts SRTP and SRTCP (RFC 3711, 7714).
+//!
+//! It is designed for fan-out: the payload is read from the shared buffer and encrypted directly into the send buffer. No
+//! key schedule is computed per packet.
 //!
 //! An SRTP index must never be used for two different packets. The callers of [`Encryptor::rtp_with_head`] ensure that.
 
@@ -173,7 +175,7 @@ fn nonce(salt: &[u8; NONCE_LEN], ssrc: u32, index: u64) -> Nonce {
     Nonce::assume_unique_for_key(iv)
 }
 
-/// RFC 3711 section 4.1.1.
+/// The initial counter of AES-CTR (RFC 3711 section 4.1.1).
 fn counter(salt: &[u8; 14], ssrc: u32, index: u64) -> EncryptionContext {
     let mut iv = [0; 16];
     let [_, _, i0, i1, i2, i3, i4, i5] = index.to_be_bytes();

@@ -1,4 +1,4 @@
-//! A data thread: its public sockets, the connections that reached it first, and their feeds.
+//! Runs a data thread, which owns its public sockets, the connections that reached it first, and their feeds.
 //!
 //! The kernel assigns datagrams to threads by the client's address. Those of another thread's connection are forwarded to it.
 //! Each turn reads one batch from every ready socket, so that a flood on one does not delay the others. Sending a packet takes no

@@ -1,4 +1,4 @@
-//! Session URLs. Any edge serves them, because the sealed [`Handle`] in the URL says where the session is.
+//! Handles the requests to session URLs. Any edge serves them, because the sealed [`Handle`] in the URL says where the session is.
 
 use super::Signaling;
 use crate::{

@@ -86,7 +86,8 @@ impl<'a> RenditionFeed<'a> {
 
     /// `started` has the renditions of which the caller has passed a keyframe.
     pub(super) fn push(&self, frame: &Frame, delay: Duration, started: &mut HashSet<Rendition>) {
-        let (Some(name), gateway) = (frame.format().and_then(|track| track.rendition), &self.webrtc.gateway) else {
+        let gateway = &self.webrtc.gateway;
+        let Some(name) = frame.format().and_then(|track| track.rendition) else {
             return;
         };
         started.extend(frame.keyframe.then_some(name));

@@ -1,4 +1,4 @@
-//! Datagram classification, rate limits for unknown addresses, and ICE path selection.
+//! Classifies datagrams, limits the rate of those from unknown addresses, and selects the ICE path of each client.
 
 use super::Mono;
 use kit::rate::{ClientRates, Rate};

@@ -1,4 +1,4 @@
-//! The numbers that identify an RTP packet on one connection. A stream's own packet numbers are plain `u64`.
+//! Defines the numbers that identify an RTP packet on one connection. A stream's own packet numbers are plain `u64`.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::protocols::webrtc::gateway) struct Ssrc(pub(in crate::protocols::webrtc::gateway) u32);

@@ -1,4 +1,4 @@
-//! Replay protection of SRTP and SRTCP (RFC 3711 section 3.3.2).
+//! Protects SRTP and SRTCP against replays, by remembering which recent indexes have arrived (RFC 3711 section 3.3.2).
 
 /// Which of the newest `64 * BLOCKS` indexes were received, as a circular bitmap.
 #[derive(Debug)]

@@ -63,8 +63,11 @@ impl Round {
     /// Ends the round once the socket has taken all of it. Returns the time that the link has been the bottleneck, as far as not yet returned.
     pub(in crate::protocols::webrtc::gateway) fn advance(&mut self, now: Mono, is_blocked: bool) -> Duration {
         let Some(started_at) = self.started_at else { return Duration::ZERO };
-        let since = self.reported_until.or(is_blocked.then_some(started_at));
-        self.reported_until = since.and(Some(now));
+        let mut bottleneck = Duration::ZERO;
+        if is_blocked || self.reported_until.is_some() {
+            bottleneck = now.saturating_sub(self.reported_until.unwrap_or(started_at));
+            self.reported_until = Some(now);
+        }
         if !is_blocked && self.waiting.is_empty() {
             let duration = now.saturating_sub(started_at);
             let largest = std::mem::take(&mut self.largest_turn);
@@ -76,7 +79,7 @@ impl Round {
                 self.quantum = (self.quantum + self.quantum / 4).min(QUANTUM_MAX);
             }
         }
-        since.map_or(Duration::ZERO, |since| now.saturating_sub(since))
+        bottleneck
     }
 }
 

@@ -1,4 +1,4 @@
-//! How a publisher's packets are ordered and numbered for a media node.
+//! Orders and numbers a publisher's packets for a media node.
 //!
 //! SRS needs a cleaner sequence than browsers do. In 5.0.213 a video packet without payload stalls its RTMP bridge until the next keyframe, and
 //! so does a gap in its place. Every version takes a packet that is more than 128 late for a new sequence. So video is sent in order, without

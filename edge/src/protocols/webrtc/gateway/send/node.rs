@@ -45,7 +45,9 @@ impl NodeTrack {
             let (_, payload) = cue_packets(feed, kind, packet.sequence).find(|(slot, _)| *slot == at)?;
             packet = Packet { payload, marker: false, keyframe: false, ..packet };
         }
-        if let Some(sequence) = self.sequences.sequence(at).filter(|_| !packet.payload.is_empty()) {
+        if let Some(sequence) = self.sequences.sequence(at)
+            && !packet.payload.is_empty()
+        {
             self.rtp.send_as(now, link, sequence, packet);
         }
         Some(packet.payload.len())

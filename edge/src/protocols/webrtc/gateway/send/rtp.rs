@@ -1,4 +1,4 @@
-//! One SSRC towards one receiver: its RTP headers, encryption and counters.
+//! Sends one SSRC to one receiver: it writes the RTP headers, encrypts the packets and counts them for sender reports.
 
 use super::Link;
 use crate::protocols::webrtc::gateway::core::{Meter, Mono, SeqNo, Ssrc};

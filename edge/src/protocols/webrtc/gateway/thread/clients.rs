@@ -1,4 +1,4 @@
-//! Datagrams from clients.
+//! Reads clients' datagrams from the public sockets, and handles each as an ICE check, DTLS, RTP or RTCP.
 
 use super::{
     Thread,
@@ -150,7 +150,8 @@ impl Thread {
         let Some(peer) = self.peers.get_mut(&owner.number) else { return };
         let End::Client(client) = &mut peer.end else { return };
         let changed = client.paths.check(now, path, check.message.nominates());
-        (client.closing_until, peer.consent_ends) = (None, client.consent_ends(now));
+        client.closing_until = None;
+        peer.consent_ends = client.consent_ends(now);
         if let (Address::Tcp(number, _), Some(outbox)) = (path.peer, outbox)
             && !client.outboxes.iter().any(|(known, _)| *known == number)
         {
@@ -177,7 +178,10 @@ impl Thread {
 
     fn dtls(&mut self, now: Mono, owner: Owner, (path, outbox): From<'_>, bytes: &[u8]) {
         let Some(peer) = self.peers.get_mut(&owner.number) else { return };
-        if let (End::Client(client), true, Some(&ALERT)) = (&mut peer.end, peer.keys.is_some(), bytes.first()) {
+        if peer.keys.is_some()
+            && bytes.first() == Some(&ALERT)
+            && let End::Client(client) = &mut peer.end
+        {
             // The alert is encrypted, and the DTLS state may have been dropped.
             client.closing_until.get_or_insert(now + CLOSE_TIMEOUT);
         }
@@ -221,7 +225,8 @@ impl Thread {
 
     pub(super) fn rtp(&mut self, now: Mono, number: u64, from: Path, bytes: &mut [u8]) -> Result<(), Drop> {
         let Some(peer) = self.peers.get_mut(&number) else { return Err(Drop::Over) };
-        let (Flow::In(intake), Some(keys)) = (&mut peer.flow, &mut peer.keys) else { return Err(Drop::Protocol) };
+        let Flow::In(intake) = &mut peer.flow else { return Err(Drop::Protocol) };
+        let keys = peer.keys.as_mut().ok_or(Drop::Protocol)?;
         let id = peer.feed;
         let Some(feed) = self.feeds.get_mut(&id) else { return Err(Drop::Over) };
         let frames = intake.rtp(now, feed, &mut keys.1, bytes)?;
@@ -265,7 +270,9 @@ impl Thread {
                             End::Client(client),
                         ) => {
                             let session = &client.lease.session;
-                            viewer.rendition(feed).into_iter().for_each(|name| session.traffic.watching(name));
+                            if let Some(name) = viewer.rendition(feed) {
+                                session.traffic.watching(name);
+                            }
                             for loss in losses.all() {
                                 let quality = viewer.measure(now, feed, session.age(), &loss);
                                 session.traffic.measured(quality);

@@ -104,9 +104,12 @@ impl Turn {
     #[inline]
     fn serve(&self, peer: &mut Peer, feed: &mut Feed, scratch: &mut Scratch) -> u64 {
         let Self { now, unix, again_at, share } = *self;
-        let (Flow::Out(sender), Some(keys), Some(to), true) =
-            (&mut peer.flow, &mut peer.keys, &peer.destination, now < peer.consent_ends)
-        else {
+        if now >= peer.consent_ends {
+            return 0;
+        }
+        let Flow::Out(sender) = &mut peer.flow else { return 0 };
+        let Some(keys) = &mut peer.keys else { return 0 };
+        let Some(to) = &peer.destination else {
             return 0;
         };
         let mut link = Link { srtp: &keys.0, to, batch: &mut scratch.batch };

@@ -44,7 +44,10 @@ impl NodeMonitor {
     }
 
     pub(super) fn received(&mut self, now: Mono, at: usize) {
-        self.runs.get_mut(at).into_iter().for_each(|run| (run.received_at, run.is_active) = (now, true));
+        if let Some(run) = self.runs.get_mut(at) {
+            run.received_at = now;
+            run.is_active = true;
+        }
     }
 
     /// Counts a connection to an instance, and returns its index.

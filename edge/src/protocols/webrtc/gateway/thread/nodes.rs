@@ -1,4 +1,4 @@
-//! Connections to media nodes.
+//! Runs a data thread's connections to media nodes: the pulls that fill its feeds, and the pushes of its publishers.
 
 use super::{
     Socket, Thread,
@@ -84,7 +84,9 @@ impl Thread {
     pub(super) fn take_node(&mut self, now: Mono, at: usize) -> bool {
         let number = at as u64;
         let Some(Peer { end: End::Node(node), .. }) = self.peers.get(&number) else { return false };
-        let (socket, run, Some(mut batch)) = (node.socket.clone(), node.run, self.batch.take()) else { return false };
+        let socket = node.socket.clone();
+        let run = node.run;
+        let Some(mut batch) = self.batch.take() else { return false };
         let count = match socket.receive(&mut batch) {
             Ok(count) => count,
             Err(error) => {
@@ -147,8 +149,9 @@ impl Thread {
             {
                 gone.push(*number);
             }
-            let (Flow::In(intake), Some(keys), Some(destination)) = (&mut peer.flow, &mut peer.keys, &peer.destination)
-            else {
+            let Flow::In(intake) = &mut peer.flow else { continue };
+            let Some(keys) = &mut peer.keys else { continue };
+            let Some(destination) = &peer.destination else {
                 continue;
             };
             let Some(feed) = self.feeds.get_mut(&peer.feed) else { continue };

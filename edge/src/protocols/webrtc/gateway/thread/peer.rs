@@ -1,4 +1,4 @@
-//! A connection to a client or a media node.
+//! A [`Peer`] is a data thread's connection to a client or a media node. Its [`Flow`] says in which direction media goes.
 
 use crate::{
     clients::sessions::Lease,

@@ -1,4 +1,4 @@
-//! Feeds: from the connection that receives a stream to those that send it.
+//! Manages a data thread's feeds. It adds their members, and passes frames to the other threads that have viewers of the stream.
 
 use super::{Thread, peer::Flow};
 use crate::protocols::webrtc::gateway::{

@@ -1,4 +1,4 @@
-//! ICE over TCP: connections that clients opened.
+//! Accepts and reads the connections of clients that use ICE over TCP. One that sends no valid check in time is closed.
 
 use super::{Socket, Thread, peer::End};
 use crate::protocols::webrtc::gateway::{
@@ -243,7 +243,8 @@ impl FrameReader {
         }
         if self.start > 0 {
             self.bytes.copy_within(self.start..self.end, 0);
-            (self.start, self.end) = (0, self.end - self.start);
+            self.end -= self.start;
+            self.start = 0;
         }
         self.bytes.get_mut(self.end..).unwrap_or_default()
     }
