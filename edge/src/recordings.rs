@@ -1,4 +1,4 @@
-//! Recordings: this edge saves streams' HLS segments to the object store, and serves what any edge saved.
+//! Saves streams' HLS segments to the object store as recordings, and serves what any edge has saved.
 //!
 //! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] hands segments to a [`batch`], which uploads
 //! them to the [`store`], through the [`spool`] unless that is a healthy folder.
@@ -64,7 +64,7 @@ use monitor::Monitor;
 use mp4::Downloads;
 use name::{FileName, SegmentName};
 use proto::{RecordingId, StreamId, internal::RecordingAccess};
-use reader::{FileCache, Reader};
+use reader::{FileCache, RecordingReader};
 use scheduler::Scheduler;
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
 use store::{Listing, Store};
@@ -96,7 +96,7 @@ pub(crate) struct Playable {
 }
 
 impl Playable {
-    pub(crate) fn new(stream: StreamId, id: RecordingId, (value, access): (Option<String>, RecordingAccess)) -> Self {
+    pub(crate) fn new(stream: StreamId, id: RecordingId, value: Option<String>, access: RecordingAccess) -> Self {
         let limits = Limits { trim: access.trim, interval: access.interval };
         Self { stream, id, value, limits, captions_revision: access.captions_revision }
     }
@@ -168,9 +168,9 @@ impl Recordings {
         Box::pin(Scheduler::new(self, cluster).run(on_air, stop)).await;
     }
 
-    fn reader(&self, stream: &StreamId, id: RecordingId) -> Reader {
+    fn reader(&self, stream: &StreamId, id: RecordingId) -> RecordingReader {
         let pieces = cut::Pieces::new(self.renderer.clone(), stream.clone());
-        Reader::new(self.store.recording(stream, id), self.files.clone(), pieces)
+        RecordingReader::new(self.store.recording(stream, id), self.files.clone(), pieces)
     }
 
     pub(crate) async fn playlist(
@@ -232,7 +232,7 @@ impl Recordings {
 
     async fn extract_thumbnail(
         &self,
-        reader: &Reader,
+        reader: &RecordingReader,
         listing: &Listing,
         at_ms: u64,
     ) -> Result<(Arc<Jpeg>, bool), ApiError> {

@@ -46,7 +46,7 @@ struct Queued {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct BatchState {
     queue: VecDeque<Queued>,
     /// A recorder may add more.
     capturing: bool,
@@ -61,7 +61,7 @@ struct State {
     spans: Spans,
 }
 
-impl State {
+impl BatchState {
     fn oldest_unspooled(&self) -> Option<&Queued> {
         self.queue.iter().take(UNSPOOLED_MAX).find(|queued| queued.media.is_some())
     }
@@ -77,20 +77,20 @@ pub(super) struct Batch {
     key: BatchKey,
     /// Created with the first segment that is spooled.
     directory: OnceCell<Arc<Directory>>,
-    state: watch::Sender<State>,
+    state: watch::Sender<BatchState>,
     /// Cancelled when the recording is deleted.
     pub(super) discard: CancellationToken,
 }
 
 impl Batch {
     pub(super) fn new(key: BatchKey) -> Self {
-        let state = watch::Sender::new(State { capturing: true, approved: true, ..State::default() });
+        let state = watch::Sender::new(BatchState { capturing: true, approved: true, ..BatchState::default() });
         Self { key, directory: OnceCell::new(), state, discard: CancellationToken::new() }
     }
 
     pub(super) fn resume(key: BatchKey, directory: Directory, entries: Vec<Entry>) -> Self {
         let queue = entries.into_iter().map(|entry| Queued { entry, since: Instant::now(), media: None }).collect();
-        let state = watch::Sender::new(State { queue, ..State::default() });
+        let state = watch::Sender::new(BatchState { queue, ..BatchState::default() });
         Self { directory: Arc::new(directory).into(), state, ..Self::new(key) }
     }
 
@@ -133,7 +133,7 @@ impl Batch {
         let mut changes = self.state.subscribe();
         let mut backoff = Backoff::default();
         while let Some(Queued { entry, since, media: Some(media) }) = self.next_unspooled().await {
-            let is_stored = |state: &State| state.oldest_unspooled().is_none_or(|oldest| oldest.entry != entry);
+            let is_stored = |state: &BatchState| state.oldest_unspooled().is_none_or(|oldest| oldest.entry != entry);
             let mut delay = UNSPOOLED_TIMEOUT.saturating_sub(since.elapsed());
             while timeout(delay, changes.wait_for(is_stored)).await.is_err() {
                 match self.spool(&shared.spool, entry, &media).await {
@@ -169,7 +169,7 @@ impl Batch {
     }
 
     /// Changes what only reports read, without waking the upload.
-    fn note(&self, change: impl FnOnce(&mut State)) {
+    fn note(&self, change: impl FnOnce(&mut BatchState)) {
         self.state.send_if_modified(|state| {
             change(state);
             false
@@ -204,12 +204,15 @@ impl Batch {
     }
 
     pub(super) fn end_capture(&self) {
-        self.state.send_modify(|state| (state.capturing, state.cut_ms) = (false, None));
+        self.state.send_modify(|state| {
+            state.capturing = false;
+            state.cut_ms = None;
+        });
     }
 
     pub(super) fn report(&self) -> BatchReport {
         let state = self.state.borrow();
-        let State { bytes, captured_epoch, disk_full, late, closed, cut_ms, .. } = *state;
+        let BatchState { bytes, captured_epoch, disk_full, late, closed, cut_ms, .. } = *state;
         let overdue = state.queue.partition_point(|queued| !state.capturing || queued.since.elapsed() > BACKLOG_AGE);
         // A publish counts as captured only once all of it would survive a crash.
         let durable_epoch =
@@ -265,7 +268,7 @@ impl Batch {
 
     async fn next_entries(&self) -> Option<Vec<Queued>> {
         let mut changes = self.state.subscribe();
-        let ready = |state: &State| if state.queue.is_empty() { !state.capturing } else { state.approved };
+        let ready = |state: &BatchState| if state.queue.is_empty() { !state.capturing } else { state.approved };
         let state = changes.wait_for(ready).await.ok()?;
         (!state.queue.is_empty()).then(|| state.queue.iter().take(CONCURRENT_UPLOADS).cloned().collect())
     }

@@ -1,4 +1,4 @@
-//! `edge-gateway check-recordings`: compares the store with the database, for example after a restore. Changes nothing.
+//! `edge-gateway check-recordings` compares the store with the database, for example after a restore. It changes nothing.
 
 use super::store::{Listing, Store};
 use crate::{

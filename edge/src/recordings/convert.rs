@@ -3,7 +3,7 @@
 use super::{
     Playable, Recordings,
     name::{FileName, SegmentName},
-    reader::{DAMAGED, Reader},
+    reader::{DAMAGED, RecordingReader},
     segments::{Entry, Segments},
 };
 use crate::{
@@ -148,7 +148,7 @@ impl Work {
 
     /// `None` if the segment needs no conversion.
     async fn read(
-        reader: &Reader,
+        reader: &RecordingReader,
         segments: &Segments,
         init: &Init,
         name: SegmentName,

@@ -1,4 +1,4 @@
-//! The captions and markers of a recording, which are listed without reading its media. No I/O.
+//! Indexes the captions and markers of a recording, so that they are listed without reading its media. It does no I/O.
 //!
 //! A segment that has any gets a comment line in the stored playlists.
 

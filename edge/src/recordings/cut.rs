@@ -20,7 +20,7 @@ mod survey;
 pub(super) use render::{Pieces, Renderer};
 pub(super) use survey::Outlines;
 
-use super::{Playable, Recordings, name::SegmentName, reader::Reader, segments::Entry, store::Listing};
+use super::{Playable, Recordings, name::SegmentName, reader::RecordingReader, segments::Entry, store::Listing};
 use crate::error::ApiError;
 use boundary::Reencoding;
 use bounds::{Bounds, Placed};
@@ -87,7 +87,7 @@ pub(crate) struct Preview {
 
 impl Recordings {
     /// What the client may play, as it was a moment ago, and the reader of its files.
-    pub(super) async fn open(&self, of: &Playable) -> Result<(Reader, Arc<Listing>), ApiError> {
+    pub(super) async fn open(&self, of: &Playable) -> Result<(RecordingReader, Arc<Listing>), ApiError> {
         let listing = self.permitted(of).await?;
         if listing.segments.all().len() == 0 {
             return Err(ApiError::RecordingNotFound);
@@ -98,13 +98,13 @@ impl Recordings {
     }
 
     /// Notices at once that the recording was completed, so that a download right after `recording.ready` is whole.
-    pub(super) async fn open_latest(&self, of: &Playable) -> Result<(Reader, Arc<Listing>), ApiError> {
+    pub(super) async fn open_latest(&self, of: &Playable) -> Result<(RecordingReader, Arc<Listing>), ApiError> {
         self.lists.refresh(&self.store.recording(&of.stream, of.id)).await?;
         self.open(of).await
     }
 
     /// Needs no listing if the client may play everything.
-    pub(super) async fn reader_of(&self, of: &Playable) -> Result<Reader, ApiError> {
+    pub(super) async fn reader_of(&self, of: &Playable) -> Result<RecordingReader, ApiError> {
         if of.limits.are_none() { Ok(self.reader(&of.stream, of.id)) } else { Ok(self.open(of).await?.0) }
     }
 

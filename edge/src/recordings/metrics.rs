@@ -1,4 +1,4 @@
-//! Metrics of the spool, the store and downloads.
+//! Defines the metrics of the spool, the store and downloads.
 
 kit::metrics! {
     pub struct StorageMetrics {

@@ -131,7 +131,9 @@ impl Monitor {
             let disk =
                 blocking(move || prepare(path.clone()).and_then(|()| measure(&path, min_free_bytes, was_full))).await;
             was_full = disk.as_ref().is_ok_and(|disk| disk.full);
-            if let (false, Err(error)) = (std::mem::replace(&mut failing, disk.is_err()), &disk) {
+            let was_failing = failing;
+            failing = disk.is_err();
+            if !was_failing && let Err(error) = &disk {
                 tracing::error!(folder = %folder.display(), %error, "a folder for recordings is not writable");
             }
             self.health.send_modify(|health| *field(health) = disk.ok());
@@ -154,7 +156,10 @@ impl Monitor {
             {
                 tracing::warn!(%error, "the store of recordings failed its probe");
             }
-            self.health.send_modify(|health| (health.store_problem, health.probed) = (problem, true));
+            self.health.send_modify(|health| {
+                health.store_problem = problem;
+                health.probed = true;
+            });
             let unavailable = problem == Some(StorageProblem::StoreUnavailable);
             sleep(if unavailable { PROBE_RETRY_INTERVAL } else { PROBE_INTERVAL }).await;
         }

@@ -1,4 +1,4 @@
-//! MP4 downloads: a [`movie`] built from the sample index or, where that is impossible, a [`remux`] by ffmpeg.
+//! Makes MP4 downloads: a [`movie`] built from the sample index or, where that is impossible, a [`remux`] by ffmpeg.
 
 mod header;
 mod joiner;
@@ -9,7 +9,7 @@ mod tables;
 mod tracks;
 mod transfer;
 
-use super::{name::checksum, reader::Reader, segments::Entry, store::Listing};
+use super::{name::checksum, reader::RecordingReader, segments::Entry, store::Listing};
 use crate::{config::Ffmpeg, error::ApiError};
 use kit::metrics::IntCounterVec;
 use moka::{future::Cache, policy::EvictionPolicy};
@@ -45,7 +45,7 @@ struct Selection {
 }
 
 impl Selection {
-    async fn new(reader: &Reader, listing: Arc<Listing>, clip: Clip) -> Result<Self, ApiError> {
+    async fn new(reader: &RecordingReader, listing: Arc<Listing>, clip: Clip) -> Result<Self, ApiError> {
         let duration = Duration::from_millis(listing.segments.duration_ms());
         if Duration::from_millis(clip.from_ms) >= duration {
             let seconds = duration.as_secs_f64();
@@ -67,7 +67,7 @@ impl Selection {
     }
 
     /// Makes its pieces and returns their checksums. Encoders may differ, so one download must use the same bytes throughout.
-    async fn pin_pieces(&self, reader: &mut Reader) -> Result<Vec<u32>, ApiError> {
+    async fn pin_pieces(&self, reader: &mut RecordingReader) -> Result<Vec<u32>, ApiError> {
         let names = Vec::from_iter(self.timeline().map(|(_, entry)| entry.name).filter(|name| name.is_piece()));
         let mut checksums = Vec::new();
         for name in names {
@@ -118,7 +118,7 @@ impl Downloads {
     /// Checks that the store has every file of the clip.
     pub(super) async fn prepare(
         &self,
-        mut reader: Reader,
+        mut reader: RecordingReader,
         listing: Arc<Listing>,
         clip: Clip,
         client: IpAddr,
@@ -139,7 +139,7 @@ impl Downloads {
         Ok(Download { downloads: self, reader, selection, movie, slot, etag })
     }
 
-    fn failed(&self, reader: &Reader, error: ApiError) -> ApiError {
+    fn failed(&self, reader: &RecordingReader, error: ApiError) -> ApiError {
         if matches!(error, ApiError::DownloadFailed { .. } | ApiError::Unavailable { .. }) {
             tracing::warn!(folder = %reader.folder, %error, "a recording cannot be downloaded");
             self.outcomes.with_label_values(&["failed"]).inc();
@@ -150,7 +150,7 @@ impl Downloads {
 
 pub(crate) struct Download<'a> {
     downloads: &'a Downloads,
-    reader: Reader,
+    reader: RecordingReader,
     selection: Selection,
     movie: Option<Arc<Movie>>,
     slot: Slot,

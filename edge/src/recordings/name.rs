@@ -1,4 +1,4 @@
-//! The names of a recording's media files, in the store and in URLs. No I/O.
+//! Writes and parses the names of a recording's media files, in the store and in URLs.
 
 use std::fmt;
 

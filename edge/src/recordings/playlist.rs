@@ -48,7 +48,7 @@ pub(super) struct Options<'a> {
     pub(super) cues: Option<&'a Cues>,
 }
 
-/// Also returns how many segments a delta update skips.
+/// Writes the tags before the first segment, and returns them with the number of segments that a delta update skips.
 fn header(segments: &Segments, Options { container, complete, form, .. }: Options<'_>) -> (String, usize) {
     let longest = segments.all().map(|entry| entry.duration_ms).max().unwrap_or(0);
     let has_fmp4 = segments.all().any(|entry| entry.name.fmp4.is_some());
@@ -109,7 +109,7 @@ pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
         if is_stored && entry.follows_loss {
             out.extend([LOSS_COMMENT, "\n"]);
         }
-        if let Some(details) = entry.details.filter(|_| is_stored) {
+        if is_stored && let Some(details) = entry.details {
             out.push_str(&format!("{DETAILS_COMMENT}{details}\n"));
         }
         out.extend(entry.date().map(|date| ranges.take(date.saturating_add(entry.duration_ms))));

@@ -52,7 +52,7 @@ impl Default for FileCache {
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Reader {
+pub(super) struct RecordingReader {
     pub(super) folder: Folder,
     cache: FileCache,
     pub(super) pieces: Pieces,
@@ -67,7 +67,7 @@ struct OtherRecordings {
     files: HashMap<FileName, usize>,
 }
 
-impl Reader {
+impl RecordingReader {
     pub(super) fn new(folder: Folder, cache: FileCache, pieces: Pieces) -> Self {
         Self { folder, cache, pieces, others: Arc::default() }
     }
@@ -173,7 +173,9 @@ impl Reader {
 
     /// A version of a partial playlist that reaches at least to `last`.
     pub(super) async fn part(&self, id: u64, last: SegmentName) -> Result<Bytes, ApiError> {
-        if let Some(init) = last.init().filter(|_| last.is_piece()) {
+        if last.is_piece()
+            && let Some(init) = last.init()
+        {
             let lines = index::lines(last, &self.init(init).await?, &self.piece(last).await?);
             return lines.map(Bytes::from).map_err(|_| DAMAGED);
         }

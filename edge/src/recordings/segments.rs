@@ -1,4 +1,6 @@
-//! The list of a recording's segments, with its timeline and gaps. No I/O.
+//! Keeps the list of a recording's segments, and derives its timeline and gaps. It does no I/O.
+//!
+//! Several edges may have saved the same media, so adding entries merges duplicates and drops what a successor replaces.
 
 use super::name::SegmentName;
 use media::hls::Container;
@@ -138,7 +140,8 @@ impl Segments {
     pub(super) fn retain(&mut self, stored: impl Fn(&Entry) -> bool) -> bool {
         let mut removed = false;
         self.0.retain(|_, entry| {
-            entry.follows_loss |= std::mem::replace(&mut removed, !stored(entry));
+            entry.follows_loss |= removed;
+            removed = !stored(entry);
             !removed
         });
         removed
@@ -158,8 +161,11 @@ impl Segments {
 
     /// Each segment with its position in milliseconds: the sum of the durations before it.
     pub(super) fn timeline(&self) -> impl Iterator<Item = (u64, &Entry)> {
-        self.all()
-            .scan(0_u64, |end, entry| Some((std::mem::replace(end, end.saturating_add(entry.duration_ms)), entry)))
+        self.all().scan(0_u64, |end, entry| {
+            let position = *end;
+            *end = position.saturating_add(entry.duration_ms);
+            Some((position, entry))
+        })
     }
 
     /// Places where segments are missing, at the start of a publish or within it.

@@ -1,4 +1,6 @@
-//! The dates that a batch has stored media for, until control-api knows them. No I/O.
+//! Remembers the dates for which a batch has stored media, until control-api knows them. It does no I/O.
+//!
+//! Segments that follow each other closely extend one span, and a gap starts the next.
 
 use super::segments::Entry;
 use proto::api::TIMELINE_GAP_MS;

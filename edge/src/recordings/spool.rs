@@ -57,7 +57,8 @@ pub(super) fn parse_entry(name: &str) -> Option<Entry> {
         None => (name, None),
     };
     let mut parts = name.splitn(3, '-');
-    let (duration_ms, flags): (u64, u8) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+    let duration_ms: u64 = parts.next()?.parse().ok()?;
+    let flags: u8 = parts.next()?.parse().ok()?;
     let name = SegmentName::parse(parts.next()?)?;
     Some(Entry { name, duration_ms, discontinuity: flags & 1 != 0, follows_loss: flags & 2 != 0, details })
 }

@@ -1,4 +1,4 @@
-//! The object store: a folder, or a bucket of S3, Google Cloud Storage or Azure.
+//! Reads and writes the object store, which is a folder, or a bucket of S3, Google Cloud Storage or Azure.
 //!
 //! | object | holds |
 //! |---|---|

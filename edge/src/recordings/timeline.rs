@@ -10,7 +10,7 @@ use super::{
     cut::{Cut, Preview},
     mp4::Clip,
     name::SegmentName,
-    reader::Reader,
+    reader::RecordingReader,
     store::Listing,
 };
 use crate::{cluster::control::Control, error::ApiError};
@@ -85,7 +85,7 @@ fn next_page_ms(page: &Page) -> Option<u64> {
 
 /// The media of a time range.
 pub(crate) struct Range {
-    pub(super) reader: Reader,
+    pub(super) reader: RecordingReader,
     pub(super) listing: Arc<Listing>,
     /// The recordings, each with the first of its segments in the range.
     pub(super) recordings: Vec<(SegmentName, Playable)>,
@@ -211,7 +211,7 @@ impl Recordings {
             End::At(_) => (picker.is_full || growing.is_none(), picker.media_ms == 0),
             End::After(_) => (!picker.is_full && growing.is_none(), picker.media_ms == 0 && growing.is_none()),
         };
-        let mut reader = None::<Reader>;
+        let mut reader = None::<RecordingReader>;
         let mut recordings = Vec::new();
         let mut cues = Cues::default();
         for picked in picker.picked.chunk_by(|a, b| a.recording == b.recording) {

@@ -59,7 +59,7 @@ pub(super) struct Uploader {
 }
 
 impl Uploader {
-    /// Also returns the segments that the recording has so far.
+    /// Opens a recording for uploads, and returns the segments that it has so far too.
     pub(super) async fn open(folder: Folder) -> anyhow::Result<(Self, Segments)> {
         let mut stored = folder.read(Listing::default()).await?.segments;
         // Readers would lose sight of the previous edge's tail once later segments are listed.
@@ -145,7 +145,8 @@ impl Uploader {
     }
 
     async fn may_stay_unlisted(&mut self, entries: &[Entry]) -> anyhow::Result<bool> {
-        let (Some(last), Some(first)) = (&self.last, entries.first()) else { return Ok(false) };
+        let Some(last) = &self.last else { return Ok(false) };
+        let Some(first) = entries.first() else { return Ok(false) };
         let mut pairs = std::iter::once(last).chain(entries).zip(entries);
         if self.unlisted + entries.len() > UNLISTED_MAX
             || !pairs.all(|(previous, entry)| is_in_tail(entry.name, previous.name))

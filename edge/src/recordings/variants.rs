@@ -7,16 +7,16 @@ use super::{
     Playable, Range, Recordings,
     name::FileName,
     padding::adds_track,
-    reader::{DAMAGED, Reader},
+    reader::{DAMAGED, RecordingReader},
     segments::Segments,
     store::Listing,
 };
 use crate::{error::ApiError, protocols::hls::Format};
 use bytes::Bytes;
-use futures_util::future::try_join_all;
+use futures_util::future::{try_join, try_join_all};
 use media::{
-    format::cmaf::{Init, Selection},
-    hls::{AudioRequest, CaptionRequest, Container, Presentation, Variant},
+    format::cmaf::{self, Init, Selection},
+    hls::{AudioRequest, CaptionRequest, Container, Presentation, Variant, frame_rate},
 };
 use proto::{CaptionLanguage, api::VideoMode};
 
@@ -123,7 +123,7 @@ impl TrackRequest {
 
 /// `languages` are those of the captions, if any may be listed.
 async fn offer(
-    reader: &Reader,
+    reader: &RecordingReader,
     segments: &Segments,
     request: TrackRequest,
     languages: Option<Vec<CaptionLanguage>>,
@@ -161,7 +161,13 @@ async fn offer(
     }
     let (peak, average) = Box::pin(bitrates(reader, segments)).await?;
     let audio = presentation.audio_group(tracks, &uri);
-    let attributes = presentation.attributes(variant);
+    let mut attributes = presentation.attributes(variant);
+    // Apple's players need the frame rate only for HDR, and it costs a read of a segment.
+    if presentation.hdr_range(variant).is_some()
+        && let Some(rate) = Box::pin(read_frame_rate(reader, segments)).await?
+    {
+        attributes += &format!(",FRAME-RATE={rate:.3}");
+    }
     let (text, subtitles) = languages.map(|known| format.caption_request().group(&known, &uri)).unwrap_or_default();
     Ok(Offer::Multivariant(format!(
         "#EXTM3U\n{audio}{text}#EXT-X-STREAM-INF:BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{attributes}{subtitles}\n{}\n",
@@ -169,8 +175,20 @@ async fn offer(
     )))
 }
 
+/// That of the first segment with a keyframe. One that is missing or damaged does not fail the playlist.
+async fn read_frame_rate(reader: &RecordingReader, segments: &Segments) -> Result<Option<f64>, ApiError> {
+    let first = segments.all().find(|entry| entry.details.is_some_and(|details| details.keyframe_ms.is_some()));
+    let Some(name) = first.map(|entry| entry.name.original()) else { return Ok(None) };
+    let Some(checksum) = name.init() else { return Ok(None) };
+    match try_join(reader.init(checksum), reader.original(name)).await {
+        Ok((init, data)) => Ok(cmaf::samples(&init, &data).ok().and_then(|samples| frame_rate(&init, &samples))),
+        Err(ApiError::SegmentNotFound | ApiError::DownloadFailed { .. }) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
 /// The peak and the average of evenly spread segments. There is one variant, so an estimate is enough.
-async fn bitrates(reader: &Reader, segments: &Segments) -> Result<(u64, u64), ApiError> {
+async fn bitrates(reader: &RecordingReader, segments: &Segments) -> Result<(u64, u64), ApiError> {
     // With a power of two, a growing recording keeps measuring the same segments.
     let step = segments.all().len().div_ceil(MEASURED_SEGMENTS_MAX).next_power_of_two();
     let measured = Vec::from_iter(segments.all().step_by(step));
@@ -201,7 +219,7 @@ fn container(segments: &Segments, inits: &[Init], format: Format) -> Result<(Con
 }
 
 /// Reads the init sections in order of their first use. One that is missing or damaged fails only its own segments.
-async fn read_inits(reader: &Reader, segments: &Segments) -> Result<Vec<Init>, ApiError> {
+async fn read_inits(reader: &RecordingReader, segments: &Segments) -> Result<Vec<Init>, ApiError> {
     let mut checksums = Vec::new();
     let mut inits = Vec::new();
     for checksum in segments.all().filter_map(|entry| entry.name.init()) {

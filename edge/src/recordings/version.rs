@@ -1,4 +1,4 @@
-//! The version of the playlists in the store and of the spool. No I/O.
+//! Marks the playlists in the store and the spool with a version, so that an edge leaves alone what it would misread.
 //!
 //! Increase it only for a change that this code would misread. Unknown lines and further fields are skipped anyway.
 

@@ -6,7 +6,7 @@ use crate::{
     recordings::{
         convert::{Conversions, Work},
         name::SegmentName,
-        reader::{DAMAGED, Reader},
+        reader::{DAMAGED, RecordingReader},
     },
 };
 use bytes::Bytes;
@@ -64,7 +64,11 @@ impl Pieces {
     }
 
     /// `reader` is that of the piece's own recording.
-    pub(in crate::recordings) async fn read(&self, reader: &Reader, name: SegmentName) -> Result<Bytes, ApiError> {
+    pub(in crate::recordings) async fn read(
+        &self,
+        reader: &RecordingReader,
+        name: SegmentName,
+    ) -> Result<Bytes, ApiError> {
         let piece = self.known.get(&name).ok_or(ApiError::SegmentNotFound)?;
         if let Some(body) = self.pinned.get(&name) {
             return Ok(body.clone());
@@ -74,7 +78,7 @@ impl Pieces {
         body.map_err(Arc::unwrap_or_clone)
     }
 
-    async fn render(&self, reader: &Reader, name: SegmentName, piece: &Piece) -> Result<Bytes, ApiError> {
+    async fn render(&self, reader: &RecordingReader, name: SegmentName, piece: &Piece) -> Result<Bytes, ApiError> {
         let init = reader.init(name.init().ok_or(DAMAGED)?).await?;
         let runs = Vec::from_iter(piece.excerpt.encoded_runs());
         let mut frames = Vec::new();
@@ -91,7 +95,7 @@ impl Pieces {
     /// Each run starts with a keyframe, so the pieces of different edges can be mixed.
     async fn encode(
         &self,
-        reader: &Reader,
+        reader: &RecordingReader,
         init: &Init,
         piece: &Piece,
         run: &[Timing],

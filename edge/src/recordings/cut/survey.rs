@@ -12,7 +12,7 @@ use crate::{
     error::ApiError,
     recordings::{
         name::{FileName, SegmentName},
-        reader::{DAMAGED, Reader},
+        reader::{DAMAGED, RecordingReader},
     },
 };
 use media::format::{cmaf::Outline, mpegts};
@@ -45,7 +45,7 @@ impl Default for Outlines {
 }
 
 pub(super) struct Survey<'a> {
-    reader: &'a Reader,
+    reader: &'a RecordingReader,
     cache: &'a Outlines,
     all: &'a [Placed],
     bounds: &'a Bounds,
@@ -53,7 +53,7 @@ pub(super) struct Survey<'a> {
 }
 
 impl<'a> Survey<'a> {
-    pub(super) fn new(reader: &'a Reader, cache: &'a Outlines, all: &'a [Placed], bounds: &'a Bounds) -> Self {
+    pub(super) fn new(reader: &'a RecordingReader, cache: &'a Outlines, all: &'a [Placed], bounds: &'a Bounds) -> Self {
         Self { reader, cache, all, bounds, plan: Plan::new(bounds.indices.clone()) }
     }
 

@@ -1,4 +1,4 @@
-//! The boxes before an MP4's media data, with placeholders for the rows of the sample tables. No I/O.
+//! Builds the boxes before an MP4's media data, with placeholders for the rows of the sample tables. It does no I/O.
 
 use super::{
     tables::{Progress, Table, TableWriter, to_bytes},

@@ -1,4 +1,4 @@
-//! A recording as an ordinary MP4 with its header first, of which any byte range can be produced.
+//! Presents a recording as an ordinary MP4 with its header first, of which any byte range can be produced.
 //!
 //! One pass over the sample index finds where everything lies. Only those positions are kept: table rows are written again from the index, and
 //! media is copied from the segments, when a client reads them.
@@ -18,7 +18,7 @@ use crate::{
     recordings::{
         index::{self, AUDIO_TRACKS_MAX, Index, Sample},
         name::SegmentName,
-        reader::{DAMAGED, Reader},
+        reader::{DAMAGED, RecordingReader},
     },
 };
 use bytes::Bytes;
@@ -72,7 +72,7 @@ pub(super) struct Movie {
 
 impl Movie {
     /// `None` if a segment has no index, or a change of format needs FFmpeg.
-    pub(super) async fn open(reader: &Reader, selection: &Selection) -> Result<Option<Self>, ApiError> {
+    pub(super) async fn open(reader: &RecordingReader, selection: &Selection) -> Result<Option<Self>, ApiError> {
         let Some(sources) = sources(selection) else { return Ok(None) };
         let mut tracks = Tracks::default();
         let mut inits = HashMap::new();
@@ -113,7 +113,7 @@ impl Movie {
     }
 
     /// The last keyframe of the first segment up to `from_ms`, or that time itself if there is none.
-    async fn find_start(&self, reader: &Reader, from_ms: u64) -> Result<MediaTime, ApiError> {
+    async fn find_start(&self, reader: &RecordingReader, from_ms: u64) -> Result<MediaTime, ApiError> {
         let mut source = *self.sources.first().ok_or(ApiError::RecordingNotFound)?;
         let samples = Index::new(&reader.part(source.part, source.name).await?).samples(source.name).ok_or(DAMAGED)?;
         let keyframes = samples
@@ -124,7 +124,7 @@ impl Movie {
         Ok(times.filter(|dts| *dts < time(from_ms + 1)).max().unwrap_or(time(from_ms)))
     }
 
-    async fn lay_out(&mut self, reader: &Reader) -> Result<(), ApiError> {
+    async fn lay_out(&mut self, reader: &RecordingReader) -> Result<(), ApiError> {
         let blocks = self.sources.chunk_by(|a, b| a.part == b.part && !a.name.is_piece() && !b.name.is_piece());
         let blocks: Vec<(usize, Source)> = blocks.filter_map(|block| Some((block.len(), *block.last()?))).collect();
         let read = |(count, last): (usize, Source)| async move { (count, reader.part(last.part, last.name).await) };
@@ -144,7 +144,8 @@ impl Movie {
                 let mut source = self.sources[number];
                 let offset = writer.offset;
                 self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
-                (awaits_keyframe, self.sources[number].embedded) = (source.awaits_keyframe, source.embedded);
+                awaits_keyframe = source.awaits_keyframe;
+                self.sources[number].embedded = source.embedded;
                 media.push((usize::try_from(writer.offset - offset).map_err(|_| DAMAGED)?, Piece::Segment(number)));
             }
             lengths.push(rows.each_ref().map(|track| track.each_ref().map(|words| size_of_val(&**words))));
@@ -186,8 +187,8 @@ impl Movie {
         if sample.keyframe {
             source.first_pts = (std::mem::take(&mut source.awaits_keyframe) && self.tracks.is_hevc()).then_some(pts);
         }
-        (sample.track == TrackKind::Audio || (!source.awaits_keyframe && Some(pts) >= source.first_pts))
-            .then_some(sample)
+        let is_decodable = !source.awaits_keyframe && source.first_pts.is_none_or(|first| pts >= first);
+        (sample.track == TrackKind::Audio || is_decodable).then_some(sample)
     }
 
     fn write_rows(
@@ -218,7 +219,7 @@ impl Movie {
 
     pub(super) fn read(
         self: Arc<Self>,
-        reader: Reader,
+        reader: RecordingReader,
         range: Range<usize>,
     ) -> impl Stream<Item = Result<Bytes, ApiError>> + Send + use<> {
         let Range { start, end } = range;
@@ -239,7 +240,7 @@ impl Movie {
         stream::iter(numbers).then(read)
     }
 
-    async fn read_piece(&self, reader: &Reader, piece: &Piece) -> Result<Bytes, ApiError> {
+    async fn read_piece(&self, reader: &RecordingReader, piece: &Piece) -> Result<Bytes, ApiError> {
         match *piece {
             Piece::Literal(ref bytes) => Ok(bytes.clone()),
             Piece::Rows { block, track, table } => {
@@ -250,7 +251,7 @@ impl Movie {
         }
     }
 
-    async fn read_rows(&self, reader: &Reader, block: &Block) -> Result<Rows, ApiError> {
+    async fn read_rows(&self, reader: &RecordingReader, block: &Block) -> Result<Rows, ApiError> {
         let last = self.sources[block.sources.end - 1];
         let part = reader.part(last.part, last.name).await?;
         let index = Index::new(&part);
@@ -263,7 +264,7 @@ impl Movie {
         Ok(rows)
     }
 
-    async fn read_media(&self, reader: &Reader, mut source: Source) -> Result<Bytes, ApiError> {
+    async fn read_media(&self, reader: &RecordingReader, mut source: Source) -> Result<Bytes, ApiError> {
         let init = reader.init(source.init).await?;
         let data = reader.segment(source.name).await?;
         let mut out = Vec::with_capacity(data.len());

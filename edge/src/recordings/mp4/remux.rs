@@ -1,4 +1,4 @@
-//! A recording as one fragmented MP4, which ffmpeg writes from MPEG-TS while the client reads. Only a complete file ends with an `mfra` box.
+//! Has ffmpeg turn a recording from MPEG-TS into one fragmented MP4, while the client reads. Only a complete file ends with an `mfra` box.
 
 use super::{
     joiner::{Joiner, Tracks},
@@ -10,7 +10,7 @@ use crate::{
     pipeline::ffmpeg::Command,
     recordings::{
         name::SegmentName,
-        reader::{DAMAGED, Reader},
+        reader::{DAMAGED, RecordingReader},
         segments::Entry,
     },
 };
@@ -28,13 +28,13 @@ const INSPECTED_MAX: usize = 32;
 
 pub(super) struct Remux {
     child: Child,
-    reader: Reader,
+    reader: RecordingReader,
     entries: Vec<Entry>,
     joiner: Joiner,
 }
 
 impl Remux {
-    pub(super) async fn start(ffmpeg: &Ffmpeg, reader: Reader, entries: Vec<Entry>) -> Result<Self, ApiError> {
+    pub(super) async fn start(ffmpeg: &Ffmpeg, reader: RecordingReader, entries: Vec<Entry>) -> Result<Self, ApiError> {
         if *ffmpeg == Ffmpeg::Off {
             return Err(ApiError::DownloadsOff);
         }
@@ -64,7 +64,7 @@ impl Remux {
     }
 }
 
-async fn read_frames(reader: &Reader, name: SegmentName) -> Result<Vec<Pes>, ApiError> {
+async fn read_frames(reader: &RecordingReader, name: SegmentName) -> Result<Vec<Pes>, ApiError> {
     let segment = reader.mpegts(name).await?;
     if !segment.len().is_multiple_of(mpegts::PACKET_LEN) || segment.is_empty() {
         return Err(DAMAGED);
@@ -72,7 +72,7 @@ async fn read_frames(reader: &Reader, name: SegmentName) -> Result<Vec<Pes>, Api
     Ok(mpegts::frames(&segment))
 }
 
-async fn inspect(reader: &Reader, entries: &[Entry]) -> Result<Tracks, ApiError> {
+async fn inspect(reader: &RecordingReader, entries: &[Entry]) -> Result<Tracks, ApiError> {
     let mut tracks = Tracks::default();
     for entry in entries.iter().take(INSPECTED_MAX) {
         if tracks.needs_keyframe() {

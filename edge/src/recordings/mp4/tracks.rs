@@ -80,10 +80,13 @@ impl Tracks {
 
     /// Browsers read only a track's first sample entry. They follow changes of the video by its keyframes, but audio is better encoded again.
     pub(super) const fn method(&self, has_too_many: bool) -> Method {
-        match (self.needs_mp4, self.changes_codec || has_too_many, self.changes_audio) {
-            (true, true, _) => Method::Impossible,
-            (true, false, _) | (false, false, false) => Method::Movie,
-            (false, ..) => Method::Remux,
+        let is_too_varied = self.changes_codec || has_too_many;
+        if self.needs_mp4 {
+            if is_too_varied { Method::Impossible } else { Method::Movie }
+        } else if is_too_varied || self.changes_audio {
+            Method::Remux
+        } else {
+            Method::Movie
         }
     }
 

@@ -1,4 +1,6 @@
-//! The objects of one recording.
+//! Reads and writes the objects of one recording in the store.
+//!
+//! While a recording grows, its segments are listed in partial playlists. Completing it merges those into one index.
 
 use super::{BULK_TIMEOUT, INVENTORY_TIMEOUT, Part, REMOVED_AT_ONCE, Store, StoreError, StoreResult};
 use crate::recordings::{

@@ -1,4 +1,4 @@
-//! A partial playlist: some of a recording's segments, with their sample index.
+//! Writes a partial playlist, which lists some of a recording's segments with their sample index.
 
 use crate::recordings::{
     cues, index,
@@ -68,7 +68,7 @@ pub(crate) fn index_line(name: SegmentName, init: Bytes, data: &Bytes) -> Option
     index_line_of(name, &init, data, &cmaf::samples(&init, data).ok()?)
 }
 
-/// The same for a segment whose `samples` have been read.
+/// The index line of a segment whose `samples` have been read already. `None` if it is damaged.
 pub(crate) fn index_line_of(name: SegmentName, init: &Init, data: &Bytes, samples: &[SampleInfo]) -> Option<String> {
     Some(index::lines_of(name, init, data, samples).ok()? + &cues::index(name, data))
 }

@@ -1,4 +1,4 @@
-//! The tail of a recording in a bucket: its newest segments, which no partial playlist lists yet.
+//! Finds the *tail* of a recording in a bucket: its newest segments, which no partial playlist lists yet.
 //!
 //! Buckets bill each PUT, so playlists are written only now and then. Instead, a segment carries its playlist entry as object metadata. It therefore
 //! plays as soon as it is stored, and survives the loss of its edge and spool.
@@ -56,7 +56,10 @@ impl Folder {
     /// Adds the segments that follow the last one without a gap. Concurrent uploads can finish in any order.
     pub(super) async fn read_tail(&self, segments: &mut Segments) -> StoreResult<()> {
         let last = segments.all().next_back().map(|entry| entry.name);
-        let Some(mut last) = last.filter(|_| self.store.folder().is_none()) else { return Ok(()) };
+        let Some(mut last) = last else { return Ok(()) };
+        if self.store.folder().is_some() {
+            return Ok(());
+        }
         let prefix = self.path.clone();
         let offset = self.child(&last.to_string());
         let later = self.store.call(READ_TIMEOUT, |objects| async move {

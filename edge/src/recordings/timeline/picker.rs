@@ -55,7 +55,10 @@ impl Picker {
     /// Takes a cut whole if all that it shows is within the range. Its first segment is dated earlier than its first frame.
     pub(super) fn include_cut(&mut self, shown_from_ms: u64, segments: &Segments) {
         let first_ms = segments.all().next().and_then(Entry::date);
-        if let Some(first_ms) = first_ms.filter(|_| self.media_ms == 0 && self.from_ms <= shown_from_ms) {
+        if let Some(first_ms) = first_ms
+            && self.media_ms == 0
+            && self.from_ms <= shown_from_ms
+        {
             self.from_ms = self.from_ms.min(first_ms);
         }
     }
