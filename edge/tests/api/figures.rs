@@ -28,7 +28,8 @@ async fn watch(cdn_mode: &str) -> (u64, EdgeInfo, serde_json::Value) {
     let world = World::with_segments(1, &[("EDGE_HLS_CDN", cdn_mode)]).await;
     let is_live = || async { world.http.head(world.url("/live/cam.m3u8")).send().await.unwrap().status() == 200 };
     until("the stream is live", is_live).await;
-    let (playlist, _) = (world.viewer(0, "").await, world.viewer(0, "").await);
+    let playlist = world.viewer(0, "").await;
+    world.viewer(0, "").await;
     let list = world.reload_until(0, &playlist, |list| !list.uris.is_empty()).await;
     let segment = format!("/live/{}", list.uris[0]);
     let start = Instant::now();

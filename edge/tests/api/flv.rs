@@ -102,7 +102,8 @@ async fn frames_before_the_next_nodes_cached_gop_come_from_the_publishers_edge()
     let tags = clip(8, "-bf 0");
     let (first, rest) = split(&tags, 1_500);
     let mut publisher = world.publish_rtmp().await;
-    let ((rest, _), home) = (split(rest, 2_990), usize::from(nodes[0].names().is_empty()));
+    let (rest, _) = split(rest, 2_990);
+    let home = usize::from(nodes[0].names().is_empty());
     publisher.send_tags(first).await;
     let mut viewers = Vec::new();
     for edge in [0, other] {

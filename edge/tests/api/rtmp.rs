@@ -263,7 +263,8 @@ async fn connection_to_a_drained_node_is_left_open_for_the_kick() {
     let _publisher = world.publish_rtmp().await;
     let home = usize::from(nodes[0].names().is_empty());
     let mut members = world.rtmp_members(&nodes);
-    (members[home].draining, members[home].evicts) = (true, true);
+    members[home].draining = true;
+    members[home].evicts = true;
     world.truth.members(&members);
     until("the other node has the stream", || async { !nodes[1 - home].names().is_empty() }).await;
     // A dropped connection sends no unpublish. One that waits for a kick does, when none comes.

@@ -151,7 +151,10 @@ async fn only_sessions_that_the_owner_can_see_outlast_their_token() {
     let mut sessions = Vec::new();
     let expiry = kit::clock::unix() + 3;
     for jti in [TOKEN, preview()] {
-        let token = world.token_with("cam", Role::Play, |claims| (claims.jti, claims.exp) = (jti, expiry));
+        let token = world.token_with("cam", Role::Play, |claims| {
+            claims.jti = jti;
+            claims.exp = expiry;
+        });
         let flv = world.get(0, &format!("/live/cam.flv?token={token}")).await.error_for_status().unwrap();
         sessions.push((world.viewer(0, &format!("?token={token}")).await, flv));
     }

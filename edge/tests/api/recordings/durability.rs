@@ -93,7 +93,10 @@ async fn the_spool_of_a_deleted_recording_is_not_uploaded() {
     let (mut world, nodes) = World::with_store(&folder, &bucket.settings()).await;
     broadcast_while_the_store_hangs(&world, &nodes[0], &bucket).await;
     stop_edge(&world).await;
-    world.truth.recordings(|all| (all.work, all.rows) = Default::default());
+    world.truth.recordings(|all| {
+        all.work = Default::default();
+        all.rows = Default::default();
+    });
     *bucket.state() = Default::default();
     world.add_edge().await;
     spool_is_emptied(&folder).await;

@@ -225,7 +225,10 @@ async fn a_rollover_whose_response_comes_late_neither_loses_nor_repeats_a_frame(
     let path = format!("/live/cam/{next}.m3u8");
     until("the next has begun", || async { world.get(0, &path).await.status() == 200 }).await;
     world.reload_until(0, &path, |list| list.seconds() > 5.9).await;
-    world.truth.recordings(|all| (all.details().stopped_ms, all.details().bounds.next) = (Some(cut_ms), Some(next)));
+    world.truth.recordings(|all| {
+        all.details().stopped_ms = Some(cut_ms);
+        all.details().bounds.next = Some(next);
+    });
     assert_eq!(world.finish().await.gaps, 0);
     let both = [world.download(ID, "").await.video(), world.download(next, "").await.video()];
     assert_eq!((both[0].len(), both.concat()), (20, Decoded::from_tags(&tags).video()));

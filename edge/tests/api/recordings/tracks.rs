@@ -192,7 +192,8 @@ async fn a_conversion_beyond_the_budget_is_refused_with_the_reason() {
 
 #[actix_web::test]
 async fn the_copy_runs_only_while_some_edge_has_a_viewer_of_it() {
-    let (folder, (tags, _)) = (Folder::new(), enhanced(60, HEVC));
+    let folder = Folder::new();
+    let (tags, _) = enhanced(60, HEVC);
     let (mut world, _nodes) = original_world(&folder, "1").await;
     let other = add_peer(&mut world).await;
     let check = async {
@@ -305,4 +306,15 @@ async fn ffmpeg_gets_a_track_that_starts_late_from_the_playlist() {
             assert!(i64::try_from(bytes).unwrap() * 8_000 / segment.duration <= bandwidth);
         }
     }
+}
+
+#[actix_web::test]
+async fn an_hdr_recording_names_its_range_and_frame_rate() {
+    let (tags, _) = enhanced(4, &format!("{HEVC} -color_primaries bt2020 -color_trc arib-std-b67"));
+    let folder = Folder::new();
+    let (world, _nodes) = original_world(&folder, "1").await;
+    finish(&world, record(&world, &merge(&[&tags, &clip(4, "-vn")])).await).await;
+    let list = List::of(world.get(0, &format!("/live/cam/{ID}.m3u8?audio=all")).await).await.parsed;
+    let (attributes, _) = &list.variants[0];
+    assert_eq!([&attributes["VIDEO-RANGE"], &attributes["FRAME-RATE"]], ["HLG", "10.000"]);
 }

@@ -45,7 +45,8 @@ async fn two_edges() -> (World, Vec<FakeRtmp>, usize) {
 
 #[actix_web::test]
 async fn a_viewer_gets_the_original_on_request_and_otherwise_a_copy_that_runs_while_it_watches() {
-    let ((world, _nodes, other), (video, _)) = (two_edges().await, enhanced(60, HEVC));
+    let (world, _nodes, other) = two_edges().await;
+    let (video, _) = enhanced(60, HEVC);
     let check = async {
         let original = track(&watch(&world, other, "video=original", 15).await, TrackKind::Video);
         assert!(original[0].codec() == Codec::Hevc && is_run_of(&original, &video) && !has_job(&world).await);
