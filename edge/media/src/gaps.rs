@@ -42,8 +42,8 @@ impl GapFiller {
         };
         let step = frame.dts - previous;
         let duration = *duration;
-        self.missing =
-            Some(self.missing + step - duration).filter(|missing| missing.abs() <= GAP_MAX).unwrap_or_default();
+        let missing = self.missing + step - duration;
+        self.missing = if missing.abs() <= GAP_MAX { missing } else { MediaTime::ZERO };
         let mut frames = Vec::new();
         let mut offset = duration;
         let is_gap = self.missing >= GAP_MIN;

@@ -69,6 +69,7 @@ struct Previous {
     /// What was added to its timestamp, and the number of jumps when that was chosen.
     offset: MediaTime,
     generation: u64,
+    /// Its timestamp plus that offset. `mapped` is later where the track would otherwise have stepped back.
     unclamped: MediaTime,
     mapped: MediaTime,
     duration: Option<MediaTime>,
@@ -196,7 +197,10 @@ impl Timeline {
     /// Where a new encoder starts, if its first frame belongs to a track that the previous encoder did not send.
     fn start_with_new_track(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> Option<MediaTime> {
         let is_silent = |previous: &Previous| now.saturating_sub(previous.arrival) >= OUTAGE;
-        let other = self.tracks[track.other()].filter(|other| self.transport == Transport::Rtmp && is_silent(other))?;
+        let other = self.tracks[track.other()]?;
+        if self.transport != Transport::Rtmp || !is_silent(&other) {
+            return None;
+        }
         let is_new = self.tracks[track].is_none_or(|own| is_silent(&own) && own.generation < other.generation);
         let earliest = other.mapped - self.transport.tolerance().backward;
         if !is_new || self.independent || self.with_newest_offset(track, timestamp) >= Some(earliest) {
@@ -259,17 +263,19 @@ impl Timeline {
             return Choice::Keep;
         }
         let paused = previous.elapsed(now) >= PAUSE || newest - previous.mapped >= PAUSE;
-        Choice::Rebase(if paused { newest } else { previous.mapped } + previous.duration())
+        let base = if paused { newest } else { previous.mapped };
+        Choice::Rebase(base + previous.duration())
     }
 
-    /// `None` if that offset does not fit the frame.
+    /// The timestamp with the newest offset of either track. `None` if that offset does not fit the frame.
     fn with_newest_offset(&self, track: TrackKind, timestamp: MediaTime) -> Option<MediaTime> {
         if self.independent {
             return None;
         }
         let shifted = timestamp + self.offset?;
         let newest = self.newest().unwrap_or(shifted);
-        Some(shifted.unwrap_near(newest, self.transport.period(track))).filter(|at| (*at - newest).abs() <= SKEW_MAX)
+        let mapped = shifted.unwrap_near(newest, self.transport.period(track));
+        ((mapped - newest).abs() <= SKEW_MAX).then_some(mapped)
     }
 
     fn apply(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime, choice: &Choice) -> MediaTime {
@@ -278,7 +284,10 @@ impl Timeline {
             Choice::Keep => (self.peek(track, timestamp), previous.map_or(0, |previous| previous.generation)),
             Choice::Adopt => (self.with_newest_offset(track, timestamp).unwrap_or(timestamp), self.jumps),
             Choice::Rebase(target) => {
-                self.jumps += u64::from(self.offset.replace(target - timestamp).is_some());
+                if self.offset.is_some() {
+                    self.jumps += 1;
+                }
+                self.offset = Some(target - timestamp);
                 (target, self.jumps)
             }
         };

@@ -53,10 +53,12 @@ impl Container {
     }
 }
 
+/// The length of the ADTS or MPEG audio frame at the start of `data`.
 fn audio_frame_len(data: &[u8]) -> Option<usize> {
     match *data {
         [0xFF, 0xF0 | 0xF1 | 0xF8 | 0xF9, _, a, b, c, ..] => {
-            Some(u32::from_be_bytes([0, a & 3, b, c]) as usize >> 5).filter(|len| *len > 7)
+            let len = u32::from_be_bytes([0, a & 3, b, c]) as usize >> 5;
+            (len > 7).then_some(len)
         }
         _ => Some(mp3::Header::parse_any_layer(data)?.0.frame_len),
     }
@@ -85,6 +87,7 @@ pub fn take_tag(input: &mut BytesMut) -> Result<Option<Tag>, Error> {
             Some(&[b'F', b'L', b'V', _, _, a, b, c, d, ..]) => {
                 (u32::from_be_bytes([a, b, c, d]) as usize).clamp(9, HEADER_LEN_MAX) + 4
             }
+            // This is the header of an audio, video or data tag, which ends with its stream ID.
             Some(&[8 | 9 | 15 | 18, a, b, c, .., 0, 0, 0 | 1]) => {
                 let fits = u32::from_be_bytes([0, a, b, c]) as usize <= FRAME_LEN_MAX;
                 return if fits { Ok(Tag::split_from(input)) } else { Err(Error::LARGE_FRAME) };

@@ -72,8 +72,9 @@ pub(crate) struct Ingest {
     urgency: Option<Urgency>,
     /// What is read until then may have waited for its batch.
     batched_until: Duration,
-    /// The frames that wait for that setting, and their size.
-    undecided: (Vec<Frame>, usize),
+    /// The frames that wait for the setting that decides whether they are converted, and their size.
+    undecided: Vec<Frame>,
+    undecided_bytes: usize,
     /// The tracks that the publisher has announced.
     announced: PerTrack<bool>,
     started: Instant,
@@ -101,7 +102,8 @@ impl Ingest {
             pacing,
             urgency: None,
             batched_until: Duration::ZERO,
-            undecided: Default::default(),
+            undecided: Vec::new(),
+            undecided_bytes: 0,
             announced: PerTrack::default(),
             finished_at: None,
             session,
@@ -136,7 +138,7 @@ impl Ingest {
 
     /// Whether frames become due without new input, so that [`Self::take`] must be called periodically.
     pub(crate) fn is_paced(&self) -> bool {
-        !self.undecided.0.is_empty()
+        !self.undecided.is_empty()
             || self.conversion.running() != PerTrack::default()
             || self.pacer.as_ref().is_some_and(|pacer| !pacer.is_empty())
     }
@@ -150,8 +152,8 @@ impl Ingest {
 
     /// Appends the frames that are due.
     pub(crate) fn take(&mut self, frames: &mut Vec<Frame>) {
-        if !self.undecided.0.is_empty() && !self.awaits_policy() {
-            std::mem::take(&mut self.undecided.0).into_iter().for_each(|frame| self.route(frame));
+        if !self.undecided.is_empty() && !self.awaits_policy() {
+            std::mem::take(&mut self.undecided).into_iter().for_each(|frame| self.route(frame));
         }
         while let Some(frame) = self.conversion.try_next() {
             self.forward(frame);
@@ -215,9 +217,9 @@ impl Ingest {
                     let sent_pts = frame.pts;
                     let frame = self.timeline.place(self.started.elapsed(), frame);
                     self.cues.scheduler.place(&frame, sent_pts);
-                    if !self.undecided.0.is_empty() || (is_optional(&frame) && self.awaits_policy()) {
-                        self.undecided.1 += size_of::<Frame>() + frame.data().len();
-                        self.undecided.0.push(frame);
+                    if !self.undecided.is_empty() || (is_optional(&frame) && self.awaits_policy()) {
+                        self.undecided_bytes += size_of::<Frame>() + frame.data().len();
+                        self.undecided.push(frame);
                     } else {
                         self.route(frame);
                     }
@@ -278,7 +280,7 @@ impl Ingest {
 
     fn awaits_policy(&self) -> bool {
         self.started.elapsed() < POLICY_TIMEOUT
-            && self.undecided.1 < UNDECIDED_BYTES_MAX
+            && self.undecided_bytes < UNDECIDED_BYTES_MAX
             && !self.conversion.has_policy()
     }
 
@@ -353,7 +355,9 @@ impl Ingest {
         if repaired.frame.is_none() {
             self.metrics.dropped(DropReason::Malformed, 1);
         }
-        repaired.fault.into_iter().for_each(|fault| self.fault(fault));
+        if let Some(fault) = repaired.fault {
+            self.fault(fault);
+        }
         repaired.silence.into_iter().chain(repaired.frame).for_each(|frame| self.queue(frame));
     }
 

@@ -43,7 +43,9 @@ pub fn move_before_slices(codec: Codec, sample: &[u8]) -> Option<Vec<u8>> {
         let is_suffix = syntax == Syntax::H265 && h265::unit_type(unit) == h265::SUFFIX_SEI;
         (is_suffix || syntax.is_sei(unit)) && h264::has_captions(unit)
     };
-    length_prefixed(tail, LENGTH_SIZE).find(is_caption)?;
+    if !length_prefixed(tail, LENGTH_SIZE).any(|unit| is_caption(&unit)) {
+        return None;
+    }
     let mut out = Vec::with_capacity(sample.len());
     out.extend_from_slice(sample.get(..slices.start)?);
     for unit in length_prefixed(tail, LENGTH_SIZE).filter(is_caption) {
@@ -71,7 +73,9 @@ pub fn split_long_messages(sample: &[u8]) -> Option<Vec<u8>> {
 
 /// `None` unless the unit starts with a message that has too many entries.
 fn split_unit(unit: &[u8]) -> Option<Vec<u8>> {
-    unit.strip_prefix(&[h264::SEI, REGISTERED_USER_DATA])?;
+    if !unit.starts_with(&[h264::SEI, REGISTERED_USER_DATA]) {
+        return None;
+    }
     let unescaped = decode_nal(unit).ok()?;
     let mut rest = unescaped.get(1..)?;
     let size_end = rest.iter().position(|byte| *byte != 0xFF)?;

@@ -1,4 +1,7 @@
-//! Writes one track of one connection into a stream: timeline, frame assembly, splicer, renumbering.
+//! Writes one track of one connection into a stream.
+//!
+//! A timeline removes the jumps in its timestamps, and its packets are assembled into frames. A splicer holds those back
+//! until it knows how they continue the stream. From then on, a [`Link`] gives them the stream's numbers and timestamps.
 
 use super::{Packet, Packets, Pushed, Stream, packets::Assembly};
 use crate::{
@@ -57,7 +60,10 @@ impl Link {
     }
 
     fn sequence(&self, source: u64) -> Option<u64> {
-        source.checked_add_signed(self.sequence_offset).filter(|_| source >= self.first)
+        if source < self.first {
+            return None;
+        }
+        source.checked_add_signed(self.sequence_offset)
     }
 }
 
@@ -186,7 +192,8 @@ impl Receiver {
         let track = self.track;
         let timeline = &mut self.timeline;
         let timestamp = MediaTime::from_ticks(packet.timestamp.into(), track.clock_rate());
-        let (Some(run), Some(position)) = (self.run, timeline.position(track)) else {
+        let Some(run) = self.run else { return timeline.resume(now, track, timestamp) };
+        let Some(position) = timeline.position(track) else {
             return timeline.resume(now, track, timestamp);
         };
         // The timestamp of padding means nothing, and must not look like a jump.

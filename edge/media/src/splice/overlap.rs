@@ -1,4 +1,7 @@
 //! Finds where two sequences of frames overlap, by their content.
+//!
+//! If they overlap, the last frame of one is somewhere in the other. Each frame with that fingerprint gives a candidate
+//! for the offset between them, which holds if all frames that then coincide are equal.
 
 use crate::{Frame, MediaTime, Payload, TrackId, time::ms};
 
@@ -30,6 +33,13 @@ impl<P> Overlap<'_, P> {
 
 type Fingerprinted<'a, P> = (u64, &'a Frame<P>);
 
+/// Two frames that have the same fingerprint.
+struct Candidate<'a, P> {
+    known: &'a Frame<P>,
+    new: &'a Frame<P>,
+    caught_up: bool,
+}
+
 fn fingerprints<'a, P: Payload>(frames: impl DoubleEndedIterator<Item = &'a Frame<P>>) -> Vec<Fingerprinted<'a, P>> {
     let newest = frames.rev().filter_map(|frame| Some((frame.payload.fingerprint()?, frame)));
     let mut all: Vec<_> = newest.take(FRAMES_MAX).collect();
@@ -47,16 +57,24 @@ pub(crate) fn find<'a, P: Payload>(
 ) -> Option<Overlap<'a, P>> {
     let known = fingerprints(known);
     let new = fingerprints(new);
-    let (last_known, earlier_known) = known.split_last()?;
-    let last_new = new.last()?;
-    let ahead = new.iter().map(|new| (last_known, new, true));
-    let behind = earlier_known.iter().map(|known| (known, last_new, false));
-    let mut candidates: Vec<_> = ahead.chain(behind).filter(|(known, new, _)| known.0 == new.0).collect();
-    candidates.sort_by_key(|((_, known), (_, new), _)| (known.dts - new.dts - estimate).abs());
+    let (&(known_fingerprint, last_known), earlier_known) = known.split_last()?;
+    let &(new_fingerprint, last_new) = new.last()?;
+    let mut candidates = Vec::new();
+    for &(fingerprint, frame) in &new {
+        if fingerprint == known_fingerprint {
+            candidates.push(Candidate { known: last_known, new: frame, caught_up: true });
+        }
+    }
+    for &(fingerprint, frame) in earlier_known {
+        if fingerprint == new_fingerprint {
+            candidates.push(Candidate { known: frame, new: last_new, caught_up: false });
+        }
+    }
+    candidates.sort_by_key(|candidate| (candidate.known.dts - candidate.new.dts - estimate).abs());
     let unique = candidates.len() == 1;
-    candidates.into_iter().take(CANDIDATES_MAX).find_map(|(&(_, known_frame), &(_, new_frame), caught_up)| {
-        let len = common_frames(&known, &new, known_frame.dts - new_frame.dts)?;
-        Some(Overlap { known: known_frame, new: new_frame, caught_up, unique, len })
+    candidates.into_iter().take(CANDIDATES_MAX).find_map(|candidate| {
+        let len = common_frames(&known, &new, candidate.known.dts - candidate.new.dts)?;
+        Some(Overlap { known: candidate.known, new: candidate.new, caught_up: candidate.caught_up, unique, len })
     })
 }
 

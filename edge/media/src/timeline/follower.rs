@@ -36,18 +36,19 @@ impl Timeline {
             None if (aligned - newest).abs() <= SKEW_MAX => (aligned.max(MediaTime::ZERO), Some(aligned)),
             None => (newest, None),
             Some(Follower { timestamp: before, mapped, arrival, aligned_at }) => {
-                let step = Some(timestamp - before).filter(|step| (MediaTime::ZERO..=tolerance.frame).contains(step));
+                let step = timestamp - before;
+                let is_continuous = (MediaTime::ZERO..=tolerance.frame).contains(&step);
                 let latest = newest.max(mapped + now.saturating_sub(arrival).into()) + tolerance.gap;
                 let fits = (mapped - tolerance.backward..=latest).contains(&aligned);
                 // The main track has crossed a discontinuity that this one has yet to reach.
-                let is_behind = |step| {
-                    (aligned - mapped - step).abs() > tolerance.frame
-                        && aligned_at.is_some_and(|at| mapped - at < PAUSE)
-                };
-                match step {
-                    Some(step) if !fits || is_behind(step) => (mapped + step, aligned_at),
-                    _ if fits => (aligned.max(mapped + STEP_MIN), Some(aligned)),
-                    _ => (mapped.max(newest - PAUSE) + FRAME_DURATION_DEFAULT, None),
+                let is_behind = (aligned - mapped - step).abs() > tolerance.frame
+                    && aligned_at.is_some_and(|at| mapped - at < PAUSE);
+                if is_continuous && (!fits || is_behind) {
+                    (mapped + step, aligned_at)
+                } else if fits {
+                    (aligned.max(mapped + STEP_MIN), Some(aligned))
+                } else {
+                    (mapped.max(newest - PAUSE) + FRAME_DURATION_DEFAULT, None)
                 }
             }
         };

@@ -52,9 +52,12 @@ impl Timeline {
         track.step = step(offset).clamp(ms(1), ms(1_000));
         track.newest = dts + offset;
         track.offers.drain(..passed);
-        for other in self.tracks.iter_mut().filter(|other| best.is_none() && other.id != id) {
-            other.offers.push_back(offset);
-            other.offers.drain(..other.offers.len().saturating_sub(OFFERS_MAX));
+        if best.is_none() {
+            // This track is the first to cross the discontinuity, so it offers its new offset to the others.
+            for other in self.tracks.iter_mut().filter(|other| other.id != id) {
+                other.offers.push_back(offset);
+                other.offers.drain(..other.offers.len().saturating_sub(OFFERS_MAX));
+            }
         }
         dts + offset
     }

@@ -13,10 +13,12 @@ use tokio::{
 };
 
 /// How long the first playlist waits for another: at the start, and later. Then it plays on until that one has caught up.
-const AUDIO_TIMEOUT: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(1));
+const FIRST_AUDIO_TIMEOUT: Duration = Duration::from_secs(4);
+const AUDIO_TIMEOUT: Duration = Duration::from_secs(1);
 /// Frames of the other playlists that are later than this are dropped.
 const LATENESS_MAX: MediaTime = MediaTime::from_millis(500);
 
+/// The items of one playlist that have not been played.
 struct Queue {
     segments: mpsc::Receiver<Vec<Item>>,
     items: VecDeque<Item>,
@@ -34,9 +36,13 @@ impl Queue {
         match deadline {
             None => self.segments.recv().await,
             Some(_) if self.is_late => self.segments.try_recv().ok(),
-            Some(deadline) => {
-                timeout_at(deadline, self.segments.recv()).await.inspect_err(|_| self.is_late = true).ok()?
-            }
+            Some(deadline) => match timeout_at(deadline, self.segments.recv()).await {
+                Ok(segment) => segment,
+                Err(_) => {
+                    self.is_late = true;
+                    None
+                }
+            },
         }
     }
 }
@@ -52,8 +58,9 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
     let mut playout = Playout::default();
     let started = Instant::now();
     let mut position = None;
-    let mut audio_timeout = AUDIO_TIMEOUT.0;
+    let mut audio_timeout = FIRST_AUDIO_TIMEOUT;
     loop {
+        // Each queue needs an item. The first is awaited without a limit, and then sets the deadline for the others.
         let mut deadline = None;
         for queue in &mut queues {
             while queue.items.is_empty()
@@ -79,6 +86,7 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
                 deadline = Some(Instant::now() + audio_timeout);
             }
         }
+        // The earliest item of any queue is played next.
         let waiting = queues.iter_mut().enumerate().filter(|(_, queue)| !queue.items.is_empty());
         let Some((index, queue)) = waiting.min_by_key(|(_, queue)| queue.items.front().and_then(timestamp)) else {
             return Ok(());
@@ -91,7 +99,7 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
                 continue;
             }
             queue.is_late = false;
-            audio_timeout = AUDIO_TIMEOUT.1;
+            audio_timeout = AUDIO_TIMEOUT;
             let now = Instant::now();
             let due = now + playout.delay(now - started, time);
             while Instant::now() < due {

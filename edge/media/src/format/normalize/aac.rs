@@ -67,7 +67,9 @@ impl Aac {
     fn announce(&mut self, track: &Track, config: &[u8], out: &mut Vec<Demuxed>) {
         self.config = config.to_vec().into();
         out.push(Demuxed::Track(track.with_config(self.config.clone())));
-        std::mem::take(&mut self.held).into_iter().for_each(|frame| self.push(track, frame, out));
+        for frame in std::mem::take(&mut self.held) {
+            self.push(track, frame, out);
+        }
     }
 
     /// ADTS overrides the configuration, which is kept if it only adds that the stream is HE-AAC.
