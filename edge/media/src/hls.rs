@@ -6,6 +6,7 @@ mod cue_index;
 mod date_range;
 pub mod election;
 mod event;
+mod gap;
 mod ladder;
 mod layout;
 mod multivariant;
@@ -21,6 +22,7 @@ mod window;
 
 pub use date_range::{DateRanges, date_time};
 pub use event::Event;
+pub use gap::GapListing;
 pub use ladder::{Ladder, Plan};
 pub use layout::Layout;
 pub use multivariant::Choice;

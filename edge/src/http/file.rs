@@ -107,6 +107,8 @@ fn range(line: &str, len: usize) -> Part {
         }
     };
     match range {
+        // Players ask for a range of every segment, and an empty gap must not be an error.
+        _ if len == 0 => Part::Whole,
         Some(range) if range.is_empty() => Part::None,
         Some(range) => Part::Some(range),
         None => Part::Whole,
@@ -173,6 +175,7 @@ mod tests {
         assert_eq!(of("bytes=5-99"), Part::Some(5..10));
         assert_eq!(of("bytes=10-"), Part::None);
         assert_eq!(of("bytes=-0"), Part::None);
+        assert_eq!(range("bytes=0-", 0), Part::Whole);
         for whole in
             ["bytes=", "bytes=-", "bytes=5-2", "bytes=0-1,3-4", "items=0-1", "bytes=a-b", "bytes=0x1-2", "bytes=1"]
         {

@@ -23,13 +23,15 @@ use actix_web::{
     },
     web,
 };
-use media::hls::{AudioRequest, CaptionRequest, Container, Layout, Variant};
+use media::hls::{AudioRequest, CaptionRequest, Container, GapListing, Layout, Variant};
 use proto::{StreamId, api::VideoMode, stream::Latency};
 use std::{str::FromStr, sync::Arc};
 
 /// Players that get MPEG-TS, by a part of their User-Agent. FFmpeg, the players that use it and VLC ignore every initialization section after the first.
 /// GStreamer's hlsdemux waits for the first timestamp of an MP4 to come due. Roku plays no audio from an MP4 that also has video.
 const TS_AGENTS: [&str; 6] = ["Lavf", "mpv", "Kodi/", "VLC/", "GStreamer", "Roku"];
+/// Players that get playlists without gaps.
+const GAPLESS_AGENTS: [&str; 2] = ["VLC/", "GStreamer"];
 
 /// Splits `{stream}.{file}`. A stream id has no dot.
 fn target(req: &HttpRequest) -> Option<(StreamId, &str)> {
@@ -79,6 +81,7 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         captions: captions.transpose()?,
         // A media element asks for a range of the playlist, which players that run in a page do not.
         is_chromium: agent.contains("Chrome/") && req.headers().contains_key(header::RANGE),
+        stops_at_gaps: GAPLESS_AGENTS.iter().any(|name| agent.contains(name)),
     })
 }
 
@@ -95,6 +98,7 @@ fn directives(query: &str, compressed: bool) -> Result<Directives, ApiError> {
     Ok(Directives {
         block_until,
         skip: matches!(request::value(query, "_HLS_skip").as_deref(), Some("YES" | "v2")),
+        gaps: number(query, "gaps")?.map_or(GapListing::Listed, |counted| GapListing::Omitted { counted }),
         compressed,
     })
 }

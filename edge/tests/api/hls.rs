@@ -225,6 +225,14 @@ async fn the_playlist_grows_while_the_encoder_is_silent() {
     let has_grown = |list: &List| list.parsed.segments.values().last().is_some_and(|segment| segment.is_gap);
     let list = world.reload_until(0, &world.viewer(0, "?format=ts").await, has_grown).await;
     assert_eq!(decode(world.concatenate(0, &list).await).0, 40);
+
+    for agent in ["VLC/3.0.21 LibVLC/3.0.21", "GStreamer souphttpsrc 1.22.0"] {
+        let request = world.http.get(world.at(0, "/live/cam.m3u8")).header("user-agent", agent);
+        let multivariant = List::of(request.send().await.unwrap()).await;
+        let gapless = List::of(world.get(0, &format!("/live/{}", multivariant.uris[0])).await).await;
+        assert!(!gapless.text.contains("#EXT-X-GAP"), "{}", gapless.text);
+        assert_eq!(gapless.uris.len(), list.uris.len());
+    }
 }
 
 #[actix_web::test]

@@ -59,10 +59,20 @@ const libraries = {
   async shaka(url) {
     window.shaka.polyfill.installAll();
     const player = new window.shaka.Player();
-    player.addEventListener("error", ({ detail }) => fail(JSON.stringify(detail)));
+    player.addEventListener("error", ({ detail }) => {
+      // The part that was hinted before a dropout never comes. Shaka reports that, and then retries by itself.
+      const isLostHint = query.get("dropout") === "true" && /\.p[0-9a-f]{8}-\d+\.m4s/.test(detail.data[0]);
+      if (isLostHint) log.push(JSON.stringify(detail));
+      else fail(JSON.stringify(detail));
+    });
     await player.attach(video);
     await player.load(url);
     player.selectTextTrack(player.getTextTracks()[0]);
+  },
+  async videojs(url) {
+    const player = window.videojs(video);
+    player.on("error", () => fail(player.error().message));
+    player.src({ src: url, type: "application/x-mpegURL" });
   },
   async native(url) {
     video.src = url;

@@ -1,10 +1,11 @@
 /**
  * Plays HLS in a third-party player, for `keystone-trials players`.
  *
- *     node hls-player.mjs PLAYER URL SECONDS FILE
+ *     node hls-player.mjs PLAYER URL SECONDS FILE [--dropout]
  *
  * SECONDS count from the first moving frame. FILE gets the decoded frames and audio, in the format of `Samples` in
  * tests/trials/src/matrix/browser.rs. After a failure, the last line of standard error is its reason.
+ * With --dropout, the first moving frame creates a file like FILE with the extension `started`, upon which the encoder is interrupted.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -25,9 +26,11 @@ const NOBODY = 65_534;
 const LIBRARIES = {
   hls: "../../../web/node_modules/hls.js/dist/hls.min.js",
   shaka: "node_modules/shaka-player/dist/shaka-player.compiled.js",
+  videojs: "node_modules/video.js/dist/video.min.js",
 };
 
-const [player, url, seconds, file] = process.argv.slice(2);
+const [player, url, seconds, file, flag] = process.argv.slice(2);
+const dropout = flag === "--dropout";
 const home = mkdtempSync(`${tmpdir()}/keystone-player-`);
 /** Keeps the players away from the user's profiles, display, loudspeakers and buses. */
 const env = {
@@ -98,7 +101,7 @@ async function recordAudio() {
 
 /**
  * Serves the page. As the browsers' proxy, it also refuses their requests to other hosts.
- * @param {"hls" | "shaka" | "native"} library
+ * @param {"hls" | "shaka" | "videojs" | "native"} library
  * @returns {Promise<URL>}
  */
 async function servePage(library) {
@@ -118,7 +121,7 @@ async function servePage(library) {
     response.end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  return new URL(`http://127.0.0.1:${server.address().port}/?${new URLSearchParams({ library, url })}`);
+  return new URL(`http://127.0.0.1:${server.address().port}/?${new URLSearchParams({ library, url, dropout: String(dropout) })}`);
 }
 
 /** @param {URL} page */
@@ -209,6 +212,7 @@ function vlc() {
 const players = {
   "hls-js": () => servePage("hls").then(chromium),
   shaka: () => servePage("shaka").then(chromium),
+  "video-js": () => servePage("videojs").then(chromium),
   chromium: () => servePage("native").then(chromium),
   firefox: () => servePage("hls").then(firefox),
   webkit: () => servePage("hls").then(webkit),
@@ -224,6 +228,7 @@ try {
   await recordAudio();
   await players[player]();
   await until("video", () => samples.frames.length > 1);
+  if (dropout) writeFileSync(file.replace(/json$/, "started"), "");
   await until("end", () => Date.now() > samples.frames[1][0] + seconds * 1000, Infinity);
 } catch (thrown) {
   error = thrown;

@@ -274,6 +274,7 @@ pub struct Players {
 pub enum HlsPlayer {
     HlsJs,
     Shaka,
+    VideoJs,
     Chromium,
     Firefox,
     Webkit,
@@ -290,6 +291,8 @@ pub enum HlsInput {
     ShortGop,
     /// x264's defaults: B-frames, and a keyframe every 250 frames.
     X264,
+    /// A keyframe every 2 s, from an encoder that drops out once for each player.
+    Dropout,
 }
 
 /// `keystone-trials hostile`.

@@ -2,9 +2,6 @@
 
 use std::fmt;
 
-/// The run and the number in the name of every gap.
-pub(super) const GAP: (u32, u64) = (0, 0);
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Kind {
     /// Numbered like the first segment that uses it.

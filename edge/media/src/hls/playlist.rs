@@ -1,9 +1,10 @@
 //! Writes a window's media playlists.
 
 use super::{
-    Container, Layout, Name, PART_TARGET, TARGET_DURATION, Variant, Window, date_time,
+    Container, HOLD_BACK, Layout, Name, PART_TARGET, TARGET_DURATION, Variant, Window, date_time,
+    gap::{GapFile, GapListing},
     layout::Unit,
-    name::{GAP, Kind},
+    name::Kind,
     webvtt,
     window::GAPS_MAX,
 };
@@ -28,6 +29,7 @@ pub struct PlaylistOptions<'a> {
     pub layout: Layout,
     /// Asks for a delta update, which only playlists with parts have.
     pub skip: bool,
+    pub gaps: GapListing,
     /// The URI of each media playlist, as the multivariant playlist has it.
     pub uri: &'a dyn Fn(Variant) -> String,
 }
@@ -46,7 +48,9 @@ impl Window {
             if is_captions && !options.layout.has_parts() { Container::Ts } else { options.layout.container };
         let (layout, extension) =
             (Layout { container, ..options.layout }, if is_captions { webvtt::EXTENSION } else { "" });
-        let options = &PlaylistOptions { suffix: &format!("{extension}{}", options.suffix), ..*options };
+        // Blocking reloads and rendition reports always count gaps.
+        let listing = if layout.has_parts() { GapListing::Listed } else { options.gaps };
+        let options = &PlaylistOptions { suffix: &format!("{extension}{}", options.suffix), gaps: listing, ..*options };
         let mut units = window.listed_units(layout.whole_gops);
         // A rendition can start at any segment of a broadcast.
         let may_start_late = variant.rendition.is_some() && !layout.whole_gops;
@@ -68,6 +72,9 @@ impl Window {
             }
         });
         units.pop_if(|unit| !unit.is_complete && (!layout.has_parts() || unit.parts(layout).is_empty()));
+        if listing != GapListing::Listed && !window.is_ended() {
+            hold_back_after_dropout(&mut units, window.gaps);
+        }
         let end = units.last().map_or(MediaTime::ZERO, Unit::end);
         let mut text =
             MediaPlaylist { window, options, layout, units, gaps, end, tracks: variant.tracks, parent: self }
@@ -83,6 +90,11 @@ impl Window {
             }));
         }
         Some(text)
+    }
+
+    /// How many gaps its playlists have had.
+    pub const fn gap_count(&self) -> u64 {
+        self.gaps
     }
 
     /// The other media playlists that a player of `variant` can switch to.
@@ -102,6 +114,15 @@ impl Window {
         let ((next, parts), complete) = self.position_in(layout)?;
         let (sequence, count) = if parts > 0 { (next, parts) } else { complete.unwrap_or((next.checked_sub(1)?, 0)) };
         Some((sequence, count.checked_sub(1)))
+    }
+}
+
+/// Leaves out what follows the last of `gaps` until it refills a player's buffer. VLC would play each segment as it appears, and stall after each.
+fn hold_back_after_dropout(units: &mut Vec<Unit<'_>>, gaps: u64) {
+    let before = units.partition_point(|unit| unit.first.header.gaps < gaps);
+    let resumed = units.iter().skip(before).fold(MediaTime::ZERO, |sum, unit| sum + unit.duration());
+    if before > 0 && resumed < HOLD_BACK {
+        units.truncate(before);
     }
 }
 
@@ -144,11 +165,15 @@ impl Display for MediaPlaylist<'_> {
             });
             let discontinuity = if unit.first.header.has_discontinuity_tag() { "#EXT-X-DISCONTINUITY\n" } else { "" };
             write!(f, "{discontinuity}{map}")?;
-            self.write_gaps(f, if index == 0 { self.gaps } else { 0 })?;
+            if index == 0 {
+                (0..self.gaps).try_for_each(|_| self.write_gap(f, GapFile::Padding))?;
+            }
             f.write_str(&ranges.take(unit.first.segment.unix_ms + unit.duration().millis().unsigned_abs()))?;
             self.write_segment(f, unit)?;
             let following = self.units.get(index + 1).map_or(self.window.gaps, |next| next.first.header.gaps);
-            self.write_gaps(f, following.saturating_sub(unit.first.header.gaps))?;
+            for gap in 0..self.counted(following).saturating_sub(self.counted(unit.first.header.gaps)).min(GAPS_MAX) {
+                self.write_gap(f, GapFile::in_dropout(self.layout.container, gap))?;
+            }
         }
         Ok(())
     }
@@ -176,18 +201,26 @@ impl MediaPlaylist<'_> {
         else {
             return Ok(());
         };
-        let sequence = header.gaps + if self.layout.whole_gops { header.gop } else { header.sequence };
+        let sequence = self.counted(header.gaps) + if self.layout.whole_gops { header.gop } else { header.sequence };
         writeln!(f, "#EXT-X-MEDIA-SEQUENCE:{}", sequence - if self.units.is_empty() { 0 } else { self.gaps })?;
         let removed = header.discontinuity_sequence - u64::from(header.has_discontinuity_tag());
         writeln!(f, "#EXT-X-DISCONTINUITY-SEQUENCE:{removed}")?;
         self.start_offset().map_or(Ok(()), |offset| writeln!(f, "#EXT-X-START:TIME-OFFSET={}", seconds(offset)))
     }
 
-    fn write_gaps(&self, f: &mut Formatter<'_>, count: u64) -> fmt::Result {
-        let (name, PlaylistOptions { prefix, suffix, .. }) =
-            (Name { kind: self.layout.segment_kind(), run: GAP.0, number: GAP.1 }, self.options);
-        (0..count.min(GAPS_MAX))
-            .try_for_each(|_| writeln!(f, "#EXT-X-GAP\n#EXTINF:{},\n{prefix}{name}{suffix}", seconds(TARGET_DURATION)))
+    /// How many gaps this playlist has counted where the stream has had `total`.
+    fn counted(&self, total: u64) -> u64 {
+        match self.options.gaps {
+            GapListing::Listed => total,
+            GapListing::Omitted { counted } => counted.into(),
+        }
+    }
+
+    fn write_gap(&self, f: &mut Formatter<'_>, file: GapFile) -> fmt::Result {
+        let file = if self.tracks.is_captions() { GapFile::Padding } else { file };
+        let name = file.name(self.layout.segment_kind());
+        let PlaylistOptions { prefix, suffix, .. } = self.options;
+        writeln!(f, "#EXT-X-GAP\n#EXTINF:{},\n{prefix}{name}{suffix}", seconds(TARGET_DURATION))
     }
 
     fn hold_back(&self) -> MediaTime {
@@ -206,7 +239,8 @@ impl MediaPlaylist<'_> {
         let index =
             self.units.iter().rposition(|unit| unit.first.segment.independent && unit.first.segment.start <= usual)?;
         let unit = self.units.get(index)?;
-        let gaps = self.gaps + unit.first.header.gaps.saturating_sub(self.units.first()?.first.header.gaps);
+        let unlisted = self.counted(self.units.first()?.first.header.gaps);
+        let gaps = self.gaps + self.counted(unit.first.header.gaps).saturating_sub(unlisted);
         let gaps = times(gaps.min(GAPS_MAX).cast_signed(), TARGET_DURATION);
         let within = (usual.min(unit.end() - PART_TARGET) - unit.first.segment.start).max(MediaTime::ZERO);
         Some(self.units.iter().take(index).fold(gaps + within, |sum, unit| sum + unit.duration()))

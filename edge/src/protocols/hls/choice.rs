@@ -22,6 +22,8 @@ pub(crate) struct Format {
     pub(crate) short_segments: bool,
     /// The request is from Chromium's built-in player.
     pub(crate) is_chromium: bool,
+    /// The player does not survive a segment without media.
+    pub(crate) stops_at_gaps: bool,
     pub(crate) video: Option<VideoMode>,
     pub(crate) audio: Option<AudioRequest>,
     pub(crate) captions: Option<CaptionRequest>,

@@ -5,7 +5,7 @@ use super::{
     gzip::{GzipTemplate, gzip},
 };
 use bytes::Bytes;
-use media::hls::{Container, Layout, PlaylistOptions, Variant, Window};
+use media::hls::{Container, GapListing, Layout, PlaylistOptions, Variant, Window};
 use parking_lot::{Mutex, RwLock};
 use proto::{StreamId, stream::Latency, viewer};
 use std::{
@@ -64,11 +64,11 @@ fn tagged(body: Bytes) -> Playlist {
     (body, tag)
 }
 
-/// The playlists of one state of a window, by variant, by layout and by whether they are delta updates.
+/// The playlists of one state of a window, by variant, by layout, by whether they are delta updates, and by their gaps.
 #[derive(Debug, Default)]
 pub(super) struct Playlists(RwLock<HashMap<Key, Option<Arc<Template>>>>);
 
-type Key = (Variant, usize, bool);
+type Key = (Variant, usize, bool, GapListing);
 
 #[derive(Debug)]
 pub(super) struct Template {
@@ -129,18 +129,25 @@ impl Playlists {
         stream: &StreamId,
         (variant, layout): (Variant, Layout),
         skip: bool,
+        gaps: GapListing,
     ) -> Option<Arc<Template>> {
         let render = || {
             let uri = &|other| uri(stream, (other, layout), None) + PLAYLIST_PLACEHOLDER;
-            let options =
-                PlaylistOptions { prefix: &format!("{stream}.{variant}"), suffix: PLACEHOLDER, layout, skip, uri };
+            let options = PlaylistOptions {
+                prefix: &format!("{stream}.{variant}"),
+                suffix: PLACEHOLDER,
+                layout,
+                skip,
+                gaps,
+                uri,
+            };
             let text = window.media_playlist(variant, &options)?;
             let anonymous = tagged(text.replace(PLACEHOLDER, "").replace(PLAYLIST_PLACEHOLDER, "").into());
             let ((anonymous_gzip, personal), names_playlists) =
                 (Default::default(), text.contains(PLAYLIST_PLACEHOLDER));
             Some(Arc::new(Template { text, names_playlists, anonymous, anonymous_gzip, personal }))
         };
-        let key = (variant, index(layout), skip);
+        let key = (variant, index(layout), skip, gaps);
         let known = self.0.read().get(&key).cloned();
         known.unwrap_or_else(|| {
             let mut all = self.0.write();

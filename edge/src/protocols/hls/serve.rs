@@ -18,7 +18,7 @@ use crate::{
     pipeline::stream::Held,
 };
 use bytes::Bytes;
-use media::hls::{Assembly, Container, Found, Layout, Name, Reload, Variant, Window, webvtt};
+use media::hls::{Assembly, Container, Found, GapListing, Layout, Name, Reload, Variant, Window, webvtt};
 use moka::{policy::EvictionPolicy, sync::Cache};
 use proto::{
     StreamId,
@@ -53,6 +53,7 @@ pub(crate) struct Directives {
     /// `_HLS_msn` and `_HLS_part`.
     pub(crate) block_until: Option<(u64, Option<u32>)>,
     pub(crate) skip: bool,
+    pub(crate) gaps: GapListing,
     /// The client accepts gzip.
     pub(crate) compressed: bool,
 }
@@ -94,7 +95,7 @@ impl Hls {
             self.admission.check_traffic(stream, None)?;
             if !self.admission.needs_sessions(stream) {
                 let channel = self.live_channel(stream).await?;
-                let format = Format { preferred: None, is_chromium: false, ..opening.format };
+                let format = Format { preferred: None, is_chromium: false, stops_at_gaps: false, ..opening.format };
                 return Ok((self.describe(&channel, right, format, None).await?, Freshness::Latest));
             }
         }
@@ -160,8 +161,10 @@ impl Hls {
     ) -> Result<String, ApiError> {
         let render = |_: &State, window: &Window| {
             Some(format.choose(window)?.map(|(layout, choice)| {
+                let omits_gaps = format.stops_at_gaps && !layout.has_parts();
+                let gaps = if omits_gaps { format!("&gaps={}", window.gap_count()) } else { String::new() };
                 window.multivariant_playlist(
-                    |variant| playlist::uri(&channel.stream, (variant, layout), value),
+                    |variant| playlist::uri(&channel.stream, (variant, layout), value) + &gaps,
                     layout,
                     choice,
                 )
@@ -201,7 +204,7 @@ impl Hls {
         let current = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
                 window.position().ok_or(ApiError::StreamNotLive)?;
-                let template = playlists.get(window, stream, (variant, layout), directives.skip);
+                let template = playlists.get(window, stream, (variant, layout), directives.skip, directives.gaps);
                 let missing = if variant.is_copy() && !window.is_ended() { NO_COPY } else { ApiError::SegmentNotFound };
                 Ok::<_, ApiError>((template.ok_or(missing)?, window.has_ladder()))
             })

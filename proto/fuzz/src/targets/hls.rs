@@ -65,7 +65,14 @@ fn serve(window: &Window) {
         [Container::Fmp4, Container::Ts].into_iter().flat_map(|one| Latency::ALL.map(|latency| (one, latency)))
     {
         for layout in [false, true].map(|whole_gops| Layout { container, latency, whole_gops }) {
-            let options = PlaylistOptions { prefix: "", suffix: "", layout, skip: true, uri: &|_| String::new() };
+            let options = PlaylistOptions {
+                prefix: "",
+                suffix: "",
+                layout,
+                skip: true,
+                gaps: Default::default(),
+                uri: &|_| String::new(),
+            };
             any((
                 window.media_playlist(Variant::ORIGINAL, &options),
                 window.multivariant_playlist(options.uri, layout, Choice::default()),

@@ -1,11 +1,12 @@
-//! `keystone-trials players`: third-party HLS players, with their default settings, play a stream live and recorded.
+//! `keystone-trials players`: third-party HLS players, with their default settings, play a stream live, through a dropout, and recorded.
 
 mod captions;
+mod dropout;
 
 use super::{
     browser::Samples,
     cell::in_real_time,
-    clip::Clip,
+    clip::{self, Clip},
     edge_address, ffmpeg,
     judge::{self, Expected, Fault, Frame, Playback, Verdict},
     lab::poll,
@@ -14,7 +15,7 @@ use super::{
 };
 use crate::{
     cli::{self, HlsInput, HlsPlayer},
-    expected::Results,
+    expected::{ExpectedFailure, Results},
     trial::{self, Interference, Place},
 };
 use anyhow::{Context as _, ensure};
@@ -22,7 +23,7 @@ use clap::ValueEnum;
 use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
 use proto::{api::CreateStream, stream::Visibility};
 use reqwest::Method;
-use std::{process::ExitCode, time::Duration};
+use std::{ops::Range, process::ExitCode, time::Duration};
 
 /// Players join a broadcast that has run for this long, which is less than two GOPs of x264.
 const HEAD_START: Duration = Duration::from_secs(14);
@@ -33,9 +34,14 @@ const JUDGED_SECONDS: u32 = 9;
 /// The most frames by which a browser's counter runs ahead of what it draws.
 const COUNTER_LEAD_MAX: u32 = 2;
 const STATE_TIMEOUT: Duration = Duration::from_secs(30);
+const X264_GOP_FRAMES: u32 = 250;
+/// video.js starts at the newest parts, and gives up if ten of them bring no keyframe.
+const KNOWN: [ExpectedFailure; 1] =
+    [ExpectedFailure { check: "x264-live-video-js", reason: "Playback cannot continue" }];
 
 /// Runs the command. The exit code is 1 if a player failed or is not installed.
-pub async fn command(args: cli::Players, config: Config) -> anyhow::Result<ExitCode> {
+pub async fn command(args: cli::Players, mut config: Config) -> anyhow::Result<ExitCode> {
+    config.passed_on.push(("RECONNECT_WINDOW_SECONDS".into(), dropout::RECONNECT_WINDOW_SECONDS.into()));
     trial::command("players", (args.data.clone(), None), config, async |place| {
         let options = Options { shape: Shape { controls: 1, edges: 2, nodes: 1 }, ..place.options() };
         let played = place.with_cluster(options, async |cluster| {
@@ -59,20 +65,36 @@ async fn broadcast(
 ) -> anyhow::Result<()> {
     let video = match input {
         HlsInput::X264 => "-c:v libx264",
-        HlsInput::ShortGop => "-c:v libx264 -preset veryfast -g 60 -sc_threshold 0",
+        HlsInput::ShortGop | HlsInput::Dropout => "-c:v libx264 -preset veryfast -g 60 -sc_threshold 0",
     };
-    let (owner, title) = (trial::account(cluster).await?, name(&input));
+    let owner = trial::account(cluster).await?;
+    let title = name(&input);
     let body = CreateStream { title, record: true, visibility: Visibility::Public, ..CreateStream::default() };
     let created = owner.create_stream(&body).await?;
-    let (id, ingest) = (&created.stream.id, edge_address(cluster, 0).rtmp);
+    let id = &created.stream.id;
+    let ingest = format!("rtmp://{}/live/{}", edge_address(cluster, 0).rtmp, created.stream_key);
     let programme = Programme::start(&place.root, video).await?;
-    let _encoder = programme.publish(&format!("rtmp://{ingest}/live/{}", created.stream_key))?;
+    let process = programme.publish(&ingest)?;
     poll(STATE_TIMEOUT, async || owner.stream(id).await.ok()?.live).await.context("the stream does not go live")?;
-    let (url, cues) =
-        (format!("{}/live/{id}.m3u8", cluster.origin()), format!("{}/rtc/v1/cues/{id}", cluster.origin()));
+    let url = format!("{}/live/{id}.m3u8", cluster.origin());
+    if input == HlsInput::Dropout {
+        tokio::time::sleep(HEAD_START).await;
+        dropout::play_all(place, players, &url, dropout::Encoder { programme, ingest, process }, results).await;
+        return Ok(());
+    }
+    let cues = format!("{}/rtc/v1/cues/{id}", cluster.origin());
     let live = async {
         tokio::time::sleep(HEAD_START).await;
-        play_all(place, players, &url, &format!("{}-live", body.title), results).await;
+        for &player in players {
+            let misses_keyframe = input == HlsInput::X264 && player == HlsPlayer::VideoJs;
+            if misses_keyframe {
+                await_x264_keyframe(&programme).await;
+            }
+            play_all(place, &[player], &url, &format!("{}-live", body.title), results).await;
+            if misses_keyframe {
+                play_all(place, &[player], &format!("{url}?latency=standard"), "x264-standard", results).await;
+            }
+        }
     };
     tokio::select! {
         () = live => {}
@@ -92,23 +114,34 @@ async fn broadcast(
     Ok(())
 }
 
+/// Waits for the start of a GOP of full length, so that a player which is started now joins far from the next keyframe.
+async fn await_x264_keyframe(programme: &Programme) {
+    let length = clip::SECONDS * Clip::CLEAN.frame_rate;
+    let position = programme.frames_sent() % length;
+    let next = position.next_multiple_of(X264_GOP_FRAMES);
+    let keyframe = if next + X264_GOP_FRAMES <= length { next } else { length };
+    tokio::time::sleep(Duration::from_secs((keyframe - position).into()) / Clip::CLEAN.frame_rate).await;
+}
+
 async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str, results: &mut Results) {
     for player in players {
         let label = format!("{source}-{}", name(player));
-        let interference = Interference::watch();
-        let verdict = play(place, *player, url, &label).await;
-        let verdict = verdict.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
-        let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
-        say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
-            Some(percent) if shows_captions(*player) => {
-                format!("{label}: {percent}% of the frames, and the right audio and captions")
-            }
-            Some(percent) => format!("{label}: {percent}% of the frames, and the right audio"),
-            None => format!("{label}: MISSED {}", faults.join(", ")),
-        });
-        let violations: Vec<_> = verdict.faults.iter().map(in_real_time).collect();
-        results.add(&label, &violations, &[], interference.finish());
+        let judged = if shows_captions(*player) { "audio and captions" } else { "audio" };
+        report(&label, judged, Box::pin(play(place, *player, url, &label)), results).await;
     }
+}
+
+/// Runs one case. `judged` names what it checks besides the frames.
+async fn report(label: &str, judged: &str, case: impl Future<Output = anyhow::Result<Verdict>>, results: &mut Results) {
+    let interference = Interference::watch();
+    let verdict = case.await.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
+    let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
+    say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
+        Some(percent) => format!("{label}: {percent}% of the frames, and the right {judged}"),
+        None => format!("{label}: MISSED {}", faults.join(", ")),
+    });
+    let violations: Vec<_> = verdict.faults.iter().map(in_real_time).collect();
+    results.add(label, &violations, &KNOWN, interference.finish());
 }
 
 async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyhow::Result<Verdict> {
@@ -119,14 +152,38 @@ async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyho
     );
     let seconds = SETTLE_SECONDS + JUDGED_SECONDS + if starts_early { JUDGED_SECONDS } else { 1 };
     let path = place.data.join(label);
+    let playback = capture(place, player, url, label, seconds, &[]).await?;
+    let frame_rate = Clip::CLEAN.frame_rate;
+    let start =
+        playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + SETTLE_SECONDS;
+    if shows_captions(player) {
+        let shown: captions::Shown = serde_json::from_slice(&std::fs::read(path.with_extension("json"))?)?;
+        let settled =
+            playback.frames.iter().find(|frame| frame.number >= Some(start * frame_rate)).ok_or(Fault::NoVideo)?;
+        shown.check(&playback.frames, settled.at_ms, JUDGED_SECONDS as usize - 1)?;
+    }
+    Ok(judge_window(player, &playback, start..start + JUDGED_SECONDS))
+}
+
+/// What a player presents in `seconds`. `flags` are for `hls-player.mjs`.
+async fn capture(
+    place: &Place,
+    player: HlsPlayer,
+    url: &str,
+    label: &str,
+    seconds: u32,
+    flags: &[&str],
+) -> anyhow::Result<Playback> {
+    let path = place.data.join(label);
     let mut playback = Playback::default();
     if player == HlsPlayer::Ffmpeg {
         playback = ffmpeg::decode(&format!("{url} -t {seconds}"), &place.data, label).await?;
     } else {
-        let (log, samples) = (path.with_extension("log"), path.with_extension("json"));
+        let log = path.with_extension("log");
+        let samples = path.with_extension("json");
         let script = place.root.join("tests/clients/node/hls-player.mjs");
         let mut command = ffmpeg::program("node", "");
-        command.arg(script).args([&name(&player), url, &seconds.to_string()]).arg(&samples);
+        command.arg(script).args([&name(&player), url, &seconds.to_string()]).arg(&samples).args(flags);
         // It ends by itself within its own timeout, and has children to stop first.
         let status = ffmpeg::spawn(command.kill_on_drop(false), &log)?.wait().await?;
         ensure!(status.success(), "{}", ffmpeg::last_message(&String::from_utf8_lossy(&std::fs::read(log)?)));
@@ -136,23 +193,14 @@ async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyho
     if player == HlsPlayer::Firefox {
         align_uninspected(&mut playback.frames);
     }
+    std::fs::write(path.with_extension("trace"), trace(&playback, Clip::CLEAN.layout))?;
+    Ok(playback)
+}
+
+fn judge_window(player: HlsPlayer, playback: &Playback, window: Range<u32>) -> Verdict {
     let Clip { frame_rate, layout, .. } = Clip::CLEAN;
-    std::fs::write(path.with_extension("trace"), trace(&playback, layout))?;
-    let start =
-        playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + SETTLE_SECONDS;
-    if shows_captions(player) {
-        let shown: captions::Shown = serde_json::from_slice(&std::fs::read(path.with_extension("json"))?)?;
-        let settled =
-            playback.frames.iter().find(|frame| frame.number >= Some(start * frame_rate)).ok_or(Fault::NoVideo)?;
-        shown.check(&playback.frames, settled.at_ms, JUDGED_SECONDS as usize - 1)?;
-    }
-    let expected = Expected {
-        window: start..start + JUDGED_SECONDS,
-        frame_rate: Some(frame_rate),
-        layout: Some(layout),
-        synchronized: player == HlsPlayer::Ffmpeg,
-    };
-    Ok(judge::judge(&playback, &expected))
+    let synchronized = player == HlsPlayer::Ffmpeg;
+    judge::judge(playback, &Expected { window, frame_rate: Some(frame_rate), layout: Some(layout), synchronized })
 }
 
 const fn shows_captions(player: HlsPlayer) -> bool {

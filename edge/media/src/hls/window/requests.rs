@@ -3,13 +3,7 @@
 use super::{Entry, Window, concat};
 use crate::{
     format::cmaf::{self, Selection},
-    hls::{
-        Container, Layout, Name,
-        event::Part,
-        layout::Unit,
-        name::{GAP, Kind},
-        webvtt,
-    },
+    hls::{Container, Layout, Name, event::Part, gap::GapFile, layout::Unit, name::Kind, webvtt},
 };
 use bytes::Bytes;
 use proto::stream::Latency;
@@ -18,10 +12,6 @@ use std::sync::Arc;
 /// The Advance Part Limit: three seconds of parts (6.2.5.2).
 const PARTS_AHEAD_MAX: u32 = 15;
 const SEGMENTS_AHEAD_MAX: u64 = 2;
-
-const FREE_BOX: &[u8] = b"\0\0\0\x08free";
-const NULL_PACKET_HEADER: [u8; 4] = [0x47, 0x1F, 0xFF, 0x10];
-const NULL_PAYLOAD_LEN: usize = 184;
 
 /// A media sequence number and a part index.
 type Position = (u64, u32);
@@ -70,6 +60,9 @@ impl Window {
     }
 
     pub fn find_tracks(&self, name: &Name, tracks: Selection) -> Found {
+        if let Some(content) = GapFile::content(name) {
+            return Found::Ready(if tracks.is_captions() { webvtt::file([]).into() } else { content });
+        }
         let Name { kind, run, number } = *name;
         let units = |whole_gops| self.units(whole_gops).into_iter().filter(move |unit| unit.first.header.run == run);
         let container = if matches!(kind, Kind::TsSegment | Kind::TsGop) { Container::Ts } else { Container::Fmp4 };
@@ -80,12 +73,6 @@ impl Window {
         };
         let mut of_run = self.entries().rev().filter(|entry| entry.header.run == run);
         let found = match kind {
-            _ if (run, number) == GAP && tracks.is_captions() => Some(Found::Ready(webvtt::file([]).into())),
-            // Chromium and FFmpeg load gaps, and Chromium fails on an error. These are padding, which parsers skip.
-            Kind::Segment | Kind::Gop if (run, number) == GAP => Some(Found::Ready(Bytes::from_static(FREE_BOX))),
-            Kind::TsSegment | Kind::TsGop if (run, number) == GAP => {
-                Some(Found::Ready([&NULL_PACKET_HEADER[..], &[0xFF; NULL_PAYLOAD_LEN]].concat().into()))
-            }
             Kind::Init => self
                 .entries()
                 .rfind(|entry| (entry.header.init_run, entry.header.init_number) == (run, number))

@@ -8,7 +8,7 @@ use super::{
 use media::{
     TrackKind,
     format::{cmaf, flv::Tag},
-    hls::{Choice, Container, Event, Layout, PlaylistOptions, Reload, Variant, Window},
+    hls::{Choice, Container, Event, GapListing, Layout, PlaylistOptions, Reload, Variant, Window},
 };
 use playlists::Playlist;
 use proto::{api::Rendition, stream::Latency};
@@ -87,8 +87,6 @@ fn playlists_grow_through_a_dropout_and_recordings_get_no_gap() {
             assert!(listed.segments.last_key_value().is_some_and(|(last, segment)| *last >= next && segment.is_gap));
             assert_eq!(packager.window.reload(layout, next, Some(0)), Reload::Ready);
         }
-        let gap = list(&packager.window, SHORT).segments.pop_last().unwrap().1.uri.unwrap();
-        assert_eq!([gap.replace(".m4s", ".ts"), gap].map(|uri| fetch(&packager.window, &uri).len()), [188, 8]);
         packager.resubscribe();
     }
     packager.push(arriving(both(5_000..25_000, 50), |at| at + 13_000));
@@ -96,6 +94,53 @@ fn playlists_grow_through_a_dropout_and_recordings_get_no_gap() {
     packager.assert_lossless();
     assert_eq!(packager.discontinuities(), 0);
     assert!(packager.recording.array_windows().all(|[a, b]| (a.sequence + 1, a.end()) == (b.sequence, b.start)));
+}
+
+#[test]
+fn gaps_are_padding_that_video_js_accepts_and_every_ninth_is_empty() {
+    let mut packager = Packager::new(both(0..4_000, 50));
+    (0..=18).for_each(|_| packager.idle());
+    let files = |container| -> Vec<Vec<u8>> {
+        let segments = list(&packager.window, Layout::short(container)).segments.into_values();
+        // An empty window has them too, so they depend on no media.
+        segments.filter(|one| one.is_gap).map(|gap| fetch(&Window::default(), &gap.uri.unwrap())).collect()
+    };
+    let free_box = |body: &[u8]| [&u32::try_from(body.len() + 8).unwrap().to_be_bytes()[..], b"free", body].concat();
+    let dropout = |file: Vec<u8>| [vec![file.clone(); 8], vec![Vec::new()], vec![file; 8], vec![Vec::new()]].concat();
+    let packet = [&[0x47_u8, 0x1F, 0xFF, 0x10][..], &[0xFF; 184]].concat();
+    let mp4 = files(Container::Fmp4);
+    let (leading, trailing) = mp4.split_at(mp4.len() - 18);
+    assert_eq!(leading[0], free_box(&[]));
+    assert_eq!(trailing, dropout(free_box(&packet.repeat(2))));
+    assert_eq!(files(Container::Ts), dropout(packet));
+}
+
+#[test]
+fn a_playlist_without_gaps_pauses_and_continues_with_a_full_buffer() {
+    let layout = Layout::short(Container::Ts);
+    let uris = |list: Playlist| Vec::from_iter(list.segments.into_iter().map(|(sequence, one)| (sequence, one.uri)));
+    let gapless = |window: &Window, counted| {
+        let options = PlaylistOptions { layout, gaps: GapListing::Omitted { counted }, ..OPTIONS };
+        uris(playlists::check(&playlist(window, &options)).unwrap())
+    };
+    let mut packager = Packager::new(both(0..6_000, 50));
+    packager.idle();
+    let before = uris(list(&packager.window, layout));
+    (0..5).for_each(|_| packager.idle());
+    assert_eq!(gapless(&packager.window, 0), before);
+
+    let resumed = arriving(both(6_000..25_000, 50), |at| at + 13_000);
+    let during = |span: std::ops::Range<i64>| resumed.iter().filter(|(at, _)| span.contains(at)).cloned().collect();
+    packager.push(during(0..24_000));
+    assert_eq!(gapless(&packager.window, 0), before);
+    packager.push(during(24_000..28_000));
+    let after = gapless(&packager.window, 0);
+    assert!(after.starts_with(&before) && after.len() == before.len() + 4, "{after:?}");
+
+    packager.push(during(28_000..40_000));
+    assert!(after.contains(&gapless(&packager.window, 0)[0]));
+    assert_eq!(packager.window.gap_count(), 5);
+    assert_eq!(gapless(&packager.window, 5), uris(list(&packager.window, layout)));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use media::{
     Frame, MediaTime, PerTrack, TrackId, TrackKind,
     format::{cmaf, flv::Demuxer},
-    hls::{Choice, Container, Event, Ladder, Layout, PlaylistOptions, Segment, Segmenter, Variant, Window},
+    hls::{Choice, Container, Event, GapListing, Ladder, Layout, PlaylistOptions, Segment, Segmenter, Variant, Window},
 };
 
 /// 2027-01-15T08:00:00Z.
@@ -18,6 +18,7 @@ pub(crate) const OPTIONS: PlaylistOptions<'_> = PlaylistOptions {
     suffix: "",
     layout: Layout::short(Container::Fmp4),
     skip: false,
+    gaps: GapListing::Listed,
     uri: &|_| String::new(),
 };
 
