@@ -23,7 +23,7 @@ use proto::{
     api::{Rendition, RenditionInfo},
     fleet::Placement,
 };
-use slot::Slot;
+use slot::{Need, Slot};
 use std::{
     io,
     sync::{
@@ -233,13 +233,20 @@ impl Renditions {
         let Derived { webrtc, h264, .. } = &*context.derived;
         let copies = if source.webrtc_safe { Vec::new() } else { source.webrtc_copies() };
         let copies: Vec<_> = copies.into_iter().map(|copy| vec![copy]).collect();
-        let has_reader = !webrtc.is_closed() || (source.needs_copy && !h264.is_closed());
-        let lookback =
-            self.hls_wants_copy.load(Relaxed).then_some(COPY_LOOKBACK).or(has_reader.then_some(MediaTime::ZERO));
-        let copied = copy.update(context, (source, &copies), lookback);
+        let need = if self.hls_wants_copy.load(Relaxed) {
+            Some(Need { lookback: COPY_LOOKBACK, every_frame: true })
+        } else if source.needs_copy && !h264.is_closed() {
+            Some(Need { lookback: MediaTime::ZERO, every_frame: true })
+        } else if !webrtc.is_closed() {
+            Some(Need { lookback: MediaTime::ZERO, every_frame: false })
+        } else {
+            None
+        };
+        let copied = copy.update(context, source, &copies, need);
         let wanted = if has_own_ladder { Vec::new() } else { context.policy.borrow().ladder.clone() };
         let rungs = Some(transcode::ladder(&source, &wanted)).filter(|rungs| !rungs.is_empty());
-        let state = ladder.update(context, (source, rungs.as_slice()), Some(LADDER_LOOKBACK));
+        let need = Need { lookback: LADDER_LOOKBACK, every_frame: false };
+        let state = ladder.update(context, source, rungs.as_slice(), Some(need));
         set(webrtc, copied.is_offered());
         set(h264, !matches!(copied, Conversion::Impossible(_)));
         let running: Vec<_> = ladder.outputs.iter().filter(|_| ladder.is_running()).map(|output| output.info).collect();

@@ -142,6 +142,29 @@ async fn a_faster_copy_is_made_when_the_best_exceeds_the_budget() {
 }
 
 #[actix_web::test]
+async fn the_first_viewer_of_a_copy_that_is_too_slow_loses_no_frame() {
+    let script = FfmpegScript::new(r#"case "$*" in *split=*) echo $$ >pid;; esac; exec ffmpeg "$@""#);
+    let (world, _nodes) = World::with_media(1, &[script.setting(), ("EDGE_TRANSCODE_CORES", "1")]).await;
+    let tags = clip(40, "-s 640x360 -aspect 16:9 -preset superfast");
+    let mut publisher = world.publish_rtmp().await;
+    let watch = async {
+        transcoding_until(&world, |found| !found.active).await;
+        let copy = world.viewer(0, "?format=ts").await.replace("cam.ts", "cam.h264.ts");
+        let first = world.reload_until(0, &copy, |list| list.seconds() > 1.9).await;
+        let pid = rustix::process::Pid::from_raw(script.read("pid").parse().unwrap()).unwrap();
+        rustix::process::kill_process(pid, rustix::process::Signal::STOP).unwrap();
+        let list = world.reload_until(0, &copy, |list| list.next_sequence() >= first.next_sequence() + 3).await;
+        assert!(list.uris.contains(first.uris.last().unwrap()), "{}\n{}", first.text, list.text);
+        assert_eq!(decode(world.concatenate(0, &list).await).0, list.uris.len() * 20);
+        assert_eq!(metric(&world, 0, "keystone_edge_transcode_failures_total{reason=\"too_slow\"}").await, "1");
+    };
+    tokio::select! {
+        () = watch => {}
+        () = send_at(1, &mut publisher, &tags) => panic!("the clip has ended"),
+    }
+}
+
+#[actix_web::test]
 async fn b_frames_are_converted_only_for_webrtc_viewers() {
     for (cores, webrtc) in [("1", true), ("off", false)] {
         let (world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", cores)]).await;

@@ -7,13 +7,14 @@ use crate::pipeline::{
 };
 use media::{
     Frame, MediaTime, Selection, TrackId,
-    transcode::{Input, Job, Output, Progress, VideoProfile},
+    transcode::{Backlog, Input, Job, Output, Progress, VideoProfile},
 };
 use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
+use tokio::sync::Mutex;
 
 /// A process that crashes after this long is replaced at once, and continues where it stopped.
 const STABLE_DURATION: Duration = Duration::from_secs(5);
@@ -34,22 +35,63 @@ pub(super) struct Encoding {
     pub(super) outputs: Vec<Output>,
     /// How much of the current GOP is encoded, besides its latest frame.
     pub(super) lookback: MediaTime,
+    /// A job that replaces another gets the lock once that has stopped.
+    pub(super) continuity: Arc<Mutex<Continuity>>,
 }
 
-/// What outlasts a process.
-struct State {
-    started: Instant,
+/// What a process needs to continue where the previous one stopped.
+#[derive(Debug)]
+pub(super) struct Continuity {
+    reader: Reader,
+    backlog: Backlog,
     /// The time of each output's newest frame.
     positions: Vec<Option<MediaTime>>,
+}
+
+impl Continuity {
+    pub(super) fn new(context: &Context, outputs: usize) -> Self {
+        let reader = context.derived.reader(Selection::MainVideo);
+        Self { reader, backlog: Backlog::default(), positions: vec![None; outputs] }
+    }
+
+    /// The time that all outputs have reached.
+    fn position(&self) -> Option<MediaTime> {
+        self.positions.iter().copied().min().flatten()
+    }
+
+    /// The input of a new process: the backlog, or else the newest GOP.
+    async fn first_video(&mut self) -> Vec<Frame> {
+        let frames = self.backlog.frames();
+        if !frames.is_empty() {
+            return frames;
+        }
+        self.reader.restart();
+        self.next_video().await
+    }
+
+    /// All video that the reader has, as soon as there is some. Cancel safe.
+    async fn next_video(&mut self) -> Vec<Frame> {
+        loop {
+            self.reader.ready().await;
+            let video = self.reader.frames();
+            if !video.is_empty() {
+                if let Some(position) = self.position() {
+                    self.backlog.release(position);
+                }
+                video.iter().for_each(|frame| self.backlog.push(frame));
+                return video;
+            }
+        }
+    }
 }
 
 impl Encoding {
     /// Returns only when it cannot go on.
     pub(super) async fn run(self) -> Problem {
-        let mut state = State { started: Instant::now(), positions: vec![None; self.outputs.len()] };
+        let mut continuity = self.continuity.lock().await;
         loop {
             let started = Instant::now();
-            if let Err(problem) = self.run_process(&mut state).await {
+            if let Err(problem) = self.run_process(&mut continuity).await {
                 self.context.transcoder.count_failure(&self.context.stream, problem);
                 if problem != Problem::Failed || started.elapsed() < STABLE_DURATION {
                     return problem;
@@ -59,11 +101,11 @@ impl Encoding {
     }
 
     /// `Ok` if the source's parameter sets have changed.
-    async fn run_process(&self, state: &mut State) -> Result<(), Problem> {
-        let mut reader = self.context.derived.reader(Selection::MainVideo);
-        let mut frames = next_video(&mut reader).await;
+    async fn run_process(&self, continuity: &mut Continuity) -> Result<(), Problem> {
+        let started = Instant::now();
+        let mut frames = continuity.first_video().await;
         let (first, newest) = frames.first().zip(frames.iter().map(|frame| frame.pts).max()).ok_or(Problem::Failed)?;
-        let resume = state.positions.iter().copied().min().flatten().map(|position| position + STEP);
+        let resume = continuity.position().map(|position| position + STEP);
         let (mut input, header) = Input::new(first, self.source.frame_rate);
         let start_ms = input.millis(resume.unwrap_or(newest - self.lookback)).try_into().unwrap_or(0);
         let job = Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms };
@@ -73,9 +115,10 @@ impl Encoding {
         loop {
             for frame in frames.drain(..) {
                 if !input.accepts(&frame) {
+                    continuity.backlog = Backlog::default();
                     return Ok(());
                 }
-                progress.input(state.started.elapsed(), frame.pts)?;
+                progress.input(started.elapsed(), frame.pts)?;
                 run.write(input.write(&frame))?;
             }
             tokio::select! {
@@ -83,17 +126,17 @@ impl Encoding {
                 item = run.output.recv() => {
                     let (index, tag) = item.unwrap_or(Err(Problem::Failed))?;
                     if let Some(frame) = input.read(index, tag) {
-                        progress.output(state.started.elapsed(), frame.pts);
-                        self.deliver(state, index.into(), frame);
+                        progress.output(started.elapsed(), frame.pts);
+                        self.deliver(continuity, index.into(), frame);
                     }
                 }
-                next = next_video(&mut reader) => frames = next,
+                next = continuity.next_video() => frames = next,
             }
         }
     }
 
-    fn deliver(&self, state: &mut State, index: usize, frame: Frame) {
-        let Some((output, position)) = self.outputs.get(index).zip(state.positions.get_mut(index)) else { return };
+    fn deliver(&self, continuity: &mut Continuity, index: usize, frame: Frame) {
+        let Some((output, position)) = self.outputs.get(index).zip(continuity.positions.get_mut(index)) else { return };
         // A new process starts with a keyframe, which must not be lost even if it repeats a frame.
         let next = position.map_or(frame.dts, |position| frame.dts.max(position + STEP));
         let name = output.info.name;
@@ -101,16 +144,5 @@ impl Encoding {
             (track.id, track.rendition, track.derived_from) =
                 (TrackId::derived(name), Some(name), Some(TrackId::VIDEO));
         }));
-    }
-}
-
-/// All video that the reader has, as soon as there is some. Cancel safe.
-async fn next_video(reader: &mut Reader) -> Vec<Frame> {
-    loop {
-        reader.ready().await;
-        let video = reader.frames();
-        if !video.is_empty() {
-            return video;
-        }
     }
 }

@@ -154,7 +154,9 @@ impl RenditionSegmenter {
         let header = (index == 0).then(|| self.header(window, &entry.header, video.first())).transpose()?;
         let (_, init, format) = self.init.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
         for (position, sample) in video.iter_mut().enumerate() {
-            if (sample.format.codec, sample.format.dimensions) != (format.codec, format.dimensions) {
+            // A copy that cannot keep up becomes smaller. It cannot have a discontinuity of its own, so only its parameter sets say so.
+            let has_valid_size = sample.format.dimensions == format.dimensions || self.name == Rendition::Source;
+            if sample.format.codec != format.codec || !has_valid_size {
                 return Err(cmaf::Error::Invalid("the format changed within a segment"));
             }
             if !sample.keyframe && index + position > 0 {

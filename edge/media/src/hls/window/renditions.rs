@@ -75,7 +75,17 @@ impl Window {
     pub(super) fn drop_lagging_renditions(&mut self) {
         let sequence = |window: &Self| window.position().map_or(0, |(sequence, _)| sequence);
         let own = sequence(self);
-        self.renditions.retain(|_, window| own <= sequence(window) + LAG_SEGMENTS_MAX);
+        let keeps_copy = self.can_copy_catch_up();
+        self.renditions.retain(|name, window| {
+            own <= sequence(window) + LAG_SEGMENTS_MAX || (*name == Rendition::Source && keeps_copy)
+        });
+    }
+
+    /// The copy's players have nothing to switch to. So it may lag while its packager has the segments that it still needs.
+    fn can_copy_catch_up(&self) -> bool {
+        let Some(copied) = self.rendition(Rendition::Source).and_then(Self::newest) else { return false };
+        let run = self.newest().map(|entry| entry.header.run);
+        self.entries().any(|entry| entry.header.sequence == copied.header.sequence && Some(entry.header.run) == run)
     }
 
     pub(super) fn rendition_snapshots(&self) -> impl Iterator<Item = Event> {

@@ -80,3 +80,26 @@ fn the_copy_is_listed_before_it_runs_starts_at_an_open_gop_and_is_withdrawn() {
     assert!(packager.window.variant(Variant::COPY).is_none());
     assert_eq!(listed(&packager, None), [original, copy]);
 }
+
+#[test]
+fn a_copy_that_falls_behind_and_continues_smaller_loses_no_frame() {
+    let main = Clip::video(&format!("{H264} -t 10"));
+    let large = Clip::video(&format!("{H264} -t 10 -bf 0"));
+    // It has a keyframe within the second segment, as a new process has.
+    let keyframes = "-force_key_frames expr:eq(n,40)+not(mod(n,32))";
+    let small = Clip::video(&format!("{H264} -t 10 -bf 0 -s 64x36 -preset ultrafast {keyframes}"));
+    let mut packager = Packager::new(Vec::new());
+    packager.ladder.plan.copy_offer = Some((96, 54));
+    packager.ladder.plan.is_copy_wanted = true;
+    packager.push_tracks(&[
+        (&main.frames, 0),
+        (&rendition(&large, &main, Rendition::Source)[..40], 200),
+        (&rendition(&small, &main, Rendition::Source)[40..], 8_000),
+    ]);
+    packager.end();
+    packager.resubscribe();
+    let expected = [&large.decoded()[..40], &small.decoded()[40..]].concat();
+    for container in [Container::Fmp4, Container::Ts] {
+        assert_eq!(decode(&packager.play(Variant::COPY, container)[0])[0], expected, "{container:?}");
+    }
+}
