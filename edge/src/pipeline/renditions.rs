@@ -99,6 +99,12 @@ pub(crate) struct Renditions {
     started: Notify,
 }
 
+#[derive(Default)]
+struct Slots {
+    copy: Slot,
+    ladder: Slot,
+}
+
 impl Child for Renditions {
     type Context = Arc<Upstream>;
     const LINGER: Duration = Duration::ZERO;
@@ -108,7 +114,8 @@ impl Child for Renditions {
     }
 
     async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
-        let (mut state, mut packager) = (stream.state(), self.packager.subscribe());
+        let mut state = stream.state();
+        let mut packager = self.packager.subscribe();
         let mut origin_after = async |current: Option<Origin>| loop {
             let packaged = *packager.borrow_and_update();
             let origin = state.borrow_and_update().ingest.or(packaged);
@@ -179,17 +186,23 @@ impl Renditions {
     /// Inspects the source's video, and keeps the jobs that it needs running. Never returns.
     async fn make(&self, upstream: &Arc<Upstream>, stream: &Stream, origin: Option<Origin>) {
         let Some(origin) = origin else { return std::future::pending().await };
-        let ((buffer, _demand), transcoder) = (node::source(upstream, stream, origin), upstream.transcoder.clone());
-        let (derived, policy) = (Arc::new(Derived::new(upstream.cluster.clone(), buffer)), transcoder.policy(stream));
+        let (buffer, _demand) = node::source(upstream, stream, origin);
+        let transcoder = upstream.transcoder.clone();
+        let derived = Arc::new(Derived::new(upstream.cluster.clone(), buffer));
+        let policy = transcoder.policy(stream);
         *self.derived.lock() = Arc::downgrade(&derived);
         self.started.notify_waiters();
-        let (mut reader, mut policy_changes) = (derived.reader(Selection::MainVideo), policy.subscribe());
+        let mut reader = derived.reader(Selection::MainVideo);
+        let mut policy_changes = policy.subscribe();
         // A twin replays enough to be inspected at once.
         reader.rewind();
-        let (context, mut slots) =
-            (Context { transcoder, derived, stream: stream.id().clone(), policy }, <[Slot; 2]>::default());
-        let (mut inspected, mut inspector, mut has_own_ladder) = (None, Box::<Inspector>::default(), false);
-        let (mut started, mut updated_at) = (Instant::now(), None::<Instant>);
+        let context = Context { transcoder, derived, stream: stream.id().clone(), policy };
+        let mut slots = Slots::default();
+        let mut inspected = None;
+        let mut inspector = Box::<Inspector>::default();
+        let mut has_own_ladder = false;
+        let mut started = Instant::now();
+        let mut updated_at = None::<Instant>;
         loop {
             let batch = async {
                 if started.elapsed() >= STARTUP_DURATION {
@@ -207,7 +220,8 @@ impl Renditions {
             };
             let Some((publisher, frames)) = reader.current_frames() else { continue };
             if inspected.replace(publisher) != Some(publisher) {
-                (*inspector, started) = (Inspector::default(), Instant::now());
+                *inspector = Inspector::default();
+                started = Instant::now();
             }
             for frame in &frames {
                 inspector.push(started.elapsed(), frame);
@@ -217,7 +231,7 @@ impl Renditions {
                 && let Some(source) = inspector.video_profile()
             {
                 updated_at = Some(Instant::now());
-                self.update(&context, &mut slots, (publisher, source), has_own_ladder);
+                self.update(&context, &mut slots, publisher, source, has_own_ladder);
             }
         }
     }
@@ -226,8 +240,9 @@ impl Renditions {
     fn update(
         &self,
         context: &Context,
-        [copy, ladder]: &mut [Slot; 2],
-        (publisher, source): (SessionId, VideoProfile),
+        Slots { copy, ladder }: &mut Slots,
+        publisher: SessionId,
+        source: VideoProfile,
         has_own_ladder: bool,
     ) {
         let Derived { webrtc, h264, .. } = &*context.derived;
@@ -255,7 +270,9 @@ impl Renditions {
             let renditions = ladder.is_running().then_some(top).into_iter().chain(running.iter().copied()).collect();
             session.probe.with(|inspector, _| {
                 let conversions = &mut inspector.conversions;
-                (conversions.webrtc, conversions.ladder, conversions.renditions) = (Some(copied), state, renditions);
+                conversions.webrtc = Some(copied);
+                conversions.ladder = state;
+                conversions.renditions = renditions;
             });
         }
         set(&self.status, LadderStatus { running, wanted, copy: copy.outputs.first().map(|output| output.info) });

@@ -27,17 +27,31 @@ const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 /// Spaces out attempts after failures. It starts over when a job has run for longer than the longest wait.
 #[derive(Debug, Default)]
-pub(crate) struct Backoff(Option<(TranscodingProblem, Instant, Duration)>);
+pub(crate) struct Backoff {
+    last: Option<Failure>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Failure {
+    problem: TranscodingProblem,
+    at: Instant,
+    wait: Duration,
+}
 
 impl Backoff {
     pub(crate) fn failed(&mut self, problem: TranscodingProblem) {
-        let recent = self.0.filter(|(_, at, wait)| at.elapsed() < *wait + RETRY_INTERVAL_MAX);
-        let wait = recent.map_or(RETRY_INTERVAL_MIN, |(.., wait)| (2 * wait).min(RETRY_INTERVAL_MAX));
-        self.0 = Some((problem, Instant::now(), wait));
+        let wait = match self.last {
+            Some(last) if last.at.elapsed() < last.wait + RETRY_INTERVAL_MAX => (2 * last.wait).min(RETRY_INTERVAL_MAX),
+            Some(_) | None => RETRY_INTERVAL_MIN,
+        };
+        self.last = Some(Failure { problem, at: Instant::now(), wait });
     }
 
     /// The last problem, until the next attempt is due.
     pub(crate) fn check(&self) -> Result<(), TranscodingProblem> {
-        self.0.filter(|(_, at, wait)| at.elapsed() < *wait).map_or(Ok(()), |(problem, ..)| Err(problem))
+        match self.last {
+            Some(last) if last.at.elapsed() < last.wait => Err(last.problem),
+            Some(_) | None => Ok(()),
+        }
     }
 }

@@ -61,7 +61,8 @@ impl CueIndex {
     }
 
     pub(super) fn read(mut input: Bytes) -> Option<Self> {
-        let (mut index, languages) = (Self::default(), input.split_to(input.iter().position(|byte| *byte == 0)? + 1));
+        let mut index = Self::default();
+        let languages = input.split_to(input.iter().position(|byte| *byte == 0)? + 1);
         str::from_utf8(&languages)
             .ok()?
             .split(',')

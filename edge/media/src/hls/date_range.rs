@@ -15,9 +15,16 @@ struct Tag {
     date: u64,
     /// It stays listed until this date has left the playlist.
     until: u64,
-    /// The cue ID and the event ID of a break that has not ended.
-    open: Option<(u64, Option<u32>)>,
+    open: Option<OpenBreak>,
     line: String,
+}
+
+/// A break that has not ended.
+#[derive(Debug, Clone, Copy)]
+struct OpenBreak {
+    id: u64,
+    event_id: Option<u32>,
+    start: u64,
 }
 
 /// The tags that a playlist has yet to write.
@@ -36,7 +43,10 @@ impl DateRanges {
     fn add(&mut self, date: u64, cue: &Cue) {
         let splice = Splice::parse(&cue.data).unwrap_or_default();
         let seconds = |name: &str, ms: u64| format!("{name}={}.{:03},", ms / 1_000, ms % 1_000);
-        let (mut range, mut until, mut duration) = ((cue.id, date), date, String::new());
+        let mut id = cue.id;
+        let mut start = date;
+        let mut until = date;
+        let mut duration = String::new();
         let name = match splice.signal {
             Signal::Out => {
                 let planned = splice.duration.map(|time| time.millis().unsigned_abs());
@@ -46,29 +56,31 @@ impl DateRanges {
             }
             Signal::In => {
                 if let Some(started) = self.end_break(date, splice.event_id) {
-                    (range, duration) = (started, seconds("DURATION", date.saturating_sub(started.1)));
+                    id = started.id;
+                    start = started.start;
+                    duration = seconds("DURATION", date.saturating_sub(started.start));
                 }
                 "IN"
             }
             Signal::Cancel | Signal::Other => "CMD",
         };
-        let (id, Some(start)) = (range.0, date_time(range.1)) else { return };
+        let Some(start) = date_time(start) else { return };
         let hex: String = cue.data.iter().map(|byte| format!("{byte:02X}")).collect();
         let line = format!("#EXT-X-DATERANGE:ID=\"{id}\",START-DATE=\"{start}\",{duration}SCTE35-{name}=0x{hex}\n");
         self.0.push_back(Tag {
             date,
             until,
-            open: (splice.signal == Signal::Out).then_some((id, splice.event_id)),
+            open: (splice.signal == Signal::Out).then_some(OpenBreak { id, event_id: splice.event_id, start: date }),
             line,
         });
     }
 
-    /// Returns the ID and start of the break. Many encoders give its end a new event ID, so the latest break is the default.
-    fn end_break(&mut self, date: u64, event: Option<u32>) -> Option<(u64, u64)> {
+    /// Returns the break that ends. Many encoders give its end a new event ID, so the latest break is the default.
+    fn end_break(&mut self, date: u64, event: Option<u32>) -> Option<OpenBreak> {
         let open = self.0.iter_mut().rev().take(SEARCHED_MAX).filter(|tag| tag.open.is_some());
-        let tag = open.min_by_key(|tag| tag.open.is_some_and(|(_, own)| own != event))?;
+        let tag = open.min_by_key(|tag| tag.open.is_some_and(|open| open.event_id != event))?;
         tag.until = date;
-        Some((tag.open.take()?.0, tag.date))
+        tag.open.take()
     }
 
     /// The tags to write before a segment that ends at `end`.

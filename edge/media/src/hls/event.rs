@@ -184,12 +184,16 @@ impl Event {
     }
 
     fn read_part(body: &mut Bytes) -> Result<Self, Error> {
-        let (last, mut header) = (flag(body)?, flag(body)?.then(|| Header::read(body)).transpose()?);
+        let last = flag(body)?;
+        let mut header = flag(body)?.then(|| Header::read(body)).transpose()?;
         let part = Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? };
         let date_jumps = flag(body)?;
         if let Some(header) = &mut header {
-            (header.date_jumps, header.received_ms) = (date_jumps, number(body)?);
-            (header.gop, header.gop_start, header.gaps) = (number(body)?, time(body)?, number(body)?);
+            header.date_jumps = date_jumps;
+            header.received_ms = number(body)?;
+            header.gop = number(body)?;
+            header.gop_start = time(body)?;
+            header.gaps = number(body)?;
             // An edge of 0.3 does not send it.
             header.init_run = body.try_get_u32().unwrap_or(header.run);
         }

@@ -30,12 +30,17 @@ struct Rung {
     seen_at: Option<MediaTime>,
 }
 
+#[derive(Debug, Clone, Copy)]
+struct MainVideo {
+    newest: MediaTime,
+    codec: Codec,
+}
+
 #[derive(Debug, Default)]
 pub struct Ladder {
     pub plan: Plan,
     rungs: BTreeMap<Rendition, Rung>,
-    /// The newest timestamp of the main video, and its codec.
-    main: Option<(MediaTime, Codec)>,
+    main: Option<MainVideo>,
     /// The number of renditions that the window expects.
     announced: u8,
 }
@@ -45,11 +50,11 @@ impl Ladder {
     pub fn push(&mut self, frame: &Frame, new_run: impl Fn() -> u32) {
         let Some(track) = frame.format() else { return };
         if frame.track == TrackId::VIDEO {
-            self.main = Some((frame.dts, track.codec));
+            self.main = Some(MainVideo { newest: frame.dts, codec: track.codec });
             return self.rungs.values_mut().for_each(|rung| rung.seen_at = rung.seen_at.or(Some(frame.dts)));
         }
         // A copy of H.264 is usually for WebRTC alone.
-        let needs_copy = self.plan.is_copy_wanted || self.main.is_some_and(|(_, codec)| codec != Codec::H264);
+        let needs_copy = self.plan.is_copy_wanted || self.main.is_some_and(|main| main.codec != Codec::H264);
         let Some(name) = track.rendition.filter(|name| *name != Rendition::Source || needs_copy) else { return };
         let is_derived = track.derived_from.is_some();
         let new =
@@ -59,15 +64,17 @@ impl Ladder {
         if rung.is_derived != is_derived || (is_derived && frame.dts < rung.dts) {
             *rung = new();
         }
-        (rung.dts, rung.seen_at) = (frame.dts, None);
+        rung.dts = frame.dts;
+        rung.seen_at = None;
         rung.segmenter.push(frame);
     }
 
     /// Tells the window which renditions there are.
     pub fn announce(&mut self, window: &Window, events: &mut Vec<Event>) {
-        let (plan, main) = (&self.plan, self.main);
+        let plan = &self.plan;
+        let main = self.main;
         let ended = self.rungs.extract_if(.., |name, rung| {
-            let idle = main.zip(rung.seen_at).map_or(MediaTime::ZERO, |((newest, _), seen_at)| newest - seen_at);
+            let idle = main.zip(rung.seen_at).map_or(MediaTime::ZERO, |(main, seen_at)| main.newest - seen_at);
             match (*name == Rendition::Source, rung.is_derived) {
                 (true, _) => idle > COPY_TIMEOUT && !(plan.is_copy_wanted && plan.copy_offer.is_some()),
                 (false, true) => !plan.wanted.contains(name),

@@ -128,7 +128,8 @@ impl Window {
 
     /// The segments of a playlist, including the open one.
     pub(super) fn listed_units(&self, whole_gops: bool) -> Vec<Unit<'_>> {
-        let (mut units, first_epoch) = (self.units(whole_gops), self.first_epoch());
+        let mut units = self.units(whole_gops);
+        let first_epoch = self.first_epoch();
         if whole_gops {
             units.retain(|unit| unit.first.header.first_epoch == first_epoch);
             let end = units.iter().rfind(|unit| unit.is_complete).map_or(MediaTime::ZERO, Unit::end);

@@ -32,7 +32,8 @@ pub struct Choice {
 impl Window {
     /// `uri` gives the URI of each media playlist.
     pub fn multivariant_playlist(&self, uri: impl Fn(Variant) -> String, layout: Layout, choice: Choice) -> String {
-        let (mut text, has_captions) = (String::from("#EXTM3U\n"), self.recent_video().is_some_and(|(_, found)| found));
+        let mut text = String::from("#EXTM3U\n");
+        let has_captions = self.recent_video().is_some_and(|video| video.has_captions);
         let is_independent = |(_, window): (_, &Self)| {
             window.listed_units(layout.whole_gops).iter().all(|unit| unit.first.segment.independent)
         };
@@ -62,7 +63,8 @@ impl Window {
 
     /// The [`Variant::rendition`] of each variant in the multivariant playlist. There may be none for H.264 or MPEG-TS.
     pub fn offered(&self, layout: Layout, video: Option<VideoMode>) -> Vec<Option<Rendition>> {
-        let (wants_h264, is_ts) = (video == Some(VideoMode::H264), layout.container == Container::Ts);
+        let wants_h264 = video == Some(VideoMode::H264);
+        let is_ts = layout.container == Container::Ts;
         let needs_copy = self.init().is_some_and(Init::needs_copy) || (wants_h264 && !is_ts && self.lacks_idr());
         let has_copy = needs_copy && video != Some(VideoMode::Original) && self.copy_offer().is_some();
         let is_unfit = |init: &Init| (wants_h264 && init.needs_copy()) || (is_ts && !init.fits_mpegts());
@@ -74,7 +76,7 @@ impl Window {
         offered
     }
 
-    fn recent_video(&self) -> Option<(f64, bool)> {
+    fn recent_video(&self) -> Option<VideoFacts> {
         inspect_video(self.listed().rev().take(2).map(|entry| &entry.segment).max_by_key(|segment| segment.duration)?)
     }
 
@@ -98,15 +100,19 @@ impl Window {
         presentation.size = self.copy_offer().filter(|_| variant.is_copy()).or(presentation.size);
         let mut attributes =
             format!("BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{}", presentation.attributes(variant));
-        if let Some((frame_rate, _)) = self.recent_video() {
+        if let Some(VideoFacts { frame_rate, .. }) = self.recent_video() {
             attributes += &format!(",FRAME-RATE={frame_rate:.3}");
         }
         attributes
     }
 }
 
-/// The frame rate, and whether there are captions.
-fn inspect_video(segment: &Segment) -> Option<(f64, bool)> {
+struct VideoFacts {
+    frame_rate: f64,
+    has_captions: bool,
+}
+
+fn inspect_video(segment: &Segment) -> Option<VideoFacts> {
     let track = segment.init.tracks.video.as_ref()?;
     let syntax = if track.format.codec == Codec::H264 { Syntax::H264 } else { Syntax::H265 };
     let mut samples = cmaf::samples(&segment.init, &segment.data).ok()?;
@@ -115,5 +121,6 @@ fn inspect_video(segment: &Segment) -> Option<(f64, bool)> {
     let frames = samples.iter().filter_map(|sample| segment.data.get(sample.range.clone()));
     let has_captions = matches!(track.format.codec, Codec::H264 | Codec::Hevc)
         && frames.flat_map(|frame| length_prefixed(frame, 4)).any(|unit| syntax.has_captions(unit));
-    (ticks > 0.0).then(|| (samples.len() as f64 * f64::from(track.timescale) / ticks, has_captions))
+    (ticks > 0.0)
+        .then(|| VideoFacts { frame_rate: samples.len() as f64 * f64::from(track.timescale) / ticks, has_captions })
 }

@@ -12,12 +12,14 @@ use std::ops::Range;
 pub fn pad(
     (init, data): (&Init, &Bytes),
     span: Range<MediaTime>,
-    later: (&Init, &Bytes),
+    (later_init, later_data): (&Init, &Bytes),
     tracks: Selection,
 ) -> Result<(Init, Bytes), Error> {
-    let (own, others) = (tracks.formats(init), tracks.formats(later.0));
+    let own = tracks.formats(init);
+    let others = tracks.formats(later_init);
     let formats = PerTrack::from_fn(|kind| own[kind].or(others[kind]));
-    let (mut samples, templates) = (tracks.received(init, data)?, tracks.received(later.0, later.1)?);
+    let mut samples = tracks.received(init, data)?;
+    let templates = tracks.received(later_init, later_data)?;
     samples.audio.retain(|sample| formats.audio.is_some_and(|format| format.entry == sample.format.entry));
     if own.audio.is_none() {
         let end = samples.audio.first().map_or(span.end, |deferred| deferred.dts);

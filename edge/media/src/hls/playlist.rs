@@ -43,11 +43,12 @@ impl fmt::Debug for PlaylistOptions<'_> {
 impl Window {
     /// `None` if there is no such rendition.
     pub fn media_playlist(&self, variant: Variant, options: &PlaylistOptions<'_>) -> Option<String> {
-        let (window, is_captions) = (self.variant(variant)?, variant.tracks.is_captions());
+        let window = self.variant(variant)?;
+        let is_captions = variant.tracks.is_captions();
         let container =
             if is_captions && !options.layout.has_parts() { Container::Ts } else { options.layout.container };
-        let (layout, extension) =
-            (Layout { container, ..options.layout }, if is_captions { webvtt::EXTENSION } else { "" });
+        let layout = Layout { container, ..options.layout };
+        let extension = if is_captions { webvtt::EXTENSION } else { "" };
         // Blocking reloads and rendition reports always count gaps.
         let listing = if layout.has_parts() { GapListing::Listed } else { options.gaps };
         let options = &PlaylistOptions { suffix: &format!("{extension}{}", options.suffix), gaps: listing, ..*options };
@@ -62,7 +63,7 @@ impl Window {
                 && !window.is_ended()
         });
         let missing = SEGMENTS_MIN.saturating_sub(units.iter().filter(|unit| unit.is_complete).count());
-        let gaps = first.map_or(0, |first| first.sequence().min(missing as u64));
+        let leading_gaps = first.map_or(0, |first| first.sequence().min(missing as u64));
         let next_part = units.last().map(|unit| {
             let listed = unit.parts(layout).last().and_then(|run| Some(run.last()?.number + 1));
             Name {
@@ -77,7 +78,7 @@ impl Window {
         }
         let end = units.last().map_or(MediaTime::ZERO, Unit::end);
         let mut text =
-            MediaPlaylist { window, options, layout, units, gaps, end, tracks: variant.tracks, parent: self }
+            MediaPlaylist { window, options, layout, units, leading_gaps, end, tracks: variant.tracks, parent: self }
                 .to_string();
         if window.is_ended() {
             text += "#EXT-X-ENDLIST\n";
@@ -135,7 +136,7 @@ struct MediaPlaylist<'a> {
     layout: Layout,
     units: Vec<Unit<'a>>,
     /// How many gaps precede them.
-    gaps: u64,
+    leading_gaps: u64,
     end: MediaTime,
 }
 
@@ -148,7 +149,8 @@ impl Display for MediaPlaylist<'_> {
                 && !unit.first.header.has_discontinuity_tag()
                 && unit.first.header.gaps == self.window.gaps
         };
-        let is_delta = self.options.skip && self.layout.has_parts() && !self.window.is_ended() && self.gaps == 0;
+        let is_delta =
+            self.options.skip && self.layout.has_parts() && !self.window.is_ended() && self.leading_gaps == 0;
         let skipped = if is_delta { self.units.iter().take_while(is_old).count() } else { 0 };
         self.write_head(f, boundary)?;
         if skipped > 0 {
@@ -166,7 +168,7 @@ impl Display for MediaPlaylist<'_> {
             let discontinuity = if unit.first.header.has_discontinuity_tag() { "#EXT-X-DISCONTINUITY\n" } else { "" };
             write!(f, "{discontinuity}{map}")?;
             if index == 0 {
-                (0..self.gaps).try_for_each(|_| self.write_gap(f, GapFile::Padding))?;
+                (0..self.leading_gaps).try_for_each(|_| self.write_gap(f, GapFile::Padding))?;
             }
             f.write_str(&ranges.take(unit.first.segment.unix_ms + unit.duration().millis().unsigned_abs()))?;
             self.write_segment(f, unit)?;
@@ -202,7 +204,7 @@ impl MediaPlaylist<'_> {
             return Ok(());
         };
         let sequence = self.counted(header.gaps) + if self.layout.whole_gops { header.gop } else { header.sequence };
-        writeln!(f, "#EXT-X-MEDIA-SEQUENCE:{}", sequence - if self.units.is_empty() { 0 } else { self.gaps })?;
+        writeln!(f, "#EXT-X-MEDIA-SEQUENCE:{}", sequence - if self.units.is_empty() { 0 } else { self.leading_gaps })?;
         let removed = header.discontinuity_sequence - u64::from(header.has_discontinuity_tag());
         writeln!(f, "#EXT-X-DISCONTINUITY-SEQUENCE:{removed}")?;
         self.start_offset().map_or(Ok(()), |offset| writeln!(f, "#EXT-X-START:TIME-OFFSET={}", seconds(offset)))
@@ -240,7 +242,7 @@ impl MediaPlaylist<'_> {
             self.units.iter().rposition(|unit| unit.first.segment.independent && unit.first.segment.start <= usual)?;
         let unit = self.units.get(index)?;
         let unlisted = self.counted(self.units.first()?.first.header.gaps);
-        let gaps = self.gaps + self.counted(unit.first.header.gaps).saturating_sub(unlisted);
+        let gaps = self.leading_gaps + self.counted(unit.first.header.gaps).saturating_sub(unlisted);
         let gaps = times(gaps.min(GAPS_MAX).cast_signed(), TARGET_DURATION);
         let within = (usual.min(unit.end() - PART_TARGET) - unit.first.segment.start).max(MediaTime::ZERO);
         Some(self.units.iter().take(index).fold(gaps + within, |sum, unit| sum + unit.duration()))

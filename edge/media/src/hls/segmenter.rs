@@ -30,7 +30,7 @@ use crate::{
 use bytes::Bytes;
 use clock::WallClock;
 use output::Output;
-use shifts::Shifts;
+use shifts::{Shifts, Timing};
 use std::collections::{BTreeMap, VecDeque};
 use tracks::{FRAME_DURATION_MAX, Tracks};
 
@@ -48,12 +48,12 @@ const FURTHER_TAIL_MAX: MediaTime = ms(1_000);
 #[derive(Debug)]
 pub struct Segmenter {
     /// By index.
-    audio: BTreeMap<u8, audio::Reader>,
+    audio: BTreeMap<u8, audio::AudioSampler>,
     /// Samples of further audio tracks that wait for the main ones.
     further: VecDeque<(u8, Sample)>,
     /// The samples of one audio frame. It is empty between calls.
     audio_samples: Vec<Sample>,
-    video: video::Reader,
+    video: video::VideoSampler,
     /// At least the size of the video that is held. Written samples count until the limit seems to be reached.
     video_bytes: usize,
     /// The first samples, until it is known which tracks the stream has.
@@ -79,7 +79,7 @@ impl Segmenter {
             audio: BTreeMap::new(),
             further: VecDeque::new(),
             audio_samples: Vec::new(),
-            video: video::Reader::default(),
+            video: video::VideoSampler::default(),
             video_bytes: 0,
             probe: Some(Vec::new()),
             expected: PerTrack::from_fn(|kind| continued.is_none_or(|entry| entry.header.init.tracks[kind].is_some())),
@@ -119,12 +119,12 @@ impl Segmenter {
             TrackKind::Video => match self.video.read(frame) {
                 Some(video::Read::Frame(sample)) => {
                     self.video_bytes += sample.size();
-                    let times = (sample.dts, sample.pts(), sample.keyframe);
+                    let timing = Timing { dts: sample.dts, pts: sample.pts(), is_keyframe: sample.keyframe };
                     match self.adopt(frame.track, sample) {
                         Some(sample) => self.add(unix_ms, sample, events),
                         None => self.tracks.cues.skip(),
                     }
-                    self.shifts.note(times, self.tracks.offset);
+                    self.shifts.note(timing, self.tracks.offset);
                 }
                 Some(video::Read::Slices(data)) => self.extend_frame(&data),
                 None => {}
@@ -199,14 +199,16 @@ impl Segmenter {
     }
 
     fn add(&mut self, unix_ms: u64, sample: Sample, events: &mut Vec<Event>) {
-        let (kind, dts) = (sample.format.kind(), sample.dts);
+        let kind = sample.format.kind();
+        let dts = sample.dts;
         let step = self.newest().map_or(MediaTime::ZERO, |newest| dts - newest);
         let rewound = self.positions[kind].is_some_and(|previous| previous - dts > REWIND_MAX);
         if rewound || step > FRAME_DURATION_MAX || step.abs() > TRACK_TIMEOUT {
             // Players have waited out a gap in all tracks, so it is closed. The program date-time still shows it.
             self.flush(events);
             self.tracks.rebase(dts, self.output.position());
-            (self.positions, self.clock) = Default::default();
+            self.positions = PerTrack::default();
+            self.clock = WallClock::default();
         }
         self.positions[kind] = Some(dts);
         self.clock.observe(unix_ms, self.newest().unwrap_or(dts));
@@ -232,7 +234,9 @@ impl Segmenter {
     fn awaits_track(&self, frame: &Frame) -> bool {
         let Some(probe) = &self.probe else { return false };
         let Some((first, newest)) = probe.first().zip(self.newest()) else { return true };
-        let (other, waited, catalog) = (first.format.kind().other(), newest - first.dts, &frame.payload.catalog);
+        let other = first.format.kind().other();
+        let waited = newest - first.dts;
+        let catalog = &frame.payload.catalog;
         let has_started = |track: &TrackId| match track.kind {
             TrackKind::Audio => self.audio.contains_key(&track.index),
             TrackKind::Video | TrackKind::Data => self.positions.video.is_some(),

@@ -28,7 +28,8 @@ pub fn captions<'a>(cues: impl Iterator<Item = (u64, &'a Cue)>, language: Captio
 /// What a span shows of the captions.
 pub fn clip(captions: &[Caption], span: Range<u64>) -> impl Iterator<Item = Caption> {
     captions.iter().filter_map(move |caption| {
-        let (start_ms, end_ms) = (caption.start_ms.max(span.start), caption.end_ms.min(span.end));
+        let start_ms = caption.start_ms.max(span.start);
+        let end_ms = caption.end_ms.min(span.end);
         (start_ms < end_ms).then(|| Caption { start_ms, end_ms, text: caption.text.clone() })
     })
 }

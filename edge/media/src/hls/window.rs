@@ -1,16 +1,18 @@
 //! The most recent segments of a stream.
 
 mod cues;
+mod entry;
 mod keyframe;
 mod renditions;
 mod requests;
 mod restricted;
 
+pub(super) use entry::Entry;
 pub use requests::{Assembly, Found, Reload};
 
 use super::{
-    Container, Error, Event, HOLD_BACK, Layout, PART_DURATION_MIN, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX,
-    Segment, TARGET_DURATION,
+    Container, Error, Event, HOLD_BACK, Layout, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX, Segment,
+    TARGET_DURATION,
     cue_index::CueIndex,
     event::{Header, Part},
 };
@@ -36,62 +38,6 @@ const SEGMENTS_MAX: usize = 256;
 /// Consecutive gaps: more than the longest reconnect window.
 pub(super) const GAPS_MAX: u64 = 160;
 const SEGMENT_PARTS_MAX: usize = 16;
-
-/// A segment with at least one part. Once it is complete, the parts are slices of its data. Until then, its data is empty.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Entry {
-    pub(super) header: Header,
-    pub(super) segment: Segment,
-    pub(super) parts: Vec<Part>,
-}
-
-impl Entry {
-    fn new(header: Header, independent: bool) -> Self {
-        let Header { init_run: run, sequence, epoch, start, unix_ms, .. } = header;
-        let (init, discontinuity) = (header.init.clone(), header.is_discontinuity());
-        let (duration, data) = Default::default();
-        let segment =
-            Segment { run, sequence, epoch, init, discontinuity, independent, start, duration, unix_ms, data };
-        Self { header, segment, parts: Vec::new() }
-    }
-
-    pub(super) fn size(&self) -> usize {
-        self.parts.iter().map(|part| part.data.len()).sum()
-    }
-
-    pub(super) fn next_part(&self) -> u64 {
-        self.parts.last().map_or(0, |part| part.number + 1)
-    }
-
-    pub(super) fn samples(&self) -> impl Iterator<Item = cmaf::SampleInfo> {
-        self.chunks().flat_map(|data| cmaf::samples(&self.header.init, data).unwrap_or_default())
-    }
-
-    fn chunks(&self) -> impl Iterator<Item = &[u8]> {
-        self.parts.iter().map(|part| &*part.data)
-    }
-
-    pub(super) fn first_part(&self) -> u64 {
-        self.parts.first().map_or(0, |part| part.number)
-    }
-
-    /// Whether it is the first segment of a run of the playlist's first publisher.
-    pub(super) const fn starts_broadcast(&self) -> bool {
-        self.header.init_number == self.header.sequence && self.header.epoch == self.header.first_epoch
-    }
-
-    pub(super) fn starts_gop(&self) -> bool {
-        self.header.gop_start == self.header.start
-    }
-
-    pub(super) fn ends_with_short_part(&self) -> bool {
-        self.parts.last().is_some_and(|part| part.duration < PART_DURATION_MIN)
-    }
-
-    fn starts_with_keyframe(&self) -> bool {
-        self.segment.independent && self.header.init.tracks.video.is_some()
-    }
-}
 
 fn concat<'a>(chunks: impl Iterator<Item = &'a [u8]>) -> Bytes {
     chunks.collect::<Vec<_>>().concat().into()
@@ -164,8 +110,9 @@ impl Window {
                 if !self.entries().any(|entry| entry.header.sequence == listed_from) {
                     return Err(Error::OutOfOrder);
                 }
-                (self.listed_from, self.expired_keyframe, self.expired_keyframe_ms) =
-                    (listed_from, keyframe, keyframe_ms);
+                self.listed_from = listed_from;
+                self.expired_keyframe = keyframe;
+                self.expired_keyframe_ms = keyframe_ms;
             }
         }
         Ok(())
@@ -193,14 +140,16 @@ impl Window {
     fn start_segment(&mut self, mut header: Header, independent: bool) {
         // The previous packager may still finish a longer version of the open segment. In a recording, the higher epoch wins.
         if let Some(open) = self.open.as_mut().filter(|open| header.resumes(&open.header)) {
-            (open.header.epoch, open.segment.epoch) = (header.epoch, header.epoch);
+            open.header.epoch = header.epoch;
+            open.segment.epoch = header.epoch;
         }
         self.complete_segment();
         if let Some(previous) = self.newest().filter(|previous| previous.header.init.data == header.init.data) {
             header.init = previous.header.init.clone();
         }
         if std::mem::take(&mut self.ended) || self.complete.is_empty() {
-            (self.listed_from, self.index) = (header.sequence, CueIndex::default());
+            self.listed_from = header.sequence;
+            self.index = CueIndex::default();
         }
         if independent {
             self.expired_keyframe = Bytes::new();
@@ -213,7 +162,8 @@ impl Window {
     fn complete_segment(&mut self) {
         let Some(mut entry) = self.open.take() else { return };
         entry.segment.data = concat(entry.chunks());
-        let (mut rest, end) = (entry.segment.data.clone(), entry.segment.end());
+        let mut rest = entry.segment.data.clone();
+        let end = entry.segment.end();
         entry.parts.iter_mut().for_each(|part| part.data = rest.split_to(part.data.len()));
         entry.parts.shrink_to_fit();
         self.complete.push_back(entry);
@@ -250,8 +200,8 @@ impl Window {
             }
         }
         if oldest.starts_with_keyframe() && !self.entries().any(|entry| entry.segment.independent) {
-            (self.expired_keyframe, self.expired_keyframe_ms) =
-                (oldest.first_part_as_file(), oldest.header.received_ms);
+            self.expired_keyframe = oldest.first_part_as_file();
+            self.expired_keyframe_ms = oldest.header.received_ms;
         }
     }
 
@@ -281,7 +231,8 @@ impl Window {
 
     /// The events that turn an empty window into this one.
     pub fn snapshot(&self) -> Vec<Event> {
-        let (mut events, mut previous) = (Vec::new(), None);
+        let mut events = Vec::new();
+        let mut previous = None;
         for entry in self.entries() {
             if previous.replace(&entry.header).is_some_and(|previous| entry.header.resumes(previous)) {
                 events.push(Event::Complete);
@@ -296,7 +247,8 @@ impl Window {
         if !events.is_empty() {
             events.extend((self.trailing_gaps() > 0).then_some(Event::Gaps { total: self.gaps }));
             events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
-            let (keyframe, keyframe_ms) = (self.expired_keyframe.clone(), self.expired_keyframe_ms);
+            let keyframe = self.expired_keyframe.clone();
+            let keyframe_ms = self.expired_keyframe_ms;
             events.push(Event::Restore { listed_from: self.listed_from, keyframe, keyframe_ms });
             events.push(Event::Cues(self.index.clone()));
         }

@@ -21,7 +21,8 @@ pub fn make_room(
 ) -> Option<Vec<usize>> {
     let room = u64::from(budget.checked_sub(new.millicores)?);
     let mut used: u64 = running.iter().map(|job| u64::from(job.millicores)).sum();
-    let (mut kept, mut stopped): (Vec<_>, Vec<_>) = (running.iter().enumerate().collect(), Vec::new());
+    let mut kept: Vec<_> = running.iter().enumerate().collect();
+    let mut stopped = Vec::new();
     while used > room {
         let (position, job) = kept.remove(next_to_stop(&kept, elsewhere, new)?);
         used -= u64::from(job.millicores);
@@ -118,39 +119,41 @@ mod tests {
 
     #[test]
     fn an_account_has_one_first_stream_in_the_cluster() {
-        let ([first, second], new) = (["A1:1000", "A2:1000"].map(|text| [job(text)]), job("B1:1000"));
+        let [first, second] = ["A1:1000", "A2:1000"].map(|text| [job(text)]);
+        let new = job("B1:1000");
         assert_eq!(make_room(1_000, &first, &second, &new), None);
         assert_eq!(make_room(1_000, &second, &first, &new), Some(vec![0]));
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+            #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
-        /// Displaced jobs try again on both edges, and must not displace each other for ever.
-        #[test]
-        fn retries_settle_within_the_budget(wanted in prop::collection::vec(("[abcABC][1-4]", 30..700_u32), 1..20)) {
-            let mut waiting: Vec<_> = wanted.iter().map(|(stream, cost)| job(&format!("{stream}:{cost}"))).collect();
-            let (mut edges, mut now_ms) = ([Vec::new(), Vec::new()], 0);
-            let place = |edges: &[Vec<_>; 2], new: &TranscodingJob| {
-                let options = (0..2).filter_map(|edge| Some((edge, make_room(1_000, &edges[edge], &edges[1 - edge], new)?)));
-                options.min_by_key(|(_, stopped)| !stopped.is_empty())
-            };
-            for _ in 0..4 * wanted.len() {
-                for job in std::mem::take(&mut waiting) {
-                    now_ms += 1;
-                    let new = TranscodingJob { started_ms: now_ms, ..job };
-                    let Some((edge, mut stopped)) = place(&edges, &new) else {
-                        waiting.push(new);
-                        continue;
-                    };
-                    stopped.sort_unstable();
-                    waiting.extend(stopped.into_iter().rev().map(|position| edges[edge].remove(position)));
-                    edges[edge].push(new);
-                    prop_assert!(edges[edge].iter().map(|job| job.millicores).sum::<u32>() <= 1_000);
+            /// Displaced jobs try again on both edges, and must not displace each other for ever.
+            #[test]
+            fn retries_settle_within_the_budget(wanted in prop::collection::vec(("[abcABC][1-4]", 30..700_u32), 1..20)) {
+                let mut waiting: Vec<_> = wanted.iter().map(|(stream, cost)| job(&format!("{stream}:{cost}"))).collect();
+    let mut edges = [Vec::new(), Vec::new()];
+    let mut now_ms = 0;
+                let place = |edges: &[Vec<_>; 2], new: &TranscodingJob| {
+                    let options = (0..2).filter_map(|edge| Some((edge, make_room(1_000, &edges[edge], &edges[1 - edge], new)?)));
+                    options.min_by_key(|(_, stopped)| !stopped.is_empty())
+                };
+                for _ in 0..4 * wanted.len() {
+                    for job in std::mem::take(&mut waiting) {
+                        now_ms += 1;
+                        let new = TranscodingJob { started_ms: now_ms, ..job };
+                        let Some((edge, mut stopped)) = place(&edges, &new) else {
+                            waiting.push(new);
+                            continue;
+                        };
+                        stopped.sort_unstable();
+                        waiting.extend(stopped.into_iter().rev().map(|position| edges[edge].remove(position)));
+                        edges[edge].push(new);
+                        prop_assert!(edges[edge].iter().map(|job| job.millicores).sum::<u32>() <= 1_000);
+                    }
                 }
+                let retry = |job: &TranscodingJob| place(&edges, &TranscodingJob { started_ms: now_ms + 1, ..job.clone() });
+                prop_assert!(waiting.iter().all(|job| retry(job).is_none()));
             }
-            let retry = |job: &TranscodingJob| place(&edges, &TranscodingJob { started_ms: now_ms + 1, ..job.clone() });
-            prop_assert!(waiting.iter().all(|job| retry(job).is_none()));
         }
-    }
 }

@@ -86,21 +86,27 @@ pub struct CostMeter {
 
 #[derive(Debug, Default)]
 pub struct RateMeter {
-    /// The timestamp at which the current measurement began, and the frames since.
-    interval: Option<(u32, u32)>,
+    interval: Option<Interval>,
+}
+
+/// The timestamp at which the current measurement began, and the frames since.
+#[derive(Debug)]
+struct Interval {
+    start: u32,
+    frames: u32,
 }
 
 impl RateMeter {
     /// Takes a timestamp in milliseconds. Returns the frame rate at the end of each measurement.
     pub fn measure(&mut self, timestamp: u32) -> Option<u32> {
-        let (start, frames) = self.interval.get_or_insert((timestamp, 0));
+        let Interval { start, frames } = self.interval.get_or_insert(Interval { start: timestamp, frames: 0 });
         let elapsed = timestamp.wrapping_sub(*start);
         if elapsed < RATE_INTERVAL_MS {
             *frames = frames.saturating_add(1);
             return None;
         }
         let rate = frames.saturating_mul(1_000).saturating_add(elapsed / 2) / elapsed;
-        self.interval = Some((timestamp, 1));
+        self.interval = Some(Interval { start: timestamp, frames: 1 });
         Some(rate.clamp(1, FRAME_RATE_MAX))
     }
 }

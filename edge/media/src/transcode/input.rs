@@ -60,7 +60,9 @@ pub struct Input {
 impl Input {
     /// Also returns the bytes that precede the first frame.
     pub fn new(first: &Frame, frame_rate: u32) -> (Self, Bytes) {
-        let (codec, config, kind) = (first.codec(), first.config().to_vec(), first.kind());
+        let codec = first.codec();
+        let config = first.config().to_vec();
+        let kind = first.kind();
         let private = match (codec, config.len()) {
             (Codec::AacLatm, _) => LATM_FORMAT.to_vec(),
             (Codec::Flac, FLAC_STREAM_INFO_LEN) => [b"fLaC\x80\0\0\x22", &*config].concat(),
@@ -70,8 +72,11 @@ impl Input {
             Some(id) => matroska::header(kind, id, &private, frame_rate),
             None => flv::file_header(kind == TrackKind::Audio, kind == TrackKind::Video).into(),
         };
-        let (origin, (pending, outputs)) = (ms(first.dts.millis()) - START, Default::default());
-        (Self { codec, config, origin, newest: START, pending, outputs }, header.into())
+        let origin = ms(first.dts.millis()) - START;
+        (
+            Self { codec, config, origin, newest: START, pending: VecDeque::new(), outputs: BTreeMap::new() },
+            header.into(),
+        )
     }
 
     /// False if the frame needs a new process.

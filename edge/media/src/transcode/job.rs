@@ -212,7 +212,8 @@ impl Job {
                 }));
                 for (index, Output { info, kbps, preset }) in outputs.iter().enumerate() {
                     let threads = cost((0, 0), [((info.width, info.height), *preset)], rate).div_ceil(600);
-                    let (graph, video) = (std::mem::take(&mut graph), encode(encoder, *preset, *kbps, rate, threads));
+                    let graph = std::mem::take(&mut graph);
+                    let video = encode(encoder, *preset, *kbps, rate, threads);
                     add(&format!("{graph} -map [out{index}] -force_key_frames source -g {rate} {video}"), index);
                 }
             }

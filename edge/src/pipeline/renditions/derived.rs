@@ -46,7 +46,8 @@ impl Derived {
     /// [`Track::Renditions`](crate::pipeline::subscription::Track::Renditions), starting with a status. Its frames carry the cues. It ends when this is dropped.
     pub(super) fn renditions_feed(&self, id: &StreamId) -> Feed {
         let mut reader = TimedReader::new(self.reader(Selection::All).with_cues());
-        let (mut cues, horizon) = (Embedder::default(), Horizon::new(&self.cluster, id));
+        let mut cues = Embedder::default();
+        let horizon = Horizon::new(&self.cluster, id);
         reader.frames().iter().for_each(|frame| cues.push(frame));
         let select = move |frame: Frame| {
             cues.push(&frame);
@@ -81,7 +82,8 @@ impl Derived {
                 changed = expected.changed() => changed.ok()?,
                 () = reader.inner.ready() => {}
             }
-            let (expects_copy, mut frames) = (*expected.borrow(), Vec::new());
+            let expects_copy = *expected.borrow();
+            let mut frames = Vec::new();
             reader.frames().into_iter().for_each(|frame| view.push(frame, expects_copy, &mut frames));
             Some((frames.into_iter().map(|frame| reader.message(frame)).collect(), (reader, expected, view)))
         }))

@@ -141,8 +141,9 @@ impl Encoding {
         let next = position.map_or(frame.dts, |position| frame.dts.max(position + STEP));
         let name = output.info.name;
         self.context.derived.add(frame.at(*position.insert(next)).with_format(|track| {
-            (track.id, track.rendition, track.derived_from) =
-                (TrackId::derived(name), Some(name), Some(TrackId::VIDEO));
+            track.id = TrackId::derived(name);
+            track.rendition = Some(name);
+            track.derived_from = Some(TrackId::VIDEO);
         }));
     }
 }

@@ -50,8 +50,14 @@ pub(super) struct Slot {
     /// That of the running job, or of one that is being replaced.
     continuity: Option<Arc<Mutex<Continuity>>>,
     backoff: Backoff,
-    /// The cost of the last job that could not keep up. The next one is cheaper, if there is a choice.
-    too_slow: Option<(u32, Instant)>,
+    /// The last job that could not keep up. The next one is cheaper, if there is a choice.
+    too_slow: Option<SlowJob>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct SlowJob {
+    cost: u32,
+    at: Instant,
 }
 
 fn job(source: VideoProfile, outputs: &[Output]) -> Job {
@@ -69,7 +75,9 @@ impl Slot {
         };
         let (cheapest, better) = choices.split_last().ok_or(Problem::Failed)?;
         let keeps_up = |outputs: &&Vec<Output>| {
-            self.too_slow.is_none_or(|(cost, at)| job(source, outputs).cost() < cost || at.elapsed() > TOO_SLOW_TIMEOUT)
+            self.too_slow.is_none_or(|SlowJob { cost, at }| {
+                job(source, outputs).cost() < cost || at.elapsed() > TOO_SLOW_TIMEOUT
+            })
         };
         better.iter().filter(keeps_up).find_map(|outputs| check(outputs).ok()).map_or_else(|| check(cheapest), Ok)
     }
@@ -80,7 +88,7 @@ impl Slot {
         let problem = task.handle.now_or_never().and_then(Result::ok).unwrap_or(Problem::Failed);
         if problem == Problem::TooSlow {
             let cost = job(source, &task.outputs).cost();
-            self.too_slow = Some((cost, Instant::now()));
+            self.too_slow = Some(SlowJob { cost, at: Instant::now() });
             if choices.iter().any(|outputs| job(source, outputs).cost() < cost) {
                 return true;
             }

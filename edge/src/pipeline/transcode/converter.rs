@@ -31,6 +31,12 @@ struct Active {
     finishing: bool,
 }
 
+#[derive(Clone, Copy)]
+struct Search {
+    at: Instant,
+    result: Result<(), Problem>,
+}
+
 pub(crate) struct Converter {
     transcoder: Arc<Transcoder>,
     stream: StreamId,
@@ -45,7 +51,7 @@ pub(crate) struct Converter {
     active: Option<Active>,
     backoff: Backoff,
     /// The latest search for capacity.
-    checked: Option<(Instant, Result<(), Problem>)>,
+    checked: Option<Search>,
     /// The cost that the video turned out to have.
     cost: u32,
     rate: RateMeter,
@@ -73,7 +79,8 @@ impl Converter {
         session: Option<Arc<Session>>,
         track: TrackId,
     ) -> Self {
-        let (policy, stream) = (transcoder.policy(stream), stream.id().clone());
+        let policy = transcoder.policy(stream);
+        let stream = stream.id().clone();
         Self {
             transcoder,
             stream,
@@ -111,10 +118,12 @@ impl Converter {
 
     /// Returns false if the frame is not converted.
     pub(crate) fn push(&mut self, frame: &Frame) -> bool {
-        (self.newest, self.language) = (frame.dts, frame.format().and_then(|track| track.language));
+        self.newest = frame.dts;
+        self.language = frame.format().and_then(|track| track.language);
         let measured = self.rate.measure(frame.dts.wrapping_ticks(1_000));
         if measured > self.frame_rate {
-            (self.frame_rate, self.cost) = (measured, 0);
+            self.frame_rate = measured;
+            self.cost = 0;
         }
         self.active.take_if(|active| !active.input.accepts(frame));
         let result = self.permit().and_then(|()| self.start(frame)).and_then(|()| self.write(frame));
@@ -137,15 +146,18 @@ impl Converter {
             Job::Renditions { .. } => {}
         }
         self.backoff.check()?;
-        if self.checked.is_none_or(|(at, _)| at.elapsed() >= CHECK_INTERVAL) {
-            self.checked = Some((Instant::now(), self.transcoder.check(&self.policy, &job, self.cost)));
+        if self.checked.is_none_or(|search| search.at.elapsed() >= CHECK_INTERVAL) {
+            self.checked =
+                Some(Search { at: Instant::now(), result: self.transcoder.check(&self.policy, &job, self.cost) });
         }
-        self.checked.map_or(Ok(()), |(_, result)| result)?;
+        self.checked.map_or(Ok(()), |search| search.result)?;
         if frame.is_independent() {
-            let (meter, (input, header)) = (job.cost_meter(), Input::new(frame, FRAME_RATE_DEFAULT));
+            let meter = job.cost_meter();
+            let (input, header) = Input::new(frame, FRAME_RATE_DEFAULT);
             let run = self.transcoder.start(&self.policy, job, self.cost);
             run.write(header)?;
-            let (progress, started) = (Progress::default(), Instant::now());
+            let progress = Progress::default();
+            let started = Instant::now();
             self.active = Some(Active { run, input, progress, meter, started, start: frame.dts, finishing: false });
             self.report(Conversion::Running);
         }

@@ -66,7 +66,9 @@ impl Ledger {
         policy: Option<Policy>,
         shortage: Shortage,
     ) -> Result<Reservation, Problem> {
-        let (id, displaced, cost) = (self.next_id.fetch_add(1, Relaxed), CancellationToken::new(), job.millicores);
+        let id = self.next_id.fetch_add(1, Relaxed);
+        let displaced = CancellationToken::new();
+        let cost = job.millicores;
         let job = TranscodingJob { millicores: 0, ..job };
         self.entries.lock().push(Entry { id, job, policy, displaced: displaced.clone() });
         let reservation = Reservation { ledger: self.clone(), id, displaced };

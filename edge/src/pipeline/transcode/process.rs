@@ -39,7 +39,7 @@ pub(super) async fn run(
     input: InputReceiver,
     output: mpsc::Sender<Item>,
 ) -> Result<(), Problem> {
-    let (mut child, mut tags, stdin, stderr) = spawn(&transcoder, &job).map_err(|error| {
+    let Process { mut child, mut tags, stdin, stderr } = spawn(&transcoder, &job).map_err(|error| {
         tracing::error!(%error, "cannot start ffmpeg");
         Problem::Failed
     })?;
@@ -82,7 +82,7 @@ pub(super) async fn run(
 /// Converts one frame, with the arguments and limits of a real job. The error is what ffmpeg printed last.
 pub(super) async fn test_encoder(transcoder: &Transcoder) -> Result<(), String> {
     let job = Job::Video { container: Container::Flv, deinterlace: false, size: None, frame_rate: None };
-    let (_child, mut tags, mut stdin, stderr) =
+    let Process { child: _child, mut tags, mut stdin, stderr } =
         spawn(transcoder, &job).map_err(|error| format!("cannot start ffmpeg: {error}"))?;
     let write = async move {
         // An ffmpeg that has already exited says why.
@@ -134,10 +134,15 @@ async fn last_errors(mut stderr: ChildStderr) -> String {
     String::from_utf8_lossy(&text).into_owned()
 }
 
-/// The tags of all outputs, each with the index of its output.
-type Outputs = BoxStream<'static, (u8, Tag)>;
+struct Process {
+    child: Child,
+    /// The tags of all outputs, each with the index of its output.
+    tags: BoxStream<'static, (u8, Tag)>,
+    stdin: ChildStdin,
+    stderr: ChildStderr,
+}
 
-fn spawn(transcoder: &Transcoder, job: &Job) -> io::Result<(Child, Outputs, ChildStdin, ChildStderr)> {
+fn spawn(transcoder: &Transcoder, job: &Job) -> io::Result<Process> {
     let options = Job::input_arguments();
     let options: Vec<_> = options.iter().map(String::as_str).collect();
     let mut command = Command::new(&transcoder.ffmpeg, job.container().demuxer(), &options)?;
@@ -148,5 +153,5 @@ fn spawn(transcoder: &Transcoder, job: &Job) -> io::Result<(Child, Outputs, Chil
         command.args(job.output_arguments(&transcoder.encoder, FIRST_OUTPUT_FD.into())).capture_errors().spawn()?;
     let (stdin, stderr) = child.stdin.take().zip(child.stderr.take()).ok_or(io::ErrorKind::BrokenPipe)?;
     let outputs = (0..).zip(pipes).map(|(index, pipe)| Box::pin(tags(pipe).map(move |tag| (index, tag))));
-    Ok((child, stream::select_all(outputs).boxed(), stdin, stderr))
+    Ok(Process { child, tags: stream::select_all(outputs).boxed(), stdin, stderr })
 }

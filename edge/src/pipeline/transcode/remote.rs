@@ -37,7 +37,8 @@ pub(crate) struct JobQuery {
 pub(super) async fn run(
     peers: Arc<Peers>,
     candidates: Vec<Peer>,
-    (job, claim): (Job, TranscodingJob),
+    job: Job,
+    claim: TranscodingJob,
     input: InputReceiver,
     output: mpsc::Sender<Item>,
 ) -> Result<(), Problem> {
@@ -75,7 +76,8 @@ async fn receive(mut response: reqwest::Response, output: &mpsc::Sender<Item>) -
                     .find(|problem| problem.as_str() == tag.body)
                     .unwrap_or(Problem::Failed));
             }
-            let (index, tag_type) = (tag.tag_type >> INDEX_SHIFT, tag.tag_type % (1 << INDEX_SHIFT));
+            let index = tag.tag_type >> INDEX_SHIFT;
+            let tag_type = tag.tag_type % (1 << INDEX_SHIFT);
             output.send(Ok((index, Tag { tag_type, ..tag }))).await.map_err(|_| Problem::Failed)?;
         }
     }
@@ -113,7 +115,8 @@ impl Transcoder {
         let run = self.start_here(job, claim, policy).map_err(|_| ApiError::EdgeFull)?;
         Ok(stream::unfold(Some((run, input.fuse())), async |state| {
             let (mut run, mut input) = state?;
-            let (item, mut bytes) = (next_item(&mut run, &mut input).await?, Vec::new());
+            let item = next_item(&mut run, &mut input).await?;
+            let mut bytes = Vec::new();
             match &item {
                 Ok((index, tag)) => {
                     Tag { tag_type: index << INDEX_SHIFT | tag.tag_type, ..tag.clone() }.write(&mut bytes)

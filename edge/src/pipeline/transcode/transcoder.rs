@@ -60,7 +60,8 @@ impl Run {
     where
         F: Future<Output = Result<(), Problem>> + Send + 'static,
     {
-        let ((input, receiver), (sender, output)) = (mpsc::channel(INPUT_FRAMES_MAX), mpsc::channel(OUTPUT_TAGS_MAX));
+        let (input, receiver) = mpsc::channel(INPUT_FRAMES_MAX);
+        let (sender, output) = mpsc::channel(OUTPUT_TAGS_MAX);
         let work = work(receiver, sender.clone());
         let task = tokio::spawn(async move {
             if let Err(problem) = work.await {
@@ -119,8 +120,16 @@ impl Transcoder {
         };
         let budget = if disabled.is_some() { 0 } else { settings.budget_millicores };
         let ledger = Arc::new(Ledger::new(budget, cluster.metrics.transcode.clone()));
-        let (policy_due, encoder_test) = Default::default();
-        Self { cluster, ffmpeg, encoder: settings.encoder, streams, policy_due, disabled, encoder_test, ledger }
+        Self {
+            cluster,
+            ffmpeg,
+            encoder: settings.encoder,
+            streams,
+            policy_due: Notify::new(),
+            disabled,
+            encoder_test: Mutex::default(),
+            ledger,
+        }
     }
 
     /// Tests the encoder, and keeps the policies current.
@@ -175,7 +184,8 @@ impl Transcoder {
 
     /// Whether some edge would take a job, as far as is known here. `expected` is its cost, if an earlier run has shown that.
     pub(crate) fn check(&self, policy: &Policy, job: &Job, expected: u32) -> Result<(), Problem> {
-        let (claim, obstacle) = (claim(policy, job, expected), self.obstacle(job.encodes_video()));
+        let claim = claim(policy, job, expected);
+        let obstacle = self.obstacle(job.encodes_video());
         let fits_here = || {
             let capacity = self.ledger.capacity();
             free(capacity) >= claim.millicores
@@ -235,9 +245,10 @@ impl Transcoder {
     pub(crate) fn start(self: &Arc<Self>, policy: &Policy, job: Job, expected: u32) -> Run {
         let claim = claim(policy, &job, expected);
         self.start_here(job.clone(), claim.clone(), Some(policy.clone())).unwrap_or_else(|_| {
-            let (peers, mut candidates) = (self.cluster.peers.clone(), self.candidates(&claim));
+            let peers = self.cluster.peers.clone();
+            let mut candidates = self.candidates(&claim);
             candidates.truncate(PEERS_MAX);
-            Run::spawn(|input, output| remote::run(peers, candidates, (job, claim), input, output))
+            Run::spawn(|input, output| remote::run(peers, candidates, job, claim, input, output))
         })
     }
 
@@ -261,7 +272,8 @@ impl Transcoder {
 
 /// What a job of the policy's stream asks of a budget.
 fn claim(policy: &Policy, job: &Job, expected: u32) -> TranscodingJob {
-    let (policy, millicores) = (policy.borrow(), job.cost().max(expected));
+    let policy = policy.borrow();
+    let millicores = job.cost().max(expected);
     TranscodingJob {
         stream: Some(policy.stream.clone()),
         owner: policy.owner,

@@ -16,35 +16,42 @@ use std::sync::Arc;
 /// An RTMP message can hold all MP3 frames of a PES packet.
 const MESSAGE_FRAMES_MAX: usize = 256;
 
+/// The first frame of a message.
+struct Parsed {
+    format: Arc<Format>,
+    duration: MediaTime,
+    len: usize,
+}
+
 /// Keeps the current format, so that its samples share it.
 #[derive(Debug, Default)]
-pub(super) struct Reader {
+pub(super) struct AudioSampler {
     language: Option<Language>,
     aac: Option<(Arc<Format>, MediaTime)>,
     mp3: Option<(Arc<Format>, AudioConfig)>,
 }
 
-impl Reader {
+impl AudioSampler {
     pub(super) fn read(&mut self, frame: &Frame) -> impl Iterator<Item = Sample> {
-        let (mut data, mut dts) = (frame.shared_data(), frame.dts);
+        let mut data = frame.shared_data();
+        let mut dts = frame.dts;
         let next = move || {
             let track = frame.format().filter(|_| !data.is_empty())?;
             if self.language != track.language {
                 *self = Self { language: track.language, ..Self::default() };
             }
-            let (format, duration, len) = match track.codec.carriage() {
+            let Parsed { format, duration, len } = match track.codec.carriage() {
                 Carriage::Audio(Audio::Aac) => self.read_aac(&track.config, &data)?,
                 Carriage::Audio(Audio::Mp3) => self.read_mp3(&data)?,
                 Carriage::Video(_) | Carriage::Converted => return None,
             };
-            let (composition_offset, parameter_sets) = Default::default();
             let sample = Sample {
                 format,
                 dts,
                 duration,
-                composition_offset,
+                composition_offset: MediaTime::ZERO,
                 keyframe: true,
-                parameter_sets,
+                parameter_sets: Bytes::new(),
                 data: data.split_to(len),
             };
             dts = sample.end();
@@ -53,22 +60,23 @@ impl Reader {
         std::iter::from_fn(next).take(MESSAGE_FRAMES_MAX)
     }
 
-    fn read_aac(&mut self, config: &Bytes, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {
+    fn read_aac(&mut self, config: &Bytes, data: &[u8]) -> Option<Parsed> {
         if self.aac.as_ref().is_none_or(|(format, _)| format.config != config) {
             let duration = aac::Config::parse(config)?.frame_duration;
             self.aac = Some((Arc::new(Format { language: self.language, ..Format::aac(config)? }), duration));
         }
         let (format, duration) = self.aac.clone()?;
-        (data.len() <= aac::FRAME_LEN_MAX).then_some((format, duration, data.len()))
+        (data.len() <= aac::FRAME_LEN_MAX).then_some(Parsed { format, duration, len: data.len() })
     }
 
-    fn read_mp3(&mut self, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {
+    fn read_mp3(&mut self, data: &[u8]) -> Option<Parsed> {
         let header = mp3::Header::parse(data).filter(|header| header.frame_len <= data.len())?;
         if self.mp3.as_ref().is_none_or(|(_, config)| *config != header.config) {
             self.mp3 =
                 Some((Arc::new(Format { language: self.language, ..Format::mp3(header.config)? }), header.config));
         }
-        Some((self.mp3.clone()?.0, header.frame_duration, header.frame_len))
+        let (format, _) = self.mp3.clone()?;
+        Some(Parsed { format, duration: header.frame_duration, len: header.frame_len })
     }
 }
 

@@ -48,9 +48,11 @@ impl WallClock {
             if previous.is_none() || self.dropout_at.replace(self.now).is_none_or(|at| self.now - at >= INTERVAL_MS) {
                 self.started_at = self.now;
             }
-            (self.interval_start, self.least) = (self.now, [transit; 2]);
+            self.interval_start = self.now;
+            self.least = [transit; 2];
         } else if (self.now - self.interval_start).abs() >= INTERVAL_MS {
-            (self.interval_start, self.least) = (self.now, [self.least[1], transit]);
+            self.interval_start = self.now;
+            self.least = [self.least[1], transit];
         }
         self.least[1] = self.least[1].min(transit);
     }

@@ -92,7 +92,8 @@ impl Draft {
 
     /// Where the part that starts at `position` ends. `None` until enough samples are queued. An end at `position` only completes the segment.
     pub(super) fn cut(&self, position: MediaTime, tracks: &Tracks) -> Option<Cut> {
-        let (horizon, limit) = (tracks.horizon(), position + PART_TARGET);
+        let horizon = tracks.horizon();
+        let limit = position + PART_TARGET;
         let is_known = |time| tracks.finished || time <= horizon;
         let segment_end = self.end(tracks).max(self.start + STEP_MIN).max(position);
         if segment_end <= limit {

@@ -33,7 +33,8 @@ impl Deferral {
         span: Range<MediaTime>,
         mut audio: BTreeMap<u8, Vec<Sample>>,
     ) -> Result<(Vec<Sample>, Vec<u8>), cmaf::Error> {
-        let (mut main, mut embedded) = (Vec::new(), Vec::new());
+        let mut main = Vec::new();
+        let mut embedded = Vec::new();
         for (index, format) in init.audio() {
             let is_declared = |sample: &Sample| sample.format.entry == format.entry;
             let samples = audio.get_mut(&index);

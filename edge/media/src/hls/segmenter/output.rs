@@ -91,7 +91,8 @@ impl Output {
 
     /// Continues at the end of `newest`, with its initialization section.
     pub(super) fn resume(&mut self, newest: &Entry) {
-        (self.position, self.was_short) = (newest.segment.end(), true);
+        self.position = newest.segment.end();
+        self.was_short = true;
         let init = &newest.header.init;
         let further = init.audio().filter(|(index, _)| *index > 0);
         self.formats = Formats {
@@ -128,7 +129,8 @@ impl Output {
             } else {
                 let timestamp = self.position - tracks.offset;
                 let header = self.open.is_none().then(|| self.next_header(&draft, timestamp, clock)).transpose();
-                let (samples, cues) = (draft.take(cut, tracks), tracks.cues.take(self.position..cut.end));
+                let samples = draft.take(cut, tracks);
+                let cues = tracks.cues.take(self.position..cut.end);
                 let part = header.and_then(|header| self.part(&draft, header, cut, samples, &cues));
                 // The limits on samples keep them within what MP4 can express.
                 debug_assert!(part.is_ok(), "{part:?}");
@@ -148,13 +150,16 @@ impl Output {
 
     /// `timestamp` is the segment's start on the source's clock.
     fn next_header(&mut self, draft: &Draft, timestamp: MediaTime, clock: &WallClock) -> Result<Header, cmaf::Error> {
-        let (unix_ms, now) = (clock.date(timestamp, self.end_unix_ms), clock.now());
+        let unix_ms = clock.date(timestamp, self.end_unix_ms);
+        let now = clock.now();
         let received_ms = self.received_ms(draft, clock.date(timestamp, None));
-        let (run, epoch, start, previous) =
-            (self.run, self.epoch.max(self.epoch_min), draft.start, self.header.as_ref());
+        let run = self.run;
+        let epoch = self.epoch.max(self.epoch_min);
+        let start = draft.start;
+        let previous = self.header.as_ref();
         let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
         let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
-        let next_gop = (previous.map_or(sequence, |previous| previous.gop + 1), start);
+        let next_gop = previous.map_or(sequence, |previous| previous.gop + 1);
         if let Some(previous) = previous.filter(|_| draft.formats == self.formats) {
             // Players reset their decoders at the tag that marks a jump, so the jump waits for a keyframe.
             let jump_from = self.end_unix_ms.filter(|end| unix_ms >= end + DATE_JUMP_MIN_MS);
@@ -164,7 +169,8 @@ impl Output {
                 && !follows_gap
                 && !self.was_short
                 && start - previous.gop_start <= GOP_TARGET_DURATION - TARGET_DURATION;
-            let (gop, gop_start) = if continues { (previous.gop, previous.gop_start) } else { next_gop };
+            let gop = if continues { previous.gop } else { next_gop };
+            let gop_start = if continues { previous.gop_start } else { start };
             return Ok(Header {
                 run,
                 gop,
@@ -192,7 +198,7 @@ impl Output {
             received_ms,
             date_jumps: false,
             start,
-            gop: next_gop.0,
+            gop: next_gop,
             gop_start: start,
             gaps: self.gaps,
             init: Arc::new(init(&draft.formats)?),
@@ -225,8 +231,11 @@ impl Output {
             data: cmaf::with_cues(cues, fragment)?,
         };
         if let Some(header) = &header {
-            (self.first_epoch, self.end_unix_ms) = (Some(header.first_epoch), Some(header.unix_ms));
-            (self.header, self.formats, self.segment_size) = (Some(header.clone()), draft.formats.clone(), 0);
+            self.first_epoch = Some(header.first_epoch);
+            self.end_unix_ms = Some(header.unix_ms);
+            self.header = Some(header.clone());
+            self.formats = draft.formats.clone();
+            self.segment_size = 0;
         }
         self.end_unix_ms = self.end_unix_ms.map(|date| date + part.duration.millis().cast_unsigned());
         self.segment_size += part.data.len();

@@ -31,17 +31,30 @@ pub(crate) struct RenditionSegmenter {
     run: u32,
     /// It is transcoded, so its frames differ from those of any previous packager.
     is_derived: bool,
-    reader: video::Reader,
+    reader: video::VideoSampler,
     /// Frames with the source's timestamps.
     queue: VecDeque<Sample>,
     /// The interval between the newest frames of the encoder's own track, which may have a lower frame rate than the main video.
     interval: MediaTime,
-    /// The newest format, and the least composition offset of its keyframes.
-    reordering: Option<(Arc<Format>, MediaTime)>,
+    reordering: Option<Reordering>,
     /// The number of the parent's next part, once the rendition has started.
     next_part: Option<u64>,
-    /// The number and content of the initialization section in use, and its video format.
-    init: Option<(u64, Arc<Init>, Arc<Format>)>,
+    section: Option<Section>,
+}
+
+/// The newest format, and the least composition offset of its keyframes.
+#[derive(Debug)]
+struct Reordering {
+    format: Arc<Format>,
+    delay: MediaTime,
+}
+
+/// The initialization section in use.
+#[derive(Debug)]
+struct Section {
+    number: u64,
+    init: Arc<Init>,
+    video: Arc<Format>,
 }
 
 impl RenditionSegmenter {
@@ -51,12 +64,12 @@ impl RenditionSegmenter {
             name,
             run,
             is_derived: false,
-            reader: video::Reader::default(),
+            reader: video::VideoSampler::default(),
             queue: VecDeque::new(),
             interval: MediaTime::ZERO,
             reordering: None,
             next_part: None,
-            init: None,
+            section: None,
         }
     }
 
@@ -66,10 +79,11 @@ impl RenditionSegmenter {
         match self.reader.read(frame) {
             Some(video::Read::Frame(sample)) => {
                 if sample.keyframe {
-                    let known = self.reordering.take().filter(|(format, _)| *format == sample.format);
-                    let least =
-                        known.into_iter().map(|(_, delay)| delay).fold(sample.composition_offset, MediaTime::min);
-                    self.reordering = Some((sample.format.clone(), least));
+                    let delay = match &self.reordering {
+                        Some(known) if known.format == sample.format => known.delay.min(sample.composition_offset),
+                        Some(_) | None => sample.composition_offset,
+                    };
+                    self.reordering = Some(Reordering { format: sample.format.clone(), delay });
                 }
                 if let Some(previous) = self.queue.back()
                     && !self.is_derived
@@ -91,7 +105,8 @@ impl RenditionSegmenter {
 
     /// A new run gives new names, and makes windows drop the earlier segments.
     const fn restart(&mut self) {
-        (self.run, self.next_part) = (self.run.wrapping_add(1), None);
+        self.run = self.run.wrapping_add(1);
+        self.next_part = None;
     }
 
     /// Writes the parts of `window` for which it has the frames. `parent` is the segmenter that fills the window.
@@ -114,7 +129,7 @@ impl RenditionSegmenter {
     /// Finds the first segment that the queued frames cover.
     fn start(&mut self, parent: &Segmenter, window: &Window) -> Option<u64> {
         while self.queue.pop_front_if(|sample| !sample.keyframe).is_some() {}
-        let own = self.reordering.as_ref()?.1;
+        let own = self.reordering.as_ref()?.delay;
         let first = parent.shifts.place(self.queue.front()?, own)?;
         // The keyframe of an open GOP is decoded early, so only its presentation time identifies it.
         let distance = |placed: Placed, start: &Sample| {
@@ -136,7 +151,8 @@ impl RenditionSegmenter {
             return None;
         }
         while self.queue.pop_front_if(|sample| is_early(sample)).is_some() {}
-        (self.init, self.next_part) = (None, entry.parts.first().map(|part| part.number));
+        self.section = None;
+        self.next_part = entry.parts.first().map(|part| part.number);
         self.next_part
     }
 
@@ -152,7 +168,7 @@ impl RenditionSegmenter {
         let of_parent = cmaf::read(&entry.header.init, &original.data)?;
         let Some(mut video) = self.take(parent, &of_parent.video) else { return Ok(None) };
         let header = (index == 0).then(|| self.header(window, &entry.header, video.first())).transpose()?;
-        let (_, init, format) = self.init.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
+        let Section { init, video: format, .. } = self.section.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
         for (position, sample) in video.iter_mut().enumerate() {
             // A copy that cannot keep up becomes smaller. It cannot have a discontinuity of its own, so only its parameter sets say so.
             let has_valid_size = sample.format.dimensions == format.dimensions || self.name == Rendition::Source;
@@ -175,8 +191,9 @@ impl RenditionSegmenter {
     /// The frames that replace `original`. They cover the same time, even if they are fewer.
     fn take(&mut self, Segmenter { shifts, tracks, .. }: &Segmenter, original: &[Sample]) -> Option<Vec<Sample>> {
         let Some((first, last)) = original.first().zip(original.last()) else { return Some(Vec::new()) };
-        let own = self.reordering.as_ref()?.1;
-        let (newest, keyframe) = (shifts.place(self.queue.back()?, own)?, shifts.keyframe_at(last.end()));
+        let own = self.reordering.as_ref()?.delay;
+        let newest = shifts.place(self.queue.back()?, own)?;
+        let keyframe = shifts.keyframe_at(last.end());
         // Frames that follow the keyframe of an open GOP in the main video may precede it here.
         let leading = keyframe.map_or(MediaTime::ZERO, |pts| pts - last.end() - newest.reordering);
         let limit = last.dts + leading.max(MediaTime::ZERO);
@@ -208,23 +225,26 @@ impl RenditionSegmenter {
     }
 
     fn header(&mut self, window: &Window, parent: &Header, first: Option<&Sample>) -> Result<Header, cmaf::Error> {
-        let init = match self.init.take() {
-            Some(known) if known.0 == parent.init_number => known,
+        let section = match self.section.take() {
+            Some(known) if known.number == parent.init_number => known,
             known => {
-                let format = first.map(|sample| sample.format.clone()).or(known.map(|known| known.2));
+                let format = first.map(|sample| sample.format.clone()).or(known.map(|known| known.video));
                 let format =
                     format.filter(|_| parent.init.tracks.video.is_some()).ok_or(cmaf::Error::Invalid("no video"))?;
                 let audio = parent.init.tracks.audio.as_ref().map(|track| &track.format);
                 let further = parent.init.audio().filter(|(index, _)| *index > 0);
-                (parent.init_number, Arc::new(Init::new(PerTrack { audio, video: Some(&*format) }, further)?), format)
+                let init = Arc::new(Init::new(PerTrack { audio, video: Some(&*format) }, further)?);
+                Section { number: parent.init_number, init, video: format }
             }
         };
         let previous = window.rendition(self.name).and_then(Window::newest).map(|entry| &entry.header);
         let resumed = previous.filter(|previous| {
-            parent.run != parent.init_run && (previous.init_number, &previous.init.data) == (init.0, &init.1.data)
+            parent.run != parent.init_run
+                && previous.init_number == section.number
+                && previous.init.data == section.init.data
         });
         let init_run = resumed.map_or(self.run, |previous| previous.init_run);
-        Ok(Header { run: self.run, init_run, init: self.init.insert(init).1.clone(), ..parent.clone() })
+        Ok(Header { run: self.run, init_run, init: self.section.insert(section).init.clone(), ..parent.clone() })
     }
 }
 
@@ -236,7 +256,8 @@ fn fit(samples: &mut [Sample], mut end: MediaTime) {
         let step = ms((end - first.dts).millis() / i64::try_from(samples.len()).unwrap_or(i64::MAX)).max(STEP_MIN);
         let times = std::iter::successors(Some(first.dts), |dts| Some(*dts + step));
         for (sample, dts) in samples.iter_mut().zip(times) {
-            (sample.dts, sample.composition_offset) = (dts, (sample.pts() - dts).max(MediaTime::ZERO));
+            sample.dts = dts;
+            sample.composition_offset = (sample.pts() - dts).max(MediaTime::ZERO);
         }
     }
     for sample in samples.iter_mut().rev() {

@@ -38,11 +38,15 @@ impl Segmenter {
     fn try_resume(&mut self, unix_ms: u64, window: &Window, new: &Samples) -> Option<()> {
         let newest = window.newest().filter(|_| !window.is_ended())?;
         let leading = if newest.header.init.tracks.video.is_some() { TrackId::VIDEO } else { TrackId::AUDIO };
-        let (position, replay) = (newest.segment.end(), new.get(&leading)?);
-        let (start, end) = (replay.first()?.dts, replay.last()?.dts);
+        let position = newest.segment.end();
+        let replay = new.get(&leading)?;
+        let start = replay.first()?.dts;
+        let end = replay.last()?.dts;
         let stored = read_window(window, position - (end - start) - LEAD_MAX).ok()?;
         let offset = find_offset(stored.get(&leading)?, replay)?;
-        (self.probe, self.tracks.offset, self.clock) = (None, offset, WallClock::after_replay(unix_ms, end));
+        self.probe = None;
+        self.tracks.offset = offset;
+        self.clock = WallClock::after_replay(unix_ms, end);
         for (track, last) in stored.iter().filter_map(|(track, samples)| Some((*track, samples.last()?))) {
             let distance = |sample: &&Sample| (sample.dts + offset - last.dts).abs();
             let near = new.get(&track).into_iter().flatten().filter(|sample| distance(sample) <= AUDIO_SKEW_MAX);
@@ -93,11 +97,12 @@ fn find_offset(stored: &[Sample], replay: &[Sample]) -> Option<MediaTime> {
 }
 
 fn read_frames<'a>(frames: impl Iterator<Item = &'a Frame>) -> Samples {
-    let (mut samples, mut video) = (Samples::new(), video::Reader::default());
+    let mut samples = Samples::new();
+    let mut video = video::VideoSampler::default();
     for frame in frames {
         let track = samples.entry(frame.track).or_default();
         if frame.kind() == TrackKind::Audio {
-            track.extend(audio::Reader::default().read(frame));
+            track.extend(audio::AudioSampler::default().read(frame));
         } else if frame.track.is_main() {
             match video.read(frame) {
                 Some(video::Read::Frame(sample)) => track.push(sample),

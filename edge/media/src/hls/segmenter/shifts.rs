@@ -7,6 +7,14 @@ use std::collections::VecDeque;
 pub(super) const TOLERANCE: MediaTime = ms(4);
 const SHIFTS_MAX: usize = 64;
 
+/// A frame of the main video, on the source's clock.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Timing {
+    pub(super) dts: MediaTime,
+    pub(super) pts: MediaTime,
+    pub(super) is_keyframe: bool,
+}
+
 /// How the source's timestamps map to the playlist's, from one presentation time on.
 #[derive(Debug, Clone, Copy)]
 struct Shift {
@@ -14,8 +22,8 @@ struct Shift {
     offset: MediaTime,
     /// How much later presentation begins than decoding.
     reordering: MediaTime,
-    /// The decode and presentation time of the newest keyframe. In an open GOP, leading frames are presented before it.
-    keyframe: (MediaTime, MediaTime),
+    /// The newest keyframe. In an open GOP, leading frames are presented before it.
+    keyframe: Timing,
 }
 
 #[derive(Debug, Default)]
@@ -23,11 +31,12 @@ pub(super) struct Shifts(VecDeque<Shift>);
 
 impl Shifts {
     /// Takes each frame of the main video, with the offset that was added to its timestamps.
-    pub(super) fn note(&mut self, (dts, pts, is_keyframe): (MediaTime, MediaTime, bool), offset: MediaTime) {
+    pub(super) fn note(&mut self, timing: Timing, offset: MediaTime) {
+        let Timing { dts, pts, is_keyframe } = timing;
         let shift = match self.0.back_mut() {
-            _ if is_keyframe => Shift { from: pts, offset, reordering: pts - dts, keyframe: (dts, pts) },
+            _ if is_keyframe => Shift { from: pts, offset, reordering: pts - dts, keyframe: timing },
             Some(last) if last.offset != offset => Shift { from: pts, offset, ..*last },
-            Some(last) => return last.reordering = last.reordering.min((pts - last.keyframe.0).abs()),
+            Some(last) => return last.reordering = last.reordering.min((pts - last.keyframe.dts).abs()),
             None => return,
         };
         self.0.drain(..self.0.len().saturating_sub(SHIFTS_MAX - 1));
@@ -48,8 +57,8 @@ impl Shifts {
 
     /// The presentation time of a keyframe that is decoded at `dts`. Both are times of the playlist.
     pub(super) fn keyframe_at(&self, dts: MediaTime) -> Option<MediaTime> {
-        let shift = self.0.iter().find(|shift| (shift.keyframe.0 + shift.offset - dts).abs() <= TOLERANCE)?;
-        Some(shift.keyframe.1 + shift.offset)
+        let shift = self.0.iter().find(|shift| (shift.keyframe.dts + shift.offset - dts).abs() <= TOLERANCE)?;
+        Some(shift.keyframe.pts + shift.offset)
     }
 }
 

@@ -57,10 +57,16 @@ struct Audio {
     seen_at: MediaTime,
     /// Where `previous` and any silence after it end.
     end: MediaTime,
-    /// The number of consecutive frames with an error in one direction, and the least of these errors.
-    drift: (u32, MediaTime),
+    drift: Drift,
     /// The duration of the frames up to `previous` that arrived after silence had been inserted for them.
     late: MediaTime,
+}
+
+/// Consecutive audio frames whose timestamps have an error in one direction.
+#[derive(Debug, Clone, Copy, Default)]
+struct Drift {
+    frames: u32,
+    least_error: MediaTime,
 }
 
 /// The previous video frame.
@@ -106,7 +112,9 @@ impl Tracks {
     /// Continues a track after `last`, which another segmenter has written.
     pub(super) fn resume(&mut self, track: TrackId, last: &Sample, position: MediaTime) {
         self.newest = position;
-        let (audio, dts, step) = (Audio::after(last, position), last.dts, last.duration);
+        let audio = Audio::after(last, position);
+        let dts = last.dts;
+        let step = last.duration;
         match track {
             TrackId::VIDEO => {
                 self.video =
@@ -147,15 +155,16 @@ impl Tracks {
     pub(super) fn push_further(&mut self, index: u8, mut sample: Sample, position: MediaTime) {
         sample.dts = (sample.dts + self.offset).max(MediaTime::ZERO);
         let Some(Further { queue, audio }) = self.further.get_mut(&index) else {
-            let (mut queue, start) =
-                (VecDeque::from([sample.clone()]), position.max(self.audio_start.unwrap_or_default()));
+            let mut queue = VecDeque::from([sample.clone()]);
+            let start = position.max(self.audio_start.unwrap_or_default());
             if sample.dts - start >= GAP_MIN {
                 pad_start(&mut queue, start);
             }
             self.further.insert(index, Further { queue, audio: Audio::after(&sample, self.newest) });
             return;
         };
-        let (error, mut late) = (audio.error(&sample), MediaTime::ZERO);
+        let error = audio.error(&sample);
+        let mut late = MediaTime::ZERO;
         if error > MediaTime::ZERO {
             audio.fill(audio.end + error + DRIFT_MAX, queue);
         } else if audio.is_late_batch(&sample) {
@@ -170,7 +179,9 @@ impl Tracks {
     }
 
     fn push_audio(&mut self, mut sample: Sample) {
-        let (mut drift, mut late, mut delay) = Default::default();
+        let mut drift = Drift::default();
+        let mut late = MediaTime::ZERO;
+        let mut delay = MediaTime::ZERO;
         if let Some(audio) = &mut self.audio {
             let error = audio.error(&sample);
             if error > MediaTime::ZERO {
@@ -181,7 +192,8 @@ impl Tracks {
                 delay = MediaTime::ZERO - whole_ms(error);
                 self.offset = self.offset + delay;
             }
-            (sample.dts, drift) = (audio.end, audio.drift);
+            sample.dts = audio.end;
+            drift = audio.drift;
         }
         self.newest = self.newest.max(sample.dts);
         // The delay advances video, which must not look like a pause of the audio.
@@ -209,7 +221,8 @@ impl Tracks {
 
     fn end_frame(&mut self, end: MediaTime) {
         if let (Some(video @ Video { end: None, .. }), Some(sample)) = (&mut self.video, self.queues.video.back_mut()) {
-            (video.end, sample.duration) = (Some(end), end - sample.dts);
+            video.end = Some(end);
+            sample.duration = end - sample.dts;
         }
     }
 
@@ -273,8 +286,7 @@ fn pad_start(queue: &mut VecDeque<Sample>, start: MediaTime) {
 
 impl Audio {
     fn after(sample: &Sample, seen_at: MediaTime) -> Self {
-        let (drift, late) = Default::default();
-        Self { previous: sample.clone(), seen_at, end: sample.end(), drift, late }
+        Self { previous: sample.clone(), seen_at, end: sample.end(), drift: Drift::default(), late: MediaTime::ZERO }
     }
 
     /// Continues the track with silence if the stream has reached `newest` without it.
@@ -284,19 +296,20 @@ impl Audio {
 
     /// How far the timestamps are ahead of the sample count. Zero while that may be jitter.
     fn error(&mut self, sample: &Sample) -> MediaTime {
-        let (error, (count, least)) = (sample.dts - self.end, std::mem::take(&mut self.drift));
+        let error = sample.dts - self.end;
+        let Drift { frames, least_error } = std::mem::take(&mut self.drift);
         if error >= GAP_MIN || self.end - sample.dts >= OVERLAP_MIN {
             return error;
         }
         if error.abs() > DRIFT_MAX {
-            let continues = count > 0 && (error > MediaTime::ZERO) == (least > MediaTime::ZERO);
+            let continues = frames > 0 && (error > MediaTime::ZERO) == (least_error > MediaTime::ZERO);
             self.drift = if continues {
-                (count + 1, std::cmp::min_by_key(error, least, |error| error.abs()))
+                Drift { frames: frames + 1, least_error: std::cmp::min_by_key(error, least_error, |error| error.abs()) }
             } else {
-                (1, error)
+                Drift { frames: 1, least_error: error }
             };
         }
-        if self.drift.0 == DRIFT_FRAMES { std::mem::take(&mut self.drift).1 } else { MediaTime::ZERO }
+        if self.drift.frames == DRIFT_FRAMES { std::mem::take(&mut self.drift).least_error } else { MediaTime::ZERO }
     }
 
     fn is_late_batch(&self, sample: &Sample) -> bool {

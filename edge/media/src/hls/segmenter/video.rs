@@ -26,7 +26,7 @@ pub(super) enum Read {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Reader {
+pub(super) struct VideoSampler {
     codec: Option<Codec>,
     /// The sequence header in effect, and the size of lengths that it announces.
     record: Option<Bytes>,
@@ -48,7 +48,7 @@ pub(super) struct Reader {
     has_previous_gop: bool,
 }
 
-impl Reader {
+impl VideoSampler {
     pub(super) fn read(&mut self, frame: &Frame) -> Option<Read> {
         let track = frame.format()?;
         if self.codec != Some(track.codec) {
@@ -122,14 +122,18 @@ impl Reader {
         if self.record.as_ref().is_none_or(|known| known != record) {
             // Without a usable sequence header, keyframes may still have the parameter sets.
             let (length_size, sets) = syntax.read_record(record).unwrap_or((LENGTH_SIZE, Vec::new()));
-            (self.record, self.length_size, self.has_new_record) = (Some(record.clone()), length_size, true);
+            self.record = Some(record.clone());
+            self.length_size = length_size;
+            self.has_new_record = true;
             self.update_sets(syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
         }
     }
 
     fn update_sets(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) {
         if self.sets.update(syntax, new, keyframe) {
-            (self.joined_sets, self.unsent, self.undescribed) = (join(&self.sets.units()), true, true);
+            self.joined_sets = join(&self.sets.units());
+            self.unsent = true;
+            self.undescribed = true;
         }
     }
 

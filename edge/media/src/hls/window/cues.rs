@@ -39,7 +39,8 @@ impl Window {
         let Some(whole) = spans.first().zip(spans.last()).map(|(first, last)| first.start..last.end) else {
             return Found::Absent;
         };
-        let (start, spans) = (whole.start, if container == Container::Ts { vec![whole] } else { spans });
+        let start = whole.start;
+        let spans = if container == Container::Ts { vec![whole] } else { spans };
         let captions = webvtt::captions(self.index.cues.iter().map(|it| (it.timed.pts_ms, &it.timed.cue)), language);
         Found::Ready(webvtt::segment(start, spans.into_iter().flat_map(|span| webvtt::clip(&captions, span))).into())
     }

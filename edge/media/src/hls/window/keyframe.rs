@@ -15,7 +15,8 @@ const RECENT_KEYFRAMES: usize = 4;
 impl Entry {
     /// Whether the first frame may be only the start of an intra refresh.
     fn needs_recovery(&self) -> bool {
-        let (init, data) = (&self.header.init, self.chunks().next().unwrap_or_default());
+        let init = &self.header.init;
+        let data = self.chunks().next().unwrap_or_default();
         let first = self.samples().find(|sample| sample.track == TrackKind::Video);
         let units = h264::length_prefixed(first.and_then(|sample| data.get(sample.range)).unwrap_or_default(), 4);
         init.iter().any(|track| track.format.codec == Codec::H264) && h264::is_idr(units) == Some(false)
@@ -47,7 +48,8 @@ impl Window {
             return Some(newest.first_part_as_file());
         }
         // The refresh that began at the previous recovery point has finished.
-        let (first, mut size) = (&candidates.next().unwrap_or(newest).header, 0);
+        let first = &candidates.next().unwrap_or(newest).header;
+        let mut size = 0;
         let entries = self
             .entries()
             .filter(|entry| entry.header.sequence >= first.sequence && entry.header.init_number == first.init_number);

@@ -163,7 +163,8 @@ impl Window {
                 self.complete.back().map(|last| (last.header.sequence + last.header.gaps, count(last.parts.len()))),
             )
         } else {
-            let (units, parts) = (self.units(layout.whole_gops), |unit: &Unit<'_>| count(unit.parts(layout).len()));
+            let units = self.units(layout.whole_gops);
+            let parts = |unit: &Unit<'_>| count(unit.parts(layout).len());
             let next = units
                 .last()
                 .map(|unit| if unit.is_complete { (unit.number + 1, 0) } else { (unit.number, parts(unit)) })?;
