@@ -79,6 +79,7 @@ ${moves.join("\n")}
 
 function wholePage(manual: Manual, name: string, page: Page): string {
   return `${head(manual, name, page.title)}
+<script type="module" src="menu.js"></script>
 <header>
 <a class="brand" href="index.html">Keystone manual</a>
 <a href="${address(CONTENTS)}">Contents</a>

@@ -9,6 +9,7 @@ import { cameraTexts } from "../text/cameras";
 import { common } from "../text/common";
 import { studio } from "../text/studio";
 import { Dialog, FormEnd } from "../ui/dialog";
+import { Help } from "../ui/help";
 import { Icon } from "../ui/icons";
 import { Refusal, words } from "../ui/notice";
 import { Head, VisibilityTag, Waiting } from "../ui/parts";
@@ -40,6 +41,7 @@ export function Streams(): JSX.Element {
   return (
     <section>
       <Head title={common.myStreams}>
+        <Help href="/docs/index.html" />
         {streams.filter(({ stream }) => stream.live).length > 1 && (
           <a class="button" href={`/wall${search}`}>
             <Icon name="screen" /> {cameraTexts.wall}

@@ -4,6 +4,7 @@ import { useHearing } from "../../api/news";
 import { type AdminTab, useTitle } from "../../router";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
+import { Help } from "../../ui/help";
 import { Head, State, Tabs } from "../../ui/parts";
 import { UsageCharts } from "../usage/charts";
 import { Audit, Users } from "./accounts";
@@ -33,6 +34,7 @@ export function Admin({ tab }: { tab: AdminTab }): JSX.Element {
   return (
     <section>
       <Head title={common.frame.admin}>
+        <Help href="/docs/operations.html" />
         <State is={hearing ? admin.hearing : admin.notHearing} tone={hearing ? "good" : "warn"} />
       </Head>
       <Tabs label={common.frame.admin} tabs={TABS.map((each) => [pathOf(each), admin.tabs[each]])} now={pathOf(tab)} />

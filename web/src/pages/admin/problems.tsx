@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
 import type { ClusterProblem } from "../../api/schema";
 import { admin } from "../../text/admin";
+import { Help } from "../../ui/help";
 import { Note, Refusal, words } from "../../ui/notice";
 import { State, Waiting } from "../../ui/parts";
 import "../../styles/problems.css";
@@ -31,7 +32,10 @@ export function Problems(): JSX.Element {
   if (items.length === 0) return <Note tone="good">{text.none}</Note>;
   return (
     <section class="panel problems">
-      <h2 aria-live="polite">{text.count(items.length)}</h2>
+      <div class="head-row">
+        <h2 aria-live="polite">{text.count(items.length)}</h2>
+        <Help href="/docs/operations.html#problems" />
+      </div>
       <ul class="plain">
         {(showsAll ? items : items.slice(0, SHOWN_MAX)).map((problem) => (
           <Row key={`${problem.code} ${problem.subject}`} {...problem} />

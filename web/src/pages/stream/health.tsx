@@ -4,9 +4,10 @@ import type { JSX } from "preact";
 import type { SrtConnection, Stream, StreamHealth } from "../../api/schema";
 import { health } from "../../api/studio-queries";
 import { cameraTexts } from "../../text/cameras";
-import { number, useLanguage } from "../../text/language";
+import { number } from "../../text/language";
 import { studio } from "../../text/studio";
 import { explain } from "../../text/warnings";
+import { Help } from "../../ui/help";
 import { Note, Refusal } from "../../ui/notice";
 import { State } from "../../ui/parts";
 import { bitrate, delay, percent } from "../../ui/time";
@@ -20,10 +21,9 @@ const SEVERITY_TONES = { info: "info", warning: "warn", error: "bad" } as const;
 export function Health({ stream, kind }: { stream: Stream; kind?: StreamKind }): JSX.Element {
   const text = studio.health;
   const { data: reported, error } = useQuery(health(stream));
-  const language = useLanguage();
   const translated = reported && {
     ...reported,
-    warnings: reported.warnings.map((warning) => ({ ...warning, ...explain(warning, reported.transcoding, language) })),
+    warnings: reported.warnings.map((warning) => ({ ...warning, ...explain(warning, reported.transcoding) })),
   };
   const data = translated && kind === "camera" ? forCamera(translated) : translated;
   const status = data?.status ?? "pending";
@@ -40,7 +40,7 @@ export function Health({ stream, kind }: { stream: Stream; kind?: StreamKind }):
         <Note key={code} tone={SEVERITY_TONES[severity]}>
           <p>{message}</p>
           <p>
-            <strong>{remedy}</strong>
+            <strong>{remedy}</strong> <Help href="/docs/encoders.html#warnings" />
           </p>
         </Note>
       ))}

@@ -1,0 +1,3 @@
+import type { help as en } from "../en/help";
+
+export const help: typeof en = { manual: "Handbuch" };
