@@ -16,7 +16,7 @@ pub const PROBE_MAX: Duration = Duration::from_secs(1);
 /// The maximum response size in bytes. A list of 100,000 clients is about 40 MiB.
 const BODY_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Uses a new connection for each request, like all calls to SRS (docs/srs.md).
+/// Uses a new connection for each request, like all calls to SRS (proto/src/srs/README.md).
 #[derive(Debug, Clone)]
 pub struct Srs(reqwest::Client);
 

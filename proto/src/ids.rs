@@ -2,7 +2,7 @@
 //!
 //! Stream and node ids travel in URLs, SRS queries and Redis keys, so their alphabet is the one that none of those
 //! escapes, splits or aliases: SRS cuts a stream name at its last dot and splits queries on `=`, `,`, `&` and `;`
-//! (docs/srs.md).
+//! (proto/src/srs/README.md).
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{fmt, str::FromStr};

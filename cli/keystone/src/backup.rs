@@ -62,7 +62,7 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
     let database = match (layout.external_database(&secrets), args.no_database, &stopped) {
         (Some(_), true, _) => None,
         (Some(_), false, _) => bail!(
-            "this cluster's database is at DATABASE_URL: back it up with pg_dump, and add --no-database to save the rest (docs/operations.md)"
+            "this cluster's database is at DATABASE_URL: back it up with pg_dump, and add --no-database to save the rest (docs/backups.md)"
         ),
         (None, true, _) => bail!("this cluster's database is in its data directory: leave out --no-database"),
         (None, false, Some(data)) => Some(Database::start_existing(data, &secrets, &config).await?),

@@ -31,7 +31,7 @@ pub struct Up {
     /// Serve on ports 80 and 443, and use the stores and addresses in the settings (docs/server.md). Requires SRS.
     #[arg(long, conflicts_with_all = ["deps_only", "observe", "host", "port_base"])]
     pub public: bool,
-    /// Also serve HTTPS with a certificate from a local CA, so that a phone on the network of `--host` can use its camera (docs/phone.md).
+    /// Also serve HTTPS with a certificate from a local CA, so that a phone on the network of `--host` can use its camera (docs/browser.md).
     #[arg(long, conflicts_with_all = ["deps_only", "public"])]
     pub https: bool,
     /// Print the addresses as one line of JSON once the cluster is ready.

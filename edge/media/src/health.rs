@@ -1,4 +1,4 @@
-//! Turns an [`Inspector`]'s measurements into warnings for the streamer and hints for players (docs/health.md).
+//! Turns an [`Inspector`]'s measurements into warnings for the streamer and hints for players (docs/encoders.md).
 
 mod transcoding;
 

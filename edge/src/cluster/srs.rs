@@ -1,6 +1,6 @@
 //! Client of a media node's HTTP API: opens and ends WebRTC sessions, and requests its version.
 //!
-//! SRS signals most failures by closing the connection (docs/srs.md). The caller interprets that, because it knows what
+//! SRS signals most failures by closing the connection (proto/src/srs/README.md). The caller interprets that, because it knows what
 //! was already validated. No client query, header or path reaches this module: every URL is built from parsed values.
 //! Each request has its own connection, because two sessions on one connection share a client id in SRS.
 

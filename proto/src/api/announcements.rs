@@ -1,4 +1,4 @@
-//! Mail to a stream's audience (docs/mail.md).
+//! Mail to a stream's audience (docs/company-login.md).
 
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;

@@ -1,4 +1,4 @@
-//! Stream health: what the encoder sends, and what to change (docs/health.md).
+//! Stream health: what the encoder sends, and what to change (docs/encoders.md).
 
 use super::{EncoderRole, RenditionInfo, SrtConnection, Standby, Transcoding};
 use crate::{SessionId, session::EndReason};

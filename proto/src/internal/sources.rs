@@ -1,4 +1,4 @@
-//! How edges get the sources that they pull (docs/camera.md).
+//! How edges get the sources that they pull (docs/cameras.md).
 
 use crate::{
     api::{SourceState, Trim},

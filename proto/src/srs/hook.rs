@@ -28,7 +28,7 @@ crate::labels! {
         /// An RTMP or SRT client is gone; names no stream.
         OnClose = "on_close",
         OnPublish = "on_publish",
-        /// A publisher disconnected, was rejected, or never started (docs/srs.md).
+        /// A publisher disconnected, was rejected, or never started (proto/src/srs/README.md).
         OnUnpublish = "on_unpublish",
         OnPlay = "on_play",
         OnStop = "on_stop",

@@ -1,6 +1,6 @@
 //! STUN as ICE uses it (RFC 8489, RFC 8445): binding requests and responses, short-term credentials, fingerprint.
 //!
-//! SRS reads no more of a request than its USERNAME and checks nothing (docs/srs.md), so the edge must. A message is
+//! SRS reads no more of a request than its USERNAME and checks nothing (proto/src/srs/README.md), so the edge must. A message is
 //! parsed in place; nothing is copied or allocated. Only FINGERPRINT may follow MESSAGE-INTEGRITY: RFC 8489 section
 //! 14.5 says to ignore unsigned attributes, but SRS reads them. Every length is checked against the input, and no input
 //! makes this module panic.

@@ -1,4 +1,4 @@
-//! `keystone drill`: tests the media path and its failovers with a stream of its own, at the public addresses (docs/drill.md).
+//! `keystone drill`: tests the media path and its failovers with a stream of its own, at the public addresses (docs/operations.md).
 
 mod feed;
 mod frames;

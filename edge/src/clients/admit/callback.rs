@@ -1,4 +1,4 @@
-//! Asks the operator's handler about a client that the access rule has admitted, as SRS's `on_publish` and `on_play` do (docs/callback.md).
+//! Asks the operator's handler about a client that the access rule has admitted, as SRS's `on_publish` and `on_play` do (docs/limits.md).
 
 use super::{Admission, Ask};
 use crate::{

@@ -1,4 +1,4 @@
-//! The table, for a terminal and as `docs/chaos.md`. Pure.
+//! The table, for a terminal and as `.keystone/reports/chaos.md`. Pure.
 
 use super::{
     Outcome,

@@ -1,4 +1,4 @@
-//! The table, for a terminal and as `docs/hostile.md`. Pure.
+//! The table, for a terminal and as `.keystone/reports/hostile.md`. Pure.
 
 use super::{
     Outcome,

@@ -1,4 +1,4 @@
-//! The results, for a terminal and as `docs/matrix.md`. Pure.
+//! The results, for a terminal and as `.keystone/reports/matrix.md`. Pure.
 
 use super::{
     case::{Output, Subject},

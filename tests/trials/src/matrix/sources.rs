@@ -186,7 +186,7 @@ fn mediamtx_settings(server: Server, rtmp: SocketAddr, tcp: SocketAddr) -> anyho
 
 /// The configuration in the manual.
 fn bridge_settings(stream: &Stream<'_>, rtsp: SocketAddr) -> anyhow::Result<String> {
-    let page = std::fs::read_to_string(stream.lab.root.join("docs/rtsp-bridge.md"))?;
+    let page = std::fs::read_to_string(stream.lab.root.join("docs/players.md"))?;
     let settings = page.split("```").find_map(|block| block.strip_prefix("yaml")).context("the page has no YAML")?;
     Ok(settings
         .replace(":8554", &rtsp.to_string())

@@ -57,7 +57,7 @@ fn mail(check: Option<&MailCheck>) -> Finding {
     };
     match (error, last_error) {
         (Some(error), _) => {
-            fail("mail", format!("{server}: {error}; queued messages: {queued}"), "check SMTP_URL; see docs/mail.md")
+            fail("mail", format!("{server}: {error}; queued messages: {queued}"), "check SMTP_URL; see docs/company-login.md")
         }
         (None, Some(error)) => warn(
             "mail",
