@@ -1,5 +1,6 @@
 //! Pure parsers of wire protocols.
 
+pub mod hls_push;
 mod pasted;
 pub mod proxy;
 pub mod rtcp;

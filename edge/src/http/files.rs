@@ -14,6 +14,7 @@ pub(super) const ALLOW: &str = "GET, HEAD, OPTIONS";
 pub(super) enum File {
     Playlist,
     Segment,
+    Push,
     Flv,
     Thumbnail,
 }
@@ -24,6 +25,7 @@ impl File {
         match name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty())?.1 {
             "m3u8" => Some(Self::Playlist),
             "ts" | "m4s" | "mp4" | "vtt" => Some(Self::Segment),
+            proto::wire::hls_push::EXTENSION => Some(Self::Push),
             "flv" => Some(Self::Flv),
             "jpg" => Some(Self::Thumbnail),
             _ => None,
@@ -35,6 +37,7 @@ impl File {
         match self {
             Self::Playlist => "hls-playlist",
             Self::Segment => "hls-segment",
+            Self::Push => "hls-push",
             Self::Flv => "http-flv",
             Self::Thumbnail => "thumbnail",
         }
@@ -50,6 +53,7 @@ pub(super) async fn serve(
         Method::GET | Method::HEAD => Either::Left(match file {
             File::Playlist => hls::playlist(req, services).await,
             File::Segment => hls::segment(req, services).await,
+            File::Push => Box::pin(hls::push::serve(req, services)).await,
             File::Flv => Box::pin(media::flv(req, services)).await,
             File::Thumbnail => Box::pin(media::thumbnail(req, services)).await,
         }),
@@ -67,6 +71,7 @@ mod tests {
         for (path, route) in [
             ("/hls/cam.480p.fmp4.m3u8", Some("hls-playlist")),
             ("/live/cam.7.mp4", Some("hls-segment")),
+            ("/live/cam.fmp4.push", Some("hls-push")),
             ("/live/cam.flv", Some("http-flv")),
             ("/live/cam/7.mp4", None),
             ("/live/.m3u8", None),

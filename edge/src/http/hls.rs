@@ -1,5 +1,7 @@
 //! Live HLS for players (docs/hls.md).
 
+pub(super) mod push;
+
 use super::{
     HttpResult, Services,
     file::{
@@ -18,13 +20,13 @@ use actix_web::{
     http::{
         Method,
         header::{
-            HeaderValue, {self},
+            HeaderName, HeaderValue, {self},
         },
     },
     web,
 };
 use media::hls::{AudioRequest, CaptionRequest, Container, GapListing, Layout, Variant};
-use proto::{StreamId, api::VideoMode, stream::Latency};
+use proto::{StreamId, api::VideoMode, stream::Latency, wire::hls_push::OFFER_HEADER};
 use std::{str::FromStr, sync::Arc};
 
 /// Players that get MPEG-TS, by a part of their User-Agent. FFmpeg, the players that use it and VLC ignore every initialization section after the first.
@@ -32,6 +34,10 @@ use std::{str::FromStr, sync::Arc};
 const TS_AGENTS: [&str; 6] = ["Lavf", "mpv", "Kodi/", "VLC/", "GStreamer", "Roku"];
 /// Players that get playlists without gaps.
 const GAPLESS_AGENTS: [&str; 2] = ["VLC/", "GStreamer"];
+
+const PUSH_OFFER: HeaderName = HeaderName::from_static(OFFER_HEADER);
+/// It lets a page of another site see the HTTP version, which decides how many of its players can each hold a response.
+const TIMING_ALLOW_ORIGIN: HeaderName = HeaderName::from_static("timing-allow-origin");
 
 /// Splits `{stream}.{file}`. A stream id has no dot.
 fn target(req: &HttpRequest) -> Option<(StreamId, &str)> {
@@ -133,6 +139,10 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     let ((body, etag), freshness) = served.content;
     let (mut response, sent) = file::answer(&req, body, &etag, PLAYLIST, cache_control(freshness).into());
     response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
+    if services.hls.check_push(variant, layout).is_ok() {
+        response.headers_mut().insert(PUSH_OFFER, HeaderValue::from_static("1"));
+        response.headers_mut().insert(TIMING_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    }
     if compressed {
         response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }

@@ -10,7 +10,7 @@
 //! | [`packager`], [`peers`] | the two ways to fill a window |
 //! | [`access`], [`viewer`], [`sharing`] | authorization and sessions |
 //! | [`choice`], [`demand`] | which variants a player gets, and what it needs of the packager |
-//! | [`playlist`], [`serve`], [`blocked`], [`thumbnail`] | responses |
+//! | [`playlist`], [`serve`], [`push`], [`blocked`], [`thumbnail`] | responses |
 
 mod access;
 mod blocked;
@@ -22,6 +22,7 @@ mod gzip;
 mod packager;
 mod peers;
 mod playlist;
+mod push;
 mod serve;
 mod sharing;
 mod supervisor;
@@ -35,6 +36,7 @@ pub(crate) use choice::Format;
 pub(crate) use gzip::gzip;
 pub(crate) use peers::{KeyframeQuery, PEER_PATH};
 pub(crate) use playlist::parse_layout;
+pub(crate) use push::{PushCursor, PushedUpdate};
 pub(crate) use serve::{Directives, Freshness, Opening};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
 

@@ -13,19 +13,19 @@ use proto::{
 };
 use reqwest::Method;
 
-fn cam() -> StreamId {
+pub(crate) fn cam() -> StreamId {
     StreamId::parse("cam").unwrap()
 }
 
 /// The session that a path's viewer value names.
-fn session_of(own: &str) -> SessionId {
+pub(crate) fn session_of(own: &str) -> SessionId {
     let value = own.split("v=").nth(1).unwrap();
     let bytes = BASE64URL_NOPAD.decode(value.as_bytes()).unwrap();
     SessionId::from_bytes(bytes[10..26].try_into().unwrap())
 }
 
 /// Until control-api has written a session: before that it cannot end it.
-async fn known_to_control(world: &World, own: &str) {
+pub(crate) async fn known_to_control(world: &World, own: &str) {
     let key = proto::keys::session(&session_of(own));
     until("control-api knows the session", || async { world.truth.redis(&["GET", &key]).contains("opened_at") }).await;
 }

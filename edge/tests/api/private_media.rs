@@ -52,7 +52,7 @@ fn colors(file: Vec<u8>) -> (usize, usize) {
 }
 
 impl World {
-    async fn set_visibility(&self, visibility: Visibility) {
+    pub(crate) async fn set_visibility(&self, visibility: Visibility) {
         let before = self.broker(0).cluster.replica.changes(&"cam".parse().unwrap());
         let stream = self.truth.add_stream("cam", visibility);
         self.truth.tell(&Event::StreamChanged { stream, owner: None, deleted: false });
@@ -63,7 +63,7 @@ impl World {
     }
 
     /// The first response that is not a refusal.
-    async fn admitted(&self, edge: usize, path: &str) -> reqwest::Response {
+    pub(crate) async fn admitted(&self, edge: usize, path: &str) -> reqwest::Response {
         let deadline = Instant::now() + super::helpers::WITHIN;
         loop {
             match self.get(edge, path).await.error_for_status() {
@@ -105,7 +105,7 @@ impl World {
     }
 }
 
-async fn send_in_real_time(publisher: &mut Caller, tags: &[Tag]) {
+pub(crate) async fn send_in_real_time(publisher: &mut Caller, tags: &[Tag]) {
     let start = Instant::now();
     for tag in tags {
         sleep_until(start + Duration::from_millis((tag.timestamp - tags[0].timestamp).into())).await;

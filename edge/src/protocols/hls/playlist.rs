@@ -7,7 +7,7 @@ use super::{
 use bytes::Bytes;
 use media::hls::{Container, GapListing, Layout, PlaylistOptions, Variant, Window};
 use parking_lot::{Mutex, RwLock};
-use proto::{StreamId, stream::Latency, viewer};
+use proto::{StreamId, stream::Latency, viewer, wire::hls_push::VIEWER_VARIABLE};
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, OnceLock},
@@ -76,6 +76,8 @@ pub(super) struct Template {
     names_playlists: bool,
     anonymous: Playlist,
     anonymous_gzip: OnceLock<Playlist>,
+    /// By whether media URIs have the viewer value.
+    pushed: [OnceLock<Bytes>; 2],
     /// By whether media URIs have the viewer value, and by its length, of which there are few.
     personal: Mutex<BTreeMap<(bool, usize), Arc<Personal>>>,
 }
@@ -105,6 +107,12 @@ impl Template {
             .gzip
             .get_or_init(|| (GzipTemplate::new(&personal.pieces, value.len()), etag(personal.tag.as_bytes()).into()));
         (template.compress(text.as_bytes()), tag.clone())
+    }
+
+    /// The gzipped playlist of pushed responses, into which each player puts its own viewer value.
+    pub(super) fn pushed(&self, is_private: bool) -> &Bytes {
+        let compress = || gzip(&self.fill(Some(VIEWER_VARIABLE), is_private, false).0);
+        self.pushed[usize::from(is_private)].get_or_init(compress)
     }
 
     fn personal(&self, is_private: bool, len: usize) -> Arc<Personal> {
@@ -143,9 +151,14 @@ impl Playlists {
             };
             let text = window.media_playlist(variant, &options)?;
             let anonymous = tagged(text.replace(PLACEHOLDER, "").replace(PLAYLIST_PLACEHOLDER, "").into());
-            let ((anonymous_gzip, personal), names_playlists) =
-                (Default::default(), text.contains(PLAYLIST_PLACEHOLDER));
-            Some(Arc::new(Template { text, names_playlists, anonymous, anonymous_gzip, personal }))
+            Some(Arc::new(Template {
+                names_playlists: text.contains(PLAYLIST_PLACEHOLDER),
+                text,
+                anonymous,
+                anonymous_gzip: OnceLock::new(),
+                pushed: Default::default(),
+                personal: Mutex::default(),
+            }))
         };
         let key = (variant, index(layout), skip, gaps);
         let known = self.0.read().get(&key).cloned();

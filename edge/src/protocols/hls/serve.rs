@@ -3,7 +3,7 @@
 use super::{
     Ask, Hls,
     access::Right,
-    channel::{Channel, State},
+    channel::{Channel, ChannelState},
     choice::{Format, NO_COPY},
     demand::{COPY_IDLE_TIMEOUT, VIEWER_IDLE_TIMEOUT},
     playlist::{self, Playlist},
@@ -18,7 +18,7 @@ use crate::{
     pipeline::stream::Held,
 };
 use bytes::Bytes;
-use media::hls::{Assembly, Container, Found, GapListing, Layout, Name, Reload, Variant, Window, webvtt};
+use media::hls::{Container, Found, GapListing, Layout, Name, Reload, Variant, Window, webvtt};
 use moka::{policy::EvictionPolicy, sync::Cache};
 use proto::{
     StreamId,
@@ -80,6 +80,15 @@ pub(crate) struct Opening {
 pub(crate) struct Served<T> {
     pub(crate) content: T,
     pub(crate) viewer: Option<Arc<Session>>,
+}
+
+/// A request for a media playlist, after its wait.
+pub(super) struct Awaited {
+    right: Right,
+    viewer: Option<Arc<Session>>,
+    pub(super) channel: Held<Channel>,
+    /// The wait did not time out.
+    reached: bool,
 }
 
 impl Hls {
@@ -159,7 +168,7 @@ impl Hls {
         format: Format,
         value: Option<&str>,
     ) -> Result<String, ApiError> {
-        let render = |_: &State, window: &Window| {
+        let render = |_: &ChannelState, window: &Window| {
             Some(format.choose(window)?.map(|(layout, choice)| {
                 let omits_gaps = format.stops_at_gaps && !layout.has_parts();
                 let gaps = if omits_gaps { format!("&gaps={}", window.gap_count()) } else { String::new() };
@@ -175,7 +184,8 @@ impl Hls {
         if !format.is_chromium {
             return Ok(text);
         }
-        let can_start = |_: &State, window: &Window| (window.can_start_chromium() || window.is_ended()).then_some(());
+        let can_start =
+            |_: &ChannelState, window: &Window| (window.can_start_chromium() || window.is_ended()).then_some(());
         self.block("playlist", (channel, Layout { whole_gops: true, ..short }), right, can_start).await?;
         self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)?
     }
@@ -187,19 +197,9 @@ impl Hls {
         ask: &Ask,
         directives: Directives,
     ) -> Result<Served<(Playlist, Freshness)>, ApiError> {
-        let (right, viewer) = self.live_viewer(stream, ask).await?;
-        if viewer.is_none() && (!self.cdn || self.admission.needs_sessions(stream)) {
-            return Err(ApiError::SessionNotFound);
-        }
-        let channel = self.channels.open(stream)?;
-        channel.viewers.renew(VIEWER_IDLE_TIMEOUT);
-        if variant.is_copy() {
-            channel.copy.renew(COPY_IDLE_TIMEOUT.max(target_duration(layout) * BLOCK_TARGET_DURATIONS));
-        }
         let block_until = directives.block_until.filter(|_| layout.has_parts());
-        let reload =
-            |state: &State, window: &Window| self.reload(stream, state.settled, window, (variant, layout), block_until);
-        let reached = self.block("playlist", (&channel, layout), right, reload).await?.transpose()?.is_some();
+        let Awaited { right, viewer, channel, reached } =
+            self.await_playlist(stream, (variant, layout), ask, block_until).await?;
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
         let current = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
@@ -217,16 +217,46 @@ impl Hls {
                 viewer: None,
             });
         };
+        self.note_playlist(&viewer, layout, has_ladder.then_some(variant));
+        let playlist = template.fill(ask.viewer.as_deref(), self.names_viewer(right, &viewer), directives.compressed);
+        Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
+    }
+
+    /// Authorizes a request for a media playlist, and waits until that has the position.
+    pub(super) async fn await_playlist(
+        &self,
+        stream: &StreamId,
+        (variant, layout): (Variant, Layout),
+        ask: &Ask,
+        block_until: Option<(u64, Option<u32>)>,
+    ) -> Result<Awaited, ApiError> {
+        let (right, viewer) = self.live_viewer(stream, ask).await?;
+        if viewer.is_none() && (!self.cdn || self.admission.needs_sessions(stream)) {
+            return Err(ApiError::SessionNotFound);
+        }
+        let channel = self.channels.open(stream)?;
+        channel.viewers.renew(VIEWER_IDLE_TIMEOUT);
+        if variant.is_copy() {
+            channel.copy.renew(COPY_IDLE_TIMEOUT.max(target_duration(layout) * BLOCK_TARGET_DURATIONS));
+        }
+        let reload = |state: &ChannelState, window: &Window| {
+            self.reload(stream, state.settled, window, (variant, layout), block_until)
+        };
+        let reached = self.block("playlist", (&channel, layout), right, reload).await?.transpose()?.is_some();
+        Ok(Awaited { right, viewer, channel, reached })
+    }
+
+    /// Keeps the session open, and records which variant of a ladder it has chosen.
+    pub(super) fn note_playlist(&self, viewer: &Session, layout: Layout, chosen: Option<Variant>) {
         viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target_duration(layout) * POLL_TARGET_DURATIONS);
-        if has_ladder && variant.tracks.has_video() {
+        if let Some(variant) = chosen.filter(|variant| variant.tracks.has_video()) {
             viewer.traffic.watching(variant.rendition.unwrap_or(Rendition::Source));
         }
-        // A CDN keeps caching the segments of a public stream that has a limit.
-        let names_viewer = right.token.is_some()
-            || self.admission.callback.decides_play()
-            || (!self.cdn && Fetches::of(&viewer).is_some());
-        let playlist = template.fill(ask.viewer.as_deref(), names_viewer, directives.compressed);
-        Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
+    }
+
+    /// Whether media URIs have the viewer value. A CDN keeps caching the segments of a public stream that has a limit.
+    pub(super) fn names_viewer(&self, right: Right, viewer: &Session) -> bool {
+        right.token.is_some() || self.admission.callback.decides_play() || (!self.cdn && Fetches::of(viewer).is_some())
     }
 
     /// Whether a media playlist can be served; `None` while the request has to wait.
@@ -286,30 +316,30 @@ impl Hls {
         let find_in = |window: &Window| {
             window.variant(variant).map_or(Found::Absent, |window| window.find_tracks(&name, variant.tracks))
         };
-        let find = |state: &State, permitted: &Window| match find_in(&state.window) {
+        let find = |state: &ChannelState, permitted: &Window| match find_in(&state.window) {
             Found::Ready(_) | Found::Assemble(_) => Some(find_in(permitted)),
             Found::Pending | Found::Absent if !state.settled => None,
             Found::Pending if state.placement.is_some() => None,
             Found::Pending | Found::Absent => Some(Found::Absent),
         };
-        let body = match self
-            .block("segment", (&*self.channels.open(stream)?, Layout::short(Container::Fmp4)), right, find)
-            .await?
-        {
-            Some(Found::Ready(body)) => body,
-            Some(Found::Assemble(assembly)) => self.assemble(stream, variant, name, &assembly)?,
-            Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
-        };
+        let channel = self.channels.open(stream)?;
+        let found = self.block("segment", (&*channel, Layout::short(Container::Fmp4)), right, find).await?;
+        let body = self.body_of(stream, variant, name, found.unwrap_or(Found::Absent))?;
         Ok(Served { content: (body, if is_captions { webvtt::CONTENT_TYPE } else { name.content_type() }), viewer })
     }
 
-    fn assemble(
+    pub(super) fn body_of(
         &self,
         stream: &StreamId,
         variant: Variant,
         name: Name,
-        assembly: &Assembly,
+        found: Found,
     ) -> Result<Bytes, ApiError> {
+        let assembly = match found {
+            Found::Ready(body) => return Ok(body),
+            Found::Assemble(assembly) => assembly,
+            Found::Pending | Found::Absent => return Err(ApiError::SegmentNotFound),
+        };
         self.remuxed.try_get_with((stream.clone(), variant, name), || assembly.build()).map_err(|error| {
             tracing::error!(stream.id = %stream, %error, "cannot remux a segment");
             ApiError::Internal
@@ -323,9 +353,9 @@ impl Hls {
         kind: &str,
         (channel, layout): (&Channel, Layout),
         right: Right,
-        check: impl Fn(&State, &Window) -> Option<T>,
+        check: impl Fn(&ChannelState, &Window) -> Option<T>,
     ) -> Result<Option<T>, ApiError> {
-        let check = |state: &State| state.view(right.from_ms, |window, _| check(state, window));
+        let check = |state: &ChannelState| state.view(right.from_ms, |window, _| check(state, window));
         let result = channel.read(check);
         self.cluster.metrics.hls.asked(kind, result.is_some());
         if result.is_some() {

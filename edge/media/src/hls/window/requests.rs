@@ -153,6 +153,22 @@ impl Window {
         }
     }
 
+    /// The `_HLS_msn` and `_HLS_part` that ask for a playlist's next part.
+    pub fn next_position(&self, layout: Layout) -> Option<Position> {
+        self.position_in(layout).map(|(next, _)| next)
+    }
+
+    /// The parts of a playlist's segments from a position on.
+    pub fn parts_from(&self, layout: Layout, (msn, part): Position) -> Vec<Name> {
+        let mut names = Vec::new();
+        for unit in self.listed_units(layout.whole_gops).iter().filter(|unit| unit.sequence() >= msn) {
+            let skipped = if unit.sequence() == msn { part as usize } else { 0 };
+            let numbers = unit.parts(layout).into_iter().skip(skipped).filter_map(|run| Some(run.first()?.number));
+            names.extend(numbers.map(|number| Name { kind: layout.part_kind(), run: unit.first.header.run, number }));
+        }
+        names
+    }
+
     /// [`Self::position`] in a playlist, and the sequence number and part count of its last complete segment.
     pub(in crate::hls) fn position_in(&self, layout: Layout) -> Option<(Position, Option<Position>)> {
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
