@@ -10,7 +10,7 @@ export const PROXY_ADDRESS = "127.0.0.2";
 const POLL_MS = 50;
 
 /** Serves the cluster at `site`. `start` runs a program until the scenario ends. */
-export async function startNginx(start, { base, data }, site) {
+export async function startNginx(start, { base, data }, site, directives = "") {
   const folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path nginx-${name};`);
   const configuration = `daemon off; master_process off; pid nginx.pid; events {}
     http {
@@ -19,6 +19,7 @@ export async function startNginx(start, { base, data }, site) {
         listen ${new URL(site).host};
         location / {
           proxy_pass ${base};
+          ${directives}
           proxy_bind ${PROXY_ADDRESS};
           proxy_set_header Host $host;
           proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
