@@ -1,4 +1,4 @@
-# Keystone on one machine, every part a container (docs/hosting.md, option A).
+# Keystone on one machine, every part a container (docs/container.md).
 #
 #   cp deploy/.env.example deploy/.env        and fill in what is marked there
 #   docker compose -f deploy/docker-compose.option-a.yml --profile migrate run --rm migrate
@@ -208,6 +208,10 @@ services:
       EDGE_RTMPS_LISTEN: ${EDGE_RTMPS_LISTEN:-}
       RTMP_TLS_CERT: ${RTMP_TLS_CERT:-}
       RTMP_TLS_KEY: ${RTMP_TLS_KEY:-}
+      EDGE_TLS_LISTEN: ${EDGE_TLS_LISTEN:-}
+      EDGE_TLS_CERT: ${EDGE_TLS_CERT:-}
+      EDGE_TLS_KEY: ${EDGE_TLS_KEY:-}
+      EDGE_TCP_CONGESTION: ${EDGE_TCP_CONGESTION:-}
       EDGE_SRT_LISTEN: ${EDGE_SRT_LISTEN:-[::]:10080}
       EDGE_SRT_PASSPHRASE: ${EDGE_SRT_PASSPHRASE:-}
       EDGE_SRT_REQUIRE_ENCRYPTION: ${EDGE_SRT_REQUIRE_ENCRYPTION:-}
@@ -321,6 +325,7 @@ services:
     build:
       context: ../web
       args: { VITE_API_BASE: /api, VITE_RTC_BASE: /rtc }
+      additional_contexts: { docs: ../docs }
     user: "101:101"
     tmpfs: ["/tmp:size=64m"]
     deploy: { resources: { limits: { memory: 64m } } }

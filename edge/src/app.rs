@@ -26,9 +26,10 @@ use crate::{
         reports::health,
     },
     http::{
-        Services, {self},
+        Servers, Services, {self},
     },
     metrics::Metrics,
+    net::congestion,
     pipeline::{
         renditions::Renditions,
         stream::{Lookup, Stream, Streams},
@@ -49,7 +50,7 @@ use crate::{
     },
     recordings::{self, Recordings},
 };
-use actix_web::{HttpServer, dev::Server, web};
+use actix_web::web;
 use anyhow::Context as _;
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
@@ -60,8 +61,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::sync::{broadcast, mpsc};
 use tokio_util::sync::CancellationToken;
 
-/// How long shutdown waits for requests in flight, for [`Cluster::tasks`], and for background tasks.
-const REQUESTS_TIMEOUT_SECONDS: u64 = 10;
+/// How long shutdown waits for [`Cluster::tasks`], and for background tasks.
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3);
 /// Characters of the random part of an edge id.
@@ -72,9 +72,10 @@ const ON_AIR_QUEUE_MAX: usize = 1_024;
 
 /// A bound edge, not yet serving.
 pub struct App {
-    server: Server,
-    /// The bound addresses of HTTP, RTMP, SRT and WebRTC.
+    server: Servers,
+    /// The bound addresses of HTTP, HTTPS, RTMP, SRT and WebRTC.
     pub address: SocketAddr,
+    pub tls: Option<SocketAddr>,
     pub rtmp: Bound,
     pub srt: Option<srt::Listener>,
     pub webrtc: Vec<SocketAddr>,
@@ -107,18 +108,9 @@ impl App {
         }
         let (services, background) = Background::wire(Arc::new(config)).await?;
         let Services { config, broker, gateway, .. } = &**services;
-        let data = services.clone();
-        let listen = config.listen;
-        let server = HttpServer::new(move || actix_web::App::new().app_data(data.clone()).configure(http::configure))
-            .shutdown_timeout(REQUESTS_TIMEOUT_SECONDS)
-            // A FIN is all that is heard of a browser tab that was closed, or through Caddy, while its session is being opened. It drops the
-            // handler, so that a publisher nobody waits for does not hold its stream's name; a client that only closes its half looks the same.
-            .h1_allow_half_closed(false)
-            .tcp_nodelay(true)
-            .disable_signals()
-            .bind(listen)
-            .with_context(|| format!("cannot listen on {listen}"))?;
-        let address = server.addrs().first().copied().context("a bound server has an address")?;
+        congestion::report(config);
+        let server = Servers::bind(&services)?;
+        let address = server.address;
         let listener = Rtmp::bind(&config.media)?;
         let rtmp = listener.bound;
         let webrtc = gateway.addresses.clone();
@@ -134,7 +126,8 @@ impl App {
         ingest
             .spawn("sources", Sources::new(config, broker.clone(), services.recordings.clone(), ingest.token())?.run());
         Ok(Self {
-            server: server.run(),
+            tls: server.tls_address,
+            server,
             address,
             rtmp,
             srt,
@@ -185,9 +178,9 @@ impl App {
             tokio::join!(ingest.stop(BACKGROUND_TIMEOUT), gateway.stop());
             hls.channels.stop().await;
             packaged.cancel();
-            handle.stop(true).await;
+            handle.stop().await;
         });
-        let served = server.await;
+        let served = server.run().await;
         drop(stops_recording);
         // The edge stays registered while it uploads, so that operators see it and can change its deadline.
         if let Some(recording) = recording {

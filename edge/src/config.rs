@@ -9,6 +9,7 @@ mod rate_limit;
 mod recordings;
 mod region;
 mod srt;
+mod tls;
 mod transcode;
 mod turn;
 mod upstream;
@@ -21,6 +22,7 @@ pub use rate_limit::RateLimit;
 pub use recordings::RecordingsConfig;
 pub use region::Region;
 pub use srt::SrtSettings;
+pub use tls::TlsListener;
 pub use transcode::TranscodeSettings;
 pub use turn::TurnSettings;
 pub use upstream::Upstream;
@@ -36,7 +38,6 @@ use secrecy::ExposeSecret as _;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     num::NonZeroU32,
-    path::PathBuf,
     str::FromStr,
 };
 use url::Url;
@@ -54,7 +55,6 @@ pub const BUFFER_MEMORY_MIB: (u64, u64) = (16, 65_536);
 const HTTP_PORT: u16 = 8082;
 const HTTPS_PORT: u16 = 443;
 const RTMP_PORT: u16 = 1935;
-const RTMPS_PORT: u16 = 1936;
 const SRT_PORT: u16 = 10080;
 const RTC_PORT: u16 = 8000;
 
@@ -63,6 +63,10 @@ const RTC_PORT: u16 = 8000;
 pub struct Config {
     /// `EDGE_LISTEN`: address of the HTTP front; default `0.0.0.0:8082`. Port 0 takes a free one.
     pub listen: SocketAddr,
+    /// `EDGE_TLS_LISTEN`, `EDGE_TLS_CERT` and `EDGE_TLS_KEY`: HTTPS with the clients' routes only; default none.
+    pub tls: Option<TlsListener>,
+    /// `EDGE_TCP_CONGESTION`: `bbr` (default) or `system`.
+    pub congestion: Congestion,
     /// `EDGE_BASE_URL`: origin written into `Location`, without a path; default: made from each request.
     pub base_url: Option<Url>,
     /// `EDGE_CORS_ORIGINS`: origins whose pages may call; default `*`.
@@ -136,11 +140,32 @@ pub struct MediaSettings {
     /// `EDGE_RTMP_LISTEN`, or `off`; default `0.0.0.0:1935`.
     pub rtmp: Option<SocketAddr>,
     /// `RTMP_TLS_CERT`, `RTMP_TLS_KEY` and `EDGE_RTMPS_LISTEN`; default none.
-    pub rtmps: Option<Rtmps>,
+    pub rtmps: Option<TlsListener>,
     /// `EDGE_SRT_LISTEN`, UDP, or `off`; default `0.0.0.0:10080`.
     pub srt: Option<SocketAddr>,
     /// `EDGE_RTC_LISTEN`, UDP and TCP; default `0.0.0.0:8000`.
     pub webrtc: SocketAddr,
+}
+
+impl MediaSettings {
+    fn read(env: &mut Env) -> Self {
+        let media = Self {
+            webrtc_tcp: env.read("WEBRTC_TCP", switch).unwrap_or(true),
+            webrtc_tcp_listen: env.read("WEBRTC_TCP_LISTEN", |text| address(text, HTTPS_PORT)),
+            webrtc_tcp_public: env.list("WEBRTC_TCP_PUBLIC_ADDR"),
+            webrtc_public: env.list("WEBRTC_PUBLIC_ADDR"),
+            rtmp: listen(env, "EDGE_RTMP_LISTEN", RTMP_PORT),
+            rtmps: TlsListener::rtmps(env),
+            srt: listen(env, "EDGE_SRT_LISTEN", SRT_PORT),
+            webrtc: env
+                .read("EDGE_RTC_LISTEN", |text| address(text, RTC_PORT))
+                .unwrap_or_else(|| SocketAddr::from((Ipv4Addr::UNSPECIFIED, RTC_PORT))),
+        };
+        if !media.webrtc_tcp && (media.webrtc_tcp_listen.is_some() || !media.webrtc_tcp_public.is_empty()) {
+            env.mistake("WEBRTC_TCP", "is off, but WEBRTC_TCP_LISTEN or WEBRTC_TCP_PUBLIC_ADDR is set");
+        }
+        media
+    }
 }
 
 /// Which origins' pages may call the edge.
@@ -183,6 +208,25 @@ impl FromStr for AuthMode {
             "token" => Ok(Self::Token),
             "open" => Ok(Self::Open),
             _ => Err("must be `token` or `open`"),
+        }
+    }
+}
+
+/// TCP's congestion control for clients of HTTP and RTMP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Congestion {
+    /// BBR, where the kernel allows it.
+    Bbr,
+    System,
+}
+
+impl FromStr for Congestion {
+    type Err = &'static str;
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text {
+            "bbr" => Ok(Self::Bbr),
+            "system" => Ok(Self::System),
+            _ => Err("must be `bbr` or `system`"),
         }
     }
 }
@@ -273,27 +317,15 @@ impl Config {
     pub fn read(mut env: Env) -> Result<Self, EnvError> {
         let env_mut = &mut env;
         let http = env_mut.read("EDGE_LISTEN", |text| address(text, HTTP_PORT));
-        let media = MediaSettings {
-            webrtc_tcp: env_mut.read("WEBRTC_TCP", switch).unwrap_or(true),
-            webrtc_tcp_listen: env_mut.read("WEBRTC_TCP_LISTEN", |text| address(text, HTTPS_PORT)),
-            webrtc_tcp_public: env_mut.list("WEBRTC_TCP_PUBLIC_ADDR"),
-            webrtc_public: env_mut.list("WEBRTC_PUBLIC_ADDR"),
-            rtmp: listen(env_mut, "EDGE_RTMP_LISTEN", RTMP_PORT),
-            rtmps: rtmps(env_mut),
-            srt: listen(env_mut, "EDGE_SRT_LISTEN", SRT_PORT),
-            webrtc: env_mut
-                .read("EDGE_RTC_LISTEN", |text| address(text, RTC_PORT))
-                .unwrap_or_else(|| SocketAddr::from((Ipv4Addr::UNSPECIFIED, RTC_PORT))),
-        };
-        if !media.webrtc_tcp && (media.webrtc_tcp_listen.is_some() || !media.webrtc_tcp_public.is_empty()) {
-            env_mut.mistake("WEBRTC_TCP", "is off, but WEBRTC_TCP_LISTEN or WEBRTC_TCP_PUBLIC_ADDR is set");
-        }
+        let media = MediaSettings::read(env_mut);
         let controls = env_mut.read("CONTROL_API_URL", |text| {
             let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
             parts.map(|part| origin(part).map_err(str::to_owned)).collect::<Result<Vec<_>, _>>()
         });
         let config = Self {
             listen: http.unwrap_or_else(|| SocketAddr::from((Ipv4Addr::UNSPECIFIED, HTTP_PORT))),
+            tls: TlsListener::https(env_mut),
+            congestion: env_mut.or("EDGE_TCP_CONGESTION", Congestion::Bbr),
             base_url: env_mut.read("EDGE_BASE_URL", |text| origin(text).map_err(str::to_owned)),
             cors: env_mut.or("EDGE_CORS_ORIGINS", CorsOrigins::Any),
             trusted_proxies: env_mut.or("TRUSTED_PROXIES", TrustedProxies::default()),
@@ -335,31 +367,6 @@ impl Config {
         };
         env.finish(config)
     }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rtmps {
-    /// `EDGE_RTMPS_LISTEN`; default `0.0.0.0:1936` once a certificate is set.
-    pub listen: SocketAddr,
-    /// `RTMP_TLS_CERT`: path of a PEM file, the server's certificate first.
-    pub cert: PathBuf,
-    /// `RTMP_TLS_KEY`: path of a PEM file with its private key.
-    pub key: PathBuf,
-}
-
-/// `None` without a certificate, or when switched off.
-fn rtmps(env: &mut Env) -> Option<Rtmps> {
-    let listen = listen(env, "EDGE_RTMPS_LISTEN", RTMPS_PORT)?;
-    match (env.text("RTMP_TLS_CERT"), env.text("RTMP_TLS_KEY")) {
-        (Some(cert), Some(key)) => return Some(Rtmps { listen, cert: cert.into(), key: key.into() }),
-        (Some(_), None) => env.mistake("RTMP_TLS_KEY", "is needed besides RTMP_TLS_CERT"),
-        (None, Some(_)) => env.mistake("RTMP_TLS_CERT", "is needed besides RTMP_TLS_KEY"),
-        (None, None) if env.text("EDGE_RTMPS_LISTEN").is_some() => {
-            env.mistake("EDGE_RTMPS_LISTEN", "needs RTMP_TLS_CERT and RTMP_TLS_KEY");
-        }
-        (None, None) => {}
-    }
-    None
 }
 
 #[cfg(test)]
@@ -443,34 +450,5 @@ mod tests {
         let list: CorsOrigins = "https://A.example:443, http://b.example:8080/".parse().unwrap();
         assert_eq!(list, CorsOrigins::List(vec!["https://a.example".into(), "http://b.example:8080".into()]));
         assert!("a.example".parse::<CorsOrigins>().is_err());
-    }
-}
-
-#[cfg(test)]
-mod rtmps_tests {
-    use super::*;
-
-    fn of(vars: &[(&str, &str)]) -> Result<Option<Rtmps>, String> {
-        let mut env = Env::new(vars.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())));
-        let rtmps = rtmps(&mut env);
-        env.finish(rtmps).map_err(|error| error.to_string())
-    }
-
-    #[test]
-    fn a_certificate_switches_it_on() {
-        assert_eq!(of(&[]), Ok(None));
-        let both = [("RTMP_TLS_CERT", "/c"), ("RTMP_TLS_KEY", "/k")];
-        assert_eq!(of(&both).unwrap().unwrap().listen, "0.0.0.0:1936".parse().unwrap());
-        let at = [both[0], both[1], ("EDGE_RTMPS_LISTEN", ":443")];
-        assert_eq!(of(&at).unwrap().unwrap().listen.port(), 443);
-        let off = [both[0], both[1], ("EDGE_RTMPS_LISTEN", "off")];
-        assert_eq!(of(&off), Ok(None));
-    }
-
-    #[test]
-    fn half_of_it_is_a_mistake() {
-        assert!(of(&[("RTMP_TLS_CERT", "/c")]).unwrap_err().contains("RTMP_TLS_KEY"));
-        assert!(of(&[("RTMP_TLS_KEY", "/k")]).unwrap_err().contains("RTMP_TLS_CERT"));
-        assert!(of(&[("EDGE_RTMPS_LISTEN", ":443")]).unwrap_err().contains("needs"));
     }
 }

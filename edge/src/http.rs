@@ -13,10 +13,13 @@ mod media;
 mod peers;
 mod recordings;
 mod request;
+mod servers;
 mod signalling;
 mod sites;
+mod tls;
 
 pub(crate) use peers::feed;
+pub(crate) use servers::Servers;
 
 use crate::{
     clients::broker::Broker,
@@ -87,13 +90,25 @@ pub(crate) const MONITORED_ROUTES: [(&str, &str); 4] = [
     ),
 ];
 
-/// Adds the routes. The app data holds [`Services`].
-pub(crate) fn configure(config: &mut ServiceConfig) {
-    config.service(web::scope("").wrap(from_fn(dress)).configure(table).default_service(to(nothing_here)));
+/// Where requests arrive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Listener {
+    /// For HTTP proxies and the cluster.
+    Plain,
+    /// For clients. The cluster's routes do not exist here, and no header can name another client.
+    Tls,
+}
+
+/// Adds a listener's routes and their app data.
+fn configure(services: web::Data<Services>, listener: Listener) -> impl FnOnce(&mut ServiceConfig) {
+    move |config| {
+        let routes = web::scope("").wrap(from_fn(dress)).configure(|config| table(config, listener));
+        config.app_data(services).app_data(listener).service(routes.default_service(to(nothing_here)));
+    }
 }
 
 /// The name of a route is its word in metrics and logs.
-fn table(config: &mut ServiceConfig) {
+fn table(config: &mut ServiceConfig, listener: Listener) {
     // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
     for folder in FOLDERS {
         let recordings = web::scope("").guard(guard::fn_guard(|request| is_nested(request.head().uri.path())));
@@ -105,8 +120,34 @@ fn table(config: &mut ServiceConfig) {
             web::scope(folder).wrap(from_fn(sites::guard)).service(recordings).default_service(to(files::serve)),
         );
     }
-    let probe = |path: &str, name| resource(path).name(name).default_service(to(|| refuse("GET")));
     config.service(probe("/healthz", "healthz").route(web::get().to(health::live)));
+    let versions = resource([proto::srs::VERSIONS_PATH.to_owned(), format!("{}/", proto::srs::VERSIONS_PATH)]);
+    let versions = versions.name("versions").route(web::get().to(health::versions));
+    let versions = versions.route(web::post().to(health::versions));
+    config.service(versions.default_service(to(|| refuse("GET, POST"))));
+    match listener {
+        Listener::Plain => cluster_routes(config),
+        Listener::Tls => {
+            config.service(probe("/readyz", "readyz").route(web::get().to(ready_status)));
+        }
+    }
+    for prefix in PREFIXES {
+        config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
+    }
+}
+
+fn probe(path: &str, name: &str) -> Resource {
+    resource(path).name(name).default_service(to(|| refuse("GET")))
+}
+
+/// A balancer needs only the status, and the body describes the cluster.
+async fn ready_status(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let status = health::ready(req, services).await?.status();
+    Ok(HttpResponse::build(status).insert_header((header::CACHE_CONTROL, "no-store")).finish())
+}
+
+/// What monitoring, media nodes, control-api and other edges call.
+fn cluster_routes(config: &mut ServiceConfig) {
     config.service(probe("/readyz", "readyz").route(web::get().to(health::ready)));
     config.service(probe("/metrics", "metrics").route(web::get().to(health::metrics)));
     // What media nodes call; it answers 404 to everybody else.
@@ -114,10 +155,6 @@ fn table(config: &mut ServiceConfig) {
     config.service(node("/v1/hooks/srs/{node}/{secret}", "hook").route(web::post().to(hooks::srs)));
     config.service(node("/v1/hooks/heartbeat/{node}/{secret}", "heartbeat").route(web::post().to(hooks::heartbeat)));
     config.service(node(proto::srs::REGISTER_PATH, "register").route(web::post().to(hooks::register)));
-    let versions = resource([proto::srs::VERSIONS_PATH.to_owned(), format!("{}/", proto::srs::VERSIONS_PATH)]);
-    let versions = versions.name("versions").route(web::get().to(health::versions));
-    let versions = versions.route(web::post().to(health::versions));
-    config.service(versions.default_service(to(|| refuse("GET, POST"))));
     let track = format!("{}/{{stream}}/{{track}}", subscription::PATH);
     config.service(resource(track).name("subscription").to(peers::subscribe));
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(peers::hls));
@@ -127,9 +164,6 @@ fn table(config: &mut ServiceConfig) {
     config.service(resource(crate::pipeline::upstream::STAND_IN_PATH).name("stand-in").to(peers::stand_in));
     config.service(resource(format!("{}/{{session}}", cues::PEER_PATH)).name("cues-peer").to(cues::forwarded));
     config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
-    for prefix in PREFIXES {
-        config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
-    }
 }
 
 fn signalling_routes(config: &mut ServiceConfig) {
@@ -324,7 +358,7 @@ mod tests {
 
     #[actix_web::test]
     async fn every_route_has_its_name_and_strangers_have_none() {
-        let app = init_service(App::new().configure(table)).await;
+        let app = init_service(App::new().configure(|config| table(config, Listener::Plain))).await;
         for (path, name) in [
             ("/rtc/v1/whip/cam", Some("whip")),
             ("/v1/whip/", Some("srs-whip")),
@@ -338,6 +372,35 @@ mod tests {
         ] {
             let answer = call_service(&app, TestRequest::with_uri(path).to_request()).await;
             assert_eq!(answer.request().match_name(), name, "{path}");
+        }
+    }
+
+    #[actix_web::test]
+    async fn no_spelling_reaches_a_route_of_the_cluster_at_the_tls_listener() {
+        let app = |listener| init_service(App::new().configure(move |config| table(config, listener)));
+        let plain = app(Listener::Plain).await;
+        let tls = app(Listener::Tls).await;
+        for path in [
+            "/metrics",
+            "/v1/hooks/srs/n1/secret",
+            "/v1/hooks/heartbeat/n1/secret",
+            proto::srs::REGISTER_PATH,
+            proto::internal::SOURCE_TEST_PATH,
+            crate::pipeline::upstream::STAND_IN_PATH,
+            JOB_PATH,
+            &format!("{}/cam/frames", subscription::PATH),
+            &format!("{PEER_PATH}/cam/window"),
+            &format!("{}/session", proto::internal::MOVE_PATH),
+            &format!("{}/session", cues::PEER_PATH),
+        ] {
+            let answer = call_service(&plain, TestRequest::with_uri(path).to_request()).await;
+            assert!(answer.request().match_name().is_some(), "{path}");
+            let prefixed = ["", "/", "/.", "/rtc", "/v1/..", "/v1/%2e%2e"].map(|prefix| format!("{prefix}{path}"));
+            for spelling in prefixed.into_iter().chain([path.replace('s', "%73"), path.to_uppercase()]) {
+                let answer = call_service(&tls, TestRequest::with_uri(&spelling).to_request()).await;
+                assert_eq!(answer.request().match_name(), None, "{spelling}");
+                assert_eq!(answer.status(), 404, "{spelling}");
+            }
         }
     }
 

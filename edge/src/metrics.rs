@@ -2,10 +2,12 @@
 
 mod media;
 mod srt;
+mod tls;
 mod transcode;
 
 pub use self::media::{DropReason, MediaMetrics};
 pub use srt::{SrtMetrics, Way};
+pub use tls::TlsMetrics;
 pub use transcode::TranscodeMetrics;
 
 use kit::metrics::{IntGauge, MetricRegistry};
@@ -95,6 +97,7 @@ pub struct Metrics {
     pub recordings: RecordingMetrics,
     pub outputs: OutputMetrics,
     pub srt: SrtMetrics,
+    pub tls: TlsMetrics,
     answered: Arc<AtomicU64>,
 }
 
@@ -113,6 +116,7 @@ impl Default for Metrics {
             recordings: RecordingMetrics::new(&registry),
             outputs: OutputMetrics::new(&registry),
             srt: SrtMetrics::new(&registry),
+            tls: TlsMetrics::new(&registry),
             answered: Arc::default(),
             registry,
         };

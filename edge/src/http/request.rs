@@ -1,6 +1,6 @@
 //! What handlers read out of a request.
 
-use super::Services;
+use super::{Listener, Services};
 use crate::error::ApiError;
 use actix_web::{HttpRequest, http::header, web};
 use futures_util::StreamExt as _;
@@ -74,6 +74,9 @@ pub(super) fn require_type(req: &HttpRequest, wanted: &'static str) -> Result<()
 /// The client's address, by a trusted proxy's word where there is one.
 pub(super) fn client(req: &HttpRequest, services: &Services) -> Result<IpAddr, ApiError> {
     let peer = peer(req).ok_or(ApiError::Internal)?;
+    if !is_from_proxy(req, services) {
+        return Ok(peer.to_canonical());
+    }
     let lines: Vec<&str> = req.headers().get_all(header::X_FORWARDED_FOR).filter_map(|v| v.to_str().ok()).collect();
     Ok(services.config.trusted_proxies.client(peer, lines.into_iter()))
 }
@@ -82,7 +85,7 @@ pub(super) fn client(req: &HttpRequest, services: &Services) -> Result<IpAddr, A
 /// trusted.
 pub(super) fn inside(req: &HttpRequest, services: &Services, networks: &Networks) -> Result<Option<IpAddr>, ApiError> {
     let proxied = req.headers().contains_key(header::X_FORWARDED_FOR) || req.headers().contains_key(header::FORWARDED);
-    let by_trusted = peer(req).is_some_and(|peer| services.config.trusted_proxies.contains(peer));
+    let by_trusted = is_from_proxy(req, services);
     let from = client(req, services)?;
     Ok(Some(from).filter(|from| networks.contains(*from) && (!proxied || by_trusted)))
 }
@@ -91,10 +94,11 @@ pub(super) fn inside(req: &HttpRequest, services: &Services, networks: &Networks
 /// request names no usable host.
 pub(super) fn origin(req: &HttpRequest, services: &Services) -> Option<String> {
     let text = |name: header::HeaderName| req.headers().get(name).and_then(|value| value.to_str().ok());
-    let trusted = peer(req).is_some_and(|peer| services.config.trusted_proxies.contains(peer));
+    let trusted = is_from_proxy(req, services);
     let forwarded = |name| if trusted { text(name) } else { None };
     let host = text(header::HOST).or_else(|| req.uri().authority().map(|authority| authority.as_str()));
-    origin_of(host, forwarded(header::X_FORWARDED_PROTO), forwarded(header::X_FORWARDED_HOST))
+    let scheme = if is_tls(req) { Some("https") } else { forwarded(header::X_FORWARDED_PROTO) };
+    origin_of(host, scheme, forwarded(header::X_FORWARDED_HOST))
 }
 
 fn origin_of(sent: Option<&str>, forwarded_proto: Option<&str>, forwarded_host: Option<&str>) -> Option<String> {
@@ -109,6 +113,15 @@ fn origin_of(sent: Option<&str>, forwarded_proto: Option<&str>, forwarded_host: 
 fn is_authority(text: &str) -> bool {
     let legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_' | b':' | b'[' | b']');
     !text.is_empty() && text.len() <= 255 && text.bytes().all(legal)
+}
+
+fn is_tls(req: &HttpRequest) -> bool {
+    req.app_data::<Listener>() == Some(&Listener::Tls)
+}
+
+/// Whether a trusted proxy wrote the `X-Forwarded-*` headers. A TCP balancer cannot, so at the TLS listener they are always the client's own.
+fn is_from_proxy(req: &HttpRequest, services: &Services) -> bool {
+    !is_tls(req) && peer(req).is_some_and(|peer| services.config.trusted_proxies.contains(peer))
 }
 
 fn peer(req: &HttpRequest) -> Option<IpAddr> {

@@ -11,7 +11,7 @@ use std::{
 /// Seconds between SIGTERM and the end.
 const DRAIN: u64 = 3;
 
-struct Process(Child);
+pub(crate) struct Process(pub(crate) Child);
 
 impl Drop for Process {
     fn drop(&mut self) {

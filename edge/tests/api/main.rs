@@ -1,4 +1,4 @@
-//! The built edge over HTTP: every line of docs/conformance.md, SRS's own forms, bad input, and media nodes that fail.
+//! The built edge over HTTP: every line of docs/webrtc.md, SRS's own forms, bad input, and media nodes that fail.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 #![expect(clippy::print_stderr, reason = "what a fake refused is said where a failing test shows it")]
 
@@ -17,6 +17,7 @@ mod health;
 mod helpers;
 mod hls;
 mod hls_cluster;
+mod hls_push;
 mod hls_rights;
 mod hooks;
 mod hooks_order;
@@ -35,6 +36,7 @@ mod sites;
 mod srs_forms;
 mod srt;
 mod thumbnail;
+mod tls;
 mod transcode;
 mod trickle;
 mod upstream;

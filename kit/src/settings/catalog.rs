@@ -36,14 +36,14 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ]),
     ("Addresses", &[
         Topic { title: "Public URLs", reader: Reader::Control, settings: &[
-            Setting(&["HLS_BASE_URL"], Described("`EDGE_BASE_URL`"), "public origin of HLS and HTTP-FLV, such as a [CDN](cdn.md)"),
+            Setting(&["HLS_BASE_URL"], Described("`EDGE_BASE_URL`"), "public origin of HLS and HTTP-FLV, such as a [CDN](scaling.md#large-audiences-and-cdns)"),
             Setting(&["RTMP_BASE_URL"], Described("from the request's host"), "`rtmp://host[:port]` shown to publishers"),
             Setting(&["SRT_BASE_URL"], Described("from the request's host"), "`srt://host:port` shown to publishers"),
         ] },
         Topic { title: "Cluster secret, origin and proxies", reader: Reader::Both, settings: &[
             Setting(&["EDGE_SECRET", "EDGE_SECRET_PREVIOUS"], Described("created by `control-api migrate`, read from Redis"), "the cluster secret (tickets, session URLs), at least 16 bytes; set it only if edges must not read it from Redis, then on every edge and control-api"),
             Setting(&["EDGE_BASE_URL"], Described("from the request"), "public origin of WHIP, WHEP and playback, without `/rtc`"),
-            Setting(&["TRUSTED_PROXIES"], Described("loopback"), "comma list of addresses and networks whose `X-Forwarded-For` is trusted, and on RTMP whose PROXY header (version 2)"),
+            Setting(&["TRUSTED_PROXIES"], Described("loopback"), "comma list of addresses and networks whose `X-Forwarded-For` is trusted, and on RTMP and `EDGE_TLS_LISTEN` whose PROXY header (version 2)"),
         ] },
         Topic { title: "API server", reader: Reader::Control, settings: &[
             Setting(&["CONTROL_LISTEN"], Value("0.0.0.0:8081"), "HTTP"),
@@ -74,7 +74,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["OIDC_SCOPES"], Value("openid email profile"), "scopes requested from the provider"),
         ] },
         Topic { title: "Mail", reader: Reader::Control, settings: &[
-            Setting(&["SMTP_URL"], Described("none"), "the server that [sends invitations and password reset links](mail.md): `smtp://user:password@host` (STARTTLS, port 587) or `smtps://…` (TLS, port 465)"),
+            Setting(&["SMTP_URL"], Described("none"), "the server that [sends invitations and password reset links](company-login.md#mail): `smtp://user:password@host` (STARTTLS, port 587) or `smtps://…` (TLS, port 465)"),
             Setting(&["SMTP_FROM"], Described("`SITE_NAME`, and `noreply@` the host of `SITE_URL`"), "the sender, like `Acme Live <live@example.com>`"),
             Setting(&["PROBLEM_MAIL_TO"], Described("nobody"), "up to 20 addresses, separated by commas, that are told when a problem starts or ends; needs `SMTP_URL`"),
             Setting(&["SMTP_CA_FILE"], Described("the system's root certificates"), "PEM file of the private authority that signed the mail server's certificate, or of that certificate itself"),
@@ -86,7 +86,10 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_RATE_LIMIT"], Value("50:200"), "requests of each kind from one address: sustained per second, and burst; publishing gets a fifth; `off` for load tests"),
             Setting(&["EDGE_VIEWER_RATE_LIMIT"], Described("`500:10000`, or a changed `EDGE_RATE_LIMIT`"), "replaces it, at each edge, for viewers who have a valid token or need none"),
             Setting(&["OUTPUT_NETWORKS"], Described("none"), "comma list of private networks that streams may be [sent to](restreaming.md) as to other platforms"),
-            Setting(&["SOURCE_NETWORKS"], Described("none"), "comma list of private networks from which [sources](camera.md) may be pulled"),
+            Setting(&["SOURCE_NETWORKS"], Described("none"), "comma list of private networks from which [sources](cameras.md#sources) may be pulled"),
+            Setting(&["EDGE_TLS_LISTEN"], Described("none"), "address of the edge's own HTTPS listener, such as `0.0.0.0:8443`, with HTTP/2 and only the clients' routes; `off`"),
+            Setting(&["EDGE_TLS_CERT", "EDGE_TLS_KEY"], Described("none"), "paths of its PEM files, certificate chain and private key. A renewal needs no restart"),
+            Setting(&["EDGE_TCP_CONGESTION"], Value("bbr"), "congestion control for HTTP and RTMP connections from outside `TRUSTED_PROXIES`: `bbr` where the kernel allows it, or `system`"),
             Setting(&["EDGE_HOOKS_FROM"], Described("loopback and private networks"), "comma list of addresses and networks that may call `/v1/hooks/…` and `/api/v1/srs/register`; others get 404. control-api must trust the edges (`TRUSTED_PROXIES`) to see the nodes' own addresses"),
             Setting(&["EDGE_METRICS_FROM"], Described("loopback and private networks"), "comma list of addresses and networks that may read `/metrics`; others get 404"),
             Setting(&["EDGE_CORS_ORIGINS"], Value("*"), "comma list of origins whose pages may call the edge. Players that send cookies (`withCredentials`) work only on listed origins, not with `*`"),
@@ -98,7 +101,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["QUOTA_RESTREAMS"], Described("unlimited"), "enabled restreams per account"),
             Setting(&["QUOTA_TRANSCODED_STREAMS"], Described("unlimited"), "streams of an account whose video is transcoded at once"),
             Setting(&["QUOTA_MAX_VIEWERS"], Described("unlimited"), "[viewers](limits.md) of an account's live streams together"),
-            Setting(&["QUOTA_MONTHLY_SENT_GB"], Described("unlimited"), "[traffic](usage.md#monthly-quota) of an account per calendar month, in whole GB"),
+            Setting(&["QUOTA_MONTHLY_SENT_GB"], Described("unlimited"), "[traffic](views.md#monthly-quota) of an account per calendar month, in whole GB"),
         ] },
         Topic { title: "Branding", reader: Reader::Control, settings: &[
             Setting(&["SITE_NAME"], Value("Keystone"), "the page's name"),
@@ -110,7 +113,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ("Media", &[
         Topic { title: "Streams and webhooks", reader: Reader::Control, settings: &[
             Setting(&["RECONNECT_WINDOW_SECONDS"], Value("20"), "how long a broadcast, its recording and its restreams wait for a lost encoder, 0 to 300; 0 ends the broadcast at once ([reconnects](reconnect.md))"),
-            Setting(&["SOURCES_FOR_USERS"], Value("false"), "`true`: owners may set their streams' [sources](camera.md), and not only administrators"),
+            Setting(&["SOURCES_FOR_USERS"], Value("false"), "`true`: owners may set their streams' [sources](cameras.md#sources), and not only administrators"),
             Setting(&["DEFAULT_LATENCY"], Value("low"), "the [HLS latency](hls.md#latency) of streams without their own: `low`, `mobile` or `standard`"),
             Setting(&["DEFAULT_VIDEO"], Described("`original`, but `h264` in an installation from before 0.4"), "the video that streams record unless they have their own setting: the encoder's `original`, or `h264`"),
             Setting(&["DEFAULT_LADDER"], Value("none"), "the [ladder](api.md#ladders) of streams without their own, such as `720p,480p,240p`"),
@@ -141,7 +144,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         Topic { title: "HLS", reader: Reader::Edge, settings: &[
             Setting(&["EDGE_HLS_CACHE"], Value("256"), "MiB of memory for the HLS windows of all streams, 32 to 65536. Each stream keeps 6 s regardless, and a recorded one 16 s ([limits](hls.md#limits))"),
             Setting(&["EDGE_HLS_BLOCKED_MAX"], Value("20000"), "HLS requests that may wait for a future part or playlist, up to two per viewer; more get 503 `edge-full`. The last quarter is reserved for addresses with fewer than 16"),
-            Setting(&["EDGE_HLS_CDN"], Value("false"), "`true`: anonymous viewers of public and unlisted streams share cacheable playlists, and are not counted ([cdn.md](cdn.md))"),
+            Setting(&["EDGE_HLS_CDN"], Value("false"), "`true`: anonymous viewers of public and unlisted streams share cacheable playlists, and are not counted ([CDN mode](scaling.md#large-audiences-and-cdns))"),
         ] },
         Topic { title: "Transcoding", reader: Reader::Edge, settings: &[
             Setting(&["EDGE_FFMPEG"], Value("ffmpeg"), "the program that transcodes, and makes thumbnails and downloads of MPEG-TS recordings, or `off`. It has [limits](transcoding.md#limits-of-ffmpeg), and inherits few variables"),
@@ -164,8 +167,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["ALLOW_UNKNOWN_SRS"], Value("0"), "`1`: SRS of an untested major version may join"),
         ] },
         Topic { title: "Zones and regions", reader: Reader::Edge, settings: &[
-            Setting(&["EDGE_ZONE"], Described("no preference"), "new streams prefer nodes of this zone, and only its edges pull the [sources](camera.md) that name it"),
-            Setting(&["EDGE_REGION"], Described("none"), "its [region](hosting.md#regions): publishers get a node there, and streams of other regions arrive through a relay"),
+            Setting(&["EDGE_ZONE"], Described("no preference"), "new streams prefer nodes of this zone, and only its edges pull the [sources](cameras.md#sources) that name it"),
+            Setting(&["EDGE_REGION"], Described("none"), "its [region](scaling.md#regions): publishers get a node there, and streams of other regions arrive through a relay"),
             Setting(&["EDGE_REGION_LISTEN"], Described("`0.0.0.0:10081` with a region"), "the UDP address on which an edge with a region sends streams to other regions"),
         ] },
         Topic { title: "Capacity and draining", reader: Reader::Edge, settings: &[
@@ -173,7 +176,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_DRAIN_DEADLINE_SECONDS"], Value("0"), "how long after SIGTERM an edge may wait for its sessions to leave, while another edge is ready; at most 604800"),
             Setting(&["EDGE_CPU_LIMIT"], Value("85"), "percent of the edge's cores or CPU quota at which it [turns new viewers away](operations.md#edge-capacity); a number of cores, such as `1.5cores`; or `off`"),
             Setting(&["EDGE_BANDWIDTH_LIMIT"], Value("off"), "Mbit/s to viewers at which it turns new ones away"),
-            Setting(&["EDGE_ON_PUBLISH"], Described("none"), "URL of a [handler](callback.md) that must approve each publisher, as SRS's `on_publish`"),
+            Setting(&["EDGE_ON_PUBLISH"], Described("none"), "URL of a [handler](limits.md#admission-by-callback) that must approve each publisher, as SRS's `on_publish`"),
             Setting(&["EDGE_ON_PLAY"], Described("none"), "the same for each live viewer, as SRS's `on_play`"),
             Setting(&["EDGE_SOCKET_BUFFER"], Value("off"), "Limit on each buffer of a UDP media socket, 65536 to 16777216 bytes. `212992` reproduces the kernel defaults of Debian 12"),
             Setting(&["EDGE_BUFFER_MEMORY"], Value("512"), "MiB of memory for the media buffers of all streams, 16 to 65536 ([buffer memory](rtmp.md#buffer-memory))"),

@@ -1,4 +1,4 @@
-//! One client's connection: a task that ends with it, or with the token.
+//! Serves one RTMP client in a task, which ends with its connection or when the edge stops.
 
 mod pending;
 
@@ -6,14 +6,13 @@ use super::{
     HANDSHAKE_TIMEOUT,
     publisher::Publisher,
     refusal,
-    socket::{
-        Socket, close, {self},
-    },
+    socket::{Socket, close},
     viewer::play,
 };
 use crate::{
     clients::{broker::Broker, sessions::Session},
     metrics::{Ended, Refused},
+    net::accept,
     pipeline::ingest::PacedEncoder,
     protocols::rtmp::{
         Parts, Peer, {self},
@@ -64,9 +63,9 @@ async fn run_inner(accepted: Accepted, stop: &CancellationToken) -> Ended {
     let Accepted { broker, stream, permit, peer, proxy, tls } = accepted;
     let greeted = async {
         let mut stream = tokio::net::TcpStream::from_std(stream).map_err(|_| Refused::Socket)?;
-        socket::prepare_client(&stream).map_err(|_| Refused::Socket)?;
+        accept::prepare_client(&stream).map_err(|_| Refused::Socket)?;
         let (client, permit) = if proxy {
-            let forwarded = socket::proxied(&mut stream).await.map_err(|_| Refused::Proxy)?;
+            let forwarded = accept::proxied(&mut stream).await.map_err(|_| Refused::Proxy)?;
             let client = forwarded.unwrap_or(peer);
             (client, permit.of_client(client).map_err(Refused::of)?)
         } else {
@@ -135,7 +134,7 @@ async fn streams(
         let ask = match progress {
             Ok(ServerProgress::Ask(ask)) => ask,
             Ok(ServerProgress::More) => return Ended::Client,
-            Err(why) => return pending.reject(broker, &server, why).await,
+            Err((reason, why)) => return pending.reject(broker, &server, reason, why).await,
         };
         permit.request_received();
         let granted = tokio::select! {

@@ -1,4 +1,4 @@
-//! The ports: bound at start, accepting until told to stop.
+//! Binds the RTMP ports at startup, and accepts connections until it is told to stop.
 
 use super::{
     CONNECTIONS_MAX, PER_ADDRESS_MAX,
@@ -10,9 +10,9 @@ use crate::{
     clients::broker::Broker,
     config::{Config, MediaSettings},
     metrics::Refused,
+    net::{accept::listen, congestion},
 };
-use anyhow::Context as _;
-use kit::permits::{Full, Permits};
+use kit::permits::Permits;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     net::TcpListener,
@@ -25,15 +25,6 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 /// How long accepting rests after the operating system refused it, usually for want of file descriptors.
 const REST: Duration = Duration::from_millis(100);
 
-impl Refused {
-    pub(super) const fn of(full: Full) -> Self {
-        match full {
-            Full::All => Self::Full,
-            Full::Client => Self::Address,
-        }
-    }
-}
-
 /// Where RTMP is listened for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Bound {
@@ -41,12 +32,9 @@ pub struct Bound {
     pub tls: Option<SocketAddr>,
 }
 
-/// Connections that wait to be accepted.
-const BACKLOG: i32 = 1_024;
-
 /// Bound ports, not yet accepting.
 pub struct Rtmp {
-    /// Also when a port was 0.
+    /// The addresses with the ports that were really bound, even if a setting had port 0.
     pub bound: Bound,
     plain: Option<TcpListener>,
     tls: Option<(TcpListener, TlsAcceptor)>,
@@ -103,6 +91,7 @@ impl Rtmp {
                     continue;
                 }
             };
+            congestion::apply(&stream, &config);
             match stream.into_std() {
                 Ok(stream) => {
                     threads.give(Accepted { broker: broker.clone(), stream, permit, peer, proxy, tls: acceptor })
@@ -112,18 +101,6 @@ impl Rtmp {
         }
         threads.ended().await;
     }
-}
-
-fn listen(name: &str, at: SocketAddr) -> anyhow::Result<TcpListener> {
-    let bind = || {
-        let (socket, at) = crate::net::socket::dual_stack(at, socket2::Type::STREAM)?;
-        socket.set_reuse_address(true)?;
-        socket.set_nonblocking(true)?;
-        socket.bind(&at.into())?;
-        socket.listen(BACKLOG)?;
-        TcpListener::from_std(socket.into())
-    };
-    bind().with_context(|| format!("cannot listen on {at} ({name}; `off` switches it off)"))
 }
 
 async fn accept(listener: Option<&TcpListener>) -> std::io::Result<(tokio::net::TcpStream, SocketAddr)> {

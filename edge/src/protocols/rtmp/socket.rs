@@ -1,15 +1,10 @@
-//! A client's socket, plain or with TLS.
+//! Wraps an RTMP client's socket, so that other code need not know whether it has TLS.
 
 use crate::{net::batched::BatchedStream, pipeline::pace::Ticks};
-use proto::wire::proxy::{
-    Front, HEADER_LEN_MAX, {self},
-};
-use socket2::{SockRef, TcpKeepalive};
 use std::{
     io::{
         IoSlice, {self},
     },
-    net::IpAddr,
     pin::Pin,
     task::{Context, Poll},
     time::Duration,
@@ -41,41 +36,6 @@ impl Socket {
         match self {
             Self::Plain(stream) => stream.set_ticks(ticks),
             Self::Tls(stream) => stream.get_mut().0.set_ticks(ticks),
-        }
-    }
-}
-
-/// How much of what was written may wait in the kernel without having been sent: what a slow player's lag consists of, beside its own network.
-const UNSENT_MAX: u32 = 256 * 1024;
-/// Silence after which the kernel asks whether the other machine is still there, and how often from then on.
-const ALIVE_EVERY: Duration = Duration::from_secs(30);
-
-/// Sets up a client's socket.
-pub(super) fn prepare_client(stream: &TcpStream) -> io::Result<()> {
-    stream.set_nodelay(true)?;
-    let socket = SockRef::from(stream);
-    socket.set_tcp_notsent_lowat(UNSENT_MAX)?;
-    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(ALIVE_EVERY).with_interval(ALIVE_EVERY))
-}
-
-/// Takes a PROXY header off the front of a trusted proxy's connection; the client's address, if it tells one.
-pub(super) async fn proxied(stream: &mut TcpStream) -> io::Result<Option<IpAddr>> {
-    let mut seen = [0_u8; HEADER_LEN_MAX];
-    loop {
-        // Looked at and left there, because the first bytes may be the client's own.
-        let count = stream.peek(&mut seen).await?;
-        let front = proxy::read(seen.get(..count).unwrap_or_default()).map_err(io::Error::other)?;
-        match front {
-            Front::Absent => return Ok(None),
-            Front::Header(header) => {
-                if let Some(header) = seen.get_mut(..header.len) {
-                    stream.read_exact(header).await?;
-                }
-                return Ok(header.client.map(|client| client.ip().to_canonical()));
-            }
-            Front::More if count == 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-            // A peek is ready again at once while bytes lie there, so the rest is waited for with a clock.
-            Front::More => tokio::time::sleep(Duration::from_millis(5)).await,
         }
     }
 }

@@ -50,6 +50,8 @@ pub(crate) struct World {
     rtmp: Vec<edge::protocols::rtmp::Bound>,
     brokers: Vec<Arc<Broker>>,
     pub(crate) webrtc: Vec<std::net::SocketAddr>,
+    /// The addresses of the edges that have a TLS listener.
+    pub(crate) tls: Vec<std::net::SocketAddr>,
     srt_ports: Vec<Option<u16>>,
     settings: Vec<(String, String)>,
 }
@@ -209,6 +211,7 @@ impl World {
             rtmp: Vec::new(),
             brokers: Vec::new(),
             webrtc: Vec::new(),
+            tls: Vec::new(),
             srt_ports: Vec::new(),
             settings: all,
         }
@@ -222,6 +225,7 @@ impl World {
         self.brokers.push(app.broker.clone());
         self.webrtc.push(app.webrtc[0]);
         self.rtmp.push(app.rtmp);
+        self.tls.extend(app.tls);
         self.srt_ports.push(app.srt.as_ref().map(|srt| srt.address.port()));
         actix_web::rt::spawn(app.run(stop.clone()));
         self.edges.push((port, stop));
