@@ -201,7 +201,11 @@ class Chart(unittest.TestCase):
         self.assertEqual(len(self.get("configmap", "keystone-grafana-dashboards")["data"]), len(list(DEPLOY.glob("grafana/*.json"))))
 
         # The same cross-checks as for the overlays.
-        objects = [item for item in yaml.safe_load_all(run("helm", "-n", self.namespace, "get", "manifest", "keystone")) if item]
+        manifest = run("helm", "-n", self.namespace, "get", "manifest", "keystone")
+        # Unlike them, the chart fills in the address of the alerts' links.
+        self.assertNotIn("$externalLabels", manifest)
+        manifest = manifest.replace("https://live.example.com/docs/", "{{ $externalLabels.keystone_url }}/docs/")
+        objects = [item for item in yaml.safe_load_all(manifest) if item]
         for item in objects:
             item["metadata"]["namespace"] = "keystone"
         run(sys.executable, DEPLOY / "checks/k8s.py", "/dev/stdin", stdin=yaml.safe_dump_all(objects))
@@ -236,7 +240,7 @@ class Chart(unittest.TestCase):
         for name in ["TRUSTED_PROXIES", "NODES_CIDR", "EDGE_HOOKS_FROM", "EDGE_METRICS_FROM"]:
             self.assertLessEqual({"10.0.0.0/8", "100.64.0.0/16"}, set(settings[name].split(",")))
 
-        [ca_file] = re.findall(r"sslrootcert=(/[\w/.-]+)", section("clouds.md", "Files and secrets"))
+        [ca_file] = re.findall(r"sslrootcert=(/[\w/.-]+)", section("kubernetes.md", "Files and secrets"))
         for workload in ["deployment/control-api", "job/keystone-migrate-1"]:
             self.assertEqual(self.secret_at(workload, ca_file), "store-ca")
             pod = self.pod(workload)
@@ -281,9 +285,21 @@ class Chart(unittest.TestCase):
         self.assertIn(1936, [port["port"] for port in self.get("service", "edge-media-tcp")["spec"]["ports"]])
         self.assertIn({"port": "rtmps", "protocol": "TCP"}, self.get("networkpolicy", "edge-gateway")["spec"]["ingress"][0]["ports"])
 
+    def test_edges_serve_https_themselves(self) -> None:
+        self.install(REQUIRED | {"media": {"address": "203.0.113.7", "host": "media.example.com", "httpsSecret": "media-tls"}})
+        [edge] = self.pod("deployment/edge-gateway")["containers"]
+        variables = {variable["name"]: variable.get("value") for variable in edge["env"]}
+        for name in ["EDGE_TLS_CERT", "EDGE_TLS_KEY"]:
+            self.assertEqual(self.secret_at("deployment/edge-gateway", variables[name]), "media-tls")
+        [target] = [port["targetPort"] for port in self.get("service", "edge-media-tcp")["spec"]["ports"] if port["port"] == 443]
+        [listening] = [port["containerPort"] for port in edge["ports"] if port["name"] == target]
+        self.assertEqual(variables["EDGE_TLS_LISTEN"], f"0.0.0.0:{listening}")
+        self.assertIn({"port": target, "protocol": "TCP"}, self.get("networkpolicy", "edge-gateway")["spec"]["ingress"][0]["ports"])
+        self.assertEqual(self.get("configmap", "keystone")["data"]["HLS_BASE_URL"], "https://media.example.com")
+
     def test_values_that_are_reused_from_0_3_render_the_same(self):
         workload = dict.fromkeys(["secretFiles", "secretSettings", "serviceAccount"])
-        media = REQUIRED["media"] | dict.fromkeys(["tcp", "udp", "nodeAddress", "rtmpsSecret"])
+        media = REQUIRED["media"] | dict.fromkeys(["tcp", "udp", "nodeAddress", "rtmpsSecret", "httpsSecret"])
         reused = REQUIRED | {"media": media, "control": workload, "edge": workload, "podNetworks": None, "extraObjects": None}
         self.assertEqual(*(run("helm", "template", CHART, "-f", "-", stdin=json.dumps(values)) for values in [reused, REQUIRED]))
 
@@ -293,6 +309,7 @@ class Chart(unittest.TestCase):
             ({"host": "https://live.example.com"}, "/host"),
             ({"media": {"address": ""}}, "set media.address"),
             ({"media": {"address": "media.example.com"}}, "/media/address"),
+            ({"media": REQUIRED["media"] | {"httpsSecret": "media-tls"}}, "set media.tcp.host"),
             ({"edge": {"replicas": 3}}, "replicas"),
             ({"control": {"resources": {"limit": {}}}}, "limit"),
             ({"podNetworks": ["fd00::/56"]}, "pods need IPv4"),

@@ -25,6 +25,9 @@ media:
   nodeAddress: ""
   # A TLS Secret. With it, edge-media-tcp also serves RTMPS on port 1936.
   rtmpsSecret: ""
+  # A TLS Secret for media.tcp.host, or else for media.host. With it, the edges serve HTTPS themselves on port 443 of edge-media-tcp,
+  # and the API's HLS URLs bypass the Ingress and Caddy.
+  httpsSecret: ""
 
 # The pods' IPv4 networks, if they are outside RFC 1918, such as [100.64.0.0/16]. They are trusted like the private networks.
 podNetworks: []

@@ -35,6 +35,12 @@
 {{- if and $tcp.address (not .Values.media.nodeAddress) }}
 {{- $_ = set $derived "WEBRTC_TCP_PUBLIC_ADDR" $tcp.address }}
 {{- end }}
+{{- if .Values.media.httpsSecret }}
+{{- if not (or $tcp.host (and .Values.media.host (not $tcp.address))) }}
+{{- fail "media.httpsSecret needs the host name of its certificate: set media.tcp.host, or media.host if the load balancers share an address" }}
+{{- end }}
+{{- $_ = set $derived "HLS_BASE_URL" (printf "https://%s" $rtmp) }}
+{{- end }}
 {{- $settings = merge $settings $derived }}
 {{- end }}
 {{- range $network := .Values.podNetworks }}

@@ -72,6 +72,9 @@ spec:
             {{- if .Values.media.rtmpsSecret }}
             - { name: rtmps, containerPort: 1936 }
             {{- end }}
+            {{- if .Values.media.httpsSecret }}
+            - { name: https, containerPort: 8443 }
+            {{- end }}
           envFrom:
             - configMapRef: { name: keystone }
             - secretRef: { name: {{ .Values.secrets.redis }} }
@@ -88,6 +91,11 @@ spec:
             {{- if .Values.media.rtmpsSecret }}
             - { name: RTMP_TLS_CERT, value: /run/rtmps/tls.crt }
             - { name: RTMP_TLS_KEY, value: /run/rtmps/tls.key }
+            {{- end }}
+            {{- if .Values.media.httpsSecret }}
+            - { name: EDGE_TLS_LISTEN, value: "0.0.0.0:8443" }
+            - { name: EDGE_TLS_CERT, value: /run/https/tls.crt }
+            - { name: EDGE_TLS_KEY, value: /run/https/tls.key }
             {{- end }}
             {{- if .Values.edge.spool.enabled }}
             - { name: RECORDINGS_SPOOL, value: /spool }
@@ -119,6 +127,9 @@ spec:
             {{- if .Values.media.rtmpsSecret }}
             - { name: rtmps, mountPath: /run/rtmps, readOnly: true }
             {{- end }}
+            {{- if .Values.media.httpsSecret }}
+            - { name: https, mountPath: /run/https, readOnly: true }
+            {{- end }}
             {{- include "keystone.secretMounts" .Values.edge }}
           resources: {{- toYaml .Values.edge.resources | nindent 12 }}
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -131,6 +142,10 @@ spec:
         {{- end }}
         {{- with .Values.media.rtmpsSecret }}
         - name: rtmps
+          secret: { secretName: {{ . | quote }} }
+        {{- end }}
+        {{- with .Values.media.httpsSecret }}
+        - name: https
           secret: { secretName: {{ . | quote }} }
         {{- end }}
         {{- if eq $nodeAddress "ExternalIP" }}
@@ -206,6 +221,9 @@ spec:
     - { name: rtc-tcp, port: 8000, targetPort: rtc-tcp }
     {{- if .Values.media.rtmpsSecret }}
     - { name: rtmps, port: 1936, targetPort: rtmps }
+    {{- end }}
+    {{- if .Values.media.httpsSecret }}
+    - { name: https, port: 443, targetPort: https }
     {{- end }}
 ---
 apiVersion: policy/v1

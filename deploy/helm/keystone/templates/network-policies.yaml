@@ -55,7 +55,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     # Media, from everywhere.
-    - ports: [{ port: rtmp }, { port: srt, protocol: UDP }, { port: rtc, protocol: UDP }, { port: rtc-tcp }{{ if .Values.media.rtmpsSecret }}, { port: rtmps }{{ end }}]
+    - ports: [{ port: rtmp }, { port: srt, protocol: UDP }, { port: rtc, protocol: UDP }, { port: rtc-tcp }{{ if .Values.media.rtmpsSecret }}, { port: rtmps }{{ end }}{{ if .Values.media.httpsSecret }}, { port: https }{{ end }}]
     - from:
         - podSelector: { matchLabels: { app.kubernetes.io/name: caddy } }
         - podSelector: { matchLabels: { app.kubernetes.io/name: srs } }
