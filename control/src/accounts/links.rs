@@ -104,9 +104,10 @@ impl Accounts {
         let emails = list.iter().flat_map(|row| &row.person).map(|person| person.email.as_str()).collect();
         let mut taken: HashSet<_> =
             users::existing(&self.pg, emails).await?.iter().map(|email| email.to_lowercase()).collect();
-        let rows = list
-            .iter()
-            .map(|row| report(row, row.person.as_ref().is_ok_and(|person| taken.insert(person.email.folded()))));
+        let rows = list.iter().map(|row| {
+            let is_new = row.person.as_ref().is_ok_and(|person| taken.insert(person.email.folded()));
+            report(row, if is_new { InviteOutcome::New } else { InviteOutcome::Exists })
+        });
         Ok(UserImport { rows: rows.collect(), mail_queued: false })
     }
 
