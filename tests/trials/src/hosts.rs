@@ -9,7 +9,7 @@ mod deployment;
 mod network;
 mod page;
 mod redundancy;
-mod wan;
+pub(crate) mod wan;
 
 use crate::{
     cli::{self, HostsCase},

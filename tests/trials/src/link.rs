@@ -1,4 +1,4 @@
-//! The link emulator: delay, loss, and a rate limit with a drop-tail queue. Relays and `make hosts` send their traffic through it.
+//! The link emulator: delay, jitter, loss, and a rate limit with a drop-tail queue. Relays and `make hosts` send their traffic through it.
 
 mod relay;
 
@@ -12,12 +12,16 @@ use std::{
 };
 use tokio::time::{Instant, sleep_until};
 
+/// How long a delay holds. If each packet drew its own, every burst would wait for the longest.
+const JITTER_INTERVAL: Duration = Duration::from_millis(100);
 const IN_FLIGHT_MAX: usize = 16_384;
 
 /// They apply to each direction separately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Conditions {
     pub round_trip: Duration,
+    /// A packet's delay is up to this much shorter or longer, but it overtakes no other. [`Relay::tcp`] has no jitter.
+    pub jitter: Duration,
     pub loss_percent: u8,
     /// `None` is unlimited.
     pub kbps: Option<u32>,
@@ -25,7 +29,13 @@ pub struct Conditions {
 }
 
 impl Conditions {
-    pub const PERFECT: Self = Self { round_trip: Duration::ZERO, loss_percent: 0, kbps: None, queue_bytes: 64 * 1_024 };
+    pub const PERFECT: Self = Self {
+        round_trip: Duration::ZERO,
+        jitter: Duration::ZERO,
+        loss_percent: 0,
+        kbps: None,
+        queue_bytes: 64 * 1_024,
+    };
     /// The distance of a typical viewer on the internet.
     pub const REMOTE: Self = Self { round_trip: Duration::from_millis(40), ..Self::PERFECT };
     /// Drops every packet.
@@ -56,15 +66,38 @@ struct Lane {
     /// When each queued packet will have left, and its size.
     queue: VecDeque<(Instant, usize)>,
     offered_bytes: u64,
+    /// The current delay on a link with jitter.
+    delay: Duration,
+    delay_until: Option<Instant>,
+    last_arrival: Option<Instant>,
 }
 
 impl Lane {
     /// Draws with `SplitMix64`.
-    fn loses(&mut self, percent: u8) -> bool {
+    fn draw(&mut self) -> u64 {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.random ^ (self.random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % 100 < percent.into()
+        mixed ^ (mixed >> 31)
+    }
+
+    fn loses(&mut self, percent: u8) -> bool {
+        self.draw() % 100 < percent.into()
+    }
+
+    fn arrival(&mut self, leaves: Instant, conditions: &Conditions) -> Instant {
+        let mean = conditions.round_trip / 2;
+        if conditions.jitter.is_zero() {
+            return leaves + mean;
+        }
+        if self.delay_until.is_none_or(|until| leaves >= until) {
+            let share = self.draw() as f64 / u64::MAX as f64;
+            self.delay = (mean + conditions.jitter.mul_f64(2.0 * share)).saturating_sub(conditions.jitter);
+            self.delay_until = Some(leaves + JITTER_INTERVAL);
+        }
+        let arrival = self.last_arrival.unwrap_or(leaves).max(leaves + self.delay);
+        self.last_arrival = Some(arrival);
+        arrival
     }
 
     fn queued_bytes(&self, now: Instant) -> usize {
@@ -108,7 +141,11 @@ impl Link {
         lane.offered_bytes += bytes as u64;
         let lost = conditions.loss_percent > 0 && lane.loses(conditions.loss_percent);
         let fits = lane.queued_bytes(now) + bytes <= conditions.queue_bytes;
-        (fits && !lost).then(|| lane.enqueue(bytes, conditions.kbps, now) + conditions.round_trip / 2)
+        if lost || !fits {
+            return None;
+        }
+        let leaves = lane.enqueue(bytes, conditions.kbps, now);
+        Some(lane.arrival(leaves, conditions))
     }
 
     /// All that was sent so far, including what was dropped.
@@ -175,6 +212,23 @@ mod tests {
             [Some(30), Some(40), None, Some(50), Some(130)]
         );
         assert_eq!(arrival_ms(Direction::Up, 0), Some(30));
+    }
+
+    #[test]
+    fn jitter_varies_the_delay_and_keeps_the_order() {
+        let link = Link::new(Conditions { jitter: Duration::from_millis(10), ..Conditions::REMOTE }, 0);
+        let start = Instant::now();
+        let mut arrivals = Vec::new();
+        let mut delays = Vec::new();
+        for step in 0..10_000 {
+            let sent = start + Duration::from_millis(5 * step);
+            let arrival = link.send(Direction::Down, 1_000, sent).unwrap();
+            arrivals.push(arrival);
+            delays.push((arrival - sent).as_millis());
+        }
+        assert!(arrivals.is_sorted());
+        assert_eq!(delays.iter().min(), Some(&10));
+        assert_eq!(delays.iter().max(), Some(&29));
     }
 
     #[test]

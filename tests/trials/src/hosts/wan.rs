@@ -12,9 +12,13 @@ use std::{
     os::fd::OwnedFd,
     sync::{Arc, Mutex},
 };
-use tokio::{net::UnixDatagram, process::Child, time::Instant};
+use tokio::{
+    net::UnixDatagram,
+    process::{Child, Command},
+    time::Instant,
+};
 
-pub(super) const DEVICE: &str = "wan";
+pub(crate) const DEVICE: &str = "wan";
 const PACKET_BYTES_MAX: usize = 2_048;
 
 struct Route {
@@ -22,38 +26,62 @@ struct Route {
     link: Link,
 }
 
-pub(super) struct Wan {
+pub(crate) struct Wan {
     routes: Collector<Vec<Route>>,
+}
+
+/// A TUN device, whose packets socat passes to and from a socket.
+struct Device {
+    socket: UnixDatagram,
     _socat: Child,
+}
+
+impl Device {
+    fn open(mut socat: Command) -> anyhow::Result<Self> {
+        let (ours, theirs) = std::os::unix::net::UnixDatagram::pair()?;
+        ours.set_nonblocking(true)?;
+        socat.args(["FD:0", &format!("TUN,tun-name={DEVICE},iff-no-pi")]).stdin(OwnedFd::from(theirs));
+        Ok(Self { socket: UnixDatagram::from_std(ours)?, _socat: socat.spawn()? })
+    }
 }
 
 impl Wan {
     pub(super) fn start() -> anyhow::Result<Self> {
-        let (ours, theirs) = std::os::unix::net::UnixDatagram::pair()?;
-        ours.set_nonblocking(true)?;
-        let mut socat = ffmpeg::program("socat", &format!("FD:0 TUN,tun-name={DEVICE},iff-no-pi"));
-        let socat = socat.stdin(OwnedFd::from(theirs)).spawn()?;
-        let socket = UnixDatagram::from_std(ours)?;
-        Ok(Self { routes: Collector::start(|routes| carry(socket, routes)), _socat: socat })
+        let device = Device::open(ffmpeg::program("socat", ""))?;
+        Ok(Self {
+            routes: Collector::start(async move |routes: Arc<Mutex<Vec<Route>>>| {
+                carry(&device, &device, &routes).await
+            }),
+        })
     }
 
-    pub(super) fn add(&self, a: Vec<IpAddr>, b: Vec<IpAddr>, link: Link) {
+    /// Joins this namespace's device to that of another one, in which the command `socat` runs.
+    pub(crate) fn to_namespace(socat: Command) -> anyhow::Result<Self> {
+        let near = Device::open(ffmpeg::program("socat", ""))?;
+        let far = Device::open(socat)?;
+        let routes = Collector::start(async move |routes: Arc<Mutex<Vec<Route>>>| {
+            tokio::join!(carry(&near, &far, &routes), carry(&far, &near, &routes));
+        });
+        Ok(Self { routes })
+    }
+
+    pub(crate) fn add(&self, a: Vec<IpAddr>, b: Vec<IpAddr>, link: Link) {
         self.routes.read().push(Route { ends: [a, b], link });
     }
 }
 
 /// Reads while it waits to write, because socat does only one of the two at a time.
-async fn carry(socket: UnixDatagram, routes: Arc<Mutex<Vec<Route>>>) {
+async fn carry(from: &Device, to: &Device, routes: &Mutex<Vec<Route>>) {
     let mut buffer = [0; PACKET_BYTES_MAX];
     let mut in_flight = InFlight::new();
     let mut arrived = None::<Vec<u8>>;
     loop {
         tokio::select! {
             packet = in_flight.next(), if arrived.is_none() => arrived = Some(packet),
-            _ = socket.send(arrived.as_deref().unwrap_or_default()), if arrived.is_some() => arrived = None,
-            received = socket.recv(&mut buffer) => {
+            _ = to.socket.send(arrived.as_deref().unwrap_or_default()), if arrived.is_some() => arrived = None,
+            received = from.socket.recv(&mut buffer) => {
                 let Ok(length) = received else { return };
-                in_flight.push(arrival(&locked(&routes), &buffer[..length]), buffer[..length].to_vec());
+                in_flight.push(arrival(&locked(routes), &buffer[..length]), buffer[..length].to_vec());
             }
         }
     }

@@ -24,7 +24,7 @@ const BYTES_PER_SECOND: f64 = 1_000_000.0;
 const NEAR: [Host; 4] = [Host::Stores, Host::Control, Host::EdgeA, Host::NodeA];
 const FAR_EDGES: [Host; 3] = [Host::EdgeB, Host::EdgeC, Host::EdgeD];
 const BETWEEN: Conditions =
-    Conditions { round_trip: Duration::from_millis(150), loss_percent: 1, kbps: None, queue_bytes: 4 << 20 };
+    Conditions { round_trip: Duration::from_millis(150), loss_percent: 1, queue_bytes: 4 << 20, ..Conditions::PERFECT };
 const SAMPLE_DURATION: Duration = Duration::from_secs(20);
 /// Longer than a segment of HLS, whose frames arrive together.
 const LEAD_DURATION: Duration = Duration::from_secs(5);
