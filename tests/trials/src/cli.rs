@@ -88,7 +88,7 @@ pub struct Chaos {
 /// `keystone-trials matrix`.
 #[derive(Debug, Clone, Args)]
 pub struct Matrix {
-    /// Only these cases, as named in docs/matrix.md, and the control. `srt-*` selects by prefix.
+    /// Only these cases, as named in the report, and the control. `srt-*` selects by prefix.
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
     pub only: Vec<String>,
     /// Publish these media files instead, and compare each output with FFmpeg's decode of the file.
@@ -182,6 +182,8 @@ pub enum HostsCase {
     SlowLink,
     /// The viewer is 150 ms away and loses 1%, 5%, and bursts of 200 ms.
     LossyLink,
+    /// HLS viewers are 80 ms away and lose 1%, with BBR and with Cubic. The kernel must offer both.
+    LossyHls,
     /// The viewer is offline for 2, 5 and 15 s, and its HTTP for 5 s more.
     Outage,
     /// The same for the studio.
@@ -235,11 +237,13 @@ pub struct Scenarios {
 pub enum Scenario {
     /// A company behind one address waits for a private stream, watches it, and a tenth rewind.
     TownHall,
+    /// The same in browsers without WebRTC, so that the whole audience plays by HLS.
+    HlsTownHall,
     /// Imported cameras with 30 days of history record to a folder, while they, the disk and the server fail.
     Month,
     /// The same with an S3 server.
     MonthS3,
-    /// The same for a signed-in audience, whose attendance is checked too.
+    /// `town-hall` for a signed-in audience, whose attendance is checked too.
     StaffTownHall,
     /// One encoder feeds two edges, while each service is in turn frozen, and then killed.
     Broadcast,

@@ -6,6 +6,7 @@
 mod access;
 mod bare_hls;
 mod failover;
+mod lossy_hls;
 mod nodes;
 mod regions;
 mod servers;
@@ -48,6 +49,7 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::Regions => Box::pin(regions::play(lab)).await,
         HostsCase::SlowLink => Box::pin(access::slow_link(lab)).await,
         HostsCase::LossyLink => Box::pin(access::lossy_link(lab)).await,
+        HostsCase::LossyHls => Box::pin(lossy_hls::play(lab)).await,
         HostsCase::Outage => Box::pin(access::outage(lab)).await,
         HostsCase::StudioOutage => Box::pin(access::studio_outage(lab)).await,
         HostsCase::OnlyHttps => Box::pin(access::only_https(lab)).await,

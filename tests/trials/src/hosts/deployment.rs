@@ -36,7 +36,7 @@ use std::{
 pub(super) const SITE: &str = "keystone.example.com";
 pub(super) const CERTIFICATE: &str = "/run/site.pem";
 pub(super) const ADMIN_EMAIL: &str = "you@example.com";
-const KEY: &str = "/run/site.key";
+pub(super) const KEY: &str = "/run/site.key";
 const CONTROL_ENV: &str = "/run/control.env";
 const START_TIMEOUT: Duration = Duration::from_secs(40);
 /// The private and the public address of the edge in the shipped files.
