@@ -1,7 +1,7 @@
 #!/bin/sh
 # `make bench`: prints tables on the terminal and writes JSON lines to .keystone/bench.jsonl.
-#   bench/run.sh [hls|srt|startup|sources|streams|cameras|transcode|fanout|installed|sessions|soak|all] [--baseline FILE]
-#                [--only PART,…] [--minutes N] [--runs N] [--beside DIR] [--no-peer] [--sessions N] [--viewers N] [--programs DIR] [--web DIR] [--strict]
+#   bench/run.sh [hls|srt|startup|sources|streams|delivery|cameras|transcode|fanout|installed|sessions|soak|all] [--baseline FILE]
+#                [--only PART,…] [--minutes N] [--runs N] [--beside DIR] [--beside-web DIR] [--no-peer] [--sessions N] [--viewers N] [--programs DIR] [--web DIR] [--strict]
 # Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, keystone, control-api and edge-gateway.
 set -eu
 cd "$(dirname "$0")/.."

@@ -5,7 +5,7 @@ use anyhow::{Context as _, ensure};
 use std::{
     fs,
     hash::{DefaultHasher, Hash as _, Hasher as _},
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::Stdio,
     time::{Duration, Instant},
 };
@@ -26,6 +26,9 @@ const AVC_KEYFRAME: [u8; 2] = [0x17, 1];
 
 /// The last bytes of a keyframe, as in [`trials::media::Stats::keyframe_tail`].
 pub(crate) type KeyframeTail = [u8; 4];
+
+/// A hash of the slices of an H.264 frame. Containers and servers add and remove its other units.
+pub(crate) type Fingerprint = u64;
 
 /// Sleeps until a uniformly random point of the keyframe interval.
 pub(crate) async fn random_phase() {
@@ -132,6 +135,23 @@ impl Clip {
         Ok(output.stdout)
     }
 
+    /// Copies the video at `url` into `dir`.
+    pub(crate) async fn download(url: &str, dir: &Scratch) -> anyhow::Result<Self> {
+        let file = dir.path().join("download.flv");
+        let mut command = ffmpeg(&format!("-seekable 0 -i {url} -map 0:v -c copy -copyinkf"));
+        ensure!(command.arg(&file).status().await?.success(), "FFmpeg could not read {url}");
+        Ok(Self(file))
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.0
+    }
+
+    pub(crate) async fn frames(&self) -> anyhow::Result<Vec<Fingerprint>> {
+        let video = self.tags().await?.into_iter().filter(|tag| tag.kind == VIDEO_TAG);
+        Ok(video.filter_map(|tag| fingerprint(&tag.body)).collect())
+    }
+
     pub(crate) async fn keyframes(&self) -> anyhow::Result<Vec<KeyframeTail>> {
         let video = self.tags().await?.into_iter().filter(|tag| tag.kind == VIDEO_TAG);
         Ok(video.filter_map(|tag| keyframe_tail(&tag.body)).collect())
@@ -171,6 +191,14 @@ impl RtmpViewer {
         Ok(())
     }
 
+    pub(crate) async fn next_frame(&mut self) -> std::io::Result<Fingerprint> {
+        loop {
+            if let Some(frame) = fingerprint(&read_video(&mut self.tags).await?) {
+                return Ok(frame);
+            }
+        }
+    }
+
     /// The longest time between two video frames, until the first frame after `duration`.
     pub(crate) async fn longest_gap(&mut self, duration: Duration) -> std::io::Result<Duration> {
         let started = Instant::now();
@@ -182,6 +210,21 @@ impl RtmpViewer {
         }
         Ok(longest)
     }
+}
+
+/// Takes the body of an FLV video tag. Returns `None` for a header, and for a truncated frame.
+fn fingerprint(video: &[u8]) -> Option<Fingerprint> {
+    const SLICE_TYPES: [u8; 2] = [1, 5];
+    let ([_, 1, ..], mut units) = video.split_first_chunk::<5>()? else { return None };
+    let mut hasher = DefaultHasher::new();
+    while let Some((length, rest)) = units.split_first_chunk() {
+        units = rest;
+        let unit = units.split_off(..u32::from_be_bytes(*length) as usize)?;
+        if SLICE_TYPES.contains(&(unit.first()? & 0x1f)) {
+            hasher.write(unit);
+        }
+    }
+    Some(hasher.finish())
 }
 
 fn keyframe_tail(video: &[u8]) -> Option<KeyframeTail> {

@@ -21,7 +21,7 @@ use trials::{
 };
 
 /// 2 Mbit/s with the audio, and a keyframe every 2 s. The noise makes the encoder use that rate.
-const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
+pub(crate) const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
                      -b:v 1870k -maxrate 1870k -bufsize 1870k";
 pub(crate) const PLAYERS: [(&str, PlayerSettings); 2] =
     [("watch page's settings", PlayerSettings::WatchPage), ("hls.js defaults", PlayerSettings::Defaults)];

@@ -1,12 +1,14 @@
 //! Benchmarks of the whole installation, under the conditions of `make scenarios`.
 
+mod hls_cost;
+mod hls_latency;
 mod link;
 mod obs;
 mod pages;
 
 use crate::{
     cluster::until_live,
-    report::{Report, median},
+    report::{Report, median_of},
 };
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum;
@@ -25,6 +27,8 @@ use trials::{
 
 const RUNS: usize = 3;
 const PART_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+/// It is added for each run of a part that takes `--runs`.
+const RUN_TIMEOUT: Duration = Duration::from_secs(4 * 60);
 const PLAY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Until new viewers have caught up.
 const SETTLE: Duration = Duration::from_secs(5);
@@ -32,6 +36,11 @@ const JOIN_INTERVAL: Duration = Duration::from_millis(25);
 /// 2 Mbit/s with the audio, no B-frames, and a large keyframe every 2 s. The noise makes the encoder use that rate.
 const VIDEO: &str = "-s 640x360 -vf scale=640:360:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
                      -b:v 1870k -maxrate 1870k -bufsize 1870k";
+/// 2.7 Mbit/s with the audio, and OBS's defaults: B-frames, and a keyframe every 250 frames. The picture is small, to leave the CPU to the servers.
+const HLS_VIDEO: &str = "-s 640x360 -vf scale=640:360:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset veryfast \
+                         -sc_threshold 0 -b:v 2570k -maxrate 2570k -bufsize 2570k";
+/// It exists only inside the namespaces, and every user can read it.
+const CERTIFICATE_DIR: &str = "/run";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Part {
@@ -43,28 +52,45 @@ pub enum Part {
     Pages,
     /// OBS's defaults and one watch page, beside MediaMTX.
     Obs,
+    /// The CPU time and memory of an HLS viewer with TLS, beside MediaMTX.
+    HlsCost,
+    /// First frame, latency and stalls by HLS on a distant link, beside MediaMTX.
+    HlsLatency,
+}
+
+#[derive(Debug)]
+pub struct Options {
+    pub build: Build,
+    /// Another release, which the parts for HLS measure too.
+    pub beside: Option<Build>,
+    pub viewers: Option<u32>,
+    /// The runs of the parts for HLS.
+    pub runs: u16,
 }
 
 /// Runs this program again in new namespaces, where it calls [`measure`] and prints the report.
-pub async fn run(part: Part) -> anyhow::Result<()> {
+pub async fn run(part: Part, runs: u16) -> anyhow::Result<()> {
+    let limit = PART_TIMEOUT + RUN_TIMEOUT * u32::from(runs);
     let dir = Scratch::new("bench");
     let name = part.to_possible_value().context("the part has no name")?;
-    let status = timeout(PART_TIMEOUT, in_namespaces(&dir.path().join(name.get_name()))?.status()).await;
+    let status = timeout(limit, in_namespaces(&dir.path().join(name.get_name()))?.status()).await;
     ensure!(status.context("it timed out")??.success(), "logs are in {}", dir.keep().display());
     Ok(())
 }
 
 /// Measures the part after which the folder `logs` is named.
-pub async fn measure(logs: &Path, build: &Build, viewers: Option<u32>) -> anyhow::Result<Report> {
+pub async fn measure(logs: &Path, options: &Options) -> anyhow::Result<Report> {
     let name = logs.file_name().unwrap_or_default().to_string_lossy();
     let part = Part::from_str(&name, false).map_err(anyhow::Error::msg)?;
     kit::tls::install_provider();
-    let installation = Installation::start(build, logs).await?;
+    let start = || Installation::start(&options.build, logs);
     match part {
-        Part::Link => Box::pin(link::gigabit(&installation, viewers)).await,
-        Part::FullLink => Box::pin(link::full(&installation)).await,
-        Part::Pages => Box::pin(pages::run(&installation, viewers)).await,
-        Part::Obs => Box::pin(obs::run(&installation)).await,
+        Part::Link => Box::pin(link::gigabit(&start().await?, options.viewers)).await,
+        Part::FullLink => Box::pin(link::full(&start().await?)).await,
+        Part::Pages => Box::pin(pages::run(&start().await?, options.viewers)).await,
+        Part::Obs => Box::pin(obs::run(&start().await?)).await,
+        Part::HlsCost => Box::pin(hls_cost::run(logs, options)).await,
+        Part::HlsLatency => Box::pin(hls_latency::run(logs, options)).await,
     }
 }
 
@@ -91,8 +117,4 @@ impl Broadcast {
         };
         join_all((0..count).map(join)).await
     }
-}
-
-fn median_of<T>(runs: &[T], figure: impl Fn(&T) -> f64) -> f64 {
-    median(&runs.iter().map(figure).collect::<Vec<_>>())
 }

@@ -5,6 +5,7 @@
 
 mod browser;
 pub mod cameras;
+mod certificate;
 mod cluster;
 pub mod fanout;
 mod ffmpeg;

@@ -9,6 +9,9 @@ use local::{
     tools,
 };
 use std::{collections::BTreeSet, path::PathBuf, process::ExitCode};
+use trials::cli::Build;
+
+const RUNS: u16 = 3;
 
 #[derive(Debug, Parser)]
 #[command(about = "Measures Keystone; see bench/README.md")]
@@ -28,23 +31,26 @@ struct Cli {
     /// The length of `soak` (default 60) and of the part `adapt` of `transcode` (default 5).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_440))]
     minutes: Option<u32>,
-    /// The runs of `streams` (default 3) and of `srt` (default 6).
+    /// The runs of `streams`, `delivery`, `hls-cost` and `hls-latency` (default 3), and of `srt` (default 6).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     runs: Option<u16>,
-    /// A folder with another release's programs, which `streams` measures too.
+    /// A folder with another release's programs, which `streams`, `delivery`, `hls-cost` and `hls-latency` measure too.
     #[arg(long, value_name = "DIR")]
     beside: Option<PathBuf>,
+    /// The web UI of that release, for `hls-latency`.
+    #[arg(long, value_name = "DIR", requires = "beside")]
+    beside_web: Option<PathBuf>,
     /// Leave MediaMTX out of `streams`.
     #[arg(long)]
     no_peer: bool,
     /// The last step of `sessions`, which starts at 10,000.
     #[arg(long, value_name = "N", default_value_t = 100_000)]
     sessions: usize,
-    /// The audience of the parts `link` (default 200 and 350) and `pages` (default 1,000) of `installed`.
+    /// The audience of the parts `link` (default 200 and 350), `pages` (default 1,000) and `hls-cost` (default 60) of `installed`.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(20..=2_000))]
     viewers: Option<u32>,
     #[command(flatten)]
-    build: trials::cli::Build,
+    build: Build,
     /// How the program calls itself inside the namespaces of `installed`.
     #[arg(long, hide = true)]
     inside: Option<PathBuf>,
@@ -68,6 +74,8 @@ enum What {
     Installed,
     /// What streams and cameras cost a whole installation beside MediaMTX, and what it takes when idle.
     Streams,
+    /// The delay of a restream, and the frames that lossy SRT and RTSP inputs lose.
+    Delivery,
     /// The start of an HEVC camera in a browser without HEVC.
     Cameras,
     /// What simulated sessions cost control-api, Redis and PostgreSQL.
@@ -92,6 +100,21 @@ fn part_names() -> PossibleValuesParser {
 }
 
 impl Cli {
+    fn installed_options(&self) -> installed::Options {
+        let beside =
+            self.beside.clone().map(|programs| Build { programs: Some(programs), web: self.beside_web.clone() });
+        installed::Options { build: self.build.clone(), beside, viewers: self.viewers, runs: self.runs.unwrap_or(RUNS) }
+    }
+
+    fn streams_options(&self) -> streams::Options<'_> {
+        streams::Options {
+            runs: self.runs.unwrap_or(RUNS),
+            programs: self.build.programs.as_deref(),
+            beside: self.beside.as_deref(),
+            with_peer: !self.no_peer,
+        }
+    }
+
     /// The selected parts of one benchmark. With `all`, a name may belong to another one.
     fn parts<P: ValueEnum>(&self, of: What) -> anyhow::Result<Vec<P>> {
         if ![of, What::All].contains(&self.what) {
@@ -111,7 +134,7 @@ async fn main() -> anyhow::Result<ExitCode> {
     let cli = Cli::parse();
     tools::media(&Config::from_process()?, Media::Srs)?;
     let passed = if let Some(logs) = &cli.inside {
-        let report = Box::pin(installed::measure(logs, &cli.build, cli.viewers)).await?;
+        let report = Box::pin(installed::measure(logs, &cli.installed_options())).await?;
         report.print()?;
         report.is_within_bounds() || !cli.strict
     } else {
@@ -150,18 +173,15 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
         tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
     }
     for part in cli.parts(What::Installed)? {
-        if let Err(error) = installed::run(part).await {
+        if let Err(error) = installed::run(part, cli.runs.unwrap_or(RUNS)).await {
             tell_part(&format!("Installed, {part:?}"), Err(error))?;
         }
     }
     for part in cli.parts(What::Streams)? {
-        let options = streams::Options {
-            runs: cli.runs.unwrap_or(3),
-            programs: cli.build.programs.as_deref(),
-            beside: cli.beside.as_deref(),
-            with_peer: !cli.no_peer,
-        };
-        tell_part(&format!("Streams, {part:?}"), Box::pin(streams::run(part, options)).await)?;
+        tell_part(&format!("Streams, {part:?}"), Box::pin(streams::run(part, cli.streams_options())).await)?;
+    }
+    if wants(What::Delivery) {
+        tell_part("Delivery", Box::pin(streams::delivery::run(cli.streams_options())).await)?;
     }
     if wants(What::Cameras) {
         tell_part("Cameras", Box::pin(cameras::run()).await)?;

@@ -1,6 +1,7 @@
-//! MediaMTX as a peer: RTMP or SRT in and LL-HLS or WHEP out on loopback, with its default segments and parts.
+//! MediaMTX as a peer: RTMP or SRT in and LL-HLS or WHEP out, with its default segments and parts.
 
 use crate::{
+    certificate::Certificate,
     cluster::until,
     process::{Process, free_udp_address},
 };
@@ -13,7 +14,17 @@ use std::{
     path::{Path, PathBuf},
 };
 use tokio::net::TcpStream;
-use trials::trial::Scratch;
+use trials::{
+    scenarios::{ON_SERVER, SERVER, SITE},
+    trial::Scratch,
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Host {
+    Loopback,
+    /// Beside an installation, behind its link.
+    Server,
+}
 
 pub(crate) struct MediaMtx {
     pub(crate) process: Process,
@@ -29,6 +40,16 @@ impl MediaMtx {
     /// Packages HLS whether or not anybody watches, as an edge does.
     pub(crate) async fn start(root: &Path) -> anyhow::Result<Self> {
         Self::with(root, "rtsp: false\nwebrtc: false\nhlsAlwaysRemux: true", "").await
+    }
+
+    /// The same beside an installation, with its own TLS and HTTP/2. See [`Self::tls_url`].
+    pub(crate) async fn on_server(root: &Path, certificate: &Certificate) -> anyhow::Result<Self> {
+        let settings = format!(
+            "rtsp: false\nwebrtc: false\nhlsAlwaysRemux: true\nhlsEncryption: true\nhlsServerCert: {}\nhlsServerKey: {}",
+            certificate.chain.display(),
+            certificate.key.display()
+        );
+        Self::on(Host::Server, root, &settings, "").await
     }
 
     pub(crate) async fn for_whep(root: &Path) -> anyhow::Result<Self> {
@@ -66,10 +87,14 @@ impl MediaMtx {
     }
 
     async fn with(root: &Path, settings: &str, path: &str) -> anyhow::Result<Self> {
+        Self::on(Host::Loopback, root, settings, path).await
+    }
+
+    async fn on(host: Host, root: &Path, settings: &str, path: &str) -> anyhow::Result<Self> {
         let program = trials::trial::mediamtx(root)?;
+        let ip = if host == Host::Server { SERVER } else { Ipv4Addr::LOCALHOST };
         let dir = Scratch::new("mediamtx");
-        let [rtmp, hls, whep] =
-            [free_port(), free_port(), free_port()].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let [rtmp, hls, whep] = [free_port(), free_port(), free_port()].map(|port| SocketAddr::from((ip, port)));
         let srt = free_udp_address()?;
         let config = dir.path().join("mediamtx.yml");
         let log = dir.path().join("mediamtx.log");
@@ -78,7 +103,13 @@ impl MediaMtx {
              webrtcAddress: {whep}\n{settings}\npaths:\n  all_others: {path}\n"
         );
         std::fs::write(&config, settings)?;
-        let process = Process::start(&program, &[&config.display().to_string()], &[], &log)?;
+        let config = config.to_string_lossy();
+        let process = match host {
+            Host::Loopback => Process::start(&program, &[&config], &[], &log)?,
+            Host::Server => {
+                Process::start(Path::new("nsenter"), &[ON_SERVER, &program.to_string_lossy(), &config], &[], &log)?
+            }
+        };
         let listening = until("MediaMTX listens", async || Ok(TcpStream::connect(hls).await.is_ok())).await;
         ensure!(listening.is_ok(), "MediaMTX did not start: {}", std::fs::read_to_string(&log)?);
         Ok(Self { process, hls, log, rtmp, srt, whep, _dir: dir })
@@ -94,6 +125,10 @@ impl MediaMtx {
 
     pub(crate) fn whep_url(&self, stream: usize) -> String {
         format!("http://{}/live/{stream}/whep", self.whep)
+    }
+
+    pub(crate) fn tls_url(&self, stream: usize) -> String {
+        format!("https://{SITE}:{}{}", self.hls.port(), Self::playlist_path(stream))
     }
 
     pub(crate) fn playlist_path(stream: usize) -> String {

@@ -39,6 +39,15 @@ pub fn median(values: &[f64]) -> f64 {
     }
 }
 
+pub fn median_of<T>(runs: &[T], figure: impl Fn(&T) -> f64) -> f64 {
+    median(&runs.iter().map(figure).collect::<Vec<_>>())
+}
+
+/// The median of a comparison within each run.
+pub fn median_of_pairs<T>(ours: &[T], theirs: &[T], compare: impl Fn(&T, &T) -> f64) -> f64 {
+    median(&ours.iter().zip(theirs).map(|(ours, theirs)| compare(ours, theirs)).collect::<Vec<_>>())
+}
+
 /// The largest value. Without any it is NaN, which is outside every bound.
 pub fn worst(values: impl IntoIterator<Item = f64>) -> f64 {
     values.into_iter().fold(f64::NAN, f64::max)

@@ -2,6 +2,7 @@
 
 #[cfg(test)]
 mod counts;
+pub mod delivery;
 mod figures;
 mod keystone;
 mod load;
@@ -111,7 +112,7 @@ pub async fn run(part: Part, options: Options<'_>) -> anyhow::Result<Report> {
 }
 
 async fn measure_keystone(programs: Option<&Path>, load: Option<&Load>) -> anyhow::Result<Sample> {
-    let sample = Keystone::with(programs, async |keystone| Box::pin(measure(keystone, load)).await).await?;
+    let sample = Keystone::with(programs, &[], async |keystone| Box::pin(measure(keystone, load)).await).await?;
     // The services let only root read their memory maps.
     ensure!(sample.includes_edge(), "the edge's memory cannot be read: run this benchmark as root");
     Ok(sample)

@@ -100,11 +100,8 @@ pub(super) async fn run(input: &Input, baseline: Option<&Path>) -> anyhow::Resul
     for (index, (Server { name, target, .. }, (_, samples))) in servers.iter().zip(&results).enumerate() {
         let middle = |figure: fn(&Sample) -> f64| median(&samples.iter().map(figure).collect::<Vec<_>>());
         report.add(format!("{name}: viewers per core"), middle(|sample| 1.0 / sample.cores), "");
-        report.add(
-            format!("{name}: packets per viewer"),
-            middle(|sample| sample.packets_per_second / VIEWERS as f64),
-            "1/s",
-        );
+        let packets = middle(|sample| sample.packets_per_second / VIEWERS as f64);
+        report.add(format!("{name}: packets per viewer"), packets, "1/s");
         report.add(format!("{name}: packets lost"), samples.iter().map(|sample| sample.lost as f64).sum(), "");
         if index > 0 {
             let ratios: Vec<_> = results[0].1.iter().zip(samples).map(|(edge, peer)| edge.cores / peer.cores).collect();

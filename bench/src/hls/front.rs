@@ -6,6 +6,7 @@ use super::{
     root,
 };
 use crate::{
+    certificate::Certificate,
     cluster::with_settings,
     load::Source,
     nginx,
@@ -13,11 +14,10 @@ use crate::{
     report::{Report, median},
     wire::{Conn, get, header},
 };
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use kit::testing::free_port;
 use local::{config::Config, ports::Shape, tools};
 use std::{collections::BTreeSet, net::SocketAddr, path::Path, sync::Arc};
-use tokio::process::Command;
 use tokio_rustls::TlsConnector;
 use trials::{matrix::Programme, trial::Scratch};
 
@@ -28,7 +28,9 @@ const REQUESTS: usize = 30;
 pub(super) async fn run() -> anyhow::Result<Report> {
     let programme = Programme::start(&root()?, VIDEO).await?;
     let dir = Scratch::new("nginx");
-    let tls = certificate(dir.path()).await?;
+    let certificate = Certificate::create(dir.path()).await?;
+    let trust = kit::tls::client_config(Some(&certificate.chain)).map_err(anyhow::Error::msg)?;
+    let tls = TlsConnector::from(Arc::new(trust));
     with_settings(SHAPE, &[("EDGE_HLS_CDN", "true")], async |cluster, api| {
         let edge = first_edge(cluster);
         let edge_pid = pid(cluster, "edge-0")?;
@@ -83,15 +85,6 @@ async fn edges_reached(conn: &mut Conn, stream: impl Fn(usize) -> String) -> any
         edges.insert(header(response.head, "x-keystone-edge").context("no edge has responded")?.to_owned());
     }
     Ok(edges)
-}
-
-/// Writes `site.pem` and `site.key`, and returns a client that trusts them.
-async fn certificate(dir: &Path) -> anyhow::Result<TlsConnector> {
-    let args = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=bench -keyout site.key -out site.pem \
-                -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    let output = Command::new("openssl").args(args.split_whitespace()).current_dir(dir).output().await?;
-    ensure!(output.status.success(), "openssl: {}", String::from_utf8_lossy(&output.stderr));
-    Ok(Arc::new(kit::tls::client_config(Some(&dir.join("site.pem"))).map_err(anyhow::Error::msg)?).into())
 }
 
 fn start_caddy(listen: SocketAddr, edge: SocketAddr, dir: &Path) -> anyhow::Result<Process> {

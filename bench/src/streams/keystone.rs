@@ -45,15 +45,21 @@ pub(super) struct Keystone {
     processes: Processes,
     /// What `keystone up --json` has printed.
     addresses: Value,
-    api: Api,
+    pub(super) api: Api,
     data: PathBuf,
     streams: Vec<StreamId>,
+}
+
+pub(super) struct Created {
+    pub(super) id: StreamId,
+    pub(super) key: String,
 }
 
 impl Keystone {
     /// Runs `measure` with a new installation. After an error, its logs are kept.
     pub(super) async fn with<T>(
         programs: Option<&Path>,
+        settings: &[(&str, &str)],
         measure: impl AsyncFnOnce(&mut Self) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let mut config = Config::from_process()?;
@@ -63,7 +69,7 @@ impl Keystone {
         let data = dir.path().join("data");
         let mut command = Command::new("setpriv");
         command.args(["--pdeathsig", "TERM", "--"]).arg(&program).args(UP.split(' ')).arg(&data);
-        command.envs(SETTINGS).env("KEYSTONE_BIN_DIR", program.with_file_name(""));
+        command.envs(SETTINGS).envs(settings.iter().copied()).env("KEYSTONE_BIN_DIR", program.with_file_name(""));
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(fs::File::create(dir.path().join("keystone.log"))?);
         let mut child = command.spawn()?;
         let result = async { measure(&mut Self::attach(&mut child, data).await?).await }.await;
@@ -87,11 +93,21 @@ impl Keystone {
         Ok(Self { processes, addresses: serde_json::from_str(&line)?, api, data, streams: Vec::new() })
     }
 
-    fn address(&self, name: &str) -> anyhow::Result<&str> {
+    /// Creates a public stream. It uses plain JSON, because another release has other fields.
+    pub(super) async fn create_stream(&self, mut settings: Value) -> anyhow::Result<Created> {
+        settings["title"] = "Benchmark".into();
+        settings["visibility"] = "public".into();
+        let created = paced(async || self.api.value(Method::POST, "/v1/streams", Some(&settings)).await).await?;
+        let id = StreamId::parse(created["stream"]["id"].as_str().context("a new stream has no id")?)?;
+        let key = created["stream_key"].as_str().context("a new stream has no key")?;
+        Ok(Created { id, key: key.to_owned() })
+    }
+
+    pub(super) fn address(&self, name: &str) -> anyhow::Result<&str> {
         self.addresses[name].as_str().with_context(|| format!("it has no address for {name}"))
     }
 
-    async fn is_live(&self, id: &StreamId) -> anyhow::Result<bool> {
+    pub(super) async fn is_live(&self, id: &StreamId) -> anyhow::Result<bool> {
         Ok(get(&self.api, &format!("/v1/streams/{id}")).await?["live"].is_object())
     }
 }
@@ -102,13 +118,9 @@ impl Server for Keystone {
     }
 
     async fn create(&mut self, load: &Load) -> anyhow::Result<Vec<Urls>> {
-        // Plain JSON, because another release has other fields.
-        let settings = json!({ "title": "Benchmark", "visibility": "public", "record": load.part == Part::Recorded });
         let mut urls = Vec::new();
         for _ in 0..load.count {
-            let created = paced(async || self.api.value(Method::POST, "/v1/streams", Some(&settings)).await).await?;
-            let id = StreamId::parse(created["stream"]["id"].as_str().context("a new stream has no id")?)?;
-            let key = created["stream_key"].as_str().context("a new stream has no key")?;
+            let Created { id, key } = self.create_stream(json!({ "record": load.part == Part::Recorded })).await?;
             urls.push(Urls {
                 rtmp: format!("{}/live/{key}", self.address("rtmp")?),
                 srt: format!("{}?streamid={key}", self.address("srt")?),
@@ -160,6 +172,6 @@ pub(super) async fn verify_frame_rate(api: &Api, id: &StreamId, frame_rate: f64)
     Ok(())
 }
 
-async fn get(api: &Api, path: &str) -> anyhow::Result<Value> {
+pub(super) async fn get(api: &Api, path: &str) -> anyhow::Result<Value> {
     paced(async || api.value(Method::GET, path, None).await).await
 }

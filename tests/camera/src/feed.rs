@@ -2,7 +2,11 @@
 
 use crate::{clip::Clip, description::parameter, quirk::Quirk};
 use data_encoding::BASE64;
-use std::{sync::Arc, time::Duration};
+use std::{
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+    sync::Arc,
+    time::Duration,
+};
 
 /// When a quirk that happens once does so, after the start of the session.
 const INCIDENT: Duration = Duration::from_millis(1_950);
@@ -108,7 +112,7 @@ impl Feed {
             let packet = self.packet(index, u8::from(marker) << 7 | track.payload_type, timestamp, payload);
             if lost.is_some_and(|start| at == start + 1) && self.has_happened(Quirk::LostPacket) {
                 self.has_lost = true;
-            } else {
+            } else if !(self.has(Quirk::Lossy) && is_lost(frame.timestamp, at)) {
                 packets.push(packet);
             }
         }
@@ -189,4 +193,9 @@ impl Feed {
         }
         payloads
     }
+}
+
+/// Picks one in a hundred packets, by their place in the clip.
+fn is_lost(timestamp: u32, packet: usize) -> bool {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((timestamp, packet)).is_multiple_of(100)
 }

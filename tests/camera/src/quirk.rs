@@ -101,6 +101,8 @@ pub enum Quirk {
     UdpOnly,
     /// By UDP, packets are swapped and repeated.
     Reordering,
+    /// 1% of the packets are lost, and the same ones in every loop of the clip.
+    Lossy,
 
     /// TLS 1.2 with a self-signed certificate.
     Tls,
