@@ -2,20 +2,26 @@
 
 mod chromium;
 mod client;
+mod distance;
 mod hls;
 mod installation;
+mod live;
 mod month;
 mod page;
 mod playout;
+mod push;
 mod requests;
 mod staff;
+mod status;
 mod town_hall;
 mod whep;
 
 pub use crate::trial::usage::{Cost, Usage};
-pub use chromium::{Shown, WatchPage, browser};
+pub use chromium::{Shown, WatchPage, browser, video_browser};
 pub use client::Refusal;
-pub use installation::{Installation, Invitation, in_namespaces};
+pub use distance::Distance;
+pub use installation::{Installation, Invitation, ON_SERVER, SERVER, SITE, connect, in_namespaces};
+pub use live::{HlsViewer, Received};
 pub use page::{Files, LightPage};
 pub use playout::Count;
 pub use whep::Viewer;
@@ -70,7 +76,9 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
 async fn isolated(logs: &Path) -> anyhow::Result<Vec<Check>> {
     let mut command = match scenario_of(logs)? {
         Scenario::Broadcast => installation::run_again(hosts::namespaces_command()?, logs)?,
-        Scenario::TownHall | Scenario::StaffTownHall | Scenario::Month | Scenario::MonthS3 => in_namespaces(logs)?,
+        Scenario::TownHall | Scenario::HlsTownHall | Scenario::StaffTownHall | Scenario::Month | Scenario::MonthS3 => {
+            in_namespaces(logs)?
+        }
     };
     let child = command.stdout(Stdio::piped()).spawn()?;
     let output = tokio::time::timeout(SCENARIO_TIMEOUT, child.wait_with_output()).await.context("it timed out")??;
@@ -91,6 +99,7 @@ async fn play(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Check>) -> an
             Box::pin(month::run(args, logs, scenario == Scenario::MonthS3, checks)).await
         }
         Scenario::TownHall => town_hall::run(&start().await?, args.viewers, checks).await,
+        Scenario::HlsTownHall => town_hall::run_by_hls(&start().await?, args.viewers, checks).await,
         Scenario::StaffTownHall => town_hall::run_signed_in(&start().await?, args.viewers, checks).await,
     }
 }

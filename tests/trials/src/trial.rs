@@ -1,4 +1,4 @@
-//! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
+//! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a report, and an exit code.
 
 pub mod interference;
 pub(crate) mod limits;

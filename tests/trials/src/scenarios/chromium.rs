@@ -24,6 +24,13 @@ pub async fn browser(installation: &Installation, tabs: u16) -> anyhow::Result<B
     Browser::start_with(node, Some(SITE), &installation.root, &installation.logs.join("browser.log"), tabs).await
 }
 
+/// The same with a probe that records no audio, so that it costs the watch page no more than a bare player.
+pub async fn video_browser(installation: &Installation, tabs: u16) -> anyhow::Result<Browser> {
+    let mut node = ffmpeg::program("node", "");
+    node.env("PROBE", "video");
+    Browser::start_with(node, Some(SITE), &installation.root, &installation.logs.join("browser.log"), tabs).await
+}
+
 #[derive(Debug)]
 pub struct WatchPage<'a> {
     tab: Tab<'a>,

@@ -19,7 +19,7 @@ use std::{
 };
 
 /// How long the page waits for the answer to an offer.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const WAITING_DELAY_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Clone, Default)]
@@ -28,6 +28,9 @@ pub(super) struct Record {
     /// Refusals and errors, with their counts.
     pub(super) failures: Requests,
     pub(super) live: Playout,
+    /// How the parts and segments of live HLS have come.
+    pub(super) parts_pushed: u32,
+    pub(super) parts_requested: u32,
     pub(super) rewound: Playout,
     pub(super) rewound_at: Option<Instant>,
 }
@@ -43,6 +46,8 @@ impl Record {
 #[derive(Debug)]
 pub(super) struct Client {
     http: reqwest::Client,
+    /// As in `web/src/play/player-id.ts`.
+    pub(super) player_id: u32,
     record: Mutex<Record>,
 }
 
@@ -84,8 +89,12 @@ pub(super) struct Response {
 
 impl Client {
     pub(super) fn new() -> anyhow::Result<Self> {
-        let http = reqwest::Client::builder().no_proxy().http2_prior_knowledge().timeout(REQUEST_TIMEOUT).build()?;
-        Ok(Self { http, record: Mutex::default() })
+        Self::with(reqwest::Client::builder().http2_prior_knowledge())
+    }
+
+    pub(super) fn with(builder: reqwest::ClientBuilder) -> anyhow::Result<Self> {
+        let http = builder.no_proxy().timeout(REQUEST_TIMEOUT).build()?;
+        Ok(Self { http, player_id: uuid::Uuid::new_v4().as_fields().0, record: Mutex::default() })
     }
 
     pub(super) fn record(&self) -> MutexGuard<'_, Record> {
@@ -105,17 +114,21 @@ impl Client {
     /// # Errors
     /// A [`Refusal`], or a network error.
     pub(super) async fn send(&self, request: RequestBuilder) -> anyhow::Result<Response> {
+        Response::read(self.open(request).await?).await
+    }
+
+    /// The same, but it leaves the body of a successful response to the caller.
+    pub(super) async fn open(&self, request: RequestBuilder) -> anyhow::Result<reqwest::Response> {
         let request = request.build()?;
         let kind = requests::kind(request.method().as_str(), request.url());
         *self.record().requests.entry(kind.clone()).or_default() += 1;
         let failed = |error: reqwest::Error| anyhow::Error::new(error.without_url()).context(format!("`{kind}`"));
-        let mut head = self.http.execute(request).await.map_err(failed)?;
+        let head = self.http.execute(request).await.map_err(failed)?;
         let status = head.status();
-        let headers = std::mem::take(head.headers_mut());
-        let response = Response { headers, body: head.bytes().await.map_err(failed)? };
         if status.is_success() {
-            return Ok(response);
+            return Ok(head);
         }
+        let response = Response::read(head).await?;
         let code = response.json().unwrap_or_default()["code"].as_str().unwrap_or_default().to_owned();
         let retry_after = response.header("retry-after").and_then(|text| text.parse().ok()).map(Duration::from_secs);
         Err(Refusal { request: kind, status: status.as_u16(), code, retry_after }.into())
@@ -127,6 +140,12 @@ impl Client {
 }
 
 impl Response {
+    async fn read(mut head: reqwest::Response) -> anyhow::Result<Self> {
+        let headers = std::mem::take(head.headers_mut());
+        let body = head.bytes().await.map_err(reqwest::Error::without_url)?;
+        Ok(Self { headers, body })
+    }
+
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok()
     }

@@ -1,13 +1,12 @@
-//! Loads a live stream or a growing recording as the watch page's hls.js does, and counts the samples in it.
+//! Counts the samples in HLS media, and loads a growing recording as the watch page's hls.js does.
 
 use super::{
     client::{Client, Record, resolve},
     playout::Playout,
 };
-use crate::hls::{Media, Playlist, Position, variant};
+use crate::hls::{Media, Playlist};
 use anyhow::Context as _;
 use mp4_atom::{Any, DecodeMaybe as _, FourCC};
-use reqwest::Method;
 use std::{
     collections::VecDeque,
     convert::Infallible,
@@ -28,23 +27,6 @@ const CAPTION_LOOKBACK: Duration = Duration::from_secs(30);
 const VIDEO_FRAME: Duration = Duration::from_nanos(1_000_000_000 / 30);
 const AAC_FRAME: Duration = Duration::from_nanos(1_024_000_000_000 / 48_000);
 
-/// Follows the live edge with blocking reloads.
-pub(super) async fn play_live(client: &Client, url: &str) -> anyhow::Result<Infallible> {
-    probe(client, url).await?;
-    let url = resolve(url, variant(&client.get(url).await?.text()?)?)?;
-    let mut loader = Loader { client, playlist: &url, playout: |record| &mut record.live, init: None, video_track: 0 };
-    let mut playlist = Playlist::parse(&client.get(&url).await?.text()?)?;
-    let mut position = Position { part: 0, ..playlist.end() };
-    loop {
-        for media in playlist.since(Some(position))? {
-            loader.load(media).await?;
-        }
-        position = playlist.end();
-        let reload = format!("{}&_HLS_skip=YES", position.blocking(&url));
-        playlist = Playlist::parse(&client.get(&reload).await?.text()?)?;
-    }
-}
-
 /// Plays a timeline from a date on, in overlapping pieces, and requests its captions.
 pub(super) async fn play_timeline(
     client: &Client,
@@ -54,8 +36,7 @@ pub(super) async fn play_timeline(
 ) -> anyhow::Result<Infallible> {
     let piece = |from: &str, audio: &str| format!("{url}&from={from}&limit={PIECE_SECONDS}&audio={audio}");
     client.get(&piece(from, "all")).await?;
-    let mut loader =
-        Loader { client, playlist: url, playout: |record| &mut record.rewound, init: None, video_track: 0 };
+    let mut loader = Loader::new(client, url, |record| &mut record.rewound);
     let mut cursor = OffsetDateTime::parse(from, &Rfc3339)?;
     let mut queue = VecDeque::<Listed>::new();
     let mut loaded_until = cursor;
@@ -129,24 +110,22 @@ fn listed(text: &str) -> anyhow::Result<Vec<Listed>> {
     Ok(segments)
 }
 
-/// `look` of `web/src/play/hls.ts`: only the response to a GET has the reason for a refusal.
-async fn probe(client: &Client, url: &str) -> anyhow::Result<()> {
-    if client.send(client.request(Method::HEAD, url)).await.is_err() {
-        client.get(url).await?;
-    }
-    Ok(())
-}
-
-struct Loader<'a> {
+/// Loads the media of one playlist into a [`Playout`].
+pub(super) struct Loader<'a> {
     client: &'a Client,
     playlist: &'a str,
     playout: fn(&mut Record) -> &mut Playout,
     init: Option<String>,
-    video_track: u32,
+    /// `None` in a rendition that has only audio.
+    video_track: Option<u32>,
 }
 
-impl Loader<'_> {
-    async fn load(&mut self, media: Media) -> anyhow::Result<()> {
+impl<'a> Loader<'a> {
+    pub(super) fn new(client: &'a Client, playlist: &'a str, playout: fn(&mut Record) -> &mut Playout) -> Self {
+        Self { client, playlist, playout, init: None, video_track: None }
+    }
+
+    pub(super) async fn load(&mut self, media: Media) -> anyhow::Result<()> {
         // The query is a credential, which can change between reloads.
         let path = |uri: &str| uri.split('?').next().map(str::to_owned);
         if let Some(init) = media.init.filter(|init| self.init != path(init)) {
@@ -158,18 +137,21 @@ impl Loader<'_> {
 
     async fn read(&mut self, uri: &str) -> anyhow::Result<()> {
         let response = self.client.get(&resolve(self.playlist, uri)?).await?;
-        let mut boxes = &*response.body;
+        self.append(&response.body)
+    }
+
+    pub(super) fn append(&mut self, mut boxes: &[u8]) -> anyhow::Result<()> {
         let mut record = self.client.record();
         let Playout { video, audio } = (self.playout)(&mut record);
         while let Some(atom) = Any::decode_maybe(&mut boxes)? {
             if let Any::Moov(moov) = &atom {
                 let track = moov.trak.iter().find(|track| track.mdia.hdlr.handler == FourCC::new(b"vide"));
-                self.video_track = track.context("HLS has no video")?.tkhd.track_id;
+                self.video_track = track.map(|track| track.tkhd.track_id);
             }
             let Any::Moof(moof) = atom else { continue };
             for fragment in moof.traf {
                 let samples = u32::try_from(fragment.trun.iter().map(|run| run.samples.len()).sum::<usize>())?;
-                if fragment.tfhd.track_id == self.video_track {
+                if Some(fragment.tfhd.track_id) == self.video_track {
                     video.add(Instant::now(), Duration::ZERO, VIDEO_FRAME * samples);
                 } else {
                     audio.add(Instant::now(), Duration::ZERO, AAC_FRAME * samples);

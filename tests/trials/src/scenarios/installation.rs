@@ -32,9 +32,11 @@ use std::{
 use tokio::process::{Child, Command};
 
 /// Caddy signs the certificate of a `.local` name with its own CA.
-pub(super) const SITE: &str = "keystone.local";
+pub const SITE: &str = "keystone.local";
 pub(super) const ORIGIN: &str = "https://keystone.local";
-const SERVER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 2);
+/// The argument of `nsenter` that runs a program on the server's side of the link.
+pub const ON_SERVER: &str = "--net=/run/netns/server";
+pub const SERVER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 2);
 pub(super) const CLIENTS: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 1);
 const LINK_MBIT: u32 = 1_000;
 const UNIT: &str = include_str!("../../../../deploy/systemd/keystone.service");
@@ -74,6 +76,8 @@ pub struct Invitation {
     pub stream: NewStream,
     pub(super) code: String,
     pub(super) token: String,
+    /// Whether the browsers of those who follow the link have WebRTC.
+    pub(super) has_webrtc: bool,
 }
 
 proto::debug_fields!(Invitation {});
@@ -87,8 +91,20 @@ impl Invitation {
         format!("{ORIGIN}/watch/{}", self.id())
     }
 
-    pub(super) fn link(&self) -> String {
-        format!("{}?k={}", self.page(), self.code)
+    pub fn link(&self) -> String {
+        // `tests/clients/node/matrix-probe.mjs` reads the fragment.
+        let fragment = if self.has_webrtc { "" } else { "#without-webrtc" };
+        format!("{}?k={}{fragment}", self.page(), self.code)
+    }
+
+    #[must_use]
+    pub fn without_webrtc(&self) -> Self {
+        Self { has_webrtc: false, ..self.clone() }
+    }
+
+    /// The URL for any HLS player, at this port of the server.
+    pub fn playlist(&self, port: u16) -> String {
+        format!("{ORIGIN}:{port}/live/{}.m3u8?token={}", self.id(), self.token)
     }
 }
 
@@ -98,8 +114,8 @@ impl Installation {
         Self::start_with(build, logs, "").await
     }
 
-    /// Starts it on the network of [`connect`], with further lines in its settings file.
-    pub(super) async fn start_with(build: &Build, logs: &Path, settings: &str) -> anyhow::Result<Self> {
+    /// Starts it on the network of [`connect`], with further lines in its settings file. It replaces a stopped one.
+    pub async fn start_with(build: &Build, logs: &Path, settings: &str) -> anyhow::Result<Self> {
         let root = repository(&std::env::current_dir()?);
         install(build, &root, logs, settings).await?;
         let log = logs.join(LOG);
@@ -122,7 +138,7 @@ impl Installation {
     }
 
     /// Stops it as systemd does.
-    pub(super) async fn stop(&mut self) -> anyhow::Result<()> {
+    pub async fn stop(&mut self) -> anyhow::Result<()> {
         shell(&format!("kill {}", self.service.id().context("Keystone has exited")?), &[]).await?;
         tokio::time::timeout(START_TIMEOUT, self.service.wait()).await.context("Keystone does not stop")??;
         Ok(())
@@ -145,7 +161,7 @@ impl Installation {
         let stream = self.api.create_stream(&settings).await?;
         let request = serde_json::from_value(json!({ "action": "play", "link": true }))?;
         let link = self.api.create_token(&stream.stream.id, &request).await?;
-        Ok(Invitation { stream, code: link.code.context("the link has no code")?, token: link.token })
+        Ok(Invitation { stream, code: link.code.context("the link has no code")?, token: link.token, has_webrtc: true })
     }
 
     pub fn usage(&self) -> anyhow::Result<Usage> {
@@ -191,9 +207,11 @@ impl Installation {
     }
 }
 
+/// Creates the server's network, and the link to it.
+///
 /// The routes name Linux's default congestion control, so that results do not depend on this machine's.
 /// Port 443 is opened to every user of the namespace, so that the service needs no capability.
-pub(super) async fn connect() -> anyhow::Result<()> {
+pub async fn connect() -> anyhow::Result<()> {
     namespaces::ensure_inside().await?;
     raise_files()?;
     let side = |ip: &str, own: Ipv4Addr, peer: Ipv4Addr| {
@@ -206,7 +224,7 @@ pub(super) async fn connect() -> anyhow::Result<()> {
     let server = side("ip -n server", SERVER, CLIENTS);
     let script = format!(
         "ip netns add server; ip link add eth0 type veth peer name eth0 netns server; {clients}; {server}
-         echo 0 | nsenter --net=/run/netns/server tee /proc/sys/net/ipv4/ip_unprivileged_port_start"
+         echo 0 | nsenter {ON_SERVER} tee /proc/sys/net/ipv4/ip_unprivileged_port_start"
     );
     shell(&script, &[]).await
 }
@@ -220,7 +238,8 @@ async fn install(build: &Build, root: &Path, logs: &Path, settings: &str) -> any
     let srs = config.srs_bin.clone().or_else(|| config.on_path("srs")).context("SRS is missing: see docs/server.md")?;
     let ours = |name| tools::ours(&config, name);
     let script = format!(
-        "mkdir -p {PREFIX}/usr/bin {PREFIX}/usr/share/keystone {PREFIX}/etc/keystone {DATA} \"$1\"
+        "rm -rf {PREFIX}/usr
+         mkdir -p {PREFIX}/usr/bin {PREFIX}/usr/share/keystone {PREFIX}/etc/keystone {DATA} \"$1\"
          cp -r \"$2/.\" {PREFIX}/usr/share/keystone/web; cp \"$3\" {PREFIX}/usr/bin/srs; cp \"$4\" \"$5\" \"$6\" {PREFIX}/usr/bin
          printf '%s\\n' KEYSTONE_DOMAIN={SITE} PUBLIC_IP={SERVER} REGISTRATION=closed \
            EDGE_SOCKET_BUFFER={SOCKET_BUFFER_BYTES} {settings} >{PREFIX}/etc/keystone/keystone.env
@@ -243,8 +262,8 @@ fn service() -> anyhow::Result<Command> {
     Ok(command)
 }
 
-fn on_server(command: &str) -> Command {
-    ffmpeg::program("nsenter", &format!("--net=/run/netns/server {command}"))
+pub(super) fn on_server(command: &str) -> Command {
+    ffmpeg::program("nsenter", &format!("{ON_SERVER} {command}"))
 }
 
 pub(super) async fn shell(script: &str, args: &[PathBuf]) -> anyhow::Result<()> {

@@ -1,13 +1,15 @@
 //! A light watch page: it makes the requests of `web/src/pages/watch.tsx` for a share link or a signed-in viewer, and decodes nothing.
 //!
-//! The check `town-hall.alike` fails when the two differ. Change this file together with the page.
+//! The check `alike` of each town hall fails when the two differ. Change this file together with the page.
 
 use super::{
     client::{Client, Record, Refusal, jitter, retry_delay},
     hls,
     installation::Invitation,
+    live::{self, HlsViewer},
     playout::Playout,
     staff::Employee,
+    status::{Protocol, has_tracks, is_live, join_delay, prefers_hls},
     whep::{Peer, Viewer},
 };
 use futures_util::future::join_all;
@@ -26,9 +28,6 @@ const WAITING_STATUS_INTERVAL: Duration = Duration::from_secs(5);
 const LIVE_STATUS_INTERVAL: Duration = Duration::from_secs(15);
 /// While the tracks of a new broadcast are unknown.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
-const JOINS_AT_ONCE: u64 = 100;
-const JOIN_SPREAD_STEP_MS: u64 = 15;
-const JOIN_SPREAD_MAX: Duration = Duration::from_secs(15);
 const DRAIN_INTERVAL: Duration = Duration::from_secs(10);
 const ATTENDANCE_INTERVAL: Duration = Duration::from_secs(30);
 const TIMELINE_RETRY_INTERVAL: Duration = Duration::from_secs(3);
@@ -63,6 +62,7 @@ impl LightPage {
         let page = Arc::new(Page {
             client: Arc::new(Client::new()?),
             stream: invitation.id(),
+            has_webrtc: invitation.has_webrtc,
             files: files.clone(),
             cookie: employee.map(|employee| employee.cookie.clone()),
             token: OnceLock::new(),
@@ -72,6 +72,13 @@ impl LightPage {
         });
         let task = tokio::spawn(Arc::clone(&page).run(invitation.clone(), session));
         Ok(Self { page, _task: AbortOnDropHandle::new(task) })
+    }
+
+    /// A page in a browser without WebRTC, which has the scripts in its cache.
+    pub fn by_hls(invitation: &Invitation) -> anyhow::Result<HlsViewer> {
+        let (_, files) = watch::channel(BTreeSet::new());
+        let Self { page, _task } = Self::open(&invitation.without_webrtc(), &files, None)?;
+        Ok(HlsViewer { client: Arc::clone(&page.client), _task })
     }
 
     /// Whether it has read the stream's status.
@@ -109,6 +116,7 @@ impl LightPage {
 struct Page {
     client: Arc<Client>,
     stream: String,
+    has_webrtc: bool,
     files: Files,
     /// The sign-in of a viewer who has no share link.
     cookie: Option<String>,
@@ -273,16 +281,20 @@ impl Page {
         self.read_timeline(token).await;
     }
 
+    fn protocol(&self, status: &Value) -> Protocol {
+        if self.has_webrtc && !prefers_hls(status) { Protocol::WebRtc } else { Protocol::Hls }
+    }
+
     async fn play(&self, token: &str) {
         self.until_status(|status| !status.is_null()).await;
         while !self.rewind.is_cancelled() {
-            let by_hls = prefers_hls(&self.status.borrow());
+            let protocol = self.protocol(&self.status.borrow());
             let mut session = None;
             select! {
                 biased;
-                () = self.until_status(|status| prefers_hls(status) != by_hls) => {}
+                () = self.until_status(|status| self.protocol(status) != protocol) => {}
                 () = self.rewind.cancelled() => {}
-                () = self.play_live(token, by_hls, &mut session) => {}
+                () = self.play_live(token, protocol, &mut session) => {}
             }
             self.close(session).await;
         }
@@ -294,20 +306,18 @@ impl Page {
         self.client.fail(&error);
     }
 
-    async fn play_live(&self, token: &str, by_hls: bool, session: &mut Option<String>) {
+    async fn play_live(&self, token: &str, protocol: Protocol, session: &mut Option<String>) {
+        let playlist = format!("/live/{}.m3u8?segments=short&video=h264&audio=0&token={token}", self.stream);
+        // Only WebRTC waits for the tracks, because it could start a transcoder.
+        let has_started = if protocol == Protocol::Hls { is_live } else { has_tracks };
         let mut tries = 0;
         let mut peer = None;
         loop {
-            let had_started = has_tracks(&self.status.borrow());
+            let had_started = has_started(&self.status.borrow());
             self.load_files().await;
-            let Err(error) = if by_hls {
-                hls::play_live(
-                    &self.client,
-                    &format!("/live/{}.m3u8?segments=short&video=h264&audio=0&token={token}", self.stream),
-                )
-                .await
-            } else {
-                self.play_whep(token, &mut peer, session).await
+            let Err(error) = match protocol {
+                Protocol::Hls => live::play_as_page(&self.client, &playlist).await,
+                Protocol::WebRtc => self.play_whep(token, &mut peer, session).await,
             };
             self.close(session.take()).await;
             if had_started || !error.downcast_ref().is_some_and(Refusal::is_not_live) {
@@ -315,7 +325,7 @@ impl Page {
             }
             self.until_status(is_live).await;
             let delay = if had_started { Duration::ZERO } else { join_delay(&self.status.borrow()) };
-            join!(self.until_status(has_tracks), sleep(delay));
+            join!(self.until_status(has_started), sleep(delay));
         }
     }
 
@@ -354,27 +364,4 @@ impl Page {
             self.client.fail(&error);
         }
     }
-}
-
-/// As in `web/src/play/join-delay.ts`.
-fn join_delay(status: &Value) -> Duration {
-    let [audience, viewers] = ["audience", "viewers"].map(|field| status["live"][field].as_u64().unwrap_or(0));
-    let spread = Duration::from_millis(audience.saturating_sub(viewers + JOINS_AT_ONCE) * JOIN_SPREAD_STEP_MS);
-    jitter(spread.min(JOIN_SPREAD_MAX), 0.0..1.0)
-}
-
-fn is_live(status: &Value) -> bool {
-    !status["live"].is_null()
-}
-
-fn has_tracks(status: &Value) -> bool {
-    !status["live"]["media"].is_null()
-}
-
-/// The choice of "Automatic", for an audience that does not shrink.
-fn prefers_hls(status: &Value) -> bool {
-    let live = &status["live"];
-    let media = &status["live"]["media"];
-    let is_small = live["audience"].as_u64().unwrap_or(0) < media["webrtc_from_viewers"].as_u64().unwrap_or(0);
-    media["webrtc"] == false || (is_small && status["real_time"] != true)
 }

@@ -6,6 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The number of requests of each [`kind`].
 pub(super) type Requests = BTreeMap<String, u32>;
 
+/// The one kind of all requests that a pushed response replaces. Which of them a page needs depends on when it joins.
+const ORDINARY_HLS: &str = "GET /live/ parts, segments and blocking reloads";
+/// Chromium starts at a keyframe, which can be 42 parts back. A page that is not pushed to makes as many requests in 4 s.
+const ORDINARY_HLS_SLACK: u32 = 42;
+
 /// Whether the proxy serves this path from the web UI's files.
 pub(super) fn is_file(path: &str) -> bool {
     !["/api/", "/rtc/", "/live/", "/hls/", "/watch/"].iter().any(|prefix| path.starts_with(prefix))
@@ -20,12 +25,17 @@ pub(super) fn kind(method: &str, url: &Url) -> String {
             matches!(before, ["", "live" | "hls", ..] | [.., "watch" | "streams" | "recordings" | "whep" | "sessions"]);
         match segment.rsplit_once('.') {
             _ if !is_id => (*segment).to_owned(),
-            Some((_, extension @ ("m3u8" | "m4s" | "mp4" | "ts" | "jpg"))) => format!("*.{extension}"),
+            Some((_, extension @ ("m3u8" | "push" | "m4s" | "mp4" | "ts" | "jpg"))) => format!("*.{extension}"),
             _ => "*".to_owned(),
         }
     };
     let path: Vec<_> = segments.iter().enumerate().map(name).collect();
     let parameters: BTreeSet<_> = url.query_pairs().map(|(name, _)| format!(" {name}")).collect();
+    let is_media = path == ["", "live", "*.m4s"];
+    let is_reload = path == ["", "live", "*.m3u8"] && parameters.contains(" _HLS_msn");
+    if method == "GET" && (is_media || is_reload) {
+        return ORDINARY_HLS.to_owned();
+    }
     format!("{method} {}{}", path.join("/"), parameters.into_iter().collect::<String>())
 }
 
@@ -33,8 +43,9 @@ pub(super) fn kind(method: &str, url: &Url) -> String {
 /// Timers have jitter, so a count may differ by a quarter, plus one.
 pub(super) fn differences(real: &Requests, light: &[Requests]) -> Vec<String> {
     let kinds: BTreeSet<_> = light.iter().chain([real]).flat_map(Requests::keys).collect();
-    let exceeds = |a: u32, b: u32| a > b + b / 4 + u32::from(b > 0);
     let difference = |kind: &String| {
+        let slack = if kind == ORDINARY_HLS { ORDINARY_HLS_SLACK } else { 1 };
+        let exceeds = |a: u32, b: u32| if b == 0 { a > 0 } else { a > b + b / 4 + slack };
         let count = |requests: &Requests| requests.get(kind).copied().unwrap_or(0);
         let least = light.iter().map(count).min().unwrap_or(0);
         let most = light.iter().map(count).max().unwrap_or(0);
@@ -58,6 +69,19 @@ mod tests {
         );
         assert_eq!(of("/live/abc/def/7.1.m4s"), "GET /live/*/*/*.m4s");
         assert_eq!(of("/rtc/v1/sessions/id.signature"), "GET /rtc/v1/sessions/*");
+        assert_eq!(of("/live/abc.fmp4.push?v=x&_HLS_msn=1"), "GET /live/*.push _HLS_msn v");
+        assert_eq!(of("/live/abc.fmp4.m3u8?v=x"), "GET /live/*.m3u8 v");
+        assert_eq!(of("/live/abc.fmp4.m3u8?v=x&_HLS_msn=1"), ORDINARY_HLS);
+        assert_eq!(of("/live/abc.p0-1.m4s?v=x"), ORDINARY_HLS);
+    }
+
+    #[test]
+    fn a_page_may_start_further_back_but_must_not_keep_requesting_parts() {
+        let requests = |count| Requests::from([(ORDINARY_HLS.to_owned(), count)]);
+        assert!(differences(&requests(45), &[requests(4)]).is_empty());
+        assert_eq!(differences(&requests(100), &[requests(4)]).len(), 1);
+        assert_eq!(differences(&requests(4), &[requests(100)]).len(), 1);
+        assert_eq!(differences(&requests(1), &[requests(0)]).len(), 1);
     }
 
     #[test]

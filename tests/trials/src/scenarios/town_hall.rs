@@ -37,10 +37,21 @@ const PLAY_TIMEOUT: Duration = Duration::from_secs(30);
 /// A new session skips frames on its way from the last keyframe to the live edge.
 const CATCH_UP: Duration = Duration::from_secs(2);
 const MISSING_PERCENT_MAX: f64 = 1.0;
+/// The rest allows for the start, and for a few seconds of fallback.
+const PUSHED_PERCENT_MIN: u32 = 90;
 const FAILURES_LISTED_MAX: usize = 8;
 
 pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut Vec<Check>) -> anyhow::Result<()> {
     play(installation, &installation.invite(true).await?, viewers, &[], checks).await
+}
+
+pub(super) async fn run_by_hls(
+    installation: &Installation,
+    viewers: u16,
+    checks: &mut Vec<Check>,
+) -> anyhow::Result<()> {
+    let invitation = installation.invite(true).await?.without_webrtc();
+    play(installation, &invitation, viewers, &[], checks).await
 }
 
 pub(super) async fn run_signed_in(
@@ -114,6 +125,7 @@ async fn play(
     let ended = Instant::now();
     let records: Vec<_> = pages.iter().map(LightPage::record).collect();
     checks.extend(judge(&records, started, ended));
+    checks.extend((!invitation.has_webrtc).then(|| pushed(&records)));
     checks.push(alike(installation, &real.requests().await?, &records)?);
     checks.push(decoded("chromium.rewind.media", real.shown(&programme).await?));
     phases.end("rewound")?;
@@ -222,6 +234,17 @@ fn played(name: &str, viewers: &[Viewing]) -> [Check; 2] {
          the longest gap in video was {length:.1?}, until {ended_after:.1?} after the first frame"
     );
     [timed(&format!("{name}.start"), in_time == all, &start), timed(&format!("{name}.media"), served == all, &media)]
+}
+
+/// Without this check, an audience that has fallen back to ordinary requests would pass.
+fn pushed(records: &[Record]) -> Check {
+    let pushed: u32 = records.iter().map(|record| record.parts_pushed).sum();
+    let requested: u32 = records.iter().map(|record| record.parts_requested).sum();
+    if pushed == 0 {
+        return measure("pushed", false, "no part was pushed");
+    }
+    let percent = 100 * pushed / (pushed + requested);
+    timed("pushed", percent >= PUSHED_PERCENT_MIN, &format!("{percent}% of the live parts were pushed"))
 }
 
 /// Compares Chromium with the light pages that did the same: they waited, watched and rewound.

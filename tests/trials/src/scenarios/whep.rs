@@ -88,7 +88,7 @@ impl Peer {
 
     /// Returns the session's URL. Can be repeated after a refusal.
     pub(super) async fn offer(&mut self, client: &Client, stream: &str, token: &str) -> anyhow::Result<String> {
-        let path = format!("/rtc/v1/whep/{stream}");
+        let path = format!("/rtc/v1/whep/{stream}?player_id={}", client.player_id);
         let request = client.request(Method::POST, &path).bearer_auth(token).header("content-type", "application/sdp");
         let posted = Instant::now();
         let response = client.send(request.body(self.offer.clone())).await?;

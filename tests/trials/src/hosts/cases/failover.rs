@@ -143,20 +143,25 @@ pub(super) async fn edges_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 
 pub(super) async fn encoder_pause(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const PAUSE: Duration = Duration::from_secs(5);
+    /// In three times the pause, at a reload and a part every 200 ms. The page falls back to these when nothing is pushed.
+    const ORDINARY_HLS_REQUESTS: usize = 150;
     lab.network.set_access(NEARBY).await?;
     let (broadcast, browser) = tokio::try_join!(lab.broadcast(Host::EdgeA, VIDEO), lab.viewers_browser("video"))?;
     let encoder =
         broadcast.encoder.id().and_then(|id| Pid::from_raw(id.cast_signed())).context("the encoder has exited")?;
     let pages = Pages::open(&browser, &broadcast.id, None, true).await?;
     let mut checks = vec![pages.settle("before the fault").await];
-    let usual = pages.requests(3 * PAUSE).await?;
+    let [by_webrtc, by_hls] = pages.requests(3 * PAUSE).await?;
+    let figure = format!("{by_hls} requests in {:?}", 3 * PAUSE);
+    checks.push(timed("HLS is pushed through the balancer", by_hls <= ORDINARY_HLS_REQUESTS / 5, &figure));
+    let usual = [by_webrtc, ORDINARY_HLS_REQUESTS];
     kill_process(encoder, Signal::STOP)?;
     let paused = pages.requests(PAUSE).await?;
     kill_process(encoder, Signal::CONT)?;
     checks.push(pages.settle("after an encoder's pause").await);
     for ((protocol, usual), paused) in PROTOCOLS.iter().zip(usual).zip(paused) {
         let name = format!("an encoder's pause adds at most half to the requests by {protocol}");
-        let figure = format!("{paused} in {PAUSE:?}, and {usual} in the {:?} before", 3 * PAUSE);
+        let figure = format!("{paused} in {PAUSE:?}, where {usual} in {:?} are usual", 3 * PAUSE);
         checks.push(measure(&name, paused <= usual.div_ceil(2), &figure));
     }
     Ok(checks)
