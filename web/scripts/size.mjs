@@ -1,5 +1,5 @@
 /**
- * What a browser loads of script before it can show a page, gzipped: the entry and whatever that imports at once, from the build's manifest.
+ * What a browser loads of script before it can show a page, gzipped: the entry, its texts and whatever they import at once, from the build's manifest.
  * Exit 1 when a page is over its budget.
  * `--quiet` says nothing else, `--json` one line.
  */
@@ -8,27 +8,26 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
-/** kB (1,000 bytes) of gzipped script. The first is the promise of the watch page; the others keep players and charts out of what needs none. German
- * has the texts of the streamers' pages besides. */
+/** kB (1,000 bytes) of gzipped script. The first is the promise of the watch page; the others keep players and charts out of what needs none. */
 const BUDGETS = [
-  ["watch", "index.html", ["src/pages/watch.tsx"], 45],
-  ["watch-german", "index.html", ["src/pages/watch.tsx", "src/text/de.ts"], 61],
-  ["embed", "embed.html", [], 25],
-  ["element", "src/element/index.ts", [], 36],
-  ["directory", "index.html", ["src/pages/directory.tsx"], 40],
+  ["watch", "manifest", ["index.html", "src/pages/watch.tsx"], "en", 45],
+  ["watch-german", "manifest", ["index.html", "src/pages/watch.tsx"], "de", 46],
+  ["embed", "manifest", ["embed.html"], "en", 25],
+  ["element", "sites", ["src/element/index.ts"], "en", 36],
+  ["directory", "manifest", ["index.html", "src/pages/directory.tsx"], "en", 40],
 ];
 
 const read = async (name) => JSON.parse(await readFile(`${dist}.vite/${name}.json`, "utf8"));
-const manifest = { ...(await read("sites")), ...(await read("manifest")) };
 
-/** The entries' files and those they import statically, each once. */
-function files(entries, seen = new Set()) {
+/** The entries' files, those they import statically and their texts in one language, each once. */
+function files(manifest, entries, language, seen = new Set()) {
   for (const name of entries) {
     const chunk = manifest[name];
     if (!chunk) throw new Error(`the build has no ${name}`);
     if (seen.has(chunk.file)) continue;
     seen.add(chunk.file);
-    files(chunk.imports ?? [], seen);
+    const texts = chunk.dynamicImports?.filter((path) => path.startsWith(`src/text/${language}/`)) ?? [];
+    files(manifest, [...(chunk.imports ?? []), ...texts], language, seen);
   }
   return seen;
 }
@@ -36,9 +35,9 @@ function files(entries, seen = new Set()) {
 const asked = (flag) => process.argv.includes(flag);
 let over = false;
 const told = {};
-for (const [page, html, lazy, budget] of BUDGETS) {
+for (const [page, build, entries, language, budget] of BUDGETS) {
   let bytes = 0;
-  for (const file of files([html, ...lazy.filter((name) => manifest[name])])) {
+  for (const file of files(await read(build), entries, language)) {
     if (file.endsWith(".js")) bytes += gzipSync(await readFile(dist + file), { level: 9 }).length;
   }
   told[page] = bytes;

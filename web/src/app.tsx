@@ -14,7 +14,8 @@ import { Waiting } from "./ui/parts";
 import { useSite } from "./ui/site";
 
 const Directory = lazy(() => import("./pages/directory").then((module) => module.Directory));
-const Watch = lazy(() => import("./pages/watch").then((module) => module.Watch));
+export const loadWatch = () => import("./pages/watch").then((module) => module.Watch);
+const Watch = lazy(loadWatch);
 const RecordingPage = lazy(() => import("./pages/recording").then((module) => module.RecordingPage));
 const ClipPage = lazy(() => import("./pages/clips/page").then((module) => module.ClipPage));
 const StreamerPage = lazy(() => import("./pages/streamer").then((module) => module.StreamerPage));

@@ -2,7 +2,7 @@ import { QueryClientProvider } from "@tanstack/preact-query";
 import { render } from "preact";
 import { client } from "./api/keystone";
 import { queries } from "./api/queries";
-import { App } from "./app";
+import { App, loadWatch } from "./app";
 import "./styles/tokens.css";
 import "./styles/base.css";
 import "./styles/parts.css";
@@ -16,8 +16,9 @@ apply(theme());
 // On failure the page keeps its current name and color.
 void loadSite().catch(() => undefined);
 void client.start(new URLSearchParams(location.search).get("from") === "company");
-// Falls back to English if the translation does not load.
-void speak(preferred()).finally(() =>
+// The player loads beside the texts, which saves viewers a round trip. Its page reports a failure.
+if (location.pathname.startsWith("/watch/")) loadWatch().catch(() => undefined);
+void speak(preferred()).then(() =>
   render(
     <QueryClientProvider client={queries}>
       <App />

@@ -4,8 +4,10 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { client } from "../src/api/keystone";
 import { queries } from "../src/api/queries";
 import { App } from "../src/app";
-import * as german from "../src/text/de";
 import { admin as germanAdmin } from "../src/text/de/admin";
+import { common as germanCommon } from "../src/text/de/common";
+import { directory as germanDirectory } from "../src/text/de/directory";
+import { studio as germanStudio } from "../src/text/de/studio";
 import { admin } from "../src/text/en/admin";
 import { common } from "../src/text/en/common";
 import { studio } from "../src/text/en/studio";
@@ -14,7 +16,7 @@ import answers from "./answers.json";
 
 const texts = (part: unknown): string[] =>
   typeof part === "string" ? [part] : typeof part === "object" && part ? Object.values(part).flatMap(texts) : [];
-const inGerman = new Set(texts({ ...german, germanAdmin }));
+const inGerman = new Set(texts([germanCommon, germanDirectory, germanStudio, germanAdmin]));
 const onlyEnglish = new Set(texts([common, studio, admin]).filter((text) => !inGerman.has(text)));
 
 /** Everything on the page that is read, aloud or not. */

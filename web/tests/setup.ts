@@ -1,4 +1,8 @@
 import { configure } from "@testing-library/preact";
+import { beforeAll } from "vitest";
+import { loadTexts } from "../src/text/language";
+
+beforeAll(loadTexts);
 
 // A loaded machine is slow; what never appears still fails.
 configure({ asyncUtilTimeout: 15_000 });

@@ -82,3 +82,31 @@ test.each([
 ])("%s has a text of its own", (source) => {
   expect(written(source)).toHaveLength(1);
 });
+
+/** The catalogues that a file uses outside its functions. They are still empty when it is imported. */
+function readEarly(source: string): string[] {
+  const catalogues = new Set<string>();
+  const found: string[] = [];
+  const look = (node: ESTree.Node): void => {
+    if (node.type === "ImportDeclaration") {
+      if (/\/text\/(?!language)/.test(node.source.value))
+        for (const { local } of node.specifiers) catalogues.add(local.name);
+      return;
+    }
+    if (/Function|^TSType|^TSInterface/.test(node.type)) return;
+    if (node.type === "Identifier" && catalogues.has(node.name)) found.push(node.name);
+    const parts = node.type === "Property" ? [node.value] : Object.values(node).flat();
+    for (const part of parts) if (typeof part?.type === "string") look(part);
+  };
+  look(parseSync("page.tsx", source).program);
+  return found;
+}
+
+test("no text is read before it is loaded", () => {
+  expect(readEarly('import { bar } from "../text/bar"; const early = bar.a; const late = () => bar.b;')).toEqual([
+    "bar",
+  ]);
+  expect(
+    Object.entries(sources).flatMap(([name, source]) => readEarly(source).map((area) => `${name}: ${area}`)),
+  ).toEqual([]);
+});

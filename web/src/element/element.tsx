@@ -20,7 +20,7 @@ const SETTERS = [...SOURCE_ATTRIBUTES, ...OTHER_ATTRIBUTES, "volume", "currentTi
 /** Lets a server import this module. */
 const Base = globalThis.HTMLElement ?? Object;
 
-let languageRequested = false;
+const NO_TEXTS: PlayerElementError = { code: "player", message: "the player's texts could not be loaded" };
 
 export class KeystonePlayer extends Base implements KeystonePlayerElement {
   static observedAttributes = [...SOURCE_ATTRIBUTES, ...OTHER_ATTRIBUTES, "width", "height"];
@@ -37,6 +37,7 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   #request: { promise: Promise<void>; resolve: () => void; reject: (error: Error) => void } | undefined;
   #scheduled = false;
   #shown = false;
+  #texts: "loading" | "loaded" | "failed" | undefined;
 
   constructor() {
     super();
@@ -55,9 +56,7 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   }
 
   connectedCallback(): void {
-    // The page's `lang` is not ours to change. If the translation cannot be loaded, the texts stay English.
-    if (!languageRequested) speak(preferred(), { lang: "" }).catch(reportError);
-    languageRequested = true;
+    if (!this.#texts) void this.#loadTexts();
     this.#root.adoptedStyleSheets = styleSheets(this);
     this.#update();
     // A property that was set before this class was defined hides its setter.
@@ -219,6 +218,7 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   get error(): PlayerElementError | null {
     const source = this.#source;
     if (source && "code" in source) return source;
+    if (this.#texts === "failed") return NO_TEXTS;
     const now = this.#load.playing?.state;
     if (now?.state === "blocked") return { code: "media-blocked", message: "the network blocks WebRTC" };
     return now?.state === "refused" ? { code: now.problem.code, message: now.problem.message } : null;
@@ -246,6 +246,7 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   load(): void {
     this.#sound = { muted: this.muted, volume: this.volume };
     this.#load = new Load();
+    if (this.#texts === "failed") void this.#loadTexts();
     this.#abort("a new load");
     this.#update();
   }
@@ -265,6 +266,19 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
 
   get #source(): ReturnType<typeof sourceOf> {
     return sourceOf(this.stream, this.recording, this.server);
+  }
+
+  async #loadTexts(): Promise<void> {
+    this.#texts = "loading";
+    try {
+      // The page's `lang` is not ours to change.
+      await speak(preferred(), { lang: "" });
+      this.#texts = "loaded";
+    } catch (cause) {
+      reportError(cause);
+      this.#texts = "failed";
+    }
+    this.#update();
   }
 
   #reflect(name: string, value: string | null | undefined): void {
@@ -303,7 +317,7 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
     const hadFocus = root.activeElement !== null;
     const props = {
       load,
-      source,
+      source: this.#texts === "loaded" ? source : (this.error ?? undefined),
       tokens: this.#tokens,
       poster: this.poster,
       audio: this.audio,

@@ -1,6 +1,5 @@
-/** Texts of the operators' pages, in the reader's language. The German ones load with these pages, so that viewers do not download them. */
-import { admin as de } from "./de/admin";
-import { admin as en } from "./en/admin";
-import { bundled } from "./language";
+/** Texts of the operators' pages, in the reader's language. */
+import type { admin as english } from "./en/admin";
+import { texts } from "./language";
 
-export const admin = bundled({ en, de });
+export const admin = texts(import.meta.glob<typeof english>("./*/admin.ts", { import: "admin" }));

@@ -1,6 +1,5 @@
 /** Texts for an event's viewers. They load after the player. */
-import { audience as de } from "./de/audience";
-import { audience as en } from "./en/audience";
-import { bundled } from "./language";
+import type { audience as english } from "./en/audience";
+import { texts } from "./language";
 
-export const audienceTexts = bundled({ en, de });
+export const audienceTexts = texts(import.meta.glob<typeof english>("./*/audience.ts", { import: "audience" }));

@@ -1,6 +1,5 @@
 /** Texts that lead from other pages to the cameras. */
-import { cameraLinks as de } from "./de/camera-links";
-import { cameraLinks as en } from "./en/camera-links";
-import { bundled } from "./language";
+import type { cameraLinks as english } from "./en/camera-links";
+import { texts } from "./language";
 
-export const cameraLinks = bundled({ en, de });
+export const cameraLinks = texts(import.meta.glob<typeof english>("./*/camera-links.ts", { import: "cameraLinks" }));

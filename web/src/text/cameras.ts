@@ -1,6 +1,5 @@
 /** Texts of the cameras' pages. */
-import { cameras as de } from "./de/cameras";
-import { cameras as en } from "./en/cameras";
-import { bundled } from "./language";
+import type { cameras as english } from "./en/cameras";
+import { texts } from "./language";
 
-export const cameraTexts = bundled({ en, de });
+export const cameraTexts = texts(import.meta.glob<typeof english>("./*/cameras.ts", { import: "cameras" }));

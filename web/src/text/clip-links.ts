@@ -1,6 +1,5 @@
 /** Texts for managers who share clips. */
-import { clipLink as de } from "./de/clip-links";
-import { clipLink as en } from "./en/clip-links";
-import { bundled } from "./language";
+import type { clipLink as english } from "./en/clip-links";
+import { texts } from "./language";
 
-export const clipLinkTexts = bundled({ en, de });
+export const clipLinkTexts = texts(import.meta.glob<typeof english>("./*/clip-links.ts", { import: "clipLink" }));

@@ -1,6 +1,5 @@
 /** Texts of the page that a clip link opens. */
-import { clipPage as de } from "./de/clip-page";
-import { clipPage as en } from "./en/clip-page";
-import { bundled } from "./language";
+import type { clipPage as english } from "./en/clip-page";
+import { texts } from "./language";
 
-export const clipPageTexts = bundled({ en, de });
+export const clipPageTexts = texts(import.meta.glob<typeof english>("./*/clip-page.ts", { import: "clipPage" }));

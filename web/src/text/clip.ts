@@ -1,6 +1,5 @@
 /** Texts of the clip form, in the reader's language. The player does not load them. */
-import { clip as de } from "./de/clip";
-import { clip as en } from "./en/clip";
-import { bundled } from "./language";
+import type { clip as english } from "./en/clip";
+import { texts } from "./language";
 
-export const clip = bundled({ en, de });
+export const clip = texts(import.meta.glob<typeof english>("./*/clip.ts", { import: "clip" }));

@@ -1,6 +1,5 @@
 /** Texts of copy buttons, in the reader's language. The player does not load them. */
-import { copy as de } from "./de/copy";
-import { copy as en } from "./en/copy";
-import { bundled } from "./language";
+import type { copy as english } from "./en/copy";
+import { texts } from "./language";
 
-export const copyTexts = bundled({ en, de });
+export const copyTexts = texts(import.meta.glob<typeof english>("./*/copy.ts", { import: "copy" }));

@@ -1,6 +1,5 @@
 /** Texts that say what viewers really get of a trim or clip. */
-import { cut as de } from "./de/cut";
-import { cut as en } from "./en/cut";
-import { bundled } from "./language";
+import type { cut as english } from "./en/cut";
+import { texts } from "./language";
 
-export const cutTexts = bundled({ en, de });
+export const cutTexts = texts(import.meta.glob<typeof english>("./*/cut.ts", { import: "cut" }));

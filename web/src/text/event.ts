@@ -1,6 +1,5 @@
 /** Texts for the people who run an event. */
-import { event as de } from "./de/event";
-import { event as en } from "./en/event";
-import { bundled } from "./language";
+import type { event as english } from "./en/event";
+import { texts } from "./language";
 
-export const eventTexts = bundled({ en, de });
+export const eventTexts = texts(import.meta.glob<typeof english>("./*/event.ts", { import: "event" }));

@@ -1,6 +1,5 @@
 /** Texts of the pause in the expiry of recordings. */
-import { expiry as de } from "./de/expiry";
-import { expiry as en } from "./en/expiry";
-import { bundled } from "./language";
+import type { expiry as english } from "./en/expiry";
+import { texts } from "./language";
 
-export const expiryTexts = bundled({ en, de });
+export const expiryTexts = texts(import.meta.glob<typeof english>("./*/expiry.ts", { import: "expiry" }));

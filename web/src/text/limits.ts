@@ -1,6 +1,5 @@
 /** Texts of viewer limits, monthly traffic and an event's capacity. */
-import { limits as de } from "./de/limits";
-import { limits as en } from "./en/limits";
-import { bundled } from "./language";
+import type { limits as english } from "./en/limits";
+import { texts } from "./language";
 
-export const limitTexts = bundled({ en, de });
+export const limitTexts = texts(import.meta.glob<typeof english>("./*/limits.ts", { import: "limits" }));

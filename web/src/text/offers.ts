@@ -1,6 +1,5 @@
 /** Texts of the streams that a user has been asked to manage. */
-import { offer as de } from "./de/offers";
-import { offer as en } from "./en/offers";
-import { bundled } from "./language";
+import type { offer as english } from "./en/offers";
+import { texts } from "./language";
 
-export const offerTexts = bundled({ en, de });
+export const offerTexts = texts(import.meta.glob<typeof english>("./*/offers.ts", { import: "offer" }));

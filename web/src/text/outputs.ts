@@ -1,9 +1,9 @@
 /** The warnings of restreams by their code. The API's own texts are English. */
 import type { HealthWarning } from "../api/schema";
-import { outputWarnings as de } from "./de/outputs";
-import { bundled } from "./language";
+import type { outputs as english } from "./en/outputs";
+import { texts } from "./language";
 
-const texts = bundled<{ byCode: typeof de }>({ en: { byCode: {} }, de: { byCode: de } });
+const outputs = texts(import.meta.glob<typeof english>("./*/outputs.ts", { import: "outputs" }));
 
 export const outputWarning = ({ code, message, remedy }: HealthWarning): string =>
-  texts.byCode[code] ?? `${message} ${remedy}`;
+  outputs.warnings[code] ?? `${message} ${remedy}`;

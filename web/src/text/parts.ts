@@ -1,6 +1,5 @@
 /** Texts for an event of several recordings. */
-import { parts as de } from "./de/parts";
-import { parts as en } from "./en/parts";
-import { bundled } from "./language";
+import type { parts as english } from "./en/parts";
+import { texts } from "./language";
 
-export const partTexts = bundled({ en, de });
+export const partTexts = texts(import.meta.glob<typeof english>("./*/parts.ts", { import: "parts" }));

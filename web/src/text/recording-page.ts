@@ -1,6 +1,7 @@
 /** Texts of a recording's page. */
-import { recordingPage as de } from "./de/recording-page";
-import { recordingPage as en } from "./en/recording-page";
-import { bundled } from "./language";
+import type { recordingPage as english } from "./en/recording-page";
+import { texts } from "./language";
 
-export const recordingPageTexts = bundled({ en, de });
+export const recordingPageTexts = texts(
+  import.meta.glob<typeof english>("./*/recording-page.ts", { import: "recordingPage" }),
+);

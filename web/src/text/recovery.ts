@@ -1,6 +1,5 @@
 /** Texts for invitations and forgotten passwords. */
-import { recovery as de } from "./de/recovery";
-import { recovery as en } from "./en/recovery";
-import { bundled } from "./language";
+import type { recovery as english } from "./en/recovery";
+import { texts } from "./language";
 
-export const recoveryTexts = bundled({ en, de });
+export const recoveryTexts = texts(import.meta.glob<typeof english>("./*/recovery.ts", { import: "recovery" }));

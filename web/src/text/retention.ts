@@ -1,6 +1,5 @@
 /** Texts of a stream's storage and retention. */
-import { retention as de } from "./de/retention";
-import { retention as en } from "./en/retention";
-import { bundled } from "./language";
+import type { retention as english } from "./en/retention";
+import { texts } from "./language";
 
-export const retention = bundled({ en, de });
+export const retention = texts(import.meta.glob<typeof english>("./*/retention.ts", { import: "retention" }));

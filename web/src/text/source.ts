@@ -1,6 +1,5 @@
 /** Texts of a stream's source, in the reader's language. The player does not load them. */
-import { source as de } from "./de/source";
-import { source as en } from "./en/source";
-import { bundled } from "./language";
+import type { source as english } from "./en/source";
+import { texts } from "./language";
 
-export const sourceTexts = bundled({ en, de });
+export const sourceTexts = texts(import.meta.glob<typeof english>("./*/source.ts", { import: "source" }));

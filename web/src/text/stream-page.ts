@@ -1,6 +1,5 @@
 /** Texts of a stream's settings sections, and of the end of its broadcast. */
-import { streamPage as de } from "./de/stream-page";
-import { streamPage as en } from "./en/stream-page";
-import { bundled } from "./language";
+import type { streamPage as english } from "./en/stream-page";
+import { texts } from "./language";
 
-export const streamPage = bundled({ en, de });
+export const streamPage = texts(import.meta.glob<typeof english>("./*/stream-page.ts", { import: "streamPage" }));

@@ -1,6 +1,5 @@
 /** Texts of a streamer's page, in the reader's language. The player does not load them. */
-import { streamer as de } from "./de/streamer";
-import { streamer as en } from "./en/streamer";
-import { bundled } from "./language";
+import type { streamer as english } from "./en/streamer";
+import { texts } from "./language";
 
-export const streamerTexts = bundled({ en, de });
+export const streamerTexts = texts(import.meta.glob<typeof english>("./*/streamer.ts", { import: "streamer" }));

@@ -1,6 +1,5 @@
 /** Texts of a stream's timeline. */
-import { timeline as de } from "./de/timeline";
-import { timeline as en } from "./en/timeline";
-import { bundled } from "./language";
+import type { timeline as english } from "./en/timeline";
+import { texts } from "./language";
 
-export const timeline = bundled({ en, de });
+export const timeline = texts(import.meta.glob<typeof english>("./*/timeline.ts", { import: "timeline" }));

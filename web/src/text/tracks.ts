@@ -1,6 +1,5 @@
 /** Texts of the video setting and of OBS's multitrack video. */
-import { tracks as de } from "./de/tracks";
-import { tracks as en } from "./en/tracks";
-import { bundled } from "./language";
+import type { tracks as english } from "./en/tracks";
+import { texts } from "./language";
 
-export const tracks = bundled({ en, de });
+export const tracks = texts(import.meta.glob<typeof english>("./*/tracks.ts", { import: "tracks" }));

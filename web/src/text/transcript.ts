@@ -1,6 +1,5 @@
 /** Texts of a recording's transcript and caption files. */
-import { transcript as de } from "./de/transcript";
-import { transcript as en } from "./en/transcript";
-import { bundled } from "./language";
+import type { transcript as english } from "./en/transcript";
+import { texts } from "./language";
 
-export const transcript = bundled({ en, de });
+export const transcript = texts(import.meta.glob<typeof english>("./*/transcript.ts", { import: "transcript" }));

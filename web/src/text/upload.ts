@@ -1,6 +1,5 @@
 /** Texts of image uploads, in the reader's language. The player does not load them. */
-import { upload as de } from "./de/upload";
-import { upload as en } from "./en/upload";
-import { bundled } from "./language";
+import type { upload as english } from "./en/upload";
+import { texts } from "./language";
 
-export const uploadTexts = bundled({ en, de });
+export const uploadTexts = texts(import.meta.glob<typeof english>("./*/upload.ts", { import: "upload" }));

@@ -1,6 +1,5 @@
 /** Texts of the usage charts. */
-import { usage as de } from "./de/usage";
-import { usage as en } from "./en/usage";
-import { bundled } from "./language";
+import type { usage as english } from "./en/usage";
+import { texts } from "./language";
 
-export const usageTexts = bundled({ en, de });
+export const usageTexts = texts(import.meta.glob<typeof english>("./*/usage.ts", { import: "usage" }));

@@ -1,8 +1,9 @@
-/** The texts of health warnings. They load with the health panel, because the German catalogue counts towards the watch page's size limit. */
+/** The texts of health warnings. */
 import type { HealthWarning, Transcoding } from "../api/schema";
-import { warnings as de } from "./de/warnings";
-import { type Advice, warnings as en } from "./en/warnings";
-import type { Language } from "./language";
+import type { Advice, warnings as english } from "./en/warnings";
+import { texts } from "./language";
+
+const warnings = texts(import.meta.glob<typeof english>("./*/warnings.ts", { import: "warnings" }));
 
 /** Which conversion resolves each warning. */
 const CONVERSIONS: Record<string, "video" | "audio" | "webrtc"> = {
@@ -14,12 +15,8 @@ const CONVERSIONS: Record<string, "video" | "audio" | "webrtc"> = {
   unsupported_video_format: "webrtc",
 };
 
-export function explain(
-  warning: HealthWarning,
-  transcoding: Transcoding | null | undefined,
-  language: Language,
-): Advice {
-  const { translations, converted, problems } = { en, de }[language];
+export function explain(warning: HealthWarning, transcoding: Transcoding | null | undefined): Advice {
+  const { translations, converted, problems } = warnings;
   const { code } = warning;
   if (code === "transcoding_unavailable" && transcoding?.problem) return problems[transcoding.problem] ?? warning;
   const advice = translations[code] ?? warning;

@@ -1,6 +1,5 @@
 /** Texts of the watch page's share dialog. */
-import { watchShare as de } from "./de/watch-share";
-import { watchShare as en } from "./en/watch-share";
-import { bundled } from "./language";
+import type { watchShare as english } from "./en/watch-share";
+import { texts } from "./language";
 
-export const watchShareTexts = bundled({ en, de });
+export const watchShareTexts = texts(import.meta.glob<typeof english>("./*/watch-share.ts", { import: "watchShare" }));

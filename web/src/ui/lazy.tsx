@@ -1,10 +1,11 @@
 import type { ComponentType, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { common } from "../text/common";
+import { loadTexts } from "../text/language";
 import { Refusal } from "./notice";
 import { Waiting } from "./waiting";
 
-/** A lazily loaded component. If loading fails it offers a reload, because an update changes the script's file name. */
+/** A lazily loaded component, with its texts. If loading fails it offers a reload, because an update changes the script's file name. */
 export function lazy<P extends object>(
   load: () => Promise<ComponentType<P>>,
   placeholder: JSX.Element | null = <Waiting />,
@@ -15,13 +16,13 @@ export function lazy<P extends object>(
     const [problem, setProblem] = useState<unknown>();
     useEffect(() => {
       if (ready) return;
-      load().then(
-        (loaded) => {
+      load()
+        .then(async (loaded) => {
+          await loadTexts();
           ready = loaded;
           set((turn) => turn + 1);
-        },
-        () => setProblem(new Error(common.frame.notLoaded)),
-      );
+        })
+        .catch(() => setProblem(new Error(common.frame.notLoaded)));
     }, []);
     if (problem !== undefined) return <Refusal problem={problem} again={() => location.reload()} />;
     const Page = ready;

@@ -18,7 +18,8 @@ import { useWork } from "../../ui/work";
 import type { Tone } from "./shares";
 
 /** The event types that a webhook can subscribe to. */
-const TYPES = (Object.keys(admin.webhooks.types) as EventType[]).filter((type) => type !== "webhook.test");
+const eventTypes = (): EventType[] =>
+  (Object.keys(admin.webhooks.types) as EventType[]).filter((type) => type !== "webhook.test");
 const OPT_IN: readonly EventType[] = [
   "session.started",
   "session.ended",
@@ -87,7 +88,7 @@ function Create({ onSecret }: { onSecret: (secret: string | undefined) => void }
       </label>
       <fieldset class="plain">
         <legend>{text.events}</legend>
-        {TYPES.map((type) => (
+        {eventTypes().map((type) => (
           <label key={type} class="check">
             <input type="checkbox" name="events" value={type} defaultChecked={!OPT_IN.includes(type)} />{" "}
             {text.types[type]}

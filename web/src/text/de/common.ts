@@ -105,6 +105,8 @@ export const common: typeof english = {
     },
     switch: "Zur flüssigen Wiedergabe wechseln",
     private: "Dieser Stream ist privat",
+    forAudience: "Dieser Stream ist nur für angemeldete Zuschauer",
+    signIn: "Zum Zuschauen anmelden",
     privateWhy: "Bitte den Streamer um Zugriff.",
     gone: "Diesen Stream gibt es nicht",
     interrupted: "Stream unterbrochen. Warten auf den Streamer …",

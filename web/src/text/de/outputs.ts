@@ -1,4 +1,6 @@
-export const outputWarnings: Record<string, string> = {
+import type { outputs as english } from "../en/outputs";
+
+const warnings = {
   no_video: "Der Stream hat kein Video, das Plattformen wie YouTube verlangen. Sende H.264, notfalls ein Standbild.",
   long_keyframe_interval:
     "Keyframes liegen über 4 s auseinander, daher kann es auf Plattformen wie YouTube stocken. Stelle im Encoder 2 s ein.",
@@ -7,3 +9,5 @@ export const outputWarnings: Record<string, string> = {
   silent_audio:
     "Der Stream hat keinen Ton, daher erhält die Plattform Stille. Ton schaltest du im Encoder oder in der Kamera ein.",
 };
+
+export const outputs: typeof english = { warnings };

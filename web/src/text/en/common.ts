@@ -101,6 +101,8 @@ export const common = {
     },
     switch: "Switch to smooth playback",
     private: "This stream is private",
+    forAudience: "This stream is for a signed-in audience",
+    signIn: "Sign in to watch",
     privateWhy: "Ask its owner for access.",
     gone: "This stream doesn't exist",
     interrupted: "Stream interrupted. Waiting for the streamer…",
