@@ -1,9 +1,10 @@
 import { act, cleanup, fireEvent, render, screen, waitFor } from "@testing-library/preact";
 import { useRef, useState } from "preact/hooks";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { Clip } from "../src/pages/clip";
 import { clockTime } from "../src/play/clock";
 import { autoplay, isPaused, setPaused } from "../src/play/pause";
+import { loadWebrtc } from "../src/play/session";
 import { Stage } from "../src/play/stage";
 import { thumbnailTime } from "../src/play/timeline";
 import { timestamp } from "../src/play/urls";
@@ -46,6 +47,7 @@ async function open(wanted: Partial<Wanted> = { running: "r1" }): Promise<HTMLEl
   return screen.findByRole("slider", { name: "Seek" });
 }
 
+beforeAll(loadWebrtc);
 beforeEach(() => {
   now = 0;
   readsFrames = false;

@@ -1,9 +1,10 @@
 import { act, cleanup, fireEvent, render, renderHook, screen, waitFor } from "@testing-library/preact";
 import { useRef } from "preact/hooks";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import type { PlayerState, PlayOptions } from "../rtc/src/player";
 import { Problem } from "../rtc/src/problem";
 import type { EndReason, LiveMedia } from "../src/api/schema";
+import { loadWebrtc } from "../src/play/session";
 import { Stage } from "../src/play/stage";
 import type { StreamStatus } from "../src/play/status";
 import { type Choice, usePlayer, type Way } from "../src/play/use-player";
@@ -59,6 +60,7 @@ async function receive(frames: number): Promise<void> {
   await act(() => sessions.at(-1)?.onRates?.(rates));
 }
 
+beforeAll(loadWebrtc);
 beforeEach(() => {
   sessions = [];
   vi.stubGlobal("RTCPeerConnection", class {});

@@ -1,7 +1,7 @@
 /** Starts and stops the player of one protocol. */
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Player, type PlayerState, play } from "../../rtc/src/player";
+import type { Player, PlayerState } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
 import type { Rates } from "../../rtc/src/stats";
 import type { RenditionInfo } from "../api/schema";
@@ -9,6 +9,7 @@ import { LIVE_BASE, onServer, RTC_BASE } from "../config";
 import { common } from "../text/common";
 import type { HlsRates } from "./hls";
 import { autoplay } from "./pause";
+import type { Plan } from "./playback/plan";
 import { PLAYER_ID } from "./player-id";
 import { isOffline } from "./polling";
 import type { Replay } from "./recording";
@@ -18,13 +19,9 @@ import type { Selection } from "./variants";
 
 type Session = Player & { seek?: () => void };
 
-/** A change of these starts a new session. */
-interface Tracks {
-  audioOnly: boolean;
+interface SessionPlan extends Plan {
   /** A language or an index. */
   audio: string | number;
-  /** HLS plays the encoder's video although it is not H.264. */
-  original: boolean;
 }
 
 /** Covers the longest reconnect window. The session is closed earlier when the status says that the broadcast has ended. */
@@ -39,6 +36,9 @@ export const available = (pinned: string | undefined, renditions: readonly Rendi
   renditions.find(({ name }) => name === pinned)?.name;
 
 const loadCues = () => import("./live-cues");
+
+let webrtc: typeof import("../../rtc/src/player") | undefined;
+export const loadWebrtc = async () => (webrtc ??= await import("../../rtc/src/player"));
 
 /** Whether captions need HLS, because this page cannot read them from WebRTC. It also starts the worker while the stream's status loads. */
 export function useCaptionsNeedHls(): boolean {
@@ -56,9 +56,8 @@ export function useCaptionsNeedHls(): boolean {
 
 export function useSession(
   video: RefObject<HTMLVideoElement | null>,
-  { id, server, choice, ready, turn, token, stream, readAt, deferred }: Wanted & { deferred: boolean },
-  way: Source,
-  { audioOnly, audio, original }: Tracks,
+  { id, server, choice, turn, token, stream, readAt }: Wanted,
+  { way, ready, deferred, audioOnly, audio, original }: SessionPlan,
   replay: Replay | undefined,
   selection: Selection,
 ) {
@@ -78,6 +77,8 @@ export function useSession(
       throw new Problem(409, "stream-not-live", "the stream has not started");
     return token(protocol);
   };
+  // It loads while the stream's status does. A session reports a failure.
+  useEffect(() => void loadWebrtc().catch(() => undefined), []);
   useEffect(() => {
     const element = video.current;
     if (!ready || !element) return;
@@ -102,20 +103,22 @@ export function useSession(
     const hlsToken = () => tokenIfDue.current("hls");
     const player: Session =
       way === "webrtc"
-        ? play(
-            element,
-            onServer(`${RTC_BASE}/v1/whep/${id}?${PLAYER_ID}${rendition ? `&rendition=${rendition}` : ""}`, server),
-            {
-              token: () => tokenIfDue.current(way),
-              audio,
-              audioOnly,
-              dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
-              ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
-              onState,
-              onRates: setRates,
-              onStall,
-              tap: loadCues().then(({ webrtcTap }) => webrtcTap(element, signal)),
-            },
+        ? lazySession(webrtc ?? loadWebrtc(), onState, ({ play }) =>
+            play(
+              element,
+              onServer(`${RTC_BASE}/v1/whep/${id}?${PLAYER_ID}${rendition ? `&rendition=${rendition}` : ""}`, server),
+              {
+                token: () => tokenIfDue.current(way),
+                audio,
+                audioOnly,
+                dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
+                ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
+                onState,
+                onRates: setRates,
+                onStall,
+                tap: loadCues().then(({ webrtcTap }) => webrtcTap(element, signal)),
+              },
+            ),
           )
         : replay
           ? lazySession(
@@ -181,10 +184,11 @@ function useEndCount(stream: StreamStatus | undefined, stalled: boolean): number
 
 /** A player whose script is loaded on first use. */
 function lazySession<M>(
-  script: Promise<M>,
+  script: M | Promise<M>,
   onState: (state: PlayerState) => void,
   start: (module: M) => Session,
 ): Session {
+  if (!(script instanceof Promise)) return start(script);
   let stopped = false;
   let session: Session | undefined;
   script.then(

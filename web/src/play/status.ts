@@ -29,10 +29,6 @@ export function canDecode(codec: string): boolean {
   return globalThis.MediaSource?.isTypeSupported(type) ?? document.createElement("video").canPlayType(type) !== "";
 }
 
-/** Whether WebRTC delivers everything that is playable in this stream. */
-export const suitsWebrtc = (media: Live["media"]): boolean =>
-  media?.video === false ? "RTCPeerConnection" in globalThis : media?.webrtc !== false && supportsWebrtcVideo();
-
 export const negotiationFailed = (state: PlayerState): boolean =>
   state.state === "refused" && NEGOTIATION_ERRORS.includes(state.problem.code);
 
