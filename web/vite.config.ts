@@ -1,6 +1,7 @@
 import type { Plugin } from "vite";
 import { defineConfig } from "vitest/config";
 import { precompress } from "./vite.compress.ts";
+import { TARGET } from "./vite.target.ts";
 
 // `make run-web`: one origin in front of two services run on the host, as Caddy is in front of them elsewhere.
 const control = process.env.KEYSTONE_CONTROL ?? "http://127.0.0.1:8081";
@@ -28,7 +29,7 @@ export default defineConfig({
   server: { port: 5173, proxy },
   preview: { port: 4173, proxy },
   build: {
-    target: "es2022",
+    target: TARGET,
     sourcemap: false,
     manifest: true,
     // Nothing inline: the pages' policy allows no data: scripts, and small files are cheap over one connection.

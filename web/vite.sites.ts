@@ -1,6 +1,7 @@
 /** Builds the scripts for other sites, `/player.js` and `/keystone-rtc.js`; with `--mode package`, the player of the npm package. */
 import { defineConfig } from "vite";
 import { precompress } from "./vite.compress.ts";
+import { TARGET } from "./vite.target.ts";
 
 export default defineConfig(({ mode }) => {
   const isPackage = mode === "package";
@@ -10,7 +11,7 @@ export default defineConfig(({ mode }) => {
     plugins: isPackage ? [] : [precompress],
     publicDir: false,
     build: {
-      target: "es2022",
+      target: TARGET,
       outDir: isPackage ? "rtc/dist/player" : "dist",
       emptyOutDir: isPackage,
       manifest: !isPackage && ".vite/sites.json",

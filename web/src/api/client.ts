@@ -3,6 +3,7 @@
  * is renewed before it expires or after a 401, and concurrent requests share one renewal.
  */
 import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
+import { browserStore, type Store } from "../ui/storage";
 import type { AccessToken, User } from "./schema";
 
 /** Renew this long before expiry, so that the token does not expire in flight. */
@@ -32,7 +33,7 @@ export class Client {
 
   constructor(
     private readonly base: string,
-    private readonly storage: Pick<Storage, "getItem" | "setItem" | "removeItem"> = localStorage,
+    private readonly storage: Store = browserStore,
     private readonly now: () => number = Date.now,
   ) {}
 

@@ -2,6 +2,7 @@
 import type Hls from "hls.js/light";
 import { Problem } from "../../rtc/src/problem";
 import { common } from "../text/common";
+import { HLS_TYPE, isOnAirPlay, offerAirPlay, withdrawAirPlay } from "./airplay";
 import { hedgedLoader } from "./hedged-loader";
 import { followCues } from "./hls-cues";
 import { Push } from "./hls-push";
@@ -10,7 +11,6 @@ import { findKeyframe, isFragmentedMp4, LIVE_EDGE, startAt } from "./keyframe";
 import { liveController } from "./long-gop";
 import { dropVideo } from "./mpegts";
 
-const NATIVE = "application/vnd.apple.mpegurl";
 /** The bitrate is averaged over this much media. */
 const BITRATE_PERIOD_S = 8;
 
@@ -45,13 +45,23 @@ function forNative(playlist: string): string {
   return url.href;
 }
 
-/** On iOS, hls.js uses a managed media source and turns off AirPlay. A second source that a receiver can load turns it on again. */
-function offerAirPlay(video: HTMLVideoElement, url: string): () => void {
-  if (!video.querySelector("source") || !("webkitShowPlaybackTargetPicker" in video)) return () => undefined;
-  const source = Object.assign(document.createElement("source"), { src: forNative(url), type: NATIVE });
-  video.append(source);
-  video.disableRemotePlayback = false;
-  return () => source.remove();
+/** Continues natively if hls.js has detached for AirPlay. It also detaches after some errors, and then leaves the element paused. */
+function followDetach(hls: Hls, video: HTMLVideoElement, feed: Feed, lost: () => void): void {
+  let current: Pick<Feed, "destroy"> = hls;
+  const detached = (): void => {
+    if (!isOnAirPlay(video)) {
+      lost();
+      return;
+    }
+    hls.destroy();
+    delete feed.hls;
+    current = nativeLiveFeed(video, video.currentSrc, lost);
+  };
+  hls.once((hls.constructor as typeof Hls).Events.MEDIA_DETACHED, () => queueMicrotask(detached));
+  feed.destroy = () => {
+    current.destroy();
+    withdrawAirPlay(video);
+  };
 }
 
 /** Returns to the live edge after a pause. The seekable range already leaves out the playlist's hold-back. */
@@ -72,11 +82,12 @@ function nativeLiveFeed(video: HTMLVideoElement, url: string, lost: () => void):
 }
 
 export function nativeFeed(video: HTMLVideoElement, url: string, lost: () => void): Feed {
-  if (video.canPlayType(NATIVE) === "") throw new Problem(415, "no-hls", common.player.noHls);
-  video.addEventListener("error", lost, { once: true });
-  video.src = url;
+  if (video.canPlayType(HLS_TYPE) === "") throw new Problem(415, "no-hls", common.player.noHls);
+  // The errors of a `<source>` do not bubble.
+  video.addEventListener("error", lost, { once: true, capture: true });
+  if (!isOnAirPlay(video)) video.src = url;
   const destroy = () => {
-    video.removeEventListener("error", lost);
+    video.removeEventListener("error", lost, { capture: true });
     video.removeAttribute("src");
     video.load();
   };
@@ -116,8 +127,7 @@ function libraryFeed(
   });
   measureBitrate(hls, feed);
   onTrackChange(hls, lost);
-  // hls.js replaces its MediaSource after some errors, and leaves the element paused.
-  hls.on(Library.Events.MEDIA_DETACHED, () => queueMicrotask(lost));
+  followDetach(hls, video, feed, lost);
   hls.once(Library.Events.DESTROYING, followCues(video, hls, "live"));
   hls.once(Library.Events.DESTROYING, () => push.close());
   holdLatency(hls, video, () => push.isSteady);
@@ -125,7 +135,7 @@ function libraryFeed(
   followPlaylist(Library, hls, video, feed, lost);
   hls.loadSource(url);
   hls.attachMedia(video);
-  hls.once(Library.Events.DESTROYING, offerAirPlay(video, url));
+  offerAirPlay(video, forNative(url));
   return feed;
 }
 

@@ -194,10 +194,10 @@ function followVideo(
   lost: () => void,
   onRates: (rates: HlsRates) => void,
 ): () => void {
-  const { hls } = feed;
   const read = meter(video, feed);
   let progress = { played: 0, at: performance.now() };
   const timer = setInterval(() => {
+    const { hls } = feed;
     const now = read();
     const latencyMs = hls && Number.isFinite(hls.latency) ? Math.round(hls.latency * 1000) : undefined;
     const { played } = now;

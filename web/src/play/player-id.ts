@@ -1,14 +1,12 @@
+import { tabStore } from "../ui/storage";
+
 const KEY = "player_id";
 
+/** Where storage is denied, a reloaded page waits for its old seat to expire. */
 function tabId(): string {
-  const fresh = String(Math.random());
-  try {
-    sessionStorage[KEY] ??= fresh;
-    return sessionStorage[KEY];
-  } catch {
-    // Where storage is denied, a reloaded page waits for its old seat to expire.
-    return fresh;
-  }
+  const id = tabStore.getItem(KEY) ?? String(Math.random());
+  tabStore.setItem(KEY, id);
+  return id;
 }
 
 /** The query parameter by which this tab keeps its seat under a viewer limit, also after a reload. */

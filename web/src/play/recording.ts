@@ -4,6 +4,7 @@ import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
 import type { AudioChoice } from "../api/schema";
 import { common } from "../text/common";
+import { isOnAirPlay, offerAirPlay, withdrawAirPlay } from "./airplay";
 import { type ClipUrls, clipCaptions, clipPlaylist } from "./clip-urls";
 import { Cursor, PIECE_S } from "./cursor";
 import { type HlsRates, meter } from "./hls";
@@ -79,6 +80,8 @@ export class RecordingPlayer implements Player {
   #rate = 1;
   /** The browser has failed to decode the video, such as H.264 without IDR frames. */
   #undecodable = false;
+  /** The viewer has picked an AirPlay receiver, which loads playlists itself. */
+  #remote = false;
   readonly #captions: RecordedCaptions;
 
   constructor(
@@ -225,14 +228,16 @@ export class RecordingPlayer implements Player {
     const read = async (from: number) => getText(await this.#url({ ...piece(from), ...tracks }));
     const cursor = this.replay.byClock ? new Cursor(() => this.#date(), read) : undefined;
     await cursor?.advance();
-    const isNative = !Library.isSupported();
+    const isNative = this.#remote || !Library.isSupported();
     const from = Math.max(this.#date(), cursor?.playlist.segments[0]?.date ?? 0);
-    const range = cursor && isNative && rangeQuery({ from, to: from + NATIVE_RANGE_S });
-    const url = await this.#url({ ...range, ...tracks });
-    if (range) cursor.playlist.append(await getText(url));
+    const range = cursor && rangeQuery({ from, to: from + NATIVE_RANGE_S });
+    const nativeUrl = await this.#url({ ...range, ...tracks });
+    const url = isNative ? nativeUrl : await this.#url(tracks);
+    if (isNative) cursor?.playlist.append(await getText(url));
     if (signal.aborted) return;
     this.#cursor = cursor;
     const feed = isNative ? this.#nativeFeed(url, signal) : this.#libraryFeed(Library, url, "video" in tracks, signal);
+    if (!isNative) offerAirPlay(this.video, nativeUrl);
     await this.#follow(feed, signal);
   }
 
@@ -254,6 +259,7 @@ export class RecordingPlayer implements Player {
     signal.addEventListener("abort", () => {
       clearInterval(timer);
       feed.destroy();
+      withdrawAirPlay(video);
     });
     const on = (event: string, listener: () => void) => video.addEventListener(event, listener, { signal });
     on("loadeddata", () => {
@@ -280,6 +286,7 @@ export class RecordingPlayer implements Player {
 
   #nativeFeed(url: string, signal: AbortSignal): Feed {
     const { video } = this;
+    this.#hls = undefined;
     const position = this.#time();
     const seek = (): void => {
       video.currentTime = position < 0 ? Math.max(0, seekableEnd(video) + position) : position;
@@ -325,6 +332,12 @@ export class RecordingPlayer implements Player {
     });
     // hls.js replaces its MediaSource after some errors, which pauses the element.
     hls.on(Library.Events.MEDIA_ATTACHED, () => this.#loaded && autoplay(video));
+    hls.on(Library.Events.MEDIA_DETACHED, () => {
+      if (signal.aborted || !isOnAirPlay(video)) return;
+      this.#remote = true;
+      // The offered URL has the position and the token with which this session began.
+      queueMicrotask(() => signal.aborted || this.#restart());
+    });
     this.#periods.confine(hls, video, (time) => {
       if (signal.aborted) return;
       if (time !== undefined) this.#setTime(time);

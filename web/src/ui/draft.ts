@@ -1,15 +1,16 @@
 /** Keeps a form's unsaved edits for this browser tab, across navigation and reloads. Not for forms with secrets. */
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { tabStore } from "./storage";
 
 /** Only edited fields, so that a colleague's changes to the others are not undone. */
 type Edits = Record<string, string | boolean>;
 
 const storageKey = (key: string): string => `keystone.draft.${key}`;
 const idOf = ({ type, name, value }: HTMLInputElement): string => (type === "checkbox" ? `${name} ${value}` : name);
-const read = (key: string): Edits => JSON.parse(sessionStorage.getItem(storageKey(key)) ?? "{}");
+const read = (key: string): Edits => JSON.parse(tabStore.getItem(storageKey(key)) ?? "{}");
 
-export const hasDraft = (key: string): boolean => sessionStorage.getItem(storageKey(key)) !== null;
+export const hasDraft = (key: string): boolean => tabStore.getItem(storageKey(key)) !== null;
 
 interface Draft {
   form: RefObject<HTMLFormElement | null>;
@@ -28,11 +29,11 @@ export function useDraft(key: string): Draft {
     const field = target as HTMLInputElement;
     if (!field.name || field.type === "file") return;
     const edits = { ...read(key), [idOf(field)]: field.type === "checkbox" ? field.checked : field.value };
-    sessionStorage.setItem(storageKey(key), JSON.stringify(edits));
+    tabStore.setItem(storageKey(key), JSON.stringify(edits));
     setDirty(true);
   };
   const clear = (): void => {
-    sessionStorage.removeItem(storageKey(key));
+    tabStore.removeItem(storageKey(key));
     setDirty(false);
   };
   return { form, dirty, onInput, clear };

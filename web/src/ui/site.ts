@@ -1,6 +1,7 @@
 /** The installation's name and branding, from control-api. Cached, so that the next visit starts with them. */
 import { call } from "../api/keystone";
 import type { Site } from "../api/schema";
+import { browserStore } from "./storage";
 import { useStore } from "./store";
 
 const KEY = "site";
@@ -9,10 +10,10 @@ let site: Site = remembered();
 
 function remembered(): Site {
   try {
-    const known: unknown = JSON.parse(localStorage.getItem(KEY) ?? "null");
+    const known: unknown = JSON.parse(browserStore.getItem(KEY) ?? "null");
     if (typeof known === "object" && known && "name" in known) return known as Site;
   } catch {
-    // The cache is unavailable or corrupt. The server will provide the values.
+    // The cache is corrupt. The server will provide the values.
   }
   return { name: "Keystone" };
 }
@@ -28,7 +29,7 @@ export async function loadSite(): Promise<void> {
   const now = await call("GET /v1/site");
   if (JSON.stringify(now) === JSON.stringify(site)) return;
   site = now;
-  localStorage.setItem(KEY, JSON.stringify(site));
+  browserStore.setItem(KEY, JSON.stringify(site));
   show();
   for (const listener of listeners) listener();
 }

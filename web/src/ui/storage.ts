@@ -1,17 +1,27 @@
-/** The viewer's preferences. Browsers can deny storage, as in sandboxed frames or with cookies blocked; then nothing is remembered. */
+/** Browsers can deny storage, as in sandboxed frames or with cookies blocked, and it can be full. Then nothing is remembered. */
 
-export function recall(key: string): string {
-  try {
-    return localStorage.getItem(key) ?? "";
-  } catch {
-    return "";
-  }
+export type Store = Pick<Storage, "getItem" | "setItem" | "removeItem">;
+
+function guarded(open: () => Storage): Store {
+  const attempt = <T>(use: (storage: Storage) => T): T | null => {
+    try {
+      return use(open());
+    } catch {
+      return null;
+    }
+  };
+  return {
+    getItem: (key) => attempt((storage) => storage.getItem(key)),
+    setItem: (key, value) => attempt((storage) => storage.setItem(key, value)),
+    removeItem: (key) => attempt((storage) => storage.removeItem(key)),
+  };
 }
 
-export function remember(key: string, value: string | number | boolean): void {
-  try {
-    localStorage.setItem(key, String(value));
-  } catch {
-    // The choice lasts until the page is closed.
-  }
-}
+export const browserStore = guarded(() => localStorage);
+export const tabStore = guarded(() => sessionStorage);
+
+/** One of the viewer's preferences, or the empty string. */
+export const recall = (key: string): string => browserStore.getItem(key) ?? "";
+
+export const remember = (key: string, value: string | number | boolean): void =>
+  browserStore.setItem(key, String(value));

@@ -2,10 +2,11 @@
 import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX, RefObject } from "preact";
 import { Problem } from "../../../rtc/src/problem";
-import { client, save, useWho } from "../../api/keystone";
+import { client, useWho } from "../../api/keystone";
 import { recordings } from "../../api/recordings";
 import type { Stream } from "../../api/schema";
 import { API_BASE } from "../../config";
+import { credential } from "../../play/credential";
 import { behind, statusToken } from "../../play/given";
 import type { Playing } from "../../play/use-player";
 import { useTitle } from "../../router";
@@ -94,10 +95,8 @@ interface Props {
 export function Announcement({ stream, video, playing }: Props): JSX.Element {
   const { id, starts_at, summary, live, reconnecting } = stream;
   const { busy, problem, run } = useWork();
-  const download = async (): Promise<void> => {
-    const [token, k] = [await statusToken(id), new URLSearchParams(location.search).get("k")];
-    await save(`/v1/streams/${id}/calendar.ics`, { ...(token && { token }), ...(token && k && { k }) }, `${id}.ics`);
-  };
+  // Browsers on iOS hand a file to the calendar only from an HTTP URL. It is an attachment, so the page stays.
+  const download = async (): Promise<void> => location.assign(await calendarUrl(stream));
   return (
     <div class="announcement">
       {stream.rehearsal && <Note tone="warn">{text.rehearsal}</Note>}
@@ -121,6 +120,21 @@ export function Announcement({ stream, video, playing }: Props): JSX.Element {
       {summary && <p class="summary">{summary}</p>}
     </div>
   );
+}
+
+/** Throws the server's refusal, which would otherwise replace the page. */
+async function calendarUrl(stream: Stream): Promise<string> {
+  const { id } = stream;
+  const me = client.who.phase === "in" ? client.who.user.id : undefined;
+  const given = await statusToken(id);
+  const code = new URLSearchParams(location.search).get("k");
+  // A navigation does not carry the sign-in.
+  const token =
+    given ?? (stream.visibility === "private" ? await credential(id, me, "hls", async () => stream) : undefined);
+  const query = new URLSearchParams({ ...(token && { token }), ...(given && code && { k: code }) });
+  const url = new URL(`${API_BASE}/v1/streams/${id}/calendar.ics?${query}`, location.href);
+  await client.fetchAnonymously(new Request(url));
+  return url.href;
 }
 
 /** In the viewer's time zone, which it names. */
