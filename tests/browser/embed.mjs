@@ -1,6 +1,7 @@
 /** Another site embeds a private stream, controls it by messages, and renews its short-lived tokens. */
 import assert from "node:assert/strict";
 import { createStream, goLive, open, PASSWORD, register } from "./browser.mjs";
+import { account, serve } from "./site.mjs";
 
 const SITE = "http://company.localhost/";
 const TOKEN_SECONDS = 6;
@@ -83,6 +84,32 @@ export async function embed({ browser, base, said, step, shot }) {
   await send("volume", 0.5);
   await reports({ state: "playing", volume: 0.5 });
   await Promise.all([publisher, page].map((each) => each.context().close()));
+
+  step("a stream for an audience leads to the sign-in");
+  await signInFromIntranet({ browser, base, said, shot });
+}
+
+/** @param {Pick<import("./dropout.mjs").Run, "browser" | "base" | "said" | "shot">} run */
+async function signInFromIntranet({ browser, base, said, shot }) {
+  const api = await account(base);
+  const { stream: staff } = await api("POST", "streams", { title: "Town hall", visibility: "private", audience: { signed_in: true } });
+  const { stream: closed } = await api("POST", "streams", { title: "Board", visibility: "private" });
+  const html = `<script type="module" src="${base}/player.js"></script>
+    <iframe id="staff" src="${base}/embed/${staff.id}" width="560" height="315"></iframe>
+    <iframe id="closed" src="${base}/embed/${closed.id}" width="560" height="315"></iframe>
+    <keystone-player stream="${staff.id}" width="360" controls autoplay muted></keystone-player>`;
+  const page = await open(browser, said, { locale: "de" });
+  await page.goto(await serve(browser, html));
+  const name = "Zum Zuschauen anmelden";
+  for (const player of [page.frameLocator("#staff"), page.locator("keystone-player")]) {
+    const [tab] = await Promise.all([page.waitForEvent("popup"), player.getByRole("link", { name }).click()]);
+    await tab.getByRole("heading", { name }).waitFor();
+    assert.equal(tab.url(), `${base}/watch/${staff.id}`);
+    await tab.close();
+  }
+  await page.frameLocator("#closed").getByText("Bitte den Streamer um Zugriff.").waitFor();
+  await shot(page, "embed-sign-in");
+  await page.context().close();
 }
 
 /** As in a frame of a browser that blocks third-party cookies. */

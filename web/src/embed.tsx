@@ -48,7 +48,7 @@ function Embedded({ id }: { id: string }) {
     <main class="embed">
       <h1 class="sr">{common.watch.frame}</h1>
       {started ? (
-        <Stage {...{ ...player, again, video, muted, bare }}>
+        <Stage {...{ ...player, again, video, muted, bare }} signInAt={hasLink ? player.signInAt : undefined}>
           {hasLink && (
             <a class="press" href={location.pathname.replace("embed", "watch")} target="_blank" rel="noopener">
               {common.watch.open}
@@ -64,7 +64,7 @@ function Embedded({ id }: { id: string }) {
 }
 
 document.documentElement.dataset.theme = "dark";
-void speak(preferred()).finally(() =>
+void speak(preferred()).then(() =>
   render(
     id === undefined ? <p class="curtain">{common.watch.incomplete}</p> : <Embedded id={id} />,
     document.getElementById("app") as HTMLElement,

@@ -22,13 +22,21 @@ interface Embedded {
   again: () => void;
   /** Reads the stream's status again. */
   refresh: () => unknown;
+  /** The watch page, if the stream is for an audience that signs in there. */
+  signInAt: string | undefined;
+}
+
+interface Status {
+  stream?: Stream;
+  readAt: number;
+  needsSignIn?: boolean;
 }
 
 export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: Options): Embedded {
   const { id, server, start, statusToken } = options;
   const [choice, onChoose] = useState<Choice>("auto");
   const [turn, setTurn] = useState(0);
-  const [{ stream, readAt }, setStatus] = useState<{ stream?: Stream; readAt: number }>({ readAt: 0 });
+  const [{ stream, readAt, needsSignIn }, setStatus] = useState<Status>({ readAt: 0 });
   const setStream = (stream: Stream) => setStatus({ stream, readAt: Date.now() });
   const [running, setRunning] = useState<string>();
   // By path, the token that got 404. It has expired or was revoked, so polling waits for another.
@@ -38,7 +46,10 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
     if (refused.has(path) && refused.get(path) === token) return;
     // The player reports refusals itself, and keeps playing while control-api is down.
     await getStream<T>(path, token, server).then(use, (problem) => {
-      if (problem instanceof Problem && problem.status === 404) refused.set(path, token);
+      if (!(problem instanceof Problem)) return;
+      if (problem.status === 404) refused.set(path, token);
+      // A page that has a token admits its viewers itself.
+      if (path === id) setStatus((known) => ({ ...known, needsSignIn: problem.code === "sign-in-needed" && !token }));
     });
   };
   const refresh = () => {
@@ -71,7 +82,8 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
     refused.clear();
     setTurn(turn + 1);
   };
-  return { playing, choice, onChoose, again, refresh };
+  const signInAt = needsSignIn ? onServer(`/watch/${id}${start?.id ? `/${start.id}` : ""}`, server) : undefined;
+  return { playing, choice, onChoose, again, refresh, signInAt };
 }
 
 /** Shown until playback is started. `bare` hides the button. */

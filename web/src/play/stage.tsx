@@ -26,6 +26,8 @@ interface Props {
   onChoose: (choice: Choice) => void;
   /** The page's own actions for an error, such as signing in. */
   onRefused?: ComponentChildren;
+  /** Where a viewer who is refused can sign in and watch, for a player on another site. */
+  signInAt?: string | undefined;
   /** The scheduled start. */
   startsAt?: string | null | undefined;
   /** The URL of an image that is shown while there is no video. */
@@ -130,7 +132,7 @@ function Banner({ playing, buffering }: { playing: Playing; buffering: boolean }
   );
 }
 
-function Overlay({ playing: { state, phase }, onRefused, startsAt, again, onChoose }: Props): JSX.Element {
+function Overlay({ playing: { state, phase }, onRefused, signInAt, startsAt, again, onChoose }: Props): JSX.Element {
   const { player } = common;
   const blocked = state.state === "blocked";
   if (blocked || negotiationFailed(state)) {
@@ -153,6 +155,7 @@ function Overlay({ playing: { state, phase }, onRefused, startsAt, again, onChoo
     const { status, code } = state.problem;
     const isDenied =
       (status === 401 || status === 403) && !["link-invalid", "site-not-allowed", "quota-exceeded"].includes(code);
+    if (isDenied && signInAt) return <SignIn href={signInAt} code={code} />;
     const gone = code === "stream-not-found";
     return (
       <div class="curtain" role="alert" data-code={code}>
@@ -188,6 +191,20 @@ function Overlay({ playing: { state, phase }, onRefused, startsAt, again, onChoo
     );
   }
   return <Idle phase={phase} startsAt={startsAt} />;
+}
+
+/** Opens a tab, because the sign-in's cookie is not sent from another site's page. */
+function SignIn({ href, code }: { href: string; code: string }): JSX.Element {
+  return (
+    <div class="curtain" role="alert" data-code={code}>
+      <p class="big">{common.player.forAudience}</p>
+      <div class="actions">
+        <a class="button primary" href={href} target="_blank" rel="noopener">
+          {common.player.signIn}
+        </a>
+      </div>
+    </div>
+  );
 }
 
 function Idle({ phase, startsAt }: { phase: Exclude<Phase, "starting"> } & Pick<Props, "startsAt">): JSX.Element {
