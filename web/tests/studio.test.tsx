@@ -66,13 +66,6 @@ test("End broadcast disconnects the publisher after a confirmation", async () =>
   await sent("POST /v1/streams/cam1:end", null);
 });
 
-test("End broadcast works with control-api 0.1", async () => {
-  responses["POST /v1/streams/cam1:end"] = new Response(null, { status: 405 });
-  await visit("/streams/cam1");
-  fireEvent.click((await openDialog("End broadcast")).getByText("End broadcast"));
-  await sent("DELETE /v1/sessions/s1", null);
-});
-
 const RECONNECTING = {
   ...fixtures["GET /v1/streams/cam1"],
   live: undefined,
@@ -159,15 +152,6 @@ test("the SRT passphrase is removed after a confirmation", async () => {
   fireEvent.click(dialog.getByRole("button", { name: "Remove passphrase" }));
   await screen.findByText("Not set");
   expect(screen.queryByText(/&passphrase=/)).toBeNull();
-});
-
-test("control-api 0.1 gets no SRT passphrase or backup settings", async () => {
-  const route = "GET /v1/streams/cam1/ingest";
-  responses[route] = { ...fixtures[route], srt_backup: undefined, srt_passphrase_set: undefined };
-  await visit("/streams/cam1/encoder");
-  fireEvent.click(await screen.findByRole("radio", { name: "SRT" }));
-  await screen.findByText("SRT URL");
-  expect(screen.queryByText(/passphrase|backup/i)).toBeNull();
 });
 
 test("the control room shows an SRT publisher's connection", async () => {

@@ -99,10 +99,6 @@ describe("recipes", () => {
     for (const url of urls)
       expect(url).toMatchObject({ value: expect.stringContaining(`&passphrase=${shown}`), secret });
   });
-  test("a cluster without SRT offers none", () => {
-    const offered = recipes({ ...ingest, srt: "" }, "Show", undefined).flatMap(({ fields }) => fields);
-    expect(JSON.stringify(offered)).not.toMatch(/srt|mpegts/i);
-  });
   test("without the key there is no secret, and a word that stands for it", () => {
     expect(texts(undefined).join("\n")).toContain(NO_KEY);
     for (const recipe of recipes(ingest, "Show", undefined))
@@ -130,7 +126,6 @@ describe("recipes", () => {
     ]);
   });
   test.each([
-    [{ srt: "" }, undefined, ["Moblin (RTMP)", "Larix (RTMP)"]],
     [{ rtmp_server: "" }, undefined, ["Moblin (SRT)", "Larix (SRT)"]],
     [{ srt_passphrase_set: true }, undefined, ["Moblin (RTMP)", "Larix (RTMP)"]],
     [{ srt_passphrase_set: true }, "letters-and-123", ["Moblin (RTMP)", "Larix (SRT)", "Larix (RTMP)"]],

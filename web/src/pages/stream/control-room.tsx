@@ -2,7 +2,6 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { Problem } from "../../../rtc/src/problem";
 import { call, tokenFor } from "../../api/keystone";
 import { queries } from "../../api/queries";
 import type { Live, Reconnecting, Stream } from "../../api/schema";
@@ -126,16 +125,6 @@ function Preview({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-async function endBroadcast({ id, live }: Stream): Promise<void> {
-  try {
-    await call("POST /v1/streams/{stream}:end", { path: { stream: id } });
-  } catch (problem) {
-    // During a rolling upgrade, control-api 0.1 may answer. It lacks the route, and has no standby to end.
-    if (!(problem instanceof Problem && [404, 405].includes(problem.status) && live?.session)) throw problem;
-    await call("DELETE /v1/sessions/{session}", { path: { session: live.session } });
-  }
-}
-
 function EndBroadcast({ stream }: { stream: Stream }): JSX.Element {
   const text = studio.overview;
   const [confirming, setConfirming] = useState(false);
@@ -148,7 +137,7 @@ function EndBroadcast({ stream }: { stream: Stream }): JSX.Element {
   const end = async () => {
     if (revoke && key) await revokeKey(stream.id, key);
     // A standby would take over from a publisher that merely stops.
-    if (standby || !fromThisWindow) await endBroadcast(stream);
+    if (standby || !fromThisWindow) await call("POST /v1/streams/{stream}:end", { path: { stream: stream.id } });
     if (onAir?.stream === stream.id) onAir.stop();
     await reload(stream);
   };

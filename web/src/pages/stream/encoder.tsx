@@ -69,7 +69,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
           (key === undefined ? <p class="soft qr-none">{studio.encoder.noCode}</p> : <Codes codes={recipe.codes} />)}
       </div>
       {recipe.id === "obs-rtmp" && <Multitrack />}
-      {recipe.usesSrt && data.srt_backup && (
+      {recipe.usesSrt && (
         <SrtPassphrase
           stream={stream.id}
           isSet={data.srt_passphrase_set}

@@ -58,18 +58,15 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
   const encryption = ingest.srt_passphrase_set ? `&passphrase=${inUrl ?? NO_PASSPHRASE}` : "";
   const srtSecret = secret || inUrl !== undefined;
   const srt = ingest.srt.replace(/streamid=[^&]*/, `streamid=${shown}`) + encryption;
-  // control-api 0.1 has no SRT backup.
-  const backupUrl = ingest.srt_backup?.replace("{key}", shown);
-  const srtBackup = backupUrl
-    ? [
-        { label: text.backupUrl("SRT"), value: backupUrl + encryption, secret: srtSecret },
-        { label: text.backupStreamId, value: new URL(backupUrl).searchParams.get("streamid") ?? "", secret },
-      ]
-    : [];
+  const backupUrl = ingest.srt_backup.replace("{key}", shown);
+  const srtBackup = [
+    { label: text.backupUrl("SRT"), value: backupUrl + encryption, secret: srtSecret },
+    { label: text.backupStreamId, value: new URL(backupUrl).searchParams.get("streamid") ?? "", secret },
+  ];
   const whipBackup = { label: text.backupUrl("WHIP"), value: ingest.whip_backup };
   const rtmpBackup = { label: text.backupUrl("RTMP"), value: `${rtmp}?backup=1`, secret };
   const twin = { label: text.twinCommand, value: twinCommand(rtmp), secret, block: true };
-  const all: Recipe[] = [
+  return [
     {
       id: "obs-rtmp",
       name: "OBS (RTMP)",
@@ -164,11 +161,6 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       codes: appLinks(ingest, title, shown, passphrase),
     },
   ];
-  if (ingest.srt !== "") return all;
-  // control-api 0.1 offers no SRT with built-in media nodes.
-  return all
-    .filter(({ id }) => id !== "srt")
-    .map((recipe) => ({ ...recipe, fields: recipe.fields.filter(({ label }) => label !== "SRT") }));
 }
 
 /** In characters. A long title would make the QR code too dense to scan. */
@@ -183,9 +175,9 @@ function appLinks(ingest: Ingest, title: string, key: string, passphrase: string
   const encryption = encrypted && passphrase ? { srtpass: passphrase, srtpbkl: "16" } : undefined;
   const links: AppLink[] = [];
   // Moblin's own SRT implementation has no encryption.
-  if (srt && !encrypted) links.push({ label: "Moblin (SRT)", url: moblin(`${srt}?streamid=${key}`, name) });
+  if (!encrypted) links.push({ label: "Moblin (SRT)", url: moblin(`${srt}?streamid=${key}`, name) });
   if (ingest.rtmp_server) links.push({ label: "Moblin (RTMP)", url: moblin(rtmp, name) });
-  if (srt && (!encrypted || encryption)) {
+  if (!encrypted || encryption) {
     const options = { srtmode: "c", srtstreamid: key, srtlatency: "2000", ...encryption };
     links.push({ label: "Larix (SRT)", url: larix(srt, name, options) });
   }
