@@ -25,7 +25,7 @@ pub use event::Event;
 pub use gap::GapListing;
 pub use ladder::{Ladder, Plan};
 pub use layout::Layout;
-pub use multivariant::Choice;
+pub use multivariant::{Choice, frame_rate};
 pub use name::Name;
 pub use padding::pad;
 pub use playlist::PlaylistOptions;

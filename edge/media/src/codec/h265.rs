@@ -3,6 +3,8 @@
 //! From those it builds the `hvcC` record and the codec string that describe the video in MP4 (ISO/IEC 14496-15, 8.3.3
 //! and annex E).
 
+mod vui;
+
 use super::{h264::length_prefixed, nal::Syntax};
 use h264_reader::rbsp::{BitRead, BitReader, BitReaderError, ByteReader};
 use mp4_atom::{HvcCArray, Hvcc};
@@ -30,6 +32,17 @@ pub fn is_leading(sample: &[u8]) -> bool {
 pub fn size(config: &[u8]) -> Option<(u32, u32)> {
     let (_, dimensions) = describe_record(config)?;
     Some(dimensions)
+}
+
+/// The transfer function in an `hvcC` record, as a code of ITU-T H.273.
+pub(crate) fn transfer(config: &[u8]) -> Option<u8> {
+    let (_, sets) = Syntax::H265.read_record(config)?;
+    let sps = sets.iter().find(|unit| unit_type(unit) == SPS)?;
+    let mut bits = BitReader::new(ByteReader::without_skip(sps.get(2..)?));
+    let mut hvcc = Hvcc::new();
+    read_profile(&mut bits, &mut hvcc).ok()?;
+    read_frame_format(&mut bits, &mut hvcc)?;
+    vui::read_transfer(&mut bits, hvcc.num_temporal_layers)
 }
 
 fn describe_record(config: &[u8]) -> Option<(Hvcc, (u32, u32))> {

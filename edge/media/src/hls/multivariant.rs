@@ -117,10 +117,16 @@ fn inspect_video(segment: &Segment) -> Option<VideoFacts> {
     let syntax = if track.format.codec == Codec::H264 { Syntax::H264 } else { Syntax::H265 };
     let mut samples = cmaf::samples(&segment.init, &segment.data).ok()?;
     samples.retain(|sample| sample.track == TrackKind::Video);
-    let ticks: f64 = samples.iter().map(|sample| f64::from(sample.duration)).sum();
     let frames = samples.iter().filter_map(|sample| segment.data.get(sample.range.clone()));
     let has_captions = matches!(track.format.codec, Codec::H264 | Codec::Hevc)
         && frames.flat_map(|frame| length_prefixed(frame, 4)).any(|unit| syntax.has_captions(unit));
-    (ticks > 0.0)
-        .then(|| VideoFacts { frame_rate: samples.len() as f64 * f64::from(track.timescale) / ticks, has_captions })
+    Some(VideoFacts { frame_rate: frame_rate(&segment.init, &samples)?, has_captions })
+}
+
+/// The average frame rate of the video among a segment's samples.
+pub fn frame_rate(init: &Init, samples: &[cmaf::SampleInfo]) -> Option<f64> {
+    let timescale = f64::from(init.tracks.video.as_ref()?.timescale);
+    let frames = || samples.iter().filter(|sample| sample.track == TrackKind::Video);
+    let ticks: f64 = frames().map(|sample| f64::from(sample.duration)).sum();
+    (ticks > 0.0).then(|| frames().count() as f64 * timescale / ticks)
 }

@@ -83,7 +83,13 @@ impl<'a> Presentation<'a> {
         self.audio.iter().enumerate().filter(|_| tracks.is_demuxed()).map(tag).collect()
     }
 
-    /// `CODECS`, `RESOLUTION` and `AUDIO` where they apply, each after a comma.
+    /// The `VIDEO-RANGE` of a variant that has HDR video. Mixed content is named after PQ if it has any (4.4.6.2).
+    pub fn hdr_range(&self, variant: Variant) -> Option<&'static str> {
+        let ranges = self.inits.iter().filter_map(|init| variant.tracks.formats(init).video?.hdr_range());
+        ranges.max_by_key(|range| *range == "PQ").filter(|_| !variant.is_copy())
+    }
+
+    /// `CODECS`, `RESOLUTION`, `VIDEO-RANGE` and `AUDIO` where they apply, each after a comma.
     pub fn attributes(&self, variant: Variant) -> String {
         let formats = || self.inits.iter().map(|init| variant.tracks.formats(init));
         let name = |format: &'a Format| format.codec_string.as_str();
@@ -99,6 +105,7 @@ impl<'a> Presentation<'a> {
         }
         let mut text = if codecs.is_empty() { String::new() } else { format!(",CODECS=\"{}\"", codecs.join(",")) };
         text.extend(self.size.map(|(width, height)| format!(",RESOLUTION={width}x{height}")));
+        text.extend(self.hdr_range(variant).map(|range| format!(",VIDEO-RANGE={range}")));
         text.extend(variant.tracks.is_demuxed().then(|| format!(",AUDIO=\"{GROUP}\"")));
         text
     }

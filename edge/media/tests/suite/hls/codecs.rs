@@ -69,6 +69,20 @@ fn every_frame_decodes_as_the_encoders() {
 }
 
 #[test]
+fn hdr_video_names_its_range() {
+    for codec in [HEVC, AV1, VP9] {
+        for (transfer, range) in [("arib-std-b67", Some("HLG")), ("smpte2084", Some("PQ")), ("bt709", None)] {
+            let clip = Clip::video(&format!("{codec} -frames:v 2 -color_primaries bt2020 -color_trc {transfer}"));
+            let init = cmaf::Init::parse(clip.file[..clip.file.len().min(8_192)].to_vec().into()).unwrap();
+            let presentation = media::hls::Presentation::new([&init]);
+            let attributes = presentation.attributes(Variant::ORIGINAL);
+            assert_eq!(attributes.split(",VIDEO-RANGE=").nth(1), range, "{codec} {transfer}");
+            assert_eq!(presentation.hdr_range(Variant::COPY), None);
+        }
+    }
+}
+
+#[test]
 fn leading_pictures_are_dropped_only_at_the_start() {
     let clip = Clip::video(HEVC);
     assert_eq!(h265::size(&clip.track().config), Some((96, 54)));
