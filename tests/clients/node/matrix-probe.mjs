@@ -133,10 +133,13 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
 
 const counts = { restarts: 0, deletions: 0 };
 document.addEventListener("emptied", () => counts.restarts++, true);
+/** @type {string | null} */
+let edgeId = null;
 const originalFetch = window.fetch;
 window.fetch = async (resource, options) => {
   const response = await originalFetch(resource, options);
   if (options?.method === "DELETE" && response.ok) counts.deletions++;
+  if (response.status === 201 || response.url.includes(".push?")) edgeId = response.headers.get("x-keystone-edge") ?? edgeId;
   return response;
 };
 
@@ -179,6 +182,7 @@ window.takeSamples = () => {
     ...window.clients?.report,
     player: {
       ...counts,
+      edge_id: edgeId,
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
       answer: connections.findLast((pc) => pc.connectionState === "connected")?.remoteDescription.sdp,
       phase: document.querySelector(".stage[data-phase]")?.dataset.phase,

@@ -15,6 +15,7 @@ use crate::{
     },
 };
 use anyhow::{Context as _, bail, ensure};
+use proto::wire::hls_push::RESPONSE_DURATION;
 use serde_json::json;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -180,6 +181,18 @@ impl<'a> Pages<'a> {
             tokio::try_join!(Page::open_at(browser, &by_webrtc, Some(edge), false), Page::open(browser, stream))?;
         ensure!(hls.uses_hls, too_slow("the watch page does not choose HLS"));
         Ok(Self([webrtc, hls]))
+    }
+
+    /// Waits until HLS is pushed by the edge of the WebRTC session, so that a fault there hits both. The balancer chooses again for each response.
+    pub(super) async fn await_same_edge(&self) -> anyhow::Result<()> {
+        const RESPONSES_MAX: u32 = 6;
+        let [webrtc, hls] = &self.0;
+        let is_same = async || {
+            let wanted = webrtc.tab.take().await.ok()?.player.edge_id?;
+            let pushing = hls.tab.take().await.ok()?.player.edge_id?;
+            (pushing == wanted).then_some(())
+        };
+        poll(RESPONSES_MAX * RESPONSE_DURATION, is_same).await.context("the edge that is to fail does not push HLS")
     }
 
     /// Waits until both play smoothly, at their usual latency.

@@ -172,6 +172,8 @@ pub(crate) struct Player {
     /// How many of its DELETE requests have succeeded.
     #[serde(default)]
     pub(crate) deletions: u32,
+    /// The ID of the edge that has answered its latest offer, or its latest request for pushed HLS.
+    pub(crate) edge_id: Option<String>,
 }
 
 impl Samples {

@@ -31,6 +31,7 @@ pub(super) async fn viewers_edge(lab: &mut Lab, failure: Failure) -> anyhow::Res
     let (broadcast, browser) = tokio::try_join!(lab.broadcast(Host::EdgeA, VIDEO), lab.viewers_browser("video"))?;
     let pages = Pages::open(&browser, &broadcast.id, Some(Host::EdgeB), false).await?;
     let mut checks = vec![pages.settle("before the fault").await];
+    pages.await_same_edge().await?;
     let [before, _] = pages.during(wait(Duration::ZERO)).await?;
     ensure!(before.edge == Some(Host::EdgeB), too_slow("the watch page has left its edge, even without the fault"));
     let shown = pages.during(fail_and_recover(lab, Host::EdgeB, failure)).await?;

@@ -144,6 +144,9 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
     }));
     let (pages, ..) =
         tokio::try_join!(Pages::open(&browser, &watched.id, failing_edge, false), playing, lab.until_healthy())?;
+    if failing_edge.is_some() {
+        pages.await_same_edge().await?;
+    }
 
     let mut status = None;
     let events = async {
