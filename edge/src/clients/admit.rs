@@ -25,7 +25,7 @@ mod seats;
 mod sites;
 
 pub(crate) use callback::{Applicant, Callback};
-pub(crate) use gate::Gate;
+pub(crate) use gate::{Gate, Media};
 pub use issuers::Issuers;
 pub use limiter::Limiter;
 pub use rights::Standing;

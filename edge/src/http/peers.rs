@@ -8,7 +8,7 @@ use crate::{
     pipeline::{
         renditions::Renditions,
         stream::StandIn,
-        subscription::{BACKLOG_HEADER, Feed, Query, Track},
+        subscription::{BACKLOG_HEADER, Feed, PeerTrack, Query},
         upstream::{heartbeat, node},
     },
     protocols::{hls::KeyframeQuery, srt},
@@ -35,19 +35,19 @@ fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
 }
 
 /// Opens a track for another edge. As a `relay`, this edge fetches the track if it does not have it.
-pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay: bool) -> Option<Feed> {
+pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, relay: bool) -> Option<Feed> {
     let streams = &services.broker.streams;
     let channels = &services.hls.channels;
     let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;
     let urgency = stream.pacing().require(track.pace());
     let feed = match track {
-        Track::Pace => node::serve_pace(&stream),
-        Track::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
-        Track::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
-        Track::Renditions | Track::H264 => Renditions::serve(&stream, track),
-        Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
-        Track::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),
-        Track::Keyframe { from_ms } => {
+        PeerTrack::Pace => node::serve_pace(&stream),
+        PeerTrack::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
+        PeerTrack::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
+        PeerTrack::Renditions | PeerTrack::H264 => Renditions::serve(&stream, track),
+        PeerTrack::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
+        PeerTrack::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),
+        PeerTrack::Keyframe { from_ms } => {
             Some(Feed::new(vec![channels.keyframe(id, from_ms)?], futures_util::stream::empty()))
         }
     };
@@ -61,7 +61,7 @@ fn respond(backlog_len: usize, body: impl Stream<Item = Bytes> + 'static) -> Htt
 pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     authorize(&Method::GET, &req, &services)?;
     let query: Query = query(&req)?;
-    let track = Track::parse(request::last(&req), query);
+    let track = PeerTrack::parse(request::last(&req), query);
     let track = track.ok_or_else(|| ApiError::BadRequest("unknown track or version".into()))?;
     let feed = feed(&services, &stream(&req)?, track, query.relay).await.ok_or(ApiError::StreamNotLive)?;
     Ok(respond(feed.backlog_len, feed.into_body()))

@@ -8,7 +8,7 @@ pub(crate) use flv::FlvPlayback;
 use crate::{
     clients::{broker::Grant, sessions::Lease},
     pipeline::{
-        buffer::Reader,
+        buffer::BufferReader,
         pace::{Pace, Urgency},
         stream::{Demand, Stream},
         upstream::{Upstream, node::current_buffer},
@@ -27,7 +27,7 @@ pub(crate) struct Playback {
     upstream: Arc<Upstream>,
     stream: Stream,
     selection: Selection,
-    reader: Reader,
+    reader: BufferReader,
     demand: Demand,
     _urgency: Urgency,
     not_before_ms: u64,
@@ -43,7 +43,7 @@ impl Playback {
     pub(crate) fn new(upstream: &Arc<Upstream>, stream: &Stream, audio: AudioChoice) -> Self {
         let (buffer, demand) = current_buffer(upstream, stream);
         let selection = Selection::Program { audio, renditions: false };
-        let reader = Reader::new(buffer, selection, &upstream.cluster.metrics);
+        let reader = BufferReader::new(buffer, selection, &upstream.cluster.metrics);
         Self {
             upstream: upstream.clone(),
             stream: stream.clone(),
@@ -58,13 +58,13 @@ impl Playback {
         }
     }
 
-    /// See [`Reader::set_not_before`].
+    /// See [`BufferReader::set_not_before`].
     pub(crate) const fn set_not_before(&mut self, unix_ms: u64) {
         self.not_before_ms = unix_ms;
         self.reader.set_not_before(unix_ms);
     }
 
-    /// See [`Reader::ready`].
+    /// See [`BufferReader::ready`].
     pub(crate) async fn ready(&self) {
         self.reader.ready().await;
     }
@@ -83,7 +83,7 @@ impl Playback {
         }
     }
 
-    /// See [`Reader::read`].
+    /// See [`BufferReader::read`].
     pub(crate) fn read(&mut self, mut take: impl FnMut(&Frame)) {
         let mut switches = false;
         self.reader.read(|frame| {
@@ -102,7 +102,7 @@ impl Playback {
 
     fn switch(&mut self) {
         let copy = self.stream.child::<CopyPull>(&self.upstream);
-        self.reader = Reader::new(copy.buffer.clone(), self.selection, &self.upstream.cluster.metrics);
+        self.reader = BufferReader::new(copy.buffer.clone(), self.selection, &self.upstream.cluster.metrics);
         self.reader.set_not_before(self.not_before_ms);
         self.demand = copy.demand;
         self.may_switch = false;

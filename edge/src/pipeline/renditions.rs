@@ -8,7 +8,7 @@ mod slot;
 use crate::pipeline::{
     pace::{BATCH_INTERVAL, Pace, next_tick},
     stream::{Child, Held, Origin, Stream},
-    subscription::{Feed, Messages, Subscription, Track},
+    subscription::{Feed, Messages, PeerTrack, Subscription},
     upstream::{Upstream, node},
 };
 use derived::Derived;
@@ -147,11 +147,11 @@ impl Renditions {
         Some(move |frame| derived.add(frame))
     }
 
-    /// [`Track::Renditions`] or [`Track::H264`], if this edge makes the derived tracks.
-    pub(crate) fn serve(stream: &Stream, track: Track) -> Option<Feed> {
+    /// [`PeerTrack::Renditions`] or [`PeerTrack::H264`], if this edge makes the derived tracks.
+    pub(crate) fn serve(stream: &Stream, track: PeerTrack) -> Option<Feed> {
         let renditions = stream.find::<Self>()?;
         let derived = renditions.derived.lock().upgrade()?;
-        let feed = if track == Track::H264 { derived.h264_feed() } else { derived.renditions_feed(stream.id()) };
+        let feed = if track == PeerTrack::H264 { derived.h264_feed() } else { derived.renditions_feed(stream.id()) };
         renditions.demand_changed.notify_one();
         Some(feed)
     }
@@ -161,7 +161,7 @@ impl Renditions {
         upstream: &Upstream,
         stream: &Stream,
         at: &Placement,
-        track: Track,
+        track: PeerTrack,
     ) -> io::Result<Messages> {
         // A takeover at this edge wakes subscribers and `make` in any order.
         if let Some(renditions) = stream.ingest(at.session).and_then(|_| stream.find::<Self>()) {

@@ -1,4 +1,4 @@
-//! Each stream has one actor. It owns the stream at this edge: its [`State`], its sessions, and its [`Child`]ren.
+//! Each stream has one actor. It owns the stream at this edge: its [`StreamState`], its sessions, and its [`Child`]ren.
 //!
 //! | Child | Job | Runs for |
 //! |---|---|---|
@@ -20,7 +20,7 @@ mod directory;
 mod handle;
 mod lookup;
 
-pub(crate) use self::core::{Origin, Phase, StandIn, State, Update};
+pub(crate) use self::core::{Origin, Phase, StandIn, StreamState, Update};
 pub(crate) use child::{Child, Demand, Held, LINGER};
 pub(crate) use directory::Streams;
 pub(crate) use handle::Stream;

@@ -1,7 +1,7 @@
 //! Subscriptions are the one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version={version}`.
 //!
 //! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
-//! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
+//! byte stream in the [`PeerTrack`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
 //! chunks go by a [`link`], and enter each region through a [`relay`].
 
 pub(crate) mod link;
@@ -43,7 +43,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) const RELAY_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Track {
+pub(crate) enum PeerTrack {
     /// The publisher's tracks, from the newest keyframe on. This and the next two are [`Messages`].
     Frames,
     /// Derived tracks and simulcast layers, from now on.
@@ -73,7 +73,7 @@ pub(crate) struct Query {
     pub(crate) relay: bool,
 }
 
-impl Track {
+impl PeerTrack {
     /// `None` for a track or version that this edge does not know.
     pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
         let Query { version, recorded, publisher, from_ms, .. } = query;
@@ -128,6 +128,23 @@ impl Track {
     }
 }
 
+/// The edge at which a subscription is opened.
+#[derive(Clone, Copy)]
+pub(crate) enum Via<'a> {
+    /// It serves the track only if it has it.
+    Direct(&'a Peer),
+    /// It fetches the track if it does not have it.
+    Relay(&'a Peer),
+}
+
+impl<'a> Via<'a> {
+    const fn peer(self) -> &'a Peer {
+        match self {
+            Self::Direct(peer) | Self::Relay(peer) => peer,
+        }
+    }
+}
+
 /// A track at the edge that has it.
 pub(crate) struct Feed {
     pub(crate) backlog_len: usize,
@@ -178,44 +195,41 @@ impl From<Feed> for Subscription {
 impl Subscription {
     /// Subscribes at the publisher's edge. All edges are asked if the placement names none, or if a WHIP publisher has connected to another
     /// than the one that answered its offer.
-    pub(crate) async fn find(cluster: &Cluster, at: &Placement, track: Track) -> io::Result<Self> {
+    pub(crate) async fn find(cluster: &Cluster, at: &Placement, track: PeerTrack) -> io::Result<Self> {
         let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge)).filter(Peer::has_route);
         if let Some(peer) = &named {
-            let result = Self::through_relay(cluster, (peer, false), &at.stream, track).await;
+            let result = Self::through_relay(cluster, Via::Direct(peer), &at.stream, track).await;
             if result.is_ok() || at.protocol != Protocol::Webrtc {
                 return result;
             }
         }
         // The frames of a stream in another region can also come from an edge that pulls them from their node there.
-        let region = cluster.nodes.far_region(&at.node).filter(|_| track == Track::Frames);
+        let region = cluster.nodes.far_region(&at.node).filter(|_| track == PeerTrack::Frames);
         if let Some(peer) = region.and_then(|region| cluster.peers.relays(&region, &at.stream).into_iter().next()) {
-            return Self::through_relay(cluster, (&peer, true), &at.stream, track).await;
+            return Self::through_relay(cluster, Via::Relay(&peer), &at.stream, track).await;
         }
         let others = cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != at.edge.as_ref());
         if others.is_empty() {
             return Err(io::Error::other("no other edge has the stream"));
         }
-        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(cluster, (peer, false), &at.stream, track))))
+        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(cluster, Via::Direct(peer), &at.stream, track))))
             .await?
             .0)
     }
 
-    /// Subscribes at this very peer. The flag is [`Query::relay`].
-    pub(crate) async fn open(
-        cluster: &Cluster,
-        (peer, relay): (&Peer, bool),
-        stream: &StreamId,
-        track: Track,
-    ) -> io::Result<Self> {
+    /// Subscribes at this very peer.
+    pub(crate) async fn open(cluster: &Cluster, via: Via<'_>, stream: &StreamId, track: PeerTrack) -> io::Result<Self> {
         let peers = &cluster.peers;
+        let peer = via.peer();
+        let relay = matches!(via, Via::Relay(_));
         let query = Query { relay, ..track.query() };
         let result = if peers.is_far(peer) {
             link::open(cluster, peer, stream, track.name(), query).await
         } else {
             let path = format!("{PATH}/{stream}/{}", track.name());
-            let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
+            let fetching = if relay && track != PeerTrack::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
             // The end of heartbeats would tell a standby that the publisher has failed.
-            let avoids_loss = !peers.is_lossy(peer) && !matches!(track, Track::Heartbeat(_));
+            let avoids_loss = !peers.is_lossy(peer) && !matches!(track, PeerTrack::Heartbeat(_));
             let body = Self::request(cluster, peer, &path, query, fetching + READ_TIMEOUT).await;
             body.map(|body| if avoids_loss { body.until(peers.clone().until_lossy(peer.clone())) } else { body })
                 .map(Self::unframed)
@@ -293,11 +307,15 @@ mod tests {
     #[test]
     fn a_track_survives_its_url_and_another_version_is_refused() {
         let publisher = SessionId::from_bytes([7; 16]);
-        for track in
-            [Track::Frames, Track::H264, Track::Hls { recorded: true }, Track::Renditions, Track::Mpegts(publisher)]
-        {
-            assert_eq!(Track::parse(track.name(), track.query()), Some(track));
-            assert_eq!(Track::parse(track.name(), Query { version: 3, ..track.query() }), None);
+        for track in [
+            PeerTrack::Frames,
+            PeerTrack::H264,
+            PeerTrack::Hls { recorded: true },
+            PeerTrack::Renditions,
+            PeerTrack::Mpegts(publisher),
+        ] {
+            assert_eq!(PeerTrack::parse(track.name(), track.query()), Some(track));
+            assert_eq!(PeerTrack::parse(track.name(), Query { version: 3, ..track.query() }), None);
         }
     }
 

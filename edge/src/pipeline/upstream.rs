@@ -41,7 +41,7 @@ use crate::{
     pipeline::{
         buffer::{Slates, StreamBuffer},
         stream::{Held, StandIn, Stream},
-        subscription::{Subscription, Track},
+        subscription::{PeerTrack, Subscription},
         transcode::Transcoder,
     },
 };
@@ -90,7 +90,7 @@ impl Transport for NoPush {
 /// The transport of a pull.
 pub(crate) trait PullTransport: Transport {
     /// What the publisher's edge can send in place of the node.
-    const TRACK: Option<Track> = None;
+    const TRACK: Option<PeerTrack> = None;
 
     /// Replaces the connection by a subscription to [`Self::TRACK`].
     fn subscribed(&mut self, _subscription: Subscription) {}

@@ -13,18 +13,30 @@ pub(crate) enum Gate {
     Unknown,
 }
 
+/// What a viewer's request is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Media {
+    Live,
+    /// Each recording is checked separately.
+    Recordings,
+}
+
 impl Gate {
     pub(super) fn of(access: Option<&StreamAccess>) -> Self {
         access.map_or(Self::Unknown, |access| Self::Known(access.periods()))
     }
 
     /// See [`crate::clients::sessions::Bounds::not_before_ms`]. A request for recordings only has to see the stream; control-api decides on each of them.
-    pub(crate) fn not_before_ms(self, token: Option<TokenId>, is_live: bool) -> Result<u64, ApiError> {
+    pub(crate) fn not_before_ms(self, token: Option<TokenId>, media: Media) -> Result<u64, ApiError> {
         let Self::Known(periods) = self else {
-            let passes = token.is_some_and(|token| !is_live || !(token.is_guest() || token.is_clip()));
+            let passes =
+                token.is_some_and(|token| media == Media::Recordings || !(token.is_guest() || token.is_clip()));
             return if passes { Ok(0) } else { Err(ApiError::Unavailable { dependency: "control-api" }) };
         };
-        let action = if is_live { Action::Play } else { Action::See };
+        let action = match media {
+            Media::Live => Action::Play,
+            Media::Recordings => Action::See,
+        };
         match decide(Who::holding(token), What::Stream(&periods), action, kit::clock::unix_ms()) {
             Ok(allow) => Ok(allow.interval.from_ms),
             Err(Deny::NotLive) => Err(ApiError::StreamNotLive),
@@ -37,7 +49,7 @@ impl Gate {
 
 /// Whether the stream needs no token.
 pub(super) fn is_public(access: &StreamAccess) -> bool {
-    Gate::of(Some(access)).not_before_ms(None, false).is_ok()
+    Gate::of(Some(access)).not_before_ms(None, Media::Recordings).is_ok()
 }
 
 #[cfg(test)]
@@ -60,14 +72,14 @@ mod tests {
                 ..Periods::default()
             })
         };
-        for (gate, is_live, expected) in [
-            (known(Some(0), true), true, [Some(0), None, None, None]),
-            (known(None, true), false, [Some(0), Some(0), Some(0), None]),
-            (known(Some(0), false), true, [Some(0), Some(3_000), Some(3_000), Some(3_000)]),
-            (known(Some(9_000), false), true, [Some(0), Some(3_000), Some(3_000), Some(9_000)]),
-            (Gate::Unknown, true, [Some(0), Some(0), None, None]),
+        for (gate, media, expected) in [
+            (known(Some(0), true), Media::Live, [Some(0), None, None, None]),
+            (known(None, true), Media::Recordings, [Some(0), Some(0), Some(0), None]),
+            (known(Some(0), false), Media::Live, [Some(0), Some(3_000), Some(3_000), Some(3_000)]),
+            (known(Some(9_000), false), Media::Live, [Some(0), Some(3_000), Some(3_000), Some(9_000)]),
+            (Gate::Unknown, Media::Live, [Some(0), Some(0), None, None]),
         ] {
-            assert_eq!(tokens.map(|token| gate.not_before_ms(token, is_live).ok()), expected, "{gate:?}");
+            assert_eq!(tokens.map(|token| gate.not_before_ms(token, media).ok()), expected, "{gate:?}");
         }
     }
 
@@ -75,7 +87,7 @@ mod tests {
     fn a_strangers_own_token_gives_no_more_than_none() {
         let own = Some(TokenId::own(Relation::Public, [1; 16]));
         let opened = Gate::Known(Periods { private_media_ms: Some(7_000), ..Periods::always(Visibility::Public) });
-        assert_eq!(opened.not_before_ms(own, true).ok(), Some(9_000));
-        assert!(Gate::Known(Periods::always(Visibility::Private)).not_before_ms(own, false).is_err());
+        assert_eq!(opened.not_before_ms(own, Media::Live).ok(), Some(9_000));
+        assert!(Gate::Known(Periods::always(Visibility::Private)).not_before_ms(own, Media::Recordings).is_err());
     }
 }

@@ -3,7 +3,7 @@
 //! Its signature and scope are checked first, without a store. One request to Redis then shows whether it was revoked or
 //! used, and who may play the stream.
 
-use super::{Admission, Admitted, Ask, Bounds, Gate, Issuers, gate::is_public, take};
+use super::{Admission, Admitted, Ask, Bounds, Gate, Issuers, Media, gate::is_public, take};
 use crate::{
     cluster::replica::Secrets,
     config::AuthMode,
@@ -244,11 +244,16 @@ impl Admission {
     /// none is needed too, and so stays when the stream becomes private.
     /// A single-use token is not held after a refusal.
     pub async fn play(&self, ask: Ask<'_>, want_placement: bool) -> Result<Admitted, ApiError> {
-        self.viewer(ask, want_placement, true).await
+        self.admit_viewer(ask, Media::Live, want_placement).await
     }
 
-    /// Like [`Self::play`], for live media or for recordings.
-    pub(crate) async fn viewer(&self, ask: Ask<'_>, want_placement: bool, is_live: bool) -> Result<Admitted, ApiError> {
+    /// Like [`Self::play`], for live media or for recordings, and without the placement.
+    pub(crate) async fn viewer(&self, ask: Ask<'_>, media: Media) -> Result<Admitted, ApiError> {
+        let want_placement = false;
+        self.admit_viewer(ask, media, want_placement).await
+    }
+
+    async fn admit_viewer(&self, ask: Ask<'_>, media: Media, want_placement: bool) -> Result<Admitted, ApiError> {
         let open = self.mode == AuthMode::Open;
         let asked_at = self.replica.changes(ask.stream);
         let claimed = if open { Err(ApiError::TokenMissing) } else { self.claimed(Role::Play, ask).await };
@@ -278,7 +283,7 @@ impl Admission {
         match self.by_token(claimed, token.as_ref(), ask).await {
             Ok((MediaClaims { jti, exp, ip, max_viewers, .. }, taken)) => {
                 let seat = SeatClaim { player: None, token_limit: max_viewers };
-                let from_ms = gate.not_before_ms(Some(jti), is_live);
+                let from_ms = gate.not_before_ms(Some(jti), media);
                 if taken.is_some() && from_ms.is_err() {
                     self.give_back(jti, ask.session).await;
                 }
@@ -288,7 +293,7 @@ impl Admission {
                     Bounds { expires_at: Some(exp), client: ip, not_before_ms: from_ms?, seat },
                 )
             }
-            Err(refusal) => match gate.not_before_ms(None, is_live) {
+            Err(refusal) => match gate.not_before_ms(None, media) {
                 Err(ApiError::TokenMissing) => Err(refusal),
                 from_ms => by(Credential::Open, None, Bounds { not_before_ms: from_ms?, ..Bounds::default() }),
             },

@@ -1,6 +1,6 @@
 //! Reads a selection of a stream's tracks, from a keyframe on.
 //!
-//! A viewer that falls behind skips to the newest keyframe. The push and the packager read [without loss](Reader::without_loss) instead.
+//! A viewer that falls behind skips to the newest keyframe. The push and the packager read [without loss](BufferReader::without_loss) instead.
 
 use super::{Publish, SharedBuffer, shared::Contents};
 use crate::metrics::{DropReason, MediaMetrics, Metrics};
@@ -32,7 +32,7 @@ struct OverlapCursor {
 }
 
 #[derive(Debug)]
-pub(crate) struct Reader {
+pub(crate) struct BufferReader {
     buffer: Arc<SharedBuffer>,
     cursor: Cursor,
     selector: Selector,
@@ -45,7 +45,7 @@ pub(crate) struct Reader {
     skips: IntCounter,
 }
 
-impl Reader {
+impl BufferReader {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, selection: Selection, metrics: &Metrics) -> Self {
         Self {
             cursor: buffer.read(Buffer::cursor),
@@ -295,7 +295,7 @@ mod tests {
     async fn catalog_awaits_video_that_starts_late() {
         for (keyframe, tracks) in [(Some(true), 2), (None, 1)] {
             let mut stream = Stream::new();
-            let reader = Reader::new(stream.0.clone(), Selection::All, &Metrics::default());
+            let reader = BufferReader::new(stream.0.clone(), Selection::All, &Metrics::default());
             (0..3_000).step_by(20).for_each(|at| stream.push(at, None));
             assert_eq!(reader.catalog(|catalog| catalog.tracks().len() == 2).now_or_never(), None);
             stream.push(3_000, keyframe);
@@ -310,7 +310,7 @@ mod tests {
     fn slow_reader_skips_and_is_counted_while_another_reads_everything() {
         let mut stream = Stream::new();
         let metrics = Metrics::default();
-        let [mut slow, mut fast] = [(); 2].map(|()| Reader::new(stream.0.clone(), Selection::All, &metrics));
+        let [mut slow, mut fast] = [(); 2].map(|()| BufferReader::new(stream.0.clone(), Selection::All, &metrics));
         for at in (0..9_000).step_by(100) {
             assert_eq!(fast.ready().now_or_never(), None);
             stream.push(at, Some(at % 1_000 == 0));

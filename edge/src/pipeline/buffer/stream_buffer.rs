@@ -3,7 +3,7 @@
 //! A local publisher writes it until the cluster has another under a later epoch. No node stands between that publisher and this edge's viewers,
 //! so the epoch alone keeps a replaced one off the air. At all other times a pull writes it, if a reader needs one.
 
-use super::{EVICT_INTERVAL, Intake, Publish, Reader, SharedBuffer, Slates};
+use super::{BufferReader, EVICT_INTERVAL, Intake, Publish, SharedBuffer, Slates};
 use crate::{
     metrics::MediaMetrics,
     pipeline::{
@@ -162,7 +162,7 @@ impl StreamBuffer {
     }
 
     /// Makes a reader for another edge start before a recent takeover or change of node. The newest keyframe may be too late.
-    pub(crate) fn seek_undelivered(&self, reader: &mut Reader) {
+    pub(crate) fn seek_undelivered(&self, reader: &mut BufferReader) {
         let position = *self.undelivered_from.lock();
         if let Some(position) = position {
             reader.seek(position);

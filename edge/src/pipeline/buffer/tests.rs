@@ -31,7 +31,7 @@ fn frame(number: u8) -> Frame {
     frame
 }
 
-fn numbers(reader: &mut Reader) -> Vec<u8> {
+fn numbers(reader: &mut BufferReader) -> Vec<u8> {
     reader.frames().iter().map(|frame| frame.data()[0]).collect()
 }
 
@@ -42,8 +42,8 @@ impl Edge {
         Self(StreamBuffer::empty(&Budget::new(1 << 30), Metrics::default().media))
     }
 
-    fn reader(&self) -> Reader {
-        Reader::new(self.0.frames.clone(), Selection::Published, &Metrics::default())
+    fn reader(&self) -> BufferReader {
+        BufferReader::new(self.0.frames.clone(), Selection::Published, &Metrics::default())
     }
 
     fn write(&self, publisher: u8, numbers: Range<u8>) {

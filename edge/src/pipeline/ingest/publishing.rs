@@ -12,7 +12,7 @@ use crate::{
     error::ApiError,
     metrics::Ended,
     pipeline::{
-        buffer::{Publish, Reader},
+        buffer::{BufferReader, Publish},
         pace::{Pace, Urgency},
         stream::{StandIn, Stream},
         transcode::Policy,
@@ -324,8 +324,8 @@ impl Publishing {
     }
 }
 
-fn reader(upstream: &Upstream, feed: &PublisherFeed) -> Reader {
-    Reader::new(feed.buffer.frames.clone(), Selection::Published, &upstream.cluster.metrics)
+fn reader(upstream: &Upstream, feed: &PublisherFeed) -> BufferReader {
+    BufferReader::new(feed.buffer.frames.clone(), Selection::Published, &upstream.cluster.metrics)
 }
 
 fn publish(target: &Target) -> Publish {

@@ -4,7 +4,7 @@ use crate::{
     cluster::KICK_TIMEOUT,
     net::chunk_stream::{Event, Parts},
     pipeline::{
-        buffer::Reader,
+        buffer::BufferReader,
         pace::{BATCH_INTERVAL, Pace, next_tick},
         upstream::{Target, node::Opened},
     },
@@ -38,7 +38,7 @@ pub(super) struct Push {
     pub(super) opened: Opened,
     pub(super) instance: Instance,
     pub(super) lost: CancellationToken,
-    reader: Reader,
+    reader: BufferReader,
     publisher: PublisherTag,
     started: Instant,
     next_batch_at: Instant,
@@ -53,7 +53,7 @@ pub(super) struct Push {
 }
 
 impl Push {
-    pub(super) fn new(opened: Opened, target: &Target, reader: Reader, acknowledged: MediaTime) -> Self {
+    pub(super) fn new(opened: Opened, target: &Target, reader: BufferReader, acknowledged: MediaTime) -> Self {
         let now = Instant::now();
         Self {
             opened,

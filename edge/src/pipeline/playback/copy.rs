@@ -4,7 +4,7 @@ use crate::pipeline::{
     buffer::{Intake, Publish, PulledFrom, SharedBuffer},
     renditions::Renditions,
     stream::{Child, LINGER, Stream},
-    subscription::{Messages, Subscriber, Track},
+    subscription::{Messages, PeerTrack, Subscriber},
     upstream::Upstream,
 };
 use media::{Demuxed, format::wire::Message};
@@ -42,7 +42,7 @@ impl CopyPull {
         let mut subscriber = Subscriber::new(stream);
         loop {
             let at = subscriber.next_attempt().await;
-            let Ok(messages) = Renditions::subscribe(upstream, stream, &at, Track::H264).await else { continue };
+            let Ok(messages) = Renditions::subscribe(upstream, stream, &at, PeerTrack::H264).await else { continue };
             subscriber.connected(&at);
             let since_ms = stream.state().borrow().media_since_ms;
             self.buffer.follow(Publish { since_ms, ..(&*at).into() });

@@ -3,7 +3,7 @@
 use crate::{
     cluster::Cluster,
     pipeline::{
-        buffer::{Reader, SharedBuffer},
+        buffer::{BufferReader, SharedBuffer},
         cues::Horizon,
         subscription::Feed,
     },
@@ -35,15 +35,15 @@ impl Derived {
         Self { cluster, buffer, webrtc: watch::Sender::new(false), h264: watch::Sender::new(true) }
     }
 
-    pub(super) fn reader(&self, selection: Selection) -> Reader {
-        Reader::new(self.buffer.clone(), selection, &self.cluster.metrics)
+    pub(super) fn reader(&self, selection: Selection) -> BufferReader {
+        BufferReader::new(self.buffer.clone(), selection, &self.cluster.metrics)
     }
 
     pub(crate) fn add(&self, frame: Frame) {
         self.buffer.add(frame);
     }
 
-    /// [`Track::Renditions`](crate::pipeline::subscription::Track::Renditions), starting with a status. Its frames carry the cues. It ends when this is dropped.
+    /// [`PeerTrack::Renditions`](crate::pipeline::subscription::PeerTrack::Renditions), starting with a status. Its frames carry the cues. It ends when this is dropped.
     pub(super) fn renditions_feed(&self, id: &StreamId) -> Feed {
         let mut reader = TimedReader::new(self.reader(Selection::All).with_cues());
         let mut cues = Embedder::default();
@@ -74,7 +74,7 @@ impl Derived {
         }))
     }
 
-    /// [`Track::H264`](crate::pipeline::subscription::Track::H264). It ends when this is dropped.
+    /// [`PeerTrack::H264`](crate::pipeline::subscription::PeerTrack::H264). It ends when this is dropped.
     pub(super) fn h264_feed(&self) -> Feed {
         let state = (TimedReader::new(self.reader(Selection::All)), self.h264.subscribe(), H264View::default());
         Feed::of_messages(stream::unfold(state, async |(mut reader, mut expected, mut view)| {
@@ -92,14 +92,14 @@ impl Derived {
 
 /// Measures how much later than their source frames are.
 struct TimedReader {
-    inner: Reader,
+    inner: BufferReader,
     /// Those of the main video, and of each simulcast layer.
     clocks: BTreeMap<TrackId, Clock>,
     started: Instant,
 }
 
 impl TimedReader {
-    fn new(inner: Reader) -> Self {
+    fn new(inner: BufferReader) -> Self {
         Self { inner, clocks: BTreeMap::new(), started: Instant::now() }
     }
 

@@ -2,7 +2,7 @@
 
 use super::Derived;
 use crate::pipeline::{
-    buffer::Reader,
+    buffer::BufferReader,
     transcode::{Policy, Transcoder},
 };
 use media::{
@@ -42,7 +42,7 @@ pub(super) struct Encoding {
 /// What a process needs to continue where the previous one stopped.
 #[derive(Debug)]
 pub(super) struct Continuity {
-    reader: Reader,
+    reader: BufferReader,
     backlog: Backlog,
     /// The time of each output's newest frame.
     positions: Vec<Option<MediaTime>>,

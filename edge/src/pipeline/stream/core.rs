@@ -6,7 +6,7 @@
 mod state;
 
 pub(super) use state::Lifecycle;
-pub(crate) use state::{Origin, Phase, StandIn, State};
+pub(crate) use state::{Origin, Phase, StandIn, StreamState};
 
 use proto::{NodeId, ServiceId, SessionId, fleet::Placement, internal::EdgeSession};
 use std::{sync::Arc, time::Duration};

@@ -5,7 +5,7 @@
 
 use super::{
     child::{Child, Children, Held},
-    core::{Origin, Seen, StandIn, State, Update},
+    core::{Origin, Seen, StandIn, StreamState, Update},
 };
 use crate::{
     clients::sessions::Session,
@@ -46,7 +46,7 @@ pub(super) struct Shared {
     commands: mpsc::Sender<Command>,
     /// The placement and its expiry. A crowd of viewers reads it without sending messages.
     pub(super) snapshot: RwLock<Option<(Seen, Instant)>>,
-    pub(super) state: watch::Sender<State>,
+    pub(super) state: watch::Sender<StreamState>,
     pub(super) encoders_changed: watch::Sender<()>,
     pub(super) children: Mutex<Children>,
     /// Its publishers, and the viewers that have a connection.
@@ -111,7 +111,7 @@ impl Stream {
     }
 
     /// The actor keeps the state current while it has a receiver.
-    pub(crate) fn state(&self) -> watch::Receiver<State> {
+    pub(crate) fn state(&self) -> watch::Receiver<StreamState> {
         let state = self.0.state.subscribe();
         if self.peek().is_none() {
             self.refresh();

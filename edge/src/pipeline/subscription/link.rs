@@ -3,7 +3,7 @@
 //! The request is SRT's stream id, sealed with the cluster secret, and has a new key for the response. The response is a salt, followed by
 //! [`Record`]s under AES-256-GCM, each after its length.
 
-use super::{Feed, Query, READ_TIMEOUT, Subscription, Track};
+use super::{Feed, PeerTrack, Query, READ_TIMEOUT, Subscription};
 use crate::{
     cluster::{Cluster, peers::Peer},
     net::libsrt::{self, PAYLOAD_LEN, POLL_INTERVAL, Socket},
@@ -214,7 +214,7 @@ impl Listener {
     }
 
     /// Never returns. `feed` gets the stream, the track and [`Query::relay`].
-    pub(crate) async fn run<F>(self, cluster: Arc<Cluster>, feed: impl Fn(StreamId, Track, bool) -> F)
+    pub(crate) async fn run<F>(self, cluster: Arc<Cluster>, feed: impl Fn(StreamId, PeerTrack, bool) -> F)
     where
         F: Future<Output = Option<Feed>> + Send + 'static,
     {
@@ -235,8 +235,9 @@ impl Listener {
                 tracing::debug!(subscribers = subscribers.len(), "refused a connection from another region");
                 continue;
             };
-            let feed =
-                OptionFuture::from(Track::parse(&track, query).map(|track| feed(stream.clone(), track, query.relay)));
+            let feed = OptionFuture::from(
+                PeerTrack::parse(&track, query).map(|track| feed(stream.clone(), track, query.relay)),
+            );
             let sent = cluster.metrics.nodes.region_bytes.with_label_values(&["sent"]);
             subscribers.spawn(async move {
                 if let Err(error) = respond(&socket, &key, feed.await.flatten(), &sent).await {
@@ -290,7 +291,7 @@ mod tests {
     fn the_longest_request_fits_a_stream_id_and_opens_only_in_its_cluster_and_minute() {
         let [ours, theirs] =
             ["a", "b"].map(|text| Keyring { current: ClusterSecret::from_setting(text), previous: None });
-        let track = Track::Mpegts(SessionId::from_bytes([7; 16]));
+        let track = PeerTrack::Mpegts(SessionId::from_bytes([7; 16]));
         let key = BASE64URL_NOPAD.encode(&[1; 32]);
         let stream = (1..300).rev().find_map(|len| StreamId::parse(&"s".repeat(len)).ok()).unwrap();
         let query = Query { from_ms: u64::MAX, ..track.query() };

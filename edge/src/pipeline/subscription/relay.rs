@@ -1,7 +1,7 @@
 //! A stream's frames and its HLS each enter a region once. The region's other edges subscribe at that relay.
 
-use super::{Subscription, Track};
-use crate::cluster::{Cluster, peers::Peer};
+use super::{PeerTrack, Subscription, Via};
+use crate::cluster::Cluster;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use proto::{EdgeId, StreamId};
 use std::{io, time::Duration};
@@ -15,11 +15,12 @@ impl Subscription {
     /// Subscribes at `origin`, as [`Self::open`] does. If that is in another region, it tries the relay and its deputy first.
     pub(crate) async fn through_relay(
         cluster: &Cluster,
-        origin: (&Peer, bool),
+        origin: Via<'_>,
         stream: &StreamId,
-        track: Track,
+        track: PeerTrack,
     ) -> io::Result<Self> {
-        let is_relayed = matches!(track, Track::Frames | Track::Hls { .. }) && cluster.peers.is_far(origin.0);
+        let is_relayed =
+            matches!(track, PeerTrack::Frames | PeerTrack::Hls { .. }) && cluster.peers.is_far(origin.peer());
         let Some(region) = cluster.nodes.region.clone().filter(|_| is_relayed) else {
             return Self::open(cluster, origin, stream, track).await;
         };
@@ -27,7 +28,7 @@ impl Subscription {
         let mut relay = None;
         let Self { backlog_len, chunks } = loop {
             let Some(peer) = hops.next() else { break Self::open(cluster, origin, stream, track).await? };
-            match Self::open(cluster, (&peer, true), stream, track).await {
+            match Self::open(cluster, Via::Relay(&peer), stream, track).await {
                 Ok(subscription) => {
                     relay = Some(peer.id);
                     break subscription;
@@ -37,7 +38,7 @@ impl Subscription {
                 }
             }
         };
-        let edge = relay.clone().unwrap_or_else(|| origin.0.id.clone());
+        let edge = relay.clone().unwrap_or_else(|| origin.peer().id.clone());
         tracing::info!(stream.id = %stream, peer = %edge, track = track.name(), "subscribed to a stream of another region");
 
         let peers = cluster.peers.clone();

@@ -1,6 +1,6 @@
 //! Keeps a subscription to the stream's current publisher. [`Source`] decides when to try again.
 
-use crate::pipeline::stream::{State, Stream};
+use crate::pipeline::stream::{Stream, StreamState};
 use media::source::{Action, PublisherRoute, Source};
 use proto::{SessionId, fleet::Placement};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::{
 };
 
 pub(crate) struct Subscriber {
-    state: watch::Receiver<State>,
+    state: watch::Receiver<StreamState>,
     source: Source<SessionId>,
     started: Instant,
 }

@@ -1,12 +1,12 @@
-//! [`Track::Heartbeat`]: the publisher's edge tells the standby's edge that it runs, and which frames it has. [`Monitor`] decides.
+//! [`PeerTrack::Heartbeat`]: the publisher's edge tells the standby's edge that it runs, and which frames it has. [`Monitor`] decides.
 
 use super::{Upstream, node};
 use crate::{
     clients::sessions::Session,
     pipeline::{
-        buffer::Reader,
+        buffer::BufferReader,
         stream::{Origin, Stream},
-        subscription::{Feed, Subscription, Track},
+        subscription::{Feed, PeerTrack, Subscription},
     },
 };
 use bytes::BytesMut;
@@ -36,11 +36,11 @@ pub(crate) fn serve(upstream: &Arc<Upstream>, stream: &Stream, publisher: Sessio
     let session = cluster.replica.sessions.get(&publisher)?;
     session.redundancy.has_standby.store(true, Relaxed);
     let buffer = (origin == Origin::Local).then(|| node::source(upstream, stream, origin).0);
-    let reader = buffer.map(|buffer| Reader::new(buffer, Selection::Published, &cluster.metrics));
+    let reader = buffer.map(|buffer| BufferReader::new(buffer, Selection::Published, &cluster.metrics));
     let ended = session.ended.clone();
     let heartbeats = stream::unfold(reader, async |mut reader| {
         sleep(Monitor::INTERVAL).await;
-        let frames = reader.as_mut().map(Reader::frames).unwrap_or_default();
+        let frames = reader.as_mut().map(BufferReader::frames).unwrap_or_default();
         let mut chunk = Vec::new();
         frames.iter().filter_map(Mark::of).for_each(|mark| Heartbeat::Frame(mark).write(&mut chunk));
         Heartbeat::Reading.write(&mut chunk);
@@ -115,7 +115,7 @@ async fn listen(upstream: &Arc<Upstream>, stream: &Stream, standby: &Session, at
         let at = current.as_deref().unwrap_or(at);
         let subscription = match serve(upstream, stream, at.session) {
             Some(feed) => Ok(Subscription::from(feed)),
-            None => Subscription::find(cluster, at, Track::Heartbeat(at.session)).await,
+            None => Subscription::find(cluster, at, PeerTrack::Heartbeat(at.session)).await,
         };
         match subscription {
             Ok(mut subscription) => {

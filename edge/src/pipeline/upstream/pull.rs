@@ -7,7 +7,7 @@ use super::{
 use crate::{
     cluster::srs::SrsError,
     pipeline::{
-        stream::{State, Stream},
+        stream::{Stream, StreamState},
         subscription::Subscription,
     },
 };
@@ -27,7 +27,7 @@ const RESCUE_RETRIES_MAX: usize = 2;
 
 pub(crate) struct Pull<'a, T> {
     upstream: &'a Upstream,
-    state: watch::Receiver<State>,
+    state: watch::Receiver<StreamState>,
     nodes_changed: watch::Receiver<()>,
     transport: T,
     /// The node that responds, but refused the last attempt.
@@ -44,7 +44,7 @@ fn instance(at: &Placement) -> Instance {
     Instance { node: at.node.clone(), service: at.service.clone() }
 }
 
-fn is_replaced(state: &State, publisher: SessionId) -> bool {
+fn is_replaced(state: &StreamState, publisher: SessionId) -> bool {
     state.stand_in.as_ref().is_some_and(|stand_in| stand_in.replaces == publisher)
 }
 

@@ -20,7 +20,7 @@ pub(crate) use rewind::Rewind;
 use super::{Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE, sharing::Fetches};
 use crate::{
     clients::{
-        admit::{Admitted, Gate},
+        admit::{Admitted, Gate, Media},
         sessions::new_session_id,
     },
     error::{ApiError, Fault, ScopeFault},
@@ -48,14 +48,6 @@ const LOOKUPS_MAX: u64 = 50_000;
 const STALE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Only copies of a recorded segment within this time count as further clients, because one viewer may return to it.
 const COPIES_WINDOW: Duration = Duration::from_secs(10);
-
-/// What a request is for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Media {
-    Live,
-    /// Each recording is checked separately, see [`playback`].
-    Recordings,
-}
 
 /// What a request passed with.
 pub(super) enum Pass {
@@ -143,23 +135,22 @@ impl Hls {
         media: Media,
         ask: &Ask,
     ) -> Result<(Pass, Right), ApiError> {
-        let is_live = media == Media::Live;
         let (pass, from_ms) = match (&ask.viewer, &ask.credential) {
             (Some(text), _) => {
                 let value = self.check_value(stream, text, ask.client)?;
-                let from_ms = self.check_stream(stream, value.token, is_live, None).await?;
-                if is_live {
+                let from_ms = self.check_stream(stream, value.token, media, None).await?;
+                if media == Media::Live {
                     check_live(&value)?;
                 }
                 (Pass::Value(value), from_ms)
             }
             (None, Some(_)) => {
                 let session = new_session_id();
-                let admitted = Box::pin(self.admission.viewer(ask.right_to(stream, session), false, is_live)).await?;
+                let admitted = Box::pin(self.admission.viewer(ask.right_to(stream, session), media)).await?;
                 let from_ms = admitted.bounds.not_before_ms;
                 (Pass::Admitted(session, Box::new(admitted)), from_ms)
             }
-            (None, None) => (Pass::Anonymous, self.check_stream(stream, None, is_live, Some(ask.client)).await?),
+            (None, None) => (Pass::Anonymous, self.check_stream(stream, None, media, Some(ask.client)).await?),
         };
         let right = Right { client: ask.client, token: pass.token(), from_ms };
         Ok((pass, right))
@@ -169,7 +160,7 @@ impl Hls {
     pub(super) async fn confirm(&self, stream: &StreamId, right: Right) -> Result<(), ApiError> {
         match right.token {
             Some(token) if self.cluster.replica.revoked(&token) => Err(ApiError::TokenInvalid(Fault::Revoked)),
-            token if self.check_stream(stream, token, true, None).await? <= right.from_ms => Ok(()),
+            token if self.check_stream(stream, token, Media::Live, None).await? <= right.from_ms => Ok(()),
             Some(_) => Err(ApiError::StreamNotLive),
             None => Err(ApiError::TokenMissing),
         }
@@ -205,7 +196,7 @@ impl Hls {
         &self,
         stream: &StreamId,
         token: Option<TokenId>,
-        is_live: bool,
+        media: Media,
         limited: Option<IpAddr>,
     ) -> Result<u64, ApiError> {
         let key = (stream.clone(), self.cluster.replica.changes(stream));
@@ -214,7 +205,7 @@ impl Hls {
                 if cached.checked_at.elapsed() >= REFRESH_AGE && !cached.is_refreshing.swap(true, Ordering::Relaxed) {
                     self.refresh_gate(key);
                 }
-                return cached.gate.not_before_ms(token, is_live);
+                return cached.gate.not_before_ms(token, media);
             }
             self.lookups.streams.invalidate(&key).await;
         }
@@ -224,7 +215,7 @@ impl Hls {
         // After a change, all waiting players get here at once, and share one lookup.
         let look_up = async { self.admission.gate(stream).await.map(CachedGate::new) };
         let cached = Box::pin(self.lookups.streams.try_get_with(key, look_up)).await.map_err(Arc::unwrap_or_clone)?;
-        cached.gate.not_before_ms(token, is_live)
+        cached.gate.not_before_ms(token, media)
     }
 
     fn refresh_gate(&self, key: (StreamId, u64)) {

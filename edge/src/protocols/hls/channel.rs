@@ -79,7 +79,7 @@ impl Packaging {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct State {
+pub(super) struct ChannelState {
     pub(super) window: Window,
     playlists: Playlists,
     /// The latest [`Window::since`] that was needed, with its time and playlists.
@@ -99,7 +99,7 @@ pub(super) struct State {
     size: usize,
 }
 
-impl State {
+impl ChannelState {
     /// The events that change the window.
     pub(super) fn feed(&self) -> Option<&broadcast::Sender<Bytes>> {
         self.packaging.as_ref().map(|own| &own.feed).or(self.relayed.as_ref())
@@ -129,7 +129,7 @@ pub(crate) struct Channel {
     pub(super) stream: StreamId,
     pub(super) copy: PlayerDemand,
     pub(super) viewers: PlayerDemand,
-    state: RwLock<State>,
+    state: RwLock<ChannelState>,
     changed: watch::Sender<()>,
     /// The sequence number of the newest complete segment.
     completed: watch::Sender<Option<u64>>,
@@ -165,12 +165,12 @@ impl Child for Channel {
 }
 
 impl Channel {
-    pub(super) fn read<T>(&self, read: impl FnOnce(&State) -> T) -> T {
+    pub(super) fn read<T>(&self, read: impl FnOnce(&ChannelState) -> T) -> T {
         read(&self.state.read())
     }
 
     /// Changes anything but the window, and wakes the readers.
-    pub(super) fn update<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+    pub(super) fn update<T>(&self, change: impl FnOnce(&mut ChannelState) -> T) -> T {
         let result = change(&mut self.state.write());
         self.changed.send_replace(());
         result
@@ -200,11 +200,11 @@ impl Channel {
     }
 
     /// A follower's players count too, because a load balancer can send any of their requests here.
-    fn may_have_players(&self, state: &State) -> bool {
+    fn may_have_players(&self, state: &ChannelState) -> bool {
         self.viewers.was_wanted_within(PLAYLIST_LIFETIME) || state.feed().is_some_and(|feed| feed.receiver_count() > 0)
     }
 
-    fn window_changed(&self, state: &mut State) {
+    fn window_changed(&self, state: &mut ChannelState) {
         let newest = state.window.segments().next_back().map(|segment| segment.sequence);
         let has_new_segment = self.completed.send_if_modified(|known| std::mem::replace(known, newest) != newest);
         if has_new_segment && !self.may_have_players(state) {
@@ -224,7 +224,7 @@ impl Channel {
     }
 
     /// Waits for `check` to have a result. `None` after the timeout or at shutdown.
-    pub(super) async fn wait_for<T>(&self, timeout: Duration, check: impl Fn(&State) -> Option<T>) -> Option<T> {
+    pub(super) async fn wait_for<T>(&self, timeout: Duration, check: impl Fn(&ChannelState) -> Option<T>) -> Option<T> {
         let mut changed = self.changed.subscribe();
         let wait = async {
             loop {

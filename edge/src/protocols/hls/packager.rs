@@ -4,7 +4,7 @@ use super::channel::Channel;
 use crate::{
     clients::sessions::Sessions,
     pipeline::{
-        buffer::{Publish, Reader},
+        buffer::{BufferReader, Publish},
         pace::{Pace, Pacing, Urgency},
         renditions::Ladder,
         stream::{Demand, Origin, Stream},
@@ -34,7 +34,7 @@ pub(super) struct Input {
     pub(super) origin: Origin,
     /// The publisher that it was opened for, or a later one that was packaged.
     publisher: SessionId,
-    reader: Reader,
+    reader: BufferReader,
     pacing: Pacing,
     ladder: Ladder,
     policy: Policy,
@@ -48,7 +48,7 @@ impl Input {
         Self {
             origin,
             publisher,
-            reader: Reader::new(buffer, Selection::All, &upstream.cluster.metrics).for_packager(publisher),
+            reader: BufferReader::new(buffer, Selection::All, &upstream.cluster.metrics).for_packager(publisher),
             pacing: stream.pacing().clone(),
             ladder: Ladder::open(upstream, stream, origin),
             policy: upstream.transcoder.policy(stream),

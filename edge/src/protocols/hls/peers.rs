@@ -17,8 +17,8 @@ use crate::{
     },
     error::ApiError,
     pipeline::{
-        stream::{State, Stream},
-        subscription::{Feed, RELAY_TIMEOUT, Subscription, Track},
+        stream::{Stream, StreamState},
+        subscription::{Feed, PeerTrack, RELAY_TIMEOUT, Subscription, Via},
     },
 };
 use anyhow::Context as _;
@@ -72,7 +72,7 @@ pub(super) fn has_publisher(stream: &Stream) -> bool {
 
 /// The responding side.
 impl Channels {
-    /// [`Track::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages, or as a `relay` follows.
+    /// [`PeerTrack::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages, or as a `relay` follows.
     pub(crate) async fn serve_events(self: &Arc<Self>, stream: &StreamId, recorded: bool, relay: bool) -> Option<Feed> {
         let held = if relay { Some(self.open(stream).ok()?) } else { None };
         if let Some(channel) = &held {
@@ -129,7 +129,7 @@ impl Channels {
 /// The requesting side.
 impl Channels {
     /// Asks the publisher's edge, and then all others. Unless this is a takeover, a packager that has the publisher ends the survey early.
-    pub(super) async fn survey(&self, stream: &StreamId, state: &State, query: StatusQuery) -> Survey {
+    pub(super) async fn survey(&self, stream: &StreamId, state: &StreamState, query: StatusQuery) -> Survey {
         let peers = &self.cluster.peers;
         let live = state.live();
         let ingest = live.and_then(|at| at.edge.as_ref());
@@ -233,7 +233,7 @@ impl Channels {
     pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
         let peer = self.peer(edge)?;
         let mut keyframe =
-            Subscription::open(&self.cluster, (&peer, false), stream, Track::Keyframe { from_ms }).await?;
+            Subscription::open(&self.cluster, Via::Direct(&peer), stream, PeerTrack::Keyframe { from_ms }).await?;
         keyframe.next().await?.context("no keyframe")
     }
 
@@ -250,11 +250,11 @@ impl Channels {
     }
 
     async fn snapshot_of(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<(Window, Follower)> {
-        let (peer, track) = (self.peer(edge)?, Track::Hls { recorded: channel.is_recorded() });
+        let (peer, track) = (self.peer(edge)?, PeerTrack::Hls { recorded: channel.is_recorded() });
         let mut subscription = if follows {
-            Subscription::through_relay(&self.cluster, (&peer, false), &channel.stream, track).await?
+            Subscription::through_relay(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
         } else {
-            Subscription::open(&self.cluster, (&peer, false), &channel.stream, track).await?
+            Subscription::open(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
         };
         let mut remaining = subscription.backlog_len;
         let (mut window, mut snapshot, mut input) = (Window::default(), BytesMut::new(), BytesMut::new());

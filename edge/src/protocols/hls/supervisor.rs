@@ -6,7 +6,7 @@ use super::{
     packager::{Input, Packager},
     peers::StatusQuery,
 };
-use crate::pipeline::stream::{Origin, Phase, State, Stream};
+use crate::pipeline::stream::{Origin, Phase, Stream, StreamState};
 use media::hls::{
     Event, Window,
     election::{Candidate, Decision, Survey, Term},
@@ -33,12 +33,12 @@ const SURVEY_INTERVAL_MAX: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The publisher of a live stream, and the term that this edge would package it under.
-fn claim(state: &State) -> Option<(SessionId, Term)> {
+fn claim(state: &StreamState) -> Option<(SessionId, Term)> {
     state.live().map(|at| (at.session, Term { epoch: at.epoch, at_ingest: state.ingest.is_some() }))
 }
 
 /// The epoch of a standby encoder that stands in for the publisher.
-fn stand_in_epoch(state: &State) -> Option<u64> {
+fn stand_in_epoch(state: &StreamState) -> Option<u64> {
     state.stand_in.as_ref().and(state.live()).map(|at| at.epoch)
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Supervisor<'a> {
     channels: &'a Arc<Channels>,
     stream: &'a Stream,
     channel: &'a Channel,
-    state: watch::Receiver<State>,
+    state: watch::Receiver<StreamState>,
     orphaned_since: Option<Instant>,
     /// The publisher whose edge was followed last.
     followed: Option<SessionId>,
@@ -137,7 +137,7 @@ impl<'a> Supervisor<'a> {
 
     async fn follow(&mut self, edge: &EdgeId, term: Term) -> anyhow::Result<()> {
         let (channels, channel, was_recorded) = (self.channels, self.channel, self.channel.is_recorded());
-        let is_replaced = |now: &State| {
+        let is_replaced = |now: &StreamState| {
             now.lost_edge() == Some(edge)
                 || stand_in_epoch(now) > Some(term.epoch)
                 || claim(now).is_some_and(|(_, own)| own.at_ingest && own > term)
@@ -247,7 +247,7 @@ impl<'a> Supervisor<'a> {
     }
 
     /// Also returns when the edge stops. Meanwhile it empties the window of a stream that has long ended.
-    async fn wait_until(&mut self, condition: impl Fn(&State) -> bool) {
+    async fn wait_until(&mut self, condition: impl Fn(&StreamState) -> bool) {
         loop {
             let state = self.observe();
             if condition(&state) {
@@ -266,7 +266,7 @@ impl<'a> Supervisor<'a> {
     }
 
     /// The stream's state. This also tells the channel's readers of a new placement.
-    fn observe(&mut self) -> State {
+    fn observe(&mut self) -> StreamState {
         let state = self.state.borrow_and_update().clone();
         if let Some(at) = state.live().filter(|at| self.channel.read(|own| own.placement.as_ref() != Some(at))) {
             self.channel.update(|own| own.placement = Some(Placement::clone(at)));

@@ -7,7 +7,7 @@ use super::{Ask, Hls, etag, peers::StatusQuery, serve::START_TIMEOUT};
 use crate::{
     config::Ffmpeg,
     error::ApiError,
-    pipeline::stream::{Phase, State},
+    pipeline::stream::{Phase, StreamState},
 };
 use bytes::Bytes;
 use media::hls::{Container, Layout, Window};
@@ -96,7 +96,7 @@ impl Hls {
     /// Asks the packager first, so that a page of thumbnails does not make this edge replicate every stream.
     async fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
         let placement = self.cluster.replica.placements(|all| all.get(stream).cloned()).map(Arc::new);
-        let state = State { phase: Phase::Live, placement, ..State::default() };
+        let state = StreamState { phase: Phase::Live, placement, ..StreamState::default() };
         if self.channels.get(stream).is_none()
             && let Some((edge, _)) = self.channels.survey(stream, &state, StatusQuery::default()).await.packager(stream)
         {

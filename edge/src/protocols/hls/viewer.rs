@@ -2,14 +2,14 @@
 
 use super::{
     Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE,
-    access::{Media, Pass, Right},
-    channel::State,
+    access::{Pass, Right},
+    channel::ChannelState,
     serve::START_TIMEOUT,
     sharing::Fetches,
 };
 use crate::{
     clients::{
-        admit::{Admitted, Arrival, Occupant, Standing},
+        admit::{Admitted, Arrival, Media, Occupant, Standing},
         sessions::Session,
     },
     error::{ApiError, Fault},
@@ -160,7 +160,7 @@ impl Hls {
         let credential = token.map_or(Credential::Open, |jti| Credential::Token { jti });
         let channel = self.channels.open(stream)?;
         let current = self.cluster.replica.placements(|all| all.get(stream).cloned());
-        let known = |state: &State| {
+        let known = |state: &ChannelState| {
             (current.is_some() || state.settled).then(|| current.clone().or_else(|| state.placement.clone()))
         };
         let Placement { stream, node, service, epoch, .. } =

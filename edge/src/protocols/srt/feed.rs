@@ -5,7 +5,7 @@
 use crate::pipeline::{
     buffer::BUFFER_SIZE_MAX,
     stream::{Child, Demand, Held, Stream},
-    subscription::{Feed, Subscriber, Subscription, Track},
+    subscription::{Feed, PeerTrack, Subscriber, Subscription},
     upstream::Upstream,
 };
 use bytes::Bytes;
@@ -47,7 +47,7 @@ fn own(stream: &Stream, publisher: SessionId) -> Option<Shared> {
     feeds.0.lock().iter().find(|(id, _)| *id == publisher).map(|(_, feed)| feed.clone())
 }
 
-/// [`Track::Mpegts`].
+/// [`PeerTrack::Mpegts`].
 pub(crate) fn serve_mpegts(stream: &Stream, publisher: SessionId) -> Option<Feed> {
     let reader = ChunkReader::new(own(stream, publisher)?, None);
     Some(Feed::new(Vec::new(), stream::unfold(reader, async |mut reader| Some((reader.next().await?, reader)))))
@@ -83,7 +83,7 @@ impl FeedCopy {
             if let Some(feed) = own(stream, at.session) {
                 self.0.send_replace(Some((at.session, Some(feed))));
                 subscriber.replaced(&at).await;
-            } else if let Ok(copied) = Subscription::find(&upstream.cluster, &at, Track::Mpegts(at.session)).await {
+            } else if let Ok(copied) = Subscription::find(&upstream.cluster, &at, PeerTrack::Mpegts(at.session)).await {
                 subscriber.connected(&at);
                 failures = 0;
                 tokio::select! {

@@ -10,7 +10,7 @@ use crate::{
     pipeline::{
         pace::Pace,
         playback::Playback,
-        stream::{State, Stream},
+        stream::{Stream, StreamState},
         upstream::Upstream,
     },
 };
@@ -29,7 +29,7 @@ pub(super) struct Viewer<'a> {
 }
 
 /// Returns when another publisher is live.
-async fn replaced(state: &mut watch::Receiver<State>, publisher: SessionId) {
+async fn replaced(state: &mut watch::Receiver<StreamState>, publisher: SessionId) {
     drop(state.wait_for(|state| state.live().is_some_and(|at| at.session != publisher)).await);
 }
 

@@ -6,9 +6,9 @@ mod renditions;
 
 use super::{Webrtc, gateway::FeedId, node::WebrtcPull};
 use crate::pipeline::{
-    buffer::Reader,
+    buffer::BufferReader,
     pace::Pace,
-    stream::{Child, LINGER, State, Stream},
+    stream::{Child, LINGER, Stream, StreamState},
     upstream::{Pull, node::current_buffer},
 };
 use media::{AudioChoice, Selection};
@@ -60,7 +60,7 @@ impl WhepFeed {
             return 0;
         }
         let (buffer, _demand) = current_buffer(upstream, stream);
-        let reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
+        let reader = BufferReader::new(buffer, Selection::Published, &upstream.cluster.metrics);
         audio.resolve(&*reader.catalog(|catalog| audio.resolve(catalog).is_some()).await).map_or(0, |track| track.index)
     }
 
@@ -72,7 +72,7 @@ impl WhepFeed {
             let live = stop.run_until_cancelled(state.wait_for(|state| state.live().is_some())).await;
             let Some(at) = live.and_then(|state| state.ok()?.live().cloned()) else { return };
             let forwards = is_forwarded(webrtc, &at);
-            let differs = |state: &State| state.live().is_some_and(|now| is_forwarded(webrtc, now) != forwards);
+            let differs = |state: &StreamState| state.live().is_some_and(|now| is_forwarded(webrtc, now) != forwards);
             let switch = stop.child_token();
             let input = async {
                 if forwards {
@@ -86,7 +86,7 @@ impl WhepFeed {
                 }
                 let (buffer, _demand) = current_buffer(&webrtc.upstream, stream);
                 let selection = Selection::Program { audio: AudioChoice::Index(audio), renditions: true };
-                let mut reader = Reader::new(buffer, selection, &webrtc.upstream.cluster.metrics).with_cues();
+                let mut reader = BufferReader::new(buffer, selection, &webrtc.upstream.cluster.metrics).with_cues();
                 if is_successor {
                     // Viewers have had the buffered frames of the earlier publisher. The placement's time comes from another host's clock.
                     let latest_ms = kit::clock::unix_ms().saturating_sub(PLACEMENT_DELAY_MAX_MS);

@@ -44,7 +44,7 @@ pub(crate) struct StandIn {
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct State {
+pub(crate) struct StreamState {
     pub(crate) phase: Phase,
     /// The current placement, or else the last one.
     pub(crate) placement: Option<Arc<Placement>>,
@@ -56,7 +56,7 @@ pub(crate) struct State {
     pub(crate) media_since_ms: u64,
 }
 
-impl State {
+impl StreamState {
     pub(crate) fn lost_edge(&self) -> Option<&EdgeId> {
         self.stand_in.as_ref()?.lost.as_ref()
     }
@@ -73,7 +73,7 @@ impl State {
 
 #[derive(Debug, Default)]
 pub(in crate::pipeline::stream) struct Lifecycle {
-    state: State,
+    state: StreamState,
     /// When the stream stopped being live.
     interrupted_at: Duration,
     /// The stand-in and its expiry.
@@ -120,7 +120,7 @@ impl Lifecycle {
         cache: &PlacementCache,
         window: Option<Duration>,
         ingest: impl Fn(SessionId) -> Option<Origin>,
-    ) -> State {
+    ) -> StreamState {
         if self.state.phase == Phase::Live {
             self.interrupted_at = now;
         }
@@ -148,7 +148,7 @@ impl Lifecycle {
             (Some(at), _) => at.since_ms,
             (None, _) => 0,
         };
-        self.state = State { phase, placement, ingest, stand_in, media_since_ms };
+        self.state = StreamState { phase, placement, ingest, stand_in, media_since_ms };
         self.state.clone()
     }
 }

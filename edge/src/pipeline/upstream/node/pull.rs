@@ -5,9 +5,9 @@ use crate::{
     clients::sessions::Session,
     cluster::Cluster,
     pipeline::{
-        buffer::{PullClaim, Reader, SharedBuffer, StreamBuffer},
-        stream::{Child, Demand, Held, LINGER, Origin, State, Stream},
-        subscription::{Feed, Subscriber, Subscription, Track},
+        buffer::{BufferReader, PullClaim, SharedBuffer, StreamBuffer},
+        stream::{Child, Demand, Held, LINGER, Origin, Stream, StreamState},
+        subscription::{Feed, PeerTrack, Subscriber, Subscription},
         upstream::{Pull, Target, Upstream},
     },
 };
@@ -37,7 +37,7 @@ pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) 
     }
 }
 
-/// [`Track::Frames`], for as long as the publisher is at this edge. A `relay` serves its pull instead, for as long as that works.
+/// [`PeerTrack::Frames`], for as long as the publisher is at this edge. A `relay` serves its pull instead, for as long as that works.
 pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: bool) -> Option<Feed> {
     let mut state = stream.state();
     let ingest = state.borrow().ingest;
@@ -60,7 +60,7 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         let cut_off = async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() };
         (buffer, cut_off.boxed())
     };
-    let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics).with_cues();
+    let mut reader = BufferReader::new(buffer, Selection::Published, &upstream.cluster.metrics).with_cues();
     if ingest == Some(Origin::Local) {
         upstream.buffer(stream).seek_undelivered(&mut reader);
     }
@@ -73,7 +73,7 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
     Some(Feed::of_messages(batches.take_until(over)))
 }
 
-/// [`Track::Pace`], for as long as the publisher is at this edge.
+/// [`PeerTrack::Pace`], for as long as the publisher is at this edge.
 pub(crate) fn serve_pace(stream: &Stream) -> Option<Feed> {
     let mut state = stream.state();
     state.borrow().ingest?;
@@ -100,7 +100,7 @@ impl Child for RtmpPull {
     async fn run(&self, (upstream, _): Self::Context, stream: Stream, stop: CancellationToken) {
         let mut state = stream.state();
         let mut local = self.buffer.local_changes();
-        let is_needed = |state: &State| state.live().is_some_and(|at| self.buffer.needs_pull(at.session));
+        let is_needed = |state: &StreamState| state.live().is_some_and(|at| self.buffer.needs_pull(at.session));
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
@@ -144,7 +144,7 @@ async fn require_pace(cluster: &Cluster, stream: &Stream) {
             continue;
         }
         let result = tokio::select! {
-            result = Subscription::find(cluster, &at, Track::Pace) => result,
+            result = Subscription::find(cluster, &at, PeerTrack::Pace) => result,
             () = subscriber.replaced(&at) => continue,
         };
         match result {

@@ -8,7 +8,7 @@ use crate::{
     pipeline::{
         buffer::{Intake, PulledFrom},
         stream::Stream,
-        subscription::{Messages, Subscription, Track},
+        subscription::{Messages, PeerTrack, Subscription},
         upstream::{PullTransport, Target, Transport, Upstream},
     },
 };
@@ -98,7 +98,7 @@ impl<'a> Receiver<'a> {
         if self.stream.ingest(at.session).is_some() {
             return None;
         }
-        let subscription = Subscription::find(&self.upstream.cluster, at, Track::Frames).await.ok()?;
+        let subscription = Subscription::find(&self.upstream.cluster, at, PeerTrack::Frames).await.ok()?;
         self.switch(Input::Edge(Messages::new(subscription)));
         let mut items = Vec::new();
         loop {
@@ -203,7 +203,7 @@ impl Transport for Receiver<'_> {
 }
 
 impl PullTransport for Receiver<'_> {
-    const TRACK: Option<Track> = Some(Track::Frames);
+    const TRACK: Option<PeerTrack> = Some(PeerTrack::Frames);
 
     fn subscribed(&mut self, subscription: Subscription) {
         self.switch(Input::Edge(Messages::new(subscription)));

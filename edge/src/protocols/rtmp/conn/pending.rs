@@ -1,4 +1,4 @@
-//! From a client's first byte to what it wants, and from there to a node that has accepted it.
+//! Handles an RTMP client until it has a stream: it reads the client's commands up to its request, and waits until that is accepted or refused.
 
 use crate::{
     clients::{
@@ -166,8 +166,8 @@ impl PendingClient {
         std::future::pending().await
     }
 
-    /// Tells a client that it is not heard to the end.
-    pub(super) async fn reject(self, broker: &Broker, server: &Server, (reason, why): (Refused, String)) -> Ended {
+    /// Tells a client why it is disconnected before its request is complete.
+    pub(super) async fn reject(self, broker: &Broker, server: &Server, reason: Refused, why: String) -> Ended {
         tracing::debug!(why, "an RTMP client was disconnected before its request was complete");
         broker.cluster.metrics.rtmp.refused(reason);
         let mut words = Vec::new();

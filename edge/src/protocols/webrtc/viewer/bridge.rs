@@ -2,7 +2,7 @@
 
 use super::{opus::Opus, renditions::RenditionFeed};
 use crate::{
-    pipeline::{buffer::Reader, cues::Horizon, stream::Stream},
+    pipeline::{buffer::BufferReader, cues::Horizon, stream::Stream},
     protocols::webrtc::Webrtc,
 };
 use media::{Frame, MediaTime, TrackId, TrackKind, codec::Codec, cue::Embedder, rtp::Bridge};
@@ -39,7 +39,7 @@ impl Ladder {
 }
 
 /// Runs until it is dropped.
-pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut Reader) {
+pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut BufferReader) {
     feed.until_status().await;
     let Webrtc { upstream, gateway } = feed.webrtc;
     let mut bridge = Bridge::default();

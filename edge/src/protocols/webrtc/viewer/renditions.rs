@@ -4,7 +4,7 @@ use crate::{
     pipeline::{
         renditions::Renditions,
         stream::Stream,
-        subscription::{Subscriber, Track},
+        subscription::{PeerTrack, Subscriber},
     },
     protocols::webrtc::{
         Webrtc,
@@ -56,7 +56,7 @@ impl<'a> RenditionFeed<'a> {
         let mut subscriber = Subscriber::new(stream);
         loop {
             let at = subscriber.next_attempt().await;
-            let mut messages = match Renditions::subscribe(upstream, stream, &at, Track::Renditions).await {
+            let mut messages = match Renditions::subscribe(upstream, stream, &at, PeerTrack::Renditions).await {
                 Ok(messages) => messages,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => continue,
                 Err(_) => {
