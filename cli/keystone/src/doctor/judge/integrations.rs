@@ -56,9 +56,11 @@ fn mail(check: Option<&MailCheck>) -> Finding {
         return ok("mail", "not configured");
     };
     match (error, last_error) {
-        (Some(error), _) => {
-            fail("mail", format!("{server}: {error}; queued messages: {queued}"), "check SMTP_URL; see docs/company-login.md")
-        }
+        (Some(error), _) => fail(
+            "mail",
+            format!("{server}: {error}; queued messages: {queued}"),
+            "check SMTP_URL; see docs/company-login.md",
+        ),
         (None, Some(error)) => warn(
             "mail",
             format!("{queued} queued, {failed} refused; {error}"),
