@@ -148,6 +148,17 @@ test.each([[["show"]], [["show", "resume"]], [["resume", "show"]]] as const)(
   },
 );
 
+test("an interruption lasts until the page is shown, also if the event of its hiding comes after it", async () => {
+  await open();
+  const page = interruptible();
+  await page.hide();
+  await page.interrupt();
+  await page.hide();
+  expect(page.video.paused).toBe(true);
+  await page.show();
+  expect(page.video.paused).toBe(false);
+});
+
 test("a rewound viewer continues from the same position after a pause in a hidden page", async () => {
   fireEvent.keyDown(await open(), { key: "j" });
   const page = interruptible();

@@ -134,8 +134,8 @@ function loadLastParts(hls: Hls): void {
 export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): boolean => false): void {
   measureFastLinks(hls);
   loadLastParts(hls);
-  // Safari rebuffers whenever the playback rate changes.
-  const pacer = new Pacer("webkitShowPlaybackTargetPicker" in video);
+  // Whenever the playback rate changes, Safari rebuffers, and WebKitGTK unmutes and then pauses. Both name this vendor.
+  const pacer = new Pacer(navigator.vendor.startsWith("Apple"));
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;
   let stallPosition = Number.NEGATIVE_INFINITY;

@@ -29,8 +29,11 @@ function pause(video: HTMLVideoElement): void {
 export function adoptPause(video: HTMLVideoElement): void {
   if (isPaused(video)) return;
   setPaused(video, document.hidden ? "hidden" : true);
-  document.addEventListener("visibilitychange", () => isPausedByViewer(video) || setPaused(video, false), {
-    once: true,
+  document.addEventListener("visibilitychange", function resume() {
+    // WebKit can report its pause before it reports that the page was hidden.
+    if (document.hidden) return;
+    document.removeEventListener("visibilitychange", resume);
+    if (!isPausedByViewer(video)) setPaused(video, false);
   });
 }
 
