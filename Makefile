@@ -88,6 +88,7 @@ web-types: ## Regenerate web/openapi.json and the web UI's API types
 WEB_TESTS ?= all
 test-web: build web ## Run the web UI's unit and browser tests (WEB_TESTS="live nodes")
 	@npm --prefix web test
+	@$(if $(filter all webkit,$(WEB_TESTS)),deploy/setup.sh webkit)
 	@KEYSTONE_BIN=$(abspath $(KEYSTONE)) node tests/browser/run.mjs $(WEB_TESTS)
 
 demo: ### Start a local cluster, and play test streams through it

@@ -11,6 +11,7 @@
 #   deploy/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (`make test-kubernetes`)
 #   deploy/setup.sh mediamtx             MediaMTX from conda-forge (`make matrix`, `make bench`)
 #   deploy/setup.sh valkey               Valkey from conda-forge, if micromamba or conda is installed (`make test-stores`)
+#   deploy/setup.sh webkit               WebKitGTK, its decoders and a virtual display (`make test-pages`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh manual               what `make test-manual` builds its servers with
 #   deploy/setup.sh guest                what `make test-containers` builds its guest with, where there is no Docker engine
@@ -74,6 +75,7 @@ missing_wanted() {
     [ "$goal" != demo ] || return 0
     have_chromium || echo chromium
     have nginx || echo nginx-light
+    have haproxy || echo haproxy
     have ip || echo iproute2
     have prometheus || echo prometheus
     have pgbouncer || echo pgbouncer
@@ -90,6 +92,11 @@ missing_hosts() {
     have openssl || echo openssl
     have_chromium || echo chromium
     ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || echo libfaketime
+}
+missing_webkit() {
+    for package in gir1.2-webkit2-4.1 python3-gi xvfb gstreamer1.0-gl gstreamer1.0-libav gstreamer1.0-plugins-bad pulseaudio; do
+        dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || echo "$package"
+    done
 }
 missing_manual() {
     have debootstrap || echo debootstrap debian-archive-keyring
@@ -275,6 +282,7 @@ api) PATH="$PWD/$KS/bin:$PATH" npm --prefix tests/api ci --ignore-scripts --no-a
 kubernetes) conda_install kubernetes "$KUBERNETES_PACKAGES" ;;
 mediamtx) conda_install "mediamtx-$MEDIAMTX_VERSION" "mediamtx=$MEDIAMTX_VERSION" ;;
 valkey) if have micromamba || have conda; then conda_install valkey "valkey-server=$VALKEY_VERSION"; fi ;;
+webkit) install_packages "$(list missing_webkit)" "" ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
 manual) install_packages "$(list missing_manual)" "" ;;
 guest)

@@ -60,7 +60,7 @@ part_builtin() {
     export KEYSTONE_MEDIA=builtin
     nextest builtin "$system & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)" "$@"
 }
-part_pages() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
+part_pages() { deploy/setup.sh webkit && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
 part_speech() { python3 -B tests/test_captions.py && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs speech; }
 part_packages() { tests/install.sh; }
 part_manual() {

@@ -94,7 +94,7 @@ async function signInFromIntranet({ browser, base, said, shot }) {
   const api = await account(base);
   const { stream: staff } = await api("POST", "streams", { title: "Town hall", visibility: "private", audience: { signed_in: true } });
   const { stream: closed } = await api("POST", "streams", { title: "Board", visibility: "private" });
-  const html = `<script type="module" src="${base}/player.js"></script>
+  const html = `<!doctype html><script type="module" src="${base}/player.js"></script>
     <iframe id="staff" src="${base}/embed/${staff.id}" width="560" height="315"></iframe>
     <iframe id="closed" src="${base}/embed/${closed.id}" width="560" height="315"></iframe>
     <keystone-player stream="${staff.id}" width="360" controls autoplay muted></keystone-player>`;

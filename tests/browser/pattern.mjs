@@ -1,8 +1,8 @@
 /** A test video whose frames show their own time, with CEA-608 captions. Needs ffmpeg. */
 import { execFileSync } from "node:child_process";
 
-const FPS = 25;
-const BITS = 16;
+export const FPS = 25;
+export const BITS = 16;
 const FLV_HEADER_BYTES = 13;
 const TAG_HEADER_BYTES = 11;
 const AVC_HEADER_BYTES = 5;

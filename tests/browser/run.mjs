@@ -20,6 +20,7 @@ import { clips } from "./clips.mjs";
 import { startCluster } from "./cluster.mjs";
 import { codecs } from "./codecs.mjs";
 import { cues } from "./cues.mjs";
+import { docs } from "./docs.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
 import { element } from "./element.mjs";
 import { embed } from "./embed.mjs";
@@ -35,6 +36,7 @@ import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
 import { presenter } from "./presenter.mjs";
+import { push } from "./push.mjs";
 import { recording } from "./recording.mjs";
 import { rehearsal } from "./rehearsal.mjs";
 import { rtc } from "./rtc.mjs";
@@ -46,6 +48,7 @@ import { states } from "./states.mjs";
 import { takeover } from "./takeover.mjs";
 import { timeline } from "./timeline.mjs";
 import { upgrade } from "./upgrade.mjs";
+import { webkit } from "./webkit.mjs";
 
 const SCENARIOS = new Map(
   Object.entries({
@@ -58,6 +61,7 @@ const SCENARIOS = new Map(
     sites,
     element,
     example,
+    docs,
     share,
     recording,
     player,
@@ -92,13 +96,15 @@ const SCENARIOS = new Map(
     layout,
     looks,
     states,
+    push,
+    webkit,
   }),
 );
 const SHORT = ["live", "share", "takeover"];
 /** `speech` downloads a model, and has a stage of its own. */
 const ALL = [...SCENARIOS.keys()].filter((name) => name !== "speech");
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "cues", "source", "expiry", "limits", "layout", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "cues", "push", "source", "expiry", "limits", "layout", "looks"];
 /** A killed process stays away until the others have taken over. */
 const SLOW_RESTARTS = ["--restart-delay", "10s"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
