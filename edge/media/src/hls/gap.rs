@@ -4,11 +4,13 @@
 
 use super::{Container, Name, name::Kind};
 use bytes::Bytes;
+use std::ops::Range;
 
 /// The run in the name of every gap.
 const RUN: u32 = 0;
-/// video.js gives up for good at the tenth segment in a row that adds nothing to its buffer.
-const EMPTY_INTERVAL: u64 = 9;
+/// video.js gives up for good at the tenth segment in a row that adds nothing to its buffer. Each one that it passes also
+/// puts its clock behind the playlist's, which must stay less than the playlist lasts.
+const EMPTY_INTERVAL: u64 = 6;
 
 const FREE_BOX: &[u8] = b"\0\0\0\x08free";
 /// The header of a `free` box that holds two MPEG-TS packets.
@@ -32,7 +34,7 @@ pub(super) enum GapFile {
     Padding = 0,
     /// Null packets in a `free` box. video.js fails on MP4 without media, but takes this for MPEG-TS, in which it accepts that.
     BoxedPackets = 1,
-    /// No bytes. video.js retries it until the gaps have left the playlist, and then goes to the live position.
+    /// No bytes. video.js retries it until the earlier gaps have left the playlist, and then goes to the live position.
     Empty = 2,
 }
 
@@ -65,4 +67,11 @@ impl GapFile {
             _ => None,
         }
     }
+}
+
+/// The indexes of a dropout's gaps that stay listed as long as the segment after them: those from the last empty one on.
+///
+/// They keep video.js waiting until it has moved to the live position. If it loaded media first, it would place that before the playlist's start.
+pub(super) const fn lingering(count: u64) -> Range<u64> {
+    if count < EMPTY_INTERVAL { 0..0 } else { count - count % EMPTY_INTERVAL - 1..count }
 }

@@ -2,7 +2,8 @@
 
 use super::{
     Container, HOLD_BACK, Layout, Name, PART_TARGET, TARGET_DURATION, Variant, Window, date_time,
-    gap::{GapFile, GapListing},
+    event::Header,
+    gap::{self, GapFile, GapListing},
     layout::Unit,
     name::Kind,
     webvtt,
@@ -10,7 +11,10 @@ use super::{
 };
 use crate::{MediaTime, format::cmaf::Selection, time::ms};
 use proto::stream::Latency;
-use std::fmt::{self, Display, Formatter};
+use std::{
+    fmt::{self, Display, Formatter},
+    ops::Range,
+};
 
 /// Players start three part targets or three target durations from the end, as 4.4.3.8 recommends.
 const HOLD_BACK_TARGETS: i64 = 3;
@@ -156,6 +160,7 @@ impl Display for MediaPlaylist<'_> {
         if skipped > 0 {
             writeln!(f, "#EXT-X-SKIP:SKIPPED-SEGMENTS={skipped}")?;
         }
+        self.write_lingering_gaps(f)?;
         let mut ranges = self.parent.date_ranges(self.units.first().map_or(0, |unit| unit.first.segment.unix_ms));
         for (index, unit) in self.units.iter().enumerate().skip(skipped) {
             let has_map = self.layout.container == Container::Fmp4
@@ -204,7 +209,11 @@ impl MediaPlaylist<'_> {
             return Ok(());
         };
         let sequence = self.counted(header.gaps) + if self.layout.whole_gops { header.gop } else { header.sequence };
-        writeln!(f, "#EXT-X-MEDIA-SEQUENCE:{}", sequence - if self.units.is_empty() { 0 } else { self.leading_gaps })?;
+        writeln!(
+            f,
+            "#EXT-X-MEDIA-SEQUENCE:{}",
+            sequence - if self.units.is_empty() { 0 } else { self.gaps_before_media() }
+        )?;
         let removed = header.discontinuity_sequence - u64::from(header.has_discontinuity_tag());
         writeln!(f, "#EXT-X-DISCONTINUITY-SEQUENCE:{removed}")?;
         self.start_offset().map_or(Ok(()), |offset| writeln!(f, "#EXT-X-START:TIME-OFFSET={}", seconds(offset)))
@@ -216,6 +225,31 @@ impl MediaPlaylist<'_> {
             GapListing::Listed => total,
             GapListing::Omitted { counted } => counted.into(),
         }
+    }
+
+    /// The unlisted segment before the first one, and the indexes of its gaps that are still listed.
+    fn lingering_gaps(&self) -> Option<(&Header, Range<u64>)> {
+        let first = &self.units.first()?.first.header;
+        let previous = &self.window.entries().find(|entry| entry.header.sequence + 1 == first.sequence)?.header;
+        if self.leading_gaps > 0 || previous.first_epoch != first.first_epoch {
+            return None;
+        }
+        let count = self.counted(first.gaps).saturating_sub(self.counted(previous.gaps));
+        let indexes = gap::lingering(count.min(GAPS_MAX));
+        (!indexes.is_empty()).then_some((previous, indexes))
+    }
+
+    fn gaps_before_media(&self) -> u64 {
+        self.lingering_gaps().map_or(self.leading_gaps, |(_, indexes)| indexes.end - indexes.start)
+    }
+
+    fn write_lingering_gaps(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Some((previous, mut indexes)) = self.lingering_gaps() else { return Ok(()) };
+        if self.layout.container == Container::Fmp4 && !self.tracks.is_captions() {
+            let name = Name { kind: Kind::Init, run: previous.init_run, number: previous.init_number };
+            writeln!(f, "#EXT-X-MAP:URI=\"{}{name}{}\"", self.options.prefix, self.options.suffix)?;
+        }
+        indexes.try_for_each(|index| self.write_gap(f, GapFile::in_dropout(self.layout.container, index)))
     }
 
     fn write_gap(&self, f: &mut Formatter<'_>, file: GapFile) -> fmt::Result {
@@ -242,7 +276,7 @@ impl MediaPlaylist<'_> {
             self.units.iter().rposition(|unit| unit.first.segment.independent && unit.first.segment.start <= usual)?;
         let unit = self.units.get(index)?;
         let unlisted = self.counted(self.units.first()?.first.header.gaps);
-        let gaps = self.leading_gaps + self.counted(unit.first.header.gaps).saturating_sub(unlisted);
+        let gaps = self.gaps_before_media() + self.counted(unit.first.header.gaps).saturating_sub(unlisted);
         let gaps = times(gaps.min(GAPS_MAX).cast_signed(), TARGET_DURATION);
         let within = (usual.min(unit.end() - PART_TARGET) - unit.first.segment.start).max(MediaTime::ZERO);
         Some(self.units.iter().take(index).fold(gaps + within, |sum, unit| sum + unit.duration()))

@@ -97,7 +97,7 @@ fn playlists_grow_through_a_dropout_and_recordings_get_no_gap() {
 }
 
 #[test]
-fn gaps_are_padding_that_video_js_accepts_and_every_ninth_is_empty() {
+fn gaps_are_padding_that_video_js_accepts_and_every_sixth_is_empty() {
     let mut packager = Packager::new(both(0..4_000, 50));
     (0..=18).for_each(|_| packager.idle());
     let files = |container| -> Vec<Vec<u8>> {
@@ -106,13 +106,28 @@ fn gaps_are_padding_that_video_js_accepts_and_every_ninth_is_empty() {
         segments.filter(|one| one.is_gap).map(|gap| fetch(&Window::default(), &gap.uri.unwrap())).collect()
     };
     let free_box = |body: &[u8]| [&u32::try_from(body.len() + 8).unwrap().to_be_bytes()[..], b"free", body].concat();
-    let dropout = |file: Vec<u8>| [vec![file.clone(); 8], vec![Vec::new()], vec![file; 8], vec![Vec::new()]].concat();
+    let dropout = |file: Vec<u8>| vec![[vec![file; 5], vec![Vec::new()]].concat(); 3].concat();
     let packet = [&[0x47_u8, 0x1F, 0xFF, 0x10][..], &[0xFF; 184]].concat();
     let mp4 = files(Container::Fmp4);
     let (leading, trailing) = mp4.split_at(mp4.len() - 18);
     assert_eq!(leading[0], free_box(&[]));
     assert_eq!(trailing, dropout(free_box(&packet.repeat(2))));
     assert_eq!(files(Container::Ts), dropout(packet));
+}
+
+#[test]
+fn the_last_empty_gap_stays_listed_as_long_as_the_segment_after_the_dropout() {
+    let mut packager = checking_all_layouts();
+    packager.push(both(0..16_000, 50));
+    (0..=7).for_each(|_| packager.idle());
+    let mut heads = Vec::new();
+    for tag in arriving(both(16_000..36_000, 50), |at| at + 17_000) {
+        packager.push(vec![tag]);
+        let gaps = list(&packager.window, SHORT).segments.into_values().take_while(|segment| segment.is_gap);
+        heads.push(Vec::from_iter(gaps.map(|gap| fetch(&packager.window, &gap.uri.unwrap()).len())));
+    }
+    heads.dedup();
+    assert_eq!(heads, [vec![], vec![0, 384], vec![]]);
 }
 
 #[test]
