@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { inTime, open } from "./browser.mjs";
 import { startLink } from "./link.mjs";
 import { startNginx } from "./nginx.mjs";
@@ -16,6 +17,7 @@ const FAST_KBPS = 8_000;
 const SLOW_KBPS = 600;
 const PLAYERS = 8;
 const FREEZE_MAX_MS = 500;
+const POLL_INTERVAL_MS = 1_000;
 const SETTLE_TIMEOUT_MS = 60_000;
 
 /**
@@ -60,8 +62,21 @@ function start({ browser, said }, program, ...args) {
   browser.on("disconnected", () => child.kill());
 }
 
+/**
+ * A player that joins before the ladder would restart its session to get it.
+ * @type {(playlist: string) => Promise<void>}
+ */
+async function ladderRuns(playlist) {
+  const deadline = Date.now() + SETTLE_TIMEOUT_MS;
+  while (!(await (await fetch(playlist)).text()).includes(".144p.")) {
+    inTime(Date.now() < deadline, "the ladder does not run");
+    await sleep(POLL_INTERVAL_MS);
+  }
+}
+
 /** @type {(scene: Scene, server: string, options?: { count?: number, route?: Function }) => Promise<Viewer>} */
 async function watch({ browser, base, said, id, token }, server, { count = 1, route } = {}) {
+  await ladderRuns(`${base}/live/${id}.m3u8?token=${token}`);
   const page = await open(browser, said, { viewport: { width: 700, height: 260 } });
   const viewer = { page, player: page.locator("keystone-player").first(), requests: [], held: new Set() };
   page.on("request", (request) => {

@@ -79,7 +79,7 @@ function update(index: number): Uint8Array {
 
 /** A player that has loaded the playlist and part 0 by ordinary requests. */
 async function player() {
-  const push = new Push();
+  const push = new Push(vi.fn());
   const Loader = hedgedLoader(Hls.DefaultConfig.loader, () => PART_MS, push);
   const load = (context: object) => {
     const loader = new Loader(Hls.DefaultConfig);
@@ -204,17 +204,21 @@ test("a response that loses narrowly to a reload is kept", async () => {
   expect(edge.requested).toHaveLength(1);
 });
 
-test("a proxy that holds back the end of each part is left after three", async () => {
-  const { reload } = await player();
+test.each([
+  ["a proxy that holds back the end of each part", PART_MS, []],
+  ["a slow link, whose rate is reported,", 2 * PART_MS, [[20_000]]],
+])("%s ends the response after three parts", async (_, transferMs, rates) => {
+  const { push, reload } = await player();
   void reload(1);
   await pass(0);
   for (const index of [1, 2, 3]) {
     expect(response().signal.aborted).toBe(false);
     response().body.enqueue(update(index).subarray(0, -1));
-    await pass(PART_MS);
+    await pass(transferMs);
     response().body.enqueue(update(index).subarray(-1));
     await pass(0);
   }
+  expect(vi.mocked(push.onCongestion)?.mock.calls).toEqual(rates);
   expect(response().signal.aborted).toBe(true);
 });
 

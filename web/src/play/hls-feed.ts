@@ -102,7 +102,9 @@ function libraryFeed(
   lost: () => void,
 ): Feed {
   const blockMs = (): number => 1000 * (hls.latestLevelDetails?.partTarget ?? 0);
-  const push = new Push();
+  const push = new Push((bitsPerSecond) => {
+    hls.bandwidthEstimate = bitsPerSecond;
+  });
   const hls: Hls = new Library({
     ...LIVE_CONFIG,
     autoStartLoad: false,

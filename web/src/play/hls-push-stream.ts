@@ -11,11 +11,25 @@ const HELD_CONNECTIONS_MAX = 2;
 const JUDGED_PARTS_MIN = 3;
 const JUDGED_PARTS_MAX = 10;
 const BUSY_SHARE_MAX = 0.85;
+/** Only a slow link makes several parts in a row take this many times their duration. */
+const CONGESTED_FACTOR = 1.2;
+
+interface Received {
+  bytes: number;
+  ms: number;
+}
+
+const total = (parts: Received[], field: keyof Received): number => parts.reduce((sum, part) => sum + part[field], 0);
+
+/** The link's bits per second, if the latest parts show that it cannot carry them. */
+function congestedRate(parts: Received[], partMs: number): number | undefined {
+  const slow = parts.slice(-JUDGED_PARTS_MIN).filter(({ ms }) => ms > CONGESTED_FACTOR * partMs);
+  return slow.length === JUDGED_PARTS_MIN ? (8_000 * total(slow, "bytes")) / total(slow, "ms") : undefined;
+}
 
 /** If parts take about as long to arrive as to play, either a queue is growing on the way, or a proxy holds back the end of each until the next. */
-function isLagging(transfersMs: number[], partMs: number): boolean {
-  const busyMs = transfersMs.reduce((sum, each) => sum + each, 0);
-  return transfersMs.length >= JUDGED_PARTS_MIN && busyMs > BUSY_SHARE_MAX * partMs * transfersMs.length;
+function isLagging(parts: Received[], partMs: number): boolean {
+  return parts.length >= JUDGED_PARTS_MIN && total(parts, "ms") > BUSY_SHARE_MAX * partMs * parts.length;
 }
 
 /** Runs `receive` unless that could leave other requests without a connection. Insecure pages have no locks, and so cannot tell. */
@@ -41,17 +55,18 @@ export class PushStream {
   readonly parts = new Map<string, Transfer>();
   readonly #watchers = new Set<() => void>();
   readonly #aborted = new AbortController();
-  readonly #transfersMs: number[] = [];
+  readonly #received: Received[] = [];
 
   /** `playlist` and `next` are those of the blocking reload that it replaces. */
   constructor(
     readonly playlist: URL,
     public next: Position,
     readonly partMs: number,
+    readonly onCongestion?: (bitsPerSecond: number) => void,
   ) {}
 
   get isSteady(): boolean {
-    return this.state === "open" && this.#transfersMs.length === JUDGED_PARTS_MAX;
+    return this.state === "open" && this.#received.length === JUDGED_PARTS_MAX;
   }
 
   /** Resolves when it has closed. */
@@ -115,8 +130,11 @@ export class PushStream {
     for (const part of update.parts.values()) {
       const startedAt = performance.now();
       await reader.fill(part, () => this.#notify());
-      if (this.#transfersMs.push(performance.now() - startedAt) > JUDGED_PARTS_MAX) this.#transfersMs.shift();
+      this.#received.push({ bytes: part.loaded, ms: performance.now() - startedAt });
+      if (this.#received.length > JUDGED_PARTS_MAX) this.#received.shift();
     }
-    if (this.parts.size > UNCLAIMED_PARTS_MAX || isLagging(this.#transfersMs, this.partMs)) this.close();
+    const rate = congestedRate(this.#received, this.partMs);
+    if (rate && this.state === "open") this.onCongestion?.(rate);
+    if (this.parts.size > UNCLAIMED_PARTS_MAX || isLagging(this.#received, this.partMs)) this.close();
   }
 }

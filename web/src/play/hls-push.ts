@@ -26,6 +26,9 @@ export class Push {
   #retryAt = 0;
   #retryDelayMs = RETRY_DELAY_MIN_MS;
 
+  /** `onCongestion` gets the rate of a link that has become too slow. The average of hls.js takes many seconds to fall that far. */
+  constructor(readonly onCongestion?: (bitsPerSecond: number) => void) {}
+
   /** Parts have been arriving in time without requests. */
   get isSteady(): boolean {
     return this.#stream?.isSteady ?? false;
@@ -71,7 +74,7 @@ export class Push {
   async #open(playlist: URL, position: Position, partMs: number): Promise<void> {
     const openedAt = performance.now();
     this.#retryAt = Number.POSITIVE_INFINITY;
-    this.#stream = new PushStream(playlist, position, partMs);
+    this.#stream = new PushStream(playlist, position, partMs, this.onCongestion);
     await this.#stream.run();
     if (performance.now() - openedAt >= HEALTHY_DURATION_MS) this.#retryDelayMs = RETRY_DELAY_MIN_MS;
     this.#wantsParts = false;
