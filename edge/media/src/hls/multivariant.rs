@@ -125,8 +125,15 @@ fn inspect_video(segment: &Segment) -> Option<VideoFacts> {
 
 /// The average frame rate of the video among a segment's samples.
 pub fn frame_rate(init: &Init, samples: &[cmaf::SampleInfo]) -> Option<f64> {
+    /// Timestamps can be a millisecond off in a segment of 2 s. Rates such as 29.97 are twice as far from a whole number.
+    const ROUNDING_SHARE_MAX: f64 = 0.000_6;
     let timescale = f64::from(init.tracks.video.as_ref()?.timescale);
     let frames = || samples.iter().filter(|sample| sample.track == TrackKind::Video);
     let ticks: f64 = frames().map(|sample| f64::from(sample.duration)).sum();
-    (ticks > 0.0).then(|| frames().count() as f64 * timescale / ticks)
+    if ticks <= 0.0 {
+        return None;
+    }
+    let measured = frames().count() as f64 * timescale / ticks;
+    let whole = measured.round();
+    Some(if (measured - whole).abs() <= whole * ROUNDING_SHARE_MAX { whole } else { measured })
 }
