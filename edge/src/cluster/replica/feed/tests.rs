@@ -63,16 +63,17 @@ async fn fill(kv: &Kv) {
         seen_at_ms: kit::clock::unix_ms(),
         newest_ticket: proto::ticket::NEWEST,
     };
-    let mut commands = vec![
+    let commands = vec![
         Cmd::set(keys::SECRETS, json(&secrets), None),
         Cmd::hset(keys::CONTROLS, "c1", json(&control)),
         Cmd::zadd(keys::REVOKED, kit::clock::unix() + 60, TokenId::from_bytes([5; 16]).to_string()),
     ];
+    kv.run(commands).await.unwrap();
+    // As control-api writes them. All in one round trip could exceed its timeout.
     for n in 0..1_200 {
         let one = placement(&format!("s{n}"));
-        commands.extend(placed::place(&one, Duration::from_secs(600)));
+        kv.run(Vec::from_iter(placed::place(&one, Duration::from_secs(600)))).await.unwrap();
     }
-    kv.run(commands).await.unwrap();
 }
 
 fn json(value: &impl serde::Serialize) -> String {
