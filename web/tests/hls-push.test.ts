@@ -267,3 +267,29 @@ test.each([
   await pass(0);
   expect(edge.responses).toHaveLength(count);
 });
+
+test.each([
+  ["http/1.1", 2],
+  ["h2", 8],
+])("over %s, %i of a page's eight reloads wait at the edge, and the rest in the page", async (protocol, held) => {
+  useProtocol(protocol);
+  edge.header = "";
+  const players = [];
+  for (let count = 0; count < 8; count++) players.push(await player());
+  const reloads = players.map(({ reload }) => reload(1));
+  expect(edge.requested).toHaveLength(held);
+  await pass(PART_MS);
+  for (const reload of reloads) await ordinary(reload);
+  expect(edge.requested).toHaveLength(8);
+});
+
+test("a player without a pushed response holds no connection beside those that have one", async () => {
+  for (let count = 0; count < 2; count++) await (await player()).receive(1);
+  const { reload } = await player();
+  await ordinary(reload(1));
+  edge.requested = [];
+  const playlist = reload(2);
+  await pass(PART_MS - 1);
+  expect(edge.requested).toEqual([]);
+  await ordinary(playlist, 1 + ROUND_TRIP_MS);
+});

@@ -1,5 +1,6 @@
 /** A loader for hls.js that takes what the edge pushes, requests the rest, and repeats late requests. The first complete response wins. */
 import type { HlsConfig, Loader, LoaderCallbacks, LoaderConfiguration, LoaderContext, LoaderStats } from "hls.js/light";
+import { beginBlocking, endBlocking } from "./connections";
 import { Hedging } from "./hedging";
 import type { Push } from "./hls-push";
 
@@ -103,7 +104,12 @@ class HedgedLoader implements Request {
       if (!hasOrdinary()) send(this.create(), ++this.#repeats);
     };
     this.context = context;
-    send(pushed ?? this.#original, 0);
+    if (pushed || blockMs === 0 || (!push?.isCrowdedOut && beginBlocking(this, context.url))) {
+      send(pushed ?? this.#original, 0);
+    } else {
+      // By then the part exists, so the reload holds no connection.
+      this.#timer = setTimeout(() => send(this.#original, 0), blockMs);
+    }
   }
 
   abort(): void {
@@ -134,6 +140,7 @@ class HedgedLoader implements Request {
 
   /** Cancels all requests but `kept`. */
   #finish(kept?: Request): void {
+    endBlocking(this);
     clearTimeout(this.#timer);
     for (const request of this.#requests) if (request !== kept) request.destroy();
     this.#requests = kept ? [kept] : [];

@@ -1,12 +1,11 @@
 /** Receives the playlists and parts that an edge pushes for one rendition. Times are in milliseconds. */
+import { withConnection } from "./connections";
 import { type Position, type Transfer, type Update, UpdateReader } from "./hls-push-wire";
 
 /** The edge ends a response after twice this time, and expects the next request. One that ends sooner has failed. */
 export const HEALTHY_DURATION_MS = 10_000;
 /** With more parts waiting, hls.js is paused or loads whole segments. */
 const UNCLAIMED_PARTS_MAX = 16;
-/** Browsers have six HTTP/1.1 connections per host, for all tabs and frames together. Only so many are held. */
-const HELD_CONNECTIONS_MAX = 2;
 /** How many recent parts show whether the response keeps up, and the share of their duration that receiving them may take. */
 const JUDGED_PARTS_MIN = 3;
 const JUDGED_PARTS_MAX = 10;
@@ -32,25 +31,12 @@ function isLagging(parts: Received[], partMs: number): boolean {
   return parts.length >= JUDGED_PARTS_MIN && total(parts, "ms") > BUSY_SHARE_MAX * partMs * parts.length;
 }
 
-/** Runs `receive` unless that could leave other requests without a connection. Insecure pages have no locks, and so cannot tell. */
-async function withConnection(origin: string, receive: () => Promise<void>): Promise<void> {
-  const loaded = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
-  if (loaded.some(({ name, nextHopProtocol }) => name.startsWith(`${origin}/`) && /^h[23]/.test(nextHopProtocol)))
-    return receive();
-  for (let slot = 0; slot < HELD_CONNECTIONS_MAX; slot++) {
-    const name = `keystone-push ${slot} ${origin}`;
-    const hasRun = await navigator.locks?.request(name, { ifAvailable: true }, async (lock) => {
-      if (lock) await receive();
-      return Boolean(lock);
-    });
-    if (hasRun) return;
-  }
-}
-
 export class PushStream {
   /** While it is `closing`, only a part that hls.js already waits for is completed. */
   state: "open" | "closing" | "closed" = "open";
   latest: Update | undefined;
+  /** It has not opened, because other players hold the connections that can be spared. */
+  isCrowdedOut = false;
   /** The parts that hls.js has not taken yet, oldest first. */
   readonly parts = new Map<string, Transfer>();
   readonly #watchers = new Set<() => void>();
@@ -72,7 +58,8 @@ export class PushStream {
   /** Resolves when it has closed. */
   async run(): Promise<void> {
     // Ordinary requests take over, and report the error if it concerns them too.
-    await withConnection(this.playlist.origin, () => this.#receive()).catch(() => undefined);
+    const outcome = await withConnection(this.playlist.origin, () => this.#receive()).catch(() => undefined);
+    this.isCrowdedOut = outcome === "taken";
     this.state = "closed";
     this.#aborted.abort();
     this.#notify();

@@ -34,6 +34,10 @@ export class Push {
     return this.#stream?.isSteady ?? false;
   }
 
+  get isCrowdedOut(): boolean {
+    return this.#stream?.isCrowdedOut ?? false;
+  }
+
   close(): void {
     this.#stream?.close();
   }
