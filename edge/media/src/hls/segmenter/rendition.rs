@@ -256,8 +256,9 @@ fn fit(samples: &mut [Sample], mut end: MediaTime) {
         let step = ms((end - first.dts).millis() / i64::try_from(samples.len()).unwrap_or(i64::MAX)).max(STEP_MIN);
         let times = std::iter::successors(Some(first.dts), |dts| Some(*dts + step));
         for (sample, dts) in samples.iter_mut().zip(times) {
+            let pts = sample.pts();
             sample.dts = dts;
-            sample.composition_offset = (sample.pts() - dts).max(MediaTime::ZERO);
+            sample.composition_offset = (pts - dts).max(MediaTime::ZERO);
         }
     }
     for sample in samples.iter_mut().rev() {
