@@ -117,7 +117,9 @@ fn gaps_are_padding_that_video_js_accepts_and_every_sixth_is_empty() {
 
 #[test]
 fn the_last_empty_gap_stays_listed_as_long_as_the_segment_after_the_dropout() {
-    let mut packager = checking_all_layouts();
+    let mut packager = Packager::new(Vec::new());
+    // A window of short GOPs offers no playlist of whole GOPs, and does not keep enough for one.
+    packager.rules = layouts().filter(|layout| !layout.whole_gops).map(Rules::of).collect();
     packager.push(both(0..16_000, 50));
     (0..=7).for_each(|_| packager.idle());
     let mut heads = Vec::new();
