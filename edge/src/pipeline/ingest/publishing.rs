@@ -200,9 +200,7 @@ impl Publishing {
                     None => Some(Ended::Node),
                 },
                 () = Push::exchange(self.push.as_mut()) => {
-                    if let Some(Push { instance, opened, .. }) = &self.push {
-                        upstream.cluster.nodes.activity.record(&instance.node, opened.peer.received_at);
-                    }
+                    self.note_exchange(upstream);
                     None
                 }
                 () = &mut probe => None,
@@ -223,6 +221,15 @@ impl Publishing {
             if let Some(how) = end {
                 return how;
             }
+        }
+    }
+
+    fn note_exchange(&self, upstream: &Upstream) {
+        let Some(push) = &self.push else { return };
+        upstream.cluster.nodes.activity.record(&push.instance.node, push.opened.peer.received_at);
+        // If the failover is slow, other edges subscribe here before it is done.
+        if push.lost.is_cancelled() {
+            self.feed.buffer.mark_undelivered(self.feed.end - push.acknowledged);
         }
     }
 
