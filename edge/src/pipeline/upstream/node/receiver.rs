@@ -27,7 +27,7 @@ const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(8);
 /// After a change of node: the longest wait for its first frame, and for the frames before that from the publisher's edge.
 const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(1);
-const BACKFILL_TIMEOUT: Duration = Duration::from_millis(500);
+const BACKFILL_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 #[expect(clippy::large_enum_variant, reason = "a pull has only one")]
 enum Input {
