@@ -28,7 +28,7 @@ impl Servers {
         let listen = config.listen;
         let plain = HttpServer::new(move || App::new().configure(configure(data.clone(), Listener::Plain)))
             .shutdown_timeout(REQUESTS_TIMEOUT_SECONDS)
-            // A FIN is all that is heard of a browser tab that was closed, or through Caddy, while its session is being opened. It drops the
+            // A FIN, direct or through Caddy, is the only sign of a browser tab that closes while its session is being opened. It drops the
             // handler, so that a publisher nobody waits for does not hold its stream's name; a client that only closes its half looks the same.
             .h1_allow_half_closed(false)
             .tcp_nodelay(true)

@@ -34,14 +34,14 @@ pub(crate) fn listen(name: &str, at: SocketAddr) -> anyhow::Result<TcpListener> 
 /// How much of what was written may wait in the kernel without having been sent: what a slow player's lag consists of, beside its own network.
 const UNSENT_MAX: u32 = 256 * 1024;
 /// Silence after which the kernel asks whether the other machine is still there, and how often from then on.
-const ALIVE_EVERY: Duration = Duration::from_secs(30);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Sets up a client's socket.
 pub(crate) fn prepare_client(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let socket = SockRef::from(stream);
     socket.set_tcp_notsent_lowat(UNSENT_MAX)?;
-    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(ALIVE_EVERY).with_interval(ALIVE_EVERY))
+    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL))
 }
 
 /// Takes a PROXY header off the front of a trusted proxy's connection; the client's address, if it tells one.

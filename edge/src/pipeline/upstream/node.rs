@@ -45,7 +45,7 @@ use tokio::{
 };
 
 /// Silence after which the kernel asks whether the node's machine is still there, and how often from then on.
-const ALIVE_EVERY: Duration = Duration::from_secs(30);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a node may take to accept the connection.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
 /// How long a player waits for media that tells that it was let in: SRS says that it plays before it asks its hook, and hangs up when that says
@@ -229,7 +229,7 @@ async fn connect(host: &str) -> io::Result<TcpStream> {
 
 fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let keepalive = TcpKeepalive::new().with_time(ALIVE_EVERY).with_interval(ALIVE_EVERY);
+    let keepalive = TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL);
     SockRef::from(stream).set_tcp_keepalive(&keepalive)
 }
 

@@ -1,4 +1,4 @@
-//! Binds the RTMP ports at startup, and accepts connections until it is told to stop.
+//! Binds the RTMP ports at startup, and accepts connections until shutdown.
 
 use super::{
     CONNECTIONS_MAX, PER_ADDRESS_MAX,
