@@ -5,11 +5,13 @@
 //! and repetitive media is placed by its timestamp, at the offset between the two timelines. Frames that no sample accounts for are lost.
 
 mod packaged;
+mod past;
 
 pub use packaged::Packaged;
 
 use crate::{MediaTime, PerTrack, TrackKind, codec::Codec, time::ms};
 use packaged::fingerprint;
+use past::PastFrames;
 use std::{collections::VecDeque, time::Duration};
 
 /// Consecutive lost frames are a hole if they last longer than this.
@@ -61,6 +63,7 @@ struct Sent {
 /// The frames that were sent on one track, and how far the segments account for them.
 #[derive(Debug, Default)]
 struct SentTrack {
+    past: PastFrames,
     frames: VecDeque<Sent>,
     /// How many of `frames` are known to be packaged or lost.
     settled: usize,
@@ -96,7 +99,7 @@ impl SentTrack {
         let later = self.frames.range(self.settled..).skip_while(|frame| frame.time < expected - JITTER_MAX);
         let near = later.take_while(|frame| frame.time <= expected + JITTER_MAX);
         let unique = || {
-            if sample.is_filler {
+            if sample.is_filler || self.past.contains(sample.fingerprint) {
                 return None;
             }
             let mut equal = self.frames.iter().filter(is_equal);
@@ -147,6 +150,15 @@ impl SentTrack {
     }
 
     fn forget_old_frames(&mut self, kind: TrackKind, now: Duration) {
+        while self.settled > 0
+            && let Some(oldest) = self.frames.front().copied()
+            && Some(oldest.time) < self.identified
+        {
+            self.past.push(oldest.arrival, oldest.fingerprint);
+            self.frames.pop_front();
+            self.settled -= 1;
+        }
+        self.past.expire(now);
         while let Some(oldest) = self.frames.front().copied()
             && (self.frames.len() > FRAMES_MAX || now.saturating_sub(oldest.arrival) > DELIVERY_TIMEOUT)
         {
@@ -364,5 +376,6 @@ mod tests {
             }]);
             assert_eq!(detector.pending_since(), None, "frame {number}");
         }
+        assert_eq!(detector.tracks.audio.frames.len(), 2, "packaged frames keep only their fingerprints");
     }
 }
