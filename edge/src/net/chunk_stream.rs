@@ -14,6 +14,7 @@ use proto::wire::rtmp::{
     session::{Acks, CHUNK_SIZE},
 };
 use std::{
+    cell::Cell,
     future::{Future as _, poll_fn},
     pin::{Pin, pin},
     task::{Context, Poll},
@@ -33,6 +34,11 @@ const STALLED_MAX: Duration = Duration::from_secs(10);
 const WAITING_MAX: usize = 256 * 1024;
 /// Bytes after which they are counted: counters are shared by all threads.
 const COUNT_EVERY: u64 = 1024 * 1024;
+
+thread_local! {
+    /// The empty read buffer that a thread's media connections share, so that none holds one while it waits.
+    static SPARE_BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
 
 /// What came of waiting for the other side.
 #[derive(Debug)]
@@ -199,7 +205,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
 
     /// Sends until something comes, or until there is room again where it `was_full`. False: the connection is over.
     async fn exchange(&mut self, was_full: bool) -> bool {
-        self.read.reserve(self.read_len);
         poll_fn(|cx| {
             if !self.write(cx) {
                 return Poll::Ready(false);
@@ -207,10 +212,23 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
             if was_full && self.has_room() {
                 return Poll::Ready(true);
             }
-            let read = pin!(self.socket.read_buf(&mut self.read)).poll(cx);
-            read.map(|read| self.received(read.unwrap_or_default()))
+            self.poll_input(cx)
         })
         .await
+    }
+
+    /// Reads what the socket has. False: the connection is over.
+    fn poll_input(&mut self, cx: &mut Context<'_>) -> Poll<bool> {
+        let shares_buffer = self.read_len == MEDIA_READ_LEN;
+        if shares_buffer && self.read.capacity() == 0 {
+            self.read = SPARE_BUFFER.take();
+        }
+        self.read.reserve(self.read_len);
+        let read = pin!(self.socket.read_buf(&mut self.read)).poll(cx);
+        if shares_buffer && read.is_pending() && self.read.is_empty() {
+            SPARE_BUFFER.set(std::mem::take(&mut self.read));
+        }
+        read.map(|read| self.received(read.unwrap_or_default()))
     }
 
     /// Sends as much as the socket takes. False: the connection is over.
@@ -263,4 +281,40 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Extend<Tag<Body>> for Peer<S> {
 
 fn bytes_of(count: usize) -> u64 {
     u64::try_from(count).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt as _;
+    use proto::wire::rtmp::chunk::Header;
+    use tokio::io::{AsyncWriteExt as _, duplex};
+
+    #[tokio::test]
+    async fn waiting_connections_hold_no_buffer_and_keep_their_own_bytes() {
+        // The first cut is within the header, and the second within the payload.
+        for cut in [5, 14] {
+            let mut connections = Vec::new();
+            for byte in [1_u8, 2] {
+                let (mut client, socket) = duplex(64);
+                let mut peer = Peer::new(socket, (Decoder::default(), Acks::default()), Vec::new(), MEDIA_READ_LEN);
+                let header = Header { csid: 6, timestamp: byte.into(), len: 4, kind: kind::VIDEO, stream: 1 };
+                let sent = Message { header, payload: vec![byte; 4] };
+                let mut bytes = Vec::new();
+                push_message(&header, &sent.payload, CHUNK_SIZE, &mut bytes);
+                let rest = bytes.split_off(cut);
+                client.write_all(&bytes).await.unwrap();
+                assert!(peer.next().now_or_never().is_none());
+                connections.push(async move {
+                    client.write_all(&rest).await.unwrap();
+                    assert!(matches!(peer.next().await, Event::Message(message) if message == sent));
+                    assert!(peer.next().now_or_never().is_none());
+                    assert_eq!(peer.read.capacity(), 0);
+                });
+            }
+            for finish in connections {
+                finish.await;
+            }
+        }
+    }
 }
