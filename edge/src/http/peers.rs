@@ -43,7 +43,7 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, r
     let feed = match track {
         PeerTrack::Pace => node::serve_pace(&stream),
         PeerTrack::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
-        PeerTrack::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
+        PeerTrack::Hls { recorded, known } => channels.serve_events(id, recorded, known, relay).await,
         PeerTrack::Renditions | PeerTrack::H264 => Renditions::serve(&stream, track),
         PeerTrack::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
         PeerTrack::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),

@@ -22,7 +22,7 @@ use crate::{
         pace::{Pace, Urgency},
     },
 };
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf as _, Bytes, BytesMut};
 use futures_util::{
     Stream, StreamExt as _, TryStreamExt as _,
     future::select_ok,
@@ -36,11 +36,22 @@ use tokio_util::codec::{Decoder as _, LengthDelimitedCodec};
 
 pub(crate) const PATH: &str = "/internal/v1/subscriptions";
 pub(crate) const BACKLOG_HEADER: &str = "x-keystone-snapshot-length";
+/// In place of the backlog's length: the first chunk has that, as 8 bytes in network order. A response that ends before it is a refusal.
+const BACKLOG_DEFERRED: usize = 0xffff_ffff;
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest wait for the response, and for its next bytes.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a relay may need to get a window of HLS from the other region.
+/// How long a relay may receive nothing of a window of HLS from the other region.
 pub(crate) const RELAY_TIMEOUT: Duration = Duration::from_secs(6);
+/// How long it may need for the whole window.
+pub(crate) const RELAY_FETCH_DURATION_MAX: Duration = Duration::from_secs(60);
+
+/// The sequence numbers of the HLS segments that a subscriber has, without `end`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct KnownSegments {
+    pub(crate) start: u64,
+    pub(crate) end: u64,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PeerTrack {
@@ -51,7 +62,8 @@ pub(crate) enum PeerTrack {
     /// The audio tracks, and the main video or its H.264 copy, from the newest keyframe on.
     H264,
     /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
-    Hls { recorded: bool },
+    /// An edge of version 0.4 sends no `known`, and cannot read a [`Feed::deferred`].
+    Hls { recorded: bool, known: Option<KnownSegments> },
     /// The original transport stream of this SRT publisher.
     Mpegts(SessionId),
     /// This publisher's [`Heartbeat`](media::source::Heartbeat)s, for its standby.
@@ -69,6 +81,10 @@ pub(crate) struct Query {
     recorded: bool,
     publisher: Option<SessionId>,
     from_ms: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    known_from: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    known_to: Option<u64>,
     /// The edge is to fetch the track if it does not have it.
     pub(crate) relay: bool,
 }
@@ -77,9 +93,10 @@ impl PeerTrack {
     /// `None` for a track or version that this edge does not know.
     pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
         let Query { version, recorded, publisher, from_ms, .. } = query;
+        let known = query.known_from.zip(query.known_to).map(|(start, end)| KnownSegments { start, end });
         let mut all = [Self::Frames, Self::Renditions, Self::H264, Self::Pace]
             .into_iter()
-            .chain([Self::Hls { recorded }, Self::Keyframe { from_ms }])
+            .chain([Self::Hls { recorded, known }, Self::Keyframe { from_ms }])
             .chain(publisher.map(Self::Mpegts))
             .chain(publisher.map(Self::Heartbeat));
         all.find(|track| (track.query().version, track.name()) == (version, name))
@@ -90,10 +107,10 @@ impl PeerTrack {
         match self {
             // An edge of version 0.4 shows its WebRTC viewers only by subscribing to the renditions.
             Self::Pace | Self::Renditions => Pace::Node,
-            Self::Frames | Self::H264 | Self::Hls { recorded: false } | Self::Mpegts(_) | Self::Heartbeat(_) => {
+            Self::Frames | Self::H264 | Self::Hls { recorded: false, .. } | Self::Mpegts(_) | Self::Heartbeat(_) => {
                 Pace::Buffer
             }
-            Self::Hls { recorded: true } | Self::Keyframe { .. } => Pace::Batches,
+            Self::Hls { recorded: true, .. } | Self::Keyframe { .. } => Pace::Batches,
         }
     }
 
@@ -118,11 +135,14 @@ impl PeerTrack {
         let publisher =
             if let Self::Mpegts(publisher) | Self::Heartbeat(publisher) = self { Some(publisher) } else { None };
         let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
+        let known = if let Self::Hls { known, .. } = self { known } else { None };
         Query {
             version: if self.has_messages() { 2 } else { 1 },
-            recorded: self == Self::Hls { recorded: true },
+            recorded: matches!(self, Self::Hls { recorded: true, .. }),
             publisher,
             from_ms,
+            known_from: known.map(|known| known.start),
+            known_to: known.map(|known| known.end),
             relay: false,
         }
     }
@@ -154,6 +174,15 @@ pub(crate) struct Feed {
 impl Feed {
     pub(crate) fn new(backlog: Vec<Bytes>, live: impl Stream<Item = Bytes> + Send + 'static) -> Self {
         Self { backlog_len: backlog.iter().map(Bytes::len).sum(), chunks: stream::iter(backlog).chain(live).boxed() }
+    }
+
+    /// A track that this edge is still fetching. Keepalives meanwhile show the subscriber that it need not go elsewhere.
+    pub(crate) fn deferred(feed: impl Future<Output = Option<Self>> + Send + 'static) -> Self {
+        let chunks = stream::once(feed).flat_map(stream::iter).flat_map(|feed: Self| {
+            let len = Bytes::copy_from_slice(&(feed.backlog_len as u64).to_be_bytes());
+            stream::iter([len]).chain(feed.chunks)
+        });
+        Self { backlog_len: BACKLOG_DEFERRED, chunks: chunks.boxed() }
     }
 
     /// Holds `urgency` for as long as the subscriber stays.
@@ -227,6 +256,7 @@ impl Subscription {
             link::open(cluster, peer, stream, track.name(), query).await
         } else {
             let path = format!("{PATH}/{stream}/{}", track.name());
+            // A relay of version 0.4 responds only when it has the track.
             let fetching = if relay && track != PeerTrack::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
             // The end of heartbeats would tell a standby that the publisher has failed.
             let avoids_loss = !peers.is_lossy(peer) && !matches!(track, PeerTrack::Heartbeat(_));
@@ -237,7 +267,17 @@ impl Subscription {
         if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
             peers.suspect(&peer.id);
         }
-        result
+        result?.started().await
+    }
+
+    /// Waits until the other edge has the track of a [`Feed::deferred`].
+    async fn started(mut self) -> io::Result<Self> {
+        if self.backlog_len == BACKLOG_DEFERRED {
+            let first = timeout(RELAY_FETCH_DURATION_MAX, self.next()).await??;
+            let mut len = first.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "the relay cannot fetch it"))?;
+            self.backlog_len = len.try_get_u64()?.try_into().map_err(io::Error::other)?;
+        }
+        Ok(self)
     }
 
     /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
@@ -310,7 +350,8 @@ mod tests {
         for track in [
             PeerTrack::Frames,
             PeerTrack::H264,
-            PeerTrack::Hls { recorded: true },
+            PeerTrack::Hls { recorded: true, known: None },
+            PeerTrack::Hls { recorded: false, known: Some(KnownSegments { start: 3, end: 9 }) },
             PeerTrack::Renditions,
             PeerTrack::Mpegts(publisher),
         ] {
@@ -335,6 +376,30 @@ mod tests {
                 assert_eq!(subscription.next().await.unwrap(), expected.map(Bytes::from));
             }
         }
+    }
+
+    async fn subscribe_at_slow_relay(result: Option<Feed>) -> io::Result<Subscription> {
+        let feed = Feed::deferred(async move {
+            tokio::time::sleep(3 * RELAY_TIMEOUT).await;
+            result
+        });
+        let backlog_len = feed.backlog_len;
+        let mut body = feed.into_body().boxed();
+        let mut received = Vec::new();
+        while let Some(bytes) = timeout(READ_TIMEOUT, body.next()).await? {
+            received.push(Ok(bytes));
+        }
+        Subscription { backlog_len, chunks: stream::iter(received).boxed() }.unframed().started().await
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_relay_keeps_its_subscriber_until_it_has_the_track_or_gives_up() {
+        let feed = Feed::new(vec!["window".into()], stream::empty());
+        let mut subscription = subscribe_at_slow_relay(Some(feed)).await.unwrap();
+        assert_eq!(subscription.backlog_len, 6);
+        assert_eq!(subscription.next().await.unwrap(), Some(Bytes::from("window")));
+        let refusal = subscribe_at_slow_relay(None).await.err().unwrap();
+        assert_eq!(refusal.kind(), io::ErrorKind::NotFound);
     }
 
     #[tokio::test]

@@ -8,6 +8,7 @@
 //! | [`channel`], [`channels`] | one stream's window at this edge, and what all share |
 //! | [`supervisor`] | whether this edge packages a stream or follows another, by [`media::hls::election`] |
 //! | [`packager`], [`peers`] | the two ways to fill a window |
+//! | [`snapshot`] | how a window is copied to another edge |
 //! | [`access`], [`viewer`], [`sharing`] | authorization and sessions |
 //! | [`choice`], [`demand`] | which variants a player gets, and what it needs of the packager |
 //! | [`playlist`], [`serve`], [`push`], [`blocked`], [`thumbnail`] | responses |
@@ -25,6 +26,7 @@ mod playlist;
 mod push;
 mod serve;
 mod sharing;
+mod snapshot;
 mod supervisor;
 mod thumbnail;
 mod viewer;

@@ -285,6 +285,7 @@ async fn until(is_done: impl Fn() -> Result<bool, libsrt::Error>) -> io::Result<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pipeline::subscription::KnownSegments;
     use proto::{SessionId, secret::ClusterSecret};
 
     #[test]
@@ -300,6 +301,10 @@ mod tests {
         assert_eq!(serde_json::to_value(&request).unwrap(), released_form);
         let sealed = request.seal(&ours).unwrap();
         assert!(sealed.len() <= 512, "{}", sealed.len());
+        // The events of HLS have no higher numbers.
+        let known = Some(KnownSegments { start: 1 << 43, end: 1 << 43 });
+        let hls = Request { track: "hls".into(), query: PeerTrack::Hls { recorded: false, known }.query(), ..request };
+        assert!(hls.seal(&ours).unwrap().len() <= 512);
         let opens = |keys, now| Request::open(&sealed, keys, now).is_some();
         assert_eq!([opens(&ours, 4_000_000_000), opens(&ours, 4_000_000_001), opens(&theirs, 0)], [true, false, false]);
     }

@@ -129,6 +129,8 @@ pub(crate) struct Channel {
     pub(super) stream: StreamId,
     pub(super) copy: PlayerDemand,
     pub(super) viewers: PlayerDemand,
+    /// The bytes of snapshots that have arrived from other edges.
+    pub(super) fetched: AtomicUsize,
     state: RwLock<ChannelState>,
     changed: watch::Sender<()>,
     /// The sequence number of the newest complete segment.
@@ -149,6 +151,7 @@ impl Child for Channel {
             stream: stream.id().clone(),
             copy: PlayerDemand::default(),
             viewers: PlayerDemand::default(),
+            fetched: AtomicUsize::default(),
             state: RwLock::default(),
             changed: watch::Sender::default(),
             completed: watch::Sender::default(),

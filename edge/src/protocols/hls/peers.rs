@@ -4,6 +4,7 @@ use super::{
     channel::Channel,
     channels::Channels,
     demand::{PlayerDemand, RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
+    snapshot::{Received, Snapshot, stalled},
 };
 use crate::{
     clients::sessions::Session,
@@ -17,8 +18,8 @@ use crate::{
     },
     error::ApiError,
     pipeline::{
-        stream::{Stream, StreamState},
-        subscription::{Feed, PeerTrack, RELAY_TIMEOUT, Subscription, Via},
+        stream::{Held, Stream, StreamState},
+        subscription::{Feed, KnownSegments, PeerTrack, RELAY_FETCH_DURATION_MAX, RELAY_TIMEOUT, Subscription, Via},
     },
 };
 use anyhow::Context as _;
@@ -73,15 +74,41 @@ pub(super) fn has_publisher(stream: &Stream) -> bool {
 /// The responding side.
 impl Channels {
     /// [`PeerTrack::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages, or as a `relay` follows.
-    pub(crate) async fn serve_events(self: &Arc<Self>, stream: &StreamId, recorded: bool, relay: bool) -> Option<Feed> {
-        let held = if relay { Some(self.open(stream).ok()?) } else { None };
-        if let Some(channel) = &held {
-            channel.wait_for(RELAY_TIMEOUT, |state| state.feed().map(drop)).await?;
+    pub(crate) async fn serve_events(
+        self: &Arc<Self>,
+        stream: &StreamId,
+        recorded: bool,
+        known: Option<KnownSegments>,
+        relay: bool,
+    ) -> Option<Feed> {
+        let segments = known.unwrap_or_default();
+        if !relay {
+            return self.events(stream, recorded, segments, None);
         }
+        let channel = self.open(stream).ok()?;
+        let channels = self.clone();
+        let feed = async move {
+            tokio::select! {
+                ready = channel.wait_for(RELAY_FETCH_DURATION_MAX, |state| state.feed().map(drop)) => ready?,
+                () = stalled(&channel.fetched, RELAY_TIMEOUT) => return None,
+            }
+            channels.events(&channel.stream, recorded, segments, Some(channel.clone()))
+        };
+        if known.is_some() { Some(Feed::deferred(feed)) } else { feed.await }
+    }
+
+    /// A relay's channel is `held` for as long as the subscriber stays.
+    fn events(
+        &self,
+        stream: &StreamId,
+        recorded: bool,
+        known: KnownSegments,
+        held: Option<Held<Channel>>,
+    ) -> Option<Feed> {
         let channel = self.get(stream)?;
         let (snapshot, events) = channel.read(|state| {
-            let feed = state.feed().filter(|_| relay || state.packaging.is_some());
-            (state.window.snapshot(), feed.map(broadcast::Sender::subscribe))
+            let feed = state.feed().filter(|_| held.is_some() || state.packaging.is_some());
+            (Snapshot::of(&state.window), feed.map(broadcast::Sender::subscribe))
         });
         let live = stream::unfold((events, held), async |(mut events, held)| {
             Some((events.as_mut()?.recv().await.ok()?, (events, held)))
@@ -89,7 +116,7 @@ impl Channels {
         let recorded = recorded.then_some(channel);
         let mark = move || recorded.iter().for_each(|channel| channel.mark_recorded());
         mark();
-        Some(Feed::new(snapshot.iter().map(Event::encode).collect(), live.inspect(move |_| mark())))
+        Some(Feed::new(snapshot.encode(known), live.inspect(move |_| mark())))
     }
 
     pub(crate) async fn status(self: &Arc<Self>, stream: &StreamId, query: StatusQuery) -> Result<Status, ApiError> {
@@ -250,24 +277,23 @@ impl Channels {
     }
 
     async fn snapshot_of(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<(Window, Follower)> {
-        let (peer, track) = (self.peer(edge)?, PeerTrack::Hls { recorded: channel.is_recorded() });
-        let mut subscription = if follows {
-            Subscription::through_relay(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
-        } else {
-            Subscription::open(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
-        };
-        let mut remaining = subscription.backlog_len;
-        let (mut window, mut snapshot, mut input) = (Window::default(), BytesMut::new(), BytesMut::new());
-        while remaining > 0 {
-            let mut chunk = subscription.next().await?.context("the snapshot is truncated")?;
-            input.extend_from_slice(&chunk.split_off(remaining.min(chunk.len())));
-            snapshot.extend_from_slice(&chunk);
-            remaining -= chunk.len();
-            while let Some(event) = Event::decode(&mut snapshot)? {
-                window.apply(event)?;
+        let peer = self.peer(edge)?;
+        // The second attempt is for a window whose segments differ from those of the other edge.
+        let attempts = [channel.read(|state| Snapshot::of(&state.window)), Snapshot::default()];
+        for own in attempts {
+            let track = PeerTrack::Hls { recorded: channel.is_recorded(), known: Some(own.segments) };
+            let mut subscription = if follows {
+                Subscription::through_relay(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
+            } else {
+                Subscription::open(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
+            };
+            let received = own.receive(&mut subscription, &channel.fetched).await?;
+            if let Some(Received { window, rest }) = received {
+                return Ok((window, Follower { subscription, input: rest }));
             }
+            tracing::info!(stream.id = %channel.stream, peer = %edge, "another edge has other HLS segments than this one");
         }
-        Ok((window, Follower { subscription, input }))
+        anyhow::bail!("the snapshot refers to an unknown segment")
     }
 
     fn peer(&self, edge: &EdgeId) -> anyhow::Result<Peer> {
