@@ -21,6 +21,12 @@ async fn status(world: &World, method: Method, url: &str) -> u16 {
     world.request(method, url).send().await.unwrap().status().as_u16()
 }
 
+/// The node gets no spare pull, so a session there shows that a pull has moved.
+async fn cordon(world: &World, node: usize) {
+    world.truth.members(&world.members_but(node, |member| Member { draining: true, ..member }));
+    until("the cordon is known", || async { world.metric("keystone_edge_membership_version").await == Some(2) }).await;
+}
+
 #[actix_web::test]
 async fn nodes_come_from_the_membership_and_drained_ones_get_no_streams() {
     let world = World::of_members(2, &[]).await;
@@ -97,6 +103,17 @@ async fn an_idle_edge_looks_at_a_suspect_and_is_the_second_witness() {
     .await;
 }
 
+/// The fake node ignores ICE checks, so no pull lasts longer than 4 s.
+#[actix_web::test]
+async fn a_young_pull_has_a_spare_at_the_next_node() {
+    let world = World::of_members(2, &[]).await;
+    let (_, home) = world.publish_new("live").await;
+    Opened::of(world.watch("live").await).await;
+    let next = &world.nodes[1 - home];
+    until("the next node has a session", || async { !next.held().is_empty() }).await;
+    assert_eq!(next.held()[0].role, Role::Play);
+}
+
 #[actix_web::test]
 async fn a_lost_nodes_publisher_goes_to_another() {
     let world = World::of_members(2, &[]).await;
@@ -104,7 +121,7 @@ async fn a_lost_nodes_publisher_goes_to_another() {
     let viewer = Opened::of(world.watch("live").await).await;
     world.nodes[home].kill().await;
     world.truth.members(&world.members_but(home, |member| Member { state: NodeState::Down, ..member }));
-    until("the other node has it", || async { !world.nodes[1 - home].held().is_empty() }).await;
+    until("the other node has it", || async { world.nodes[1 - home].has_publisher() }).await;
     for session in [&publisher, &viewer] {
         assert_eq!(status(&world, Method::GET, &session.url).await, 204, "their connections are the edge's");
     }
@@ -144,6 +161,7 @@ async fn a_node_restart_is_reported_and_the_publisher_continues_on_the_new_insta
 async fn a_move_whose_event_was_missed_is_found_by_the_event_number() {
     let world = World::of_members(2, &[]).await;
     let (_, home) = world.publish_new("live").await;
+    cordon(&world, 1 - home).await;
     let viewer = Opened::of(world.watch("live").await).await;
     let there = &world.nodes[1 - home];
     let moved = Placement {
@@ -169,6 +187,7 @@ async fn a_move_whose_event_was_missed_is_found_by_the_event_number() {
 async fn a_failover_while_redis_is_down_is_learnt_from_control_api() {
     let mut world = World::of_members(2, &[]).await;
     let (_, home) = world.publish_new("live").await;
+    cordon(&world, 1 - home).await;
     let viewer = Opened::of(world.watch("live").await).await;
     world.redis.kill();
     let there = &world.nodes[1 - home];

@@ -29,7 +29,9 @@ const UFRAG_LEN: usize = 8;
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 const SRS_WEBRTC_PORT: u16 = 8000;
 /// A pull that has lasted this long opens a spare connection to the node that would have the stream next.
-const SPARE_DELAY: Duration = Duration::from_secs(10);
+const SPARE_DELAY: Duration = Duration::from_secs(1);
+/// The same after a failover, when the remaining nodes are busy with the streams that move.
+const MOVED_SPARE_DELAY: Duration = Duration::from_secs(10);
 const SPARE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// On a node that needs priming, the first spare is only the primer of a second one, which follows after this time.
 const SPARE_PRIMING_DELAY: Duration = Duration::from_secs(1);
@@ -220,10 +222,11 @@ impl Transport for WebrtcPull {
             let Target { stream, instance, .. } = target.clone();
             actix::spawn(cold_start::run(self.webrtc.clone(), stream, instance, self.feed));
         }
+        let has_moved = self.connection.as_ref().is_some_and(|previous| previous.instance != target.instance);
         let next =
             if self.has_spare_at(&target.instance) { self.spare.take() } else { Some(self.open(&target).await?) };
         Self::release(&self.webrtc, std::mem::replace(&mut self.connection, next));
-        self.spare_check_at = Instant::now() + SPARE_DELAY;
+        self.spare_check_at = Instant::now() + if has_moved { MOVED_SPARE_DELAY } else { SPARE_DELAY };
         Ok(())
     }
 

@@ -41,6 +41,7 @@ pub(crate) enum Behave {
 pub(crate) struct Held {
     pub(crate) client_id: String,
     pub(crate) token: String,
+    pub(crate) role: Role,
 }
 
 #[derive(Default)]
@@ -149,6 +150,10 @@ impl FakeSrs {
         self.state.lock().unwrap().seen.iter().filter(|r| r.path == "/api/v1/versions").count()
     }
 
+    pub(crate) fn has_publisher(&self) -> bool {
+        self.held().iter().any(|held| held.role == Role::Publish)
+    }
+
     /// Sessions that the node holds.
     pub(crate) fn held(&self) -> Vec<Held> {
         self.state.lock().unwrap().held.values().cloned().collect()
@@ -239,7 +244,7 @@ impl Node {
             eprintln!("fake hook refuses: {why}");
             return Reply::Close;
         }
-        state.held.insert(format!("{local}:{remote}"), Held { client_id, token: token.clone() });
+        state.held.insert(format!("{local}:{remote}"), Held { client_id, token: token.clone(), role });
         let location =
             format!("/rtc/v1/whip/?action=delete&token={token}&app=live&stream={stream}&session={local}:{remote}");
         let lines = vec![("Content-Type", "application/sdp".to_owned()), ("Location", location)];

@@ -53,10 +53,10 @@ async fn a_lost_node_ends_nobody() {
     until("the edge is ready", ready).await;
     let (publisher, _) = connected(&world.publish().await).await;
     let (viewer, _) = connected(&world.play().await).await;
-    let home = world.nodes.iter().position(|node| !node.held().is_empty()).unwrap();
+    let home = world.nodes.iter().position(|node| node.has_publisher()).unwrap();
     world.nodes[home].kill().await;
     world.truth.members(&world.members_but(home, |member| Member { state: NodeState::Down, ..member }));
-    until("the other node has the publisher", || async { !world.nodes[1 - home].held().is_empty() }).await;
+    until("the other node has the publisher", || async { world.nodes[1 - home].has_publisher() }).await;
     assert_eq!(connections(&world).await, 2);
     for client in [publisher, viewer] {
         client.check(2, true).await;
