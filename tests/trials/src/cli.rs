@@ -117,6 +117,13 @@ pub struct Hosts {
     /// Cases that run at once. Each needs one or two cores.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     pub jobs: u8,
+    /// WHIP publishers in the cases in which their node fails or drains.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(default_value_t = scaled(20), default_value_if("full_load", "true", "20"))]
+    pub publishers: u16,
+    /// Use 20 of them on any machine, and do not judge the lateness of those cases.
+    #[arg(long)]
+    pub full_load: bool,
     /// Chooses the sample.
     #[arg(long, default_value_t = 0)]
     pub seed: usize,
@@ -150,7 +157,7 @@ pub enum HostsCase {
     EncoderKilled,
     /// The same with an encoder that freezes, and keeps its connection.
     EncoderFrozen,
-    /// The node of about ten WHIP publishers is killed.
+    /// The node of about half of the WHIP publishers is killed.
     NodeKilled,
     /// The same with a frozen node.
     NodeFrozen,

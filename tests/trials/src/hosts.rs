@@ -13,7 +13,7 @@ pub(crate) mod wan;
 
 use crate::{
     cli::{self, HostsCase},
-    expected::{Check, Results, incomplete},
+    expected::{Check, Machine, Results, incomplete},
     trial::{self, Interference, Place, namespaces},
 };
 use anyhow::{Context as _, ensure};
@@ -49,7 +49,7 @@ const TOOLS: [(&str, &str); 7] = [
 pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCode> {
     let programs = Programs::find(&config)?;
     if let Some((case, logs)) = args.inside.as_deref().zip(args.data.as_deref()) {
-        let played = Box::pin(play(case, programs, logs, &config)).await;
+        let played = Box::pin(play(case, args.publishers, programs, logs, &config)).await;
         let checks = played.unwrap_or_else(|error| vec![incomplete(&format!("{case}: not carried out"), &error)]);
         say::out(&serde_json::to_string(&checks)?);
         return Ok(ExitCode::SUCCESS);
@@ -66,8 +66,10 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
         let run = async |name: String| {
             let started = Instant::now();
             let interference = Interference::watch();
-            let checks = place.cancel.run_until_cancelled(in_namespaces(&name, place)).await;
-            (name, checks, started.elapsed(), interference.finish())
+            let checks = place.cancel.run_until_cancelled(in_namespaces(&name, args.publishers, place)).await;
+            let is_saturated = args.full_load && HostsCase::from_str(&name, false).is_ok_and(cases::is_scaled);
+            let machine = if is_saturated { Machine::Saturated } else { interference.finish() };
+            (name, checks, started.elapsed(), machine)
         };
         let mut finished = stream::iter(names).map(run).buffer_unordered(args.jobs.into());
         while let Some((name, checks, took, machine)) = finished.next().await {
@@ -109,11 +111,12 @@ pub(crate) fn namespaces_command() -> std::io::Result<tokio::process::Command> {
 }
 
 /// Everything that the hosts write, except their logs, goes to file systems that end with the namespaces.
-async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> {
+async fn in_namespaces(case: &str, publishers: u16, place: &Place) -> anyhow::Result<Vec<Check>> {
     let logs = std::path::absolute(place.data.join(case))?;
     std::fs::create_dir_all(&logs)?;
     let mut command = namespaces_command()?;
     command.args(["hosts", "--inside", case, "--data"]).arg(&logs);
+    command.arg("--publishers").arg(publishers.to_string());
     let output = timeout(CASE_TIMEOUT, command.stdout(Stdio::piped()).output()).await;
     let output = output.context("it hangs")??;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
@@ -121,10 +124,16 @@ async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> 
 }
 
 /// Runs inside the namespaces.
-async fn play(name: &str, programs: Programs, logs: &Path, config: &Config) -> anyhow::Result<Vec<Check>> {
+async fn play(
+    name: &str,
+    publishers: u16,
+    programs: Programs,
+    logs: &Path,
+    config: &Config,
+) -> anyhow::Result<Vec<Check>> {
     let mut lab = Box::pin(Lab::start(programs, Mode::Plain, logs, config)).await?;
     match Fault::all().into_iter().find(|fault| fault.to_string() == name) {
         Some(fault) => Box::pin(cases::table::play(fault, &mut lab)).await,
-        None => cases::play(HostsCase::from_str(name, false).map_err(anyhow::Error::msg)?, &mut lab).await,
+        None => cases::play(HostsCase::from_str(name, false).map_err(anyhow::Error::msg)?, publishers, &mut lab).await,
     }
 }

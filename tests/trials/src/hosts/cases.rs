@@ -21,7 +21,12 @@ use nodes::NodeFault;
 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
-pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+/// Whether the case's load is the given number of publishers.
+pub(super) const fn is_scaled(case: HostsCase) -> bool {
+    matches!(case, HostsCase::NodeKilled | HostsCase::NodeFrozen | HostsCase::NodeRestarted | HostsCase::NodeDrained)
+}
+
+pub(super) async fn play(case: HostsCase, publishers: u16, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     match case {
         HostsCase::DeadNode => Box::pin(servers::dead_node(lab)).await,
         HostsCase::DeadEdge => Box::pin(servers::dead_edge(lab)).await,
@@ -33,10 +38,10 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::TwinFrozen => Box::pin(failover::publishers_edge(lab, Standby::Twin, Failure::Frozen)).await,
         HostsCase::EncoderKilled => Box::pin(failover::primary_encoder(lab, Failure::Killed)).await,
         HostsCase::EncoderFrozen => Box::pin(failover::primary_encoder(lab, Failure::Frozen)).await,
-        HostsCase::NodeKilled => Box::pin(nodes::play(lab, NodeFault::Failed(Failure::Killed))).await,
-        HostsCase::NodeFrozen => Box::pin(nodes::play(lab, NodeFault::Failed(Failure::Frozen))).await,
-        HostsCase::NodeRestarted => Box::pin(nodes::play(lab, NodeFault::Restarted)).await,
-        HostsCase::NodeDrained => Box::pin(nodes::play(lab, NodeFault::Drained)).await,
+        HostsCase::NodeKilled => Box::pin(nodes::play(lab, publishers, NodeFault::Failed(Failure::Killed))).await,
+        HostsCase::NodeFrozen => Box::pin(nodes::play(lab, publishers, NodeFault::Failed(Failure::Frozen))).await,
+        HostsCase::NodeRestarted => Box::pin(nodes::play(lab, publishers, NodeFault::Restarted)).await,
+        HostsCase::NodeDrained => Box::pin(nodes::play(lab, publishers, NodeFault::Drained)).await,
         HostsCase::BareHls => Box::pin(bare_hls::play(lab)).await,
         HostsCase::EdgesCut => Box::pin(failover::edges_cut(lab)).await,
         HostsCase::EncoderPause => Box::pin(failover::encoder_pause(lab)).await,

@@ -15,9 +15,8 @@ use proto::NodeId;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-const STREAMS: usize = 20;
-/// These are encoded in real time.
-const STREAMS_WITH_AUDIO: usize = 5;
+/// One in this many streams has audio, and is encoded in real time.
+const AUDIO_ONE_IN: usize = 4;
 /// Viewers are observed for this long before, during and after the move.
 const PERIOD: Duration = Duration::from_secs(3);
 const SYNC_CHANGE_MAX_MS: u32 = 40;
@@ -90,11 +89,12 @@ impl WatchedStream {
     }
 }
 
-pub(super) async fn play(lab: &mut Lab, fault: NodeFault) -> anyhow::Result<Vec<Check>> {
+pub(super) async fn play(lab: &mut Lab, publishers: u16, fault: NodeFault) -> anyhow::Result<Vec<Check>> {
     let clip = Clip::moving(30).await?;
+    let count = usize::from(publishers);
     let mut streams = Vec::new();
-    for edge in Host::EDGES.into_iter().cycle().take(STREAMS) {
-        let source = if streams.len() < STREAMS_WITH_AUDIO {
+    for edge in Host::EDGES.into_iter().cycle().take(count) {
+        let source = if streams.len() < count.div_ceil(AUDIO_ONE_IN) {
             Source::TestPicture(TestPicture { width: 160, height: 90, video_kbps: 100, ..TestPicture::default() })
         } else {
             Source::Clip(clip.clone())
@@ -125,7 +125,9 @@ pub(super) async fn play(lab: &mut Lab, fault: NodeFault) -> anyhow::Result<Vec<
         timed(
             &name("video goes on"),
             median_ms <= limits.median_ms && longest_ms <= limits.longest_ms,
-            &format!("the median gap is {median_ms} ms, and the longest {longest_ms} ms"),
+            &format!(
+                "the median gap is {median_ms} ms, and the longest {longest_ms} ms, of {gaps_ms:?} with {count} publishers"
+            ),
         ),
         timed(
             &name("audio stays in sync"),
