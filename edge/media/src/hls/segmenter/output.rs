@@ -12,7 +12,7 @@ use crate::{
     buffer::cached_gop_ms,
     format::cmaf::{self, Init, TimedCue},
     hls::{
-        Event, PART_DURATION_MIN, PART_TARGET, TARGET_DURATION, Window,
+        Event, PART_DURATION_MIN, TARGET_DURATION, Window,
         event::{Header, Part},
         layout::GOP_TARGET_DURATION,
         window::{Entry, GAPS_MAX},
@@ -32,16 +32,6 @@ const DATE_JUMP_MIN_MS: u64 = 500;
 /// A segment that has reached this size gets no further part.
 const SEGMENT_SIZE_MAX: usize = 32 * 1024 * 1024;
 
-/// How far the window has been told of the ends of segments.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Completion {
-    /// No segment of this playlist is complete yet, so its first players are waiting for one.
-    AwaitsFirst,
-    UpToDate,
-    /// The newest segment has all its parts, but is still open in the window.
-    Postponed,
-}
-
 #[derive(Debug)]
 pub(super) struct Output {
     pub(super) run: u32,
@@ -56,7 +46,6 @@ pub(super) struct Output {
     formats: Formats,
     deferral: Deferral,
     open: Option<Draft>,
-    completion: Completion,
     segment_size: usize,
     segment_has_video: bool,
     position: MediaTime,
@@ -90,11 +79,6 @@ impl Output {
             formats: Formats::default(),
             deferral: Deferral::default(),
             open: None,
-            completion: if newest.is_none() || window.is_ended() {
-                Completion::AwaitsFirst
-            } else {
-                Completion::UpToDate
-            },
             segment_size: 0,
             segment_has_video: false,
             position: window.entries().rev().take(2).map(media_end).max().unwrap_or(ORIGIN),
@@ -131,9 +115,6 @@ impl Output {
 
     /// Writes the parts whose samples are all queued.
     pub(super) fn write(&mut self, tracks: &mut Tracks, clock: &WallClock, events: &mut Vec<Event>) {
-        if tracks.finished {
-            self.complete_previous(events);
-        }
         while self.open.is_some() || !tracks.queues.audio.is_empty() || !tracks.queues.video.is_empty() {
             if !cut::is_possible(self.open.as_ref(), self.position, tracks) {
                 return;
@@ -143,8 +124,7 @@ impl Output {
                 self.open.clone().unwrap_or_else(|| Draft::new(self.position, &self.formats, tracks, may_defer));
             let Some(cut) = draft.cut(self.position, tracks) else { return };
             let is_full = self.open.is_some() && self.segment_size >= SEGMENT_SIZE_MAX;
-            self.complete_previous(events);
-            let mut event = if cut.end == self.position || is_full {
+            let event = if cut.end == self.position || is_full {
                 Event::Complete
             } else {
                 let timestamp = self.position - tracks.offset;
@@ -158,34 +138,7 @@ impl Output {
                 part.unwrap_or(Event::Complete)
             };
             self.open = matches!(event, Event::Part { last: false, .. }).then_some(draft);
-            if let Event::Part { part, last, .. } = &mut event
-                && *last
-                && self.completes_later(part, tracks)
-            {
-                *last = false;
-                self.completion = Completion::Postponed;
-            } else if self.open.is_none() {
-                self.completion = Completion::UpToDate;
-            }
             events.push(event);
-        }
-    }
-
-    /// Whether the segment that ends with `part` is completed only with the next part.
-    ///
-    /// hls.js never loads a last part that appears together with the segment's end while it parses the part before. Within a GOP, the browser
-    /// then drops all video up to the next keyframe. A short part must end its segment at once (4.4.4.9), and hls.js does not miss a long one.
-    fn completes_later(&self, part: &Part, tracks: &Tracks) -> bool {
-        let continues_gop =
-            self.formats.main.video.is_some() && tracks.queues.video.front().is_none_or(|next| !next.keyframe);
-        let is_whole = (PART_DURATION_MIN..=PART_TARGET).contains(&part.duration);
-        continues_gop && is_whole && !tracks.finished && self.completion != Completion::AwaitsFirst
-    }
-
-    fn complete_previous(&mut self, events: &mut Vec<Event>) {
-        if self.completion == Completion::Postponed {
-            self.completion = Completion::UpToDate;
-            events.push(Event::Complete);
         }
     }
 

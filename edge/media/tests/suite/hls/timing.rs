@@ -58,41 +58,6 @@ fn a_short_last_part_is_published_when_a_whole_one_would_be() {
 }
 
 #[test]
-fn within_a_gop_the_last_part_is_listed_before_its_segment_ends() {
-    let samples = || audio(0..9_000, 48_000);
-    for (name, tracks) in [
-        ("repeats of a still image", [video(0..9_000, &[33], 9_999), samples()]),
-        ("5 fps", [video(0..9_000, &[200], 9_999), samples()]),
-        ("no audio", [video(0..9_000, &[40], 9_999), Vec::new()]),
-        ("audio ends", [video(0..9_000, &[40], 9_999), audio(0..1_000, 48_000)]),
-        ("video ends", [video(0..1_000, &[40], 9_999), samples()]),
-    ] {
-        let mut packager = Packager::new(Vec::new());
-        let mut checked = 0;
-        for tag in merge(tracks) {
-            let open = packager.window.open_outline().map(|segment| segment.duration);
-            let count = packager.recording.len();
-            packager.push(vec![tag]);
-            if let Some(completed) = packager.recording.get(count).filter(|segment| !segment.independent) {
-                assert_eq!(open, Some(completed.duration), "{name}");
-                checked += 1;
-            }
-        }
-        assert!(checked >= 2, "{name}");
-    }
-}
-
-#[test]
-fn neither_the_first_segment_nor_a_flush_waits_for_the_next_part() {
-    assert_eq!(Packager::new(both(0..2_401, 250)).durations(), [2_400]);
-    let mut packager = Packager::new(both(0..4_801, 250));
-    assert_eq!(packager.durations(), [2_400]);
-    packager.flush();
-    assert_eq!(packager.durations(), [2_400, 2_400, 40]);
-    packager.assert_lossless();
-}
-
-#[test]
 fn tracks_that_start_late_lag_pause_or_drift_stay_seamless_and_in_sync() {
     let (frames, samples) = (|start| video(start..16_000, &[40], 50), |rate| audio(0..16_000, rate));
     let jitter = |(at, tag): (i64, Tag)| (at, Tag { timestamp: tag.timestamp / 20 * 20, ..tag });
