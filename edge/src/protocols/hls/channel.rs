@@ -209,9 +209,10 @@ impl Channel {
 
     fn window_changed(&self, state: &mut ChannelState) {
         let newest = state.window.segments().next_back().map(|segment| segment.sequence);
-        let has_new_segment = self.completed.send_if_modified(|known| std::mem::replace(known, newest) != newest);
-        if has_new_segment && !self.may_have_players(state) {
-            let before_ms = kit::clock::unix_ms().saturating_sub(UNPLAYED_AGE_MAX_MS);
+        self.completed.send_if_modified(|known| std::mem::replace(known, newest) != newest);
+        let before_ms = kit::clock::unix_ms().saturating_sub(UNPLAYED_AGE_MAX_MS);
+        let has_old_segment = state.window.segments().next().is_some_and(|oldest| oldest.unix_ms < before_ms);
+        if has_old_segment && !self.may_have_players(state) {
             state.window.drop_unlisted(before_ms, TAKEOVER_DURATION);
         }
         let memory = &self.memory;
