@@ -70,15 +70,19 @@ async function pass(ms: number): Promise<void> {
 const media = (index: number) => new Uint8Array(PART_BYTES).fill(index);
 const response = () => edge.responses.at(-1) as Pushed;
 
-function update(index: number): Uint8Array {
+/** Part `index` and those before it, `count` in all. */
+function update(index: number, count = 1): Uint8Array {
   const playlist = gzipSync(`cam.${index}.m4s?v={$v}`);
-  const parts = [{ name: `cam.${index}.m4s`, size: PART_BYTES }];
+  const indexes = Array.from({ length: count }, (_, offset) => index - count + 1 + offset);
+  const parts = indexes.map((each) => ({ name: `cam.${each}.m4s`, size: PART_BYTES }));
   const head = Buffer.from(JSON.stringify({ msn: 7, part: index + 1, playlist: playlist.length, parts }));
-  return Buffer.concat([Buffer.from([0, 0, 0, head.length]), head, playlist, media(index)]);
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(head.length);
+  return Buffer.concat([length, head, playlist, ...indexes.map(media)]);
 }
 
-/** A player that has loaded the playlist and part 0 by ordinary requests. */
-async function player() {
+/** A player that has loaded the playlist. */
+async function joining() {
   const push = new Push(vi.fn());
   const Loader = hedgedLoader(Hls.DefaultConfig.loader, () => PART_MS, push);
   const load = (context: object) => {
@@ -94,9 +98,9 @@ async function player() {
     return Object.assign(result, { loader });
   };
   const reload = (index: number, name = "cam") =>
-    load({ url: `${LIVE}/${name}.fmp4.m3u8?v=me&_HLS_msn=7&_HLS_part=${index}&_HLS_skip=YES` });
+    load({ url: `${LIVE}/${name}.fmp4.m3u8?v=me&_HLS_msn=7&_HLS_part=${index}&_HLS_skip=YES`, level: name });
   const part = (index: number) =>
-    load({ url: `${LIVE}/cam.${index}.m4s?v=me`, frag: {}, part: { index, fragment: { sn: 7 } } });
+    load({ url: `${LIVE}/cam.${index}.m4s?v=me`, frag: { level: "cam" }, part: { index, fragment: { sn: 7 } } });
   const receive = async (index: number) => {
     const playlist = reload(index);
     await pass(PART_MS);
@@ -104,10 +108,22 @@ async function player() {
     expect(await playlist).toBe(`cam.${index}.m4s?v=me`);
     expect(await part(index)).toEqual(media(index));
   };
-  await ordinary(reload(0));
-  await ordinary(part(0));
+  await ordinary(load({ url: `${LIVE}/cam.fmp4.m3u8?v=me`, level: "cam" }));
+  await ordinary(load({ url: `${LIVE}/cam.mp4?v=me`, frag: { level: "cam" } }));
   edge.requested = [];
   return { push, reload, part, receive };
+}
+
+/** A player that also has part 0, from a pushed response if it got one. */
+async function player() {
+  const joined = await joining();
+  const count = edge.responses.length;
+  const first = joined.part(0);
+  await pass(ROUND_TRIP_MS);
+  if (edge.responses.length > count && !response().signal.aborted) response().body.enqueue(update(0));
+  await first;
+  edge.requested = [];
+  return joined;
 }
 
 async function ordinary(result: Promise<unknown>, withinMs = ROUND_TRIP_MS): Promise<void> {
@@ -121,12 +137,38 @@ test("one response serves every playlist and part, and the next continues where 
   response().body.close();
   await receive(101);
   expect(edge.responses.map(({ url }) => url)).toEqual(
-    [1, 101].map((index) => `${LIVE}/cam.fmp4.push?v=me&_HLS_msn=7&_HLS_part=${index}`),
+    [0, 101].map((index) => `${LIVE}/cam.fmp4.push?v=me&_HLS_msn=7&_HLS_part=${index}`),
   );
   expect(edge.requested).toEqual([]);
   expect(push.isSteady).toBe(true);
   push.close();
   expect(response().signal.aborted).toBe(true);
+});
+
+test("a player that joins far back requests none of the parts that exist already", async () => {
+  const { part, receive } = await joining();
+  const first = part(0);
+  await pass(3 * ROUND_TRIP_MS);
+  response().body.enqueue(update(29, 30));
+  expect(await first).toEqual(media(0));
+  await pass(PART_MS);
+  for (let index = 1; index < 30; index++) expect(await part(index)).toEqual(media(index));
+  await receive(30);
+  expect(edge.requested).toEqual([]);
+});
+
+test("a response that never starts delays two parts, and is then closed", async () => {
+  const { part } = await joining();
+  await ordinary(part(0), 100);
+  await ordinary(part(1), 60);
+  expect(response().signal.aborted).toBe(true);
+});
+
+test("a part of the previous rendition opens no response for the next", async () => {
+  const { reload, part } = await joining();
+  await ordinary(reload(1, "cam.144p"));
+  await ordinary(part(0));
+  expect(edge.responses).toEqual([]);
 });
 
 test("an update may be split anywhere", async () => {
@@ -208,8 +250,8 @@ test.each([
   ["a proxy that holds back the end of each part", PART_MS, []],
   ["a slow link, whose rate is reported,", 2 * PART_MS, [[20_000]]],
 ])("%s ends the response after three parts", async (_, transferMs, rates) => {
-  const { push, reload } = await player();
-  void reload(1);
+  const { push, part } = await joining();
+  void part(1);
   await pass(0);
   for (const index of [1, 2, 3]) {
     expect(response().signal.aborted).toBe(false);
@@ -286,9 +328,7 @@ test.each([
 test("a player without a pushed response holds no connection beside those that have one", async () => {
   for (let count = 0; count < 2; count++) await (await player()).receive(1);
   const { reload } = await player();
-  await ordinary(reload(1));
-  edge.requested = [];
-  const playlist = reload(2);
+  const playlist = reload(1);
   await pass(PART_MS - 1);
   expect(edge.requested).toEqual([]);
   await ordinary(playlist, 1 + ROUND_TRIP_MS);

@@ -250,11 +250,20 @@ async fn clients_that_share_a_session_need_seats() {
 }
 
 #[actix_web::test]
-async fn a_request_needs_a_session_a_recent_position_and_a_playlist_with_parts() {
+async fn the_first_update_has_every_part_from_the_players_start() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let paused = Paused::start(&world, "").await;
+    let response = world.get(0, &push_path(&paused.playlist, paused.list.first_sequence())).await;
+    let head = Updates::of(response).next().await.unwrap().head;
+    let numbers: Vec<_> = head.parts.iter().map(|part| part_number(&part.name)).collect();
+    assert!(numbers.len() > 20 && numbers.windows(2).all(|pair| pair[1] == pair[0] + 1), "{numbers:?}");
+}
+
+#[actix_web::test]
+async fn a_request_needs_a_session_a_position_and_a_playlist_with_parts() {
     let (world, _nodes) = World::with_media(1, &[]).await;
     let paused = Paused::start(&world, "").await;
     for (path, status, code) in [
-        (push_path(&paused.playlist, paused.list.first_sequence()), 404, "segment-not-found"),
         (push_path(&paused.playlist, u64::MAX), 400, "bad-request"),
         (paused.path.replace("&_HLS_part=0", ""), 400, "bad-request"),
         (paused.path.replace("?v=", "?other="), 404, "session-not-found"),

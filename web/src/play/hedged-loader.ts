@@ -49,7 +49,7 @@ class HedgedLoader implements Request {
       const lane = hedging.lane(performance.now(), index);
       return lane ? `${context.url}${context.url.includes("?") ? "&" : "?"}lane=${lane}` : context.url;
     };
-    const timing = { partMs: blockMs, roundTripMs: hedging.roundTripMs };
+    const timing = { partMs: this.blockMs(), roundTripMs: hedging.roundTripMs };
     const pushed = push?.request({ ...context, url: inLane(0) }, stats, timing);
     const hasOrdinary = (): boolean => this.#requests.some((request) => request !== pushed);
     const send = (request: Request, index: number): void => {

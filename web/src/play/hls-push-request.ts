@@ -98,8 +98,10 @@ export class PushedPart extends PushedRequest {
     this.#transfer ??= stream.take(this.name);
     const transfer = this.#transfer;
     if (!transfer) {
-      if (stream.state === "open") this.#timer ??= setTimeout(() => stream.close(), OVERTAKEN_TIMEOUT_MS);
-      else void this.settle();
+      // The first part takes a round trip, and the hedged loader notices if it is late.
+      const isFirst = this.name === stream.firstPart && !stream.latest;
+      if (stream.state !== "open") void this.settle();
+      else if (!isFirst) this.#timer ??= setTimeout(() => stream.close(), OVERTAKEN_TIMEOUT_MS);
       return;
     }
     clearTimeout(this.#timer);

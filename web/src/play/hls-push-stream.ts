@@ -4,7 +4,7 @@ import { type Position, type Transfer, type Update, UpdateReader } from "./hls-p
 
 /** The edge ends a response after twice this time, and expects the next request. One that ends sooner has failed. */
 export const HEALTHY_DURATION_MS = 10_000;
-/** With more parts waiting, hls.js is paused or loads whole segments. */
+/** With more parts waiting than these and those of the first update, hls.js is paused or loads whole segments. */
 const UNCLAIMED_PARTS_MAX = 16;
 /** How many recent parts show whether the response keeps up, and the share of their duration that receiving them may take. */
 const JUDGED_PARTS_MIN = 3;
@@ -42,11 +42,13 @@ export class PushStream {
   readonly #watchers = new Set<() => void>();
   readonly #aborted = new AbortController();
   readonly #received: Received[] = [];
+  #unclaimedMax = UNCLAIMED_PARTS_MAX;
 
-  /** `playlist` and `next` are those of the blocking reload that it replaces. */
+  /** It starts with the part at `next`, whose name is `firstPart`. */
   constructor(
     readonly playlist: URL,
     public next: Position,
+    readonly firstPart: string,
     readonly partMs: number,
     readonly onCongestion?: (bitsPerSecond: number) => void,
   ) {}
@@ -110,6 +112,7 @@ export class PushStream {
   }
 
   async #accept(update: Update, reader: UpdateReader): Promise<void> {
+    if (!this.latest) this.#unclaimedMax += update.parts.size - 1;
     this.latest = update;
     this.next = update.next;
     for (const [name, part] of update.parts) this.parts.set(name, part);
@@ -119,9 +122,9 @@ export class PushStream {
       await reader.fill(part, () => this.#notify());
       this.#received.push({ bytes: part.loaded, ms: performance.now() - startedAt });
       if (this.#received.length > JUDGED_PARTS_MAX) this.#received.shift();
+      const rate = congestedRate(this.#received, this.partMs);
+      if (rate && this.state === "open") this.onCongestion?.(rate);
+      if (this.parts.size > this.#unclaimedMax || isLagging(this.#received, this.partMs)) this.close();
     }
-    const rate = congestedRate(this.#received, this.partMs);
-    if (rate && this.state === "open") this.onCongestion?.(rate);
-    if (this.parts.size > UNCLAIMED_PARTS_MAX || isLagging(this.#received, this.partMs)) this.close();
   }
 }

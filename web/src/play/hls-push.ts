@@ -1,8 +1,8 @@
 /** Decides when a session gets its playlists and parts in one pushed response, and which requests of hls.js that serves. Times are in milliseconds. */
-import type { FragmentLoaderContext, Loader, LoaderContext, LoaderStats } from "hls.js/light";
+import type { FragmentLoaderContext, Loader, LoaderContext, LoaderStats, PlaylistLoaderContext } from "hls.js/light";
 import { PushedPart, PushedPlaylist } from "./hls-push-request";
 import { HEALTHY_DURATION_MS, PushStream } from "./hls-push-stream";
-import { isBefore, type Position } from "./hls-push-wire";
+import { isBefore } from "./hls-push-wire";
 
 const OFFER_HEADER = "x-keystone-push";
 /** By the first retry, the balancer has ejected a hung edge. The delay doubles with each response that fails early. */
@@ -16,12 +16,15 @@ interface Timing {
   roundTripMs: number;
 }
 
+interface Rendition {
+  url: URL;
+  level: number | null;
+}
+
 export class Push {
   #isOffered = false;
-  /** hls.js has asked for a part of this rendition, and not for a segment since. So it is near the live edge, and will use what is pushed. */
-  #wantsParts = false;
-  /** The path of the playlist that hls.js follows. */
-  #rendition = "";
+  /** The playlist that hls.js follows. */
+  #rendition: Rendition | undefined;
   #stream: PushStream | undefined;
   #retryAt = 0;
   #retryDelayMs = RETRY_DELAY_MIN_MS;
@@ -51,40 +54,40 @@ export class Push {
   /** Sees every request of hls.js. Returns one that reports to `stats`, unless an ordinary one is needed. */
   request(context: LoaderContext, stats: LoaderStats, { partMs, roundTripMs }: Timing): Request | undefined {
     const url = new URL(context.url, location.href);
-    if (!("frag" in context)) return this.#playlist(url, stats, partMs);
-    const { part } = context as FragmentLoaderContext;
-    const stream = this.#stream;
-    this.#wantsParts = Boolean(part);
-    if (!part || !stream) return undefined;
+    if (!("frag" in context)) return this.#playlist({ url, level: (context as PlaylistLoaderContext).level }, stats);
+    const { frag, part } = context as FragmentLoaderContext;
+    if (!part) return undefined;
+    const position = { msn: part.fragment.sn, part: part.index };
     const name = url.pathname.slice(url.pathname.lastIndexOf("/") + 1);
-    const isComing = stream.state === "open" && !isBefore({ msn: part.fragment.sn, part: part.index }, stream.next);
+    const rendition = this.#rendition;
+    // A player that asks for a part will ask for all later ones, so even those that exist already come in the response.
+    if (this.#isOffered && rendition?.level === frag.level && performance.now() >= this.#retryAt) {
+      this.#stream = new PushStream(rendition.url, position, name, partMs, this.onCongestion);
+      void this.#run(this.#stream);
+    }
+    const stream = this.#stream;
+    if (!stream) return undefined;
+    const isComing = stream.state === "open" && !isBefore(position, stream.next);
     return isComing || stream.parts.has(name) ? new PushedPart(stream, stats, name, roundTripMs) : undefined;
   }
 
-  #playlist(url: URL, stats: LoaderStats, partMs: number): Request | undefined {
-    if (url.pathname !== this.#rendition) {
-      this.#rendition = url.pathname;
-      this.#wantsParts = false;
-      this.close();
-    }
-    const { searchParams: query } = url;
+  #playlist(rendition: Rendition, stats: LoaderStats): Request | undefined {
+    if (rendition.url.pathname !== this.#rendition?.url.pathname) this.close();
+    this.#rendition = rendition;
+    const query = rendition.url.searchParams;
     if (!query.has("_HLS_part")) return undefined;
     const position = { msn: Number(query.get("_HLS_msn")), part: Number(query.get("_HLS_part")) };
-    if (this.#isOffered && this.#wantsParts && performance.now() >= this.#retryAt)
-      void this.#open(url, position, partMs);
     return this.#stream?.state === "open" ? new PushedPlaylist(this.#stream, stats, position) : undefined;
   }
 
-  async #open(playlist: URL, position: Position, partMs: number): Promise<void> {
+  async #run(stream: PushStream): Promise<void> {
     const openedAt = performance.now();
     this.#retryAt = Number.POSITIVE_INFINITY;
-    this.#stream = new PushStream(playlist, position, partMs, this.onCongestion);
-    await this.#stream.run();
+    await stream.run();
     if (performance.now() - openedAt >= HEALTHY_DURATION_MS) this.#retryDelayMs = RETRY_DELAY_MIN_MS;
-    this.#wantsParts = false;
     this.#retryAt = performance.now() + this.#retryDelayMs;
     // A change of rendition is no failure.
-    if (playlist.pathname === this.#rendition)
+    if (stream.playlist.pathname === this.#rendition?.url.pathname)
       this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, RETRY_DELAY_MAX_MS);
   }
 }

@@ -27,7 +27,7 @@ fn cursor(req: &HttpRequest, services: &Services) -> Result<PushCursor, ApiError
     let msn = number::<u64>(req.query_string(), "_HLS_msn")?;
     let part = number::<u32>(req.query_string(), "_HLS_part")?;
     let position = msn.zip(part).ok_or(ApiError::BadRequest("_HLS_msn and _HLS_part are required".into()))?;
-    Ok(PushCursor { stream, variant, layout, ask: ask_without_token(req, services)?, position })
+    Ok(PushCursor { stream, variant, layout, ask: ask_without_token(req, services)?, position, right: None })
 }
 
 pub(in crate::http) async fn serve(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {

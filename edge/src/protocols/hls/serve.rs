@@ -84,8 +84,6 @@ pub(crate) struct Served<T> {
 
 /// A request for a media playlist, after its wait.
 pub(super) struct Awaited {
-    right: Right,
-    viewer: Option<Arc<Session>>,
     pub(super) channel: Held<Channel>,
     /// The wait did not time out.
     reached: bool,
@@ -198,8 +196,8 @@ impl Hls {
         directives: Directives,
     ) -> Result<Served<(Playlist, Freshness)>, ApiError> {
         let block_until = directives.block_until.filter(|_| layout.has_parts());
-        let Awaited { right, viewer, channel, reached } =
-            self.await_playlist(stream, (variant, layout), ask, block_until).await?;
+        let (right, viewer) = self.playlist_viewer(stream, ask).await?;
+        let Awaited { channel, reached } = self.await_playlist(stream, (variant, layout), right, block_until).await?;
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
         let current = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
@@ -222,18 +220,27 @@ impl Hls {
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
     }
 
-    /// Authorizes a request for a media playlist, and waits until that has the position.
-    pub(super) async fn await_playlist(
+    /// Authorizes a request for a media playlist. Only one that a CDN may share needs no session.
+    pub(super) async fn playlist_viewer(
         &self,
         stream: &StreamId,
-        (variant, layout): (Variant, Layout),
         ask: &Ask,
-        block_until: Option<(u64, Option<u32>)>,
-    ) -> Result<Awaited, ApiError> {
+    ) -> Result<(Right, Option<Arc<Session>>), ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
         if viewer.is_none() && (!self.cdn || self.admission.needs_sessions(stream)) {
             return Err(ApiError::SessionNotFound);
         }
+        Ok((right, viewer))
+    }
+
+    /// Waits until a media playlist has the position.
+    pub(super) async fn await_playlist(
+        &self,
+        stream: &StreamId,
+        (variant, layout): (Variant, Layout),
+        right: Right,
+        block_until: Option<(u64, Option<u32>)>,
+    ) -> Result<Awaited, ApiError> {
         let channel = self.channels.open(stream)?;
         channel.viewers.renew(VIEWER_IDLE_TIMEOUT);
         if variant.is_copy() {
@@ -243,7 +250,7 @@ impl Hls {
             self.reload(stream, state.settled, window, (variant, layout), block_until)
         };
         let reached = self.block("playlist", (&channel, layout), right, reload).await?.transpose()?.is_some();
-        Ok(Awaited { right, viewer, channel, reached })
+        Ok(Awaited { channel, reached })
     }
 
     /// Keeps the session open, and records which variant of a ladder it has chosen.

@@ -137,7 +137,7 @@ pub(super) async fn stalled(progress: &AtomicUsize, period: Duration) {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::pipeline::subscription::{Feed, RELAY_TIMEOUT};
     use futures_util::{StreamExt as _, stream};
@@ -146,7 +146,7 @@ mod tests {
     use tokio::time::Instant;
 
     /// A window whose rendition lags by two seconds.
-    fn window(run: u32, seconds: u32) -> Window {
+    pub(crate) fn window(run: u32, seconds: u32) -> Window {
         let frame = media::format::flv::read_file(include_bytes!("../../pipeline/transcode/sample.flv")).remove(0);
         let mut window = Window::default();
         let mut segmenter = Segmenter::new(run, &window);

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::hls::{Media, Playlist};
 use anyhow::Context as _;
-use mp4_atom::{Any, DecodeMaybe as _, FourCC};
+use mp4_atom::{Any, DecodeAtom as _, DecodeMaybe as _, FourCC, Header};
 use std::{
     collections::VecDeque,
     convert::Infallible,
@@ -126,13 +126,18 @@ impl<'a> Loader<'a> {
     }
 
     pub(super) async fn load(&mut self, media: Media) -> anyhow::Result<()> {
+        self.load_init(&media).await?;
+        self.read(&media.uri).await
+    }
+
+    pub(super) async fn load_init(&mut self, media: &Media) -> anyhow::Result<()> {
         // The query is a credential, which can change between reloads.
         let path = |uri: &str| uri.split('?').next().map(str::to_owned);
-        if let Some(init) = media.init.filter(|init| self.init != path(init)) {
-            self.read(&init).await?;
-            self.init = path(&init);
+        if let Some(init) = media.init.as_deref().filter(|init| self.init != path(init)) {
+            self.read(init).await?;
+            self.init = path(init);
         }
-        self.read(&media.uri).await
+        Ok(())
     }
 
     async fn read(&mut self, uri: &str) -> anyhow::Result<()> {
@@ -143,7 +148,13 @@ impl<'a> Loader<'a> {
     pub(super) fn append(&mut self, mut boxes: &[u8]) -> anyhow::Result<()> {
         let mut record = self.client.record();
         let Playout { video, audio } = (self.playout)(&mut record);
-        while let Some(atom) = Any::decode_maybe(&mut boxes)? {
+        while let Some(header) = Header::decode_maybe(&mut boxes)? {
+            let mut body = boxes.split_off(..header.size.unwrap_or(boxes.len())).context("a box is truncated")?;
+            // The library copies a payload byte by byte, which would take more CPU time than serving it.
+            if header.kind == FourCC::new(b"mdat") {
+                continue;
+            }
+            let atom = Any::decode_atom(&header, &mut body)?;
             if let Any::Moov(moov) = &atom {
                 let track = moov.trak.iter().find(|track| track.mdia.hdlr.handler == FourCC::new(b"vide"));
                 self.video_track = track.map(|track| track.tkhd.track_id);

@@ -1,6 +1,6 @@
 //! Follows live HLS without decoding it: as the watch page does, or as a plain hls.js does at any server.
 //!
-//! Both start with a blocking reload and a request for each part. The page then lets the edge push its parts, and returns to those requests
+//! A plain player makes a blocking reload and a request for each part. The page lets the edge push its parts, and makes those requests
 //! whenever that fails. It does not repeat late requests at other edges, because an installation has only one.
 
 use super::{
@@ -9,7 +9,7 @@ use super::{
     playout::Count,
     push::{Ending, GRACE, Timing, Updates},
 };
-use crate::hls::{Playlist, Position, variant};
+use crate::hls::{Media, Playlist, Position, variant};
 use anyhow::Context as _;
 use proto::wire::hls_push::OFFER_HEADER;
 use reqwest::{Certificate, Method};
@@ -18,7 +18,7 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::{select, time::sleep};
+use tokio::{select, time::sleep, try_join};
 use tokio_util::task::AbortOnDropHandle;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,36 +97,33 @@ fn audio_rendition(multivariant: &str) -> Option<&str> {
 }
 
 async fn follow(client: &Client, url: &str, player: Player) -> anyhow::Result<Infallible> {
-    let first = Reload::get(client, url).await?;
-    let end = first.playlist.end();
+    let began = Instant::now();
+    let mut reload = Reload::get(client, url).await?;
+    let mut timing = Timing::default();
+    timing.parts.add(began.elapsed());
+    let end = reload.playlist.end();
     let position = match player {
         Player::WatchPage => Position { part: 0, ..end },
         // Its segments can be a whole GOP long. One listed part is enough to learn the initialization section.
         Player::Plain => Position { part: end.part.saturating_sub(1), ..end },
     };
     let loader = Loader::new(client, url, |record| &mut record.live);
-    let mut rendition = Rendition {
-        client,
-        url,
-        loader,
-        position,
-        has_media: false,
-        is_offered: false,
-        part_target: first.part_target,
-        timing: Timing::default(),
-    };
-    rendition.load(first).await?;
+    let mut rendition =
+        Rendition { client, url, loader, position, has_media: false, part_target: reload.part_target, timing };
     let mut push_from = Instant::now();
     loop {
-        let began = Instant::now();
-        if player == Player::WatchPage && rendition.is_offered && rendition.has_media && began >= push_from {
-            let ending = rendition.receive_pushed().await?;
-            push_from = Instant::now() + rendition.timing.ended(ending, began.elapsed());
+        let may_push = player == Player::WatchPage && reload.offers_push && Instant::now() >= push_from;
+        if may_push && let Some(first) = reload.playlist.since(Some(rendition.position))?.first() {
+            // hls.js has sent its next reload before it asks for a part.
+            let next_url = reload.playlist.end().blocking(url) + "&_HLS_skip=YES";
+            let (retry_delay, _) = try_join!(Box::pin(rendition.play_pushed(first)), client.get(&next_url))?;
+            push_from = Instant::now() + retry_delay;
         } else {
-            let reload = Reload::get(client, &rendition.reload_url()).await?;
-            rendition.timing.reloads.add(began.elapsed());
             rendition.load(reload).await?;
         }
+        let began = Instant::now();
+        reload = Reload::get(client, &rendition.reload_url()).await?;
+        rendition.timing.reloads.add(began.elapsed());
     }
 }
 
@@ -157,8 +154,6 @@ struct Rendition<'a> {
     /// The first part that has not been loaded.
     position: Position,
     has_media: bool,
-    /// Whether the last playlist has offered to push.
-    is_offered: bool,
     part_target: Duration,
     timing: Timing,
 }
@@ -180,8 +175,21 @@ impl Rendition<'_> {
             self.has_media = true;
         }
         self.position = reload.playlist.end();
-        self.is_offered = reload.offers_push;
         Ok(())
+    }
+
+    /// Reads pushed responses until one fails. Returns for how long ordinary requests are used then.
+    async fn play_pushed(&mut self, first: &Media) -> anyhow::Result<Duration> {
+        self.loader.load_init(first).await?;
+        self.has_media = true;
+        loop {
+            let began = Instant::now();
+            let ending = self.receive_pushed().await?;
+            let retry_delay = self.timing.ended(ending, began.elapsed());
+            if !retry_delay.is_zero() {
+                return Ok(retry_delay);
+            }
+        }
     }
 
     /// Reads one pushed response. A late update races an ordinary reload.
@@ -235,7 +243,7 @@ mod tests {
         net::TcpListener,
     };
 
-    /// The edge lists part 0, pushes part 1 and then hangs, lists part 2, and refuses to go on.
+    /// The edge lists part 0, pushes it with part 1 and then hangs, lists part 2, and refuses to go on.
     fn response(target: &str) -> Vec<u8> {
         let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\n{OFFER_HEADER}: 1\r\n");
         let whole = |body: &str| format!("{head}content-length: {}\r\n\r\n{body}", body.len()).into_bytes();
@@ -246,11 +254,12 @@ mod tests {
         match target.trim_end_matches("&_HLS_skip=YES") {
             "/a.m3u8" => playlist(1),
             "/part" => whole(""),
-            "/a.push?_HLS_msn=0&_HLS_part=1" => {
-                let parts = vec![PartHead { name: "part".into(), size: 0 }];
+            "/a.push?_HLS_msn=0&_HLS_part=0" => {
+                let parts = vec![PartHead { name: "part".into(), size: 0 }; 2];
                 [head.as_bytes(), b"\r\n", &Head { msn: 0, part: 2, playlist: 0, parts }.encode()].concat()
             }
-            "/a.m3u8?_HLS_msn=0&_HLS_part=1" => Vec::new(),
+            "/a.m3u8?_HLS_msn=0&_HLS_part=0" => Vec::new(),
+            "/a.m3u8?_HLS_msn=0&_HLS_part=1" => playlist(2),
             "/a.m3u8?_HLS_msn=0&_HLS_part=2" => playlist(3),
             _ => b"HTTP/1.1 410 Gone\r\nconnection: close\r\ncontent-length: 0\r\n\r\n".to_vec(),
         }
@@ -275,8 +284,8 @@ mod tests {
         let client = Client::with(reqwest::Client::builder()).unwrap();
         let Err(error) = Box::pin(follow(&client, &url, Player::WatchPage)).await;
         assert!(error.to_string().contains("410"), "{error:#}");
-        assert_eq!(client.record().parts_pushed, 1);
-        assert_eq!(client.record().parts_requested, 2);
+        assert_eq!(client.record().parts_pushed, 2);
+        assert_eq!(client.record().parts_requested, 1);
     }
 
     #[test]

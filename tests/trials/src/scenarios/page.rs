@@ -302,7 +302,8 @@ impl Page {
         // The seek bar reads the timeline again when it appears.
         let from = self.read_timeline(token).await;
         let url = |suffix: &str| format!("/live/{}/timeline{suffix}?token={token}", self.stream);
-        let Err(error) = hls::play_timeline(&self.client, &url(".m3u8"), &url("/captions.json"), &from).await;
+        let playlist = format!("{}&player_id={}", url(".m3u8"), self.client.player_id);
+        let Err(error) = hls::play_timeline(&self.client, &playlist, &url("/captions.json"), &from).await;
         self.client.fail(&error);
     }
 

@@ -8,8 +8,8 @@ pub(super) type Requests = BTreeMap<String, u32>;
 
 /// The one kind of all requests that a pushed response replaces. Which of them a page needs depends on when it joins.
 const ORDINARY_HLS: &str = "GET /live/ parts, segments and blocking reloads";
-/// Chromium starts at a keyframe, which can be 42 parts back. A page that is not pushed to makes as many requests in 4 s.
-const ORDINARY_HLS_SLACK: u32 = 42;
+/// Chromium starts at a keyframe, which can be four segments back, and one second of fallback takes ten requests.
+const ORDINARY_HLS_SLACK: u32 = 14;
 
 /// Whether the proxy serves this path from the web UI's files.
 pub(super) fn is_file(path: &str) -> bool {
@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn a_page_may_start_further_back_but_must_not_keep_requesting_parts() {
         let requests = |count| Requests::from([(ORDINARY_HLS.to_owned(), count)]);
-        assert!(differences(&requests(45), &[requests(4)]).is_empty());
+        assert!(differences(&requests(18), &[requests(4)]).is_empty());
         assert_eq!(differences(&requests(100), &[requests(4)]).len(), 1);
         assert_eq!(differences(&requests(4), &[requests(100)]).len(), 1);
         assert_eq!(differences(&requests(1), &[requests(0)]).len(), 1);
