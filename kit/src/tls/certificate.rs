@@ -34,7 +34,7 @@ struct State {
 
 impl ReloadingCertificate {
     pub(super) fn read(cert_file: &Path, key_file: &Path) -> Result<Self, String> {
-        let current = with_key(read_chain(cert_file)?, cert_file, key_file)?;
+        let current = read_pair(cert_file, key_file)?;
         let state = Mutex::new(State { current, checked_at: Instant::now(), failure: None });
         Ok(Self { cert_file: cert_file.to_owned(), key_file: key_file.to_owned(), state })
     }
@@ -49,7 +49,7 @@ impl ReloadingCertificate {
         state.checked_at = now;
         // Handshakes on other threads do not wait for the disk.
         drop(state);
-        let reloaded = self.reload(previous);
+        let reloaded = self.reload(&previous);
         let mut state = self.state.lock();
         match reloaded {
             Ok(current) => {
@@ -65,14 +65,13 @@ impl ReloadingCertificate {
         state.current.clone()
     }
 
-    fn reload(&self, previous: Arc<CertifiedKey>) -> Result<Arc<CertifiedKey>, String> {
-        let chain = read_chain(&self.cert_file)?;
-        if chain == previous.cert {
-            return Ok(previous);
+    /// The key is read even if the chain is unchanged, because a broken one would stop the next start.
+    fn reload(&self, previous: &CertifiedKey) -> Result<Arc<CertifiedKey>, String> {
+        let current = read_pair(&self.cert_file, &self.key_file)?;
+        if current.cert != previous.cert {
+            tracing::info!(file = %self.cert_file.display(), "reloaded a TLS certificate");
         }
-        let renewed = with_key(chain, &self.cert_file, &self.key_file)?;
-        tracing::info!(file = %self.cert_file.display(), "reloaded a TLS certificate");
-        Ok(renewed)
+        Ok(current)
     }
 }
 
@@ -86,13 +85,13 @@ fn read_chain(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     CertificateDer::pem_file_iter(file).and_then(Iterator::collect).map_err(|error| describe(file, &error))
 }
 
-fn with_key(
-    chain: Vec<CertificateDer<'static>>,
-    cert_file: &Path,
-    key_file: &Path,
-) -> Result<Arc<CertifiedKey>, String> {
+fn read_pair(cert_file: &Path, key_file: &Path) -> Result<Arc<CertifiedKey>, String> {
+    let chain = read_chain(cert_file)?;
     let key = PrivateKeyDer::from_pem_file(key_file).map_err(|error| describe(key_file, &error))?;
-    CertifiedKey::from_der(chain, key, &default_provider()).map(Arc::new).map_err(|error| describe(cert_file, &error))
+    match CertifiedKey::from_der(chain, key, &default_provider()) {
+        Ok(pair) => Ok(Arc::new(pair)),
+        Err(error) => Err(format!("{} (the key is {})", describe(cert_file, &error), key_file.display())),
+    }
 }
 
 fn describe(file: &Path, error: &dyn Display) -> String {
@@ -127,6 +126,10 @@ mod tests {
         fs::copy(fixtures.join("renewed.key"), &key).unwrap();
         assert_eq!(served(3), first, "no check is due");
         assert_eq!(served(4), read_chain(&cert).unwrap());
+        fs::copy(fixtures.join("server.key"), &key).unwrap();
+        assert_eq!(served(5), read_chain(&cert).unwrap(), "only the key has changed");
+        let warning = certificate.state.lock().failure.clone().unwrap();
+        assert!(warning.contains(key.to_str().unwrap()), "{warning}");
         fs::remove_dir_all(folder).unwrap();
     }
 }
