@@ -146,7 +146,7 @@ test("one response serves every playlist and part, and the next continues where 
 });
 
 test("a player that joins far back requests none of the parts that exist already", async () => {
-  const { part, receive } = await joining();
+  const { push, part, receive } = await joining();
   const first = part(0);
   await pass(3 * ROUND_TRIP_MS);
   response().body.enqueue(update(29, 30));
@@ -154,6 +154,7 @@ test("a player that joins far back requests none of the parts that exist already
   await pass(PART_MS);
   for (let index = 1; index < 30; index++) expect(await part(index)).toEqual(media(index));
   await receive(30);
+  expect(push.isSteady).toBe(false);
   expect(edge.requested).toEqual([]);
 });
 
@@ -275,6 +276,20 @@ test("a part reports the time of its transfer, and not how long it has waited", 
   await waited;
   const end = performance.now();
   expect(waited.loader.stats.loading).toEqual({ start: end - 120 - ROUND_TRIP_MS, first: end - 120, end });
+});
+
+test("the end of a part that a proxy holds back does not make the link look slow", async () => {
+  const { part } = await joining();
+  const first = part(0);
+  await pass(0);
+  response().body.enqueue(update(0).subarray(0, -600));
+  await pass(8);
+  response().body.enqueue(update(0).subarray(-600, -200));
+  await pass(PART_MS);
+  response().body.enqueue(update(0).subarray(-200));
+  await first;
+  const { loading } = first.loader.stats;
+  expect(loading.end - loading.first).toBe(10);
 });
 
 test.each(["completed", "aborted"])("a change of rendition closes the response once its part is %s", async (end) => {

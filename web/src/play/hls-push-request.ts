@@ -5,6 +5,8 @@ import { isBefore, type Position, playlistText, type Transfer } from "./hls-push
 
 /** An ordinary reload can win narrowly when the encoder is late. A pushed response that is further behind has hung, or is being buffered. */
 const OVERTAKEN_TIMEOUT_MS = 40;
+/** A proxy that buffers holds back the end of a part until the next. Up to this share, that wait says nothing about the link. */
+const HELD_SHARE_MAX = 0.25;
 
 abstract class PushedRequest implements Loader<LoaderContext> {
   context: LoaderContext | null = null;
@@ -111,12 +113,18 @@ export class PushedPart extends PushedRequest {
   }
 
   /** hls.js estimates the bandwidth from these times. They describe a request that has taken as long as the transfer, however long ago that was. */
-  #report({ data, loaded, startedAt, endedAt }: Transfer): void {
+  #report({ data, loaded, startedAt, endedAt, previous }: Transfer): void {
     if (startedAt === undefined) return;
     const { stats } = this;
     stats.total = data.length;
     stats.loaded = loaded;
-    stats.loading.first = endedAt === undefined ? startedAt : performance.now() - (endedAt - startedAt);
+    stats.loading.first = startedAt;
+    if (endedAt !== undefined) {
+      const earlierShare = previous.loaded / loaded;
+      const mayBeHeld = !this.stream.isSteady && earlierShare >= 1 - HELD_SHARE_MAX;
+      const durationMs = mayBeHeld ? (previous.at - startedAt) / earlierShare : endedAt - startedAt;
+      stats.loading.first = performance.now() - durationMs;
+    }
     stats.loading.start = stats.loading.first - this.roundTripMs;
   }
 }

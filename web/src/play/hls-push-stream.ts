@@ -117,10 +117,14 @@ export class PushStream {
     this.next = update.next;
     for (const [name, part] of update.parts) this.parts.set(name, part);
     this.#notify();
-    for (const part of update.parts.values()) {
+    const parts = [...update.parts.values()];
+    for (const part of parts) {
       const startedAt = performance.now();
       await reader.fill(part, () => this.#notify());
-      this.#received.push({ bytes: part.loaded, ms: performance.now() - startedAt });
+      const ms = performance.now() - startedAt;
+      // A proxy holds back only the last part of an update, so the others prove nothing by being quick.
+      if (part !== parts.at(-1) && ms <= BUSY_SHARE_MAX * this.partMs) continue;
+      this.#received.push({ bytes: part.loaded, ms });
       if (this.#received.length > JUDGED_PARTS_MAX) this.#received.shift();
       const rate = congestedRate(this.#received, this.partMs);
       if (rate && this.state === "open") this.onCongestion?.(rate);

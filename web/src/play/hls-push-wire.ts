@@ -17,6 +17,8 @@ export class Transfer {
   loaded = 0;
   startedAt?: number;
   endedAt?: number;
+  /** How much had arrived, and when, before the latest read. */
+  previous = { loaded: 0, at: 0 };
 
   constructor(size: number) {
     this.data = new Uint8Array(size);
@@ -61,6 +63,7 @@ export class UpdateReader {
   async fill(transfer: Transfer, onProgress?: () => void): Promise<void> {
     transfer.startedAt = performance.now();
     while (transfer.loaded < transfer.data.length) {
+      transfer.previous = { loaded: transfer.loaded, at: performance.now() };
       onProgress?.();
       if (!(await this.#hasMore())) throw new Error("the response ends within an update");
       const taken = this.#chunk.subarray(0, transfer.data.length - transfer.loaded);
