@@ -188,7 +188,6 @@ impl Ingest {
         if is_converting != self.urgency.is_some() {
             self.urgency = is_converting.then(|| self.pacing.require(Pace::Buffer));
         }
-        self.pacing.set_has_pacer(self.pacer.is_some());
         if self.pacing.current() == Pace::Batches {
             self.batched_until = now + BATCH_INTERVAL + BATCH_INTERVAL / 2;
         }
@@ -365,7 +364,7 @@ impl Ingest {
     fn queue(&mut self, mut frame: Frame) {
         // Both access and pacing need the earliest time at which the frame can have arrived.
         let now = self.started.elapsed();
-        let waited = if now < self.batched_until || self.pacing.has_paused() { BATCH_INTERVAL } else { Duration::ZERO };
+        let waited = if now < self.batched_until { BATCH_INTERVAL } else { Duration::ZERO };
         if frame.is_independent() {
             let is_converted = self.conversion.running()[frame.kind()];
             let age = MediaTime::from(waited) + if is_converted { self.conversion.lag() } else { MediaTime::ZERO };

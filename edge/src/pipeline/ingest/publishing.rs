@@ -140,7 +140,7 @@ impl Publishing {
                 () = stop.cancelled() => Ended::Stopping,
                 how = self.forward(upstream, encoder) => how,
             };
-            let is_batched = self.stream.pacing().current() == Pace::Batches || self.stream.pacing().has_paused();
+            let is_batched = self.stream.pacing().current() == Pace::Batches;
             self.urgency = Some(self.stream.pacing().require(Pace::Node));
             if is_batched && matches!(how, Ended::Cluster | Ended::Stopping | Ended::Node) {
                 self.read_during(encoder, sleep(LAST_BATCH_TIMEOUT)).await;

@@ -13,7 +13,7 @@ use crate::{
     },
 };
 use media::{
-    Frame, MediaTime, Selection, TrackId, TrackKind,
+    Frame, MediaTime, Selection, TrackId,
     hls::{self, Error, Event, Plan, Segmenter},
 };
 use proto::SessionId;
@@ -114,7 +114,7 @@ impl<'a> Packager<'a> {
                     copy_changed.set(copy.becomes(!self.ladder.plan.is_copy_wanted));
                 }
                 () = &mut viewers_changed => {
-                    self.urgency = self.urgency.is_none().then(|| self.input.pacing.require(Pace::Parts));
+                    self.urgency = self.urgency.is_none().then(|| self.input.pacing.require(Pace::Buffer));
                     viewers_changed.set(viewers.becomes(self.urgency.is_none()));
                 }
                 () = self.input.reader.ready_at(due) => {}
@@ -126,7 +126,6 @@ impl<'a> Packager<'a> {
                 if self.package(written_ms, &ours)?.is_break() {
                     return Ok(());
                 }
-                self.expect_next_part(age);
             } else if idle.is_elapsed() {
                 idle.as_mut().reset(Instant::now() + IDLE_TIMEOUT);
                 self.segmenter.idle(&mut self.events);
@@ -145,16 +144,6 @@ impl<'a> Packager<'a> {
             Some(due) if !has_renditions && is_unused => due + UNUSED_DELAY,
             Some(due) if !has_renditions => due,
             Some(_) | None => MediaTime::MIN,
-        }
-    }
-
-    /// Tells the publisher's connection how long players need nothing. `age` is the time since the newest frame was written.
-    fn expect_next_part(&self, age: Duration) {
-        let Input { reader, pacing, .. } = &self.input;
-        if self.urgency.is_some()
-            && let Some(newest) = reader.newest(TrackKind::Video).max(reader.newest(TrackKind::Audio))
-        {
-            pacing.expect_part_in(self.due() - newest - MediaTime::from(age));
         }
     }
 

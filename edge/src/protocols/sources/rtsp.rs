@@ -6,7 +6,7 @@ mod ports;
 mod setup;
 
 use super::{error::Error, sink::Sink};
-use crate::{net::outbound::Outbound, pipeline::pace::Pacing};
+use crate::net::outbound::Outbound;
 use playback::Playback;
 use pull::auth::Login;
 use setup::{Delivery, Target};
@@ -27,8 +27,6 @@ pub(super) async fn pull(
     if url.scheme() == "rtsps" && url.query() == Some("enableSrtp") {
         url.set_query(None);
     }
-    // Cameras write each packet alone, so reading promptly costs several wake-ups per frame.
-    let outbound = &Outbound { pacing: outbound.pacing.as_ref().map(Pacing::with_pauses), ..outbound.clone() };
     let mut playback = Box::pin(start(Target { outbound, url, login })).await?;
     playback.run(sink).await
 }
