@@ -42,7 +42,7 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, r
     let urgency = stream.pacing().require(track.pace());
     let feed = match track {
         PeerTrack::Pace => node::serve_pace(&stream),
-        PeerTrack::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
+        PeerTrack::Frames { resume_ms } => node::serve_frames(&services.broker.upstream, &stream, resume_ms, relay),
         PeerTrack::Hls { recorded, known } => channels.serve_events(id, recorded, known, relay).await,
         PeerTrack::Renditions | PeerTrack::H264 => Renditions::serve(&stream, track),
         PeerTrack::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),

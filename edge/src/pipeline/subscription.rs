@@ -8,19 +8,18 @@ pub(crate) mod link;
 mod messages;
 mod relay;
 mod subscriber;
+mod track;
 
 pub(crate) use messages::Messages;
 pub(crate) use subscriber::Subscriber;
+pub(crate) use track::{KnownSegments, PeerTrack, Query};
 
 use crate::{
     cluster::{
         Cluster,
         peers::{Peer, Route},
     },
-    pipeline::{
-        buffer::BUFFER_SIZE_MAX,
-        pace::{Pace, Urgency},
-    },
+    pipeline::{buffer::BUFFER_SIZE_MAX, pace::Urgency},
 };
 use bytes::{Buf as _, Bytes, BytesMut};
 use futures_util::{
@@ -28,8 +27,7 @@ use futures_util::{
     future::select_ok,
     stream::{self, BoxStream},
 };
-use proto::{SessionId, StreamId, fleet::Placement, session::Protocol};
-use serde::{Deserialize, Serialize};
+use proto::{StreamId, fleet::Placement, session::Protocol};
 use std::{io, time::Duration};
 use tokio::time::timeout;
 use tokio_util::codec::{Decoder as _, LengthDelimitedCodec};
@@ -45,108 +43,6 @@ const READ_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) const RELAY_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long it may need for the whole window.
 pub(crate) const RELAY_FETCH_DURATION_MAX: Duration = Duration::from_secs(60);
-
-/// The sequence numbers of the HLS segments that a subscriber has, without `end`.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct KnownSegments {
-    pub(crate) start: u64,
-    pub(crate) end: u64,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PeerTrack {
-    /// The publisher's tracks, from the newest keyframe on. This and the next two are [`Messages`].
-    Frames,
-    /// Derived tracks and simulcast layers, from now on.
-    Renditions,
-    /// The audio tracks, and the main video or its H.264 copy, from the newest keyframe on.
-    H264,
-    /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
-    /// An edge of version 0.4 sends no `known`, and cannot read a [`Feed::deferred`].
-    Hls { recorded: bool, known: Option<KnownSegments> },
-    /// The original transport stream of this SRT publisher.
-    Mpegts(SessionId),
-    /// This publisher's [`Heartbeat`](media::source::Heartbeat)s, for its standby.
-    Heartbeat(SessionId),
-    /// Nothing. While it lasts, the node gets each frame at once, because the subscriber pulls from there.
-    Pace,
-    /// One MP4 for a thumbnail, of a keyframe that was received at this Unix time in milliseconds or later.
-    Keyframe { from_ms: u64 },
-}
-
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Query {
-    version: u32,
-    recorded: bool,
-    publisher: Option<SessionId>,
-    from_ms: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    known_from: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    known_to: Option<u64>,
-    /// The edge is to fetch the track if it does not have it.
-    pub(crate) relay: bool,
-}
-
-impl PeerTrack {
-    /// `None` for a track or version that this edge does not know.
-    pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
-        let Query { version, recorded, publisher, from_ms, .. } = query;
-        let known = query.known_from.zip(query.known_to).map(|(start, end)| KnownSegments { start, end });
-        let mut all = [Self::Frames, Self::Renditions, Self::H264, Self::Pace]
-            .into_iter()
-            .chain([Self::Hls { recorded, known }, Self::Keyframe { from_ms }])
-            .chain(publisher.map(Self::Mpegts))
-            .chain(publisher.map(Self::Heartbeat));
-        all.find(|track| (track.query().version, track.name()) == (version, name))
-    }
-
-    /// What the publisher's edge owes a subscriber.
-    pub(crate) const fn pace(self) -> Pace {
-        match self {
-            // An edge of version 0.4 shows its WebRTC viewers only by subscribing to the renditions.
-            Self::Pace | Self::Renditions => Pace::Node,
-            Self::Frames | Self::H264 | Self::Hls { recorded: false, .. } | Self::Mpegts(_) | Self::Heartbeat(_) => {
-                Pace::Buffer
-            }
-            Self::Hls { recorded: true, .. } | Self::Keyframe { .. } => Pace::Batches,
-        }
-    }
-
-    const fn has_messages(self) -> bool {
-        matches!(self, Self::Frames | Self::Renditions | Self::H264)
-    }
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Frames => "frames",
-            Self::H264 => "h264",
-            Self::Hls { .. } => "hls",
-            Self::Renditions => "renditions",
-            Self::Mpegts(_) => "mpegts",
-            Self::Heartbeat(_) => "heartbeat",
-            Self::Pace => "pace",
-            Self::Keyframe { .. } => "keyframe",
-        }
-    }
-
-    fn query(self) -> Query {
-        let publisher =
-            if let Self::Mpegts(publisher) | Self::Heartbeat(publisher) = self { Some(publisher) } else { None };
-        let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
-        let known = if let Self::Hls { known, .. } = self { known } else { None };
-        Query {
-            version: if self.has_messages() { 2 } else { 1 },
-            recorded: matches!(self, Self::Hls { recorded: true, .. }),
-            publisher,
-            from_ms,
-            known_from: known.map(|known| known.start),
-            known_to: known.map(|known| known.end),
-            relay: false,
-        }
-    }
-}
 
 /// The edge at which a subscription is opened.
 #[derive(Clone, Copy)]
@@ -233,7 +129,7 @@ impl Subscription {
             }
         }
         // The frames of a stream in another region can also come from an edge that pulls them from their node there.
-        let region = cluster.nodes.far_region(&at.node).filter(|_| track == PeerTrack::Frames);
+        let region = cluster.nodes.far_region(&at.node).filter(|_| matches!(track, PeerTrack::Frames { .. }));
         if let Some(peer) = region.and_then(|region| cluster.peers.relays(&region, &at.stream).into_iter().next()) {
             return Self::through_relay(cluster, Via::Relay(&peer), &at.stream, track).await;
         }
@@ -251,13 +147,15 @@ impl Subscription {
         let peers = &cluster.peers;
         let peer = via.peer();
         let relay = matches!(via, Via::Relay(_));
-        let query = Query { relay, ..track.query() };
+        let mut query = track.query();
+        query.relay = relay;
         let result = if peers.is_far(peer) {
             link::open(cluster, peer, stream, track.name(), query).await
         } else {
             let path = format!("{PATH}/{stream}/{}", track.name());
             // A relay of version 0.4 responds only when it has the track.
-            let fetching = if relay && track != PeerTrack::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
+            let fetching =
+                if relay && !matches!(track, PeerTrack::Frames { .. }) { RELAY_TIMEOUT } else { Duration::ZERO };
             // The end of heartbeats would tell a standby that the publisher has failed.
             let avoids_loss = !peers.is_lossy(peer) && !matches!(track, PeerTrack::Heartbeat(_));
             let body = Self::request(cluster, peer, &path, query, fetching + READ_TIMEOUT).await;
@@ -343,22 +241,6 @@ impl Subscription {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_track_survives_its_url_and_another_version_is_refused() {
-        let publisher = SessionId::from_bytes([7; 16]);
-        for track in [
-            PeerTrack::Frames,
-            PeerTrack::H264,
-            PeerTrack::Hls { recorded: true, known: None },
-            PeerTrack::Hls { recorded: false, known: Some(KnownSegments { start: 3, end: 9 }) },
-            PeerTrack::Renditions,
-            PeerTrack::Mpegts(publisher),
-        ] {
-            assert_eq!(PeerTrack::parse(track.name(), track.query()), Some(track));
-            assert_eq!(PeerTrack::parse(track.name(), Query { version: 3, ..track.query() }), None);
-        }
-    }
 
     #[tokio::test(start_paused = true)]
     async fn chunks_arrive_whole_across_any_split_and_keepalives_fill_a_pause() {

@@ -41,14 +41,14 @@ use crate::{
     pipeline::{
         buffer::{Slates, StreamBuffer},
         stream::{Held, StandIn, Stream},
-        subscription::{PeerTrack, Subscription},
+        subscription::Subscription,
         transcode::Transcoder,
     },
 };
 use liveness::Prober;
 use media::{Budget, MediaTime};
 use parking_lot::Mutex;
-use proto::session::Protocol;
+use proto::{SessionId, session::Protocol};
 use std::sync::Arc;
 use tokio::{sync::Semaphore, time::Instant};
 
@@ -89,10 +89,15 @@ impl Transport for NoPush {
 
 /// The transport of a pull.
 pub(crate) trait PullTransport: Transport {
-    /// What the publisher's edge can send in place of the node.
-    const TRACK: Option<PeerTrack> = None;
+    /// Whether the publisher's edge can send its frames in place of the node.
+    const CAN_SUBSCRIBE: bool = false;
 
-    /// Replaces the connection by a subscription to [`Self::TRACK`].
+    /// The time of receipt of this publisher's newest keyframe, from which a subscription leaves no gap.
+    fn resume_ms(&self, _publisher: SessionId) -> Option<u64> {
+        None
+    }
+
+    /// Replaces the connection by a subscription.
     fn subscribed(&mut self, _subscription: Subscription) {}
 
     /// No relay and no edge in the other region has responded.

@@ -126,6 +126,14 @@ impl Intake {
         self.is_leading(frame) && self.age_of(frame).is_some_and(|age| age <= RECENT)
     }
 
+    /// When the cluster received the newest keyframe, if that has this publisher's stamp. Another edge can resume from there.
+    pub(crate) fn newest_keyframe_ms(&self, publisher: SessionId) -> Option<u64> {
+        self.buffer.read(|buffer| {
+            let (_, keyframe) = buffer.entry_points().next_back()?;
+            keyframe.as_published_by(publisher.into())?.payload.received_ms
+        })
+    }
+
     /// Whether frames are held back.
     pub(crate) fn is_splicing(&self) -> bool {
         self.receiver.is_splicing()

@@ -126,6 +126,17 @@ impl BufferReader {
         self.cursor.seek(contents.publisher_from);
     }
 
+    /// Continues at the current publisher's keyframe that was received at this Unix time. Returns whether that is still buffered.
+    pub(crate) fn seek_keyframe(&mut self, received_ms: u64) -> bool {
+        let contents = self.buffer.contents.read();
+        let mut keyframes = contents.frames.entry_points().filter(|(at, _)| *at >= contents.publisher_from);
+        let Some((position, _)) = keyframes.find(|(_, frame)| frame.payload.received_ms == Some(received_ms)) else {
+            return false;
+        };
+        self.cursor.seek(position);
+        true
+    }
+
     /// Starts at the current publisher's oldest keyframe.
     pub(crate) fn rewind(&mut self) {
         let contents = self.buffer.contents.read();

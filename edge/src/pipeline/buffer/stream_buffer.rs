@@ -161,7 +161,7 @@ impl StreamBuffer {
         *self.undelivered_from.lock() = position;
     }
 
-    /// Makes a reader for another edge start before a recent takeover or change of node. The newest keyframe may be too late.
+    /// Makes a reader for an edge that can name no keyframe of this publisher start before a recent takeover or change of node. The newest keyframe may be too late.
     pub(crate) fn seek_undelivered(&self, reader: &mut BufferReader) {
         let position = *self.undelivered_from.lock();
         if let Some(position) = position {

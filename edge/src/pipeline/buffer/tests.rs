@@ -142,6 +142,23 @@ fn frames_of_a_local_publisher_that_return_from_another_edge_are_not_repeated() 
 }
 
 #[test]
+fn another_edge_resumes_at_its_own_newest_keyframe() {
+    let edge = Edge::new();
+    edge.0.begin(publish(1, 1), None);
+    edge.write(1, 0..23);
+    assert_eq!(edge.0.intake.lock().newest_keyframe_ms(session(2)), None);
+    let resume_ms = edge.0.intake.lock().newest_keyframe_ms(session(1)).unwrap();
+    edge.write(1, 23..45);
+    let mut reader = edge.reader();
+    assert!(reader.seek_keyframe(resume_ms));
+    assert_eq!(numbers(&mut reader), Vec::from_iter(20..45));
+    edge.write(1, 45..85);
+    let mut reader = edge.reader();
+    assert!(!reader.seek_keyframe(resume_ms));
+    assert_eq!(numbers(&mut reader), Vec::from_iter(80..85));
+}
+
+#[test]
 fn another_edge_starts_at_the_keyframe_before_a_takeover_or_a_change_of_node() {
     let edge = Edge::new();
     let start = || {

@@ -295,7 +295,8 @@ mod tests {
         let track = PeerTrack::Mpegts(SessionId::from_bytes([7; 16]));
         let key = BASE64URL_NOPAD.encode(&[1; 32]);
         let stream = (1..300).rev().find_map(|len| StreamId::parse(&"s".repeat(len)).ok()).unwrap();
-        let query = Query { from_ms: u64::MAX, ..track.query() };
+        let mut query = track.query();
+        query.from_ms = u64::MAX;
         let request = Request { stream, track: "renditions".into(), query, expires_at: 4_000_000_000, key };
         let released_form = serde_json::json!([request.stream, "renditions", query, 4_000_000_000_u64, request.key]);
         assert_eq!(serde_json::to_value(&request).unwrap(), released_form);

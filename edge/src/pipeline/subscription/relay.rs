@@ -20,7 +20,7 @@ impl Subscription {
         track: PeerTrack,
     ) -> io::Result<Self> {
         let is_relayed =
-            matches!(track, PeerTrack::Frames | PeerTrack::Hls { .. }) && cluster.peers.is_far(origin.peer());
+            matches!(track, PeerTrack::Frames { .. } | PeerTrack::Hls { .. }) && cluster.peers.is_far(origin.peer());
         let Some(region) = cluster.nodes.region.clone().filter(|_| is_relayed) else {
             return Self::open(cluster, origin, stream, track).await;
         };

@@ -8,7 +8,7 @@ use crate::{
     cluster::srs::SrsError,
     pipeline::{
         stream::{Stream, StreamState},
-        subscription::Subscription,
+        subscription::{PeerTrack, Subscription},
     },
 };
 use media::source::{Candidate, Instance, PullRoute, Route, Source};
@@ -76,9 +76,9 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         PullRoute {
             is_down: cluster.nodes.get(&at.node).is_some_and(|node| !node.up),
             has_refused: self.refused_by == node,
-            has_edge: T::TRACK.is_some() && cluster.peers.reaches_publisher(&at),
-            is_relayed: T::TRACK.is_some() && cluster.is_relayed(&at),
-            has_stand_in: T::TRACK.is_some() && self.state.borrow().stand_in.is_some(),
+            has_edge: T::CAN_SUBSCRIBE && cluster.peers.reaches_publisher(&at),
+            is_relayed: T::CAN_SUBSCRIBE && cluster.is_relayed(&at),
+            has_stand_in: T::CAN_SUBSCRIBE && self.state.borrow().stand_in.is_some(),
             node,
         }
     }
@@ -113,9 +113,13 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         result.is_ok()
     }
 
+    async fn subscribe(&self, at: &Placement) -> std::io::Result<Subscription> {
+        let track = PeerTrack::Frames { resume_ms: self.transport.resume_ms(at.session) };
+        Subscription::find(&self.upstream.cluster, at, track).await
+    }
+
     async fn pull_from_relay(&mut self, at: &Placement) -> bool {
-        let Some(track) = T::TRACK else { return false };
-        match Subscription::find(&self.upstream.cluster, at, track).await {
+        match self.subscribe(at).await {
             Ok(subscription) => {
                 self.transport.subscribed(subscription);
                 true
@@ -129,14 +133,12 @@ impl<'a, T: PullTransport> Pull<'a, T> {
     }
 
     async fn pull_from_stand_in(&mut self, at: &Placement) -> bool {
-        let Some(track) = T::TRACK else { return false };
-        let result = Subscription::find(&self.upstream.cluster, at, track).await;
+        let result = self.subscribe(at).await;
         let log = |error: &std::io::Error| tracing::warn!(stream.id = %at.stream, %error, "cannot pull from the standby's edge");
         result.inspect_err(log).map(|subscription| self.transport.subscribed(subscription)).is_ok()
     }
 
     async fn pull_from_edge(&mut self, at: &Placement) -> bool {
-        let Some(track) = T::TRACK else { return false };
         // The node may only have been slow, so its connection is read meanwhile.
         let read = async {
             self.transport.lost().await;
@@ -147,7 +149,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         if !self.keeps(&Candidate::Edge(instance(at))) {
             return false;
         }
-        match Subscription::find(&self.upstream.cluster, at, track).await {
+        match self.subscribe(at).await {
             Ok(subscription) => {
                 tracing::warn!(stream.id = %at.stream, node = %at.node, "pulling from the publisher's edge in place of the media node");
                 self.upstream.cluster.metrics.nodes.fallback_pulls.inc();

@@ -38,7 +38,12 @@ pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) 
 }
 
 /// [`PeerTrack::Frames`], for as long as the publisher is at this edge. A `relay` serves its pull instead, for as long as that works.
-pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: bool) -> Option<Feed> {
+pub(crate) fn serve_frames(
+    upstream: &Arc<Upstream>,
+    stream: &Stream,
+    resume_ms: Option<u64>,
+    relay: bool,
+) -> Option<Feed> {
     let mut state = stream.state();
     let ingest = state.borrow().ingest;
     let (buffer, over) = if let Some(origin) = ingest {
@@ -61,7 +66,8 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         (buffer, cut_off.boxed())
     };
     let mut reader = BufferReader::new(buffer, Selection::Published, &upstream.cluster.metrics).with_cues();
-    if ingest == Some(Origin::Local) {
+    let has_resumed = resume_ms.is_some_and(|received_ms| reader.seek_keyframe(received_ms));
+    if !has_resumed && ingest == Some(Origin::Local) {
         upstream.buffer(stream).seek_undelivered(&mut reader);
     }
     let batches = stream::unfold(reader, async |mut reader| {

@@ -98,7 +98,8 @@ impl<'a> Receiver<'a> {
         if self.stream.ingest(at.session).is_some() {
             return None;
         }
-        let subscription = Subscription::find(&self.upstream.cluster, at, PeerTrack::Frames).await.ok()?;
+        let track = PeerTrack::Frames { resume_ms: self.resume_ms(at.session) };
+        let subscription = Subscription::find(&self.upstream.cluster, at, track).await.ok()?;
         self.switch(Input::Edge(Messages::new(subscription)));
         let mut items = Vec::new();
         loop {
@@ -203,7 +204,11 @@ impl Transport for Receiver<'_> {
 }
 
 impl PullTransport for Receiver<'_> {
-    const TRACK: Option<PeerTrack> = Some(PeerTrack::Frames);
+    const CAN_SUBSCRIBE: bool = true;
+
+    fn resume_ms(&self, publisher: SessionId) -> Option<u64> {
+        self.intake.lock().newest_keyframe_ms(publisher)
+    }
 
     fn subscribed(&mut self, subscription: Subscription) {
         self.switch(Input::Edge(Messages::new(subscription)));
