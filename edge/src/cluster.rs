@@ -16,7 +16,7 @@ use load::Load;
 use nodes::Nodes;
 use parking_lot::Mutex;
 use peers::Peers;
-use proto::{EdgeId, SessionId, internal::EndedSession, session::EndReason};
+use proto::{EdgeId, NodeId, SessionId, internal::EndedSession, session::EndReason};
 use replica::{Replica, Secrets};
 use std::{
     sync::{Arc, atomic::AtomicU64},
@@ -43,6 +43,11 @@ pub struct Cluster {
     pub(crate) tasks: TaskTracker,
 }
 
+/// A node's name in [`kit::loss::LossyLinks`].
+fn node_link_name(node: &NodeId) -> String {
+    format!("node {node}")
+}
+
 impl Cluster {
     pub(crate) fn secrets(&self) -> Result<Arc<Secrets>, ApiError> {
         self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })
@@ -56,12 +61,21 @@ impl Cluster {
         })
     }
 
+    /// Whether the link to a stream's node loses many packets, and the link to its publisher's edge does not.
+    pub(crate) fn is_only_node_lossy(&self, at: &proto::fleet::Placement) -> bool {
+        if !self.peers.lossy.contains(&node_link_name(&at.node)) {
+            return false;
+        }
+        let edge = at.edge.as_ref().and_then(|edge| self.peers.by_id(edge));
+        edge.is_some_and(|edge| !self.peers.is_lossy(&edge))
+    }
+
     /// Watches the links to the other edges, the nodes, the control-apis and `redis` for packet loss.
     pub(crate) async fn monitor_loss(self: Arc<Self>, redis: Vec<Target>, stop: CancellationToken) {
         let targets = || {
             let edges = self.peers.probed().into_iter().map(|peer| (peer.link_name(), peer.url));
             let nodes = self.nodes.look(nodes::NodeTable::in_use).into_iter();
-            let nodes = nodes.map(|node| (format!("node {}", node.id), node.api.into()));
+            let nodes = nodes.map(|node| (node_link_name(&node.id), node.api.into()));
             let controls = self.control.origins().into_iter().map(|url| url.origin().ascii_serialization());
             let controls = controls.map(|url| (format!("the control-api at {url}"), url));
             let servers = edges.chain(nodes).chain(controls).filter_map(|(name, url)| Target::at_url(name, &url));

@@ -71,10 +71,14 @@ impl LossyLinks {
         self.0.borrow().contains(name)
     }
 
+    pub fn subscribe(&self) -> watch::Receiver<BTreeSet<String>> {
+        self.0.subscribe()
+    }
+
     /// Returns when the link to `name` is lossy.
     pub async fn wait_for(&self, name: &str) {
         // `self` keeps the channel open.
-        drop(self.0.subscribe().wait_for(|names| names.contains(name)).await);
+        drop(self.subscribe().wait_for(|names| names.contains(name)).await);
     }
 
     /// Never returns.

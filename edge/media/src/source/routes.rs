@@ -17,7 +17,7 @@ pub enum Candidate {
 pub struct PullRoute {
     /// `None` without a publisher. The connection then stays, because an encoder usually returns to the same node.
     pub node: Option<Instance>,
-    /// The node does not respond to this edge. The pull returns to it when it does.
+    /// The node does not respond to this edge, or their link loses many packets. The pull returns to it when that ends.
     pub is_down: bool,
     /// The node responds, but has refused this pull.
     pub has_refused: bool,

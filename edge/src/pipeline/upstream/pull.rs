@@ -13,7 +13,7 @@ use crate::{
 };
 use media::source::{Candidate, Instance, PullRoute, Route, Source};
 use proto::{SessionId, fleet::Placement};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 use tokio::{sync::watch, time::timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +29,7 @@ pub(crate) struct Pull<'a, T> {
     upstream: &'a Upstream,
     state: watch::Receiver<StreamState>,
     nodes_changed: watch::Receiver<()>,
+    lossy_links: watch::Receiver<BTreeSet<String>>,
     transport: T,
     /// The node that responds, but refused the last attempt.
     refused_by: Option<Instance>,
@@ -57,6 +58,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
             upstream,
             state,
             nodes_changed,
+            lossy_links: upstream.cluster.peers.lossy.subscribe(),
             transport,
             refused_by: None,
             is_lost: false,
@@ -74,7 +76,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         let Some(at) = live else { return PullRoute::default() };
         let node = Some(instance(&at));
         PullRoute {
-            is_down: cluster.nodes.get(&at.node).is_some_and(|node| !node.up),
+            is_down: cluster.nodes.get(&at.node).is_some_and(|node| !node.up) || cluster.is_only_node_lossy(&at),
             has_refused: self.refused_by == node,
             has_edge: T::CAN_SUBSCRIBE && cluster.peers.reaches_publisher(&at),
             is_relayed: T::CAN_SUBSCRIBE && cluster.is_relayed(&at),
@@ -180,7 +182,9 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
     }
 
     async fn connect(&mut self, candidate: &Candidate) -> bool {
+        let cluster = &self.upstream.cluster;
         let mut state = self.state.clone();
+        let mut lossy_links = self.lossy_links.clone();
         let live = self.state.borrow().live().cloned();
         let Some(at) = live else { return false };
         let node = &match candidate {
@@ -195,8 +199,11 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
                 Candidate::Relay => self.pull_from_relay(&at).await,
             }
         };
+        let becomes_lossy = async { while lossy_links.changed().await.is_ok() && !cluster.is_only_node_lossy(&at) {} };
         let connected = tokio::select! {
             connected = attempt => connected,
+            // Retransmissions would stretch the handshake to seconds.
+            () = becomes_lossy, if T::CAN_SUBSCRIBE && matches!(candidate, Candidate::Node(_)) => false,
             // A frozen node or edge must not delay the pull from its successor.
             _ = state.wait_for(|state| is_replaced(state, at.session) || state.live().is_some_and(|at| instance(at) != *node)) => false,
         };
@@ -220,6 +227,7 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
             () = self.transport.lost(), if connected => Event::ConnectionLost,
             Ok(()) = self.state.changed() => Event::Changed,
             Ok(()) = self.nodes_changed.changed() => Event::Changed,
+            Ok(()) = self.lossy_links.changed() => Event::Changed,
             () = self.stop.cancelled() => Event::Changed,
         }
     }

@@ -15,7 +15,7 @@ use crate::{
 use media::{Demuxed, Frame, format::wire::Message, source::Instance};
 use parking_lot::Mutex;
 use proto::{SessionId, fleet::Placement, session::Protocol};
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -80,6 +80,22 @@ impl<'a> Receiver<'a> {
         self.failing_since = None;
         self.stand_in = None;
         self.is_cut_off.send_replace(false);
+    }
+
+    /// Opens a pull. The publisher's edge delivers meanwhile, because a node that has just failed may be slow to accept it.
+    async fn open(&mut self, target: &Target) -> Result<Opened, SrsError> {
+        let mut opening = pin!(target.play_rtmp());
+        let mut state = self.stream.state();
+        let publisher = self.publisher;
+        if matches!(self.input, Some(Input::Edge(_))) {
+            tokio::select! {
+                biased;
+                _ = state.wait_for(|state| state.live().map(|at| at.session) != publisher) => {}
+                result = &mut opening => return result,
+                () = self.lost() => {}
+            }
+        }
+        opening.await
     }
 
     /// A node caches only one GOP, so the next one may start after the last frame of the previous one. The publisher's edge has those between.
@@ -153,7 +169,7 @@ impl Transport for Receiver<'_> {
         }
         let (mut opened, mut items) = match caught_up {
             Some(caught_up) => caught_up,
-            None => (target.play_rtmp().await?, Vec::new()),
+            None => (Box::pin(self.open(&target)).await?, Vec::new()),
         };
         let live = self.stream.state().borrow().live().cloned();
         // A WHIP publisher's edge has its frames only from the node.
