@@ -25,7 +25,7 @@ pub mod tls;
 pub mod token;
 pub mod truncation;
 
-/// The version that programs print and report; packages and images add the commit (deploy/package.sh, Dockerfile.app).
+/// The version that programs print and report; packages and images add the commit (scripts/package.sh, Dockerfile.app).
 pub const VERSION: &str = match option_env!("KEYSTONE_VERSION") {
     Some(version) => version,
     None => env!("CARGO_PKG_VERSION"),

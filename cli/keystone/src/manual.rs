@@ -1,4 +1,4 @@
-//! Man pages and shell completions, made from the description of the command line. Packages hold them (deploy/package.sh).
+//! Man pages and shell completions, made from the description of the command line. Packages hold them (scripts/package.sh).
 
 use crate::cli::Cli;
 use clap::CommandFactory as _;

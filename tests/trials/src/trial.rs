@@ -85,10 +85,10 @@ pub struct Place {
 
 const MEDIAMTX_VERSION: &str = "1.17.1";
 
-/// The program that `deploy/setup.sh mediamtx` installs in the repository `root`.
+/// The program that `scripts/setup.sh mediamtx` installs in the repository `root`.
 pub fn mediamtx(root: &Path) -> anyhow::Result<PathBuf> {
     let program = root.join(format!(".keystone/mediamtx-{MEDIAMTX_VERSION}/bin/mediamtx"));
-    anyhow::ensure!(program.exists(), "MediaMTX is missing: run `deploy/setup.sh mediamtx`");
+    anyhow::ensure!(program.exists(), "MediaMTX is missing: run `scripts/setup.sh mediamtx`");
     Ok(program)
 }
 

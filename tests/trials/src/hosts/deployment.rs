@@ -81,7 +81,7 @@ impl Programs {
             postgres: tools::postgres_bin(config)?,
             libfaketime: libraries
                 .find(|file| file.exists())
-                .context("libfaketime is missing: run `deploy/setup.sh hosts`")?,
+                .context("libfaketime is missing: run `scripts/setup.sh hosts`")?,
         })
     }
 
