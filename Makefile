@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/sh
 
-# Node from PyPI, where the machine's own is too old, and servers that not everybody's PATH has (deploy/setup.sh).
+# Node from PyPI, where the machine's own is too old, and servers that not everybody's PATH has (scripts/setup.sh).
 export PATH := $(CURDIR)/.keystone/bin:$(PATH):/usr/sbin:/sbin
 # npm trusts the certificates that this machine trusts, such as a company's, as apt and Cargo do.
 export NODE_USE_SYSTEM_CA := 1
@@ -67,10 +67,10 @@ help-all: ### List every command
 	@$(call LIST,##)
 
 setup: ## Install missing prerequisites (PostgreSQL, Redis, Caddy, Node, ffmpeg, Chromium)
-	@deploy/setup.sh test base
+	@scripts/setup.sh test base
 	@$(MAKE) --no-print-directory -j setup-test-packages setup-test-tools
 setup-%:
-	@deploy/setup.sh $(subst -, ,$*)
+	@scripts/setup.sh $(subst -, ,$*)
 
 build: setup ### Build the services and command-line tools
 	@$(BUILD) --bins
@@ -88,17 +88,17 @@ web-types: ## Regenerate web/openapi.json and the web UI's API types
 WEB_TESTS ?= all
 test-web: build web ## Run the web UI's unit and browser tests (WEB_TESTS="live nodes")
 	@npm --prefix web test
-	@$(if $(filter all webkit,$(WEB_TESTS)),deploy/setup.sh webkit)
+	@$(if $(filter all webkit,$(WEB_TESTS)),scripts/setup.sh webkit)
 	@KEYSTONE_BIN=$(abspath $(KEYSTONE)) node tests/browser/run.mjs $(WEB_TESTS)
 
 demo: ### Start a local cluster, and play test streams through it
-	@deploy/setup.sh demo base
+	@scripts/setup.sh demo base
 	@$(MAKE) --no-print-directory -j setup-demo-packages demo-page demo-programs
 	@exec $(DEV) demo $(DEMO_ARGS)
 demo-page: setup-demo-tools
 	@$(MAKE) -s web/dist/index.html
 demo-programs:
-	@deploy/build.sh $(BUILD) --bin control-api --bin edge-gateway --bin keystone-dev
+	@scripts/build.sh $(BUILD) --bin control-api --bin edge-gateway --bin keystone-dev
 
 up: setup ### Start PostgreSQL, Redis and media nodes, and write .env
 	@$(BUILD) --quiet --bin keystone --bin keystone-dev
@@ -139,13 +139,13 @@ test-reset:
 	@$(STAGE) --reset
 # Packages are downloaded while the compiler runs.
 test-prepare: test-reset
-	@deploy/setup.sh test base
+	@scripts/setup.sh test base
 	@$(MAKE) --no-print-directory -j test-setup test-build
 test-setup:
 	@$(STAGE) "setup" $(MAKE) --no-print-directory setup-test-packages setup-test-tools
 	@$(STAGE) "web UI build" $(MAKE) -s web/dist/index.html
 test-build:
-	@$(STAGE) "build" deploy/build.sh $(BUILD) --bins --tests --exclude bench --exclude sim
+	@$(STAGE) "build" scripts/build.sh $(BUILD) --bins --tests --exclude bench --exclude sim
 
 test: test-quick ### Run the stage `quick` (TEST_ARGS=whip selects Rust tests)
 
@@ -171,7 +171,7 @@ containers: web
 	fi && exec tests/containers.sh $(CONTAINERS_ARGS)
 
 docs: setup-demo-tools ### Build the manual into web/dist/docs, and check its links
-	@deploy/docs.sh
+	@scripts/docs.sh
 
 # Debug builds overload two cores in real-time trials.
 build-optimised: setup
@@ -185,15 +185,15 @@ chaos: build-optimised ## Inject failures into a loaded cluster and write a repo
 	@exec $(TRIALS) chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write $(REPORTS)/chaos.md)
 
 matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write a report (MATRIX_ARGS="--only srt")
-	@tests/clients/setup matrix && deploy/setup.sh mediamtx
+	@tests/clients/setup matrix && scripts/setup.sh mediamtx
 	@exec $(TRIALS) matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write $(REPORTS)/matrix.md)
 
 hosts: build-optimised web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
-	@deploy/setup.sh hosts
+	@scripts/setup.sh hosts
 	@exec $(TRIALS) hosts $(HOSTS_ARGS)
 
 scenarios: build-optimised web ## Run whole jobs on an installation with the shipped defaults (SCENARIOS_ARGS="--only town-hall")
-	@deploy/setup.sh hosts
+	@scripts/setup.sh hosts
 	@exec $(TRIALS) scenarios $(SCENARIOS_ARGS)
 
 players: build-optimised ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")

@@ -15,7 +15,7 @@ updates:
     schedule: { interval: monthly }
     cooldown: { default-days: 7 }
   - package-ecosystem: uv
-    directories: [/deploy, /examples/captions]
+    directories: [/scripts, /examples/captions]
     schedule: { interval: monthly }
     cooldown: { default-days: 7 }
   - package-ecosystem: docker

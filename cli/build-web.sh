@@ -6,9 +6,9 @@ out=$1
 cd "$(dirname "$0")/.."
 copy=$(mktemp -d "$out.XXXXXX")
 trap 'rm -rf "$copy"' EXIT
-tar -cf - --exclude node_modules --exclude dist web docs deploy/setup.sh deploy/requirements.txt | tar -xf - -C "$copy"
+tar -cf - --exclude node_modules --exclude dist web docs scripts/setup.sh scripts/requirements.txt | tar -xf - -C "$copy"
 export PATH="$copy/.keystone/bin:$PATH" NODE_USE_SYSTEM_CA=1
-"$copy/deploy/setup.sh" demo tools
+"$copy/scripts/setup.sh" demo tools
 npm --prefix "$copy/web" run --silent build
 rm -rf "$out"
 mv "$copy/web/dist" "$out"

@@ -11,6 +11,6 @@ export PYTHONPATH="$PWD/tests"
 set -- "$python" -B -m unittest containers.test_deployments "$@"
 [ -n "${PROGRAMS:-}" ] || exec "$@"
 
-deploy/setup.sh guest
+scripts/setup.sh guest
 [ "$(id -u)" = 0 ] && sudo='' || sudo="sudo --preserve-env=SRS_BIN"
 exec $sudo env PATH="$PATH:/usr/sbin" PYTHONPATH="$PYTHONPATH" "$python" -B -m containers.guest "$PROGRAMS" "${WEB_DIST:-web/dist}" "$@"

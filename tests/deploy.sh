@@ -40,7 +40,7 @@ check "Compose, a cluster" check-jsonschema compose deploy/docker-compose.cluste
 check "Compose, development" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.dev.yml
 check "Compose, TURN" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.turn.yml
 bundle() {
-    deploy/bundle.sh example.com/acme "$work" && tar -C "$work" -xzf "$work"/keystone-deploy_*.tar.gz || return
+    scripts/bundle.sh example.com/acme "$work" && tar -C "$work" -xzf "$work"/keystone-deploy_*.tar.gz || return
     for file in option-a cluster; do
         compose "$work/keystone/deploy/docker-compose.$file.yml" && ! grep -E '"build"|keystone-(app|web)' "$work/compose.json" &&
             grep 'example.com/acme/app:[0-9]' "$work/compose.json" && grep 'example.com/acme/web:[0-9]' "$work/compose.json" || return
@@ -114,7 +114,7 @@ check "the Debian package installs, upgrades and rolls back" apt-get package
 
 # --- scripts and workflows
 # shellcheck disable=SC2046 # a list of names
-check "shell scripts" shellcheck shellcheck --severity=warning $(git ls-files '*.sh' .ci/run tests/clients/setup deploy/setup.sh 'deploy/debian/p*rm' deploy/debian/postinst)
+check "shell scripts" shellcheck shellcheck --severity=warning $(git ls-files '*.sh' .ci/run tests/clients/setup scripts/setup.sh 'scripts/debian/p*rm' scripts/debian/postinst)
 # By a lock file with hashes, or by a version whose own lock file counts: else a package of next month can break everything.
 unpinned() { git grep -nE '\b(pip|npm|cargo)\b.*\binstall\b|\bnpx ' -- '*.sh' '*Dockerfile*' .ci .github Makefile tests/clients/setup ':!tests/deploy.sh' |
     grep -vE -- '--require-hashes|--locked (.*@|--git "file://)'; }

@@ -17,7 +17,7 @@ chmod 755 "$work"
 mkdir "$work/path"
 for tool in caddy ffmpeg redis-server setpriv; do ln -s "$(command -v "$tool")" "$work/path/"; done
 
-package() { [ -d "$work/packages" ] || PROFILE=debug deploy/package.sh "$work/packages" >/dev/null; }
+package() { [ -d "$work/packages" ] || PROFILE=debug scripts/package.sh "$work/packages" >/dev/null; }
 for method; do
     root=$work/$method prefix=$work/$method/usr
     mkdir -p "$root/home" "$root/cwd"

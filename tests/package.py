@@ -54,10 +54,11 @@ def write(file: Path, text: str, mode: int = 0o644) -> None:
 
 
 def build_current(work: Path) -> Path:
-    """Runs deploy/package.sh in a checkout whose programs and web UI are stand-ins."""
+    """Runs scripts/package.sh in a checkout whose programs and web UI are stand-ins."""
     for name in ("CHANGELOG.md", "LICENSE", "docs", "examples"):
         (work / name).symlink_to(REPOSITORY / name)
     shutil.copytree(REPOSITORY / "deploy", work / "deploy")
+    shutil.copytree(REPOSITORY / "scripts", work / "scripts")
     for name in ("web/openapi.json", "web/dist/index.html", "web/dist/assets/current.js"):
         write(work / name, "current")
     write(work / "Cargo.toml", f'version = "{VERSION}"\n')
@@ -67,7 +68,7 @@ def build_current(work: Path) -> Path:
     run("cc", "-o", programs / "keystone", work / "program.c")
     for name in ("control-api", "edge-gateway", "devnode"):
         shutil.copy(programs / "keystone", programs / name)
-    run(work / "deploy/package.sh", work / "out", env={"PROFILE": "debug", "CARGO_TARGET_DIR": str(work / "target")})
+    run(work / "scripts/package.sh", work / "out", env={"PROFILE": "debug", "CARGO_TARGET_DIR": str(work / "target")})
     return next((work / "out").glob("*.deb"))
 
 

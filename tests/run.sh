@@ -60,17 +60,17 @@ part_builtin() {
     export KEYSTONE_MEDIA=builtin
     nextest builtin "$system & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)" "$@"
 }
-part_pages() { deploy/setup.sh webkit && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
+part_pages() { scripts/setup.sh webkit && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
 part_speech() { python3 -B tests/test_captions.py && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs speech; }
 part_packages() { tests/install.sh; }
 part_manual() {
     command -v "${SRS_BIN:-srs}" >/dev/null || { echo "skipped the hosting pages: there is no SRS" && return; }
     [ "$(id -u)" = 0 ] && sudo='' || sudo="sudo --preserve-env=SRS_BIN env PATH=$PATH"
-    rm -rf .keystone/packages-debug && deploy/setup.sh manual && PROFILE=debug deploy/package.sh .keystone/packages-debug &&
+    rm -rf .keystone/packages-debug && scripts/setup.sh manual && PROFILE=debug scripts/package.sh .keystone/packages-debug &&
         $sudo python3 -B tests/manual/test_hosting.py .keystone/packages-debug
 }
-part_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
-part_stores() { deploy/setup.sh valkey && python3 tests/stores/managed.py; }
+part_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && scripts/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
+part_stores() { scripts/setup.sh valkey && python3 tests/stores/managed.py; }
 part_sim() { make -s sim SEEDS=10000; }
 part_access() {
     make -s build-optimised && python3 -B tests/access/run.py "$built/release" --sequences 64 &&
@@ -78,11 +78,11 @@ part_access() {
 }
 part_fuzz() { make -s fuzz; }
 part_containers() { make -s containers; }
-part_kubernetes() { deploy/setup.sh kubernetes && .keystone/venv/bin/python -B tests/test_kubernetes.py; }
-part_docs() { deploy/docs.sh; }
+part_kubernetes() { scripts/setup.sh kubernetes && .keystone/venv/bin/python -B tests/test_kubernetes.py; }
+part_docs() { scripts/docs.sh; }
 part_audit() {
     # cargo-deny reads the crates of all platforms, and a build fetches only this one's.
-    deploy/setup.sh machete && cargo fetch --locked --quiet || return
+    scripts/setup.sh machete && cargo fetch --locked --quiet || return
     cargo deny --offline check licenses bans sources && cargo machete || return
     echo "# pass 2"
     if cargo deny fetch db; then
@@ -91,13 +91,13 @@ part_audit() {
         echo "skipped advisories: their database cannot be fetched"
     fi
 }
-part_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && reported_trial matrix; }
+part_matrix() { tests/clients/setup matrix && scripts/setup.sh mediamtx && reported_trial matrix; }
 part_players() { tests/clients/setup players && trial players; }
 part_chaos() { reported_trial chaos; }
 part_drill() { trial drill; }
 part_hostile() { reported_trial hostile; }
-part_hosts() { deploy/setup.sh hosts && trial hosts; }
-part_scenarios() { deploy/setup.sh hosts && trial scenarios; }
+part_hosts() { scripts/setup.sh hosts && trial hosts; }
+part_scenarios() { scripts/setup.sh hosts && trial scenarios; }
 part_upgrade() { make -s build-optimised && tests/upgrade.sh "$built/release"; }
 
 # run PART [ARGUMENT…]

@@ -345,7 +345,7 @@ class Chart(unittest.TestCase):
 class Hosting(unittest.TestCase):
     def test_hosting_page_installs_the_images_of_the_release(self):
         work, page = Path(self.enterContext(tempfile.TemporaryDirectory())), section("kubernetes.md", "1. Write the values")
-        run(DEPLOY / "bundle.sh", "example.com/acme", work)
+        run(REPOSITORY / "scripts/bundle.sh", "example.com/acme", work)
         (work / "values.yaml").write_text(*blocks(page, "yaml"))
         self.addCleanup(run, "helm", "-n", "keystone", "uninstall", "keystone", "--ignore-not-found")
         run("sh", "-ec", "\n".join([f"cd {work}", *blocks(page), "cp ../values.yaml .", *blocks(section("kubernetes.md", "2. Install the chart"))]))

@@ -12,14 +12,14 @@ from pathlib import Path
 from progress import progress
 
 ROOT = Path(__file__).resolve().parent.parent
-SCRIPTS = {"deploy": "tests/deploy.sh", "packages": "tests/install.sh", "docs": "deploy/docs.sh"}
+SCRIPTS = {"deploy": "tests/deploy.sh", "packages": "tests/install.sh", "docs": "scripts/docs.sh"}
 
 
 def run(strict: str = "", **parts: str) -> tuple[int, list[str]]:
     """Runs parts that consist of these shell commands. Returns the exit status and the output."""
     with tempfile.TemporaryDirectory() as name:
         root = Path(name)
-        for folder in ("tests", "deploy"):
+        for folder in ("tests", "scripts"):
             (root / folder).mkdir()
         for script in ("run.sh", "stage.sh", "report.py", "progress.py"):
             shutil.copy(ROOT / "tests" / script, root / "tests")

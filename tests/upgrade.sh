@@ -19,7 +19,7 @@ if [ -z "$previous" ]; then
     mkdir -p "$checkout"
     # The files get the commit's time, so a second run rebuilds nothing.
     git archive "$commit" | tar -x -C "$checkout"
-    CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 deploy/build.sh cargo build --locked --release --bins \
+    CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 scripts/build.sh cargo build --locked --release --bins \
         --manifest-path "$checkout/Cargo.toml" --target-dir "$checkout/target" -p control -p edge -p keystone -p devnode
     previous=$checkout/target/release
 fi

@@ -59,7 +59,7 @@ jobs:
       - run: rustup update stable
       - run: cargo update
       - run: npm --prefix web update --ignore-scripts
-      - run: pipx run uv pip compile --upgrade --universal --python-version 3.11 --generate-hashes -o deploy/requirements.txt deploy/requirements.in
+      - run: pipx run uv pip compile --upgrade --universal --python-version 3.11 --generate-hashes -o scripts/requirements.txt scripts/requirements.in
       - run: .ci/run
   dependencies:
     runs-on: ubuntu-24.04

@@ -44,7 +44,7 @@ jobs:
         with:
           persist-credentials: false
       # In the oldest Debian that is to install them.
-      - run: docker run --rm -v "$PWD:/src" -w /src rust:1.95-bookworm sh -c 'deploy/setup.sh test base && deploy/setup.sh demo tools && deploy/package.sh packages'
+      - run: docker run --rm -v "$PWD:/src" -w /src rust:1.95-bookworm sh -c 'scripts/setup.sh test base && scripts/setup.sh demo tools && scripts/package.sh packages'
       - run: sudo chown -R "$(id -u)" packages
       - name: the package is keystone-live at the tag's version
         run: test "$(dpkg-deb --show --showformat '${Package} ${Version}' packages/*.deb)" = "keystone-live ${TAG#v}"
@@ -124,7 +124,7 @@ jobs:
           persist-credentials: false
       - name: the Compose files and the Helm chart, with these images
         run: |
-          deploy/bundle.sh "${IMAGES,,}" packages
+          scripts/bundle.sh "${IMAGES,,}" packages
           for file in packages/*; do cosign sign-blob --yes --bundle "$file.sigstore.json" "$file"; done
           gh release upload "$TAG" packages/*
         env:

@@ -1,4 +1,4 @@
-/** Video that is not H.264, and a second language, live and recorded. Needs the FFmpeg of `deploy/setup.sh`. */
+/** Video that is not H.264, and a second language, live and recorded. Needs the FFmpeg of `scripts/setup.sh`. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";

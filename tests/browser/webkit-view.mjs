@@ -44,7 +44,7 @@ function start(program, args, env) {
       const timeout = AbortSignal.timeout(ANSWER_TIMEOUT_MS);
       const line = await Promise.race([lines.next(), once(timeout, "abort")]);
       timeout.throwIfAborted();
-      if (line.done) throw new Error(`${program} ended; has deploy/setup.sh webkit run? ${log.slice(-300)}`);
+      if (line.done) throw new Error(`${program} ended; has scripts/setup.sh webkit run? ${log.slice(-300)}`);
       return line.value;
     },
     async stop() {

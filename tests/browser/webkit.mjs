@@ -1,4 +1,4 @@
-/** The watch page, the element and a replay in WebKitGTK, which pauses video in a hidden page as Safari does. Needs `deploy/setup.sh webkit`. */
+/** The watch page, the element and a replay in WebKitGTK, which pauses video in a hidden page as Safari does. Needs `scripts/setup.sh webkit`. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "./element.mjs";

@@ -45,7 +45,7 @@ class Site:
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.port = free_port()
-        subprocess.run([REPOSITORY / "deploy/docs.sh", "--out", cls.folder], check=True)
+        subprocess.run([REPOSITORY / "scripts/docs.sh", "--out", cls.folder], check=True)
         (cls.folder / "index.html").write_text(WEB_UI)
         env = os.environ | {"XDG_DATA_HOME": str(cls.folder), "XDG_CONFIG_HOME": str(cls.folder)}
         server = subprocess.Popen(cls.configure(), cwd=cls.folder, env=env, stderr=subprocess.PIPE, text=True)
@@ -89,7 +89,7 @@ class Site:
             self.assertEqual(self.follow(address), address)
 
     def test_the_source_names_current_pages(self):
-        for page in mentions(r"docs/[a-z-]+\.md", "*.rs", "*.ts", "*.tsx", "deploy", "Makefile"):
+        for page in mentions(r"docs/[a-z-]+\.md", "*.rs", "*.ts", "*.tsx", "deploy", "scripts", "Makefile"):
             self.assertEqual(self.follow(f"/{page}"), "/" + page.replace(".md", ".html"))
 
     def test_every_released_page_leads_on(self):

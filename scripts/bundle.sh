@@ -1,9 +1,9 @@
 #!/bin/sh
 # Packs the Compose files and the Helm chart of a release, with its published images as their defaults.
-#   deploy/bundle.sh REGISTRY DIR     REGISTRY/app and REGISTRY/web are the images
+#   scripts/bundle.sh REGISTRY DIR     REGISTRY/app and REGISTRY/web are the images
 set -eu
 registry=${1:?which registry?} out=${2:?which folder?}
-deploy=$(cd "$(dirname "$0")" && pwd)
+deploy=$(cd "$(dirname "$0")/../deploy" && pwd)
 version=$(sed -n 's/^version = "\(.*\)"/\1/p' "$deploy/../Cargo.toml")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

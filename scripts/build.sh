@@ -1,5 +1,5 @@
 #!/bin/sh
-# deploy/build.sh COMMAND…: a first `cargo build` of some hundred lines, as one line now and then; warnings and errors as they come.
+# scripts/build.sh COMMAND…: a first `cargo build` of some hundred lines, as one line now and then; warnings and errors as they come.
 PRINT_INTERVAL=15
 { "$@" 2>&1; echo "exit $?"; } | {
     compiled=0 printed=$(date +%s)
