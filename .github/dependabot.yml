@@ -22,6 +22,7 @@ updates:
     directories: [/, /web]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
+  # An update of a generated file needs the same change in scripts/templates/compose.yml.j2.
   - package-ecosystem: docker-compose
     directory: /deploy
     schedule: { interval: weekly }

@@ -1,3 +1,5 @@
+# Generated from scripts/templates/compose.yml.j2 by scripts/generate-deploy.py. An installation may edit its copy.
+#
 # A cluster as in production, on one machine: two control-api, two edges, three SRS nodes. Settings as for option A (deploy/.env).
 #
 #   docker compose -f deploy/docker-compose.cluster.yml --profile migrate run --rm migrate
@@ -264,9 +266,10 @@ services:
     command: ["edge-gateway"]
     environment:
       <<: *edge
-      EDGE_ADVERTISE_URL: http://172.28.65.10:8082
+      # Answers name the port, so it is the same inside and outside.
       EDGE_RTC_LISTEN: "[::]:8000"
-      # Without PUBLIC_IP, as in docker-compose.option-a.yml.
+      EDGE_ADVERTISE_URL: http://172.28.65.10:8082
+      # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.
       WEBRTC_PUBLIC_ADDR: &webrtc ${PUBLIC_IP:-172.28.65.10,127.0.0.1}:8000
     networks: { keystone: { ipv4_address: 172.28.65.10 } }
     ports:
@@ -276,7 +279,7 @@ services:
       - "8000:8000/tcp"
       - "10080:10080/udp"
     volumes: ["recordings:/recordings", *files]
-    depends_on: &edge-needs
+    depends_on:
       redis: { condition: service_healthy }
       # `down` then stops these after the edge, which needs them to save the end of its recordings.
       control-0: { condition: service_started }
@@ -295,9 +298,10 @@ services:
     command: ["edge-gateway"]
     environment:
       <<: *edge
-      EDGE_ADVERTISE_URL: http://172.28.65.11:8082
       # Answers name the port, so it is the same inside and outside.
       EDGE_RTC_LISTEN: "[::]:8001"
+      EDGE_ADVERTISE_URL: http://172.28.65.11:8082
+      # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.
       WEBRTC_PUBLIC_ADDR: ${PUBLIC_IP:-172.28.65.11,127.0.0.1}:8001
     networks: { keystone: { ipv4_address: 172.28.65.11 } }
     ports:
@@ -307,7 +311,14 @@ services:
       - "8001:8001/tcp"
       - "10081:10080/udp"
     volumes: ["recordings:/recordings", *files]
-    depends_on: *edge-needs
+    depends_on:
+      redis: { condition: service_healthy }
+      # `down` then stops these after the edge, which needs them to save the end of its recordings.
+      control-0: { condition: service_started }
+      control-1: { condition: service_started }
+      srs-0: { condition: service_started }
+      srs-1: { condition: service_started }
+      srs-2: { condition: service_started }
     stop_grace_period: ${EDGE_STOP_GRACE_PERIOD:-90s}
     healthcheck:
       <<: *healthy
@@ -365,6 +376,7 @@ services:
       SRS_HEARTBEAT_PORTS: "on"
       SRS_DEVICE_IP: 172.28.65.31
       CANDIDATE: ${PUBLIC_IP:-127.0.0.1}
+      # Caddy's address inside: behind it are both edges, behind them both control-apis.
       SRS_HEARTBEAT_URL: http://172.28.65.2:8881/v1/hooks/heartbeat/srs-1/${SRS_NODE_SECRET_1}
       SRS_VHOST_HTTP_HOOKS_ON_CONNECT: &hook1 http://172.28.65.2:8881/v1/hooks/srs/srs-1/${SRS_NODE_SECRET_1}
       SRS_VHOST_HTTP_HOOKS_ON_CLOSE: *hook1
@@ -374,6 +386,7 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook1
     networks: { keystone: { ipv4_address: 172.28.65.31 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
+    # SRS writes to its HTTP folder only with an older srs.conf, which has HLS on.
     tmpfs: ["/tmp:size=16m", "/usr/local/srs/objs/nginx/html:size=1g,uid=10003,gid=10003"]
     ulimits: { nofile: 16384 }
     healthcheck:
@@ -395,6 +408,7 @@ services:
       SRS_HEARTBEAT_PORTS: "on"
       SRS_DEVICE_IP: 172.28.65.32
       CANDIDATE: ${PUBLIC_IP:-127.0.0.1}
+      # Caddy's address inside: behind it are both edges, behind them both control-apis.
       SRS_HEARTBEAT_URL: http://172.28.65.2:8881/v1/hooks/heartbeat/srs-2/${SRS_NODE_SECRET_2}
       SRS_VHOST_HTTP_HOOKS_ON_CONNECT: &hook2 http://172.28.65.2:8881/v1/hooks/srs/srs-2/${SRS_NODE_SECRET_2}
       SRS_VHOST_HTTP_HOOKS_ON_CLOSE: *hook2
@@ -404,6 +418,7 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook2
     networks: { keystone: { ipv4_address: 172.28.65.32 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
+    # SRS writes to its HTTP folder only with an older srs.conf, which has HLS on.
     tmpfs: ["/tmp:size=16m", "/usr/local/srs/objs/nginx/html:size=1g,uid=10003,gid=10003"]
     ulimits: { nofile: 16384 }
     healthcheck:

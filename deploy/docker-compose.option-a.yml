@@ -1,3 +1,5 @@
+# Generated from scripts/templates/compose.yml.j2 by scripts/generate-deploy.py. An installation may edit its copy.
+#
 # Keystone on one machine, every part a container (docs/container.md).
 #
 #   cp deploy/.env.example deploy/.env        and fill in what is marked there
@@ -113,7 +115,7 @@ x-control: &control
   PUBLIC_API_PATH: ${PUBLIC_API_PATH:-/api}
   CONTROL_API_CORS_ORIGINS: ${CONTROL_API_CORS_ORIGINS:-${KEYSTONE_DOMAIN:+https://${KEYSTONE_DOMAIN}}}
   NODES_CIDR: 172.28.64.30
-  # Caddy, and the edge, which hands on the node's hooks.
+  # Caddy, and the edges, which hand on the nodes' hooks.
   TRUSTED_PROXIES: 127.0.0.0/8,172.28.64.2,172.28.64.10
 
 services:
@@ -197,13 +199,11 @@ services:
     command: ["edge-gateway"]
     environment:
       <<: *stores
-      SRS_UPSTREAM: ${SRS_UPSTREAM:-http://172.28.64.30:1985?id=srs-0}
       CONTROL_API_URL: ${CONTROL_API_URL:-}
       EDGE_ZONE: ${EDGE_ZONE:-}
       EDGE_REGION: ${EDGE_REGION:-}
       EDGE_REGION_LISTEN: ${EDGE_REGION_LISTEN:-}
       EDGE_LISTEN: "[::]:8082"
-      EDGE_ADVERTISE_URL: http://172.28.64.10:8082
       EDGE_RTMP_LISTEN: ${EDGE_RTMP_LISTEN:-[::]:1935}
       EDGE_RTMPS_LISTEN: ${EDGE_RTMPS_LISTEN:-}
       RTMP_TLS_CERT: ${RTMP_TLS_CERT:-}
@@ -215,14 +215,11 @@ services:
       EDGE_SRT_LISTEN: ${EDGE_SRT_LISTEN:-[::]:10080}
       EDGE_SRT_PASSPHRASE: ${EDGE_SRT_PASSPHRASE:-}
       EDGE_SRT_REQUIRE_ENCRYPTION: ${EDGE_SRT_REQUIRE_ENCRYPTION:-}
-      EDGE_RTC_LISTEN: ${EDGE_RTC_LISTEN:-[::]:8000}
       WEBRTC_TCP: ${WEBRTC_TCP:-}
       WEBRTC_TCP_LISTEN: ${WEBRTC_TCP_LISTEN:-}
       WEBRTC_TCP_PUBLIC_ADDR: ${WEBRTC_TCP_PUBLIC_ADDR:-}
       TURN_URLS: ${TURN_URLS:-}
       TURN_SECRET: ${TURN_SECRET:-}
-      # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.
-      WEBRTC_PUBLIC_ADDR: &webrtc ${WEBRTC_PUBLIC_ADDR:-${PUBLIC_IP:-172.28.64.10,127.0.0.1}}
       EDGE_FFMPEG: ${EDGE_FFMPEG:-}
       EDGE_TRANSCODE_CORES: ${EDGE_TRANSCODE_CORES:-}
       EDGE_TRANSCODE_ENCODER: ${EDGE_TRANSCODE_ENCODER:-}
@@ -260,6 +257,11 @@ services:
       # Prometheus' container, and not the gateway, by which strangers may come.
       EDGE_METRICS_FROM: ${EDGE_METRICS_FROM:-172.28.64.128/25}
       TRUSTED_PROXIES: 127.0.0.0/8,172.28.64.2
+      SRS_UPSTREAM: ${SRS_UPSTREAM:-http://172.28.64.30:1985?id=srs-0}
+      EDGE_RTC_LISTEN: ${EDGE_RTC_LISTEN:-[::]:8000}
+      EDGE_ADVERTISE_URL: http://172.28.64.10:8082
+      # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.
+      WEBRTC_PUBLIC_ADDR: &webrtc ${WEBRTC_PUBLIC_ADDR:-${PUBLIC_IP:-172.28.64.10,127.0.0.1}}
     networks: { keystone: { ipv4_address: 172.28.64.10 } }
     ports:
       - "1935:1935/tcp"
@@ -300,12 +302,12 @@ services:
       CANDIDATE: ${PUBLIC_IP:-127.0.0.1}
       # The edge's address: it outlives a restart of control-api, and takes tickets meanwhile.
       SRS_HEARTBEAT_URL: http://172.28.64.10:8082/v1/hooks/heartbeat/srs-0/${SRS_NODE_SECRET}
-      SRS_VHOST_HTTP_HOOKS_ON_CONNECT: &hook http://172.28.64.10:8082/v1/hooks/srs/srs-0/${SRS_NODE_SECRET}
-      SRS_VHOST_HTTP_HOOKS_ON_CLOSE: *hook
-      SRS_VHOST_HTTP_HOOKS_ON_PUBLISH: *hook
-      SRS_VHOST_HTTP_HOOKS_ON_UNPUBLISH: *hook
-      SRS_VHOST_HTTP_HOOKS_ON_PLAY: *hook
-      SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook
+      SRS_VHOST_HTTP_HOOKS_ON_CONNECT: &hook0 http://172.28.64.10:8082/v1/hooks/srs/srs-0/${SRS_NODE_SECRET}
+      SRS_VHOST_HTTP_HOOKS_ON_CLOSE: *hook0
+      SRS_VHOST_HTTP_HOOKS_ON_PUBLISH: *hook0
+      SRS_VHOST_HTTP_HOOKS_ON_UNPUBLISH: *hook0
+      SRS_VHOST_HTTP_HOOKS_ON_PLAY: *hook0
+      SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook0
     networks: { keystone: { ipv4_address: 172.28.64.30 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
     # SRS writes to its HTTP folder only with an older srs.conf, which has HLS on.

@@ -27,6 +27,8 @@ check() {
     fi
 }
 
+check "generated files match their templates" python3 python3 scripts/generate-deploy.py --check
+
 # --- containers
 check "Dockerfiles" hadolint hadolint Dockerfile.app Dockerfile.all web/Dockerfile
 check "what the image is built from" python3 python3 deploy/checks/context.py
