@@ -25,6 +25,7 @@ mod table;
 mod tokens;
 mod usage;
 mod users;
+pub(crate) mod view;
 mod webhooks;
 
 use crate::cli::{

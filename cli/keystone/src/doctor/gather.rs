@@ -6,10 +6,16 @@ use super::{
 };
 use crate::{
     cli::Doctor,
-    operator::client::{ApiClient, ClientError, folder, uses_profile},
+    operator::{
+        client::{ApiClient, ClientError, folder, uses_profile},
+        view::{View, field},
+    },
 };
 use local::config::Config;
-use proto::api::{ClusterProblem, Page};
+use proto::{
+    api::{self, ClusterProblem, Page, Site},
+    fleet::EdgeInfo,
+};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::path::Path;
@@ -71,7 +77,8 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     facts.problems = Some(report::<Page<ClusterProblem>>(&mut client, "/v1/problems").await.map(|page| page.items));
     facts.storage = Some(match report::<Value>(&mut client, "/v1/site").await {
         Ok(site) => {
-            facts.recordings_enabled = site["recordings"] == true;
+            let site = View::<Site>::new(&site);
+            facts.recordings_enabled = field!(site.recordings).is(true);
             report(&mut client, "/v1/recordings/storage").await
         }
         Err(why) => Err(why),
@@ -118,41 +125,44 @@ async fn report<T: DeserializeOwned>(client: &mut ApiClient, path: &str) -> Prob
     }
 }
 
-fn text(value: &Value) -> String {
+fn text<T>(value: View<'_, T>) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }
 
 fn node(item: &Value, now: i64) -> Node {
-    let failed = item["checks"].as_array().into_iter().flatten().filter(|check| check["ok"] == false);
+    let item = View::<api::Node>::new(item);
+    let failed = field!(item.checks).items().filter(|check| field!(check.ok).is(false));
     Node {
-        id: text(&item["id"]),
-        state: text(&item["state"]),
-        version: text(&item["info"]["version"]),
-        warnings: item["warnings"].as_array().into_iter().flatten().map(text).collect(),
-        silent_ms: item["info"]["seen_at_ms"].as_i64().map(|at| now.saturating_sub(at)),
-        failed: failed.map(|check| (text(&check["check"]), text(&check["why"]))).collect(),
-        cordoned: item["cordoned"] == true,
-        addresses: item["public"].as_array().into_iter().flatten().map(text).collect(),
-        srt_encrypted: item["at"]["srt_encrypted"] == true,
+        id: text(field!(item.id)),
+        state: text(field!(item.state)),
+        version: text(field!(item.info?.version)),
+        warnings: field!(item.warnings).items().map(text).collect(),
+        silent_ms: field!(item.info?.seen_at_ms).get().map(|at| now.saturating_sub_unsigned(at)),
+        failed: failed.map(|check| (text(field!(check.check)), text(field!(check.why)))).collect(),
+        cordoned: field!(item.cordoned).is(true),
+        addresses: field!(item.public).items().map(text).collect(),
+        srt_encrypted: field!(item.at?.srt_encrypted).is(true),
     }
 }
 
 fn service(kind: &'static str, item: &Value) -> Service {
+    // A control-api has only the id, URL and version of these.
+    let item = View::<EdgeInfo>::new(item);
     Service {
         kind,
-        id: text(&item["id"]),
-        url: text(&item["url"]),
-        version: text(&item["version"]),
+        id: text(field!(item.id)),
+        url: text(field!(item.url)),
+        version: text(field!(item.version)),
         answers: Vec::new(),
-        packages_hls: item["packages_hls"].as_bool(),
-        receive_buffer_bytes: item["load"]["receive_buffer_bytes"].as_u64(),
-        unreachable_edges: item["unreachable_edges"].as_array().into_iter().flatten().map(text).collect(),
+        packages_hls: field!(item.packages_hls).get(),
+        receive_buffer_bytes: field!(item.load.receive_buffer_bytes?).get(),
+        unreachable_edges: field!(item.unreachable_edges).items().map(text).collect(),
         has_ffmpeg: None,
-        has_srt_passphrase: item["has_srt_passphrase"].as_bool(),
-        transcoding: item["transcoding"]["used_millicores"]
-            .as_u64()
-            .zip(item["transcoding"]["budget_millicores"].as_u64()),
-        encoder_test: serde_json::from_value(item["encoder_test"].clone()).ok(),
+        has_srt_passphrase: field!(item.has_srt_passphrase).get(),
+        transcoding: field!(item.transcoding?)
+            .get()
+            .map(|capacity| (u64::from(capacity.used_millicores), u64::from(capacity.budget_millicores))),
+        encoder_test: field!(item.encoder_test?).get(),
     }
 }
 
@@ -205,7 +215,8 @@ async fn public(facts: &mut Facts) {
 
 async fn relays(facts: &mut Facts) {
     let edge = candidates(facts).iter().find_map(|(ip, _)| ip.parse::<std::net::Ipv4Addr>().ok());
-    let [urls, secret] = ["TURN_URLS", "TURN_SECRET"].map(|name| facts.setting(name).unwrap_or_default().to_owned());
+    let urls = facts.setting("TURN_URLS").unwrap_or_default().to_owned();
+    let secret = facts.setting("TURN_SECRET").unwrap_or_default().to_owned();
     for text in urls.split(',').map(str::trim).filter(|text| !text.is_empty()) {
         let relay = match text.parse::<proto::turn::TurnUrl>() {
             Ok(url) if url.tcp => Some(turn::inspect(&url, &secret, edge.map(Into::into)).await),

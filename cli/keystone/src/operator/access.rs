@@ -2,14 +2,20 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{cell, optional_cell, text, typed},
+    read::{cell, optional_cell, typed},
     shown::CommandOutput,
     table::Table,
     users,
+    view::{View, field},
 };
 use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
 use anyhow::{Context as _, Result};
-use proto::api::{Announcements, IssuedToken, Person, Playback, Registration, RevokedTokens, Trim, User};
+use proto::{
+    api::{
+        Announcements, IssuedToken, Page, Person, Playback, Recording, Registration, RevokedTokens, Stream, Trim, User,
+    },
+    stream::Visibility,
+};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -65,7 +71,9 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
             (format!("{stream} has no replay."), json!({}))
         }
         AccessCommand::Replay { stream, recording: Some(recording), through, from, to, published_for, .. } => {
-            let [from_ms, to_ms] = [from, to].map(|at| at.map(|at| u64::try_from(at.as_millis()).unwrap_or(u64::MAX)));
+            let millis = |at: Duration| u64::try_from(at.as_millis()).unwrap_or(u64::MAX);
+            let from_ms = from.map(millis);
+            let to_ms = to.map(millis);
             let trim = (from.is_some() || to.is_some()).then(|| Trim { from_ms: from_ms.unwrap_or(0), to_ms });
             return publish(client, &stream, &recording, through, trim, published_for).await;
         }
@@ -86,15 +94,17 @@ async fn publish(
         // Changing only who may play a replay must not publish what was trimmed off.
         None if published_for.is_some() => {
             let stored = client.get(&path(stream, &format!("/recordings/{recording}"))).await?;
-            let mut trim = serde_json::from_value::<Option<Trim>>(stored["trim"].clone())?.unwrap_or_default();
-            if through.is_some() || stored["part_of"].is_string() {
+            let stored = View::<Recording>::new(&stored);
+            let mut trim = typed::<Option<Trim>>(field!(stored.trim).json())?.unwrap_or_default();
+            if through.is_some() || field!(stored.part_of).is_present() {
                 let parts = client.get(&path(stream, &format!("/recordings/{recording}/parts"))).await?;
-                let may_be_last = |part: &&Value| {
-                    through.as_ref().map_or(part["part_of"] == stored["part_of"], |id| part["id"] == *id)
-                };
-                let last = parts["items"].as_array().and_then(|parts| parts.iter().rfind(may_be_last));
-                trim.to_ms = last.and_then(|last| last["trim"]["to_ms"].as_u64());
-                through = last.map(|last| text(last, &["/id"])).or(through);
+                let parts = View::<Page<Recording>>::new(&parts);
+                let last = field!(parts.items).items().rfind(|part| match through.as_deref() {
+                    Some(id) => field!(part.id).as_str() == Some(id),
+                    None => field!(part.part_of).as_str() == field!(stored.part_of).as_str(),
+                });
+                trim.to_ms = last.and_then(|last| field!(last.trim?.to_ms?).get());
+                through = last.map(|last| field!(last.id).text()).or(through);
             }
             trim
         }
@@ -178,10 +188,15 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
     } else {
         client.get(&path(id, "")).await?
     };
-    let audience = &stream["audience"];
-    let lines = ["signed_in", "groups", "users"].map(|field| format!("{field:<10}  {}", text(&audience[field], &[""])));
-    let shown = CommandOutput::lines(lines.to_vec(), audience.clone());
-    Ok(if stream["visibility"] != "private" {
+    let stream = View::<Stream>::new(&stream);
+    let audience = field!(stream.audience?);
+    let lines = vec![
+        format!("signed_in   {}", field!(audience.signed_in).text()),
+        format!("groups      {}", field!(audience.groups).text()),
+        format!("users       {}", field!(audience.users).text()),
+    ];
+    let shown = CommandOutput::lines(lines, audience.json().clone());
+    Ok(if !field!(stream.visibility).is(Visibility::Private) {
         shown.with_note("The stream is not private, so anyone can watch it.")
     } else if signed_in && typed::<Registration>(&client.get("/v1/auth/register").await?)?.open {
         shown.with_note("Registration is open, so anyone can sign in and watch.")

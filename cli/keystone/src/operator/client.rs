@@ -5,6 +5,7 @@ use super::{
     address::{bare_token, find_api},
     login::profile_file,
     profile::{ApiOrClient, Profile, TokenStatus},
+    view::{View, field},
 };
 use crate::cli::ApiArgs;
 use local::{
@@ -12,6 +13,7 @@ use local::{
     api::{Api, ApiError},
     config::Config,
 };
+use proto::api::Page;
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -180,8 +182,9 @@ impl ApiClient {
                 None => self.get(path).await?,
                 Some(cursor) => self.get(&format!("{path}{}cursor={cursor}", query_separator(path))).await?,
             };
-            items.extend(page["items"].as_array().into_iter().flatten().cloned());
-            cursor = page["next_cursor"].as_str().map(str::to_owned);
+            let page = View::<Page<Value>>::new(&page);
+            items.extend(field!(page.items).items().map(|item| item.json().clone()));
+            cursor = field!(page.next_cursor?).get();
             if items.len() > limit || cursor.is_none() {
                 let more = items.len() > limit;
                 items.truncate(limit);

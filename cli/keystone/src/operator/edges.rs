@@ -3,11 +3,13 @@
 use super::{
     client::{ApiClient, ClientError},
     nodes::DrainOptions,
-    read::{number, span},
+    read::span,
     shown::{CommandOutput, Progress},
     status::edge_table,
+    view::{View, field},
 };
 use local::say;
+use proto::fleet::EdgeInfo;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -45,10 +47,11 @@ async fn wait_for_exit(client: &mut ApiClient, edge: &str, progress: Progress) -
     let mut stranded = 0;
     loop {
         let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
-        let Some(info) = edges.iter().find(|info| info["id"] == edge) else { return Ok(stranded) };
-        let waiting = number(info, &["/segments_waiting"]).unwrap_or(0);
-        if let Some(sessions) = number(info, &["/sessions"])
-            && let Some(deadline_ms) = number(info, &["/drain_deadline_ms"])
+        let listed = View::<EdgeInfo>::each(&edges).find(|info| field!(info.id).as_str() == Some(edge));
+        let Some(info) = listed else { return Ok(stranded) };
+        let waiting = field!(info.segments_waiting).get().unwrap_or(0);
+        if let Some(sessions) = field!(info.sessions).get()
+            && let Some(deadline_ms) = field!(info.drain_deadline_ms?).get()
         {
             let left_ms = deadline_ms.saturating_sub(kit::clock::unix_ms());
             stranded = if left_ms <= LAST_REPORT_AGE_MS { waiting } else { 0 };

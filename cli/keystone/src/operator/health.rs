@@ -2,92 +2,109 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{number, text},
+    view::{View, field},
+};
+use proto::api::{
+    AudioTrack, EncoderRole, HealthStatus, Reconnecting, SrtConnection, Stream, StreamHealth, Transcoding, VideoTrack,
 };
 use serde_json::Value;
 
+/// The member that [`fetch`] adds to the response.
+const RECONNECTING: &str = "reconnecting";
+
 /// The response of `GET /v1/streams/{id}/health`, plus the stream's `reconnecting` field while its broadcast waits for an encoder.
 pub(crate) async fn fetch(client: &mut ApiClient, stream: &str) -> Result<Value, ClientError> {
-    let mut health = client.get(&format!("/v1/streams/{stream}/health")).await?;
-    if health["status"] == "offline"
-        && let Some(window) = client.get(&format!("/v1/streams/{stream}")).await?.get("reconnecting")
-    {
-        health["reconnecting"] = window.clone();
+    let mut report = client.get(&format!("/v1/streams/{stream}/health")).await?;
+    let health = View::<StreamHealth>::new(&report);
+    if field!(health.status).is(HealthStatus::Offline) {
+        let settings = client.get(&format!("/v1/streams/{stream}")).await?;
+        let settings = View::<Stream>::new(&settings);
+        if let Some(window) = field!(settings.reconnecting).present() {
+            report[RECONNECTING] = window.json().clone();
+        }
     }
-    Ok(health)
+    Ok(report)
 }
 
 /// Formats the result of [`fetch`].
-pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
-    let mut lines = match status(health).as_str() {
+pub(crate) fn lines(stream: &str, report: &Value) -> Vec<String> {
+    let health = View::<StreamHealth>::new(report);
+    let mut lines = match status(report).as_str() {
         "offline" => vec![format!("{stream}: offline")],
         "pending" => vec![format!("{stream}: pending (live, but not analyzed yet)")],
         "reconnecting" => {
-            let until = text(health, &["/reconnecting/until"]);
+            let window = View::<Reconnecting>::new(&report[RECONNECTING]);
+            let until = field!(window.until).text();
             vec![format!("{stream}: reconnecting (the broadcast waits for an encoder until {until})")]
         }
         status => vec![
             format!("{stream}: {status}"),
             String::new(),
-            format!("video   {}", track(&health["video"])),
-            format!("audio   {}", track(&health["audio"])),
-            format!("stalls  {}", text(health, &["/stalls"])),
+            format!("video   {}", video(field!(health.video?))),
+            format!("audio   {}", audio(field!(health.audio?))),
+            format!("stalls  {}", field!(health.stalls).text()),
         ],
     };
-    lines.extend(health.get("transcoding").into_iter().flat_map(transcoding));
-    lines.extend(health.get("srt").into_iter().flat_map(srt));
-    lines.extend(health["active_encoder"].as_str().map(|encoder| format!("encoder {encoder}")));
-    if let Some(standby) = health.get("standby") {
-        let [encoder, state, protocol, session] =
-            ["/encoder", "/state", "/protocol", "/session"].map(|field| text(standby, &[field]));
-        let twin = if standby["twin"] == true { ", twin" } else { "" };
+    lines.extend(field!(health.transcoding?).present().into_iter().flat_map(transcoding));
+    lines.extend(field!(health.srt?).present().into_iter().flat_map(srt));
+    lines.extend(field!(health.active_encoder).as_str().map(|encoder| format!("encoder {encoder}")));
+    if let Some(standby) = field!(health.standby?).present() {
+        let encoder = field!(standby.encoder).text();
+        let state = field!(standby.state).text();
+        let protocol = field!(standby.protocol).text();
+        let session = field!(standby.session).text();
+        let twin = if field!(standby.twin).is(true) { ", twin" } else { "" };
         lines.push(format!("standby {encoder}, {state}, {protocol}, session {session}{twin}"));
     }
-    for warning in warnings(health) {
-        let [severity, code, message, remedy] =
-            ["/severity", "/code", "/message", "/remedy"].map(|field| text(warning, &[field]));
+    for warning in field!(health.warnings).items() {
+        let severity = field!(warning.severity).text();
+        let code = field!(warning.code).text();
+        let message = field!(warning.message).text();
+        let remedy = field!(warning.remedy).text();
         lines.extend([String::new(), format!("{severity} {code}: {message}"), format!("  -> {remedy}")]);
     }
     lines
 }
 
 /// The status, warning codes and backup state, for a table cell.
-pub(crate) fn summary(health: &Value) -> String {
-    let status = status(health);
-    let mut notes: Vec<_> = warnings(health).map(|warning| text(warning, &["/code"])).collect();
-    if health["active_encoder"] == "backup" {
+pub(crate) fn summary(report: &Value) -> String {
+    let health = View::<StreamHealth>::new(report);
+    let status = status(report);
+    let mut notes: Vec<_> = field!(health.warnings).items().map(|warning| field!(warning.code).text()).collect();
+    if field!(health.active_encoder?).is(EncoderRole::Backup) {
         notes.push("on backup".to_owned());
     }
-    notes.extend(health["standby"]["state"].as_str().map(|state| format!("standby {state}")));
+    notes.extend(field!(health.standby?.state).as_str().map(|state| format!("standby {state}")));
     if notes.is_empty() { status } else { format!("{status} ({})", notes.join(", ")) }
 }
 
-fn status(health: &Value) -> String {
-    if health["reconnecting"].is_object() { "reconnecting".to_owned() } else { text(health, &["/status"]) }
+fn status(report: &Value) -> String {
+    let health = View::<StreamHealth>::new(report);
+    if report[RECONNECTING].is_object() { "reconnecting".to_owned() } else { field!(health.status).text() }
 }
 
-pub(crate) fn needs_attention(health: &Value) -> bool {
-    health["status"] == "warning" || health["status"] == "error"
-}
-
-fn warnings(health: &Value) -> impl Iterator<Item = &Value> {
-    health["warnings"].as_array().into_iter().flatten()
+pub(crate) fn needs_attention(report: &Value) -> bool {
+    let health = View::<StreamHealth>::new(report);
+    field!(health.status).is(HealthStatus::Warning) || field!(health.status).is(HealthStatus::Error)
 }
 
 /// What is converted, and the renditions that are being made.
-fn transcoding(state: &Value) -> Vec<String> {
-    let copy = if state["active"] == false {
+fn transcoding(state: View<'_, Transcoding>) -> Vec<String> {
+    let copy = if field!(state.active).is(false) {
         "video for WebRTC viewers (on demand, not running)"
     } else {
         "video for WebRTC viewers"
     };
-    let conversions = [("video", "video to H.264"), ("audio", "audio to AAC"), ("webrtc", copy)];
-    let converted = conversions.into_iter().filter(|(field, _)| state[field] == true).map(|(_, what)| what.to_owned());
-    let renditions = state["ladder"].as_array().into_iter().flatten().map(|rendition| {
-        let [name, width, height] = ["/name", "/width", "/height"].map(|field| text(rendition, &[field]));
+    let conversions =
+        [(field!(state.video), "video to H.264"), (field!(state.audio), "audio to AAC"), (field!(state.webrtc), copy)];
+    let converted = conversions.into_iter().filter(|(flag, _)| flag.is(true)).map(|(_, what)| what.to_owned());
+    let renditions = field!(state.ladder).items().map(|rendition| {
+        let name = field!(rendition.name).text();
+        let width = field!(rendition.width).text();
+        let height = field!(rendition.height).text();
         format!("{name} ({width}x{height})")
     });
-    let problem = state["problem"].as_str().map(|problem| format!("transcoding is unavailable: {problem}"));
+    let problem = field!(state.problem).as_str().map(|problem| format!("transcoding is unavailable: {problem}"));
     let rows: [(&str, Vec<String>); 3] = [
         ("convert", converted.collect()),
         ("ladder", renditions.collect()),
@@ -98,36 +115,50 @@ fn transcoding(state: &Value) -> Vec<String> {
 }
 
 /// The link of an SRT publisher, and its packet counts since it connected.
-fn srt(link: &Value) -> [String; 2] {
-    let [latency, received, lost, retransmitted, dropped] =
-        ["/latency_ms", "/packets_received", "/packets_lost", "/packets_retransmitted", "/packets_dropped"]
-            .map(|field| text(link, &[field]));
-    let rtt = link["rtt_ms"].as_f64().unwrap_or_default();
-    let encryption = if link["encrypted"] == true { "encrypted" } else { "not encrypted" };
+fn srt(link: View<'_, SrtConnection>) -> [String; 2] {
+    let latency = field!(link.latency_ms).text();
+    let received = field!(link.packets_received).text();
+    let lost = field!(link.packets_lost).text();
+    let retransmitted = field!(link.packets_retransmitted).text();
+    let dropped = field!(link.packets_dropped).text();
+    let rtt = field!(link.rtt_ms).get().unwrap_or_default();
+    let encryption = if field!(link.encrypted).is(true) { "encrypted" } else { "not encrypted" };
     [
         format!("srt     round trip {rtt:.1} ms, latency {latency} ms, {encryption}"),
         format!("packets {received} received, {lost} lost, {retransmitted} retransmitted, {dropped} dropped"),
     ]
 }
 
-/// Lists the properties that were measured.
-fn track(track: &Value) -> String {
-    let Some(codec) = track["codec"].as_str() else { return "none".to_owned() };
+fn video(track: View<'_, VideoTrack>) -> String {
     let properties = [
-        Some(track["profile"].as_str().map_or_else(|| codec.to_owned(), |profile| format!("{codec} {profile}"))),
-        number(track, &["/width"]).zip(number(track, &["/height"])).map(|(width, height)| format!("{width}x{height}")),
-        track["frame_rate"].as_f64().map(|rate| format!("{} fps", (rate * 100.0).round() / 100.0)),
-        track["keyframe_interval_ms"].as_f64().map(|ms| format!("keyframe every {:.1} s", ms / 1_000.0)),
-        (track["b_frames"] == true).then(|| "B-frames".to_owned()),
-        number(track, &["/sample_rate"]).map(|rate| format!("{rate} Hz")),
-        number(track, &["/channels"]).map(|channels| match channels {
+        field!(track.width?).get().zip(field!(track.height?).get()).map(|(width, height)| format!("{width}x{height}")),
+        field!(track.frame_rate?).get().map(|rate| format!("{} fps", (rate * 100.0).round() / 100.0)),
+        field!(track.keyframe_interval_ms?).get().map(|ms| format!("keyframe every {:.1} s", ms as f64 / 1_000.0)),
+        (field!(track.b_frames).is(true)).then(|| "B-frames".to_owned()),
+        field!(track.kbps).get().map(|kbps| format!("{kbps} kbit/s")),
+    ];
+    describe_track(field!(track.codec).as_str(), field!(track.profile).as_str(), &properties)
+}
+
+fn audio(track: View<'_, AudioTrack>) -> String {
+    let properties = [
+        field!(track.sample_rate?).get().map(|rate| format!("{rate} Hz")),
+        field!(track.channels?).get().map(|channels| match channels {
             1 => "mono".to_owned(),
             2 => "stereo".to_owned(),
             _ => format!("{channels} channels"),
         }),
-        number(track, &["/kbps"]).map(|kbps| format!("{kbps} kbit/s")),
+        field!(track.kbps).get().map(|kbps| format!("{kbps} kbit/s")),
     ];
-    properties.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    describe_track(field!(track.codec).as_str(), field!(track.profile).as_str(), &properties)
+}
+
+/// Lists the codec and the properties that were measured.
+fn describe_track(codec: Option<&str>, profile: Option<&str>, properties: &[Option<String>]) -> String {
+    let Some(codec) = codec else { return "none".to_owned() };
+    let mut parts = vec![profile.map_or_else(|| codec.to_owned(), |profile| format!("{codec} {profile}"))];
+    parts.extend(properties.iter().flatten().cloned());
+    parts.join(", ")
 }
 
 #[cfg(test)]

@@ -2,11 +2,15 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::text,
     shown::CommandOutput,
+    view::{View, field},
 };
 use crate::cli::Ladder;
-use serde_json::{Value, json};
+use proto::api::{Rendition, Site, Stream};
+use serde_json::json;
+
+/// Follows a ladder that is the installation's, and not the stream's own.
+const DEFAULT_MARK: &str = " (default)";
 
 pub(crate) async fn run(
     client: &mut ApiClient,
@@ -19,17 +23,19 @@ pub(crate) async fn run(
         Some(Ladder::Default) => client.patch(&path, &json!({ "ladder": null })).await?,
         Some(Ladder::Own(names)) => client.patch(&path, &json!({ "ladder": names })).await?,
     };
-    let report = match settings["ladder"].as_array() {
-        None => json!({ "ladder": client.get("/v1/site").await?["default_ladder"], "default": true }),
-        Some(own) => json!({ "ladder": own, "default": false }),
-    };
-    Ok(CommandOutput::line(line(stream, &report), report))
+    let settings = View::<Stream>::new(&settings);
+    if let Some(own) = field!(settings.ladder?).present() {
+        return Ok(CommandOutput::line(line(stream, own, ""), json!({ "ladder": own.json(), "default": false })));
+    }
+    let site = client.get("/v1/site").await?;
+    let site = View::<Site>::new(&site);
+    let ladder = field!(site.default_ladder);
+    Ok(CommandOutput::line(line(stream, ladder, DEFAULT_MARK), json!({ "ladder": ladder.json(), "default": true })))
 }
 
-fn line(stream: &str, report: &Value) -> String {
-    let names = if report["ladder"][0].is_null() { "none".to_owned() } else { text(report, &["/ladder"]) };
-    let source = if report["default"] == true { " (default)" } else { "" };
-    format!("{stream}: {names}{source}")
+fn line(stream: &str, ladder: View<'_, Vec<Rendition>>, mark: &str) -> String {
+    let names = if ladder.is_empty() { "none".to_owned() } else { ladder.text() };
+    format!("{stream}: {names}{mark}")
 }
 
 #[cfg(test)]
@@ -38,7 +44,7 @@ mod tests {
 
     #[test]
     fn shows_where_the_ladder_comes_from() {
-        assert_eq!(line("cam1", &json!({ "ladder": ["720p", "240p"], "default": true })), "cam1: 720p, 240p (default)");
-        assert_eq!(line("cam1", &json!({ "ladder": [], "default": false })), "cam1: none");
+        assert_eq!(line("cam1", View::new(&json!(["720p", "240p"])), DEFAULT_MARK), "cam1: 720p, 240p (default)");
+        assert_eq!(line("cam1", View::new(&json!([])), ""), "cam1: none");
     }
 }

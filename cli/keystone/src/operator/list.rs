@@ -1,7 +1,7 @@
 //! Lists that are imported from a file.
 
+use super::view::View;
 use anyhow::Context as _;
-use serde_json::Value;
 use std::{io::Read as _, path::Path};
 
 /// The limit of control-api.
@@ -20,11 +20,10 @@ pub(super) fn read_list(file: &Path) -> anyhow::Result<Vec<u8>> {
     Ok(list)
 }
 
-/// Fails with every invalid row of a dry run.
-pub(super) fn check_rows(report: &Value) -> anyhow::Result<()> {
-    let rows = report["rows"].as_array().into_iter().flatten();
+/// Fails with every invalid row of a dry run. `rows` has the line and the error of each row.
+pub(super) fn check_rows<'a>(rows: impl Iterator<Item = (View<'a, u64>, View<'a, String>)>) -> anyhow::Result<()> {
     let errors: String =
-        rows.filter_map(|row| Some(format!("\n  line {}: {}", row["line"], row["error"].as_str()?))).collect();
+        rows.filter_map(|(line, error)| Some(format!("\n  line {}: {}", line.text(), error.as_str()?))).collect();
     anyhow::ensure!(errors.is_empty(), "nothing was imported; correct these rows first:{errors}");
     Ok(())
 }

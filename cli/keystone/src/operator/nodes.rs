@@ -2,12 +2,14 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{age, number, span, text},
+    read::{age, span},
     shown::{CommandOutput, Progress},
     table::Table,
+    view::{View, field},
 };
 use crate::cli::AddNode;
 use local::say;
+use proto::api::{NewNode, Node, RotatedNodeSecret};
 use serde_json::{Map, Value, json};
 use std::{io::IsTerminal as _, time::Duration};
 
@@ -32,18 +34,18 @@ pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
         "address",
         "failed checks",
     ]);
-    for node in nodes {
+    for node in View::<Node>::each(nodes) {
         table.row(vec![
-            text(node, &["/id"]),
+            field!(node.id).text(),
             state(node),
-            text(node, &["/streams"]),
-            text(node, &["/sessions"]),
-            text(node, &["/viewers"]),
-            text(node, &["/weight"]),
-            text(node, &["/zone"]),
-            text(node, &["/region"]),
-            text(node, &["/info/version", "/version"]),
-            age(node, &["/info/seen_at_ms", "/seen_at_ms"], now_ms),
+            field!(node.streams).text(),
+            field!(node.sessions).text(),
+            field!(node.viewers).text(),
+            field!(node.weight).text(),
+            field!(node.zone).text(),
+            field!(node.region).text(),
+            field!(node.info?.version).text(),
+            age(field!(node.info?.seen_at_ms).get(), now_ms),
             api_address(node),
             failed_checks(node),
         ]);
@@ -52,29 +54,30 @@ pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
 }
 
 /// A heartbeat may report the port alone, with the address in `ip`.
-fn api_address(node: &Value) -> String {
-    let endpoint = text(node, &["/at/api", "/info/endpoints/api"]);
-    match (text(node, &["/info/ip"]).parse(), endpoint.parse()) {
+fn api_address(node: View<'_, Node>) -> String {
+    let endpoint =
+        field!(node.at?.api).optional_text().unwrap_or_else(|| field!(node.info?.endpoints).entry("api").text());
+    match (field!(node.info?.ip).text().parse(), endpoint.parse()) {
         (Ok(ip), Ok(port)) => std::net::SocketAddr::new(ip, port).to_string(),
         _ => endpoint,
     }
 }
 
 /// The checks that the node failed when it joined.
-fn failed_checks(node: &Value) -> String {
-    let failed = node["checks"].as_array().into_iter().flatten().filter(|check| check["ok"] == false);
+fn failed_checks(node: View<'_, Node>) -> String {
+    let failed = field!(node.checks).items().filter(|check| field!(check.ok).is(false));
     failed
-        .map(|check| format!("{}: {}", text(check, &["/check"]), text(check, &["/why"])))
+        .map(|check| format!("{}: {}", field!(check.check).text(), field!(check.why).text()))
         .collect::<Vec<_>>()
         .join("; ")
 }
 
 /// The node's state, with a qualifier such as draining.
-fn state(node: &Value) -> String {
-    let state = text(node, &["/state"]);
-    let beside = if node["draining"] == true || !node["drain"].is_null() {
+fn state(node: View<'_, Node>) -> String {
+    let state = field!(node.state).text();
+    let beside = if field!(node.draining).is(true) || field!(node.drain).is_present() {
         ", draining"
-    } else if node["cordoned"] == true {
+    } else if field!(node.cordoned).is(true) {
         ", cordoned"
     } else {
         ""
@@ -89,7 +92,7 @@ pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, Client
 
 pub(crate) async fn show(client: &mut ApiClient, node: &str) -> Result<CommandOutput, ClientError> {
     let answer = client.get(&format!("/v1/nodes/{node}")).await?;
-    let mut lines = details(&answer, kit::clock::unix_ms());
+    let mut lines = details(View::new(&answer), kit::clock::unix_ms());
     if !std::io::stdout().is_terminal() {
         append_fields("", &answer, &mut lines);
     }
@@ -107,44 +110,47 @@ fn append_fields(key: &str, value: &Value, lines: &mut Vec<String>) {
         }
         Value::Array(_) | Value::Bool(_) | Value::Number(_) | Value::String(_) => {
             if !lines.iter().any(|line| line.split(' ').next() == Some(key)) {
-                lines.push(format!("{key:<9}  {}", text(value, &[""])));
+                lines.push(format!("{key:<9}  {}", View::<Value>::new(value).text()));
             }
         }
     }
 }
 
 /// What an operator asks about a node. `--json` has every field.
-fn details(node: &Value, now_ms: u64) -> Vec<String> {
-    let of = |pointer| node.pointer(pointer).filter(|value| !value.is_null()).map(|value| text(value, &[""]));
-    let list = |name| node[name].as_array().into_iter().flatten();
+fn details(node: View<'_, Node>, now_ms: u64) -> Vec<String> {
+    let seen_at_ms = field!(node.info?.seen_at_ms).get();
+    let endpoints = field!(node.info?.endpoints);
     let left = Remainder::of(node);
     let facts = [
-        ("node", of("/id")),
+        ("node", field!(node.id).optional_text()),
         ("state", Some(state(node))),
-        ("last seen", of("/info/seen_at_ms").map(|_| age(node, &["/info/seen_at_ms"], now_ms))),
-        ("version", of("/info/version")),
+        ("last seen", seen_at_ms.map(|at_ms| age(Some(at_ms), now_ms))),
+        ("version", field!(node.info?.version).optional_text()),
         (
             "load",
             Some(format!(
                 "{}, {}",
                 count(left.streams, "stream"),
-                count(number(node, &["/viewers"]).unwrap_or(0), "viewer")
+                count(field!(node.viewers).get().unwrap_or(0), "viewer")
             )),
         ),
-        ("drain", of("/drain").map(|_| left.line(now_ms))),
-        ("weight", of("/weight")),
-        ("zone", of("/zone")),
-        ("region", of("/region")),
+        ("drain", field!(node.drain).is_present().then(|| left.line(now_ms))),
+        ("weight", field!(node.weight).optional_text()),
+        ("zone", field!(node.zone).optional_text()),
+        ("region", field!(node.region).optional_text()),
         ("api", Some(api_address(node))),
-        ("rtmp", of("/at/rtmp").or_else(|| of("/info/endpoints/rtmp"))),
-        ("srt", of("/at/srt").or_else(|| of("/info/endpoints/srt"))),
+        ("rtmp", field!(node.at?.rtmp).optional_text().or_else(|| endpoints.entry("rtmp").optional_text())),
+        ("srt", field!(node.at?.srt).optional_text().or_else(|| endpoints.entry("srt").optional_text())),
     ];
-    let checks = list("checks").map(|check| {
-        let result =
-            if check["ok"] == true { "passed".to_owned() } else { format!("FAILED: {}", text(check, &["/why"])) };
-        ("check", Some(format!("{} {result}", text(check, &["/check"]))))
+    let checks = field!(node.checks).items().map(|check| {
+        let result = if field!(check.ok).is(true) {
+            "passed".to_owned()
+        } else {
+            format!("FAILED: {}", field!(check.why).text())
+        };
+        ("check", Some(format!("{} {result}", field!(check.check).text())))
     });
-    let warnings = list("warnings").map(|warning| ("warning", Some(text(warning, &[""]))));
+    let warnings = field!(node.warnings).items().map(|warning| ("warning", Some(warning.text())));
     let rows = facts.into_iter().chain(checks).chain(warnings);
     rows.filter_map(|(label, value)| Some(format!("{label:<9}  {}", value?))).collect()
 }
@@ -155,14 +161,14 @@ fn count(number: u64, noun: &str) -> String {
 
 pub(crate) async fn add(client: &mut ApiClient, add: &AddNode) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/nodes", &body_of(add)).await?;
-    Ok(secret(created, &format!("Node {} is added.", add.node)))
+    let new = View::<NewNode>::new(&created);
+    let note = secret_note(&format!("Node {} is added.", add.node), &field!(new.srs_conf).text());
+    Ok(CommandOutput::line(field!(new.secret).text(), created).with_note(note))
 }
 
 /// Standard output has only the secret, for scripts. The lines for `srs.conf` go to standard error.
-fn secret(created: Value, what: &str) -> CommandOutput {
-    let lines = text(&created, &["/srs_conf"]);
-    CommandOutput::line(text(&created, &["/secret"]), created)
-        .with_note(format!("{what} Put these lines into its srs.conf:\n\n{lines}\n\nIts secret, shown only once:"))
+fn secret_note(what: &str, lines: &str) -> String {
+    format!("{what} Put these lines into its srs.conf:\n\n{lines}\n\nIts secret, shown only once:")
 }
 
 fn body_of(add: &AddNode) -> Value {
@@ -217,8 +223,11 @@ pub(crate) async fn rotate(
 ) -> Result<CommandOutput, ClientError> {
     let body = overlap.map_or_else(|| json!({}), |overlap| json!({"overlap_seconds": overlap.as_secs()}));
     let created = client.post(&format!("/v1/nodes/{node}:rotate-secret"), &body).await?;
-    let until = text(&created, &["/previous_valid_until"]);
-    Ok(secret(created, &format!("{node} has a new secret. The old one works until {until}.")))
+    let rotated = View::<RotatedNodeSecret>::new(&created);
+    let until = field!(rotated.previous_valid_until).text();
+    let what = format!("{node} has a new secret. The old one works until {until}.");
+    let note = secret_note(&what, &field!(rotated.srs_conf).text());
+    Ok(CommandOutput::line(field!(rotated.secret).text(), created).with_note(note))
 }
 
 /// How a node or an edge is drained.
@@ -255,7 +264,7 @@ async fn follow(client: &mut ApiClient, node: &str, progress: Progress) -> Resul
     let mut last = String::new();
     loop {
         let now = client.get(&format!("/v1/nodes/{node}")).await?;
-        let left = Remainder::of(&now);
+        let left = Remainder::of(View::new(&now));
         let line = left.line(kit::clock::unix_ms());
         if line != last && progress == Progress::Shown {
             say::out(&line);
@@ -278,18 +287,19 @@ struct Remainder {
 }
 
 impl Remainder {
-    fn of(node: &Value) -> Self {
-        let of = |role: &'static str| {
-            let counts = node.pointer(&format!("/drain/remaining/{role}")).and_then(Value::as_object);
-            let counts = counts.into_iter().flatten().filter_map(|(name, count)| Some((name, count.as_u64()?)));
-            counts.map(|(name, count)| (format!("{role} {name}"), count)).collect::<Vec<_>>()
-        };
-        let by = [of("publish"), of("play")].concat();
+    fn of(node: View<'_, Node>) -> Self {
+        let remaining = field!(node.drain?.remaining);
+        let mut by = Vec::new();
+        for (role, counts) in [("publish", field!(remaining.publish)), ("play", field!(remaining.play))] {
+            for (protocol, count) in counts.get().unwrap_or_default() {
+                by.push((format!("{role} {protocol}"), count));
+            }
+        }
         Self {
-            streams: number(node, &["/streams"]).unwrap_or(0),
-            sessions: number(node, &["/sessions"]).unwrap_or(0),
+            streams: field!(node.streams).get().unwrap_or(0),
+            sessions: field!(node.sessions).get().unwrap_or(0),
             by_protocol: by.into_iter().filter(|(_, count)| *count > 0).collect(),
-            deadline_ms: number(node, &["/drain/deadline_ms"]),
+            deadline_ms: field!(node.drain?.deadline_ms).get(),
         }
     }
 
@@ -318,11 +328,11 @@ mod tests {
     #[test]
     fn drain_progress_shows_the_remainder_and_the_deadline() {
         let node = json!({"id": "n", "streams": 2, "sessions": 9, "drain": {"deadline_ms": 31_000, "remaining": {"publish": {"srt": 2}, "play": {"webrtc": 7, "hls": 0}}}});
-        let left = Remainder::of(&node);
+        let left = Remainder::of(View::new(&node));
         assert!(!left.is_empty());
         let line = left.line(1_000);
         assert_eq!(line, "2 streams, 9 sessions left (publish srt 2, play webrtc 7); the rest is disconnected in 30 s");
-        assert!(Remainder::of(&json!({"id": "n", "streams": 0, "sessions": 0})).is_empty());
+        assert!(Remainder::of(View::new(&json!({"id": "n", "streams": 0, "sessions": 0}))).is_empty());
     }
 
     #[test]
@@ -342,11 +352,11 @@ mod tests {
 
     #[test]
     fn a_state_is_shown_with_its_qualifier() {
-        assert_eq!(state(&json!({"state": "up"})), "up");
+        assert_eq!(state(View::new(&json!({"state": "up"}))), "up");
         let checks =
             json!({"checks": [{"check": "api", "ok": true}, {"check": "rtmp", "ok": false, "why": "refused"}]});
-        assert_eq!(failed_checks(&checks), "rtmp: refused");
-        assert_eq!(state(&json!({"state": "up", "draining": true})), "up, draining");
+        assert_eq!(failed_checks(View::new(&checks)), "rtmp: refused");
+        assert_eq!(state(View::new(&json!({"state": "up", "draining": true}))), "up, draining");
         let node = json!({"id": "n", "state": "up", "streams": 1, "at": {"api": "n:1985"}, "checks": checks["checks"]});
         let expected = [
             "node n",
@@ -357,6 +367,6 @@ mod tests {
             "check rtmp FAILED: refused",
         ];
         let words = |line: String| line.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(details(&node, 0).into_iter().map(words).collect::<Vec<_>>(), expected);
+        assert_eq!(details(View::new(&node), 0).into_iter().map(words).collect::<Vec<_>>(), expected);
     }
 }

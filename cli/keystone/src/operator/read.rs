@@ -1,8 +1,7 @@
 //! Reads responses, and formats their values.
 //!
-//! A response is read as its `proto` type if every release's response fits that type. Others are read by field name, and a missing
-//! field shows as `-`. Their types would reject a state or reason that a newer release adds, or show a default for a figure that an
-//! older one does not report.
+//! [`typed`] reads a whole response, if every release's response fits its `proto` type. The others are read through a
+//! [`View`](super::view::View) of their type.
 
 use super::client::ClientError;
 use serde::de::DeserializeOwned;
@@ -30,36 +29,9 @@ pub(crate) fn rfc3339(at: OffsetDateTime) -> String {
     at.format(&Rfc3339).unwrap_or_else(|_| at.to_string())
 }
 
-/// The string, number or boolean at the first of `pointers` that exists, or `-`.
-pub(crate) fn text(value: &Value, pointers: &[&str]) -> String {
-    let found = pointers.iter().filter_map(|pointer| value.pointer(pointer)).find(|found| !found.is_null());
-    match found {
-        None => "-".to_owned(),
-        Some(Value::String(text)) => cell(text),
-        Some(Value::Array(items)) => items.iter().map(plain).collect::<Vec<_>>().join(", "),
-        Some(other) => plain(other),
-    }
-}
-
-fn plain(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
-}
-
-/// The first integer found at any of `pointers`.
-pub(crate) fn number(value: &Value, pointers: &[&str]) -> Option<u64> {
-    pointers.iter().find_map(|pointer| value.pointer(pointer)?.as_u64())
-}
-
-/// How long ago unix milliseconds at `pointer` were, such as `12 min ago`.
-pub(crate) fn age(value: &Value, pointers: &[&str], now_ms: u64) -> String {
-    number(value, pointers)
-        .map_or_else(|| "-".to_owned(), |at_ms| format!("{} ago", span(now_ms.saturating_sub(at_ms))))
-}
-
-/// The same for an RFC 3339 timestamp.
-pub(crate) fn since(value: &Value, pointer: &str, now_ms: u64) -> String {
-    let at = value.pointer(pointer).and_then(|at| OffsetDateTime::parse(at.as_str()?, &Rfc3339).ok());
-    ago(at, now_ms)
+/// Shows how long ago a time in Unix milliseconds was, such as `12 min ago`, or `-` if there is none.
+pub(crate) fn age(at_ms: Option<u64>, now_ms: u64) -> String {
+    at_ms.map_or_else(|| "-".to_owned(), |at_ms| format!("{} ago", span(now_ms.saturating_sub(at_ms))))
 }
 
 /// Shows how long ago a time was, or `-` if there is none.
@@ -110,15 +82,6 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_first_existing_field_is_read() {
-        let value = json!({"a": null, "b": {"c": 7}, "d": ["x", "y"], "e": ""});
-        assert_eq!(text(&value, &["/a", "/b/c"]), "7");
-        assert_eq!(text(&value, &["/d"]), "x, y");
-        assert_eq!((text(&value, &["/e"]), text(&value, &["/z"])), ("-".into(), "-".into()));
-        assert_eq!(number(&value, &["/a", "/b/c"]), Some(7));
-    }
-
-    #[test]
     fn older_and_newer_responses_fit_their_type_and_keep_their_times() {
         for time in ["2026-12-01T18:00:00Z", "2026-12-01T18:00:00.12345Z"] {
             let response = json!({ "code": "c", "expires_at": time, "added_later": 1 });
@@ -134,9 +97,10 @@ mod tests {
     fn ages_are_short() {
         assert_eq!([1_449, 59_000, 180_000, 7_200_000, 172_800_000].map(span), ["1 s", "59 s", "3 min", "2 h", "2 d"]);
         assert_eq!([3_599_000, 7_199_000, 10_790_000].map(span), ["60 min", "2 h", "3 h"]);
-        let opened = json!({ "at": "1970-01-01T00:01:00Z" });
-        assert_eq!((since(&opened, "/at", 65_000), since(&opened, "/none", 0)), ("5 s ago".into(), "-".into()));
-        assert_eq!(age(&json!({"at": 5}), &["/at"], 2), "0 s ago");
+        let opened = OffsetDateTime::from_unix_timestamp(60).ok();
+        assert_eq!(ago(opened, 65_000), "5 s ago");
+        assert_eq!(ago(None, 0), "-");
+        assert_eq!(age(Some(5), 2), "0 s ago");
     }
 
     #[test]

@@ -3,13 +3,14 @@
 use super::{
     client::{ApiClient, ClientError},
     download,
-    read::{number, since, size, span, text, typed},
+    read::{ago, size, span, typed},
     shown::{CommandOutput, Progress},
     table::Table,
+    view::{View, field},
 };
 use crate::cli::{ClipArgs, RecordingArgs};
 use local::say;
-use proto::api::{IssuedToken, PutRetention, timestamp};
+use proto::api::{IssuedToken, Page, PutRetention, Recording, RecordingState, Retention, Timeline};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::{
@@ -42,32 +43,31 @@ pub(crate) async fn list(client: &mut ApiClient, stream: &str, filter: &str) -> 
 
 fn table(recordings: &[Value], now_ms: u64) -> Table {
     let mut table = Table::new(&["recording", "state", "started", "length", "storage", "gaps", "title"]);
-    for recording in recordings {
-        let of = |field| text(recording, &[field]);
+    for recording in View::<Recording>::each(recordings) {
         // The API has 0 until the recording is complete.
-        let once_ready = |field, shown: fn(u64) -> String| match number(recording, &[field]) {
-            Some(amount) if recording["state"] == "ready" => shown(amount),
+        let once_ready = |amount: Option<u64>, shown: fn(u64) -> String| match amount {
+            Some(amount) if field!(recording.state).is(RecordingState::Ready) => shown(amount),
             Some(_) | None => "-".to_owned(),
         };
         table.row(vec![
-            of("/id"),
+            field!(recording.id).text(),
             state(recording),
-            since(recording, "/started_at", now_ms),
-            once_ready("/duration_ms", span),
-            once_ready("/bytes", size),
-            once_ready("/gaps", |gaps| gaps.to_string()),
-            of("/title"),
+            ago(field!(recording.started_at).time(), now_ms),
+            once_ready(field!(recording.duration_ms).get(), span),
+            once_ready(field!(recording.bytes).get(), size),
+            once_ready(field!(recording.gaps).get(), |gaps| gaps.to_string()),
+            field!(recording.title).text(),
         ]);
     }
     table
 }
 
 /// Like `ready` or `ready, private, disk_full`.
-fn state(recording: &Value) -> String {
-    let private = (recording["private"] == true).then_some("private");
-    let kept = (recording["keep"] == true).then_some("kept");
-    let expired = recording["erase_at"].as_str().map(|time| format!("expired, restorable until {time:.16}Z"));
-    [recording["state"].as_str(), private, recording["problem"].as_str(), kept, expired.as_deref()]
+fn state(recording: View<'_, Recording>) -> String {
+    let private = (field!(recording.private).is(true)).then_some("private");
+    let kept = (field!(recording.keep).is(true)).then_some("kept");
+    let expired = field!(recording.erase_at).as_str().map(|time| format!("expired, restorable until {time:.16}Z"));
+    [field!(recording.state).as_str(), private, field!(recording.problem).as_str(), kept, expired.as_deref()]
         .into_iter()
         .flatten()
         .collect::<Vec<_>>()
@@ -100,7 +100,9 @@ pub(crate) async fn mark(
 
 pub(crate) async fn restore(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
     let restored = client.post(&format!("{}:restore", path(recording)), &json!({})).await?;
-    let result = if restored["keep"] == true { "is available, and exempt from retention" } else { "has not expired" };
+    let current = View::<Recording>::new(&restored);
+    let result =
+        if field!(current.keep).is(true) { "is available, and exempt from retention" } else { "has not expired" };
     Ok(CommandOutput::line(format!("Recording {} {result}.", recording.recording), restored))
 }
 
@@ -119,27 +121,35 @@ pub(crate) async fn retention(
     let path = format!("/v1/streams/{stream}/retention");
     let mut found = client.get(&path).await?;
     if reset || days.is_some() || max_bytes.is_some() {
-        let current = |field: &str| if reset { None } else { found[field].as_u64() };
-        let days = days.or_else(|| current("days")?.try_into().ok());
-        let max_bytes = max_bytes.or(current("max_bytes"));
+        let current = (!reset).then_some(View::<Retention>::new(&found));
+        let days = days.or(current.and_then(|current| field!(current.days?).get()));
+        let max_bytes = max_bytes.or(current.and_then(|current| field!(current.max_bytes?).get()));
         found = client.put(&path, &json!(PutRetention { days, max_bytes })).await?;
     }
-    let bytes = |field| number(&found, &[field]).map_or_else(|| "none".to_owned(), size);
-    let days =
-        number(&found, &["/days", "/default_days"]).map_or_else(|| "none".to_owned(), |days| format!("{days} days"));
+    Ok(CommandOutput::lines(retention_lines(View::new(&found)), found))
+}
+
+fn retention_lines(found: View<'_, Retention>) -> Vec<String> {
+    let bytes = |amount: View<'_, u64>| amount.get().map_or_else(|| "none".to_owned(), size);
+    let days = field!(found.days?).get().or(field!(found.default_days?).get());
+    let days = days.map_or_else(|| "none".to_owned(), |days| format!("{days} days"));
     let mut lines = vec![
         format!("age limit   {days}"),
-        format!("size limit  {}", bytes("/max_bytes")),
-        format!("stored      {}, of which {} is kept", bytes("/stored_bytes"), bytes("/kept_bytes")),
-        format!("per day     {}", bytes("/bytes_per_day")),
+        format!("size limit  {}", bytes(field!(found.max_bytes?))),
+        format!(
+            "stored      {}, of which {} is kept",
+            bytes(field!(found.stored_bytes)),
+            bytes(field!(found.kept_bytes))
+        ),
+        format!("per day     {}", bytes(field!(found.bytes_per_day))),
     ];
-    if let Ok(disk) = serde_json::from_value::<proto::api::DiskForecast>(found["disk"].clone()) {
+    if let Some(disk) = field!(found.disk?).get() {
         lines.push(format!("disk        {}", disk.outlook()));
     }
-    lines.extend(found["paused"]["reason"].as_str().map(|reason| format!("paused      {reason}")));
-    lines.extend(number(&found, &["/grace_hours"]).map(|hours| format!("grace       {hours} hours")));
-    lines.extend(found["expiry_paused"]["reason"].as_str().map(|reason| format!("expiry      paused: {reason}")));
-    Ok(CommandOutput::lines(lines, found))
+    lines.extend(field!(found.paused?.reason).as_str().map(|reason| format!("paused      {reason}")));
+    lines.extend(field!(found.grace_hours).get().map(|hours| format!("grace       {hours} hours")));
+    lines.extend(field!(found.expiry_paused?.reason).as_str().map(|reason| format!("expiry      paused: {reason}")));
+    lines
 }
 
 /// The times are in UTC, so they need no escaping.
@@ -155,12 +165,21 @@ pub(crate) async fn timeline(
     to: Option<OffsetDateTime>,
 ) -> Result<CommandOutput, ClientError> {
     let found = client.get(&format!("/v1/streams/{stream}/timeline?{}", range_query(from, to))).await?;
-    let mut items = Vec::from_iter(["spans", "gaps"].into_iter().filter_map(|list| found[list].as_array()).flatten());
-    items.sort_by_cached_key(|item| timestamp::parse(&text(item, &["/from"])));
+    let timeline = View::<Timeline>::new(&found);
+    let time = |at: View<'_, OffsetDateTime>| format!("{:.19}Z", at.text());
+    let mut rows = Vec::new();
+    for part in field!(timeline.spans).items() {
+        let cells = vec![time(field!(part.from)), time(field!(part.to)), field!(part.recording).text(), "-".to_owned()];
+        rows.push((field!(part.from).time(), cells));
+    }
+    for gap in field!(timeline.gaps).items() {
+        let cells = vec![time(field!(gap.from)), time(field!(gap.to)), "-".to_owned(), field!(gap.reason).text()];
+        rows.push((field!(gap.from).time(), cells));
+    }
+    rows.sort_by_key(|(start, _)| *start);
     let mut table = Table::new(&["from", "to", "recording", "gap"]);
-    for item in items {
-        let [from, to, recording, reason] = ["/from", "/to", "/recording", "/reason"].map(|field| text(item, &[field]));
-        table.row(vec![format!("{from:.19}Z"), format!("{to:.19}Z"), recording, reason]);
+    for (_, cells) in rows {
+        table.row(cells);
     }
     Ok(CommandOutput::lines(table.lines(), found))
 }
@@ -174,11 +193,13 @@ pub(crate) async fn export(
 ) -> Result<CommandOutput, ClientError> {
     let query = range_query(Some(range.start), Some(range.end));
     let found = client.get(&format!("/v1/streams/{stream}/timeline?{query}")).await?;
-    let url = format!("{}?{query}", text(&found, &["/mp4"]));
+    let found = View::<Timeline>::new(&found);
+    let gaps = field!(found.gaps);
+    let url = format!("{}?{query}", field!(found.mp4).text());
     let bytes = download::save(&url, &play_token(client, stream).await?, file, progress).await?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
-    let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": found["gaps"] }));
-    let has_gaps = found["gaps"].get(0).is_some();
+    let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": gaps.json() }));
+    let has_gaps = !gaps.is_empty();
     Ok(if has_gaps {
         shown.with_note("The range has gaps, which are cut out. `keystone recordings timeline` lists them.")
     } else {
@@ -195,7 +216,8 @@ async fn play_token(client: &mut ApiClient, stream: &str) -> Result<String, Clie
 
 pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let recording = client.post(&format!("/v1/streams/{stream}/recordings"), &json!({})).await?;
-    let id = text(&recording, &["/id"]);
+    let started = View::<Recording>::new(&recording);
+    let id = field!(started.id).text();
     Ok(CommandOutput::line(
         format!("{stream} is recorded as {id}. To stop: keystone recordings stop {stream}"),
         recording,
@@ -204,7 +226,8 @@ pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<Comman
 
 pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let newest = client.get(&format!("/v1/streams/{stream}/recordings")).await?;
-    let id = running(&newest["items"]).ok_or_else(|| ClientError::Refused {
+    let newest = View::<Page<Recording>>::new(&newest);
+    let id = running(field!(newest.items)).ok_or_else(|| ClientError::Refused {
         code: "recording-not-found".to_owned(),
         detail: format!("{stream} is not being recorded; `keystone recordings list {stream}` shows its recordings"),
         status: StatusCode::NOT_FOUND,
@@ -215,8 +238,9 @@ pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Command
 }
 
 /// The recording in progress. A stream has at most one.
-fn running(recordings: &Value) -> Option<&str> {
-    recordings.as_array()?.iter().find(|recording| recording["state"] == "recording")?["id"].as_str()
+fn running(recordings: View<'_, Vec<Recording>>) -> Option<&str> {
+    let running = recordings.items().find(|recording| field!(recording.state).is(RecordingState::Recording))?;
+    field!(running.id).as_str()
 }
 
 pub(crate) async fn delete(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
@@ -239,18 +263,19 @@ pub(crate) async fn download(
     let RecordingArgs { stream, recording: id } = recording;
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{stream}-{id}.mp4")));
     let found = wait_until_saved(client, recording).await?;
+    let found = View::<Recording>::new(&found);
     let token = play_token(client, stream).await?;
-    let saved = download::save(&clip_url(text(&found, &["/mp4"]), clip), &token, &file, progress).await;
+    let saved = download::save(&clip_url(field!(found.mp4).text(), clip), &token, &file, progress).await;
     let bytes = match saved {
         Err(ClientError::Refused { code, status, .. })
-            if code == "recording-not-found" && found["state"] == "recording" =>
+            if code == "recording-not-found" && field!(found.state).is(RecordingState::Recording) =>
         {
             let detail = "the recording has no saved segment yet; try again in a few seconds".to_owned();
             return Err(ClientError::Refused { code, detail, status });
         }
         saved => saved?,
     };
-    let complete = found["state"] == "ready";
+    let complete = field!(found.state).is(RecordingState::Ready);
     let line = format!("{} is saved: {}", file.display(), size(bytes));
     let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "recording_complete": complete }));
     Ok(if complete {
@@ -262,12 +287,13 @@ pub(crate) async fn download(
 
 /// Reads a recording, once it is no longer `saving` or after [`SAVING_TIMEOUT`].
 async fn wait_until_saved(client: &mut ApiClient, recording: &RecordingArgs) -> Result<Value, ClientError> {
+    let is_saving = |found: View<'_, Recording>| field!(found.state).is(RecordingState::Saving);
     let deadline = Instant::now() + SAVING_TIMEOUT;
     let mut found = client.get(&path(recording)).await?;
-    if found["state"] == "saving" {
+    if is_saving(View::new(&found)) {
         say::note("Waiting for the recording's last segments.");
     }
-    while found["state"] == "saving" && Instant::now() < deadline {
+    while is_saving(View::new(&found)) && Instant::now() < deadline {
         tokio::time::sleep(POLL_INTERVAL).await;
         found = client.get(&path(recording)).await?;
     }
@@ -306,10 +332,10 @@ mod tests {
         assert_eq!(lines[1], "r2         recording  2 s ago       -        -     -  Show");
         assert_eq!(lines[2], "r1         ready      9 s ago     5 s     3 MB     0  Show");
         assert_eq!(
-            state(&json!({"state": "ready", "private": true, "problem": "disk_full"})),
+            state(View::new(&json!({"state": "ready", "private": true, "problem": "disk_full"}))),
             "ready, private, disk_full"
         );
-        assert_eq!(running(&json!(recordings)), Some("r2"));
-        assert_eq!(running(&json!(recordings[1..])), None);
+        assert_eq!(running(View::new(&json!(recordings))), Some("r2"));
+        assert_eq!(running(View::new(&json!(recordings[1..]))), None);
     }
 }

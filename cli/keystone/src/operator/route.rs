@@ -1,34 +1,39 @@
 //! `keystone route STREAM`: why a stream is where it is, or where it would go.
 
 use super::{
-    read::{number, span, text},
+    read::span,
     table::Table,
+    view::{View, field},
 };
+use proto::api::{Route, RouteNode};
 use serde_json::Value;
 
 /// Formats the response of `GET /v1/streams/{id}/route?explain=1`.
 pub(crate) fn lines(stream: &str, explained: &Value) -> Vec<String> {
-    let live = explained.get("placement").filter(|placement| !placement.is_null());
-    let first = match (live, explained["choice"].as_str()) {
+    let explained = View::<Route>::new(explained);
+    let live = field!(explained.placement?).present();
+    let first = match (live, field!(explained.choice).as_str()) {
         (Some(placement), _) => {
-            let age = number(placement, &["/age_ms"]).map_or_else(|| "-".to_owned(), span);
-            let node = text(placement, &["/node"]);
-            let epoch = text(placement, &["/epoch"]);
-            format!("{stream} is live on {node} ({}, epoch {epoch}, uptime {age})", text(placement, &["/protocol"]))
+            let age = field!(placement.age_ms).get().map_or_else(|| "-".to_owned(), span);
+            let node = field!(placement.node).text();
+            let epoch = field!(placement.epoch).text();
+            format!("{stream} is live on {node} ({}, epoch {epoch}, uptime {age})", field!(placement.protocol).text())
         }
         (None, Some(choice)) => format!("{stream} is offline and would be placed on {choice}"),
-        (None, None) => format!("{stream} is offline and cannot be placed: {}", text(explained, &["/refusal"])),
+        (None, None) => format!("{stream} is offline and cannot be placed: {}", field!(explained.refusal).text()),
     };
     let mut lines = vec![first];
-    match (live, explained["choice"].as_str(), explained["refusal"].as_str()) {
-        (Some(placement), Some(choice), _) if placement["node"] != choice => {
+    match (live, field!(explained.choice).as_str(), field!(explained.refusal).as_str()) {
+        (Some(placement), Some(choice), _) if field!(placement.node).as_str() != Some(choice) => {
             lines.push(format!("Live streams are not rebalanced. A new broadcast would be placed on {choice}."));
         }
         (Some(_), None, Some(refusal)) => lines.push(format!("A new broadcast would be rejected: {refusal}.")),
         _ => {}
     }
-    for relay in explained["relays"].as_array().into_iter().flatten() {
-        let [region, edge, deputy] = ["/region", "/edge", "/deputy"].map(|pointer| text(relay, &[pointer]));
+    for relay in field!(explained.relays).items() {
+        let region = field!(relay.region).text();
+        let edge = field!(relay.edge).text();
+        let deputy = field!(relay.deputy).text();
         lines.push(format!("Viewers in {region} get it through {edge} (deputy: {deputy})."));
     }
     lines.push(String::new());
@@ -45,20 +50,29 @@ pub(crate) fn lines(stream: &str, explained: &Value) -> Vec<String> {
         "result",
         "reason",
     ]);
-    for node in explained["nodes"].as_array().into_iter().flatten() {
-        let home = if node["home"] == true { "current, " } else { "" };
-        let cell = |pointer: &str| text(node, &[pointer]);
-        let mut cells: Vec<_> =
-            ["/order", "/node", "/state", "/weight", "/streams", "/bound", "/clients", "/kbps"].map(cell).to_vec();
-        cells.push(
-            number(node, &["/heartbeat_ms_ago"]).map_or_else(|| "-".to_owned(), |ms| format!("{} ago", span(ms))),
-        );
-        cells.push(format!("{home}{}", cell("/verdict").replace("passed_over", "skipped")));
-        cells.push(cell("/why"));
-        table.row(cells);
+    for node in field!(explained.nodes).items() {
+        table.row(cells(node));
     }
     lines.extend(table.lines());
     lines
+}
+
+fn cells(node: View<'_, RouteNode>) -> Vec<String> {
+    let home = if field!(node.home).is(true) { "current, " } else { "" };
+    let verdict = field!(node.verdict).text().replace("passed_over", "skipped");
+    vec![
+        field!(node.order).text(),
+        field!(node.node).text(),
+        field!(node.state).text(),
+        field!(node.weight).text(),
+        field!(node.streams).text(),
+        field!(node.bound).text(),
+        field!(node.clients).text(),
+        field!(node.kbps).text(),
+        field!(node.heartbeat_ms_ago?).get().map_or_else(|| "-".to_owned(), |ms| format!("{} ago", span(ms))),
+        format!("{home}{verdict}"),
+        field!(node.why).text(),
+    ]
 }
 
 #[cfg(test)]

@@ -4,10 +4,18 @@ use super::{
     client::{ApiClient, ClientError},
     health,
     nodes::node_table,
-    read::{age, bitrate, number, since, span, text},
+    read::{age, ago, bitrate, span},
     table::Table,
+    view::{View, field},
 };
-use proto::api::{ClusterProblem, ClusterTotals, ExpiryPause, StorageAdvice};
+use proto::{
+    api::{
+        self, ClusterProblem, ClusterTotals, EdgeStorage, ExpiryPause, Node, Page, RecordingStorage, SessionRead,
+        StorageAdvice,
+    },
+    fleet::{ControlInfo, EdgeInfo},
+    session::{Role, Session},
+};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,11 +63,17 @@ impl Snapshot {
         let health = stream_health(client, sessions.as_deref().unwrap_or_default()).await;
         let totals = client.get("/v1/cluster").await.ok().and_then(|totals| serde_json::from_value(totals).ok());
         let report = client.get("/v1/recordings/storage").await;
-        let expiry_pause =
-            report.as_ref().ok().and_then(|report| serde_json::from_value(report["expiry_paused"].clone()).ok());
-        let storage = report.map(|report| report["edges"].as_array().cloned().unwrap_or_default());
-        let listed =
-            client.get("/v1/problems").await.ok().and_then(|page| serde_json::from_value(page["items"].clone()).ok());
+        let expiry_pause = report
+            .as_ref()
+            .ok()
+            .map(View::<RecordingStorage>::new)
+            .and_then(|report| field!(report.expiry_paused?).get());
+        let storage: Part = report.map(|report| {
+            let report = View::<RecordingStorage>::new(&report);
+            field!(report.edges).items().map(|edge| edge.json().clone()).collect()
+        });
+        let problems = client.get("/v1/problems").await.ok();
+        let listed = problems.as_ref().map(View::<Page<ClusterProblem>>::new).and_then(|page| field!(page.items).get());
         let titles = titles(client, sessions.as_deref().unwrap_or_default()).await;
         Self { totals, listed, titles, nodes, edges, controls, sessions, storage, expiry_pause, more, health }
     }
@@ -101,7 +115,7 @@ impl Snapshot {
             }
             Err(_) => return "PROBLEM: the nodes cannot be listed".to_owned(),
         };
-        let up = nodes.iter().filter(|node| node["state"] == "up").count();
+        let up = View::<Node>::each(nodes).filter(|node| field!(node.state).as_str() == Some("up")).count();
         let sessions = self.sessions.as_deref().unwrap_or_default();
         let has_edge = self.edges.as_ref().is_ok_and(|edges| !edges.is_empty());
         let is_well = self.whole() && has_edge && up > 0 && self.problems().is_empty();
@@ -132,8 +146,9 @@ impl Snapshot {
 
     /// What can be told without the server's list.
     fn problems_of_parts(&self) -> Vec<String> {
-        let nodes = self.nodes.iter().flatten().filter(|node| node["state"] != "up");
-        let nodes = nodes.map(|node| format!("node {} is {}", text(node, &["/id"]), text(node, &["/state"])));
+        let nodes = self.nodes.iter().flatten().map(View::<Node>::new);
+        let nodes = nodes.filter(|node| field!(node.state).as_str() != Some("up"));
+        let nodes = nodes.map(|node| format!("node {} is {}", field!(node.id).text(), field!(node.state).text()));
         let edges = self.totals.iter().flat_map(|totals| &totals.problems).map(|problem| problem.detail.clone());
         let storage = self.storage.iter().flatten().filter_map(storage_problem);
         let expiry = self.expiry_pause.map(|pause| format!("{}: {}", pause.reason.cause(), pause.reason.remedy()));
@@ -172,8 +187,9 @@ impl Snapshot {
 }
 
 fn storage_problem(report: &Value) -> Option<String> {
-    let waiting = number(report, &["/segments_waiting"]).unwrap_or(0);
-    let problem = StorageAdvice::of(&text(report, &["/edge"]), report["problem"].as_str(), waiting)?;
+    let report = View::<EdgeStorage>::new(report);
+    let waiting = field!(report.segments_waiting).get().unwrap_or(0);
+    let problem = StorageAdvice::of(&field!(report.edge).text(), field!(report.problem).as_str(), waiting)?;
     Some(format!("recordings at {}: {}", problem.reason, problem.remedy))
 }
 
@@ -185,7 +201,10 @@ async fn titles(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, 
     let mut titles = BTreeMap::new();
     for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
         match client.get(&format!("/v1/streams/{id}")).await {
-            Ok(stream) => drop(titles.insert(id, text(&stream, &["/title"]))),
+            Ok(stream) => {
+                let stream = View::<api::Stream>::new(&stream);
+                titles.insert(id, field!(stream.title).text());
+            }
             Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
             // The column of health names the cause.
             Err(_) => break,
@@ -231,15 +250,17 @@ fn indent(lines: &mut Vec<String>, table: &Table, left_out: usize) {
     }
 }
 
-fn process_cells(process: &Value, now_ms: u64) -> Vec<String> {
-    let fields = ["/id", "/url", "/version", "/sessions"].map(|field| text(process, &[field]));
-    fields.into_iter().chain([age(process, &["/seen_at_ms"], now_ms)]).collect()
-}
-
 fn control_table(controls: &[Value], now_ms: u64) -> Table {
     let mut table = Table::new(&["control", "address", "version", "sessions", "last seen"]);
-    for control in controls {
-        table.row(process_cells(control, now_ms));
+    for control in View::<ControlInfo>::each(controls) {
+        table.row(vec![
+            field!(control.id).text(),
+            field!(control.url).text(),
+            field!(control.version).text(),
+            // A control-api reports no sessions of its own.
+            "-".to_owned(),
+            age(field!(control.seen_at_ms).get(), now_ms),
+        ]);
     }
     table
 }
@@ -258,59 +279,70 @@ pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
         "segments waiting",
         "region",
     ]);
-    for edge in edges {
-        let cores = |field: &str| edge["transcoding"][field].as_f64().map(|millicores| millicores / 1_000.0);
-        let capacity = cores("used_millicores").zip(cores("budget_millicores"));
-        let mut cells = process_cells(edge, now_ms);
-        let load = edge["load"]["utilization_percent"].as_u64();
-        let outgoing = number(edge, &["/load/kbps_out"]).map_or_else(|| "-".to_owned(), bitrate);
-        cells.extend([
+    for edge in View::<EdgeInfo>::each(edges) {
+        let transcoding = field!(edge.transcoding?).get().map(|capacity| {
+            let used = f64::from(capacity.used_millicores) / 1_000.0;
+            let budget = f64::from(capacity.budget_millicores) / 1_000.0;
+            format!("{used:.1} of {budget:.1} cores")
+        });
+        table.row(vec![
+            field!(edge.id).text(),
+            field!(edge.url).text(),
+            field!(edge.version).text(),
+            field!(edge.sessions).text(),
+            age(field!(edge.seen_at_ms).get(), now_ms),
             edge_state(edge, now_ms),
-            outgoing,
-            load.map_or_else(String::new, |percent| format!("{percent}%")),
+            field!(edge.load.kbps_out?).get().map_or_else(|| "-".to_owned(), bitrate),
+            field!(edge.load.utilization_percent).get().map_or_else(String::new, |percent| format!("{percent}%")),
+            transcoding.unwrap_or_else(|| "off".to_owned()),
+            field!(edge.segments_waiting).text(),
+            field!(edge.region).text(),
         ]);
-        cells.push(
-            capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
-        );
-        cells.extend([text(edge, &["/segments_waiting"]), text(edge, &["/region"])]);
-        table.row(cells);
     }
     table
 }
 
-fn edge_state(edge: &Value, now_ms: u64) -> String {
-    match number(edge, &["/drain_deadline_ms"]) {
+fn edge_state(edge: View<'_, EdgeInfo>, now_ms: u64) -> String {
+    match field!(edge.drain_deadline_ms?).get() {
         Some(deadline_ms) => format!("draining, deadline in {}", span(deadline_ms.saturating_sub(now_ms))),
-        None => text(edge, &["/state"]),
+        None => field!(edge.state).text(),
     }
 }
 
-/// A time, which is shown as an age.
-const OPENED: &str = "/opened_at";
-
-/// The columns of the session table, with their JSON pointers.
-const SESSION: [(&str, &str); 13] = [
-    ("session", "/id"),
-    ("stream", "/stream"),
-    ("role", "/role"),
-    ("protocol", "/protocol"),
-    ("node", "/node"),
-    ("edge", "/edge"),
-    ("opened", OPENED),
-    ("kbit/s", "/kbps"),
-    ("loss %", "/loss_percent"),
-    ("jitter ms", "/jitter_ms"),
-    ("RTT ms", "/round_trip_ms"),
-    ("first frame ms", "/first_picture_ms"),
-    ("rendition", "/rendition"),
-];
-
 fn session_table(sessions: &[Value], now_ms: u64, shown: usize) -> Table {
-    let mut table = Table::new(&SESSION.map(|(head, _)| head));
-    for session in sessions.iter().take(shown) {
-        let cell =
-            |(_, pointer)| if pointer == OPENED { since(session, pointer, now_ms) } else { text(session, &[pointer]) };
-        table.row(SESSION.map(cell).to_vec());
+    let mut table = Table::new(&[
+        "session",
+        "stream",
+        "role",
+        "protocol",
+        "node",
+        "edge",
+        "opened",
+        "kbit/s",
+        "loss %",
+        "jitter ms",
+        "RTT ms",
+        "first frame ms",
+        "rendition",
+    ]);
+    for traffic in View::<SessionRead>::each(sessions).take(shown) {
+        // The session is flattened into the same object.
+        let session = View::<Session>::new(traffic.json());
+        table.row(vec![
+            field!(session.id).text(),
+            field!(session.stream).text(),
+            field!(session.role).text(),
+            field!(session.protocol).text(),
+            field!(session.node).text(),
+            field!(session.edge).text(),
+            ago(field!(session.opened_at).time(), now_ms),
+            field!(traffic.kbps).text(),
+            field!(traffic.loss_percent).text(),
+            field!(traffic.jitter_ms).text(),
+            field!(traffic.round_trip_ms).text(),
+            field!(traffic.first_picture_ms).text(),
+            field!(traffic.rendition).text(),
+        ]);
     }
     table
 }
@@ -349,14 +381,14 @@ impl Stream {
 /// Every stream with a publisher or viewer.
 fn streams(sessions: &[Value]) -> BTreeMap<String, Stream> {
     let mut all: BTreeMap<String, Stream> = BTreeMap::new();
-    for session in sessions {
-        let Some(id) = session["stream"].as_str() else { continue };
+    for session in View::<Session>::each(sessions) {
+        let Some(id) = field!(session.stream).as_str() else { continue };
         let stream = all.entry(id.to_owned()).or_default();
-        if session["role"] == "publish" {
+        if field!(session.role).is(Role::Publish) {
             stream.publishers += 1;
-            stream.node = session["node"].as_str().map(str::to_owned);
-            stream.protocol = session["protocol"].as_str().map(str::to_owned);
-            stream.epoch = number(session, &["/epoch"]);
+            stream.node = field!(session.node).as_str().map(str::to_owned);
+            stream.protocol = field!(session.protocol).as_str().map(str::to_owned);
+            stream.epoch = field!(session.epoch).get();
         } else {
             stream.viewers += 1;
         }

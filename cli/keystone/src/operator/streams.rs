@@ -3,50 +3,33 @@
 use super::{
     client::{ApiClient, ClientError},
     list::{check_rows, read_list},
-    read::{cell, optional_cell, text, typed},
+    read::{cell, optional_cell, typed},
     shown::CommandOutput,
     table::Table,
+    view::{View, field},
 };
 use crate::cli::SourceArgs;
 use proto::{
-    StreamId,
-    api::{ImportOutcome, SourceImport},
+    RecordingId, StreamId,
+    api::{ImportOutcome, NewStream, Source, SourceImport, Stream},
 };
 use serde_json::{Value, json};
 use std::path::Path;
 
 /// The maximum number of streams listed.
 const STREAMS_MAX: usize = 10_000;
-/// The labels of a stream's details, and where each is in the response.
-const DETAILS: [(&str, &str); 14] = [
-    ("id", "/stream/id"),
-    ("title", "/stream/title"),
-    ("visibility", "/stream/visibility"),
-    ("metadata", "/stream/metadata"),
-    ("viewers", "/stream/live/viewers"),
-    ("stream key", "/stream_key"),
-    ("rtmp", "/ingest/rtmp"),
-    ("srt", "/ingest/srt"),
-    ("whip", "/ingest/whip"),
-    ("watch", "/playback/watch"),
-    ("embed", "/playback/embed"),
-    ("hls", "/playback/hls"),
-    ("whep", "/playback/whep"),
-    ("play token", "/play_token/token"),
-];
 
 pub(crate) async fn list(client: &mut ApiClient, owner: &str) -> Result<CommandOutput, ClientError> {
     let (streams, more) = client.all(&format!("/v1/streams?owner={owner}&limit=200"), STREAMS_MAX).await?;
     let mut table = Table::new(&["stream", "state", "viewers", "visibility", "owner", "title"]);
-    for stream in &streams {
-        let of = |field| text(stream, &[field]);
+    for stream in View::<Stream>::each(&streams) {
         table.row(vec![
-            of("/id"),
+            field!(stream.id).text(),
             state(stream).to_owned(),
-            of("/live/viewers"),
-            of("/visibility"),
-            of("/owner_handle"),
-            of("/title"),
+            field!(stream.live?.viewers).text(),
+            field!(stream.visibility).text(),
+            field!(stream.owner_handle).text(),
+            field!(stream.title).text(),
         ]);
     }
     let shown = CommandOutput::lines(table.lines(), Value::Array(streams));
@@ -70,7 +53,8 @@ pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<CommandOutp
     let playback = client.get(&format!("/v1/streams/{id}/playback")).await?;
     let report = json!({ "stream": stream, "ingest": ingest, "playback": playback });
     let shown = CommandOutput::lines(details(&report), report);
-    Ok(if stream["rehearsal"] == true {
+    let stream = View::<Stream>::new(&stream);
+    Ok(if field!(stream.rehearsal).is(true) {
         shown.with_note("The stream is in rehearsal. Only its managers can watch.")
     } else {
         shown
@@ -118,14 +102,24 @@ pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::
 }
 
 fn source_details(source: &Value) -> Vec<String> {
-    let fields =
-        ["server", "recordings", "start_at", "mode", "role", "zone", "edge", "state", "error", "private_recordings"];
-    let present = fields.into_iter().filter(|field| !source[field].is_null() && source[field] != json!([]));
-    let skipped = source["skipped"].as_array().into_iter().flatten();
-    let skipped =
-        skipped.map(|item| ("skipped", format!("{}: {}", text(item, &["/recording"]), text(item, &["/reason"]))));
-    let rows = present.map(|field| (field, text(&source[field], &[""]))).chain(skipped);
-    rows.map(|(label, value)| format!("{label:<10}  {value}")).collect()
+    let source = View::<Source>::new(source);
+    let ids = |list: View<'_, Vec<RecordingId>>| (!list.is_empty()).then(|| list.text());
+    let mut rows = vec![
+        ("server", field!(source.server).optional_text()),
+        ("recordings", ids(field!(source.recordings))),
+        ("start_at", field!(source.start_at).optional_text()),
+        ("mode", field!(source.mode).optional_text()),
+        ("role", field!(source.role).optional_text()),
+        ("zone", field!(source.zone).optional_text()),
+        ("edge", field!(source.edge).optional_text()),
+        ("state", field!(source.state).optional_text()),
+        ("error", field!(source.error).optional_text()),
+        ("private_recordings", ids(field!(source.private_recordings))),
+    ];
+    for item in field!(source.skipped).items() {
+        rows.push(("skipped", Some(format!("{}: {}", field!(item.recording).text(), field!(item.reason).text()))));
+    }
+    labelled(rows)
 }
 
 pub(crate) async fn slate(client: &mut ApiClient, id: &str, state: &str) -> Result<CommandOutput, ClientError> {
@@ -153,7 +147,8 @@ pub(crate) async fn import(
     let csv = read_list(file)?;
     let retention = retention_days.map(|days| format!("&retention_days={days}")).unwrap_or_default();
     let mut report = client.upload(&format!("/v1/sources:import?dry_run=true{retention}"), &csv).await?;
-    check_rows(&report)?;
+    let checked = View::<SourceImport>::new(&report);
+    check_rows(field!(checked.rows).items().map(|row| (field!(row.line), field!(row.error?))))?;
     if !dry_run {
         let renaming = if rename { "&rename=true" } else { "" };
         report = client.upload(&format!("/v1/sources:import?dry_run=false{renaming}{retention}"), &csv).await?;
@@ -188,15 +183,41 @@ pub(crate) async fn import(
     Ok(CommandOutput::lines(table.lines(), report).with_note(note))
 }
 
-fn state(stream: &Value) -> &'static str {
-    ["live", "reconnecting"].into_iter().find(|state| stream[state].is_object()).unwrap_or("offline")
+fn state(stream: View<'_, Stream>) -> &'static str {
+    if field!(stream.live).is_present() {
+        "live"
+    } else if field!(stream.reconnecting).is_present() {
+        "reconnecting"
+    } else {
+        "offline"
+    }
 }
 
+/// `report` is a new stream, or the same without its secrets.
 fn details(report: &Value) -> Vec<String> {
-    let present = DETAILS.into_iter().filter(|(_, at)| report.pointer(at).is_some());
-    let rows = present.map(|(label, at)| (label, text(report, &[at])));
-    let state = ("state", state(&report["stream"]).to_owned());
-    rows.chain([state]).map(|(label, value)| format!("{label:<10}  {value}")).collect()
+    let report = View::<NewStream>::new(report);
+    labelled(vec![
+        ("id", field!(report.stream.id).optional_text()),
+        ("title", field!(report.stream.title).optional_text()),
+        ("visibility", field!(report.stream.visibility).optional_text()),
+        ("metadata", field!(report.stream.metadata).optional_text()),
+        ("viewers", field!(report.stream.live?.viewers).optional_text()),
+        ("stream key", field!(report.stream_key).optional_text()),
+        ("rtmp", field!(report.ingest.rtmp).optional_text()),
+        ("srt", field!(report.ingest.srt).optional_text()),
+        ("whip", field!(report.ingest.whip).optional_text()),
+        ("watch", field!(report.playback.watch).optional_text()),
+        ("embed", field!(report.playback.embed).optional_text()),
+        ("hls", field!(report.playback.hls).optional_text()),
+        ("whep", field!(report.playback.whep).optional_text()),
+        ("play token", field!(report.play_token?.token).optional_text()),
+        ("state", Some(state(field!(report.stream)).to_owned())),
+    ])
+}
+
+/// One line for each label that has a value.
+fn labelled(rows: Vec<(&str, Option<String>)>) -> Vec<String> {
+    rows.into_iter().filter_map(|(label, value)| Some(format!("{label:<10}  {}", value?))).collect()
 }
 
 #[cfg(test)]
@@ -207,6 +228,9 @@ mod tests {
     fn details_leave_out_what_is_absent() {
         let report = json!({ "stream": { "id": "cam1", "live": { "viewers": 2 } } });
         assert_eq!(details(&report), ["id          cam1", "viewers     2", "state       live"]);
-        assert_eq!([json!({ "reconnecting": {} }), json!({})].each_ref().map(state), ["reconnecting", "offline"]);
+        assert_eq!(
+            [json!({ "reconnecting": {} }), json!({})].each_ref().map(View::new).map(state),
+            ["reconnecting", "offline"]
+        );
     }
 }

@@ -2,10 +2,11 @@
 
 use super::{
     client::ApiClient,
-    read::{number, size, text},
+    read::size,
     shown::CommandOutput,
     table::Table,
     users,
+    view::{View, field},
 };
 use crate::cli::UsageArgs;
 use local::config::Config;
@@ -40,10 +41,16 @@ fn csv(rows: &[Value]) -> serde_json::Result<Vec<String>> {
 
 fn table(rows: &[Value]) -> Vec<String> {
     let mut table = Table::new(&["day", "account", "stream", "kind", "region", "hours", "bytes"]);
-    for row in rows {
-        let mut cells = ["/day", "/account", "/stream", "/kind", "/region"].map(|field| text(row, &[field])).to_vec();
-        cells.push(format!("{:.2}", number(row, &["/seconds"]).unwrap_or(0) as f64 / 3_600.0));
-        cells.push(size(number(row, &["/bytes"]).unwrap_or(0)));
+    for row in View::<Usage>::each(rows) {
+        let mut cells = vec![
+            field!(row.day).text(),
+            field!(row.account).text(),
+            field!(row.stream).text(),
+            field!(row.kind).text(),
+            field!(row.region).text(),
+        ];
+        cells.push(format!("{:.2}", field!(row.seconds).get().unwrap_or(0) as f64 / 3_600.0));
+        cells.push(size(field!(row.bytes).get().unwrap_or(0)));
         table.row(cells);
     }
     table.lines()

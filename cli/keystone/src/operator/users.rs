@@ -3,12 +3,15 @@
 use super::{
     client::{ApiClient, ClientError},
     list::{check_rows, read_list},
-    read::{ago, cell, optional_cell, rfc3339, size, text, typed},
+    read::{ago, cell, optional_cell, rfc3339, size, typed},
     shown::CommandOutput,
     table::Table,
+    view::{View, field},
 };
 use crate::cli::{Limit, QuotaArgs};
-use proto::api::{Page, PasswordReset, User, UserRole};
+use proto::api::{
+    AccountQuota, InviteOutcome, InvitedRow, NewUser, Page, PasswordReset, QuotaOverrides, User, UserImport, UserRole,
+};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -65,7 +68,8 @@ pub(crate) async fn add(
     role: &str,
 ) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/users", &json!({ "email": email, "display_name": name, "role": role })).await?;
-    code(client, email, created["reset"].clone())
+    let created = View::<NewUser>::new(&created);
+    code(client, email, field!(created.reset).json().clone())
 }
 
 pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Result<CommandOutput, ClientError> {
@@ -107,20 +111,33 @@ pub(crate) async fn import(
 ) -> anyhow::Result<CommandOutput> {
     let list = read_list(file)?;
     let mut report = client.upload("/v1/users:import?dry_run=true", &list).await?;
-    check_rows(&report)?;
+    let checked = View::<UserImport>::new(&report);
+    check_rows(field!(checked.rows).items().map(|row| (field!(row.line), field!(row.error?))))?;
     if !dry_run {
         report = client.upload(&format!("/v1/users:import?watch_only={watch_only}"), &list).await?;
     }
     let mut table = Table::new(&["line", "result", "email", "name", "link"]);
-    let mut new = 0;
     for row in report.get_mut("rows").and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some((_, code)) = row["url"].as_str().and_then(|url| url.split_once('#')) {
-            row["url"] = link(client, row["url"].as_str(), code).into();
+        let invited = View::<InvitedRow>::new(row);
+        let url = field!(invited.url).as_str();
+        if let Some((_, code)) = url.and_then(|url| url.split_once('#')) {
+            let public = link(client, url, code);
+            row["url"] = public.into();
         }
-        new += usize::from(row["outcome"] == "new");
-        table.row(["/line", "/outcome", "/email", "/display_name", "/url"].map(|field| text(row, &[field])).into());
     }
-    let mail = if report["mail_queued"] == true { " Their links are being mailed." } else { "" };
+    let imported = View::<UserImport>::new(&report);
+    let mut new = 0;
+    for row in field!(imported.rows).items() {
+        new += usize::from(field!(row.outcome).is(InviteOutcome::New));
+        table.row(vec![
+            field!(row.line).text(),
+            field!(row.outcome).text(),
+            field!(row.email).text(),
+            field!(row.display_name).text(),
+            field!(row.url).text(),
+        ]);
+    }
+    let mail = if field!(imported.mail_queued).is(true) { " Their links are being mailed." } else { "" };
     let note = format!("{new} {}.{mail}", if dry_run { "to invite" } else { "invited" });
     Ok(CommandOutput::lines(table.lines(), report).with_note(note))
 }
@@ -182,53 +199,69 @@ pub(crate) async fn unlink_sso(client: &mut ApiClient, email: &str) -> Result<Co
 pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/users/{}/quota", find(client, &args.email).await?);
     let mut quota = client.get(&path).await?;
-    if let Some(overrides) = changed_overrides(&quota["overrides"], args) {
+    let current = View::<AccountQuota>::new(&quota);
+    if let Some(overrides) = changed_overrides(field!(current.overrides), args) {
         quota = client.put(&path, &overrides).await?;
     }
+    Ok(CommandOutput::lines(quota_table(View::new(&quota)).lines(), quota))
+}
+
+fn quota_table(quota: View<'_, AccountQuota>) -> Table {
     let mut table = Table::new(&["quota", "used", "limit", "source"]);
-    for (name, field) in [
-        ("storage", "stored_bytes"),
-        ("live streams", "live_streams"),
-        ("ingest kbit/s", "ingest_kbps"),
-        ("restreams", "restreams"),
-        ("transcoded streams", "transcoded_streams"),
-        ("viewers", "max_viewers"),
-        ("sent this month", "monthly_sent_bytes"),
-    ] {
-        if quota["usage"][field].is_null() {
-            continue;
-        }
-        let amount = |part: &str| match quota[part][field].as_u64() {
-            Some(bytes) if field.ends_with("_bytes") => size(bytes),
-            Some(count) => count.to_string(),
-            None => "unlimited".to_owned(),
+    let mut row =
+        |name: &str, shown: fn(u64) -> String, used: View<'_, u64>, limit: View<'_, u64>, own: View<'_, i64>| {
+            // An older control-api does not have every quota.
+            let Some(used) = used.get() else { return };
+            let limit = limit.get().map_or_else(|| "unlimited".to_owned(), shown);
+            let source = if own.is_present() { "override" } else { "default" };
+            table.row(vec![name.to_owned(), shown(used), limit, source.to_owned()]);
         };
-        let source = if quota["overrides"][field].is_null() { "default" } else { "override" };
-        table.row(vec![name.to_owned(), amount("usage"), amount("limits"), source.to_owned()]);
-    }
-    Ok(CommandOutput::lines(table.lines(), quota))
+    let count = |count: u64| count.to_string();
+    let used = field!(quota.usage);
+    let limits = field!(quota.limits);
+    let own = field!(quota.overrides);
+    row("storage", size, field!(used.stored_bytes), field!(limits.stored_bytes?), field!(own.stored_bytes?));
+    row("live streams", count, field!(used.live_streams), field!(limits.live_streams?), field!(own.live_streams?));
+    row("ingest kbit/s", count, field!(used.ingest_kbps), field!(limits.ingest_kbps?), field!(own.ingest_kbps?));
+    row("restreams", count, field!(used.restreams), field!(limits.restreams?), field!(own.restreams?));
+    row(
+        "transcoded streams",
+        count,
+        field!(used.transcoded_streams),
+        field!(limits.transcoded_streams?),
+        field!(own.transcoded_streams?),
+    );
+    row("viewers", count, field!(used.max_viewers), field!(limits.max_viewers?), field!(own.max_viewers?));
+    row(
+        "sent this month",
+        size,
+        field!(used.monthly_sent_bytes),
+        field!(limits.monthly_sent_bytes?),
+        field!(own.monthly_sent_bytes?),
+    );
+    table
 }
 
 /// Applies the flags to the current overrides, because the API replaces them all. `None` if no flag was given.
-fn changed_overrides(current: &Value, args: &QuotaArgs) -> Option<Value> {
+fn changed_overrides(current: View<'_, QuotaOverrides>, args: &QuotaArgs) -> Option<Value> {
     let flags = [
-        ("stored_bytes", args.storage_gb, 1_000_000_000),
-        ("live_streams", args.live_streams, 1),
-        ("ingest_kbps", args.ingest_kbps, 1),
-        ("restreams", args.restreams, 1),
-        ("transcoded_streams", args.transcoded_streams, 1),
-        ("max_viewers", args.max_viewers, 1),
-        ("monthly_sent_bytes", args.monthly_sent_gb, 1_000_000_000),
+        ("stored_bytes", field!(current.stored_bytes), args.storage_gb, 1_000_000_000),
+        ("live_streams", field!(current.live_streams), args.live_streams, 1),
+        ("ingest_kbps", field!(current.ingest_kbps), args.ingest_kbps, 1),
+        ("restreams", field!(current.restreams), args.restreams, 1),
+        ("transcoded_streams", field!(current.transcoded_streams), args.transcoded_streams, 1),
+        ("max_viewers", field!(current.max_viewers), args.max_viewers, 1),
+        ("monthly_sent_bytes", field!(current.monthly_sent_bytes), args.monthly_sent_gb, 1_000_000_000),
     ];
     // An older control-api rejects the fields that it does not know, even if they are null.
-    let named = flags.into_iter().filter(|(field, limit, _)| limit.is_some() || !current[field].is_null());
-    let overrides = named.map(|(field, limit, unit)| match limit {
-        None => (field, current[field].clone()),
+    let named = flags.into_iter().filter(|(_, stored, limit, _)| limit.is_some() || stored.is_present());
+    let overrides = named.map(|(field, stored, limit, unit)| match limit {
+        None => (field, stored.json().clone()),
         Some(Limit::Default) => (field, Value::Null),
         Some(Limit::Unlimited) => (field, json!(-1)),
         Some(Limit::Max(max)) => (field, json!(u64::from(max).saturating_mul(unit))),
     });
-    flags.iter().any(|(_, limit, _)| limit.is_some()).then(|| overrides.collect())
+    flags.iter().any(|(_, _, limit, _)| limit.is_some()).then(|| overrides.collect())
 }
 
 #[cfg(test)]
@@ -238,7 +271,7 @@ mod tests {
     #[test]
     fn quota_flags_keep_the_other_overrides() {
         let current = json!({ "live_streams": 2, "restreams": 9 });
-        assert_eq!(changed_overrides(&current, &QuotaArgs::default()), None);
+        assert_eq!(changed_overrides(View::new(&current), &QuotaArgs::default()), None);
         let args = QuotaArgs {
             storage_gb: Some(Limit::Max(20)),
             ingest_kbps: Some(Limit::Unlimited),
@@ -247,9 +280,9 @@ mod tests {
         };
         let expected =
             json!({ "stored_bytes": 20_000_000_000_u64, "live_streams": 2, "ingest_kbps": -1, "restreams": null });
-        assert_eq!(changed_overrides(&current, &args), Some(expected));
+        assert_eq!(changed_overrides(View::new(&current), &args), Some(expected));
         let args = QuotaArgs { transcoded_streams: Some(Limit::Max(1)), ..QuotaArgs::default() };
         let expected = json!({ "live_streams": 2, "restreams": 9, "transcoded_streams": 1 });
-        assert_eq!(changed_overrides(&current, &args), Some(expected));
+        assert_eq!(changed_overrides(View::new(&current), &args), Some(expected));
     }
 }

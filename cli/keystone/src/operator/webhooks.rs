@@ -2,11 +2,12 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{since, text, typed},
+    read::{ago, typed},
     shown::CommandOutput,
     table::Table,
+    view::{View, field},
 };
-use proto::api::Replayed;
+use proto::api::{Delivery, NewWebhook, Replayed, Webhook};
 use serde_json::{Value, json};
 
 /// The maximum number of webhooks listed.
@@ -17,17 +18,25 @@ const DELIVERIES_MAX: usize = 1_000;
 pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
     let (webhooks, _) = client.all("/v1/webhooks", WEBHOOKS_MAX).await?;
     let mut table = Table::new(&["webhook", "url", "enabled", "waiting", "failed", "events"]);
-    for webhook in &webhooks {
-        table.row(["/id", "/url", "/enabled", "/pending", "/failed", "/events"].map(|at| text(webhook, &[at])).into());
+    for webhook in View::<Webhook>::each(&webhooks) {
+        table.row(vec![
+            field!(webhook.id).text(),
+            field!(webhook.url).text(),
+            field!(webhook.enabled).text(),
+            field!(webhook.pending).text(),
+            field!(webhook.failed).text(),
+            field!(webhook.events).text(),
+        ]);
     }
     Ok(CommandOutput::lines(table.lines(), Value::Array(webhooks)))
 }
 
 pub(crate) async fn create(client: &mut ApiClient, url: &str, events: &[String]) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/webhooks", &body_of(url, events)).await?;
-    let id = text(&created, &["/webhook/id"]);
+    let new = View::<NewWebhook>::new(&created);
+    let id = field!(new.webhook.id).text();
     // The secret alone on standard output, for scripts.
-    Ok(CommandOutput::line(text(&created, &["/secret"]), created)
+    Ok(CommandOutput::line(field!(new.secret).text(), created)
         .with_note(format!("Webhook {id} is created. Its signing secret, shown only once:")))
 }
 
@@ -56,15 +65,14 @@ pub(crate) async fn deliveries(client: &mut ApiClient, webhook: &str) -> Result<
 
 fn table(deliveries: &[Value], now_ms: u64) -> Table {
     let mut table = Table::new(&["event", "about", "happened", "state", "tries", "answer"]);
-    for delivery in deliveries {
-        let of = |field| text(delivery, &[field]);
+    for delivery in View::<Delivery>::each(deliveries) {
         table.row(vec![
-            of("/type"),
-            of("/subject"),
-            since(delivery, "/at", now_ms),
-            of("/state"),
-            of("/tries"),
-            text(delivery, &["/error", "/status"]),
+            field!(delivery.r#type).text(),
+            field!(delivery.subject).text(),
+            ago(field!(delivery.at).time(), now_ms),
+            field!(delivery.state).text(),
+            field!(delivery.tries).text(),
+            field!(delivery.error).optional_text().unwrap_or_else(|| field!(delivery.status).text()),
         ]);
     }
     table

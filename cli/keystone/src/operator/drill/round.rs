@@ -6,11 +6,22 @@ use super::{
     report::{Measurement, Move, Report, Row, describe},
     viewer::Viewer,
 };
-use crate::{cli::Drill, operator::client::ApiClient};
+use crate::{
+    cli::Drill,
+    operator::{
+        client::ApiClient,
+        view::{View, field},
+    },
+};
 use anyhow::{Context as _, ensure};
 use futures_util::future::join_all;
-use proto::{StreamId, api::NewStream};
-use serde_json::{Value, json};
+use proto::{
+    StreamId,
+    api::{NewStream, Node, Page, Route, StreamHealth},
+    fleet::{EdgeInfo, EdgeState},
+    session::{Role, Session},
+};
+use serde_json::json;
 use std::{
     collections::BTreeSet,
     ops::Range,
@@ -109,21 +120,20 @@ impl<'a> Round<'a> {
     }
 
     async fn run_steps(&mut self) -> anyhow::Result<()> {
-        let edges = self.ids("/v1/edges", |edge| edge["state"] == "ready").await?;
-        let takes_streams =
-            |node: &Value| node["state"] == "up" && node["cordoned"] != true && node["draining"] != true;
-        let nodes = self.ids("/v1/nodes", takes_streams).await?;
+        let edges = self.ready_edges().await?;
+        let nodes = self.count_open_nodes().await?;
         self.stream.feed.take_if(|feed| !feed.is_open());
         if self.stream.feed.is_none() {
             self.stream.feed = Some(self.stream.connect(self.args).await?);
         }
-        self.poll("/health", "the stream did not go live", |health| health.get("video").map(drop)).await?;
+        let has_video = |health: View<'_, StreamHealth>| field!(health.video).is_present().then_some(());
+        self.poll("/health", "the stream did not go live", has_video).await?;
         let TestStream { created, started, .. } = &*self.stream;
         self.viewers.push(Viewer::hls(&created.playback.hls, self.stream.token(), *started).await?);
         self.join_edges(&edges).await?;
 
         self.step("steady", async |_| Ok(())).await?;
-        if nodes.len() < 2 {
+        if nodes < 2 {
             self.report.notes.push("a move between media nodes, because only one takes streams.".to_owned());
         } else {
             self.step("node", Self::change_node).await?;
@@ -160,7 +170,7 @@ impl<'a> Round<'a> {
                 let mut viewer = viewer?;
                 if viewer.error().is_none() {
                     // Behind one media address, this need not be the edge that answered the offer.
-                    let is_own = |session: &Value| session["id"].as_str() == viewer.session.as_deref();
+                    let is_own = |session: View<'_, Session>| field!(session.id).as_str() == viewer.session.as_deref();
                     viewer.edge = Some(self.edge_of("a viewer's edge did not report it", is_own).await?);
                 }
                 if viewer.edge.as_ref().is_some_and(|edge| missing.remove(edge)) || viewer.error().is_some() {
@@ -183,7 +193,8 @@ impl<'a> Round<'a> {
     }
 
     async fn change_edge(&mut self, edges: usize) -> anyhow::Result<()> {
-        let from = self.edge_of("the publisher was not listed", |session| session["role"] == "publish").await?;
+        let from =
+            self.edge_of("the publisher was not listed", |session| field!(session.role).is(Role::Publish)).await?;
         let (attempts, why) = match edges {
             1 => (1, "only one is ready"),
             _ => (TAKEOVERS_MAX, "all feeds reached the same one (see --backup-rtmp)"),
@@ -202,22 +213,26 @@ impl<'a> Round<'a> {
 
     /// Connects a twin, and freezes the active feed. Returns the twin's edge.
     async fn take_over(&mut self) -> anyhow::Result<String> {
-        let is_vacant = |health: &Value| health["standby"].is_null().then_some(());
+        let is_vacant = |health: View<'_, StreamHealth>| (!field!(health.standby).is_present()).then_some(());
         self.poll("/health", "the previous standby did not leave", is_vacant).await?;
         let twin = self.stream.connect(self.args).await?;
-        let twin_id =
-            |health: &Value| (health["standby"]["twin"] == true).then(|| health["standby"]["session"].clone());
+        let twin_id = |health: View<'_, StreamHealth>| {
+            field!(health.standby?.session).get().filter(|_| field!(health.standby?.twin).is(true))
+        };
         let id = self.poll("/health", "the second feed was not recognized as a twin", twin_id).await?;
         let _frozen = self.stream.feed.replace(twin).inspect(Feed::freeze);
-        self.edge_of("the second feed did not take over", |session| session["id"] == id).await
+        self.edge_of("the second feed did not take over", |session| field!(session.id).is(id)).await
     }
 
     async fn change_node(&mut self) -> anyhow::Result<()> {
-        let node = |route: &Value| route["placement"]["node"].as_str().map(str::to_owned);
+        let node = |route: View<'_, Route>| field!(route.placement?.node).as_str().map(str::to_owned);
         let from = self.poll("/route", "the stream got no node", node).await?;
         self.client.post(&format!("/v1/drills/{}:move", self.stream.id()), &json!({})).await?;
-        let to =
-            self.poll("/route", "no other node took the stream", |route| node(route).filter(|to| *to != from)).await?;
+        let to = self
+            .poll("/route", "no other node took the stream", |route: View<'_, Route>| {
+                node(route).filter(|to| *to != from)
+            })
+            .await?;
         self.report.moves.push(Move { step: "node", from, to });
         Ok(())
     }
@@ -242,28 +257,39 @@ impl<'a> Round<'a> {
         }
     }
 
-    async fn ids(&mut self, path: &str, wanted: impl Fn(&Value) -> bool) -> anyhow::Result<BTreeSet<String>> {
-        let (items, _) = self.client.all(path, ITEMS_MAX).await?;
-        Ok(items.iter().filter(|item| wanted(item)).filter_map(|item| item["id"].as_str()).map(str::to_owned).collect())
+    async fn ready_edges(&mut self) -> anyhow::Result<BTreeSet<String>> {
+        let (edges, _) = self.client.all("/v1/edges", ITEMS_MAX).await?;
+        let ready = View::<EdgeInfo>::each(&edges).filter(|edge| field!(edge.state).is(EdgeState::Ready));
+        Ok(ready.map(|edge| field!(edge.id).text()).collect())
+    }
+
+    /// Counts the nodes that take new streams.
+    async fn count_open_nodes(&mut self) -> anyhow::Result<usize> {
+        let (nodes, _) = self.client.all("/v1/nodes", ITEMS_MAX).await?;
+        let up = View::<Node>::each(&nodes).filter(|node| field!(node.state).as_str() == Some("up"));
+        Ok(up.filter(|node| !field!(node.cordoned).is(true) && !field!(node.draining).is(true)).count())
     }
 
     /// Waits until such a session is listed, and returns its edge.
-    async fn edge_of(&mut self, failure: &str, wanted: impl Fn(&Value) -> bool) -> anyhow::Result<String> {
-        let edge =
-            |page: &Value| Some(page["items"].as_array()?.iter().find(|it| wanted(it))?["edge"].as_str()?.to_owned());
+    async fn edge_of(&mut self, failure: &str, wanted: impl Fn(View<'_, Session>) -> bool) -> anyhow::Result<String> {
+        let edge = |page: View<'_, Page<Session>>| {
+            let session = field!(page.items).items().find(|session| wanted(*session))?;
+            field!(session.edge).as_str().map(str::to_owned)
+        };
         self.poll("/sessions?limit=200", failure, edge).await
     }
 
     /// Requests a resource of the stream until `read` finds something in it.
-    async fn poll<T>(
+    async fn poll<R, T>(
         &mut self,
         resource: &str,
         failure: &str,
-        read: impl Fn(&Value) -> Option<T>,
+        read: impl Fn(View<'_, R>) -> Option<T>,
     ) -> anyhow::Result<T> {
         let deadline = Instant::now() + CHANGE_TIMEOUT;
         loop {
-            if let Some(found) = read(&self.client.get(&self.stream.path(resource)).await?) {
+            let response = self.client.get(&self.stream.path(resource)).await?;
+            if let Some(found) = read(View::new(&response)) {
                 return Ok(found);
             }
             ensure!(Instant::now() < deadline, "{failure} within {} s", CHANGE_TIMEOUT.as_secs());
