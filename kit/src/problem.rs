@@ -18,14 +18,19 @@ macro_rules! problems {
         impl $name {
             /// The whole table, in the order of the variants.
             pub const ROWS: &'static [$crate::problem::Row] =
-                &[$($crate::problem::Row { status: $crate::problem::StatusCode::$status, code: $code, title: $title }),+];
+                &[$($crate::problem::Row {
+                    service: env!("CARGO_PKG_NAME"),
+                    status: $crate::problem::StatusCode::$status,
+                    code: $code,
+                    title: $title,
+                }),+];
 
             /// Status, stable code and title.
             pub const fn row(&self) -> $crate::problem::Row {
                 let (status, code, title) = match self {
                     $(Self::$variant { .. } => ($crate::problem::StatusCode::$status, $code, $title),)+
                 };
-                $crate::problem::Row { status, code, title }
+                $crate::problem::Row { service: env!("CARGO_PKG_NAME"), status, code, title }
             }
         }
     };
@@ -34,6 +39,8 @@ macro_rules! problems {
 /// One row of a service's error table.
 #[derive(Debug, Clone, Copy)]
 pub struct Row {
+    /// The crate that declares the table, `control` or `edge`. A code can have an entry for each in the manual.
+    pub service: &'static str,
     /// 4xx or 5xx.
     pub status: StatusCode,
     /// Stable name clients may match on, e.g. `stream-not-found`.
@@ -64,6 +71,8 @@ struct Body<'a> {
     error: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     field: Option<&'a str>,
+    /// The error's entry in the manual, on the web UI's origin. `web/manual/page.ts` makes the anchor.
+    docs: String,
 }
 
 impl<'a> Problem<'a> {
@@ -87,6 +96,7 @@ impl<'a> Problem<'a> {
             detail: self.detail,
             error: self.detail,
             field: self.field,
+            docs: format!("/docs/errors.html#{}-{}", self.row.service, self.row.code),
         })
     }
 }
@@ -98,7 +108,7 @@ mod tests {
 
     #[test]
     fn a_problem_is_json_with_a_stable_code() {
-        let row = Row { status: StatusCode::CONFLICT, code: "stream-busy", title: "Stream busy" };
+        let row = Row { service: "edge", status: StatusCode::CONFLICT, code: "stream-busy", title: "Stream busy" };
         let response = Problem { retry_after: Some(2), ..Problem::new(row, "somebody publishes it") }.response();
         assert_eq!(response.headers().get("content-type").unwrap(), "application/problem+json");
         assert_eq!(response.headers().get("retry-after").unwrap(), "2");
@@ -106,6 +116,7 @@ mod tests {
         let body: serde_json::Value = serde_json::from_slice(&body).unwrap();
         assert_eq!(body["type"], "urn:keystone:stream-busy");
         assert_eq!(body["error"], body["detail"]);
+        assert_eq!(body["docs"], "/docs/errors.html#edge-stream-busy");
         assert!(body.get("field").is_none());
     }
 }

@@ -1,5 +1,5 @@
 /** Renders one page of the manual from Markdown. Headings get the anchors that GitHub gives them, so a link works in both. */
-import { Marked, Renderer, type RendererObject } from "marked";
+import { Marked, Renderer, type RendererObject, type Tokens } from "marked";
 
 /** A heading with its text, for the search. */
 export interface Section {
@@ -40,6 +40,20 @@ function uniqueAnchor(title: string, taken: Set<string>): string {
   return anchor;
 }
 
+/**
+ * Gives each row of a table of errors the anchor that error responses link to, such as `edge-stream-busy` under the heading `edge-gateway`.
+ * `kit/src/problem.rs` makes those links.
+ */
+function withErrorAnchors(html: string, table: Tokens.Table, page: Page): string {
+  if (table.header[0]?.text !== "code" || table.header[1]?.text !== "status") return html;
+  const service = page.outline.at(-1)?.anchor.split("-")[0];
+  return html.replace(/<tr>(?=\s*<td><code>([a-z0-9-]+)<)/g, (_row: string, code: string) => {
+    const anchor = `${service}-${code}`;
+    page.anchors.add(anchor);
+    return `<tr id="${anchor}">`;
+  });
+}
+
 /** Notes the headings and links in `page` as it renders them. */
 function rendererFor(page: Page): RendererObject {
   return {
@@ -73,7 +87,8 @@ function rendererFor(page: Page): RendererObject {
     html: ({ text }) => escapeHtml(text),
     // Tables and code scroll sideways, which a keyboard can do only if they take the focus.
     table(token) {
-      return `<div class="table" tabindex="0">${Renderer.prototype.table.call(this, token)}</div>\n`;
+      const html = Renderer.prototype.table.call(this, token);
+      return `<div class="table" tabindex="0">${withErrorAnchors(html, token, page)}</div>\n`;
     },
     code: ({ text }) => `<pre tabindex="0"><code>${escapeHtml(text)}</code></pre>\n`,
   };

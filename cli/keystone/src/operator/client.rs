@@ -81,12 +81,32 @@ pub enum ClientError {
         code: String,
         detail: String,
         status: StatusCode,
+        /// The error's entry in the manual: a URL, or a path while the web UI's origin is unknown.
+        docs: Option<String>,
     },
     #[error("the download of {url} ended early ({why}), and nothing was saved: run the command again")]
     CutShort { url: String, why: String },
     /// The response does not match control-api's format.
     #[error("{0}")]
     UnexpectedResponse(String),
+}
+
+impl ClientError {
+    /// Where the installation's manual explains this error, if the server said so.
+    pub fn manual_link(&self) -> Option<&str> {
+        if let Self::Refused { docs, .. } = self { docs.as_deref() } else { None }
+    }
+
+    /// Completes the link to the manual with the web UI's origin.
+    pub(super) fn with_origin(mut self, origin: Option<&str>) -> Self {
+        if let Self::Refused { docs: Some(link), .. } = &mut self
+            && link.starts_with('/')
+            && let Some(origin) = origin
+        {
+            link.insert_str(0, origin.trim_end_matches('/'));
+        }
+        self
+    }
 }
 
 /// How to renew the access token. It expires after 15 min, and a drain can take longer.
@@ -237,7 +257,7 @@ impl ApiClient {
     }
 
     fn explain(&self, error: ApiError) -> ClientError {
-        explain(&self.base, error)
+        explain(&self.base, error).with_origin(self.web_origin())
     }
 }
 
@@ -264,7 +284,7 @@ pub(crate) fn explain(base: &str, error: ApiError) -> ClientError {
         ApiError::Status { status: StatusCode::FORBIDDEN, body, .. } if body.contains("\"forbidden\"") => {
             ClientError::NotAdmin
         }
-        ApiError::Status { status, body, .. } => refused(status, &body),
+        ApiError::Status { status, body, .. } => refused(status, &body).with_origin(base.strip_suffix("/api")),
         ApiError::Body { .. } => ClientError::UnexpectedResponse(error.to_string()),
     }
 }
@@ -311,7 +331,7 @@ pub(super) fn refused(status: StatusCode, body: &str) -> ClientError {
     let text = |name: &str| problem[name].as_str().map(str::to_owned);
     let code = text("code").unwrap_or_else(|| status.to_string());
     let words = [text("detail"), text("title")].into_iter().flatten().next();
-    ClientError::Refused { code, detail: words.unwrap_or_else(|| body.to_owned()), status }
+    ClientError::Refused { code, detail: words.unwrap_or_else(|| body.to_owned()), status, docs: text("docs") }
 }
 
 /// The data directory of the selected cluster.
@@ -339,6 +359,16 @@ fn read_admin(folder: &Path) -> Result<Option<Admin>, ClientError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_link_to_the_manual_gets_an_origin_once_and_is_not_in_the_message() {
+        let body = r#"{"code":"busy","detail":"wait","docs":"/docs/errors.html#control-busy"}"#;
+        let error = refused(StatusCode::SERVICE_UNAVAILABLE, body).with_origin(Some("https://a.example"));
+        let error = error.with_origin(Some("https://b.example"));
+        assert_eq!(error.manual_link(), Some("https://a.example/docs/errors.html#control-busy"));
+        assert_eq!(error.to_string(), "busy: wait");
+        assert_eq!(refused(StatusCode::SERVICE_UNAVAILABLE, r#"{"code":"busy"}"#).manual_link(), None);
+    }
 
     #[test]
     fn an_error_uses_the_text_of_the_problem_document() {

@@ -134,7 +134,7 @@ fn video(track: View<'_, VideoTrack>) -> String {
         field!(track.width?).get().zip(field!(track.height?).get()).map(|(width, height)| format!("{width}x{height}")),
         field!(track.frame_rate?).get().map(|rate| format!("{} fps", (rate * 100.0).round() / 100.0)),
         field!(track.keyframe_interval_ms?).get().map(|ms| format!("keyframe every {:.1} s", ms as f64 / 1_000.0)),
-        (field!(track.b_frames).is(true)).then(|| "B-frames".to_owned()),
+        field!(track.b_frames).is(true).then(|| "B-frames".to_owned()),
         field!(track.kbps).get().map(|kbps| format!("{kbps} kbit/s")),
     ];
     describe_track(field!(track.codec).as_str(), field!(track.profile).as_str(), &properties)

@@ -64,8 +64,8 @@ fn table(recordings: &[Value], now_ms: u64) -> Table {
 
 /// Like `ready` or `ready, private, disk_full`.
 fn state(recording: View<'_, Recording>) -> String {
-    let private = (field!(recording.private).is(true)).then_some("private");
-    let kept = (field!(recording.keep).is(true)).then_some("kept");
+    let private = field!(recording.private).is(true).then_some("private");
+    let kept = field!(recording.keep).is(true).then_some("kept");
     let expired = field!(recording.erase_at).as_str().map(|time| format!("expired, restorable until {time:.16}Z"));
     [field!(recording.state).as_str(), private, field!(recording.problem).as_str(), kept, expired.as_deref()]
         .into_iter()
@@ -196,7 +196,8 @@ pub(crate) async fn export(
     let found = View::<Timeline>::new(&found);
     let gaps = field!(found.gaps);
     let url = format!("{}?{query}", field!(found.mp4).text());
-    let bytes = download::save(&url, &play_token(client, stream).await?, file, progress).await?;
+    let saved = download::save(&url, &play_token(client, stream).await?, file, progress).await;
+    let bytes = saved.map_err(|error| error.with_origin(client.web_origin()))?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
     let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": gaps.json() }));
     let has_gaps = !gaps.is_empty();
@@ -231,6 +232,7 @@ pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Command
         code: "recording-not-found".to_owned(),
         detail: format!("{stream} is not being recorded; `keystone recordings list {stream}` shows its recordings"),
         status: StatusCode::NOT_FOUND,
+        docs: None,
     })?;
     let stopped = client.post(&format!("/v1/streams/{stream}/recordings/{id}:stop"), &json!({})).await?;
     let line = format!("{stream} is no longer recorded. To download it: keystone recordings download {stream} {id}");
@@ -266,12 +268,12 @@ pub(crate) async fn download(
     let found = View::<Recording>::new(&found);
     let token = play_token(client, stream).await?;
     let saved = download::save(&clip_url(field!(found.mp4).text(), clip), &token, &file, progress).await;
-    let bytes = match saved {
-        Err(ClientError::Refused { code, status, .. })
+    let bytes = match saved.map_err(|error| error.with_origin(client.web_origin())) {
+        Err(ClientError::Refused { code, status, docs, .. })
             if code == "recording-not-found" && field!(found.state).is(RecordingState::Recording) =>
         {
             let detail = "the recording has no saved segment yet; try again in a few seconds".to_owned();
-            return Err(ClientError::Refused { code, detail, status });
+            return Err(ClientError::Refused { code, detail, status, docs });
         }
         saved => saved?,
     };

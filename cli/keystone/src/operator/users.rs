@@ -53,6 +53,7 @@ pub(super) async fn find(client: &mut ApiClient, email: &str) -> Result<String, 
         code: "user-not-found".to_owned(),
         detail: format!("there is no account with the email {email}; `keystone users list` shows all"),
         status: StatusCode::NOT_FOUND,
+        docs: None,
     })
 }
 
