@@ -393,9 +393,9 @@ mod tests {
 
     #[test]
     fn documented_defaults_are_the_defaults() {
-        use kit::settings::{Reader, defaults};
+        use kit::settings::{ReadBy, defaults};
         let unset = format!("{:?}", read(&GOOD).unwrap());
-        for default in defaults(&[Reader::Control, Reader::Both]) {
+        for default in defaults(&[ReadBy::Control, ReadBy::Both]) {
             assert_eq!(format!("{:?}", read(&[&GOOD[..], &[default]].concat()).unwrap()), unset, "{default:?}");
         }
     }

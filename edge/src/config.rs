@@ -379,9 +379,9 @@ mod tests {
 
     #[test]
     fn documented_defaults_are_the_defaults() {
-        use kit::settings::{Reader, defaults};
+        use kit::settings::{ReadBy, defaults};
         let unset = format!("{:?}", read(&[]).unwrap());
-        for default in defaults(&[Reader::Edge, Reader::Both]) {
+        for default in defaults(&[ReadBy::Edge, ReadBy::Both]) {
             assert_eq!(format!("{:?}", read(&[default]).unwrap()), unset, "{default:?}");
         }
     }

@@ -30,7 +30,7 @@ impl Count {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct PermitCounts {
     all: Count,
     clients: HashMap<IpAddr, Count>,
 }
@@ -40,7 +40,7 @@ struct State {
 pub struct Permits {
     all: ConnectionLimits,
     client: ConnectionLimits,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<PermitCounts>>,
 }
 
 /// One connection's permit, released on drop.
@@ -79,7 +79,7 @@ impl Permits {
     }
 }
 
-impl State {
+impl PermitCounts {
     fn change(&mut self, client: Option<IpAddr>, change: impl Fn(&mut Count)) {
         change(&mut self.all);
         if let Some(client) = client {

@@ -4,7 +4,7 @@ mod catalog;
 
 /// Who reads a setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reader {
+pub enum ReadBy {
     Control,
     Edge,
     /// control-api and edge-gateway.
@@ -34,22 +34,22 @@ struct Setting(
 struct Topic {
     #[cfg_attr(not(test), expect(dead_code, reason = "only the page shows it"))]
     title: &'static str,
-    reader: Reader,
+    reader: ReadBy,
     settings: &'static [Setting],
 }
 
-fn read_by(readers: &[Reader]) -> impl Iterator<Item = &'static Setting> {
+fn read_by(readers: &[ReadBy]) -> impl Iterator<Item = &'static Setting> {
     let topics = catalog::GROUPS.iter().flat_map(|(_, topics)| *topics);
     topics.filter(|topic| readers.contains(&topic.reader)).flat_map(|topic| topic.settings)
 }
 
 /// The names of the settings of `readers`.
-pub fn names(readers: &[Reader]) -> impl Iterator<Item = &'static str> {
+pub fn names(readers: &[ReadBy]) -> impl Iterator<Item = &'static str> {
     read_by(readers).flat_map(|Setting(names, ..)| *names).copied()
 }
 
 /// The settings of `readers` whose default is a value, with that value.
-pub fn defaults(readers: &[Reader]) -> impl Iterator<Item = (&'static str, &'static str)> {
+pub fn defaults(readers: &[ReadBy]) -> impl Iterator<Item = (&'static str, &'static str)> {
     read_by(readers).filter_map(|Setting(names, fallback, _)| match fallback {
         Fallback::Value(value) => Some((*names.first()?, *value)),
         Fallback::Described(_) => None,
@@ -74,10 +74,10 @@ mod tests {
 
     fn table(Topic { title, reader, settings }: &Topic) -> String {
         let reader = match reader {
-            Reader::Control => "control-api",
-            Reader::Edge => "edge-gateway",
-            Reader::Both => "both services",
-            Reader::Cli => "keystone",
+            ReadBy::Control => "control-api",
+            ReadBy::Edge => "edge-gateway",
+            ReadBy::Both => "both services",
+            ReadBy::Cli => "keystone",
         };
         let rows: String = settings.iter().map(row).collect();
         format!("### {title}\n\n| Setting of {reader} | Default | Meaning |\n|---|---|---|\n{rows}\n")

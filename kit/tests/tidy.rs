@@ -1,4 +1,4 @@
-//! Rules about the tree itself, as an ordinary test: sizes, purity of cores, module cycles and links.
+//! Rules about the tree itself, as an ordinary test: sizes, packed statements, purity of cores, module cycles and links.
 #![expect(clippy::unwrap_used, reason = "an unreadable checkout should fail the test")]
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -53,6 +53,85 @@ fn source_files_stay_short() {
         .filter(|(lines, _)| *lines > LINES_MAX)
         .collect();
     assert!(long.is_empty(), "over {LINES_MAX} lines; split by responsibility: {long:#?}");
+}
+
+/// The length of the group in brackets that `bytes` starts with. They may run forwards or backwards.
+fn group_len(bytes: impl Iterator<Item = u8>) -> Option<usize> {
+    let mut depth = 0;
+    for (at, byte) in bytes.enumerate() {
+        match byte {
+            b'(' | b'[' => depth += 1,
+            b')' | b']' => depth -= 1,
+            _ => {}
+        }
+        if depth == 0 {
+            return (at > 0).then_some(at + 1);
+        }
+    }
+    None
+}
+
+/// Whether the text before an `=` ends with a tuple or array of places.
+fn sets_several(before: &str) -> bool {
+    let Some(len) = group_len(before.bytes().rev()) else { return false };
+    let (start, places) = before.split_at(before.len() - len);
+    let lead = start.rsplit('\n').next().unwrap_or_default().trim();
+    let starts_statement = matches!(lead, "" | "let") || lead.ends_with("=>") || lead.ends_with('|');
+    let is_type_of_places = lead.ends_with("):") || lead.ends_with("]:");
+    places.contains(',') && (starts_statement || is_type_of_places)
+}
+
+/// Whether the expression after an `=` only lists values. One that is mapped, or matched with `else`, does more.
+fn lists_values(after: &str) -> bool {
+    let after = after.trim_start();
+    match group_len(after.bytes()) {
+        Some(len) => after[len..].trim_start().starts_with([';', ',', ')', '}']),
+        None => after.starts_with("Default::default()"),
+    }
+}
+
+/// The numbers of the lines that build a tuple or array only to take it apart.
+fn packed_lines(text: &str) -> Vec<usize> {
+    let mut lines = Vec::new();
+    for (at, sign) in text.match_indices(" =") {
+        let before = &text[..at];
+        if sets_several(before) && lists_values(&text[at + sign.len()..]) {
+            lines.push(before.lines().count());
+        }
+    }
+    lines
+}
+
+#[test]
+fn packed_statements_are_told_from_destructuring() {
+    for (left, right, is_packed) in [
+        ("let (a, mut b)", " (x(1), y);", true),
+        ("let [a, b]", "\n    [x, y];", true),
+        ("let (a, b): (u8, u8)", " (1, 2);", true),
+        ("let (a, b)", " Default::default();", true),
+        ("(self.a, b)", " (x, y);", true),
+        ("update(|it| (it.a, it.b)", " (x, y));", true),
+        ("None => (a, b)", " (x, y),", true),
+        ("let (a, b)", " pair();", false),
+        ("let [a, b]", " [x, y].map(f);", false),
+        ("let (Some(a), Some(b))", " (x, y) else { return };", false),
+        ("let pair: (u8, u8)", " (1, 2);", false),
+        ("*cell(a, b)", " (x, y);", false),
+    ] {
+        let text = format!("{left} ={right}");
+        assert_eq!(packed_lines(&text).len(), usize::from(is_packed), "{text}");
+    }
+}
+
+#[test]
+fn bindings_and_assignments_are_not_packed() {
+    let mut found = Vec::new();
+    for path in files().into_iter().filter(|path| ends_with(path, "rs")) {
+        for line in packed_lines(&read(&path)) {
+            found.push(format!("{}:{line}", path.display()));
+        }
+    }
+    assert!(found.is_empty(), "write one statement for each value:\n{}", found.join("\n"));
 }
 
 /// Crates and modules that take time, bytes and randomness as inputs.

@@ -6,7 +6,7 @@
 //! never refuses anybody.
 
 use crate::{
-    member::{Load, Member, Resource, State, Zone},
+    member::{Load, Member, MemberState, Resource, Zone},
     ring::Ring,
 };
 use proto::NodeId;
@@ -39,7 +39,7 @@ impl Default for Policy<'_> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
     /// It takes no new streams in this state.
-    State(State),
+    State(MemberState),
     Excluded,
     /// It cannot take what is to be published.
     Unfit,
@@ -154,10 +154,10 @@ struct Among {
 
 /// Preferred zone, preferred region, any region, suspect nodes: each is looked at only if the one before has no open node.
 const TIERS: [fn(&Member, &Policy<'_>) -> bool; 4] = [
-    |member, policy| member.state == State::Up && in_region(member, policy) && in_zone(member, policy),
-    |member, policy| member.state == State::Up && in_region(member, policy),
-    |member, _| member.state == State::Up,
-    |member, _| member.state == State::Suspect,
+    |member, policy| member.state == MemberState::Up && in_region(member, policy) && in_zone(member, policy),
+    |member, policy| member.state == MemberState::Up && in_region(member, policy),
+    |member, _| member.state == MemberState::Up,
+    |member, _| member.state == MemberState::Suspect,
 ];
 
 impl<'a> View<'a> {
@@ -276,8 +276,10 @@ fn closed(member: &Member, load: &Load, policy: &Policy<'_>) -> Option<Reason> {
 /// What is against a node besides zone and bound.
 fn against(member: &Member, load: &Load, policy: &Policy<'_>) -> Option<Reason> {
     match member.state {
-        State::Up => closed(member, load, policy),
-        State::Joining | State::Suspect | State::Draining | State::Down => Some(Reason::State(member.state)),
+        MemberState::Up => closed(member, load, policy),
+        MemberState::Joining | MemberState::Suspect | MemberState::Draining | MemberState::Down => {
+            Some(Reason::State(member.state))
+        }
     }
 }
 

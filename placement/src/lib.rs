@@ -15,7 +15,7 @@ mod relay;
 mod ring;
 
 pub use decide::{BOUND_PERCENT, Decision, Judged, PassedOver, Policy, Reason, Refusal, Verdict, decide, explain};
-pub use member::{Load, Member, Resource, State, WEIGHT_MAX, Weight, WeightError, Zone};
+pub use member::{Load, Member, MemberState, Resource, WEIGHT_MAX, Weight, WeightError, Zone};
 pub use proto::node::NodeLimits as Limits;
 pub use relay::relays;
 pub use ring::{MEMBERS_MAX, Owners, POINTS_MAX, POINTS_PER_WEIGHT, Ring, RingError};

@@ -47,7 +47,7 @@ impl fmt::Display for Zone {
 
 proto::labels! {
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-    pub enum State {
+    pub enum MemberState {
         /// Enrolled, not yet seen to work.
         #[default]
         Joining = "joining",
@@ -67,14 +67,14 @@ pub struct Member {
     pub weight: Weight,
     pub zone: Option<Zone>,
     pub region: Option<String>,
-    pub state: State,
+    pub state: MemberState,
     pub limits: Limits,
 }
 
 impl Member {
     /// A node that is up, of weight 1, in no zone and without limits.
     pub fn new(id: NodeId) -> Self {
-        Self { id, weight: Weight::ONE, zone: None, region: None, state: State::Up, limits: Limits::default() }
+        Self { id, weight: Weight::ONE, zone: None, region: None, state: MemberState::Up, limits: Limits::default() }
     }
 }
 

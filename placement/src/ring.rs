@@ -3,7 +3,7 @@
 //! A table over the hash's high bits, with as many slots as there are points, leads to within a point or two of the owner, so that a
 //! lookup does not grow with the ring as bisection does.
 
-use crate::member::{Member, State};
+use crate::member::{Member, MemberState};
 use proto::NodeId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -85,7 +85,7 @@ impl Ring {
     }
 
     /// Notes a node's state, for which no point moves. Returns whether the ring has the node.
-    pub fn set_state(&mut self, id: &NodeId, state: State) -> bool {
+    pub fn set_state(&mut self, id: &NodeId, state: MemberState) -> bool {
         let found = self.members.binary_search_by(|member| member.id.cmp(id)).ok();
         let member = found.and_then(|at| self.members.get_mut(at));
         member.map(|member| member.state = state).is_some()

@@ -9,7 +9,7 @@ use proto::{
     session::Role,
     wire::rtmp::{
         MESSAGE_LEN_MAX,
-        chunk::{Header, Reader, push_message},
+        chunk::{Header, RtmpReader, push_message},
         message::{self, kind},
         session::{Client, ClientProgress, Connect, Plan},
     },
@@ -54,7 +54,7 @@ impl Tape {
 
 pub(super) struct Publisher {
     socket: TcpStream,
-    reader: Reader,
+    reader: RtmpReader,
     stream: u32,
     input: Vec<u8>,
     output: Vec<u8>,
@@ -90,7 +90,7 @@ impl Publisher {
         message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, &mut output);
         let stream = client.stream();
         let (decoder, _) = client.lend()?;
-        Ok(Self { socket, reader: Reader::of(decoder, MESSAGE_LEN_MAX), stream, input, output })
+        Ok(Self { socket, reader: RtmpReader::of(decoder, MESSAGE_LEN_MAX), stream, input, output })
     }
 
     /// Ends when the connection does, or when it cannot keep up with real time.

@@ -22,4 +22,4 @@ pub use clip::Clip;
 pub use h264::{is_keyframe, nal_units};
 pub use signal::MediaError;
 pub use source::{Source, TestPicture};
-pub use stats::{State, Stats};
+pub use stats::{ConnectionState, Stats};

@@ -5,7 +5,7 @@ use media::format::flv::Tag;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
     amf0::{AmfError, Value},
-    chunk::{ChunkError, Header, Message, Reader, push_message},
+    chunk::{ChunkError, Header, Message, RtmpReader, push_message},
     handshake::{Accept, HandshakeError},
     message::{self, COMMAND_CSID, Command, STATUS_CSID, WINDOW, kind},
     session::{Acks, CHUNK_SIZE, STREAM},
@@ -48,7 +48,7 @@ pub(crate) enum Fault {
 pub(crate) struct Wire {
     stream: TcpStream,
     input: BytesMut,
-    reader: Reader,
+    reader: RtmpReader,
     acks: Acks,
     /// Output buffered until [`Wire::flush`].
     out: Vec<u8>,
@@ -56,7 +56,7 @@ pub(crate) struct Wire {
 
 impl Wire {
     pub(crate) async fn accept(stream: TcpStream) -> Result<Self, Fault> {
-        let reader = Reader::new(MESSAGE_LEN_MAX);
+        let reader = RtmpReader::new(MESSAGE_LEN_MAX);
         let mut acks = Acks::default();
         acks.window(WINDOW);
         let mut wire = Self { stream, input: BytesMut::new(), reader, acks, out: Vec::new() };

@@ -138,8 +138,8 @@ fn report(args: &Backup, root: &Path, manifest: &Manifest, bytes: u64, missing: 
         });
         return say::out(&format!("{result:#}"));
     }
-    let (print, target): (fn(&str), &str) =
-        if file == STDIO { (say::note, "standard output") } else { (say::out, &file) };
+    let print: fn(&str) = if file == STDIO { say::note } else { say::out };
+    let target: &str = if file == STDIO { "standard output" } else { &file };
     print(&format!("Saved {} of {} to {target} ({:.1} MB).", manifest.contents(), root.display(), bytes as f64 / 1e6));
     print("The file is not encrypted and contains secrets. Keep it private, and keep a copy of your settings with it.");
 }

@@ -7,10 +7,10 @@ use crate::{
     env_file::Entry,
     proxy,
 };
-use kit::settings::{Reader, names};
+use kit::settings::{ReadBy, names};
 use std::{collections::BTreeMap, net::SocketAddr};
 
-const SERVICES: [Reader; 3] = [Reader::Control, Reader::Edge, Reader::Both];
+const SERVICES: [ReadBy; 3] = [ReadBy::Control, ReadBy::Edge, ReadBy::Both];
 
 /// Caddy and the media nodes of a local cluster connect from here.
 pub(crate) const LOOPBACK: &str = "127.0.0.0/8,::1/128";
@@ -93,7 +93,7 @@ fn is_known(name: &str) -> bool {
         || PUBLIC_ONLY.contains(&name)
         || INHERITED.contains(&name)
         || is_service_setting(name)
-        || names(&[Reader::Cli]).any(|documented| documented == name)
+        || names(&[ReadBy::Cli]).any(|documented| documented == name)
 }
 
 /// The known variables among the entries of the file `origin`, and a notice for each other entry.

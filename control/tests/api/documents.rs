@@ -4,7 +4,7 @@ use control::{
     http::Right,
     routes::{Row, table},
 };
-use kit::settings::{Reader, names};
+use kit::settings::{ReadBy, names};
 use reqwest::Method;
 use std::{collections::BTreeSet, fmt::Write as _};
 
@@ -71,10 +71,10 @@ fn the_catalog_lists_every_setting() {
         .map(str::to_owned)
         .collect();
     let listed = |reader| names(&[reader]).map(str::to_owned).collect::<BTreeSet<_>>();
-    let shared = listed(Reader::Both);
-    let mut own = listed(Reader::Control);
+    let shared = listed(ReadBy::Both);
+    let mut own = listed(ReadBy::Control);
     // Documented with the command line, because only `keystone up` sets it.
-    own.extend(listed(Reader::Cli).take("KEYSTONE_LOCAL_TOKEN"));
+    own.extend(listed(ReadBy::Cli).take("KEYSTONE_LOCAL_TOKEN"));
     let missing: Vec<_> = read.iter().filter(|name| !shared.contains(*name) && !own.contains(*name)).collect();
     let old: Vec<_> = own.iter().filter(|name| !read.contains(*name)).collect();
     assert!(

@@ -5,7 +5,7 @@ mod transcoding;
 use crate::{
     Conversion, Fault, Inspector, PerTrack, TrackKind,
     inspect::{
-        Track,
+        InspectedTrack,
         gop::{KEYFRAME_INTERVAL_MAX_MS, RandomAccess},
     },
 };
@@ -155,7 +155,8 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
         Some(Severity::Warning) => HealthStatus::Warning,
         Some(Severity::Info) | None => HealthStatus::Good,
     };
-    let (video, audio) = (video_track(inspector), audio_track(inspector));
+    let video = video_track(inspector);
+    let audio = audio_track(inspector);
     Some((
         StreamHealth {
             status,
@@ -201,13 +202,15 @@ fn fault_warning(fault: Fault, count: u64) -> HealthWarning {
 }
 
 fn live_media(inspector: &Inspector) -> LiveMedia {
-    let (access, has_copy) = (inspector.gop.random_access(), has_webrtc_copy(inspector));
+    let access = inspector.gop.random_access();
+    let has_copy = has_webrtc_copy(inspector);
     let starts = access != RandomAccess::Missing || has_copy;
     let converted = is_converted(inspector, TrackKind::Video);
     let video = inspector.video.as_ref().map(|track| converted || (inspector.is_playable(track) && starts));
     let is_dropped = matches!(inspector.conversions.ingest.audio, Conversion::Impossible(_));
-    let plays =
-        |track: &Track| (inspector.is_playable(track) && !is_dropped) || is_converted(inspector, TrackKind::Audio);
+    let plays = |track: &InspectedTrack| {
+        (inspector.is_playable(track) && !is_dropped) || is_converted(inspector, TrackKind::Audio)
+    };
     let audio = inspector.audio.as_ref().map(plays);
     let is_unsafe = inspector.gop.b_frames || access == RandomAccess::OpenGop || unusual_format(inspector).is_some();
     let original_codec =
@@ -340,7 +343,8 @@ fn audio_warning(inspector: &Inspector, vantage: Vantage) -> Option<HealthWarnin
 }
 
 fn video_track(inspector: &Inspector) -> Option<VideoTrack> {
-    let (track, config) = (inspector.video.as_ref()?, inspector.video_config);
+    let track = inspector.video.as_ref()?;
+    let config = inspector.video_config;
     let rate = Some(&track.rate).filter(|_| inspector.stopped_track() != Some(TrackKind::Video));
     Some(VideoTrack {
         codec: track.codec.name().into(),
@@ -355,7 +359,8 @@ fn video_track(inspector: &Inspector) -> Option<VideoTrack> {
 }
 
 fn audio_track(inspector: &Inspector) -> Option<AudioTrack> {
-    let (track, config) = (inspector.audio.as_ref()?, inspector.audio_config);
+    let track = inspector.audio.as_ref()?;
+    let config = inspector.audio_config;
     Some(AudioTrack {
         codec: track.codec.name().into(),
         profile: config.and_then(|config| config.profile).map(Into::into),

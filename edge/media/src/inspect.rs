@@ -90,7 +90,7 @@ pub struct Conversions {
 
 /// A track that has delivered a frame.
 #[derive(Debug)]
-pub(crate) struct Track {
+pub(crate) struct InspectedTrack {
     pub(crate) codec: Codec,
     pub(crate) rate: RateMeter,
     received_at: Duration,
@@ -99,8 +99,8 @@ pub(crate) struct Track {
 /// Measures one publisher from its packets. Time starts at zero when it is created, and its memory is bounded.
 #[derive(Debug, Default)]
 pub struct Inspector {
-    pub(crate) video: Option<Track>,
-    pub(crate) audio: Option<Track>,
+    pub(crate) video: Option<InspectedTrack>,
+    pub(crate) audio: Option<InspectedTrack>,
     pub(crate) video_config: Option<Sps>,
     /// The size and RFC 6381 name of HEVC, AV1 or VP9.
     pub(crate) original: Option<((u32, u32), String)>,
@@ -244,7 +244,7 @@ impl Inspector {
     }
 
     /// Whether a track plays without a conversion at ingest.
-    pub(crate) fn is_playable(&self, track: &Track) -> bool {
+    pub(crate) fn is_playable(&self, track: &InspectedTrack) -> bool {
         track.codec.is_universal()
             || (track.codec.is_carried() && self.conversions.keeps_original)
             || (track.codec == Codec::Opus && self.is_rtp)
@@ -285,7 +285,7 @@ impl Inspector {
                 &mut self.video
             }
         };
-        let track = track.get_or_insert_with(|| Track { codec, rate: RateMeter::default(), received_at: now });
+        let track = track.get_or_insert_with(|| InspectedTrack { codec, rate: RateMeter::default(), received_at: now });
         track.codec = codec;
         track.received_at = now;
         track.rate.add(timestamp, bytes);

@@ -4,6 +4,6 @@ mod message;
 mod session;
 mod urls;
 
-pub use message::{Incoming, Message, Reader};
+pub use message::{Incoming, Message, RtspReader};
 pub use session::{Session, Transport};
 pub use urls::{Urls, redirect};

@@ -314,7 +314,8 @@ mod query_tests {
     fn upstream_urls_contain_only_parsed_values() {
         let api: Url = "http://127.0.0.1:1985".parse().unwrap();
         let stream = StreamId::parse("cam-1").unwrap();
-        let (within, ice) = (Duration::ZERO, ("abcdef", "0123"));
+        let within = Duration::ZERO;
+        let ice = ("abcdef", "0123");
         let at = OpenAt { stream: &stream, role: Role::Play, ticket: "TICKET_-", client: "127.0.0.1", within };
         assert_eq!(
             open_url(&api, ice, at).as_str(),

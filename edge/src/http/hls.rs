@@ -124,7 +124,8 @@ fn ask_without_token(req: &HttpRequest, services: &Services) -> Result<Ask, ApiE
 }
 
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let ((stream, file), ask) = (target(&req).ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
+    let (stream, file) = target(&req).ok_or(ApiError::StreamNotFound)?;
+    let ask = ask_without_token(&req, &services)?;
     let (variant, layout) = match Variant::split(file) {
         (Variant::ORIGINAL, "m3u8") if ask.viewer.is_none() => {
             return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
@@ -163,7 +164,8 @@ async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId)
     if services.cluster.drain.noticed.is_cancelled() {
         return Err(ApiError::Leaving);
     }
-    let (ask, head) = (ask(req, services)?, req.method() == Method::HEAD);
+    let ask = ask(req, services)?;
+    let head = req.method() == Method::HEAD;
     let opening =
         Opening { format: format(req)?, head, query: req.query_string().to_owned(), page: request::page(req) };
     let (text, freshness) = services.hls.multivariant(stream, &ask, &opening).await?;
@@ -174,7 +176,8 @@ async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId)
 }
 
 pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let ((stream, name), ask) = (target(&req).ok_or(ApiError::SegmentNotFound)?, ask_without_token(&req, &services)?);
+    let (stream, name) = target(&req).ok_or(ApiError::SegmentNotFound)?;
+    let ask = ask_without_token(&req, &services)?;
     let served = services.hls.file(&stream, name, &ask).await?;
     let cache =
         if ask.viewer.is_some() { "private, max-age=3600, immutable" } else { "public, max-age=3600, immutable" };

@@ -7,7 +7,7 @@ use media::format::flv::{Body, Tag};
 use outgoing::Outgoing;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
-    chunk::{ChunkError, Decoder, Message, Reader, push_message},
+    chunk::{ChunkError, Decoder, Message, RtmpReader, push_message},
     message::{
         kind, {self},
     },
@@ -65,7 +65,7 @@ pub(crate) struct Parts<S> {
 #[derive(Debug)]
 pub(crate) struct Peer<S> {
     pub(crate) socket: S,
-    reader: Reader,
+    reader: RtmpReader,
     acks: Acks,
     read: Vec<u8>,
     /// Of `read`, how much is used.
@@ -88,7 +88,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
     pub(crate) fn new(socket: S, (decoder, acks): (Decoder, Acks), read: Vec<u8>, read_len: usize) -> Self {
         Self {
             socket,
-            reader: Reader::of(decoder, MESSAGE_LEN_MAX),
+            reader: RtmpReader::of(decoder, MESSAGE_LEN_MAX),
             acks,
             read,
             used: 0,

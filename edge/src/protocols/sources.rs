@@ -65,7 +65,8 @@ impl Sources {
         recordings: Option<Arc<Recordings>>,
         stop: CancellationToken,
     ) -> anyhow::Result<Arc<Self>> {
-        let (puller, zone) = (Puller::new(config.source_networks.clone())?, config.zone.clone());
+        let puller = Puller::new(config.source_networks.clone())?;
+        let zone = config.zone.clone();
         Ok(Arc::new(Self {
             broker,
             recordings,
@@ -79,8 +80,10 @@ impl Sources {
 
     /// Pulls this edge's sources until it stops. While control-api is away, they continue as they are.
     pub(crate) async fn run(self: Arc<Self>) {
-        let (mut workers, mut ticks) = (Workers::default(), self.broker.cluster.control.ticks(SOURCES_INTERVAL));
-        let (drain, mut is_draining) = (&self.broker.cluster.drain.started, false);
+        let mut workers = Workers::default();
+        let mut ticks = self.broker.cluster.control.ticks(SOURCES_INTERVAL);
+        let drain = &self.broker.cluster.drain.started;
+        let mut is_draining = false;
         let forever = async {
             loop {
                 tokio::select! {

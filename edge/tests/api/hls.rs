@@ -86,7 +86,8 @@ impl List {
 impl World {
     /// Ends a publish of `cam` with a reconnect window that outlasts the test, and waits until the first edge knows.
     pub(crate) async fn lose_encoder(&self, epoch: u64) {
-        let (stream, reason) = (StreamId::parse("cam").unwrap(), EndReason::ConnectionLost);
+        let stream = StreamId::parse("cam").unwrap();
+        let reason = EndReason::ConnectionLost;
         self.truth.redis(&["DEL", &proto::keys::placement(&stream)]);
         self.truth.tell(&Event::StreamEnded {
             stream: stream.clone(),
@@ -140,7 +141,8 @@ impl World {
 #[actix_web::test]
 async fn every_frame_plays_in_both_containers_and_the_playlist_ends() {
     let (world, _nodes) = World::with_media(1, &[]).await;
-    let (tags, mut publisher) = (clip(6, ""), world.publish_rtmp().await);
+    let tags = clip(6, "");
+    let mut publisher = world.publish_rtmp().await;
     until("packaging starts without a viewer", || async {
         world.metric("keystone_edge_hls_packaged_streams").await == Some(1)
     })
@@ -185,7 +187,8 @@ async fn some_players_and_mp3_get_mpegts_by_default() {
     }
     refused(world.get(0, "/live/cam.m3u8?format=dash").await, 400, "bad-request").await;
     let (world, _nodes) = World::with_media(1, &[]).await;
-    let (tags, mut publisher) = (clip(6, "-c:a libmp3lame -ar 44100"), world.publish_rtmp().await);
+    let tags = clip(6, "-c:a libmp3lame -ar 44100");
+    let mut publisher = world.publish_rtmp().await;
     publisher.send_tags(&tags).await;
     assert!(world.viewer(0, "").await.starts_with("/live/cam.ts.m3u8"));
 }
@@ -194,7 +197,8 @@ async fn some_players_and_mp3_get_mpegts_by_default() {
 async fn layouts_follow_the_setting_and_the_keyframe_interval() {
     let (world, _nodes) = World::with_media(1, &[]).await;
     world.truth.set_latency(proto::stream::Latency::Mobile);
-    let (tags, mut publisher) = (clip(26, "-g 50"), world.publish_rtmp().await);
+    let tags = clip(26, "-g 50");
+    let mut publisher = world.publish_rtmp().await;
     publisher.send_tags(&tags).await;
     until("the playlist has whole GOPs and long parts", || async {
         world.viewer(0, "").await.starts_with("/live/cam.gop.mobile.fmp4.m3u8")
@@ -220,7 +224,8 @@ async fn layouts_follow_the_setting_and_the_keyframe_interval() {
 #[actix_web::test]
 async fn the_playlist_grows_while_the_encoder_is_silent() {
     let (world, _nodes) = World::with_media(1, &[]).await;
-    let (tags, mut publisher) = (clip(4, ""), world.publish_rtmp().await);
+    let tags = clip(4, "");
+    let mut publisher = world.publish_rtmp().await;
     publisher.send_tags(&tags).await;
     let has_grown = |list: &List| list.parsed.segments.values().last().is_some_and(|segment| segment.is_gap);
     let list = world.reload_until(0, &world.viewer(0, "?format=ts").await, has_grown).await;
@@ -238,7 +243,8 @@ async fn the_playlist_grows_while_the_encoder_is_silent() {
 #[actix_web::test]
 async fn health_names_a_track_that_arrives_and_cannot_be_packaged() {
     let (world, _nodes) = World::with_media(1, &[]).await;
-    let (tags, mut publisher) = (clip(40, ""), world.publish_rtmp().await);
+    let tags = clip(40, "");
+    let mut publisher = world.publish_rtmp().await;
     let send = async {
         let start = tokio::time::Instant::now();
         for tag in tags.iter().filter(|tag| !(tag.tag_type == 9 && tag.is_header())) {
@@ -262,13 +268,16 @@ async fn health_names_a_track_that_arrives_and_cannot_be_packaged() {
 #[actix_web::test]
 async fn blocked_requests_get_the_next_part_and_are_bounded() {
     let (world, _nodes) = World::with_media(1, &[("EDGE_HLS_BLOCKED_MAX", "2")]).await;
-    let (tags, mut publisher) = (clip(8, ""), world.publish_rtmp().await);
+    let tags = clip(8, "");
+    let mut publisher = world.publish_rtmp().await;
     let (first, rest) = split(&tags, 5_000);
     publisher.send_tags(first).await;
     let own = world.viewer(0, "").await;
     let before = world.reload_until(0, &own, |list| list.seconds() > 4.5).await;
-    let (msn, hint) = (before.next_sequence(), before.tagged("#EXT-X-PRELOAD-HINT:").remove(0));
-    let (reload, preload) = (format!("{own}&_HLS_msn={msn}&_HLS_part=0"), format!("/live/{hint}"));
+    let msn = before.next_sequence();
+    let hint = before.tagged("#EXT-X-PRELOAD-HINT:").remove(0);
+    let reload = format!("{own}&_HLS_msn={msn}&_HLS_part=0");
+    let preload = format!("/live/{hint}");
     for query in [format!("_HLS_msn={}", msn + 9), "_HLS_msn=-1".into(), "_HLS_part=0".into()] {
         refused(world.get(0, &format!("{own}&{query}")).await, 400, "bad-request").await;
     }
@@ -312,7 +321,8 @@ async fn heads_ranges_entity_tags_and_gzip() {
     let path = format!("/live/{}", list.uris[0]);
     let whole = world.get(0, &path).await;
     assert_eq!(header(&whole, "cache-control"), "public, max-age=3600, immutable");
-    let (tag, body) = (header(&whole, "etag"), whole.bytes().await.unwrap());
+    let tag = header(&whole, "etag");
+    let body = whole.bytes().await.unwrap();
     let send = async |method, path: &str, name: &str, value: &str| {
         world.request(method, &world.url(path)).header(name, value).send().await.unwrap()
     };

@@ -21,7 +21,8 @@ pub(crate) async fn add_peer(world: &mut World) -> usize {
 async fn edges_serve_identical_bytes_and_pull_only_a_publisher_that_no_edge_has() {
     for at_ingest in [true, false] {
         let (mut world, nodes) = World::with_media(1, &[]).await;
-        let (other, tags) = (add_peer(&mut world).await, clip(8, ""));
+        let other = add_peer(&mut world).await;
+        let tags = clip(8, "");
         let mut publisher = if at_ingest { Some(world.publish_rtmp().await) } else { None };
         if !at_ingest {
             world.truth.live_on(world.node(), "cam", 1);
@@ -49,7 +50,8 @@ async fn playlist_continues_when_the_encoder_returns_through_another_edge() {
     for first_edge_stops in [false, true] {
         let (mut world, _nodes) = World::with_media(1, &[]).await;
         world.truth.publishers(|publishers| publishers.reconnect_ms = 600_000);
-        let (other, tags) = (add_peer(&mut world).await, clip(4, ""));
+        let other = add_peer(&mut world).await;
+        let tags = clip(4, "");
         let mut publisher = world.publish_rtmp().await;
         publisher.send_tags(&tags).await;
         let own = world.viewer(other, "").await;
@@ -93,7 +95,8 @@ async fn burst_from_the_next_node_loses_no_frame() {
 async fn next_broadcast_lists_nothing_of_the_previous_one() {
     let (world, _nodes) = World::with_media(1, &[]).await;
     for seconds in [6_u8, 4] {
-        let (tags, mut publisher) = (clip(seconds.into(), ""), world.publish_rtmp().await);
+        let tags = clip(seconds.into(), "");
+        let mut publisher = world.publish_rtmp().await;
         publisher.send_tags(&tags).await;
         let own = world.viewer(0, "").await;
         world.reload_until(0, &own, |list| list.seconds() > f64::from(seconds) - 0.5).await;
@@ -134,15 +137,18 @@ async fn a_packager_that_is_short_of_memory_keeps_enough_for_a_recordings_takeov
     let tags = clip(16, LARGE_FRAMES);
     assert!(tags.iter().map(|tag| tag.body.len()).sum::<usize>() > 48 << 20, "8 s must exceed the memory for windows");
     let folder = std::env::temp_dir().join(format!("edge-takeover-{}", kit::random::letters(8)));
-    let (url, spool) = (format!("file://{}", folder.display()), folder.join("spool").display().to_string());
+    let url = format!("file://{}", folder.display());
+    let spool = folder.join("spool").display().to_string();
     let settings = [
         ("EDGE_HLS_CACHE", "32"),
         ("RECORDINGS_URL", &url),
         ("RECORDINGS_SPOOL", &spool),
         ("RECORDINGS_MIN_FREE_MB", "0"),
     ];
-    let ((mut world, _nodes), id) = (World::with_media(1, &settings).await, RecordingId::from_bytes([5; 16]));
-    let (mut publisher, (first, rest)) = (world.publish_rtmp().await, split(&tags, 4_000));
+    let (mut world, _nodes) = World::with_media(1, &settings).await;
+    let id = RecordingId::from_bytes([5; 16]);
+    let mut publisher = world.publish_rtmp().await;
+    let (first, rest) = split(&tags, 4_000);
     publisher.send_tags(first).await;
     until("the first edge asks for work", || async { world.truth.recordings(|all| all.edge.is_some()) }).await;
     world.truth.recordings(|all| all.gone = all.edge.take());

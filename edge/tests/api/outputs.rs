@@ -13,7 +13,7 @@ use proto::{
     wire::rtmp::{
         CHUNK_SIZE_FIRST, MESSAGE_LEN_MAX,
         amf0::Value,
-        chunk::{Message, Reader},
+        chunk::{Message, RtmpReader},
         handshake::{Accept, BLOCK_LEN, HELLO_LEN, NOISE_LEN},
         message::{self, COMMAND_CSID, Command, kind},
     },
@@ -91,7 +91,7 @@ async fn server() -> TcpListener {
 /// The platform's end of one connection.
 struct Platform {
     socket: TcpStream,
-    reader: Reader,
+    reader: RtmpReader,
     buffer: Vec<u8>,
 }
 
@@ -104,7 +104,7 @@ impl Platform {
         Accept::default().receive(&hello, &[0; NOISE_LEN], &mut response).unwrap();
         socket.write_all(&response).await.unwrap();
         socket.read_exact(&mut hello[..BLOCK_LEN]).await.unwrap();
-        let mut platform = Self { socket, reader: Reader::new(MESSAGE_LEN_MAX), buffer: Vec::new() };
+        let mut platform = Self { socket, reader: RtmpReader::new(MESSAGE_LEN_MAX), buffer: Vec::new() };
         for (name, result) in [("connect", Value::Null), ("createStream", Value::Number(STREAM_ID.into()))] {
             let (_, request) = platform.command(name).await;
             platform.send(&Command::new("_result", request.transaction, vec![Value::Null, result])).await;

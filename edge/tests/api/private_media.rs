@@ -115,7 +115,8 @@ pub(crate) async fn send_in_real_time(publisher: &mut Caller, tags: &[Tag]) {
 
 /// Publishes the private part, and fills every cache with it. Returns the playlist of a token holder, and the names of all files.
 async fn rehearse(world: &World, publisher: &mut Caller, tags: &[Tag], history: History) -> (String, Vec<String>) {
-    let (token, (first, backlog)) = (format!("?token={}", world.token("cam", Role::Play)), split(tags, 3_000));
+    let token = format!("?token={}", world.token("cam", Role::Play));
+    let (first, backlog) = split(tags, 3_000);
     publisher.send_tags(first).await;
     let own = world.viewer(0, &token).await;
     if history == History::Twice {
@@ -143,15 +144,18 @@ async fn nothing_private_is_served(history: History) {
     let (mut world, _nodes) = World::with_media(1, &[("EDGE_RATE_LIMIT", "off"), ("EDGE_HLS_CDN", cdn)]).await;
     world.truth.add_stream("cam", Visibility::Private);
     add_peer(&mut world).await;
-    let (tags, mut publisher) = (colored(40, SWITCH_MS), world.publish_rtmp().await);
-    let ((private, mut public), next) = (split(&tags, SWITCH_MS), colored(30, 0));
+    let tags = colored(40, SWITCH_MS);
+    let mut publisher = world.publish_rtmp().await;
+    let (private, mut public) = split(&tags, SWITCH_MS);
+    let next = colored(30, 0);
     let (own, names) = rehearse(&world, &mut publisher, private, history).await;
     if history == History::NextBroadcast {
         drop(publisher);
         world.reload_until(0, &own, List::is_ended).await;
         world.set_visibility(Visibility::Public).await;
         refused(world.get(0, "/live/cam.fmp4.m3u8").await, 404, "stream-not-live").await;
-        (publisher, public) = (world.publish_rtmp().await, &next);
+        publisher = world.publish_rtmp().await;
+        public = &next;
     } else if history == History::EventLost {
         world.truth.add_stream("cam", Visibility::Public);
     } else {
@@ -161,7 +165,8 @@ async fn nothing_private_is_served(history: History) {
         // The publisher's edge, one with a copy, and one that has just started.
         let edges = [0, 1, add_peer(&mut world).await];
         let ways = edges.iter().flat_map(|edge| ["fmp4", "ts", "jpg", "flv"].map(|way| (*edge, way)));
-        let (ways, world) = (Vec::from_iter(ways.chain([(0, "rtmp")])), &world);
+        let ways = Vec::from_iter(ways.chain([(0, "rtmp")]));
+        let world = &world;
         let files = join_all(ways.iter().map(|(edge, way)| world.first_media(*edge, way))).await;
         let mut leaks = Vec::new();
         for (edge, name) in edges.iter().flat_map(|edge| names.iter().map(|name| (*edge, name))) {
@@ -203,7 +208,8 @@ async fn after_a_private_broadcast_in_cdn_mode() {
 #[actix_web::test]
 async fn a_request_that_waits_while_the_stream_becomes_private_is_refused() {
     let (world, _nodes) = World::with_media(1, &[]).await;
-    let (tags, mut publisher) = (clip(8, ""), world.publish_rtmp().await);
+    let tags = clip(8, "");
+    let mut publisher = world.publish_rtmp().await;
     let (first, rest) = split(&tags, 5_000);
     publisher.send_tags(first).await;
     let own = world.viewer(0, "").await;

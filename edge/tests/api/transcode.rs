@@ -84,7 +84,8 @@ async fn flv_lists_converted_audio_before_ffmpeg_has_started() {
 async fn plays_from_the_start_although_ffmpeg_is_late(codecs: &str) {
     let (script, gate) = late_ffmpeg();
     let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
-    let (tags, mut publisher) = (clip(11, codecs), world.publish_rtmp().await);
+    let tags = clip(11, codecs);
+    let mut publisher = world.publish_rtmp().await;
     let (before, after) = split(&tags, 4_000);
     send_at(1, &mut publisher, before).await;
     gate.unlock().unwrap();
@@ -132,7 +133,8 @@ async fn audio_plays_on_and_health_says_why_when_video_cannot_be_converted() {
 async fn a_faster_copy_is_made_when_the_best_exceeds_the_budget() {
     // At 10 fps, the three presets cost 0.05, 0.034 and 0.03 cores.
     let (world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", "0.04")]).await;
-    let (mut publisher, tags) = (world.publish_rtmp().await, clip(5, "-s 640x360 -aspect 16:9"));
+    let mut publisher = world.publish_rtmp().await;
+    let tags = clip(5, "-s 640x360 -aspect 16:9");
     let (first, rest) = split(&tags, 2_500);
     send(&mut publisher, first).await;
     assert!(transcoding_until(&world, |found| !found.active).await.media.webrtc);
@@ -168,7 +170,8 @@ async fn the_first_viewer_of_a_copy_that_is_too_slow_loses_no_frame() {
 async fn b_frames_are_converted_only_for_webrtc_viewers() {
     for (cores, webrtc) in [("1", true), ("off", false)] {
         let (world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", cores)]).await;
-        let (mut publisher, tags) = (world.publish_rtmp().await, clip(5, ""));
+        let mut publisher = world.publish_rtmp().await;
+        let tags = clip(5, "");
         let (first, rest) = split(&tags, 2_500);
         send(&mut publisher, first).await;
         assert_eq!(transcoding_until(&world, |found| !found.active).await.media.webrtc, webrtc);
@@ -226,7 +229,8 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     let script = FfmpegScript::new(r#"echo $$ >pid; exec ffmpeg "$@""#);
     let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
     world.truth.set_transcoding(&[Rendition::P144], true);
-    let (mut publisher, tags) = (world.publish_rtmp().await, clip(29, LARGE));
+    let mut publisher = world.publish_rtmp().await;
+    let tags = clip(29, LARGE);
     let (before, after) = split(&tags, 23_000);
     send(&mut publisher, before).await;
     let pid = rustix::process::Pid::from_raw(script.read("pid").parse().unwrap()).unwrap();
@@ -262,13 +266,16 @@ async fn jobs_until(world: &World, expected: [&str; 2]) {
 ///
 /// There is an edge for each of `budgets`, and the last has the publishers.
 async fn compete(first: &str, second: &str, budgets: &[&str]) {
-    let ((mut world, _nodes), mut edge) = (World::with_media(1, &[("EDGE_TRANSCODE_CORES", budgets[0])]).await, 0);
+    let (mut world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", budgets[0])]).await;
+    let mut edge = 0;
     for budget in &budgets[1..] {
         world.set("EDGE_TRANSCODE_CORES", budget);
         edge = add_peer(&mut world).await;
     }
     world.truth.set_transcoding(&[Rendition::P144], true);
-    let (mut publishers, tags, cam) = (Vec::new(), clip(40, first), clip(40, second));
+    let mut publishers = Vec::new();
+    let tags = clip(40, first);
+    let cam = clip(40, second);
     let (start, rest) = split(&tags, 4_000);
     for stream in ["a1", "a2"] {
         world.truth.add_stream(stream, Visibility::Public);

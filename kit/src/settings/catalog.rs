@@ -2,25 +2,25 @@
 
 use super::{
     Fallback::{Described, Value},
-    Reader, Setting, Topic,
+    ReadBy, Setting, Topic,
 };
 
 #[rustfmt::skip]
 pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ("Stores", &[
-        Topic { title: "PostgreSQL", reader: Reader::Control, settings: &[
+        Topic { title: "PostgreSQL", reader: ReadBy::Control, settings: &[
             Setting(&["DATABASE_URL"], Described("required"), "PostgreSQL; may be a transaction-mode pooler; with TLS the certificate is always verified, also under `sslmode=prefer` and `require`. `sslrootcert=FILE` names a private authority; with it, `sslmode=verify-ca` skips the host name check"),
             Setting(&["DATABASE_URL_DIRECT"], Described("`DATABASE_URL`"), "PostgreSQL without pooler, for migrations"),
             Setting(&["DATABASE_POOL_SIZE"], Value("16"), "maximum number of connections to PostgreSQL per process"),
         ] },
-        Topic { title: "Redis", reader: Reader::Both, settings: &[
+        Topic { title: "Redis", reader: ReadBy::Both, settings: &[
             Setting(&["REDIS_URL"], Described("none"), "`redis://`, `rediss://` (TLS), `redis-sentinel://` or `redis-cluster://`; overrides `REDIS_ADDR`"),
             Setting(&["REDIS_CA_FILE"], Described("the system's root certificates"), "PEM file of the private authority that signed Redis's certificate"),
             Setting(&["REDIS_ADDR"], Value("127.0.0.1:6379"), "host:port"),
             Setting(&["REDIS_PASSWORD"], Described("none"), "also used for a URL that names no password"),
             Setting(&["REDIS_SENTINEL_PASSWORD", "REDIS_SENTINEL_USERNAME"], Described("none"), "credentials of the Sentinels themselves, if they require any; those in `REDIS_URL` are for the primary"),
         ] },
-        Topic { title: "Retention", reader: Reader::Control, settings: &[
+        Topic { title: "Retention", reader: ReadBy::Control, settings: &[
             Setting(&["RECORDING_DAYS"], Described("never"), "days after which recordings expire, unless they are kept or their stream has its own retention"),
             Setting(&["RECORDING_GRACE_HOURS"], Value("72"), "hours for which an expired recording is hidden and can be restored, before it is erased. 0 erases it at once"),
             Setting(&["RECORDING_ROLLOVER_SECONDS"], Value("43200"), "length at which a recording ends and the next one starts"),
@@ -35,24 +35,24 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         ] },
     ]),
     ("Addresses", &[
-        Topic { title: "Public URLs", reader: Reader::Control, settings: &[
+        Topic { title: "Public URLs", reader: ReadBy::Control, settings: &[
             Setting(&["HLS_BASE_URL"], Described("`EDGE_BASE_URL`"), "public origin of HLS and HTTP-FLV, such as a [CDN](scaling.md#large-audiences-and-cdns)"),
             Setting(&["RTMP_BASE_URL"], Described("from the request's host"), "`rtmp://host[:port]` shown to publishers"),
             Setting(&["SRT_BASE_URL"], Described("from the request's host"), "`srt://host:port` shown to publishers"),
         ] },
-        Topic { title: "Cluster secret, origin and proxies", reader: Reader::Both, settings: &[
+        Topic { title: "Cluster secret, origin and proxies", reader: ReadBy::Both, settings: &[
             Setting(&["EDGE_SECRET", "EDGE_SECRET_PREVIOUS"], Described("created by `control-api migrate`, read from Redis"), "the cluster secret (tickets, session URLs), at least 16 bytes; set it only if edges must not read it from Redis, then on every edge and control-api"),
             Setting(&["EDGE_BASE_URL"], Described("from the request"), "public origin of WHIP, WHEP and playback, without `/rtc`"),
             Setting(&["TRUSTED_PROXIES"], Described("loopback"), "comma list of addresses and networks whose `X-Forwarded-For` is trusted, and on RTMP and `EDGE_TLS_LISTEN` whose PROXY header (version 2)"),
         ] },
-        Topic { title: "API server", reader: Reader::Control, settings: &[
+        Topic { title: "API server", reader: ReadBy::Control, settings: &[
             Setting(&["CONTROL_LISTEN"], Value("0.0.0.0:8081"), "HTTP"),
             Setting(&["CONTROL_WORKERS"], Described("one per core"), "HTTP worker threads; also the number of passwords hashed at once"),
             Setting(&["CONTROL_ADVERTISE_URL"], Described("from the listen address"), "where edges reach this process"),
             Setting(&["PUBLIC_API_PATH"], Value("/api"), "path under which a proxy serves the API; used for cookies and OpenAPI"),
             Setting(&["CONTROL_API_CORS_ORIGINS"], Described("none"), "comma list of origins"),
         ] },
-        Topic { title: "HTTP and discovery", reader: Reader::Edge, settings: &[
+        Topic { title: "HTTP and discovery", reader: ReadBy::Edge, settings: &[
             Setting(&["SRS_UPSTREAM"], Described("the nodes enrolled at control-api"), "static list of media nodes, in addition to the enrolled ones; its addresses, weights and zones take precedence: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=][,…]`; without `id` the edge reads it from the node; `weight` 1 to 100"),
             Setting(&["CONTROL_API_URL"], Described("found in Redis"), "comma list of control-api addresses"),
             Setting(&["EDGE_LISTEN"], Value("0.0.0.0:8082"), "HTTP"),
@@ -60,7 +60,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         ] },
     ]),
     ("Users", &[
-        Topic { title: "Accounts and sign-in", reader: Reader::Control, settings: &[
+        Topic { title: "Accounts and sign-in", reader: ReadBy::Control, settings: &[
             Setting(&["JWT_SECRET"], Described("required, ≥ 32 bytes"), "signs users' access tokens and encrypts keys in PostgreSQL"),
             Setting(&["JWT_SECRET_PREVIOUS"], Described("none"), "the old secret, still accepted during a rotation"),
             Setting(&["REGISTRATION"], Described("`open`, but `closed` in a [new public installation](operations.md#registration)"), "`closed`: only admins create accounts (`keystone users add`, or on the page under Admin, Users)"),
@@ -73,14 +73,14 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["OIDC_GROUPS_CLAIM"], Value("groups"), "the claim that lists groups, or a path like `realm_access.roles`"),
             Setting(&["OIDC_SCOPES"], Value("openid email profile"), "scopes requested from the provider"),
         ] },
-        Topic { title: "Mail", reader: Reader::Control, settings: &[
+        Topic { title: "Mail", reader: ReadBy::Control, settings: &[
             Setting(&["SMTP_URL"], Described("none"), "the server that [sends invitations and password reset links](company-login.md#mail): `smtp://user:password@host` (STARTTLS, port 587) or `smtps://…` (TLS, port 465)"),
             Setting(&["SMTP_FROM"], Described("`SITE_NAME`, and `noreply@` the host of `SITE_URL`"), "the sender, like `Acme Live <live@example.com>`"),
             Setting(&["PROBLEM_MAIL_TO"], Described("nobody"), "up to 20 addresses, separated by commas, that are told when a problem starts or ends; needs `SMTP_URL`"),
             Setting(&["SMTP_CA_FILE"], Described("the system's root certificates"), "PEM file of the private authority that signed the mail server's certificate, or of that certificate itself"),
             Setting(&["SITE_URL"], Described("`EDGE_BASE_URL`"), "public origin of the web UI, with its port: for links, the SSO redirect URI and the mail greeting. Mail needs one of the two"),
         ] },
-        Topic { title: "Access control", reader: Reader::Edge, settings: &[
+        Topic { title: "Access control", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_AUTH"], Value("token"), "`open` admits everybody, and logs a warning: for clients written for SRS ([srs.md](srs.md#use-an-edge-in-place-of-srs))"),
             Setting(&["TOKEN_ISSUERS"], Described("none"), "JSON list of [services of yours whose tokens](api.md#tokens-of-your-own-issuer) admit publishers and viewers"),
             Setting(&["EDGE_RATE_LIMIT"], Value("50:200"), "requests of each kind from one address: sustained per second, and burst; publishing gets a fifth; `off` for load tests"),
@@ -94,7 +94,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_METRICS_FROM"], Described("loopback and private networks"), "comma list of addresses and networks that may read `/metrics`; others get 404"),
             Setting(&["EDGE_CORS_ORIGINS"], Value("*"), "comma list of origins whose pages may call the edge. Players that send cookies (`withCredentials`) work only on listed origins, not with `*`"),
         ] },
-        Topic { title: "Quotas", reader: Reader::Control, settings: &[
+        Topic { title: "Quotas", reader: ReadBy::Control, settings: &[
             Setting(&["QUOTA_STORAGE_GB"], Described("unlimited"), "[quota](operations.md#quotas) per account: recordings and images, in whole GB (10⁹ bytes)"),
             Setting(&["QUOTA_LIVE_STREAMS"], Described("unlimited"), "streams that an account may have live at once"),
             Setting(&["QUOTA_INGEST_KBPS"], Described("unlimited"), "kbit/s of an account's live streams together"),
@@ -103,7 +103,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["QUOTA_MAX_VIEWERS"], Described("unlimited"), "[viewers](limits.md) of an account's live streams together"),
             Setting(&["QUOTA_MONTHLY_SENT_GB"], Described("unlimited"), "[traffic](views.md#monthly-quota) of an account per calendar month, in whole GB"),
         ] },
-        Topic { title: "Branding", reader: Reader::Control, settings: &[
+        Topic { title: "Branding", reader: ReadBy::Control, settings: &[
             Setting(&["SITE_NAME"], Value("Keystone"), "the page's name"),
             Setting(&["SITE_COLOR"], Described("none"), "color of the page's buttons and links, like `#0c6f66`"),
             Setting(&["SITE_LOGO"], Described("none"), "path of the page's logo: `.svg`, `.png` or `.webp`, 256 kB at most"),
@@ -111,7 +111,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         ] },
     ]),
     ("Media", &[
-        Topic { title: "Streams and webhooks", reader: Reader::Control, settings: &[
+        Topic { title: "Streams and webhooks", reader: ReadBy::Control, settings: &[
             Setting(&["RECONNECT_WINDOW_SECONDS"], Value("20"), "how long a broadcast, its recording and its restreams wait for a lost encoder, 0 to 300; 0 ends the broadcast at once ([reconnects](reconnect.md))"),
             Setting(&["SOURCES_FOR_USERS"], Value("false"), "`true`: owners may set their streams' [sources](cameras.md#sources), and not only administrators"),
             Setting(&["DEFAULT_LATENCY"], Value("low"), "the [HLS latency](hls.md#latency) of streams without their own: `low`, `mobile` or `standard`"),
@@ -125,7 +125,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["SCALE_VIEWERS_PER_EDGE"], Value("1000"), "the viewers that an edge is assumed to carry, until that is measured"),
             Setting(&["SCALE_WAITING_MAX"], Value("5000"), "the most waiting pages, beyond expected audiences, for which edges are wanted"),
         ] },
-        Topic { title: "WebRTC", reader: Reader::Edge, settings: &[
+        Topic { title: "WebRTC", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_RTC_LISTEN"], Value("0.0.0.0:8000"), "WebRTC, UDP and TCP ([webrtc.md](webrtc.md)); a wildcard address accepts IPv4 and IPv6"),
             Setting(&["WEBRTC_PUBLIC_ADDR"], Described("the listen address, or this machine's own for a wildcard"), "comma list of `ip[:port]` for WebRTC answers: needed behind NAT or a load balancer, or with several addresses"),
             Setting(&["WEBRTC_TCP"], Value("on"), "`off`: no ICE-TCP, for a port that is open for UDP only"),
@@ -133,7 +133,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["WEBRTC_TCP_PUBLIC_ADDR"], Described("the address of `WEBRTC_TCP_LISTEN`, or else `WEBRTC_PUBLIC_ADDR`"), "comma list of `ip[:port]` for the TCP candidates"),
             Setting(&["TURN_URLS", "TURN_SECRET"], Described("none"), "comma list of up to 8 `turns:` or `turn:` URIs, and coturn's `static-auth-secret` of at least 16 bytes"),
         ] },
-        Topic { title: "RTMP and SRT", reader: Reader::Edge, settings: &[
+        Topic { title: "RTMP and SRT", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_RTMP_LISTEN"], Value("0.0.0.0:1935"), "RTMP ([rtmp.md](rtmp.md)); `off`. Here and for SRT and RTMPS, a wildcard address accepts IPv4 and IPv6"),
             Setting(&["EDGE_SRT_LISTEN"], Value("0.0.0.0:10080"), "SRT, UDP ([srt.md](srt.md)), which needs libsrt 1.5; `off`"),
             Setting(&["EDGE_SRT_PASSPHRASE"], Described("none"), "10 to 79 bytes; for [encrypted SRT](srt.md#encryption) clients of streams that have no passphrase of their own. Use the same on every edge"),
@@ -141,37 +141,37 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["RTMP_TLS_CERT", "RTMP_TLS_KEY"], Described("none"), "paths of PEM files, certificate chain and private key: RTMP with TLS"),
             Setting(&["EDGE_RTMPS_LISTEN"], Described("`0.0.0.0:1936` with a certificate"), "RTMP with TLS; `off`"),
         ] },
-        Topic { title: "HLS", reader: Reader::Edge, settings: &[
+        Topic { title: "HLS", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_HLS_CACHE"], Value("256"), "MiB of memory for the HLS windows of all streams, 32 to 65536. Each stream keeps 6 s regardless, and a recorded one 16 s ([limits](hls.md#limits))"),
             Setting(&["EDGE_HLS_BLOCKED_MAX"], Value("20000"), "HLS requests that may wait for a future part or playlist, up to two per viewer; more get 503 `edge-full`. The last quarter is reserved for addresses with fewer than 16"),
             Setting(&["EDGE_HLS_CDN"], Value("false"), "`true`: anonymous viewers of public and unlisted streams share cacheable playlists, and are not counted ([CDN mode](scaling.md#large-audiences-and-cdns))"),
         ] },
-        Topic { title: "Transcoding", reader: Reader::Edge, settings: &[
+        Topic { title: "Transcoding", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_FFMPEG"], Value("ffmpeg"), "the program that transcodes, and makes thumbnails and downloads of MPEG-TS recordings, or `off`. It has [limits](transcoding.md#limits-of-ffmpeg), and inherits few variables"),
             Setting(&["EDGE_TRANSCODE_CORES"], Described("half of the cores"), "the budget for [transcoding](transcoding.md#capacity), such as `6` or `0.5`, or `off`"),
             Setting(&["EDGE_TRANSCODE_ENCODER"], Value("libx264"), "ffmpeg's H.264 [encoder](transcoding.md#encoders)"),
         ] },
-        Topic { title: "Recording store", reader: Reader::Both, settings: &[
+        Topic { title: "Recording store", reader: ReadBy::Both, settings: &[
             Setting(&["RECORDINGS_URL"], Value("off"), "where [recordings](recordings.md) are stored: `file:///folder`, `s3://bucket/path`, `gs://bucket/path` or `az://container/path`. Edges read the store's credentials from variables that begin with `AWS_`, `GOOGLE_` or `AZURE_`"),
         ] },
-        Topic { title: "Recording spool", reader: Reader::Edge, settings: &[
+        Topic { title: "Recording spool", reader: ReadBy::Edge, settings: &[
             Setting(&["RECORDINGS_SPOOL"], Value("/tmp/keystone-recordings"), "folder where segments wait for a bucket, or for a `file://` store that is slow or failing; a healthy `file://` store gets them directly. Keep it on a persistent volume"),
             Setting(&["RECORDINGS_MIN_FREE_MB"], Described("1024, or a tenth of a smaller disk"), "recordings stop when the disk of the spool or of a `file://` store has less free space"),
         ] },
     ]),
     ("Cluster", &[
-        Topic { title: "Node enrollment", reader: Reader::Control, settings: &[
+        Topic { title: "Node enrollment", reader: ReadBy::Control, settings: &[
             Setting(&["NODES_BOOTSTRAP"], Described("empty"), "`id:secret[,…]`: media nodes enrolled from the start"),
             Setting(&["NODES_SRT_ENCRYPTED"], Described("none"), "comma list of ids of `NODES_BOOTSTRAP` whose SRT port has a passphrase, for the [deprecated relay](srt.md#the-deprecated-relay)"),
             Setting(&["NODES_CIDR"], Described("loopback and private networks (RFC 1918, RFC 4193)"), "comma list of networks for media nodes whose addresses come from their heartbeats (`NODES_BOOTSTRAP`, or enrolled without `at`); heartbeats from elsewhere are refused"),
             Setting(&["ALLOW_UNKNOWN_SRS"], Value("0"), "`1`: SRS of an untested major version may join"),
         ] },
-        Topic { title: "Zones and regions", reader: Reader::Edge, settings: &[
+        Topic { title: "Zones and regions", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_ZONE"], Described("no preference"), "new streams prefer nodes of this zone, and only its edges pull the [sources](cameras.md#sources) that name it"),
             Setting(&["EDGE_REGION"], Described("none"), "its [region](scaling.md#regions): publishers get a node there, and streams of other regions arrive through a relay"),
             Setting(&["EDGE_REGION_LISTEN"], Described("`0.0.0.0:10081` with a region"), "the UDP address on which an edge with a region sends streams to other regions"),
         ] },
-        Topic { title: "Capacity and draining", reader: Reader::Edge, settings: &[
+        Topic { title: "Capacity and draining", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_DRAIN_SECONDS"], Value("5"), "the shortest [drain](operations.md#drain-an-edge), in which load balancers notice that the edge is not ready; at most 600"),
             Setting(&["EDGE_DRAIN_DEADLINE_SECONDS"], Value("0"), "how long after SIGTERM an edge may wait for its sessions to leave, while another edge is ready; at most 604800"),
             Setting(&["EDGE_CPU_LIMIT"], Value("85"), "percent of the edge's cores or CPU quota at which it [turns new viewers away](operations.md#edge-capacity); a number of cores, such as `1.5cores`; or `off`"),
@@ -181,7 +181,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_SOCKET_BUFFER"], Value("off"), "Limit on each buffer of a UDP media socket, 65536 to 16777216 bytes. `212992` reproduces the kernel defaults of Debian 12"),
             Setting(&["EDGE_BUFFER_MEMORY"], Value("512"), "MiB of memory for the media buffers of all streams, 16 to 65536 ([buffer memory](rtmp.md#buffer-memory))"),
         ] },
-        Topic { title: "Logs and traces", reader: Reader::Both, settings: &[
+        Topic { title: "Logs and traces", reader: ReadBy::Both, settings: &[
             Setting(&["LOG_FORMAT"], Value("json"), "`json` or `text`"),
             Setting(&["RUST_LOG"], Described("warnings, and Keystone's own `info` messages"), "log filter"),
             Setting(&["OTEL_EXPORTER_OTLP_ENDPOINT"], Described("off"), "collector for traces of sessions, by OTLP over HTTP with JSON: `http://collector:4318`. The trace id is the session id in hexadecimal, and covers the POST at an edge, the reservation and the hooks"),
@@ -190,14 +190,14 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         ] },
     ]),
     ("Command line", &[
-        Topic { title: "Public server", reader: Reader::Cli, settings: &[
+        Topic { title: "Public server", reader: ReadBy::Cli, settings: &[
             Setting(&["KEYSTONE_DOMAIN"], Described("HTTP under every name"), "the public name of `keystone up --public` on [one server](server.md)"),
             Setting(&["KEYSTONE_HTTP_LISTEN"], Described("ports 80 and 443"), "address and port for plain HTTP [behind your reverse proxy](server.md#behind-a-reverse-proxy)"),
             Setting(&["HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"], Described("none"), "the [proxy for outgoing requests](server.md#outgoing-proxy), and the hosts that bypass it"),
             Setting(&["KEYSTONE_TLS_CERT", "KEYSTONE_TLS_KEY"], Described("Caddy obtains one"), "PEM files with [your own certificate](server.md#your-own-certificate) for `KEYSTONE_DOMAIN`, followed by its intermediates, and with its unencrypted key"),
             Setting(&["PUBLIC_IP"], Described("this machine's own"), "the address at which clients reach port 8000 of `keystone up --public`"),
         ] },
-        Topic { title: "Programs and data", reader: Reader::Cli, settings: &[
+        Topic { title: "Programs and data", reader: ReadBy::Cli, settings: &[
             Setting(&["KEYSTONE_MEDIA"], Value("auto"), "`srs`, `builtin`, or `auto`: real SRS when there is one, else the built-in node"),
             Setting(&["SRS_BIN"], Described("`srs` on the PATH"), "the SRS to run"),
             Setting(&["KEYSTONE_BIN_DIR"], Described("beside the running program"), "where `control-api`, `edge-gateway` and `keystone-dev` are"),
@@ -205,7 +205,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["XDG_DATA_HOME"], Value("~/.local/share"), "outside a checkout, `keystone up` keeps its data in `keystone/` below it ([installation](install.md#data-directory))"),
             Setting(&["DEVNODE_HOOK_URL", "DEVNODE_HEARTBEAT_URL"], Described("none"), "hook and heartbeat URLs of `keystone-dev devnode`; they contain the node's secret"),
         ] },
-        Topic { title: "Operator commands", reader: Reader::Cli, settings: &[
+        Topic { title: "Operator commands", reader: ReadBy::Cli, settings: &[
             Setting(&["KEYSTONE_API"], Described("from `admin.json` of `keystone up`"), "URL of the cluster for the operator's commands, with or without `/api`"),
             Setting(&["KEYSTONE_LOCAL_TOKEN"], Described("random at each start"), "`keystone up` sets this for its control-apis, as the credential for [local administration](operations.md#local-administration). Do not set it yourself"),
             Setting(&["KEYSTONE_TOKEN"], Described("the sign-in of `keystone login`, or `admin.json`"), "an administrator's access token for the operator's commands"),

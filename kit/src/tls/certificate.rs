@@ -21,11 +21,11 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct ReloadingCertificate {
     cert_file: PathBuf,
     key_file: PathBuf,
-    state: Mutex<State>,
+    state: Mutex<LoadedCertificate>,
 }
 
 #[derive(Debug)]
-struct State {
+struct LoadedCertificate {
     current: Arc<CertifiedKey>,
     checked_at: Instant,
     /// Why the last check failed, so that each cause is logged once.
@@ -35,7 +35,7 @@ struct State {
 impl ReloadingCertificate {
     pub(super) fn read(cert_file: &Path, key_file: &Path) -> Result<Self, String> {
         let current = read_pair(cert_file, key_file)?;
-        let state = Mutex::new(State { current, checked_at: Instant::now(), failure: None });
+        let state = Mutex::new(LoadedCertificate { current, checked_at: Instant::now(), failure: None });
         Ok(Self { cert_file: cert_file.to_owned(), key_file: key_file.to_owned(), state })
     }
 

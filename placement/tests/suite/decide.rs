@@ -1,8 +1,8 @@
 //! What a decision promises.
 
 use placement::{
-    Judged, Limits, Load, Member, PassedOver, Policy, Reason, Refusal, Resource, Ring, State, Verdict, Weight, Zone,
-    decide, explain,
+    Judged, Limits, Load, Member, MemberState, PassedOver, Policy, Reason, Refusal, Resource, Ring, Verdict, Weight,
+    Zone, decide, explain,
 };
 use proptest::prelude::*;
 use proto::NodeId;
@@ -64,18 +64,18 @@ fn nodes_that_cannot_take_the_publisher_are_passed_over_with_their_reasons() {
 fn every_node_passed_over_is_explained() {
     let mut ring = Ring::build(&fleet(6)).unwrap();
     let order = order(&ring, b"cam1");
-    ring.set_state(&order[0], State::Down);
-    ring.set_state(&order[1], State::Draining);
-    ring.set_state(&order[2], State::Joining);
+    ring.set_state(&order[0], MemberState::Down);
+    ring.set_state(&order[1], MemberState::Draining);
+    ring.set_state(&order[2], MemberState::Joining);
     let loads = Loads::from([(order[4].clone(), streams(10)), (order[5].clone(), streams(2))]);
     let exclude = [order[3].clone()];
     let policy = Policy { exclude: &exclude, ..Policy::default() };
     let decision = decide(&ring, &loads, b"cam1", &policy);
     // 12 streams and the new one on two nodes: each may have ⌈1.25 × 6.5⌉.
     let reasons = [
-        Reason::State(State::Down),
-        Reason::State(State::Draining),
-        Reason::State(State::Joining),
+        Reason::State(MemberState::Down),
+        Reason::State(MemberState::Draining),
+        Reason::State(MemberState::Joining),
         Reason::Excluded,
         Reason::Bound { streams: 10, bound: 9 },
     ];
@@ -119,8 +119,8 @@ fn a_refusal_says_why() {
     let mut ring = Ring::build(&fleet(2)).unwrap();
     let exclude = [id(0), id(1)];
     assert_eq!(refusal(&ring, &Policy { exclude: &exclude, ..Policy::default() }), Some(Refusal::AllTried));
-    ring.set_state(&id(0), State::Down);
-    ring.set_state(&id(1), State::Joining);
+    ring.set_state(&id(0), MemberState::Down);
+    ring.set_state(&id(1), MemberState::Joining);
     assert_eq!(refusal(&ring, &Policy::default()), Some(Refusal::NoneUp));
 }
 
@@ -128,12 +128,12 @@ fn a_refusal_says_why() {
 fn a_suspect_node_is_the_last_resort() {
     let mut ring = Ring::build(&fleet(3)).unwrap();
     let order = order(&ring, b"cam1");
-    ring.set_state(&order[0], State::Suspect);
+    ring.set_state(&order[0], MemberState::Suspect);
     let decision = decide(&ring, &Loads::new(), b"cam1", &Policy::default());
     assert_eq!(decision.chosen(), Some(&order[1]));
-    assert_eq!(decision.passed_over[0].reason, Reason::State(State::Suspect));
-    ring.set_state(&order[1], State::Suspect);
-    ring.set_state(&order[2], State::Down);
+    assert_eq!(decision.passed_over[0].reason, Reason::State(MemberState::Suspect));
+    ring.set_state(&order[1], MemberState::Suspect);
+    ring.set_state(&order[2], MemberState::Down);
     let loads = Loads::from([(order[0].clone(), streams(9))]);
     let decision = decide(&ring, &loads, b"cam1", &Policy::default());
     assert_eq!(decision.chosen(), Some(&order[1]));
@@ -153,7 +153,7 @@ fn the_preferred_zone_comes_first() {
     let decision = decide(&ring, &Loads::new(), b"cam1", &policy);
     assert_eq!(decision.chosen(), Some(&order[2]));
     assert_eq!(decision.passed_over.iter().map(|p| p.reason).collect::<Vec<_>>(), [Reason::OtherZone; 2]);
-    ring.set_state(&order[2], State::Draining);
+    ring.set_state(&order[2], MemberState::Draining);
     assert_eq!(decide(&ring, &Loads::new(), b"cam1", &policy).chosen(), Some(&order[0]));
 }
 
@@ -174,13 +174,13 @@ fn weights_scale_the_bound() {
 /// A cluster in any condition.
 fn cluster() -> impl Strategy<Value = (Vec<Member>, Loads)> {
     let state = prop::sample::select(vec![
-        State::Up,
-        State::Up,
-        State::Up,
-        State::Suspect,
-        State::Draining,
-        State::Down,
-        State::Joining,
+        MemberState::Up,
+        MemberState::Up,
+        MemberState::Up,
+        MemberState::Suspect,
+        MemberState::Draining,
+        MemberState::Down,
+        MemberState::Joining,
     ]);
     let node = (1_u64..=8, state, 0_u32..200, prop::option::weighted(0.2, 0_u32..200));
     prop::collection::vec(node, 1..12).prop_map(|nodes| {
@@ -203,7 +203,7 @@ proptest! {
         let ring = Ring::build(&members).unwrap();
         let decision = decide(&ring, &loads, &key, &Policy { bound_percent: percent, ..Policy::default() });
         let room = |member: &Member| loads[&member.id].exhausts(&member.limits).is_none();
-        let healthy = members.iter().any(|m| matches!(m.state, State::Up | State::Suspect) && room(m));
+        let healthy = members.iter().any(|m| matches!(m.state, MemberState::Up | MemberState::Suspect) && room(m));
         prop_assert_eq!(decision.chosen().is_some(), healthy);
         prop_assert_eq!(decision.refusal.is_none(), healthy);
     }
@@ -267,17 +267,17 @@ proptest! {
 fn an_explanation_tells_of_every_node() {
     let mut ring = Ring::build(&fleet(5)).unwrap();
     let order = order(&ring, b"cam1");
-    ring.set_state(&order[0], State::Down);
-    ring.set_state(&order[3], State::Suspect);
+    ring.set_state(&order[0], MemberState::Down);
+    ring.set_state(&order[3], MemberState::Suspect);
     // 9 streams and the new one on three nodes: each may have ⌈1.25 × 10/3⌉ = 5.
     let loads = Loads::from([(order[1].clone(), streams(6)), (order[2].clone(), streams(3))]);
     let explained = explain(&ring, &loads, b"cam1", &Policy::default());
     let passed = Verdict::PassedOver;
     let expected = [
-        (passed(Reason::State(State::Down)), None),
+        (passed(Reason::State(MemberState::Down)), None),
         (passed(Reason::Bound { streams: 6, bound: 5 }), Some(5)),
         (Verdict::Chosen, Some(5)),
-        (passed(Reason::State(State::Suspect)), None),
+        (passed(Reason::State(MemberState::Suspect)), None),
         (Verdict::Candidate, Some(5)),
     ];
     let expected: Vec<Judged> = order
@@ -322,10 +322,10 @@ fn a_stream_stays_in_its_region_however_loaded_that_is_until_no_node_there_is_up
     };
     let loads: Loads = [("eu1".parse().unwrap(), Load { streams: 100, ..Load::default() })].into();
     let chosen = |state| {
-        let ring = Ring::build(&[node("eu1", "eu", state), node("us1", "us", State::Up)]).unwrap();
+        let ring = Ring::build(&[node("eu1", "eu", state), node("us1", "us", MemberState::Up)]).unwrap();
         decide(&ring, &loads, b"cam", &Policy { region: Some("eu"), ..Policy::default() }).chosen().unwrap().to_string()
     };
-    assert_eq!([State::Up, State::Down].map(chosen), ["eu1", "us1"]);
+    assert_eq!([MemberState::Up, MemberState::Down].map(chosen), ["eu1", "us1"]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What is promised of the ring at the size of a big cluster: keys move by shares and nobody else's, and no decision breaks the bound.
 
-use placement::{Load, Member, Policy, Ring, State, Weight, decide};
+use placement::{Load, Member, MemberState, Policy, Ring, Weight, decide};
 use proto::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,7 +67,7 @@ fn of_a_thousand_nodes_too() {
 
 /// ⌈1.25 × weighted mean⌉ over the nodes that are up, the new stream included.
 fn allowed(ring: &Ring, loads: &BTreeMap<NodeId, Load>, chosen: &NodeId) -> u64 {
-    let up = ring.members().iter().filter(|member| member.state == State::Up);
+    let up = ring.members().iter().filter(|member| member.state == MemberState::Up);
     let (streams, weights) = up.fold((1_u64, 0_u64), |(streams, weights), member| {
         let has = loads.get(&member.id).map_or(0, |load| u64::from(load.streams));
         (streams + has, weights + u64::from(member.weight.get()))
@@ -101,7 +101,7 @@ fn no_decision_breaks_the_bound_under_churn_with_zipf_names() {
             // A node is lost with all it carried, or one comes back empty.
             let node = members[draw.below(NODES)].id.clone();
             let back = down.remove(&node);
-            ring.set_state(&node, if back { State::Up } else { State::Down });
+            ring.set_state(&node, if back { MemberState::Up } else { MemberState::Down });
             if !back {
                 live.retain(|_, at| *at != node);
                 loads.remove(&node);

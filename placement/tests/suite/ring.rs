@@ -1,6 +1,6 @@
 //! What a ring promises, for any members and keys.
 
-use placement::{MEMBERS_MAX, Member, POINTS_MAX, Ring, RingError, State, WEIGHT_MAX, Weight};
+use placement::{MEMBERS_MAX, Member, MemberState, POINTS_MAX, Ring, RingError, WEIGHT_MAX, Weight};
 use proptest::prelude::*;
 use proto::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -159,8 +159,8 @@ fn a_thousand_nodes_are_all_owners() {
 fn a_state_moves_no_point() {
     let mut ring = Ring::build(&plain(5)).unwrap();
     let before: Vec<NodeId> = ring.owners(b"cam1").map(|member| member.id.clone()).collect();
-    assert!(ring.set_state(&before[0], State::Down));
-    assert!(!ring.set_state(&NodeId::parse("nobody").unwrap(), State::Down));
+    assert!(ring.set_state(&before[0], MemberState::Down));
+    assert!(!ring.set_state(&NodeId::parse("nobody").unwrap(), MemberState::Down));
     assert!(ring.owners(b"cam1").map(|member| member.id.clone()).eq(before.iter().cloned()));
-    assert_eq!(ring.member(&before[0]).map(|member| member.state), Some(State::Down));
+    assert_eq!(ring.member(&before[0]).map(|member| member.state), Some(MemberState::Down));
 }

@@ -20,7 +20,7 @@ pub(crate) struct Frame {
 }
 
 #[derive(Debug)]
-pub(crate) struct Track {
+pub(crate) struct ClipTrack {
     /// Its section of the SDP, without `a=control`.
     pub(crate) description: String,
     pub(crate) payload_type: u8,
@@ -30,7 +30,7 @@ pub(crate) struct Track {
     pub(crate) frames: Vec<Frame>,
 }
 
-impl Track {
+impl ClipTrack {
     /// When a frame is sent, counting on through the repeats.
     pub(crate) fn due(&self, number: usize) -> Duration {
         Duration::from_secs_f64(f64::from(self.period) * number as f64 / self.frames.len() as f64) / self.rate
@@ -40,7 +40,7 @@ impl Track {
 /// Video of 160 × 96 at 10 fps, and a tone of 440 Hz in mono at 16 kHz, unless the options change that.
 #[derive(Debug)]
 pub struct Clip {
-    pub(crate) tracks: Vec<Track>,
+    pub(crate) tracks: Vec<ClipTrack>,
 }
 
 pub(crate) fn inputs(seconds: u32) -> String {
@@ -89,33 +89,39 @@ impl Clip {
     /// H.264 and AAC in MPEG-TS, as one track.
     pub async fn transport_stream(seconds: u32) -> anyhow::Result<Arc<Self>> {
         let data = ffmpeg(Path::new("."), &format!("{} {H264} {AAC} -f mpegts -", inputs(seconds))).await?;
-        let (chunks, period) = (data.chunks(7 * 188), seconds * VIDEO_RATE);
+        let chunks = data.chunks(7 * 188);
+        let period = seconds * VIDEO_RATE;
         let timestamps = (0..).step_by(period as usize / chunks.len());
         let frames = chunks
             .zip(timestamps)
             .map(|(chunk, timestamp)| Frame { timestamp, payloads: vec![chunk.to_vec()] })
             .collect();
         let description = "m=video 0 RTP/AVP 33\r\n".to_owned();
-        Ok(Arc::new(Self { tracks: vec![Track { description, payload_type: 33, rate: VIDEO_RATE, period, frames }] }))
+        Ok(Arc::new(Self {
+            tracks: vec![ClipTrack { description, payload_type: 33, rate: VIDEO_RATE, period, frames }],
+        }))
     }
 }
 
 /// Receives what FFmpeg publishes.
-async fn record(listener: TcpListener) -> anyhow::Result<Vec<Track>> {
-    let (mut socket, mut buffer, mut tracks) = (listener.accept().await?.0, Vec::new(), Vec::new());
+async fn record(listener: TcpListener) -> anyhow::Result<Vec<ClipTrack>> {
+    let mut socket = listener.accept().await?.0;
+    let mut buffer = Vec::new();
+    let mut tracks = Vec::new();
     loop {
         match server::read(&mut socket, &mut buffer).await? {
             Input::Request(request) if request.method == "TEARDOWN" => return Ok(tracks),
             Input::Request(request) => {
                 tracks.extend(request.body.split("\nm=").skip(1).map(track));
-                let (number, transport) = (request.header("CSeq"), request.header("Transport"));
+                let number = request.header("CSeq");
+                let transport = request.header("Transport");
                 let response =
                     format!("RTSP/1.0 200 OK\r\nCSeq: {number}\r\nSession: 1\r\nTransport: {transport}\r\n\r\n");
                 socket.write_all(response.as_bytes()).await?;
             }
             Input::Packet(channel, packet) if channel % 2 == 0 => {
-                let (track, timestamp) =
-                    (&mut tracks[usize::from(channel / 2)], u32::from_be_bytes(packet[4..8].try_into()?));
+                let track = &mut tracks[usize::from(channel / 2)];
+                let timestamp = u32::from_be_bytes(packet[4..8].try_into()?);
                 track.payload_type = packet[1] & 0x7F;
                 match track.frames.last_mut().filter(|frame| frame.timestamp == timestamp) {
                     Some(frame) => frame.payloads.push(packet[12..].to_vec()),
@@ -127,10 +133,16 @@ async fn record(listener: TcpListener) -> anyhow::Result<Vec<Track>> {
     }
 }
 
-fn track(section: &str) -> Track {
+fn track(section: &str) -> ClipTrack {
     let lines: Vec<_> = section.lines().filter(|line| !line.starts_with("a=control")).map(str::trim).collect();
     let mapped = lines.iter().find_map(|line| line.strip_prefix("a=rtpmap")?.split('/').nth(1)?.parse().ok());
     let is_telephone = section.starts_with("audio") && !section.contains("AVP 14");
     let rate = mapped.unwrap_or(if is_telephone { 8_000 } else { VIDEO_RATE });
-    Track { description: format!("m={}\r\n", lines.join("\r\n")), payload_type: 0, rate, period: 0, frames: Vec::new() }
+    ClipTrack {
+        description: format!("m={}\r\n", lines.join("\r\n")),
+        payload_type: 0,
+        rate,
+        period: 0,
+        frames: Vec::new(),
+    }
 }

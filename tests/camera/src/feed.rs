@@ -87,9 +87,13 @@ impl Feed {
 
     /// The packets of the next frame.
     pub fn advance(&mut self) -> Vec<Packet> {
-        let ((now, index), clip, mut packets) = (self.earliest(), self.clip.clone(), Vec::new());
-        let (track, number) = (&clip.tracks[index], self.positions[index].frame);
-        let (round, frame) = (number / track.frames.len(), &track.frames[number % track.frames.len()]);
+        let (now, index) = self.earliest();
+        let clip = self.clip.clone();
+        let mut packets = Vec::new();
+        let track = &clip.tracks[index];
+        let number = self.positions[index].frame;
+        let round = number / track.frames.len();
+        let frame = &track.frames[number % track.frames.len()];
         let timestamp = self.timestamp(index, round as u64 * u64::from(track.period) + u64::from(frame.timestamp));
         if now >= self.positions[index].report_at && !self.has(Quirk::NoReports) {
             self.positions[index].report_at += REPORT_INTERVAL;
@@ -132,7 +136,8 @@ impl Feed {
         self.positions[counter].sequence = self.positions[counter].sequence.wrapping_add(step);
         let sequence =
             self.positions[counter].sequence.wrapping_sub(500 * u16::from(self.has_happened(Quirk::SsrcChange)));
-        let (is_padded, is_extended) = (self.has(Quirk::Padding), self.has(Quirk::Extension));
+        let is_padded = self.has(Quirk::Padding);
+        let is_extended = self.has(Quirk::Extension);
         let parts: [&[u8]; 7] = [
             &[0x80 | u8::from(is_padded) << 5 | u8::from(is_extended) << 4, second_byte],
             &sequence.to_be_bytes(),
@@ -149,7 +154,8 @@ impl Feed {
         let has_stepped =
             self.has_happened(Quirk::WallClockStep) && (track > 0 || now >= self.start + INCIDENT + REPORT_INTERVAL);
         let ntp = ((NTP_SECONDS - 2 * u64::from(has_stepped)) << 32) + ((now.as_nanos() << 32) / 1_000_000_000) as u64;
-        let (ssrc, timestamp) = (self.ssrc(track), self.timestamp_at(track, now).to_be_bytes());
+        let ssrc = self.ssrc(track);
+        let timestamp = self.timestamp_at(track, now).to_be_bytes();
         let name: &[u8] = if self.has(Quirk::ShortSdes) { b"\x01\x03cam" } else { b"\x01\x03cam\0\0\0" };
         [&[0x80, 200, 0, 6][..], &ssrc, &ntp.to_be_bytes(), &timestamp, &[0; 8], &[0x81, 202, 0, 3], &ssrc, name]
             .concat()

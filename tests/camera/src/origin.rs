@@ -51,7 +51,7 @@ pub enum OriginQuirk {
 }
 
 #[derive(Debug)]
-struct State {
+struct HttpOriginState {
     files: Arc<Files>,
     multivariant: String,
     quirks: Vec<OriginQuirk>,
@@ -62,15 +62,17 @@ struct State {
 #[derive(Debug)]
 pub struct Origin {
     server: Server,
-    state: Arc<State>,
+    state: Arc<HttpOriginState>,
 }
 
 impl Origin {
     /// `multivariant` has the lines of `index.m3u8` after the first.
     pub async fn start(files: Arc<Files>, multivariant: &str, quirks: &[OriginQuirk]) -> anyhow::Result<Self> {
         let multivariant = format!("#EXTM3U\n{multivariant}\n");
-        let state = Arc::new(State { files, multivariant, quirks: quirks.to_vec(), requests: Mutex::default() });
-        let (tls, shared) = (quirks.contains(&OriginQuirk::Tls).then(Certificate::new).transpose()?, state.clone());
+        let state =
+            Arc::new(HttpOriginState { files, multivariant, quirks: quirks.to_vec(), requests: Mutex::default() });
+        let tls = quirks.contains(&OriginQuirk::Tls).then(Certificate::new).transpose()?;
+        let shared = state.clone();
         let serve = move |socket, _| shared.clone().serve(socket);
         Ok(Self { server: Server::start(([127, 0, 0, 1], 0).into(), tls.map(|it| (it, &TLS13)), serve).await?, state })
     }
@@ -94,7 +96,7 @@ fn gzip(data: &[u8]) -> std::io::Result<Vec<u8>> {
     encoder.finish()
 }
 
-impl State {
+impl HttpOriginState {
     fn has(&self, quirk: OriginQuirk) -> bool {
         self.quirks.contains(&quirk)
     }
@@ -137,7 +139,8 @@ impl State {
         let earlier = self.requests.lock().iter().filter(|other| other.uri == request.uri).count();
         self.requests.lock().push(request.clone());
         let name = request.uri.rsplit('/').next().unwrap_or_default();
-        let (is_playlist, is_affected) = (name.ends_with(".m3u8"), name.contains(&format!("{AFFECTED}.")));
+        let is_playlist = name.ends_with(".m3u8");
+        let is_affected = name.contains(&format!("{AFFECTED}."));
         let mut head = "200 OK\r\nSet-Cookie: token=a=1~b; Path=/; HttpOnly".to_owned();
         let mut body = match self.files.get(name.trim_end_matches("?vod")) {
             _ if name == "index.m3u8" => self.multivariant.clone().into_bytes(),
@@ -170,7 +173,8 @@ impl State {
 
     /// Makes a live playlist of a complete one.
     fn playlist(&self, complete: &str, earlier: usize) -> String {
-        let (end, restarts) = ((AFFECTED + earlier).min(SEGMENTS), self.has(OriginQuirk::Restart));
+        let end = (AFFECTED + earlier).min(SEGMENTS);
+        let restarts = self.has(OriginQuirk::Restart);
         let start = if restarts && earlier > 0 { AFFECTED } else { end - AFFECTED };
         let mut lines = vec!["#EXTM3U".to_owned(), "#EXT-X-TARGETDURATION:1".to_owned()];
         if !self.has(OriginQuirk::NoMediaSequence) {
@@ -178,7 +182,8 @@ impl State {
         }
         let mut number = 0;
         for line in complete.lines() {
-            let (is_listed, is_uri) = ((start..end).contains(&number), !line.starts_with('#'));
+            let is_listed = (start..end).contains(&number);
+            let is_uri = !line.starts_with('#');
             if is_listed && number == AFFECTED && line.starts_with("#EXTINF") && self.has(OriginQuirk::Discontinuity) {
                 lines.push("#EXT-X-DISCONTINUITY".to_owned());
             }

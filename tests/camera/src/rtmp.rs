@@ -43,7 +43,8 @@ fn message(kind: u8, timestamp: &[u8], body: &[u8]) -> Vec<u8> {
 
 /// Waits for a command, and returns its transaction ID.
 async fn expect(socket: &mut impl Socket, name: &str) -> anyhow::Result<[u8; 9]> {
-    let (mut seen, mut transaction) = (Vec::new(), [0; 9]);
+    let mut seen = Vec::new();
+    let mut transaction = [0; 9];
     while !seen.ends_with(&text(name)) {
         seen.push(socket.read_u8().await?);
     }
@@ -66,7 +67,8 @@ fn refusal(connect: &str) -> Option<String> {
 }
 
 async fn serve(mut socket: Box<dyn Socket>, files: Arc<Files>) -> anyhow::Result<()> {
-    let (mut hello, mut connect) = (vec![0; 1 + HANDSHAKE_LEN], Vec::new());
+    let mut hello = vec![0; 1 + HANDSHAKE_LEN];
+    let mut connect = Vec::new();
     socket.read_exact(&mut hello).await?;
     socket.write_all(&[&[3], &[0; HANDSHAKE_LEN][..], &hello[1..]].concat()).await?;
     let transaction = expect(&mut socket, "connect").await?;

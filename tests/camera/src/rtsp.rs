@@ -37,7 +37,7 @@ const DIGESTS: [Quirk; 7] = [
 const SESSIONS: [&str; 2] = ["1A2B3C", "4D5E6F"];
 
 #[derive(Debug)]
-struct State {
+struct CameraState {
     clip: Arc<Clip>,
     quirks: Vec<Quirk>,
     /// The first PLAY starts the clock that all clients share.
@@ -46,7 +46,7 @@ struct State {
     requests: Mutex<Vec<Request>>,
 }
 
-impl State {
+impl CameraState {
     fn password(&self) -> Option<&'static str> {
         let has_login = self.quirks.iter().any(|quirk| *quirk == Quirk::Basic || DIGESTS.contains(quirk));
         has_login.then_some(if self.quirks.contains(&Quirk::EmptyPassword) { "" } else { PASSWORD })
@@ -57,22 +57,35 @@ impl State {
 #[derive(Debug)]
 pub struct Camera {
     server: Server,
-    state: Arc<State>,
+    state: Arc<CameraState>,
 }
 
 impl Camera {
     pub async fn start(at: SocketAddr, clip: Arc<Clip>, quirks: &[Quirk]) -> anyhow::Result<Self> {
-        let (started, sessions, requests) = Default::default();
-        let state = Arc::new(State { clip, quirks: quirks.to_vec(), started, sessions, requests });
+        let state = Arc::new(CameraState {
+            clip,
+            quirks: quirks.to_vec(),
+            started: OnceLock::new(),
+            sessions: AtomicUsize::new(0),
+            requests: Mutex::default(),
+        });
         let mut certificate = quirks.contains(&Quirk::Tls).then(Certificate::new).transpose()?;
         if quirks.contains(&Quirk::WrongKey) {
             certificate = certificate.map(Certificate::with_other_key).transpose()?;
         }
         let shared = state.clone();
         let serve = move |socket, addresses| {
-            let (base, routes, feed, nonce) = Default::default();
-            Connection { state: shared.clone(), socket, addresses, base, routes, feed, nonce, renewed: Instant::now() }
-                .run()
+            Connection {
+                state: shared.clone(),
+                socket,
+                addresses,
+                base: String::new(),
+                routes: HashMap::new(),
+                feed: None,
+                nonce: 0,
+                renewed: Instant::now(),
+            }
+            .run()
         };
         Ok(Self { server: Server::start(at, certificate.map(|it| (it, &TLS12)), serve).await?, state })
     }
@@ -113,7 +126,7 @@ enum Route {
 }
 
 struct Connection {
-    state: Arc<State>,
+    state: Arc<CameraState>,
     socket: Box<dyn Socket>,
     /// The camera's and the client's.
     addresses: [SocketAddr; 2],
@@ -173,7 +186,8 @@ impl Connection {
 
     /// `None` if the request is authorized.
     fn challenge(&mut self, request: &Request) -> Option<String> {
-        let (password, nonce) = (self.state.password()?, format!("a/{}==", self.nonce));
+        let password = self.state.password()?;
+        let nonce = format!("a/{}==", self.nonce);
         if !DIGESTS.iter().any(|quirk| self.has(*quirk)) {
             return (!request.has_basic(password)).then(|| format!("Basic realm=\"{REALM}\""));
         }
@@ -193,7 +207,8 @@ impl Connection {
     }
 
     async fn handle(&mut self, request: &Request) -> anyhow::Result<()> {
-        let (method, is_playing) = (request.method.as_str(), self.feed.is_some());
+        let method = request.method.as_str();
+        let is_playing = self.feed.is_some();
         ensure!(method != "TEARDOWN", "the session has ended");
         if method.starts_with("RTSP/") {
             return Ok(());
@@ -338,7 +353,8 @@ impl Connection {
         match self.routes.get(track) {
             Some(Route::Channel(channel)) => {
                 let noise: &[u8] = if self.has(Quirk::Noise) { b"\0\0$R\r\n\0" } else { b"" };
-                let (start, len) = ([b'$', channel + u8::from(*is_rtcp)], u16::try_from(data.len())?.to_be_bytes());
+                let start = [b'$', channel + u8::from(*is_rtcp)];
+                let len = u16::try_from(data.len())?.to_be_bytes();
                 self.socket.write_all(&[noise, &start, &len, data].concat()).await?;
             }
             Some(Route::Udp(socket, to)) => {

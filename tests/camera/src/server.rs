@@ -47,7 +47,8 @@ pub struct Certificate {
 impl Certificate {
     pub fn new() -> anyhow::Result<Self> {
         let key = PKey::from_ec_key(EcKey::generate(&*EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?)?)?;
-        let (mut builder, mut name) = (X509::builder()?, X509Name::builder()?);
+        let mut builder = X509::builder()?;
+        let mut name = X509Name::builder()?;
         name.append_entry_by_text("CN", "camera")?;
         let name = name.build();
         builder.set_subject_name(&name)?;
@@ -95,12 +96,15 @@ impl Server {
         tls: Option<(Certificate, &'static SupportedProtocolVersion)>,
         serve: impl Fn(Box<dyn Socket>, [SocketAddr; 2]) -> F + Clone + Send + 'static,
     ) -> anyhow::Result<Self> {
-        let (listener, stop) = (TcpListener::bind(at).await?, CancellationToken::new());
+        let listener = TcpListener::bind(at).await?;
+        let stop = CancellationToken::new();
         let acceptor = tls.as_ref().map(|(certificate, version)| certificate.acceptor(version)).transpose()?;
-        let (address, running) = (listener.local_addr()?, stop.clone().drop_guard());
+        let address = listener.local_addr()?;
+        let running = stop.clone().drop_guard();
         tokio::spawn(async move {
             while let Some(Ok((socket, peer))) = stop.run_until_cancelled(listener.accept()).await {
-                let (acceptor, serve) = (acceptor.clone(), serve.clone());
+                let acceptor = acceptor.clone();
+                let serve = serve.clone();
                 tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
                     socket.set_nodelay(true)?;
                     let addresses = [socket.local_addr()?, peer];
@@ -145,8 +149,8 @@ impl Request {
             Some("SHA-256") => HEXLOWER.encode(digest(&SHA256, text.as_bytes()).as_ref()),
             _ => HEXLOWER.encode(&Md5::digest(text)),
         };
-        let (secret, target) =
-            (hash(format!("{USER}:{REALM}:{password}")), hash(format!("{}:{}", self.method, self.uri)));
+        let secret = hash(format!("{USER}:{REALM}:{password}"));
+        let target = hash(format!("{}:{}", self.method, self.uri));
         let parts = [Some(&*secret), Some(nonce), field("nc"), field("cnonce"), field("qop"), Some(&*target)];
         field("response") == Some(&hash(parts.into_iter().flatten().collect::<Vec<_>>().join(":")))
     }

@@ -39,7 +39,9 @@ pub struct Playlist {
 impl Playlist {
     pub fn parse(text: &str) -> Self {
         let mut playlist = Self { text: text.to_owned(), ..Self::default() };
-        let (mut next, mut sequence, mut variant) = (Segment::default(), 0, None);
+        let mut next = Segment::default();
+        let mut sequence = 0;
+        let mut variant = None;
         for line in text.lines().filter(|line| !line.is_empty()) {
             let Some(tag) = line.strip_prefix('#') else {
                 if let Some(attributes) = variant.take() {
@@ -54,7 +56,8 @@ impl Playlist {
                 continue;
             };
             let (name, value) = tag.split_once(':').unwrap_or((tag, ""));
-            let (name, mut list) = (name.trim_start_matches("EXT-X-"), attributes(value));
+            let name = name.trim_start_matches("EXT-X-");
+            let mut list = attributes(value);
             match name {
                 "MEDIA-SEQUENCE" => sequence = value.parse().unwrap_or(0),
                 "SKIP" => sequence += list.get("SKIPPED-SEGMENTS").and_then(|count| count.parse().ok()).unwrap_or(0),

@@ -114,11 +114,9 @@ impl Streams {
         let ports = cluster.plan().ports;
         let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let owner = trial::account(cluster).await?;
-        let [web, rtmp, own] = [
-            trial::stream(&owner, "WebRTC").await?,
-            trial::stream(&owner, "RTMP").await?,
-            trial::stream(&owner, "Own").await?,
-        ];
+        let web = trial::stream(&owner, "WebRTC").await?;
+        let rtmp = trial::stream(&owner, "RTMP").await?;
+        let own = trial::stream(&owner, "Own").await?;
         let at_edge = crate::matrix::edge_address(cluster, 0);
         let local_ip = Some(cluster.plan().options.host);
         let publisher = media::publish(PublishOptions {

@@ -4,7 +4,7 @@ use super::{
     session::{Media, Numbers, OnVideo, Session},
     signal::{Answer, Endpoint, MediaError},
     source::Source,
-    stats::{State, Stats},
+    stats::{ConnectionState, Stats},
 };
 use reqwest::Url;
 use std::{
@@ -282,7 +282,7 @@ impl SessionHandle {
 
     /// Waits for ICE and DTLS.
     pub async fn connected(&self, limit: Duration) -> Result<Stats, MediaError> {
-        self.until(limit, |stats| stats.state == State::Connected).await
+        self.until(limit, |stats| stats.state == ConnectionState::Connected).await
     }
 
     /// Waits for the session to end, and returns the reason if known.

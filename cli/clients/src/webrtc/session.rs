@@ -5,7 +5,7 @@
 use super::{
     h264::is_keyframe,
     source::{Frame, Running, Source},
-    stats::{State, Stats},
+    stats::{ConnectionState, Stats},
 };
 use std::{
     collections::HashMap,
@@ -121,9 +121,9 @@ impl Session {
     /// Runs until the session ends. Returns the reason, unless it was stopped.
     pub(crate) async fn run(mut self, cancel: CancellationToken) -> Option<String> {
         let why = self.run_inner(&cancel).await;
-        let state = if cancel.is_cancelled() { State::Stopped } else { State::Lost };
+        let state = if cancel.is_cancelled() { ConnectionState::Stopped } else { ConnectionState::Lost };
         self.stats.send_modify(|stats| stats.state = state);
-        if state == State::Stopped {
+        if state == ConnectionState::Stopped {
             return None;
         }
         tracing::debug!(reason = %why, "media session ended");
@@ -273,7 +273,7 @@ impl Session {
             Event::Connected => {
                 let after = self.started.elapsed();
                 self.stats.send_modify(|stats| {
-                    stats.state = State::Connected;
+                    stats.state = ConnectionState::Connected;
                     stats.connected_after = Some(after);
                 });
             }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// A session's state. It only advances, in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub enum State {
+pub enum ConnectionState {
     /// The answer is applied; ICE and DTLS are under way.
     #[default]
     Connecting,
@@ -16,7 +16,7 @@ pub enum State {
     Lost,
 }
 
-impl State {
+impl ConnectionState {
     /// True once no frame can follow.
     pub fn ended(self) -> bool {
         match self {
@@ -39,7 +39,7 @@ impl State {
 /// Counters of one session: a publisher counts what it sent, a viewer what came out of the depacketiser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Stats {
-    pub state: State,
+    pub state: ConnectionState,
     /// Video frames; at a viewer only those that parsed as an H.264 access unit.
     pub frames_video: u64,
     /// Those of `frames_video` that are IDR pictures.

@@ -143,7 +143,9 @@ fn check_room(file: &File, bytes: u64, keep_free: u64) -> io::Result<()> {
     if size == 0 || free >= bytes.saturating_add(keep_free) {
         return Ok(());
     }
-    let [bytes, free, keep_free] = [bytes, free, keep_free].map(|bytes| bytes.div_ceil(1_000_000));
+    let bytes = bytes.div_ceil(1_000_000);
+    let free = free.div_ceil(1_000_000);
+    let keep_free = keep_free.div_ceil(1_000_000);
     let reserved = if keep_free > 0 { format!(", of which recordings need {keep_free} MB") } else { String::new() };
     Err(io::Error::other(format!(
         "not enough space for another {bytes} MB: the disk has {free} MB free{reserved}. Save to another disk, or pipe `keystone backup -` to another machine"

@@ -138,7 +138,8 @@ fn check_settings(manifest: &Manifest, layout: &Layout, are_known: bool) -> anyh
         is_external || !manifest.external_database || !are_known,
         "the backup has no database: add the cluster's DATABASE_URL to the settings"
     );
-    let [current, previous] = ["JWT_SECRET", "JWT_SECRET_PREVIOUS"].map(|name| layout.setting(name));
+    let current = layout.setting("JWT_SECRET");
+    let previous = layout.setting("JWT_SECRET_PREVIOUS");
     ensure!(
         current.is_none() || [current, previous].contains(&Some(manifest.jwt_secret.as_str())),
         "JWT_SECRET in the settings cannot decrypt the backup's keys: remove it, so that the backup's own is used"

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::connection::ConnectionId;
 use parking_lot::{Mutex, MutexGuard};
-use placement::State;
+use placement::MemberState;
 use proto::{
     SessionId, StreamId, TokenId,
     internal::{Credential, ProposedNode, ReserveRequest},
@@ -94,7 +94,7 @@ pub fn home(held: &LiveClaim) -> Home {
 fn fit(nodes: &Nodes) -> impl Fn(&ProposedNode) -> bool + use<'_> {
     |at| {
         let state = nodes.ring.member(&at.node).map(|member| member.state);
-        matches!(state, Some(State::Up | State::Suspect)) && nodes.agrees(&at.node, &at.service)
+        matches!(state, Some(MemberState::Up | MemberState::Suspect)) && nodes.agrees(&at.node, &at.service)
     }
 }
 
@@ -106,7 +106,7 @@ fn ring_home(nodes: &Nodes, stream: &StreamId) -> Option<ProposedNode> {
             Some(ProposedNode { node: member.id.clone(), service: nodes.runs.get(&member.id)?.clone() })
         })
     };
-    first(State::Up).or_else(|| first(State::Suspect))
+    first(MemberState::Up).or_else(|| first(MemberState::Suspect))
 }
 
 impl<P: Ports> Claims<P> {

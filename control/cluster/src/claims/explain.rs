@@ -1,7 +1,7 @@
 //! Explains a stream's placement for the API.
 
 use super::placement::Nodes;
-use placement::{Judged, Load, Policy, State, Verdict, explain};
+use placement::{Judged, Load, MemberState, Policy, Verdict, explain};
 use proto::{
     NodeId, StreamId,
     api::{Route, RouteNode, RoutePlacement, RouteVerdict},
@@ -100,7 +100,7 @@ fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) ->
         node: judged.node.clone(),
         order: u32::try_from(at.saturating_add(1)).unwrap_or(u32::MAX),
         state: listed.map_or(member.state.as_str(), |listed| NodeState::as_str(listed.state)).to_owned(),
-        draining: listed.map_or(member.state == State::Draining, |listed| listed.draining),
+        draining: listed.map_or(member.state == MemberState::Draining, |listed| listed.draining),
         heartbeat_ms_ago,
         heard_ms_ago: heartbeat_ms_ago,
         weight: member.weight.get(),

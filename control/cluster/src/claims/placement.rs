@@ -2,7 +2,7 @@
 //! precedence where it is eligible.
 
 use crate::nodes::heartbeat::SILENT_MS;
-use placement::{Decision, Load, Member, Policy, Ring, RingError, State, Weight, Zone, decide};
+use placement::{Decision, Load, Member, MemberState, Policy, Ring, RingError, Weight, Zone, decide};
 use proto::{
     NodeId, ServiceId, StreamId,
     fleet::NodeInfo,
@@ -40,9 +40,9 @@ impl Nodes {
     pub fn of_heartbeats(all: &[(NodeId, Option<NodeInfo>)], now_ms: u64) -> Result<Self, RingError> {
         let member = |(id, info): &(NodeId, Option<NodeInfo>)| {
             let state = match info {
-                None => State::Suspect,
-                Some(info) if now_ms.saturating_sub(info.seen_at_ms) >= SILENT_MS => State::Down,
-                Some(_) => State::Up,
+                None => MemberState::Suspect,
+                Some(info) if now_ms.saturating_sub(info.seen_at_ms) >= SILENT_MS => MemberState::Down,
+                Some(_) => MemberState::Up,
             };
             Member { state, ..Member::new(id.clone()) }
         };
@@ -68,11 +68,11 @@ impl Nodes {
 /// Converts a member for the ring. Its weight is clamped to 1 to 100.
 pub fn member(member: &node::Member) -> Member {
     let state = match member.state {
-        NodeState::Up | NodeState::Suspect if member.draining => State::Draining,
-        NodeState::Joining => State::Joining,
-        NodeState::Up => State::Up,
-        NodeState::Suspect => State::Suspect,
-        NodeState::Down => State::Down,
+        NodeState::Up | NodeState::Suspect if member.draining => MemberState::Draining,
+        NodeState::Joining => MemberState::Joining,
+        NodeState::Up => MemberState::Up,
+        NodeState::Suspect => MemberState::Suspect,
+        NodeState::Down => MemberState::Down,
     };
     let weight = u64::from(member.weight.clamp(1, placement::WEIGHT_MAX));
     Member {
@@ -223,20 +223,20 @@ mod tests {
             Some(serde_json::from_value(info).unwrap())
         };
         let state = |info, now_ms| Nodes::of_heartbeats(&[(id("n1"), info)], now_ms).unwrap().ring.members()[0].state;
-        assert_eq!(state(None, 0), State::Suspect, "never heard");
-        assert_eq!(state(last(100_000), 114_999), State::Up);
-        assert_eq!(state(last(100_000), 115_000), State::Down);
-        assert_eq!(state(last(100_000), 1), State::Up, "a clock that is behind");
+        assert_eq!(state(None, 0), MemberState::Suspect, "never heard");
+        assert_eq!(state(last(100_000), 114_999), MemberState::Up);
+        assert_eq!(state(last(100_000), 115_000), MemberState::Down);
+        assert_eq!(state(last(100_000), 1), MemberState::Up, "a clock that is behind");
     }
 
     #[test]
     fn draining_overrides_up_and_suspect_but_not_down() {
         let state = |state, draining| member(&of("n1", state, draining, 0)).state;
-        assert_eq!(state(NodeState::Up, true), State::Draining);
-        assert_eq!(state(NodeState::Suspect, true), State::Draining);
-        assert_eq!(state(NodeState::Down, true), State::Down);
-        assert_eq!(state(NodeState::Joining, true), State::Joining);
-        assert_eq!(state(NodeState::Suspect, false), State::Suspect);
+        assert_eq!(state(NodeState::Up, true), MemberState::Draining);
+        assert_eq!(state(NodeState::Suspect, true), MemberState::Draining);
+        assert_eq!(state(NodeState::Down, true), MemberState::Down);
+        assert_eq!(state(NodeState::Joining, true), MemberState::Joining);
+        assert_eq!(state(NodeState::Suspect, false), MemberState::Suspect);
         assert_eq!(member(&of("n1", NodeState::Up, false, 0)).weight.get(), 1);
     }
 

@@ -78,7 +78,7 @@ impl Keys {
 }
 
 #[derive(Default)]
-struct State {
+struct ProviderState {
     habits: Vec<Habit>,
     keys: Keys,
     /// ID tokens and userinfo by code, which is also the access token.
@@ -86,7 +86,7 @@ struct State {
     userinfo: HashMap<String, String>,
 }
 
-impl State {
+impl ProviderState {
     fn has(&self, habit: Habit) -> bool {
         self.habits.contains(&habit)
     }
@@ -157,7 +157,7 @@ impl State {
     }
 }
 
-async fn respond(req: HttpRequest, body: String, state: web::Data<Mutex<State>>) -> HttpResponse {
+async fn respond(req: HttpRequest, body: String, state: web::Data<Mutex<ProviderState>>) -> HttpResponse {
     const DISCOVERY: &str = "/.well-known/openid-configuration";
     let mut state = state.lock();
     let url = |path: &str| format!("http://{}/{path}", req.app_config().local_addr());
@@ -178,12 +178,12 @@ async fn respond(req: HttpRequest, body: String, state: web::Data<Mutex<State>>)
 
 pub(crate) struct Provider {
     pub(crate) issuer: String,
-    state: web::Data<Mutex<State>>,
+    state: web::Data<Mutex<ProviderState>>,
 }
 
 impl Provider {
     pub(super) fn start() -> Self {
-        let state = web::Data::new(Mutex::new(State::default()));
+        let state = web::Data::new(Mutex::new(ProviderState::default()));
         let shared = state.clone();
         let server = HttpServer::new(move || App::new().app_data(shared.clone()).default_service(web::to(respond)));
         let server = server.workers(1).disable_signals().bind("127.0.0.1:0").unwrap();
@@ -194,7 +194,7 @@ impl Provider {
 
     /// Also replaces the elliptic keys, under their old names.
     pub(crate) fn adopt(&self, habits: &[Habit]) {
-        let state = State { habits: habits.to_vec(), ..State::default() };
+        let state = ProviderState { habits: habits.to_vec(), ..ProviderState::default() };
         // Generating an RSA key could outlast a request.
         state.key_set();
         *self.state.lock() = state;

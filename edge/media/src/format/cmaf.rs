@@ -23,7 +23,7 @@ pub use fragment::{SampleInfo, samples};
 pub use init::Init;
 pub use remux::{frames, to_mpegts, with_video};
 pub use selection::Selection;
-pub use track::{Format, Track};
+pub use track::{Format, InitTrack};
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {

@@ -6,7 +6,7 @@
 //! Cues go as [`sei`] in the main video or its envelope, as those of a WHIP publisher must. The node's cache then has them with their frame.
 //! The [`stamp`] of an H.264 keyframe goes the same way.
 
-use super::wire::{Message, Reader, Writer};
+use super::wire::{Message, WireReader, WireWriter};
 use crate::{
     Catalog, Demuxed, Frame, MediaTime, Track, TrackId,
     codec::{
@@ -44,7 +44,7 @@ const fn is_native(track: &Track) -> bool {
 pub struct Wrapper {
     /// The publisher's catalog, and the node's.
     catalogs: [Arc<Catalog>; 2],
-    writer: Writer,
+    writer: WireWriter,
     cues: Embedder,
     repeated_at: MediaTime,
 }
@@ -72,7 +72,7 @@ impl Wrapper {
         // SRS empties its cache at each keyframe.
         let keyframe = (frame.track == TrackId::VIDEO && frame.keyframe) || source.get(TrackId::VIDEO).is_none();
         if keyframe || frame.dts - self.repeated_at >= CATALOG_INTERVAL {
-            self.writer = Writer::default();
+            self.writer = WireWriter::default();
             self.repeated_at = frame.dts;
         }
         let mut wrapped = frame.clone();
@@ -107,7 +107,7 @@ impl Wrapper {
 
 #[derive(Debug, Default)]
 pub struct Unwrapper {
-    reader: Reader,
+    reader: WireReader,
 }
 
 impl Unwrapper {

@@ -37,11 +37,11 @@ impl From<Frame> for Message {
 }
 
 #[derive(Debug, Default)]
-pub struct Writer {
+pub struct WireWriter {
     catalog: Arc<Catalog>,
 }
 
-impl Writer {
+impl WireWriter {
     pub fn write(&mut self, message: &Message, out: &mut Vec<u8>) {
         let (frame, delay) = match message {
             Message::Status { converting } => return put_record(out, STATUS, &[&[u8::from(*converting)]]),
@@ -99,14 +99,14 @@ fn write_catalog(catalog: &Catalog) -> Vec<u8> {
 pub struct Oversized;
 
 #[derive(Debug, Default)]
-pub struct Reader {
+pub struct WireReader {
     pub(super) catalog: Arc<Catalog>,
     /// Its size, until a frame has been charged for it.
     catalog_size: usize,
     stamp: Option<Bytes>,
 }
 
-impl Reader {
+impl WireReader {
     /// Removes the next message from a stream's input. `None` until it is complete.
     pub fn split_from(&mut self, input: &mut BytesMut) -> Result<Option<Message>, Oversized> {
         while let Some(&[_, ref len @ ..]) = input.first_chunk::<5>() {
@@ -216,10 +216,10 @@ mod tests {
             [&copy, &audio, &copy].map(|track| cataloger.attach(Frame::new(track, times.into(), true, "data")));
         let mut messages = vec![Message::Status { converting: true }];
         messages.extend(frames.map(|frame| Message::Frame { frame, delay: Duration::from_millis(70) }));
-        let mut writer = Writer::default();
+        let mut writer = WireWriter::default();
         let mut bytes = vec![99, 0, 0, 0, 1, 0];
         messages.iter().for_each(|message| writer.write(message, &mut bytes));
-        let mut reader = Reader::default();
+        let mut reader = WireReader::default();
         let mut input = BytesMut::new();
         let mut read = Vec::new();
         for byte in bytes {

@@ -45,10 +45,12 @@ fn from_flv(options: &str) -> Vec<Frame> {
 }
 
 fn from_mpegts(options: &str) -> Vec<Frame> {
-    let (mut demuxer, mut items) = (mpegts::Demuxer::new(TrackSelection::default()), Vec::new());
+    let mut demuxer = mpegts::Demuxer::new(TrackSelection::default());
+    let mut items = Vec::new();
     demuxer.push(Duration::ZERO, &ffmpeg(&format!("{options} -f mpegts -"), Vec::new()), &mut items);
     demuxer.finish(&mut items);
-    let (mut normalizer, mut normalized) = (Normalizer::default(), Vec::new());
+    let mut normalizer = Normalizer::default();
+    let mut normalized = Vec::new();
     items.into_iter().for_each(|item| normalizer.push(item, &mut normalized));
     assert!(!normalized.iter().any(|item| matches!(item, Demuxed::Loss | Demuxed::Unusable(_))));
     normalized.iter().filter_map(Demuxed::frame).cloned().collect()
@@ -67,7 +69,8 @@ fn from_enhanced_rtmp(options: &str, four_cc: &[u8]) -> Vec<Frame> {
 
 fn run(frames: &[Frame], job: impl FnOnce(&Input) -> Job) -> Vec<Frame> {
     let (mut input, header) = Input::new(&frames[0], 25);
-    let (job, mut bytes) = (job(&input), header.to_vec());
+    let job = job(&input);
+    let mut bytes = header.to_vec();
     frames.iter().for_each(|frame| bytes.extend(input.write(frame)));
     let [before, after] = [Job::input_arguments(), job.output_arguments("libx264", 1)].map(|words| words.join(" "));
     let output = ffmpeg(&format!("{before} -f {} -i - {after}", job.container().demuxer()), bytes);
@@ -96,7 +99,8 @@ fn video_keeps_every_frame_and_timestamp() {
         (from_enhanced_rtmp("-c:v libaom-av1 -usage realtime -cpu-used 8", b"av01"), (176, 144)),
     ];
     for (frames, expected) in sources {
-        let (codec, output) = (frames[0].codec().name(), run(&frames, |_| Job::conversion(&frames[0]).unwrap()));
+        let codec = frames[0].codec().name();
+        let output = run(&frames, |_| Job::conversion(&frames[0]).unwrap());
         assert_eq!(times(output.iter().map(|frame| frame.pts)), times(frames.iter().map(|frame| frame.pts)), "{codec}");
         let Some(Job::Video { size: input_size, .. }) = Job::conversion(&frames[0]) else {
             panic!("{codec} is not video")
@@ -119,7 +123,8 @@ fn audio_becomes_continuous_aac_at_the_same_time() {
     let by_srt = ["mp2", "ac3 -ac 6", "eac3", "libopus", "aac -mpegts_flags latm"];
     let by_rtmp = by_rtmp.map(|codec| from_flv(&format!("{AUDIO} -c:a {codec}")));
     for frames in by_rtmp.into_iter().chain(by_srt.map(|codec| from_mpegts(&format!("{AUDIO} -c:a {codec}")))) {
-        let (codec, output) = (frames[0].codec().name(), run(&frames, |_| Job::conversion(&frames[0]).unwrap()));
+        let codec = frames[0].codec().name();
+        let output = run(&frames, |_| Job::conversion(&frames[0]).unwrap());
         assert!(
             output.iter().all(|frame| frame.kind() == TrackKind::Audio && frame.format().unwrap().codec == Codec::Aac)
         );
@@ -143,7 +148,8 @@ fn rendition_has_the_keyframes_of_its_source_and_one_each_second() {
         webrtc_safe: false,
         needs_copy: false,
     };
-    let (start, outputs) = (frames[0].pts + MediaTime::from_millis(400), ladder(&source, &[Rendition::P144]));
+    let start = frames[0].pts + MediaTime::from_millis(400);
+    let outputs = ladder(&source, &[Rendition::P144]);
     let output =
         run(&frames, |input| Job::Renditions { source, outputs, start_ms: input.millis(start).try_into().unwrap() });
     assert_eq!(times(output.iter().map(|frame| frame.pts)), times(frames.iter().map(|frame| frame.pts))[10..]);

@@ -68,7 +68,7 @@ pub enum Incoming {
 }
 
 #[derive(Debug, Default)]
-pub struct Reader {
+pub struct RtspReader {
     /// Append to it, and then call [`Self::pop`] until that returns `None`.
     pub input: BytesMut,
     /// How much of a head has been searched for its end.
@@ -81,7 +81,7 @@ pub struct Reader {
     has_responses: bool,
 }
 
-impl Reader {
+impl RtspReader {
     pub fn pop(&mut self) -> Result<Option<Incoming>, Error> {
         while self.pending.is_none() {
             let input = &*self.input;
@@ -167,7 +167,7 @@ mod tests {
         let input = b"\r\nRTSP/1.0 200\ncontent-length:  2 \n\nabc\0$\0\0\0$\x02\0\x02\x80!noise$\xF0\xFF\xFF\x80\
                       OPTIONS * RTSP/1.0\r\n\r\nRTSP/1.0  401 No\r\nCSeq: 1\r\n$\x01\0\x01\x81";
         for len in 1..input.len() {
-            let mut reader = Reader::default();
+            let mut reader = RtspReader::default();
             let mut found = Vec::new();
             for piece in input.chunks(len) {
                 reader.input.extend(piece);

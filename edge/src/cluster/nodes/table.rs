@@ -6,7 +6,7 @@ mod node;
 
 use crate::config::Upstream;
 use node::{Node, Own};
-use placement::{MEMBERS_MAX, Member, Ring, RingError, State};
+use placement::{MEMBERS_MAX, Member, MemberState, Ring, RingError};
 use proto::{
     NodeId, ServiceId, StreamId,
     internal::ProposedNode,
@@ -111,7 +111,11 @@ impl NodeTable {
     /// The number of nodes in use, and the total.
     pub fn counts(&self) -> (usize, usize) {
         let nameless = self.fixed.iter().filter(|one| one.id.is_none()).count();
-        let up = self.nodes.values().filter(|node| !matches!(node.state(), State::Down | State::Joining)).count();
+        let up = self
+            .nodes
+            .values()
+            .filter(|node| !matches!(node.state(), MemberState::Down | MemberState::Joining))
+            .count();
         (up, self.nodes.len().saturating_add(nameless))
     }
 
@@ -125,7 +129,7 @@ impl NodeTable {
             service: node.service.clone(),
             up: !node.fails() && !node.lost(),
             lost: node.lost(),
-            suspect: node.member_state() == Some(State::Suspect),
+            suspect: node.member_state() == Some(MemberState::Suspect),
             needs_priming: node.needs_priming,
         })
     }
@@ -168,7 +172,9 @@ impl NodeTable {
     /// A stream's failover node: the next one on the ring that is up, in the same region if possible. It depends only
     /// on the membership, so all edges agree.
     pub fn successor(&self, stream: &StreamId, home: &NodeId) -> Option<ProposedNode> {
-        let up = |id: &NodeId| self.nodes.get(id).filter(|node| node.member_state().unwrap_or(State::Up) == State::Up);
+        let up = |id: &NodeId| {
+            self.nodes.get(id).filter(|node| node.member_state().unwrap_or(MemberState::Up) == MemberState::Up)
+        };
         let order = self.ring.owners(stream.as_str().as_bytes()).map(|member| &member.id).filter(|id| *id != home);
         let usable = order.filter_map(|id| Some(ProposedNode { node: id.clone(), service: up(id)?.service.clone()? }));
         usable.min_by_key(|next| self.region_of(&next.node) != self.region_of(home))
@@ -193,10 +199,10 @@ impl NodeTable {
     /// on the membership, so edges with the same membership agree. `None` if there is none, or if this edge cannot
     /// reach it: another edge still might, so choosing the next one could admit two publishers.
     pub fn home(&self, stream: &[u8], last: Option<&NodeId>) -> Option<(NodeId, ServiceId)> {
-        let state = |id: &NodeId| self.nodes.get(id).map(|node| node.member_state().unwrap_or(State::Up));
-        let last = last.filter(|id| matches!(state(id), Some(State::Up | State::Suspect)));
+        let state = |id: &NodeId| self.nodes.get(id).map(|node| node.member_state().unwrap_or(MemberState::Up));
+        let last = last.filter(|id| matches!(state(id), Some(MemberState::Up | MemberState::Suspect)));
         let first = |wanted| self.ring.owners(stream).map(|member| &member.id).find(|id| state(id) == Some(wanted));
-        let id = last.or_else(|| first(State::Up)).or_else(|| first(State::Suspect))?;
+        let id = last.or_else(|| first(MemberState::Up)).or_else(|| first(MemberState::Suspect))?;
         let node = self.nodes.get(id).filter(|node| !node.fails() && node.api.is_some())?;
         Some((id.clone(), node.service.clone()?))
     }
@@ -241,11 +247,11 @@ impl NodeTable {
     pub fn fails(&mut self, id: &NodeId, outcome: ProbeOutcome) -> bool {
         let others = || self.nodes.iter().filter(|(other, _)| *other != id).map(|(_, node)| node);
         let another = others().any(Node::is_silent_alone);
-        let last = others().all(|node| matches!(node.state(), State::Down | State::Joining));
+        let last = others().all(|node| matches!(node.state(), MemberState::Down | MemberState::Joining));
         let Some(node) = self.nodes.get_mut(id) else { return false };
         if outcome != ProbeOutcome::Refused {
             node.silences = node.silences.saturating_add(1);
-            if node.silences < SILENCES_MAX || last || (another && node.member_state() == Some(State::Up)) {
+            if node.silences < SILENCES_MAX || last || (another && node.member_state() == Some(MemberState::Up)) {
                 return false;
             }
         }

@@ -243,6 +243,9 @@ impl Converter {
             return None;
         }
         let time = *self.position.insert(self.position.map_or(frame.dts, |position| position.max(frame.dts)));
-        Some(frame.at(time).with_format(|track| (track.id, track.language) = (self.track, self.language)))
+        Some(frame.at(time).with_format(|track| {
+            track.id = self.track;
+            track.language = self.language;
+        }))
     }
 }

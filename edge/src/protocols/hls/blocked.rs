@@ -36,7 +36,8 @@ impl Blocked {
 
     /// `None` if there is no place for this client.
     pub(super) fn enter(&self, client: IpAddr) -> Option<Place<'_>> {
-        let (address, mut counts) = (kit::net::subnet(client), self.counts.lock());
+        let address = kit::net::subnet(client);
+        let mut counts = self.counts.lock();
         let held = counts.by_address.get(&address).copied().unwrap_or(0);
         let reserved = if held < ADDRESS_SHARE { 0 } else { self.limit / RESERVED_DIVISOR };
         if counts.total + reserved >= self.limit {

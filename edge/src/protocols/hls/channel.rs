@@ -223,7 +223,8 @@ impl Channel {
         let size = state.window.size();
         memory.used.fetch_add(size, Relaxed);
         memory.used.fetch_sub(std::mem::replace(&mut state.size, size), Relaxed);
-        (state.playlists, state.restricted) = Default::default();
+        state.playlists = Playlists::default();
+        state.restricted = Mutex::default();
         state.ended_at = state.window.is_ended().then(|| state.ended_at.unwrap_or_else(Instant::now));
     }
 

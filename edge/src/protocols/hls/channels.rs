@@ -29,8 +29,15 @@ pub(crate) struct Channels {
 impl Channels {
     pub(crate) fn new(streams: Arc<Streams>, upstream: Arc<Upstream>, config: &Config) -> Self {
         let limit = usize::try_from(config.hls_cache_bytes - super::remuxed_bytes(config)).unwrap_or(usize::MAX);
-        let ((stopping, supervisors), memory) = (Default::default(), Arc::new(Memory::new(limit)));
-        Self { cluster: upstream.cluster.clone(), streams, upstream, memory, stopping, supervisors }
+        let memory = Arc::new(Memory::new(limit));
+        Self {
+            cluster: upstream.cluster.clone(),
+            streams,
+            upstream,
+            memory,
+            stopping: CancellationToken::new(),
+            supervisors: TaskTracker::new(),
+        }
     }
 
     /// A channel that is open already. This does not count as a use.

@@ -33,7 +33,8 @@ impl GzipTemplate {
             pieces.iter().map(String::as_bytes).collect::<Vec<_>>().join(&*value)
         };
         let template = Self { parts: split(&text(0), pieces.first().map_or(0, String::len) + len).ok() };
-        let (other, mut decoder) = (text(1), GzDecoder::new(Vec::new()));
+        let other = text(1);
+        let mut decoder = GzDecoder::new(Vec::new());
         let decoded = decoder.write_all(&template.compress(&other)).and_then(|()| decoder.finish());
         if decoded.is_ok_and(|decoded| decoded == other) { template } else { Self { parts: None } }
     }
@@ -43,7 +44,8 @@ impl GzipTemplate {
         let Some((len, stored, rest)) = parts else { return gzip(text) };
         let mut crc = Crc::new();
         crc.update(text);
-        let (block, trailer) = ([len, !len].map(u16::to_le_bytes), [crc.sum(), crc.amount()].map(u32::to_le_bytes));
+        let block = [len, !len].map(u16::to_le_bytes);
+        let trailer = [crc.sum(), crc.amount()].map(u32::to_le_bytes);
         [&HEADER[..], &[0], block.as_flattened(), stored, rest, trailer.as_flattened()].concat().into()
     }
 }
@@ -80,7 +82,8 @@ mod tests {
             shared += usize::from(template.parts.is_some() && (80..180).contains(&len));
             for alphabet in ["a", "Zm9v-_0123456789EXT"] {
                 let text = pieces.join(&alphabet.chars().cycle().take(len).collect::<String>());
-                let (body, mut decoded) = (template.compress(text.as_bytes()), String::new());
+                let body = template.compress(text.as_bytes());
+                let mut decoded = String::new();
                 flate2::read::GzDecoder::new(&*body).read_to_string(&mut decoded).unwrap();
                 assert_eq!(decoded, text);
                 assert!(body.len() <= gzip(text.as_bytes()).len() + len, "{len}");

@@ -122,7 +122,8 @@ impl Template {
         }
         let text = self.text.replace(PLACEHOLDER, if is_private { PLAYLIST_PLACEHOLDER } else { "" });
         let text = text.replace(PLAYLIST_PLACEHOLDER, &query(Some(PLACEHOLDER)));
-        let (pieces, tag) = (text.split(PLACEHOLDER).map(str::to_owned).collect(), etag(text.as_bytes()).into());
+        let pieces = text.split(PLACEHOLDER).map(str::to_owned).collect();
+        let tag = etag(text.as_bytes()).into();
         let personal = Arc::new(Personal { pieces, tag, gzip: OnceLock::new() });
         all.insert((is_private, len), personal.clone());
         personal

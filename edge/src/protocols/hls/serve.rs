@@ -150,7 +150,8 @@ impl Hls {
         if self.cluster.replica.placements(|all| all.awaiting_publisher(stream, kit::clock::unix_ms()).is_none()) {
             match self.placement(stream).await {
                 Err(offline @ ApiError::StreamNotLive) => {
-                    let (actor, demands) = (self.channels.streams.get(stream)?, &self.channels.upstream.demands);
+                    let actor = self.channels.streams.get(stream)?;
+                    let demands = &self.channels.upstream.demands;
                     demands.start_source(&self.cluster.control, &actor).await.ok_or(offline)?;
                 }
                 placed => drop(placed?),

@@ -76,7 +76,10 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn step(&mut self) -> anyhow::Result<()> {
-        let (channels, channel, stream, state) = (self.channels, self.channel, self.stream, self.observe());
+        let channels = self.channels;
+        let channel = self.channel;
+        let stream = self.stream;
+        let state = self.observe();
         let (publisher, term) = claim(&state).unzip();
         let takeover = term.filter(|term| term.at_ingest).map(|term| term.epoch);
         // Frames are held during the survey, so that a slow edge does not cost the start of the stream.
@@ -136,7 +139,9 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn follow(&mut self, edge: &EdgeId, term: Term) -> anyhow::Result<()> {
-        let (channels, channel, was_recorded) = (self.channels, self.channel, self.channel.is_recorded());
+        let channels = self.channels;
+        let channel = self.channel;
+        let was_recorded = self.channel.is_recorded();
         let is_replaced = |now: &StreamState| {
             now.lost_edge() == Some(edge)
                 || stand_in_epoch(now) > Some(term.epoch)
@@ -146,7 +151,10 @@ impl<'a> Supervisor<'a> {
             follower = channels.copy_from(edge, channel, true) => follower?,
             () = self.wait_until(is_replaced) => return Ok(()),
         };
-        channel.update(|state| (state.settled, state.relayed) = (true, Some(broadcast::Sender::new(FEED_EVENTS_MAX))));
+        channel.update(|state| {
+            state.settled = true;
+            state.relayed = Some(broadcast::Sender::new(FEED_EVENTS_MAX));
+        });
         self.orphaned_since = None;
         let publisher =
             || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
@@ -169,14 +177,17 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn package(&mut self, publisher: SessionId, term: Term, input: Input) -> anyhow::Result<()> {
-        let (channels, channel, stream, superseded) =
-            (self.channels, self.channel, self.stream, CancellationToken::new());
+        let channels = self.channels;
+        let channel = self.channel;
+        let stream = self.stream;
+        let superseded = CancellationToken::new();
         tracing::info!(stream.id = %channel.stream, epoch = term.epoch, assigned = !term.at_ingest, "packaging HLS");
         // Other edges may follow it, so it stays open without viewers here.
         let _open = stream.child::<Channel>(channels);
         channel.update(|state| state.packaging = Some(Packaging::new(term, superseded.clone())));
         self.orphaned_since = None;
-        let (origin, mut packager) = (input.origin, Packager::new(channel, input));
+        let origin = input.origin;
+        let mut packager = Packager::new(channel, input);
         let ours = |session| session == publisher || stream.ingest(session) == Some(origin);
         let mut current = publisher;
         let (mut result, ended) = loop {
@@ -209,17 +220,20 @@ impl<'a> Supervisor<'a> {
     async fn hold_term(&mut self, mut publisher: SessionId, origin: Origin) -> bool {
         let mut check_at = Instant::now() + CONFLICT_CHECK_INTERVAL;
         loop {
-            let (state, mut is_assigned) = (self.observe(), false);
+            let state = self.observe();
+            let mut is_assigned = false;
             if let Some((session, term)) = claim(&state) {
                 if state.ingest.map_or(session != publisher, |ingest| ingest != origin) {
                     return false;
                 }
-                (publisher, is_assigned) = (session, !term.at_ingest);
+                publisher = session;
+                is_assigned = !term.at_ingest;
                 if self.channel.read(|state| state.packaging.as_ref().is_some_and(|own| own.term != term)) {
                     self.channel.update(|state| state.packaging.iter_mut().for_each(|own| own.term = term));
                 }
                 if is_assigned && Instant::now() >= check_at {
-                    let (edge, stream) = (&self.channels.cluster.edge, self.stream.id());
+                    let edge = &self.channels.cluster.edge;
+                    let stream = self.stream.id();
                     let survey = self.channels.survey(stream, &state, StatusQuery::default()).await;
                     if survey.outranks(edge, stream, term) {
                         return false;

@@ -54,7 +54,8 @@ impl Thumbnails {
         let busy = |_| io::Error::other("too many are being cut");
         let _room =
             tokio::time::timeout(TURN_WITHIN, self.room.acquire()).await.map_err(busy)?.map_err(io::Error::other)?;
-        let (mut command, input) = (command(&self.ffmpeg, container)?, &input[..input.len().min(INPUT_MAX)]);
+        let mut command = command(&self.ffmpeg, container)?;
+        let input = &input[..input.len().min(INPUT_MAX)];
         // Dropped before its end it is killed.
         let slow = |_| io::Error::other("ffmpeg took too long and was killed");
         let body = tokio::time::timeout(CUT_WITHIN, command.output(input, OUTPUT_MAX)).await.map_err(slow)??;

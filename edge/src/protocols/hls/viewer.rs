@@ -97,7 +97,9 @@ impl Hls {
         {
             return;
         }
-        let (admission, stream, session) = (self.admission.clone(), stream.clone(), session.clone());
+        let admission = self.admission.clone();
+        let stream = stream.clone();
+        let session = session.clone();
         tokio::spawn(async move {
             match admission.standing(&stream, &value).await {
                 Ok(Standing::Open) => session.polling.was_listed.store(true, Ordering::Relaxed),

@@ -79,7 +79,7 @@ impl TransportStream {
 /// The frames of a recording's segment in decoding order, after their configurations if `is_first`.
 pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item>, Error> {
     let frames = cmaf::frames(init, data).map_err(|_| Error::Unsupported("this kind of fragmented MP4"))?;
-    let announce = |track: &cmaf::Track| Demuxed::Track(track.format.to_track(TrackId::main(track.format.kind())));
+    let announce = |track: &cmaf::InitTrack| Demuxed::Track(track.format.to_track(TrackId::main(track.format.kind())));
     let tracks: Vec<_> = init.iter().filter(|_| is_first).map(announce).collect();
     Ok(tracks.into_iter().chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect())
 }

@@ -9,7 +9,7 @@ use std::{
 const METADATA: &str = "x-amz-meta-entry";
 
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct BucketState {
     /// The request that put each object.
     pub(crate) objects: BTreeMap<String, Request>,
     pub(crate) puts: usize,
@@ -20,18 +20,18 @@ pub(crate) struct State {
 
 pub(crate) struct Bucket {
     endpoint: String,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<BucketState>>,
 }
 
 impl Bucket {
     pub(crate) async fn start() -> Self {
-        let state = Arc::new(Mutex::new(State::default()));
+        let state = Arc::new(Mutex::new(BucketState::default()));
         let shared = state.clone();
         let address = wire::serve(move |request| shared.lock().unwrap().respond(request)).await;
         Self { endpoint: format!("http://{address}"), state }
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, BucketState> {
         self.state.lock().unwrap()
     }
 
@@ -47,7 +47,7 @@ impl Bucket {
     }
 }
 
-impl State {
+impl BucketState {
     fn respond(&mut self, request: Request) -> Reply {
         let ok = |body: Vec<u8>| Reply::Http(200, vec![("ETag", "\"1\"".to_owned())], body);
         let refuse = |status| Reply::Http(status, Vec::new(), Vec::new());

@@ -48,7 +48,7 @@ impl Does {
     }
 }
 
-struct State {
+struct ControlState {
     hooks: Does,
     journal: Does,
     seen: Vec<Request>,
@@ -59,12 +59,12 @@ struct State {
 #[derive(Clone)]
 pub(crate) struct FakeControl {
     pub(crate) address: SocketAddr,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<ControlState>>,
 }
 
 impl FakeControl {
     pub(crate) async fn start(hooks: Does, journal: Does) -> Self {
-        let state = Arc::new(Mutex::new(State { hooks, journal, seen: Vec::new(), batches: Vec::new() }));
+        let state = Arc::new(Mutex::new(ControlState { hooks, journal, seen: Vec::new(), batches: Vec::new() }));
         let inner = state.clone();
         let address = wire::serve(move |request| {
             let mut state = inner.lock().unwrap();

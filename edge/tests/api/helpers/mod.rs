@@ -221,7 +221,8 @@ impl World {
     pub(crate) async fn add_edge(&mut self) -> usize {
         let config = Config::read(Env::new(self.settings.clone())).unwrap();
         let app = App::build(config).await.unwrap();
-        let (port, stop) = (app.address.port(), CancellationToken::new());
+        let port = app.address.port();
+        let stop = CancellationToken::new();
         self.brokers.push(app.broker.clone());
         self.webrtc.push(app.webrtc[0]);
         self.rtmp.push(app.rtmp);
@@ -370,7 +371,8 @@ impl Opened {
         let status = response.status();
         let header =
             |name: &str| response.headers().get(name).map(|v| v.to_str().unwrap().to_owned()).unwrap_or_default();
-        let (url, etag) = (header("location"), header("etag"));
+        let url = header("location");
+        let etag = header("etag");
         let answer = response.text().await.unwrap();
         assert_eq!(status, 201, "{answer}");
         Self { url, etag, answer }

@@ -11,7 +11,7 @@ use proto::{
     wire::rtmp::{
         MESSAGE_LEN_MAX,
         amf0::Value,
-        chunk::{Encoder, Header, Message, Reader, push_message},
+        chunk::{Encoder, Header, Message, RtmpReader, push_message},
         handshake::{BLOCK_LEN, NOISE_LEN},
         message::{self, kind},
         session::{self, After, Client, ClientProgress, Connect, Plan, Server, ServerProgress},
@@ -51,7 +51,7 @@ pub(crate) enum Manner {
 pub(crate) const KEY_FRAME: [u8; 6] = [0x17, 1, 0, 0, 0, 9];
 
 #[derive(Default)]
-struct State {
+struct RtmpState {
     manner: Manner,
     /// Each message with its stream; those of [`FakeRtmp::feed`] have none, and go to every player.
     media: Vec<(Option<StreamId>, Message)>,
@@ -69,7 +69,7 @@ struct State {
     segment_size: u32,
 }
 
-impl State {
+impl RtmpState {
     fn clear_cache(&mut self, name: &StreamId) {
         self.publish_start.insert(name.clone(), self.media.len());
     }
@@ -80,7 +80,7 @@ impl State {
 pub(crate) struct FakeRtmp {
     pub(crate) address: SocketAddr,
     killed: CancellationToken,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<RtmpState>>,
 }
 
 #[derive(Clone)]
@@ -88,14 +88,14 @@ struct Host {
     node: NodeId,
     service: ServiceId,
     truth: Arc<Truth>,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<RtmpState>>,
 }
 
 impl FakeRtmp {
     pub(crate) async fn start(node: NodeId, service: ServiceId, truth: Arc<Truth>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let state = Arc::new(Mutex::new(State::default()));
+        let state = Arc::new(Mutex::new(RtmpState::default()));
         let host = Host { node, service, truth, state: state.clone() };
         let killed = CancellationToken::new();
         let alive = killed.clone();
@@ -108,7 +108,7 @@ impl FakeRtmp {
         Self { address, killed, state }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, RtmpState> {
         self.state.lock().unwrap()
     }
 
@@ -257,7 +257,7 @@ impl Host {
         mut read: Vec<u8>,
     ) -> std::io::Result<()> {
         let (decoder, _) = server.lend().map_err(std::io::Error::other)?;
-        let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
+        let mut reader = RtmpReader::of(decoder, MESSAGE_LEN_MAX);
         loop {
             if self.state.lock().unwrap().manner == Manner::Hung {
                 return std::future::pending().await;
@@ -315,7 +315,7 @@ impl Host {
     /// Frames for ever, as fast as they are taken.
     async fn play(&self, stream: &mut TcpStream, mut server: Server, mut read: Vec<u8>) -> std::io::Result<()> {
         let (decoder, _) = server.lend().map_err(std::io::Error::other)?;
-        let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
+        let mut reader = RtmpReader::of(decoder, MESSAGE_LEN_MAX);
         let mut encoder = Encoder::default();
         let mut out = Vec::new();
         encoder.set_chunk_size(session::CHUNK_SIZE);
@@ -349,7 +349,7 @@ impl Host {
 
 /// The stream's name in every command that has it, out of all that a client sent.
 fn names_in(bytes: &[u8], stream: &str) -> Vec<String> {
-    let mut reader = Reader::new(MESSAGE_LEN_MAX);
+    let mut reader = RtmpReader::new(MESSAGE_LEN_MAX);
     let mut rest = &bytes[1 + 2 * BLOCK_LEN..];
     let mut names = Vec::new();
     while let (used, Some(message)) = reader.next(rest).unwrap() {
@@ -368,7 +368,7 @@ pub(crate) struct Caller<S = TcpStream> {
     pub(crate) stream: S,
     client: Option<Client>,
     read: Vec<u8>,
-    reader: Option<Reader>,
+    reader: Option<RtmpReader>,
     encoder: Encoder,
     pub(crate) progress: ClientProgress,
 }
@@ -418,7 +418,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Caller<S> {
             if progress != ClientProgress::More {
                 self.progress = progress;
                 if let Ok((decoder, _)) = client.lend() {
-                    self.reader = Some(Reader::of(decoder, MESSAGE_LEN_MAX));
+                    self.reader = Some(RtmpReader::of(decoder, MESSAGE_LEN_MAX));
                 }
                 return;
             }

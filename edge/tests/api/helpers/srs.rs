@@ -45,7 +45,7 @@ pub(crate) struct Held {
 }
 
 #[derive(Default)]
-struct State {
+struct SrsState {
     behave: VecDeque<Behave>,
     seen: Vec<Request>,
     held: BTreeMap<String, Held>,
@@ -60,7 +60,7 @@ pub(crate) struct FakeSrs {
     pub(crate) address: SocketAddr,
     /// Its WebRTC port. What comes there, a test reads and answers itself.
     pub(crate) rtc: tokio::net::UdpSocket,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<SrsState>>,
     truth: Arc<Truth>,
     run: Mutex<ServiceId>,
     listening: Mutex<tokio::task::JoinHandle<()>>,
@@ -72,7 +72,7 @@ impl FakeSrs {
     }
 
     pub(crate) async fn start(node: &str, truth: Arc<Truth>) -> Self {
-        let state = Arc::new(Mutex::new(State::default()));
+        let state = Arc::new(Mutex::new(SrsState::default()));
         let node = NodeId::parse(node).unwrap();
         let service = ServiceId::parse("9j51a805").unwrap();
         let inner = Node { node: node.clone(), service: service.clone(), state: state.clone(), truth: truth.clone() };
@@ -163,7 +163,7 @@ impl FakeSrs {
 struct Node {
     node: NodeId,
     service: ServiceId,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<SrsState>>,
     truth: Arc<Truth>,
 }
 

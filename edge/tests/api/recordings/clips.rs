@@ -40,7 +40,7 @@ pub(super) fn without(pid: u16, segments: &[Vec<u8>]) -> Vec<Vec<u8>> {
 }
 
 #[derive(Debug)]
-pub(super) struct Track {
+pub(super) struct DecodedTrack {
     pub(super) codec: String,
     /// Decoded frames.
     pub(super) frames: usize,
@@ -52,7 +52,7 @@ pub(super) struct Track {
 
 impl Folder {
     /// Decodes a file, which must not be damaged.
-    pub(super) fn probe(&self, bytes: &[u8]) -> Vec<Track> {
+    pub(super) fn probe(&self, bytes: &[u8]) -> Vec<DecodedTrack> {
         let file = self.0.join("probed");
         fs::write(&file, bytes).unwrap();
         let arguments = "-v error -of json -show_entries stream=index,codec_name,sample_rate:frame=stream_index,pts_time,nb_samples";
@@ -65,7 +65,7 @@ impl Folder {
         let track = |stream: &Value| {
             let frames: Vec<_> = all.iter().filter(|frame| frame["stream_index"] == stream["index"]).collect();
             let samples: f64 = frames.iter().filter_map(|frame| frame["nb_samples"].as_f64()).sum();
-            Track {
+            DecodedTrack {
                 codec: stream["codec_name"].as_str().unwrap().to_owned(),
                 frames: frames.len(),
                 last: number(&frames.last().unwrap()["pts_time"]) - start,

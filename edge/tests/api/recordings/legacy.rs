@@ -2,14 +2,14 @@
 
 use super::{
     Folder, ID,
-    clips::{AUDIO_PID, Track, VIDEO_PID, encode, has_ffmpeg, without},
+    clips::{AUDIO_PID, DecodedTrack, VIDEO_PID, encode, has_ffmpeg, without},
     decoded::Decoded,
 };
 use crate::helpers::{World, header, live::clip, refused};
 use proto::{RecordingId, internal::RecordingTask};
 use std::fs;
 
-async fn download(world: &World, folder: &Folder, id: RecordingId) -> Vec<Track> {
+async fn download(world: &World, folder: &Folder, id: RecordingId) -> Vec<DecodedTrack> {
     let response = world.get(0, &format!("/live/cam/{id}.mp4")).await;
     assert_eq!((response.status().as_u16(), header(&response, "content-type")), (200, "video/mp4".into()));
     let bytes = response.bytes().await.unwrap();
@@ -26,8 +26,9 @@ async fn check(cases: Vec<Case<'_>>) {
     for (name, publishes, video_frames, expected) in cases {
         eprintln!("case: {name}");
         let tracks = download(&world, &folder, folder.store(&world, &publishes)).await;
-        let fits =
-            |(track, (codec, end)): (&Track, &(&str, f64))| track.codec == *codec && (track.last - end).abs() < 0.4;
+        let fits = |(track, (codec, end)): (&DecodedTrack, &(&str, f64))| {
+            track.codec == *codec && (track.last - end).abs() < 0.4
+        };
         assert!(tracks.len() == expected.len() && tracks.iter().zip(expected).all(fits), "{tracks:?}");
         assert_eq!(tracks.iter().find(|track| track.codec == "h264").map_or(0, |track| track.frames), video_frames);
     }

@@ -14,7 +14,7 @@ pub(crate) fn sei(data: &[u8]) {
     }
     let frame = Frame::from_h264(MediaTime::ZERO, true, std::iter::empty());
     any(sei::extract(&mut frame.with_data(sei::insert(data, data))));
-    any(wire::Reader::default().split_from(&mut data.into()));
+    any(wire::WireReader::default().split_from(&mut data.into()));
 }
 
 /// A marker that is sent twice is passed on once.

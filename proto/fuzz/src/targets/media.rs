@@ -184,7 +184,7 @@ pub(crate) fn transcode(data: &[u8]) {
     let mut stills = StillFiller::default();
     let mut ladder = media::EncoderLadder::default();
     let mut unwrapper = envelope::Unwrapper::default();
-    let mut records = wire::Reader::default();
+    let mut records = wire::WireReader::default();
     let mut depacketizers = [rtp::VideoCodec::H264, rtp::VideoCodec::Vp8].map(rtp::Depacketizer::new);
     for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
         let now = Duration::from_millis(step * 40);

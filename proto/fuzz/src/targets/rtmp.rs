@@ -7,7 +7,7 @@ use proto::{
         proxy,
         rtmp::{
             MESSAGE_LEN_MAX, amf0,
-            chunk::{Message, Reader, push_message},
+            chunk::{Message, RtmpReader, push_message},
             handshake::{self, Accept, NOISE_LEN, VERSION},
             media::Frame,
             message::{self, kind},
@@ -47,7 +47,7 @@ pub(crate) fn chunk(data: &[u8]) {
 }
 
 fn messages(data: &[u8]) -> Result<Vec<Message>, ()> {
-    let mut reader = Reader::new(MESSAGE_LEN_MAX);
+    let mut reader = RtmpReader::new(MESSAGE_LEN_MAX);
     let mut rest = data;
     let mut all = Vec::new();
     loop {

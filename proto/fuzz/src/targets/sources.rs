@@ -6,7 +6,7 @@ use pull::{
     hls::{Cursor, Playlist},
     http::{Container, Fragments, Images, take_tag},
     rtp::{Output, Receiver, Reorder, Selection},
-    rtsp::{Incoming, Reader, Session, Transport, Urls, redirect},
+    rtsp::{Incoming, RtspReader, Session, Transport, Urls, redirect},
     sdp::Description,
 };
 use std::time::Duration;
@@ -17,7 +17,7 @@ const READ_LEN: usize = 97;
 pub(super) fn rtsp(data: &[u8]) {
     let url = "rtsp://camera.example/a?b".parse().expect("a URL");
     let mut session = Session::new(Some(("u".into(), "p".into())));
-    let mut reader = Reader::default();
+    let mut reader = RtspReader::default();
     let mut receiver = None::<Receiver>;
     let mut reorder = Reorder::default();
     let mut now = Duration::ZERO;

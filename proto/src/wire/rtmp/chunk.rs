@@ -1,6 +1,6 @@
 //! RTMP chunking: fragmentation, interleaving and header compression.
 //!
-//! [`Decoder`] parses headers without copying payloads, [`Reader`] reassembles messages, and [`Encoder`] writes them
+//! [`Decoder`] parses headers without copying payloads, [`RtmpReader`] reassembles messages, and [`Encoder`] writes them
 //! with the shortest possible headers. Timestamps are milliseconds and wrap at 2^32.
 //!
 //! Source: specification 5.3. Where it is silent, this follows SRS and ffmpeg: a type 3 header that starts a message
@@ -209,17 +209,17 @@ impl Message {
     }
 }
 
-/// Reassembles messages. Buffers at most three times the limit given to [`Reader::new`], and preallocates at most
+/// Reassembles messages. Buffers at most three times the limit given to [`RtmpReader::new`], and preallocates at most
 /// [`AHEAD_MAX`] for an announced length.
 #[derive(Debug, Clone)]
-pub struct Reader {
+pub struct RtmpReader {
     decoder: Decoder,
     begun: Vec<Message>,
     /// The chunk whose payload is being read: its chunk stream, the bytes still to come, and whether it ends the message.
     inside: Option<(Header, u32, bool)>,
 }
 
-impl Reader {
+impl RtmpReader {
     /// A reader of messages of at most `message_len_max` bytes.
     pub fn new(message_len_max: u32) -> Self {
         Self::of(Decoder::default(), message_len_max)
@@ -242,7 +242,7 @@ impl Reader {
         self.next_unless(input, |_| false)
     }
 
-    /// As [`Reader::next`], but stops before a message that `stop` is true for.
+    /// As [`RtmpReader::next`], but stops before a message that `stop` is true for.
     pub fn next_unless(
         &mut self,
         input: &[u8],

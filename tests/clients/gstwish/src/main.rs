@@ -36,11 +36,13 @@ fn run() -> Result<(), Failure> {
     gstrsrtp::plugin_register_static()?;
     let pipeline =
         gst::parse::launch(&description)?.downcast::<gst::Pipeline>().map_err(|_| "the description is no pipeline")?;
-    let (video, audio) = (counter(&pipeline, "video"), counter(&pipeline, "audio"));
+    let video = counter(&pipeline, "video");
+    let audio = counter(&pipeline, "audio");
     pipeline.set_state(gst::State::Playing)?;
     let outcome = listen(&pipeline, Duration::from_secs(seconds));
     pipeline.set_state(gst::State::Null)?;
-    let (video, audio) = (video.load(Ordering::Relaxed), audio.load(Ordering::Relaxed));
+    let video = video.load(Ordering::Relaxed);
+    let audio = audio.load(Ordering::Relaxed);
     println!("{{\"frames_video\": {video}, \"frames_audio\": {audio}}}");
     outcome
 }

@@ -58,7 +58,8 @@ pub(crate) async fn finds_ten_planted_faults() {
     std::fs::write(web.join("index.html"), "page").unwrap();
     let place = Place::new(&dir, &[("EDGE_SOCKET_BUFFER", "212992")]).unwrap();
     let options = Options { media: Some(Media::Builtin), web_root: web, rate_limits: true, ..place.options() };
-    let (mut cluster, data) = (place.start(options).await.unwrap(), place.data);
+    let mut cluster = place.start(options).await.unwrap();
+    let data = place.data;
     let rtmp = format!("rtmp://127.0.0.1:{}", cluster.plan().ports.node_rtmp(0));
     let right = [("SRT_BASE_URL", ""), ("RTMP_BASE_URL", rtmp.as_str())];
     let (healthy, findings) = eventually("both edges have reported their recording store and encoder", async || {
@@ -112,7 +113,8 @@ pub(crate) async fn finds_ten_planted_faults() {
 
 /// Persistence and eviction of Redis, and a migration that did not run.
 async fn stores(cluster: &mut Cluster, data: &Path, right: &[(&str, &str)]) {
-    let (port, password) = (cluster.plan().redis.port.to_string(), cluster.plan().redis.password.clone());
+    let port = cluster.plan().redis.port.to_string();
+    let password = cluster.plan().redis.password.clone();
     let redis = async |args: &[&str]| {
         let cli = Command::new("redis-cli").args(["-p", &port]).args(args).env("REDISCLI_AUTH", &password).output();
         assert_eq!(String::from_utf8_lossy(&cli.await.unwrap().stdout).trim(), "OK", "{args:?}");

@@ -5,7 +5,7 @@ use crate::support::{PATIENCE, encoder, need, srs};
 use devnode::{DevNode, DevNodeConfig};
 use proto::srs::hook::Hook;
 use serde_json::Value;
-use trials::media::{self, MediaError, PlayOptions, PublishOptions, State};
+use trials::media::{self, ConnectionState, MediaError, PlayOptions, PublishOptions};
 
 #[tokio::test]
 async fn real_srs_carries_frames_from_the_publisher_to_two_viewers() {
@@ -28,11 +28,11 @@ async fn real_srs_carries_frames_from_the_publisher_to_two_viewers() {
         let seen = seen.unwrap();
         println!("viewer: {seen:?}");
         assert_eq!(seen.frames_bad, 0);
-        assert_eq!(viewer.stop().await.unwrap().state, State::Stopped);
+        assert_eq!(viewer.stop().await.unwrap().state, ConnectionState::Stopped);
     }
     let sent = publisher.stop().await.unwrap();
     println!("publisher: {sent:?}");
-    assert_eq!(sent.state, State::Stopped);
+    assert_eq!(sent.state, ConnectionState::Stopped);
 }
 
 async fn node(hooks: &HookServer) -> DevNode {

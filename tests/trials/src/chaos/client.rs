@@ -2,7 +2,7 @@
 
 use super::tally::{At, ClientId, Event, EventKind};
 use crate::{
-    media::{self, Clip, MediaError, PlayOptions, PublishOptions, SessionHandle, Source, State},
+    media::{self, Clip, ConnectionState, MediaError, PlayOptions, PublishOptions, SessionHandle, Source},
     trial::locked,
 };
 use proto::ids::StreamId;
@@ -122,7 +122,7 @@ impl Client {
                 seen = received;
                 since = Instant::now();
             }
-            if stats.state == State::Lost || since.elapsed() > SILENCE_TIMEOUT {
+            if stats.state == ConnectionState::Lost || since.elapsed() > SILENCE_TIMEOUT {
                 self.record(EventKind::Lost);
                 return true;
             }

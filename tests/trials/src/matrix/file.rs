@@ -46,7 +46,7 @@ impl Eq for MediaFile {}
 #[derive(Deserialize)]
 struct Probe {
     programs: Vec<Program>,
-    streams: Vec<Track>,
+    streams: Vec<ProbedTrack>,
     format: Format,
 }
 
@@ -58,11 +58,11 @@ struct Format {
 #[derive(Deserialize)]
 struct Program {
     program_num: u16,
-    streams: Vec<Track>,
+    streams: Vec<ProbedTrack>,
 }
 
 #[derive(Deserialize)]
-struct Track {
+struct ProbedTrack {
     index: u32,
     #[serde(default)]
     id: String,
@@ -75,7 +75,7 @@ struct Track {
 }
 
 /// The first video and the first audio track that FFmpeg can decode.
-fn usable(tracks: &[Track]) -> [Option<&Track>; 2] {
+fn usable(tracks: &[ProbedTrack]) -> [Option<&ProbedTrack>; 2] {
     [tracks.iter().find(|track| track.width > 0), tracks.iter().find(|track| track.channels > 0)]
 }
 
@@ -96,7 +96,8 @@ pub(crate) async fn case(path: &Path, dir: &Path) -> anyhow::Result<Case> {
     let codecs: Vec<_> = tracks.iter().map(|track| track.codec_name.as_str()).collect();
     let is_ts = probe.format.format_name == "mpegts";
     // An SRT viewer that joins later may number the tracks differently, but their PIDs stay.
-    let map = |track: &&Track| if is_ts { format!("-map 0:i:{}", track.id) } else { format!("-map 0:{}", track.index) };
+    let map =
+        |track: &&ProbedTrack| if is_ts { format!("-map 0:i:{}", track.id) } else { format!("-map 0:{}", track.index) };
     let maps = tracks.iter().map(map).collect::<Vec<_>>().join(" ");
     let mut pace = Vec::new();
     let mut selection = String::new();

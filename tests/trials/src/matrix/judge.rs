@@ -330,7 +330,10 @@ mod tests {
 
     #[test]
     fn reordered_and_replayed_frames_fail() {
-        let swapped = faults(|p| (p.frames[100].number, p.frames[101].number) = (Some(101), Some(100)));
+        let swapped = faults(|p| {
+            p.frames[100].number = Some(101);
+            p.frames[101].number = Some(100);
+        });
         assert_eq!(swapped, ["1 frames out of order"]);
         let replayed = faults(|p| p.frames = [&p.frames[..120], &p.frames[90..]].concat());
         assert_eq!(replayed, ["29 frames out of order"]);

@@ -209,12 +209,14 @@ const fn shows_captions(player: HlsPlayer) -> bool {
 
 /// Firefox calls back 25 times a second, and counts a frame as presented before it draws it. This moves each count to its gap.
 fn align_uninspected(frames: &mut [Frame]) {
-    let (mut previous, mut pending) = (0, 0);
+    let mut previous = 0;
+    let mut pending = 0;
     for frame in frames {
         let Some(number) = frame.number else { continue };
         let counted = pending + frame.uninspected;
         frame.uninspected = counted.min(number.saturating_sub(previous + 1));
-        (previous, pending) = (number, (counted - frame.uninspected).min(COUNTER_LEAD_MAX));
+        previous = number;
+        pending = (counted - frame.uninspected).min(COUNTER_LEAD_MAX);
     }
 }
 

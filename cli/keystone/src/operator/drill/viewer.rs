@@ -4,7 +4,7 @@ use super::{frames, report::Arrival};
 use anyhow::{Context as _, anyhow, bail, ensure};
 use clients::{
     playlist::{Playlist, Position, variant},
-    webrtc::{self, State},
+    webrtc::{self, ConnectionState},
 };
 use futures_util::{TryStreamExt as _, stream::FuturesOrdered};
 use proto::session::Protocol;
@@ -80,9 +80,11 @@ impl Viewer {
                 _ if stats.datagrams == 0 => {
                     "no response by UDP. Open that port in the firewall, and check PUBLIC_IP or WEBRTC_PUBLIC_ADDR"
                 }
-                State::Connected if stats.frames_video > 0 => "connected, but no audio arrives",
-                State::Connected => "connected, but no video arrives. Check the MTU, and the edge's log",
-                State::Connecting | State::Lost | State::Stopped => "the edge responds, but the connection failed",
+                ConnectionState::Connected if stats.frames_video > 0 => "connected, but no audio arrives",
+                ConnectionState::Connected => "connected, but no video arrives. Check the MTU, and the edge's log",
+                ConnectionState::Connecting | ConnectionState::Lost | ConnectionState::Stopped => {
+                    "the edge responds, but the connection failed"
+                }
             };
             sender.send_modify(|received| received.error = Some(error.to_owned()));
         }

@@ -1,6 +1,6 @@
 //! Writes and reads movie fragments. Each is a `moof` box that lists samples, and an `mdat` box with their bytes.
 
-use super::{Error, Format, Init, Track, take_box};
+use super::{Error, Format, Init, InitTrack, take_box};
 use crate::{Frame, MediaTime, PerTrack, TrackKind, time::ms};
 use bytes::Bytes;
 use mp4_atom::{Atom as _, Encode as _, Header, Mdat, Mfhd, Moof, Tfdt, Tfhd, Traf, Trun, TrunEntry};
@@ -113,7 +113,7 @@ pub(crate) fn fragment(
     Ok(out.into())
 }
 
-fn traf(track: &Track, run: &[Sample]) -> Option<Traf> {
+fn traf(track: &InitTrack, run: &[Sample]) -> Option<Traf> {
     let ticks = |time: MediaTime| time.ticks(track.timescale);
     let is_video = track.format.kind() == TrackKind::Video;
     let ends = run.iter().skip(1).map(|next| next.dts).chain(run.last().map(Sample::end));
@@ -178,7 +178,7 @@ pub(crate) fn read(init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, E
 }
 
 /// `bounds` reaches from the start of the `moof` box to the end of the data.
-fn read_traf(track: &Track, traf: &Traf, bounds: &Range<usize>, samples: &mut Vec<SampleInfo>) -> Option<()> {
+fn read_traf(track: &InitTrack, traf: &Traf, bounds: &Range<usize>, samples: &mut Vec<SampleInfo>) -> Option<()> {
     let tfhd = &traf.tfhd;
     let trex = &track.defaults;
     if tfhd.base_data_offset.is_some() {

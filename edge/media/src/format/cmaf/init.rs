@@ -2,7 +2,7 @@
 //!
 //! Players see at most one video and one audio track in it. Each further audio track has an embedded section of its own.
 
-use super::{Error, Format, Track, elng, embedded, take_box};
+use super::{Error, Format, InitTrack, elng, embedded, take_box};
 use crate::{Language, PerTrack, TrackKind, codec::Codec};
 use bytes::Bytes;
 use mp4_atom::{Atom as _, Encode as _, Ftyp, Hdlr, Mdhd, Mdia, Minf, Moov, Mvex, Mvhd, Tkhd, Trak, Trex, Url};
@@ -16,7 +16,7 @@ const TRACK_IDS: PerTrack<u32> = PerTrack { video: 1, audio: 2 };
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Init {
     pub data: Bytes,
-    pub tracks: PerTrack<Option<Track>>,
+    pub tracks: PerTrack<Option<InitTrack>>,
     /// The embedded sections of the audio tracks after the main one, by index.
     pub further_audio: BTreeMap<u8, Self>,
 }
@@ -62,7 +62,7 @@ impl Init {
 
     fn parse_tracks(data: Bytes) -> Result<Self, Error> {
         let (moov, language) = read_moov(&data)?;
-        let mut tracks = PerTrack::<Option<Track>>::default();
+        let mut tracks = PerTrack::<Option<InitTrack>>::default();
         let trex = moov.mvex.unwrap_or_default().trex;
         for Trak { tkhd, mdia, .. } in moov.trak {
             let entry = mdia.minf.stbl.stsd.codecs.into_iter().next();
@@ -76,7 +76,7 @@ impl Init {
             if timescale == 0 {
                 return Err(Error::Invalid("zero timescale"));
             }
-            if tracks[kind].replace(Track { id, timescale, format, defaults }).is_some() {
+            if tracks[kind].replace(InitTrack { id, timescale, format, defaults }).is_some() {
                 return Err(Error::Invalid("two tracks of one kind"));
             }
         }
@@ -91,7 +91,7 @@ impl Init {
     }
 
     /// The tracks that are present, video first.
-    pub fn iter(&self) -> impl Iterator<Item = &Track> {
+    pub fn iter(&self) -> impl Iterator<Item = &InitTrack> {
         self.tracks.video.iter().chain(&self.tracks.audio)
     }
 

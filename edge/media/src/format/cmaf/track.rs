@@ -18,7 +18,7 @@ const HLG: u8 = 18;
 
 /// A track of an initialization section.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Track {
+pub struct InitTrack {
     pub id: u32,
     /// Ticks per second. Never zero.
     pub timescale: u32,

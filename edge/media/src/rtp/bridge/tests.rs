@@ -83,7 +83,8 @@ fn sender_reports_follow_the_timestamps_when_a_track_arrives_late() {
         let mut audio = None;
         let mut video = None;
         for now in (600..=4_600).step_by(40) {
-            let [at_audio, at_video] = [now - audio_delay, now - video_delay];
+            let at_audio = now - audio_delay;
+            let at_video = now - video_delay;
             audio = edge.audio(now, at_audio).filter(|_| at_audio == 4_000).or(audio);
             video = edge.video(now, at_video, &[IDR]).filter(|_| at_video == 4_000).or(video);
         }

@@ -57,7 +57,8 @@ impl Clip {
 fn every_frame_decodes_as_the_encoders() {
     for (options, codecs) in [(HEVC, "hvc1.1.6.L30.90"), (AV1, "av01.0.00M.08"), (VP9, "vp09.00.30.08")] {
         let clip = Clip::video(options);
-        let (packager, expected) = (Packager::record_tracks(&[(&clip.frames, 0)]), clip.decoded());
+        let packager = Packager::record_tracks(&[(&clip.frames, 0)]);
+        let expected = clip.decoded();
         let [file] = &packager.play(Variant::ORIGINAL, Container::Fmp4)[..] else {
             panic!("{codecs} has a discontinuity")
         };
@@ -100,7 +101,8 @@ fn headers_are_read_as_ffmpeg_reads_them() {
         let [av1, vp9] = [AV1, VP9].map(|codec| Clip::video(&format!("{codec} -frames:v 3 -pix_fmt {format}")));
         let config = av1::config(av1.frames[0].data()).unwrap();
         assert_eq!((&config[..4], av1::size(&config)), (&av1.track().config[..4], Some((96, 54))), "{format}");
-        let (config, expected) = (vp9::config(vp9.frames[0].data()).unwrap(), &vp9.track().config);
+        let config = vp9::config(vp9.frames[0].data()).unwrap();
+        let expected = &vp9.track().config;
         assert_eq!([config[0], config[2]], [expected[0], expected[2]], "{format}");
         assert!(av1.frames.iter().map(|frame| av1::is_keyframe(frame.data())).eq([true, false, false]));
         assert!(vp9.frames.iter().map(|frame| vp9::size(frame.data())).eq([Some((96, 54)), None, None]));

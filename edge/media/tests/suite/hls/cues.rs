@@ -106,7 +106,8 @@ fn every_rendition_has_each_cue_once_at_its_frame_across_a_jump_and_a_twin() {
 
 #[test]
 fn a_new_packager_skips_the_cues_that_the_window_has() {
-    let (mut packager, cues) = (Packager::new(Vec::new()), [1_000, 3_000].map(|at| cue(at, CueKind::Id3, b"ID3")));
+    let mut packager = Packager::new(Vec::new());
+    let cues = [1_000, 3_000].map(|at| cue(at, CueKind::Id3, b"ID3"));
     packager.push_tracks(&[(&cues[..1], 0), (&images(0, 2_500), 0)]);
     packager.hand_over();
     packager.push_tracks(&[(&cues, 0), (&images(4_000, 6_000), 0)]);

@@ -67,7 +67,8 @@ pub(crate) fn decode(file: &[u8]) -> [Vec<String>; 2] {
 
 /// All segments as one MP4 file and as one transport stream.
 pub(crate) fn files(packager: &Packager) -> [Vec<u8>; 2] {
-    let (mut mp4, mut ts) = (packager.recording[0].init.data.to_vec(), Vec::new());
+    let mut mp4 = packager.recording[0].init.data.to_vec();
+    let mut ts = Vec::new();
     for segment in &packager.recording {
         mp4.extend_from_slice(&segment.data);
         ts.extend_from_slice(&cmaf::to_mpegts(&segment.init, &segment.data).unwrap());
@@ -76,7 +77,8 @@ pub(crate) fn files(packager: &Packager) -> [Vec<u8>; 2] {
 }
 
 fn assert_decodes_like(source: &[u8], tags: Tags, codecs: &str) -> Packager {
-    let (packager, expected) = (Packager::record(tags), decode(source));
+    let packager = Packager::record(tags);
+    let expected = decode(source);
     assert!(expected[0].len() > 1);
     assert_eq!(packager.recording[0].init.codecs(), codecs);
     files(&packager).iter().for_each(|file| assert_eq!(decode(file), expected, "{codecs}"));
@@ -151,7 +153,8 @@ fn hevc_in_legacy_and_enhanced_tags() {
 
 #[test]
 fn a_change_of_both_formats_is_one_discontinuity() {
-    let (first, second) = (encode("-c:v libx264 -bf 0 -c:a aac"), encode("-c:v libx264 -bf 0 -s 64x36 -c:a aac -ac 2"));
+    let first = encode("-c:v libx264 -bf 0 -c:a aac");
+    let second = encode("-c:v libx264 -bf 0 -s 64x36 -c:a aac -ac 2");
     let packager = Packager::record([tags(&first, 0), tags(&second, 4_040)].concat());
     assert_eq!(packager.discontinuities(), 1);
     assert!(packager.recording.iter().all(|segment| segment.independent || !segment.discontinuity));

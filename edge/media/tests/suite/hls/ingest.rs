@@ -25,10 +25,13 @@ static DECODED: LazyLock<[Vec<String>; 2]> = LazyLock::new(|| decode(&CLIP));
 
 /// The main tracks as a node gets them. `repair` takes each item with its arrival time.
 fn remux(input: Tags, mut repair: impl FnMut(Duration, Demuxed) -> Vec<Demuxed>) -> Tags {
-    let (mut parser, mut cataloger, mut muxer) = (flv::Parser::default(), Cataloger::default(), flv::Muxer::absolute());
+    let mut parser = flv::Parser::default();
+    let mut cataloger = Cataloger::default();
+    let mut muxer = flv::Muxer::absolute();
     let mut output = Vec::new();
     for (at, tag) in input {
-        let (mut items, mut tags) = (Vec::new(), Vec::new());
+        let mut items = Vec::new();
+        let mut tags = Vec::new();
         parser.push(tag, &mut items);
         let repaired = items.into_iter().flat_map(|item| repair(Duration::from_millis(at.cast_unsigned()), item));
         repaired.filter_map(|item| cataloger.push(item)).for_each(|frame| _ = muxer.push(&frame, &mut tags));
@@ -42,9 +45,11 @@ fn unrepaired(input: Tags) -> Tags {
 }
 
 fn normalize(input: Tags) -> Tags {
-    let (mut normalizer, mut stills) = (Normalizer::default(), StillFiller::default());
+    let mut normalizer = Normalizer::default();
+    let mut stills = StillFiller::default();
     remux(input, |now, item| {
-        let (mut items, mut frames) = (Vec::new(), Vec::new());
+        let mut items = Vec::new();
+        let mut frames = Vec::new();
         normalizer.push(item, &mut items);
         items.iter().filter_map(Demuxed::frame).for_each(|frame| stills.push(now, frame.clone(), false, &mut frames));
         items.into_iter().filter(|item| item.frame().is_none()).chain(frames.into_iter().map(Demuxed::Frame)).collect()
@@ -63,7 +68,9 @@ fn to_flv(tags: &Tags) -> Vec<u8> {
 
 /// What an RTMP, an SRT and an HLS viewer get.
 fn outputs(tags: &Tags) -> [Vec<u8>; 3] {
-    let (mut demuxer, mut muxer, mut stream) = (Demuxer::default(), LiveMuxer::default(), Vec::new());
+    let mut demuxer = Demuxer::default();
+    let mut muxer = LiveMuxer::default();
+    let mut stream = Vec::new();
     let (headers, media): (Vec<_>, Vec<_>) = tags.iter().map(|(_, tag)| tag.clone()).partition(Tag::is_header);
     headers
         .into_iter()
@@ -79,7 +86,8 @@ fn outputs(tags: &Tags) -> [Vec<u8>; 3] {
 
 /// Whether each frame that a WHEP viewer gets is a keyframe.
 fn webrtc(tags: &Tags) -> Vec<bool> {
-    let (mut demuxer, mut bridge) = (Demuxer::default(), Bridge::default());
+    let mut demuxer = Demuxer::default();
+    let mut bridge = Bridge::default();
     let frames = tags.iter().filter_map(|(_, tag)| demuxer.push(tag.clone()));
     frames.filter_map(|frame| bridge.video(Duration::ZERO, &frame, None)).map(|frame| frame.keyframe).collect()
 }
@@ -150,11 +158,11 @@ impl Framing {
     }
 
     fn video(&self, tag: &Tag, record: &[u8]) -> Vec<Tag> {
-        let (config, at, data) =
-            (DecoderConfig::parse(record).unwrap(), ms(tag.timestamp.into()), tag.packet().unwrap().data);
-        let (sets, frame) = (to_annex_b(config.units(&[], true)), |data: &[u8]| {
-            Tag::avc_frame(at, at, self.flag.unwrap_or(tag.is_keyframe()), data)
-        });
+        let config = DecoderConfig::parse(record).unwrap();
+        let at = ms(tag.timestamp.into());
+        let data = tag.packet().unwrap().data;
+        let sets = to_annex_b(config.units(&[], true));
+        let frame = |data: &[u8]| Tag::avc_frame(at, at, self.flag.unwrap_or(tag.is_keyframe()), data);
         let size = if let Units::Lengths(size) = self.units { u8::try_from(size).unwrap() } else { 4 };
         match (self.sets, tag.is_header()) {
             (Sets::Record, true) => {
@@ -173,7 +181,8 @@ impl Framing {
     }
 
     fn audio(&self, tag: &Tag) -> Option<Tag> {
-        let (at, data) = (ms(tag.timestamp.into()), tag.packet().unwrap().data);
+        let at = ms(tag.timestamp.into());
+        let data = tag.packet().unwrap().data;
         let [.., high, middle, low] = ((data.len() + 7) << 5 | 0x80_001F).to_be_bytes();
         match (self.audio, tag.is_header()) {
             (Audio::Adts | Audio::NoConfig, true) => None,
@@ -190,7 +199,8 @@ impl Framing {
         let record =
             tags.iter().find(|(_, tag)| tag.track() == Some(TrackKind::Video)).unwrap().1.packet().unwrap().data;
         let wrap = |tag: Tag, id: u8| {
-            let (packet_type, data) = (tag.body[1], &tag.body[if tag.body[1] == 1 { 2 } else { 5 }..]);
+            let packet_type = tag.body[1];
+            let data = &tag.body[if tag.body[1] == 1 { 2 } else { 5 }..];
             Tag::new(9, tag.timestamp, [&[0x86 | tag.body[0] & 0x70, packet_type][..], b"avc1", &[id], data].concat())
         };
         let rewrite = |tag: &Tag| match tag.track() {
@@ -224,7 +234,8 @@ proptest! {
 fn normal_tags_stay_as_they_are_and_a_damaged_frame_is_dropped() {
     let original = unrepaired(tags(&CLIP, 0));
     assert_eq!(normalize(original.clone()), original);
-    let (mut damaged, at) = (original.clone(), original.iter().rposition(|(_, tag)| tag.is_keyframe()).unwrap());
+    let mut damaged = original.clone();
+    let at = original.iter().rposition(|(_, tag)| tag.is_keyframe()).unwrap();
     damaged[at].1.body.truncate(100);
     assert_eq!(normalize(damaged), [&original[..at], &original[at + 1..]].concat());
 }
@@ -233,7 +244,8 @@ fn normal_tags_stay_as_they_are_and_a_damaged_frame_is_dropped() {
 #[test]
 fn video_starts_at_intra_frames() {
     let flv = encode("-an -c:v libx264 -g 25 -x264-params open-gop=1:repeat-headers=1:scenecut=0");
-    let (expected, original) = (decode(&flv), tags(&flv, 0));
+    let expected = decode(&flv);
+    let original = tags(&flv, 0);
     let config = DecoderConfig::parse(original[1].1.packet().unwrap().data).unwrap();
     for replacement in [&b"\x06\x03\x01\xff\x06"[..], b"\x06\x03"] {
         let edit = |(at, tag): &(i64, Tag)| {
@@ -265,7 +277,8 @@ fn a_still_screen_keeps_its_frame_and_its_audio() {
             ),
             &[],
         );
-        let ([video, audio], normalized) = (decode(&flv), normalize(tags(&flv, 0)));
+        let [video, audio] = decode(&flv);
+        let normalized = normalize(tags(&flv, 0));
         // After 25 s the GOP is replayed, for new viewers.
         let expected = [&video[..33], if pause > 25 { &video[..33] } else { &[] }, &video[33..]].concat();
         let times =
@@ -323,7 +336,8 @@ fn non_square_pixels_keep_their_shape() {
 #[test]
 fn an_encoder_cannot_forge_an_envelope() {
     let original = unrepaired(tags(&CLIP, 0));
-    let (mut forged, at) = (original.clone(), original.iter().rposition(|(_, tag)| tag.is_keyframe()).unwrap());
+    let mut forged = original.clone();
+    let at = original.iter().rposition(|(_, tag)| tag.is_keyframe()).unwrap();
     let (header, units) = original[at].1.body.split_at(5);
     forged[at].1.body = [header, b"\0\0\0\x02\x1f\x01", units].concat().into();
     assert_eq!(normalize(forged), original);

@@ -33,7 +33,8 @@ fn presentation_times(window: &Window) -> Vec<i64> {
 fn a_rendition_has_every_frame_at_the_time_of_the_main_video() {
     let [reordered, plain, half_rate] =
         ["", "-bf 0", "-vf framestep=2 -g 16"].map(|options| Clip::video(&format!("{H264} {options}")));
-    let (hevc, variant) = (Clip::video(HEVC), Variant::of(Rendition::P144));
+    let hevc = Clip::video(HEVC);
+    let variant = Variant::of(Rendition::P144);
     let pairs = [
         (&reordered, &reordered),
         (&reordered, &plain),
@@ -55,15 +56,17 @@ fn a_rendition_has_every_frame_at_the_time_of_the_main_video() {
 
 #[test]
 fn the_copy_is_listed_before_it_runs_starts_at_an_open_gop_and_is_withdrawn() {
-    let (main, converted, mut packager) =
-        (Clip::video(HEVC), Clip::video(&format!("{H264} -bf 0")), Packager::new(Vec::new()));
+    let main = Clip::video(HEVC);
+    let converted = Clip::video(&format!("{H264} -bf 0"));
+    let mut packager = Packager::new(Vec::new());
     let listed = |packager: &Packager, video| {
         let variants = packager.multivariant(OPTIONS.layout, Choice { video, ..Choice::default() }).variants;
         Vec::from_iter(variants.iter().map(|(tags, uri)| format!("{:.4} {} {uri}", tags["CODECS"], tags["RESOLUTION"])))
     };
     packager.ladder.plan.copy_offer = Some((64, 36));
     packager.push_tracks(&[(&main.frames[..50], 0)]);
-    let (original, copy) = ("hvc1 96x54 m3u8", "avc1 64x36 h264.m3u8");
+    let original = "hvc1 96x54 m3u8";
+    let copy = "avc1 64x36 h264.m3u8";
     assert_eq!(listed(&packager, None), [original, copy]);
     assert_eq!(
         [VideoMode::Original, VideoMode::H264].map(|video| listed(&packager, Some(video))),

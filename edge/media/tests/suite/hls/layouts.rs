@@ -39,7 +39,8 @@ fn every_layout_keeps_the_rules_at_common_frame_rates() {
 fn long_gops_become_segments_that_start_with_a_keyframe() {
     assert_eq!(Packager::new(both(0..9_000, 50)).window.layout(Container::Fmp4, None), SHORT);
     let packager = Packager::new(video(0..75_000, &[200], 50));
-    let (window, init) = (&packager.window, &packager.recording[0].init);
+    let window = &packager.window;
+    let init = &packager.recording[0].init;
     assert_eq!(window.layout(Container::Fmp4, None), GOPS);
     let young = Packager::new(video(0..23_000, &[200], 50)).window;
     assert_eq!([window, &young].map(|window| window.layout(Container::Ts, None).whole_gops), [true, false]);
@@ -162,7 +163,8 @@ fn a_playlist_without_gaps_pauses_and_continues_with_a_full_buffer() {
 
 #[test]
 fn each_variant_reports_the_others() {
-    let (mut window, uri) = (Packager::new(both(0..2_500, 50)).window, &|name: Variant| format!("{name}m3u8?v=1"));
+    let mut window = Packager::new(both(0..2_500, 50)).window;
+    let uri = &|name: Variant| format!("{name}m3u8?v=1");
     for event in window.snapshot() {
         window.apply(Event::Rendition { name: Rendition::P240, event: Box::new(event) }).unwrap();
     }

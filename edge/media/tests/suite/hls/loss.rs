@@ -34,16 +34,20 @@ const CONTENTS: [[Content; 2]; 6] = [
 
 /// The track of each hole, the second at which it starts, and its duration in seconds.
 fn holes(tags: &Tags, content: [Content; 2], is_lost: impl Fn(TrackKind, i64) -> bool) -> Vec<(TrackKind, f64, f64)> {
-    let (mut inspector, mut packager, mut compared) = (Inspector::default(), Packager::new(Vec::new()), 0);
-    let (content, mut found) = (PerTrack::from(content), BTreeMap::new());
+    let mut inspector = Inspector::default();
+    let mut packager = Packager::new(Vec::new());
+    let mut compared = 0;
+    let content = PerTrack::from(content);
+    let mut found = BTreeMap::new();
     let mut compare = |inspector: &mut Inspector, packager: &Packager| {
         packager.recording[compared..].iter().for_each(|segment| inspector.loss.packaged(&Packaged::list(segment)));
         compared = packager.recording.len();
     };
     let mut demuxer = Demuxer::default();
     for (arrival, tag) in tags {
-        let (now, track, at) =
-            (Duration::from_millis(arrival.cast_unsigned()), tag.track().unwrap(), tag.timestamp.into());
+        let now = Duration::from_millis(arrival.cast_unsigned());
+        let track = tag.track().unwrap();
+        let at = tag.timestamp.into();
         let tag = match track {
             _ if tag.is_header() || content[track] != Repeated => tag.clone(),
             Audio => Tag::aac_frame(ms(at), b"repeated"),
@@ -84,7 +88,8 @@ fn assert_holes(found: &[(TrackKind, f64, f64)], tracks: &[TrackKind], span: &Ra
 
 #[test]
 fn what_the_publisher_did_not_send_is_no_loss() {
-    let (sound, picture) = (|| audio(0..24_000, 48_000), |steps: &[i64]| video(0..24_000, steps, 25));
+    let sound = || audio(0..24_000, 48_000);
+    let picture = |steps: &[i64]| video(0..24_000, steps, 25);
     for (name, tags) in [
         ("both tracks", both(0..24_000, 50)),
         ("audio only", sound()),
@@ -166,8 +171,9 @@ fn frames_that_the_segmenter_cannot_use_are_a_hole() {
 
 #[test]
 fn a_twin_that_takes_over_silence_within_a_segment_has_no_hole() {
-    let (mut inspector, mut packager, mut demuxer) =
-        (Inspector::default(), Packager::new(Vec::new()), Demuxer::default());
+    let mut inspector = Inspector::default();
+    let mut packager = Packager::new(Vec::new());
+    let mut demuxer = Demuxer::default();
     let mut compared = 0;
     for (arrival, tag) in audio(0..12_000, 48_000) {
         let silence = [0x20, 0, 0, 0, 0, 0, 0x0E];

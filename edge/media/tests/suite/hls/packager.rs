@@ -51,19 +51,19 @@ pub(crate) struct Stored {
 
 impl Packager {
     pub(crate) fn new(tags: Tags) -> Self {
-        let ((window, recording, demuxer, replica, sent), rules) = (Default::default(), vec![Rules::default()]);
+        let window = Window::default();
         let segmenter = Segmenter::new(1, &window);
         let mut packager = Self {
             window,
-            recording,
+            recording: Vec::new(),
             segmenter,
             ladder: Ladder::default(),
-            demuxer,
-            replica,
-            rules,
+            demuxer: Demuxer::default(),
+            replica: Window::default(),
+            rules: vec![Rules::default()],
             run: 1,
             now: 0,
-            sent,
+            sent: PerTrack::default(),
         };
         packager.push(tags);
         packager
@@ -158,7 +158,8 @@ impl Packager {
     /// Replaces the segmenter and its source. Only the frames that it still held are lost.
     pub(crate) fn hand_over(&mut self) {
         self.run += 1;
-        (self.segmenter, self.demuxer) = (Segmenter::new(self.run, &self.window), Demuxer::default());
+        self.segmenter = Segmenter::new(self.run, &self.window);
+        self.demuxer = Demuxer::default();
         for track in TrackKind::ALL {
             let written = self.stamps(track).len();
             self.sent[track].truncate(written);
@@ -168,7 +169,8 @@ impl Packager {
     /// Replaces the segmenter by that of a twin, which starts with `replay`.
     pub(crate) fn resume(&mut self, replay: &[Frame]) -> bool {
         self.run += 1;
-        (self.segmenter, self.ladder) = (Segmenter::new(self.run, &self.window), Ladder::default());
+        self.segmenter = Segmenter::new(self.run, &self.window);
+        self.ladder = Ladder::default();
         self.now = replay.last().unwrap().dts.millis();
         let has_resumed = self.segmenter.resume(START_MS + self.now.cast_unsigned(), &self.window, replay.iter());
         replay.iter().for_each(|frame| self.push_frame(self.now, frame));
@@ -205,7 +207,8 @@ impl Packager {
                 let time = |ticks: u64| {
                     MediaTime::from_ticks(ticks.cast_signed(), init.tracks[track].as_ref().unwrap().timescale)
                 };
-                let (dts, end) = (time(sample.dts), time(sample.dts + u64::from(sample.duration)));
+                let dts = time(sample.dts);
+                let end = time(sample.dts + u64::from(sample.duration));
                 stored.push(Stored { stamp: stamp(&data[sample.range]), dts, end, keyframe: sample.keyframe });
             }
         }

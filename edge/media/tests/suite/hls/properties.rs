@@ -32,8 +32,8 @@ enum Then {
 
 impl Scene {
     fn tags(&self, start: i64) -> Tags {
-        let (span, pause) =
-            (start..start + self.duration, |track: usize| start + 900..start + 900 + self.pauses[track]);
+        let span = start..start + self.duration;
+        let pause = |track: usize| start + 900..start + 900 + self.pauses[track];
         let video = self.video.iter().map(|(steps, gop)| without(video(span.clone(), steps, *gop), pause(0)));
         let audio = self
             .audio
@@ -59,7 +59,9 @@ proptest! {
 
     #[test]
     fn any_broadcast_is_packaged_by_the_rules(scenes in vec(scene(), 1..7)) {
-        let (mut packager, mut timestamp, mut now) = (Packager::new(Vec::new()), 0, 0);
+        let mut packager = Packager::new(Vec::new());
+        let mut timestamp = 0;
+        let mut now = 0;
         for scene in &scenes {
             let mut tags = arriving(scene.tags(timestamp), |at| at - timestamp + now);
             if scene.flush_at < tags.len() {
@@ -67,9 +69,13 @@ proptest! {
                 packager.flush();
             }
             packager.push(tags);
-            (timestamp, now) = (timestamp + scene.duration, now + scene.duration + 700);
+            timestamp += scene.duration;
+            now += scene.duration + 700;
             match scene.then {
-                Then::Gap(gap) => (timestamp, now) = (timestamp + gap, now + gap),
+                Then::Gap(gap) => {
+                    timestamp += gap;
+                    now += gap;
+                }
                 Then::Rewind => timestamp = 0,
                 Then::End if packager.window.position().is_some() => packager.end(),
                 Then::Handover | Then::End => packager.flush(),

@@ -59,7 +59,8 @@ fn a_short_last_part_is_published_when_a_whole_one_would_be() {
 
 #[test]
 fn tracks_that_start_late_lag_pause_or_drift_stay_seamless_and_in_sync() {
-    let (frames, samples) = (|start| video(start..16_000, &[40], 50), |rate| audio(0..16_000, rate));
+    let frames = |start| video(start..16_000, &[40], 50);
+    let samples = |rate| audio(0..16_000, rate);
     let jitter = |(at, tag): (i64, Tag)| (at, Tag { timestamp: tag.timestamp / 20 * 20, ..tag });
     for (index, tracks) in [
         [frames(1_900), samples(48_000).into_iter().map(jitter).collect()],
@@ -151,13 +152,15 @@ fn the_playlist_advances_when_a_track_ends() {
 #[test]
 fn in_band_parameter_sets_start_a_discontinuity_only_for_another_format() {
     let changed = |index: usize| {
-        let (mut sets, mut tags) = (SETS.to_vec(), video(0..5_000, &[40], 50));
+        let mut sets = SETS.to_vec();
+        let mut tags = video(0..5_000, &[40], 50);
         sets[index] += 1;
         tags[51].1 = frame(2_000, true, &sets);
         let packager = Packager::record(tags);
         (packager.discontinuities(), packager.recording[2].init.codecs())
     };
-    let (level, pps) = (6, SETS.len() - 1);
+    let level = 6;
+    let pps = SETS.len() - 1;
     assert_eq!(changed(level), (1, "avc1.42c01f".into()));
     assert_eq!(changed(pps), (0, "avc1.42c01e".into()));
 }

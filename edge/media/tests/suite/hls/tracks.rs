@@ -29,7 +29,8 @@ pub(super) fn frames(tags: Tags, id: TrackId) -> Vec<Frame> {
 
 #[test]
 fn each_language_plays_alone_and_with_every_rendition() {
-    let (image, tones) = (Clip::video(H264), [tone(300, ""), tone(500, "-ar 44100 -ac 2"), tone(700, "")]);
+    let image = Clip::video(H264);
+    let tones = [tone(300, ""), tone(500, "-ar 44100 -ac 2"), tone(700, "")];
     let [english, german, unnamed] = [(0, "eng"), (1, "ger"), (2, "und")].map(|(index, code)| {
         tones[usize::from(index)]
             .as_track(TrackId::audio(index), |track| Track { language: Language::parse(code), ..track })
@@ -37,7 +38,8 @@ fn each_language_plays_alone_and_with_every_rendition() {
     let small = image.as_track(TrackId::video(1), |track| Track { rendition: Some(Rendition::P144), ..track });
     let packager =
         Packager::record_tracks(&[(&image.frames, 0), (&english, 0), (&german, 0), (&unnamed, 90), (&small, 0)]);
-    let (images, sounds) = (image.decoded(), tones.each_ref().map(Clip::decoded));
+    let images = image.decoded();
+    let sounds = tones.each_ref().map(Clip::decoded);
     let play = |rendition, tracks, container| decode(&packager.play(Variant { rendition, tracks }, container)[0]);
     assert_eq!(play(None, Selection::Stored, Container::Fmp4), [&*images, &sounds[0]]);
     for container in [Container::Fmp4, Container::Ts] {
@@ -58,8 +60,8 @@ fn each_language_plays_alone_and_with_every_rendition() {
 
 #[test]
 fn a_language_that_starts_late_lags_pauses_or_ends_keeps_its_frames_and_stays_in_sync() {
-    let (images, main) =
-        (frames(video(0..20_000, &[40], 50), TrackId::VIDEO), frames(audio(0..20_000, 48_000), TrackId::AUDIO));
+    let images = frames(video(0..20_000, &[40], 50), TrackId::VIDEO);
+    let main = frames(audio(0..20_000, 48_000), TrackId::AUDIO);
     for (tags, delay, discontinuities) in [
         (audio(4_700..20_000, 48_000), 0, 1),
         (audio(0..20_000, 44_100), 700, 1),
@@ -91,7 +93,9 @@ fn audio_that_arrives_after_the_video_is_in_the_first_segment() {
 
 #[test]
 fn audio_that_starts_or_changes_within_a_gop_costs_no_frame() {
-    let (image, stereo, surround) = (Clip::video(H264), tone(300, "-ac 2"), tone(300, "-ac 6"));
+    let image = Clip::video(H264);
+    let stereo = tone(300, "-ac 2");
+    let surround = tone(300, "-ac 6");
     for (before, change) in [(0, 160), (160, 160), (183, 183), (190, 190)] {
         let audio = [&surround.frames[..before], &stereo.frames[change..]].concat();
         let packager = Packager::record_tracks(&[(&image.frames, 0), (&audio, 0)]);

@@ -31,8 +31,8 @@ fn content(packager: &Packager) -> Vec<Vec<(Option<i64>, i64)>> {
     let list = |variant: Variant| {
         assert_eq!(packager.play(variant, Container::Fmp4).len(), 1, "players keep their initialization section");
         let frames = packager.window.variant(variant).unwrap().segments().flat_map(|one| {
-            let (init, data) =
-                (variant.tracks.init(&one.init).unwrap(), variant.tracks.fmp4(&one.init, &one.data).unwrap());
+            let init = variant.tracks.init(&one.init).unwrap();
+            let data = variant.tracks.fmp4(&one.init, &one.data).unwrap();
             cmaf::frames(&init, &data).unwrap()
         });
         frames.map(|frame| (super::source::stamp(frame.data()), frame.dts.millis())).collect()

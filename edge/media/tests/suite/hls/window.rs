@@ -111,7 +111,8 @@ fn new_viewers_of_a_long_gop_are_sent_to_its_keyframe() {
 fn a_restricted_window_starts_at_a_keyframe_that_was_received_late_enough() {
     let starts = |window: &Window| Vec::from_iter(window.segments().map(|segment| segment.start.millis() - 10_000));
     // GOPs of 4 s have two segments each.
-    let (mut window, name) = (Packager::new(video(0..16_500, &[200], 20)).window, proto::api::Rendition::P240);
+    let mut window = Packager::new(video(0..16_500, &[200], 20)).window;
+    let name = proto::api::Rendition::P240;
     for event in window.snapshot() {
         window.apply(Event::Rendition { name, event: Box::new(event) }).unwrap();
     }
@@ -162,7 +163,9 @@ fn the_multivariant_playlist_is_measured_and_declares_captions() {
 #[test]
 fn events_are_decoded_from_any_chunks_and_applied_only_in_order() {
     let mut window = Packager::new(both(0..900, 50)).window;
-    let (events, mut input, mut decoded) = (window.snapshot(), BytesMut::new(), Vec::new());
+    let events = window.snapshot();
+    let mut input = BytesMut::new();
+    let mut decoded = Vec::new();
     let unknown = [0, 0, 0, 2, 99, 1];
     for byte in events.iter().flat_map(|event| [Event::KEEPALIVE, &unknown, &event.encode()].concat()) {
         input.extend([byte]);

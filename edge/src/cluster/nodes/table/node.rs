@@ -2,7 +2,7 @@
 
 use super::{Change, SILENCES_MAX};
 use crate::config::Upstream;
-use placement::{Limits, Member, State, Weight, Zone};
+use placement::{Limits, Member, MemberState, Weight, Zone};
 use proto::{
     NodeId, ServiceId,
     node::{Member as ClusterMember, NodeAddresses, NodeState, parse_endpoint},
@@ -53,13 +53,13 @@ impl Node {
     }
 
     /// The state the cluster gives it; `None` for a node only `SRS_UPSTREAM` names.
-    pub(super) fn member_state(&self) -> Option<State> {
+    pub(super) fn member_state(&self) -> Option<MemberState> {
         self.member.as_ref().map(|member| match member.state {
-            NodeState::Up | NodeState::Suspect if member.draining => State::Draining,
-            NodeState::Joining => State::Joining,
-            NodeState::Up => State::Up,
-            NodeState::Suspect => State::Suspect,
-            NodeState::Down => State::Down,
+            NodeState::Up | NodeState::Suspect if member.draining => MemberState::Draining,
+            NodeState::Joining => MemberState::Joining,
+            NodeState::Up => MemberState::Up,
+            NodeState::Suspect => MemberState::Suspect,
+            NodeState::Down => MemberState::Down,
         })
     }
 
@@ -75,12 +75,12 @@ impl Node {
 
     /// Whether this edge has marked it down for timeouts, although the cluster considers it up.
     pub(super) fn is_silent_alone(&self) -> bool {
-        self.own == Own::Fails && self.silences >= SILENCES_MAX && self.member_state() == Some(State::Up)
+        self.own == Own::Fails && self.silences >= SILENCES_MAX && self.member_state() == Some(MemberState::Up)
     }
 
     /// Its state on the ring.
-    pub(super) fn state(&self) -> State {
-        if self.fails() { State::Down } else { self.member_state().unwrap_or(State::Up) }
+    pub(super) fn state(&self) -> MemberState {
+        if self.fails() { MemberState::Down } else { self.member_state().unwrap_or(MemberState::Up) }
     }
 
     /// Whether the cluster has declared it down.

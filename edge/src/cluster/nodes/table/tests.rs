@@ -184,9 +184,9 @@ fn addresses_come_from_the_setting_and_states_from_the_membership() {
     let at = table.get(&node("n1")).unwrap();
     assert_eq!((at.api.as_str(), at.up), ("http://127.0.0.1:1/", true));
     let on_ring = table.ring.member(&node("n1")).unwrap();
-    assert_eq!((on_ring.state, on_ring.weight.get()), (State::Draining, 3));
+    assert_eq!((on_ring.state, on_ring.weight.get()), (MemberState::Draining, 3));
     table.learn(&members(2, &[])).unwrap();
-    assert_eq!(table.ring.member(&node("n1")).unwrap().state, State::Up, "and stays when its enrolment is gone");
+    assert_eq!(table.ring.member(&node("n1")).unwrap().state, MemberState::Up, "and stays when its enrolment is gone");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::{
 };
 use pull::{
     auth::Login,
-    rtsp::{Incoming, Message, Reader, Session},
+    rtsp::{Incoming, Message, RtspReader, Session},
 };
 use std::{collections::VecDeque, net::SocketAddr, time::Duration};
 use tokio::{
@@ -32,7 +32,7 @@ pub(super) struct Connection {
     socket: Box<dyn Socket>,
     /// The edge's and the camera's.
     pub(super) addresses: [SocketAddr; 2],
-    reader: Reader,
+    reader: RtspReader,
     rate: RateLimit,
     /// What was read ahead.
     pub(super) unread: VecDeque<Incoming>,
@@ -79,7 +79,7 @@ impl Connection {
             url,
             socket,
             addresses,
-            reader: Reader::default(),
+            reader: RtspReader::default(),
             rate: RateLimit::default(),
             unread: VecDeque::new(),
             session: Session::new(login),
@@ -89,7 +89,7 @@ impl Connection {
     pub(super) async fn reconnect(&mut self) -> Result<(), Error> {
         self.socket = Box::new(tokio::io::empty());
         (self.socket, self.addresses) = connect(&self.outbound, &self.url).await?;
-        self.reader = Reader::default();
+        self.reader = RtspReader::default();
         Ok(())
     }
 

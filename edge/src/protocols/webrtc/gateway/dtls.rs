@@ -177,7 +177,8 @@ impl RecordNumbers {
         // The type, version, epoch, sequence number and length (section 4.1).
         while let Some(([_, _, _, 0, 0, sequence @ .., high, low], rest)) = datagram.split_first_chunk_mut::<13>() {
             let [_, _, number @ ..] = self.next.to_be_bytes();
-            (*sequence, self.next) = (number, self.next + 1);
+            *sequence = number;
+            self.next += 1;
             datagram = rest.get_mut(usize::from(u16::from_be_bytes([*high, *low]))..).unwrap_or_default();
         }
     }
@@ -195,7 +196,8 @@ impl Flight {
     fn retransmit(&mut self, now: Mono, mut send: impl FnMut(&mut [u8])) {
         let backoff = RETRANSMIT_BACKOFF_MS.get(self.retransmissions);
         if backoff.is_some_and(|ms| now >= self.sent_at + Mono::from_millis(*ms)) {
-            (self.sent_at, self.retransmissions) = (now, self.retransmissions + 1);
+            self.sent_at = now;
+            self.retransmissions += 1;
             self.datagrams.iter_mut().for_each(|datagram| send(datagram));
         }
     }
@@ -343,7 +345,8 @@ mod tests {
     /// Exchanges datagrams until both sides have keys, or one fails.
     fn meet(client: &mut Connection, server: &mut Connection) -> Result<[(Encryptor, Decryptor); 2], &'static str> {
         // The client's first turn has nothing to read.
-        let (mut waiting, mut keys) = (vec![None], Vec::new());
+        let mut waiting = vec![None];
+        let mut keys = Vec::new();
         for _ in 0..10 {
             for side in [&mut *client, &mut *server] {
                 let mut sent = Vec::new();
@@ -373,10 +376,12 @@ mod tests {
 
     #[test]
     fn both_sides_get_the_same_keys_and_the_close_is_received() {
-        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let one = Certificate::generate().unwrap();
+        let other = Certificate::generate().unwrap();
         let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
         let [(mut seal, _), (_, mut open)] = meet(&mut client, &mut server).unwrap();
-        let (mut reports, mut sealed) = (Vec::new(), Vec::new());
+        let mut reports = Vec::new();
+        let mut sealed = Vec::new();
         proto::wire::rtcp::keyframe_request(&mut reports, 1, 2);
         seal.rtcp(&reports, &mut sealed);
         assert_eq!(open.rtcp(&mut sealed), Some(&reports[..]));
@@ -387,9 +392,11 @@ mod tests {
 
     /// Runs a handshake in virtual time, losing the first four copies of each flight of one side. Returns how many sides have keys after 2 s.
     fn connected_despite_loss(lossy: usize) -> usize {
-        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let one = Certificate::generate().unwrap();
+        let other = Certificate::generate().unwrap();
         let mut sides: [Connection; 2] = pair(&one, &other, &one.fingerprint).into();
-        let (mut in_flight, mut copies) = (Vec::<Vec<u8>>::new(), 0);
+        let mut in_flight = Vec::<Vec<u8>>::new();
+        let mut copies = 0;
         for now in (0..2_000).step_by(50).map(Mono::from_millis) {
             for (at, side) in sides.iter_mut().enumerate() {
                 let received = std::mem::take(&mut in_flight);
@@ -413,15 +420,18 @@ mod tests {
 
     #[test]
     fn retransmitted_records_have_new_sequence_numbers() {
-        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let one = Certificate::generate().unwrap();
+        let other = Certificate::generate().unwrap();
         let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
-        let (mut hello, mut sent) = (Vec::new(), Vec::new());
+        let mut hello = Vec::new();
+        let mut sent = Vec::new();
         client.advance(Mono::ZERO, None, |bytes| hello = bytes.to_vec());
         server.advance(Mono::ZERO, Some(&hello), |bytes| sent.extend_from_slice(bytes));
         let flight_len = sent.len();
         server.advance(Mono::from_millis(100), None, |bytes| sent.extend_from_slice(bytes));
         assert_eq!(sent.len(), 2 * flight_len);
-        let (mut rest, mut numbers) = (&sent[..], Vec::new());
+        let mut rest = &sent[..];
+        let mut numbers = Vec::new();
         while !rest.is_empty() {
             numbers.push(rest[10]);
             rest = &rest[13 + usize::from(u16::from_be_bytes([rest[11], rest[12]]))..];
@@ -435,10 +445,14 @@ mod tests {
     }
 
     fn repeats_early(repeats_last_flight: bool) -> bool {
-        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let one = Certificate::generate().unwrap();
+        let other = Certificate::generate().unwrap();
         let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
         client.repeats_last_flight = repeats_last_flight;
-        let (start, mut hello, mut response, mut sent) = (Mono::from_millis(0), Vec::new(), Vec::new(), 0);
+        let start = Mono::from_millis(0);
+        let mut hello = Vec::new();
+        let mut response = Vec::new();
+        let mut sent = 0;
         client.advance(start, None, |bytes| hello.push(bytes.to_vec()));
         for datagram in &hello {
             server.advance(start, Some(datagram), |bytes| response.push(bytes.to_vec()));
@@ -454,7 +468,8 @@ mod tests {
 
     #[test]
     fn the_fastest_curve_is_used_in_both_roles() {
-        let (edge, mut node) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let edge = Certificate::generate().unwrap();
+        let mut node = Certificate::generate().unwrap();
         let mut context = SslContext::builder(SslMethod::dtls()).unwrap();
         context.set_certificate(&node.x509).unwrap();
         context.set_private_key(&node.key).unwrap();
@@ -474,7 +489,8 @@ mod tests {
 
     #[test]
     fn another_certificate_than_the_announced_is_refused() {
-        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let one = Certificate::generate().unwrap();
+        let other = Certificate::generate().unwrap();
         let (mut client, mut server) = pair(&one, &other, &other.fingerprint);
         assert_eq!(meet(&mut client, &mut server).err(), Some("another certificate than was announced"));
     }

@@ -41,7 +41,7 @@ pub(in crate::wire::rtmp) fn encoded(messages: &[Message], chunk_size: u32) -> V
 pub(in crate::wire::rtmp) fn decoded(bytes: &[u8], chunk_size: u32, piece: usize) -> Result<Vec<Message>, ChunkError> {
     let mut decoder = Decoder::default();
     decoder.set_chunk_size(chunk_size)?;
-    let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
+    let mut reader = RtmpReader::of(decoder, MESSAGE_LEN_MAX);
     let mut all = Vec::new();
     let mut waiting = Vec::new();
     for part in bytes.chunks(piece.max(1)) {

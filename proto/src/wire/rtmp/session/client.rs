@@ -6,7 +6,7 @@ use crate::{
     wire::rtmp::{
         CHUNK_SIZE_FIRST, MESSAGE_LEN_MAX,
         amf0::{self, Value},
-        chunk::{Decoder, Header, Message, Reader, push_message},
+        chunk::{Decoder, Header, Message, RtmpReader, push_message},
         handshake::{self, NOISE_LEN},
         message::{self, COMMAND_CSID, Command, kind},
     },
@@ -64,7 +64,7 @@ enum Stage {
 pub struct Client {
     plan: Plan,
     stage: Stage,
-    reader: Reader,
+    reader: RtmpReader,
     messages: u32,
     acks: Acks,
     stream: u32,
@@ -75,7 +75,7 @@ impl Client {
     /// Starts the handshake, writing to `out`. `noise` must be random.
     pub fn new(plan: Plan, noise: &[u8; NOISE_LEN], out: &mut Vec<u8>) -> Self {
         handshake::push_hello(noise, out);
-        let reader = Reader::new(MESSAGE_LEN_MAX);
+        let reader = RtmpReader::new(MESSAGE_LEN_MAX);
         Self {
             plan,
             stage: Stage::Hello,

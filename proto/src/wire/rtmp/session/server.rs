@@ -5,7 +5,7 @@ use crate::{
     session::Role,
     wire::rtmp::{
         amf0::Value,
-        chunk::{Decoder, Message, Reader, push_message},
+        chunk::{Decoder, Message, RtmpReader, push_message},
         handshake::{Accept, NOISE_LEN},
         identity::Identity,
         message::{self, COMMAND_CSID, COMMAND_LEN_MAX, Command, STATUS_CSID, WINDOW, kind},
@@ -71,7 +71,7 @@ pub struct Server {
     handshake: Accept,
     /// Dropped once sent.
     noise: Option<Box<[u8; NOISE_LEN]>>,
-    reader: Reader,
+    reader: RtmpReader,
     connect: Option<Connect>,
     /// The name in `releaseStream` or `FCPublish`.
     name: Option<String>,
@@ -86,7 +86,7 @@ impl Server {
         Self {
             handshake: Accept::default(),
             noise: Some(noise),
-            reader: Reader::new(COMMAND_LEN_MAX),
+            reader: RtmpReader::new(COMMAND_LEN_MAX),
             connect: None,
             name: None,
             messages: 0,
@@ -231,13 +231,13 @@ impl Server {
     /// Hands the chunk and acknowledgement state to the media phase. Fails if the client started a message before it
     /// was accepted.
     pub fn lend(&mut self) -> Result<(Decoder, Acks), SessionError> {
-        let reader = std::mem::replace(&mut self.reader, Reader::new(COMMAND_LEN_MAX));
+        let reader = std::mem::replace(&mut self.reader, RtmpReader::new(COMMAND_LEN_MAX));
         Ok((reader.into_decoder().ok_or(SessionError::Early)?, self.acks))
     }
 
     /// Restores that state, so that the client can start another stream.
     pub fn take_back(&mut self, (decoder, acks): (Decoder, Acks)) {
-        self.reader = Reader::of(decoder, COMMAND_LEN_MAX);
+        self.reader = RtmpReader::of(decoder, COMMAND_LEN_MAX);
         self.acks = acks;
         self.name = None;
         self.form = Form::Flash;

@@ -64,7 +64,8 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     checks.push(measure("the deputy is the only relay then", copies <= 2.4, &figure));
     checks.push(timed("the deputy's viewers get every frame", percent.iter().all(|it| *it >= 99.0), &figure));
 
-    let [publishing, watching] = [survivors[0].edge, survivors[1].edge];
+    let publishing = survivors[0].edge;
+    let watching = survivors[1].edge;
     drop((broadcast, survivors));
     sleep(LINGER).await;
     let broadcast = lab.broadcast(publishing, VIDEO).await?;
