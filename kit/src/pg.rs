@@ -69,6 +69,7 @@ impl Connector {
 
     /// The attempts overlap, so that an unresponsive host does not use up the caller's timeout.
     pub async fn connect_as(&self, application_name: &str) -> Result<(Client, Connection), tokio_postgres::Error> {
+        // Each host gets one turn, starting with the preferred one.
         let hosts = self.hosts.iter().enumerate().cycle().skip(self.preferred.load(Ordering::Relaxed));
         let mut attempts = FuturesUnordered::new();
         for ((index, host), turn) in hosts.take(self.hosts.len()).zip(0_u32..) {
@@ -92,6 +93,7 @@ impl Connector {
 /// The settings for one of several hosts. tokio-postgres cannot remove hosts from a [`Config`].
 fn candidate(all: &Config, index: usize) -> Config {
     let mut one = Config::new();
+    // Each `map` copies a setting to `one` if the URL has it.
     all.get_hosts().get(index).map(|host| match host {
         Host::Tcp(name) => one.host(name),
         Host::Unix(path) => one.host_path(path),
@@ -188,7 +190,7 @@ fn split_query(text: &str) -> Option<(String, String)> {
     if let Ok(url) = url::Url::parse(text) {
         return Some((url[..url::Position::AfterPath].to_owned(), url.query().unwrap_or_default().to_owned()));
     }
-    // The `url` crate rejects a list of hosts with ports.
+    // The `url` crate rejects a list of hosts with ports. A `?` before an `@` belongs to the user or password.
     let (base, query) = text.rsplit_once('?').filter(|(base, query)| base.contains("://") && !query.contains('@'))?;
     Some((base.to_owned(), query.to_owned()))
 }

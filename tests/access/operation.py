@@ -21,7 +21,9 @@ class Rules:
     """What a run can do."""
 
     version: tuple[int, ...]
+    # It has encoders, cameras and viewers instead of seeded recordings.
     live: bool
+    # A trim or clip may start between keyframes.
     exact_cuts: bool
 
 
@@ -90,8 +92,10 @@ CHOICES: dict[str, Callable[[Model, random.Random, dict[str, Any]], Sequence[obj
     "stream": lambda model, rng, drawn: [MAIN if rng.random() < MAIN_SHARE else SIDE],
     "by": actors,
     "account": lambda model, rng, drawn: [name for name in model.accounts if name != ROOT],
+    # Who gets the streams of an account that is being disabled.
     "heir": lambda model, rng, drawn: [None, rng.choice(["ann", "max", "eve"])],
     "recording": lambda model, rng, drawn: list(model.recordings_of(drawn["stream"])),
+    # The recording in which a clip ends.
     "last": lambda model, rng, drawn: list(model.recordings_of(drawn["stream"])),
     "recordings": lists_of_recordings,
     "credential": lambda model, rng, drawn: list(model.credentials),
@@ -107,8 +111,11 @@ def draw(kind: type[Operation], model: Model, rng: random.Random, number: int) -
             choices: Sequence[object] = [f"#{number}"]
         elif field.name in CHOICES:
             choices = CHOICES[field.name](model, rng, drawn)
+        elif field.type is bool:
+            choices = (False, True)
         else:
-            choices = (False, True) if field.type is bool else getattr(field.type, "__metadata__", get_args(field.type))
+            # `Annotated` has its values in `__metadata__`, and `Literal` in its arguments.
+            choices = getattr(field.type, "__metadata__", get_args(field.type))
         if not choices:
             return None
         drawn[field.name] = rng.choice(choices)
@@ -118,11 +125,16 @@ def draw(kind: type[Operation], model: Model, rng: random.Random, number: int) -
 def is_possible(step: Operation, model: Model, rules: Rules) -> bool:
     values = vars(step)
     stream = values.get("stream")
-    if step.since > rules.version or stream and stream not in model.streams:
+    if step.since > rules.version:
+        return False
+    if stream and stream not in model.streams:
         return False
     if by := values.get("by"):
+        account = model.accounts[by]
+        if account.disabled:
+            return False
         # The manual does not say what the managers of a disabled owner's stream can do.
-        if model.accounts[by].disabled or stream and model.is_suspended(stream) and not model.accounts[by].admin:
+        if stream and model.is_suspended(stream) and not account.admin:
             return False
     tables: dict[str, dict[str, Any]] = {
         "recording": model.recordings,

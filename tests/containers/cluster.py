@@ -1,4 +1,7 @@
-"""A Kubernetes cluster whose only node is the guest. Whatever need not be on a node runs outside, without emulation."""
+"""A Kubernetes cluster whose only node is the guest. Whatever need not be on a node runs outside, without emulation.
+
+The guest is an emulated machine, and the command `guest` runs its arguments there.
+"""
 
 import contextlib
 import json
@@ -30,9 +33,10 @@ CNI = {"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "bridge", "is
 
 
 def configure() -> None:
+    """The mount and the routes affect only the namespaces in which the test runs."""
     token = secrets.token_hex()
     shell(f"""cd
-        # The guest's clock is behind.
+        # The guest's clock is behind, so the certificate is dated a day back.
         {FAKETIME}=-1d openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt -subj /CN={HOST} \\
             -addext subjectAltName=DNS:{HOST},IP:{HOST_ADDRESS}
         openssl genrsa -out accounts.key
@@ -68,7 +72,7 @@ def assign_load_balancers() -> None:
 
 @contextlib.contextmanager
 def running(*images: str) -> Iterator[None]:
-    """`images` are copied from Docker, in addition to the stand-ins."""
+    """`images` are copied from Docker, in addition to the stand-ins for a registry's images."""
     home = Path.home()
     configure()
     load = "ctr --namespace k8s.io images import"
@@ -92,6 +96,7 @@ def running(*images: str) -> Iterator[None]:
             "kube-proxy": f"guest kube-proxy --kubeconfig /etc/kubeconfig --cluster-cidr {POD_NETWORK}",
         }.items():
             stack.enter_context(background(name, command))
+        # PostgreSQL and Redis each claim one.
         add_volume("first")
         add_volume("second")
         eventually(lambda: shell("kubectl wait --for condition=Ready node/guest"))

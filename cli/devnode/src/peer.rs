@@ -19,6 +19,7 @@ use tokio::net::UdpSocket;
 
 pub(crate) struct Peer {
     pub(crate) rtc: Rtc,
+    /// The stream's path, `/app/name`.
     pub(crate) url: String,
     pub(crate) role: Role,
     /// `server ufrag:client ufrag`.

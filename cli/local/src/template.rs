@@ -1,4 +1,6 @@
 //! Fills `{$NAME}` in a configuration template, the form that Caddy itself reads from the environment.
+//!
+//! The templates of SRS and Prometheus use the same form.
 
 /// A template could not be filled.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -7,6 +7,7 @@ use proto::{ClientId, EdgeId, NodeId, ServiceId, session::Session};
 pub enum Run {
     Node {
         node: NodeId,
+        /// Changes each time the node starts.
         service: ServiceId,
     },
     /// An edge, for sessions that only edges know: viewers by HLS and WebRTC.
@@ -51,7 +52,7 @@ impl Key {
 /// The longest client id that is stored inline, in bytes. SRS generates 8 characters.
 const SHORT_MAX: usize = 22;
 
-/// A client id in 24 bytes.
+/// A client id in 24 bytes, as the table stores it. A short one needs no allocation.
 #[derive(Debug)]
 pub(crate) enum Client {
     Short { len: u8, bytes: [u8; SHORT_MAX] },

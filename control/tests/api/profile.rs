@@ -1,6 +1,6 @@
 //! Editing and deleting one's own account.
 use crate::{
-    accounts::{OTHER, code_for, login, refresh},
+    accounts::{OTHER as OTHER_PASSWORD, code_for, login, refresh},
     edge::key_of,
     helpers::{Control, PASSWORD, Session, Test, TestResponse, send, signed},
     media::Scene,
@@ -45,7 +45,7 @@ async fn changing_the_email_requires_the_password_but_the_name_does_not() {
     refresh(control, &here).await.is(200);
     login(control, &here.email, PASSWORD).await.is_problem(401, "bad-login");
     login(control, "b@example.org", PASSWORD).await.is(200);
-    let reset = json!({ "code": code, "password": OTHER });
+    let reset = json!({ "code": code, "password": OTHER_PASSWORD });
     control.post("/v1/auth/password:reset", None, reset).await.is_problem(403, "reset-invalid");
     control.patch(ME, None, json!({})).await.is_problem(401, "unauthenticated");
     test.stop().await;
@@ -59,7 +59,8 @@ async fn deleting_an_account_deletes_its_streams_keys_and_tokens() {
     let node = &scene.node;
     let root = control.admin("root").await;
     scene.live("pub1").await;
-    assert_eq!(scene.play("rtmp", "view1", "").await, 0);
+    assert_eq!(scene.play("rtmp", "view1", "").await, 0, "the hook accepts the viewer");
+    // The node's API lists it as a viewer.
     node.connect("view1", scene.stream.as_str(), false, 1);
     let waiting = control.stream(owner, "private").await;
     let tokens = format!("/v1/streams/{}/tokens", waiting.stream.id);

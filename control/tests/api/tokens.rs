@@ -70,12 +70,15 @@ async fn list_and_revoke() {
     assert!(kv.one(Cmd::get(&keys::token(&a.info.id))).await.unwrap().is_nil());
     let score = kv.one(Cmd::on("ZSCORE", keys::REVOKED).arg(a.info.id.to_string())).await.unwrap().int().unwrap();
     assert_eq!(score, a.info.expires_at.unix_timestamp());
-    let revoked = async || {
+    let next_revocation = async || {
         let kit::kv::PubSubMessage::Message { channel, payload } = messages.recv().await.unwrap() else { return None };
-        let event: Event = serde_json::from_slice(&(channel == keys::EVENTS).then_some(payload)?).unwrap();
+        if channel != keys::EVENTS {
+            return None;
+        }
+        let event: Event = serde_json::from_slice(&payload).unwrap();
         if let Event::TokenRevoked { jti, .. } = event { Some(jti) } else { None }
     };
-    assert_eq!(until("the event", revoked).await, a.info.id);
+    assert_eq!(until("the event", next_revocation).await, a.info.id);
     let revoked = control.get(&list, Some(&ann)).await.is(200).body;
     let gone = revoked["items"].as_array().unwrap().iter().filter(|token| token.get("revoked_at").is_some());
     assert_eq!(gone.count(), 1);
@@ -175,6 +178,7 @@ async fn the_revocation_of_an_expired_token_outlasts_its_sessions() {
     let issued = control.post(&scene.path("/tokens"), owner, json!({ "action": "play" })).await.is(201).body;
     let id = issued["id"].as_str().unwrap();
     scene.test.database.run("UPDATE tokens SET expires_at = now() - interval '2 hours'").await;
+    // Sessions outlast their token, and an HLS session can be resumed for this long.
     let needed_until = kit::clock::unix() + keys::CLOSED_SESSION_TTL_SECONDS;
     control.delete(&scene.path(&format!("/tokens/{id}")), owner).await.is(204);
     let listed = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(needed_until).arg("+inf");

@@ -6,8 +6,10 @@
 //! | Module | Job |
 //! |---|---|
 //! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
-//! | `collector` | fewer wake-ups while no caller is urgent |
-//! | `admission` | rights and passphrases |
+//! | `socket`, `callers`, `drops` | datagrams in batches, the caller of each, and counts of those discarded |
+//! | `shard` | the state that callers share, per thread and across threads |
+//! | `collector` | fewer wake-ups while every caller's datagrams may wait for a batch |
+//! | `admission`, `refusal` | rights, passphrases and reject reasons |
 //! | `round_trip` | a publisher's minimum latency |
 //! | `loopback` | libsrt's listeners |
 //! | `session`, `publisher`, `viewer`, `sender` | publishers and viewers |
@@ -37,6 +39,7 @@ pub(crate) use feed::serve_mpegts;
 pub use listener::Listener;
 pub(crate) use sender::Sender;
 
+// The submodules import these through `super`.
 use crate::net::libsrt::{self, POLL_INTERVAL};
 
 /// Callers of one edge at most, each with a socket of its own towards libsrt.

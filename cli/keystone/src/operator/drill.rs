@@ -22,7 +22,7 @@ use serde_json::json;
 use std::{process::ExitCode, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// Deleting a stream erases its history, so `--watch` accumulates none. Its play token lasts an hour longer.
+/// Deleting a stream erases its history, so `--watch` accumulates none. The play token from `POST /v1/drills` lasts an hour longer.
 const STREAM_LIFETIME: Duration = Duration::from_hours(24);
 /// The shell's code for SIGINT.
 const INTERRUPTED: u8 = 130;
@@ -62,9 +62,11 @@ impl Runner {
         while let Some(report) = next {
             metrics.record(&report);
             let text = if self.args.api.json { report.json().to_string() } else { report.lines().join("\n") + "\n" };
-            if !say::write(&text)
-                || self.stop.run_until_cancelled(tokio::time::sleep(self.args.interval)).await.is_none()
-            {
+            let is_stdout_open = say::write(&text);
+            if !is_stdout_open {
+                break;
+            }
+            if self.stop.run_until_cancelled(tokio::time::sleep(self.args.interval)).await.is_none() {
                 break;
             }
             next = match self.renew().await {
@@ -96,6 +98,7 @@ impl Runner {
     }
 }
 
+/// The server also deletes the streams that earlier drills left behind.
 async fn create(client: &mut ApiClient) -> anyhow::Result<TestStream> {
     match client.post("/v1/drills", &json!({})).await {
         Err(ClientError::Refused { status: StatusCode::NOT_FOUND, .. }) => {

@@ -13,14 +13,16 @@ use proto::{
 };
 use time::OffsetDateTime;
 
-/// The columns of [`periods`].
+/// The columns of [`periods`]. Each `*_media_at` is when the stream last had media before a change: going live, ceasing to be
+/// private, or getting an audience.
 macro_rules! period_columns {
     () => {
         "s.visibility, s.rehearsal, s.rehearsal_media_at, s.private_media_at, s.audience_media_at"
     };
 }
 
-/// The columns of [`account`].
+/// The columns of [`account`]. `listed_at` is when its email was put on the audience's list, and `email_claimed_at` when its
+/// holder typed that email.
 macro_rules! account_columns {
     () => {
         "a.id IS NULL OR a.disabled_at IS NOT NULL AS is_closed, (a.role = 'admin') IS TRUE AS is_administrator,
@@ -34,7 +36,9 @@ macro_rules! account_columns {
     };
 }
 
-/// When the running broadcast of the recording's stream began, or the scheduled event that it continues. A withdrawn replay belongs to no event.
+/// When the running broadcast of the recording's stream began, or the scheduled event that it continues.
+///
+/// Null unless the latest broadcast is running or interrupted. A draft with `trim_from_ms` is a withdrawn replay, which belongs to no event.
 macro_rules! broadcast_start {
     () => {
         "(SELECT CASE WHEN ended_at IS NULL OR interrupted THEN
@@ -160,6 +164,7 @@ impl Subject {
 /// A condition that holds for every recording that the rule may show to this relation, and for few others.
 pub(super) fn candidates(relation: Relation) -> String {
     let exists = "r.deleted_at IS NULL AND r.expired_at IS NULL";
+    // Viewers get a draft only to rewind in the running broadcast, and never during a rehearsal.
     let is_current = concat!(
         "(NOT r.draft OR NOT s.rehearsal AND (r.stopped_at IS NULL OR r.stopped_at > ",
         broadcast_start!(),
@@ -169,6 +174,7 @@ pub(super) fn candidates(relation: Relation) -> String {
         Relation::Manager | Relation::Owner | Relation::Administrator => exists.to_owned(),
         Relation::Token => format!("{exists} AND {is_current}"),
         Relation::Audience => {
+            // The audience cannot rewind in the private drafts of a broadcast that never ends.
             format!("{exists} AND {is_current} AND NOT (r.draft AND r.private AND {})", is_always_on!())
         }
         Relation::Public => format!("{exists} AND {is_current} AND NOT {}", is_private!()),
@@ -188,7 +194,8 @@ pub(super) async fn select_allowed<T>(
     loop {
         let rows = db.run(&format!("{sql} LIMIT {limit}"), params).await?;
         let found: Vec<T> = rows.all(&allowed)?.into_iter().flatten().take(wanted).collect();
-        if found.len() == wanted || rows.changed < limit {
+        let rows_returned = rows.changed;
+        if found.len() == wanted || rows_returned < limit {
             return Ok(found);
         }
         limit *= 8;
@@ -211,6 +218,8 @@ macro_rules! token_columns {
 pub(super) use token_columns;
 
 /// What a token id stands for, by the column `kind`. `None` if that is null, because the id is not stored.
+///
+/// The kinds `download` and `clip` come from the statements in `recordings/playback.rs`.
 pub(super) fn credential(row: &Row, id: TokenId) -> StoreResult<Option<CredentialKind>> {
     let Some(kind) = column::<Option<String>>(row, "kind")? else { return Ok(None) };
     Ok(Some(match kind.as_str() {
@@ -219,6 +228,7 @@ pub(super) fn credential(row: &Row, id: TokenId) -> StoreResult<Option<Credentia
         "link" => CredentialKind::Link,
         "download" => CredentialKind::Download,
         "clip" => CredentialKind::Clip(clip_grant(row)?),
+        // For any other token, its id tells the kind, such as a preview.
         _ => Who::holding(Some(id)).credential,
     }))
 }

@@ -46,7 +46,7 @@ pub async fn owner(db: &impl Db, id: Uuid) -> StoreResult<Option<Option<UserId>>
     db.run("SELECT owner_id FROM webhooks WHERE id = $1", &[&id]).await?.first(|row| column(row, "owner_id"))
 }
 
-/// Adds a webhook. `None` if its owner already has `max`.
+/// Adds a webhook. `None` if its owner already has `max`. `db` must be a transaction, which holds the lock.
 pub async fn insert(
     db: &impl Db,
     owner: Option<UserId>,
@@ -182,7 +182,9 @@ pub async fn postpone(db: &impl Db, id: Uuid, seconds: i64) -> StoreResult<()> {
     db.run(sql, &[&id, &seconds]).await.map(drop)
 }
 
-/// Webhooks with deliveries that are due, the longest waiting first, and whether each belongs to an account.
+/// Webhooks with deliveries that are due, and whether each belongs to an account.
+///
+/// They are ordered by the first due delivery that PostgreSQL finds for each, which need not be the one that has waited longest.
 pub async fn due(pg: &Pg) -> StoreResult<Vec<(Uuid, bool)>> {
     let sql = format!(
         "SELECT id, owner_id IS NOT NULL AS of_account FROM webhooks w, LATERAL (
@@ -211,7 +213,10 @@ pub struct Outgoing {
 }
 
 /// Leases a webhook's due events. Takes only the oldest pending event of each subject, so that they arrive in order.
+///
+/// The lease moves `next_at`, so an event is due again if its sender dies.
 pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> StoreResult<Vec<Outgoing>> {
+    // $1 is `webhook`, $2 `max`, $3 `lease_seconds`, and $4 `SCANNED_MAX`.
     let sql = format!(
         "WITH oldest AS (
                    SELECT e.subject, d.event, d.next_at FROM deliveries d JOIN events e ON e.seq = d.event

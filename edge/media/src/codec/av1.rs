@@ -30,7 +30,8 @@ fn obus(mut data: &[u8]) -> impl Iterator<Item = Obu<'_>> {
         let mut rest = data.get(1 + usize::from(header & HAS_EXTENSION != 0)..)?;
         let len = if header & HAS_SIZE == 0 { rest.len() } else { leb128(&mut rest)? };
         let payload = rest.split_off(..len)?;
-        Some(Obu { obu_type: header >> 3 & 0x0F, whole: data.split_off(..data.len() - rest.len())?, payload })
+        let whole = data.split_off(..data.len() - rest.len())?;
+        Some(Obu { obu_type: header >> 3 & 0x0F, whole, payload })
     })
 }
 
@@ -96,7 +97,8 @@ pub(crate) fn transfer(config: &[u8]) -> Option<u8> {
     let mut bits = BitReader::new(obu.payload);
     let mut av1c = Av1c::default();
     read_up_to_colors(&mut bits, &mut av1c).ok()?;
-    let [_, _, transfer, _] = read_colors(&mut bits, &mut av1c).ok()??.to_be_bytes();
+    let colors = read_colors(&mut bits, &mut av1c).ok().flatten()?;
+    let [_, _primaries, transfer, _matrix] = colors.to_be_bytes();
     Some(transfer)
 }
 
@@ -186,6 +188,7 @@ fn read_subsampling(bits: &mut impl BitRead, av1c: &mut Av1c, colors: Option<u32
         av1c.chroma_subsampling_x = bits.read_bit("subsampling_x")?;
         av1c.chroma_subsampling_y = av1c.chroma_subsampling_x && bits.read_bit("subsampling_y")?;
     } else {
+        // Profile 0 is 4:2:0, profile 1 is 4:4:4, and profile 2 is 4:2:2.
         av1c.chroma_subsampling_x = av1c.seq_profile != 1;
         av1c.chroma_subsampling_y = av1c.seq_profile == 0;
     }

@@ -42,15 +42,19 @@ export function Storage({ stream, timelineShown }: { stream: string; timelineSho
   const week = useListing(stream, { from: openedAt - 7 * DAY, to: openedAt + DAY });
   const [editing, setEditing] = useState(false);
   if (!data) return <Refusal problem={error} again={() => void refetch()} />;
-  const { paused, disk, max_bytes } = data;
+  const { paused: recordingPause, disk, max_bytes } = data;
   const days = data.days ?? data.default_days;
-  const untilFull = disk?.days_until_full ?? WARNING_DAYS;
+  // There is no forecast if retention keeps the disk from filling.
+  const untilFull = disk?.days_until_full ?? Number.POSITIVE_INFINITY;
+  const limits = [days && text.byAge(text.days(days)), max_bytes && text.bySize(size(max_bytes))].filter(Boolean);
+  // `t` without a time opens the timeline.
+  const timelineUrl = `/watch/${stream}?t`;
   return (
     <section class="panel">
       <h2>{text.title}</h2>
-      {paused && (
+      {recordingPause && (
         <Note tone="bad">
-          {text.paused(day(paused.since))} {timeline.reasons[paused.reason]}
+          {text.paused(day(recordingPause.since))} {timeline.reasons[recordingPause.reason]}
         </Note>
       )}
       {data.expiry_paused && <ExpiryPaused pause={data.expiry_paused} />}
@@ -61,14 +65,11 @@ export function Storage({ stream, timelineShown }: { stream: string; timelineSho
         <Figure id="per-day" label={text.perDay} value={size(data.bytes_per_day)} />
         {disk && <Figure id="days-held" label={text.diskHolds} value={inDays(disk.days_held)} />}
       </dl>
-      <p>
-        {[days && text.byAge(text.days(days)), max_bytes && text.bySize(size(max_bytes))].filter(Boolean).join(" ") ||
-          text.forever}
-      </p>
+      <p>{limits.length > 0 ? limits.join(" ") : text.forever}</p>
       {Boolean(days || max_bytes) && <p class="soft">{graceOf(data)}</p>}
       <div class="actions">
         {!timelineShown && week.data?.oldest && (
-          <a class="button primary" href={`/watch/${stream}?t`}>
+          <a class="button primary" href={timelineUrl}>
             {timeline.title}
           </a>
         )}

@@ -24,12 +24,13 @@ fn broken(what: &str) -> StoreError {
     StoreError::Refused(format!("the claims table holds an invalid {what}").into())
 }
 
-pub(super) fn credential_in(row: &Row, kind: &str, value: &str) -> StoreResult<Credential> {
-    let kind: String = column(row, kind)?;
-    let value: String = column(row, value)?;
+pub(super) fn credential_in(row: &Row, kind_column: &str, value_column: &str) -> StoreResult<Credential> {
+    let kind: String = column(row, kind_column)?;
+    let value: String = column(row, value_column)?;
     Ok(match kind.as_str() {
         "stream_key" => Credential::StreamKey { hash: value },
         "token" => Credential::Token { jti: TokenId::parse(&value).map_err(|_| broken("token id"))? },
+        // `open` is the only other kind that `credential_columns` writes.
         _ => Credential::Open,
     })
 }
@@ -57,6 +58,7 @@ pub(super) fn claim(row: &Row) -> StoreResult<Option<Claim>> {
 
 /// The row as a live claim; `None` when it is not live.
 pub(super) fn held(row: &Row) -> StoreResult<Option<LiveClaim>> {
+    // The state's `owner` is the publisher's connection. The column `owner` is the stream's account.
     let Some(Claim { epoch, state: ClaimState::Live { session, owner: from }, credential }) = claim(row)? else {
         return Ok(None);
     };
@@ -71,7 +73,7 @@ pub(super) fn held(row: &Row) -> StoreResult<Option<LiveClaim>> {
     Ok(Some(LiveClaim { stream, epoch, session, from, protocol, ip, edge, credential, broadcast, since_ms, owner }))
 }
 
-/// The last publisher of a free claim, even if it may not publish again.
+/// The last publisher of a free claim, even if its session was cleared so that it cannot publish again.
 fn left(row: &Row) -> StoreResult<Option<Left>> {
     let state: Option<String> = column(row, "state")?;
     let node = column(row, "node")?;
@@ -85,6 +87,9 @@ fn left(row: &Row) -> StoreResult<Option<Left>> {
     }
 }
 
+/// The result of a statement that requests a claim. The `taken_*` columns are what it granted.
+///
+/// `before`, `claim`, `left` and `status` are views of the claim as it was before the statement.
 pub(super) fn asked(row: &Row) -> StoreResult<ClaimResult> {
     let taken = match column(row, "taken_epoch")? {
         Some(epoch) => {

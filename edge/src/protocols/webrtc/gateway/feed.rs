@@ -47,7 +47,7 @@ pub(super) struct Feed {
     pub(super) members: Vec<u64>,
     /// Other threads that have members.
     pub(super) others: Vec<usize>,
-    /// This thread's pulls of the stream, including a spare.
+    /// This thread's pulls of the stream, including a spare one at the node that would have it after a failover.
     pub(super) sources: Vec<u64>,
     /// The drops that are not yet added to the metrics.
     pub(super) dropped: DropCounts,
@@ -63,8 +63,7 @@ pub(super) struct Feed {
     pub(super) needs_renditions: bool,
     /// When members get what was held back: audio, or the rest of a paced burst.
     pub(super) again_at: Option<Mono>,
-    /// The last pass over the members.
-    pumped_at: Mono,
+    last_pass_at: Mono,
     /// When the feed became empty; `None` while it has members.
     pub(super) unwatched: Option<Mono>,
     /// The most urgent request for a keyframe that has not been passed on.
@@ -95,7 +94,7 @@ impl Feed {
             fresh: false,
             needs_renditions: false,
             again_at: None,
-            pumped_at: now,
+            last_pass_at: now,
             unwatched: Some(now),
             keyframe_request: None,
             requested_at: None,
@@ -129,6 +128,7 @@ impl Feed {
         if pushed == Pushed::Late {
             self.late.push((frame.kind(), frame.payload.sequences()));
         } else if let Some(inbox) = self.publisher.as_ref().and_then(|session| session.cues.get()) {
+            // Keyframes repeat cues. `not_before_ms` excludes those from a time that some viewer may not see.
             self.cues.push(&self.stream, frame, std::iter::from_fn(|| inbox.take()), &inbox.not_before_ms);
         }
         if frame.kind() == TrackKind::Audio && pushed != Pushed::Late && self.members.len() >= CROWD_MIN {
@@ -140,12 +140,13 @@ impl Feed {
 
     /// Whether to make a pass over the members now. One is due at intervals even without media, for their sender reports.
     pub(super) fn take_turn(&mut self, now: Mono) -> bool {
-        let due = self.fresh || now >= self.again_at.unwrap_or(self.pumped_at + IDLE_PASS_INTERVAL);
+        let due = self.fresh || now >= self.again_at.unwrap_or(self.last_pass_at + IDLE_PASS_INTERVAL);
         if due {
             self.fresh = false;
             self.again_at = None;
-            self.pumped_at = now;
+            self.last_pass_at = now;
             self.late_due = std::mem::take(&mut self.late);
+            // The pass sets it again if a member still needs them.
             self.needs_renditions = false;
             let packing = if self.members.len() >= CROWD_MIN { AudioPacking::Joined } else { AudioPacking::Separate };
             self.audio.update(&self.stream, packing);
@@ -157,7 +158,7 @@ impl Feed {
         self.keyframe_request = self.keyframe_request.max(Some(urgency));
     }
 
-    /// Whether to request a keyframe from the source now.
+    /// Whether to request a keyframe from the source now. If so, the pending request counts as sent.
     pub(super) fn asks_keyframe(&mut self, now: Mono) -> bool {
         let interval = match self.keyframe_request {
             Some(Urgency::Urgent) => URGENT_REQUEST_INTERVAL,
