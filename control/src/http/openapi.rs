@@ -36,6 +36,9 @@ pub struct ProblemBody {
     /// The invalid input, as a path into the body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
+    /// The error's entry in the installation's manual, as a path on the web UI's origin.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub docs: Option<String>,
 }
 
 /// Errors are identified by `code`; `docs/errors.md` lists them.
