@@ -1,7 +1,9 @@
 //! `keystone status`: the state of each part of the cluster. If one part is unavailable, the others are still shown.
 
+mod fetch;
+
 use super::{
-    client::{ApiClient, ClientError},
+    client::ClientError,
     health,
     nodes::node_table,
     read::{age, ago, bitrate, span},
@@ -9,10 +11,7 @@ use super::{
     view::{View, field},
 };
 use proto::{
-    api::{
-        self, ClusterProblem, ClusterTotals, EdgeStorage, ExpiryPause, Node, Page, RecordingStorage, SessionRead,
-        StorageAdvice,
-    },
+    api::{ClusterProblem, ClusterTotals, EdgeStorage, ExpiryPause, Node, SessionRead, StorageAdvice},
     fleet::{ControlInfo, EdgeInfo},
     session::{Role, Session},
 };
@@ -32,8 +31,8 @@ type Part = Result<Vec<Value>, ClientError>;
 pub(crate) struct Snapshot {
     /// `None` if control-api is too old for them, or did not respond.
     totals: Option<ClusterTotals>,
-    /// The server's list of problems. `None` from version 0.4, and while a store is unavailable.
-    listed: Option<Vec<ClusterProblem>>,
+    /// The server's list of problems. `None` from version 0.4, and without the right to read it.
+    listed: Result<Option<Vec<ClusterProblem>>, ClientError>,
     /// By stream id, as far as the caller may read them.
     titles: BTreeMap<String, String>,
     nodes: Part,
@@ -50,34 +49,6 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// Fetches all sections sequentially.
-    pub(crate) async fn fetch(client: &mut ApiClient) -> Self {
-        let list = |result: Result<(Vec<Value>, bool), ClientError>| result.map(|(items, _)| items);
-        let nodes = list(client.all("/v1/nodes", SESSIONS_MAX).await);
-        let edges = list(client.all("/v1/edges", SESSIONS_MAX).await);
-        let controls = list(client.all("/v1/controls", SESSIONS_MAX).await);
-        let (sessions, more) = match client.all("/v1/sessions?limit=200", SESSIONS_MAX).await {
-            Ok((items, more)) => (Ok(items), more),
-            Err(error) => (Err(error), false),
-        };
-        let health = stream_health(client, sessions.as_deref().unwrap_or_default()).await;
-        let totals = client.get("/v1/cluster").await.ok().and_then(|totals| serde_json::from_value(totals).ok());
-        let report = client.get("/v1/recordings/storage").await;
-        let expiry_pause = report
-            .as_ref()
-            .ok()
-            .map(View::<RecordingStorage>::new)
-            .and_then(|report| field!(report.expiry_paused?).get());
-        let storage: Part = report.map(|report| {
-            let report = View::<RecordingStorage>::new(&report);
-            field!(report.edges).items().map(|edge| edge.json().clone()).collect()
-        });
-        let problems = client.get("/v1/problems").await.ok();
-        let listed = problems.as_ref().map(View::<Page<ClusterProblem>>::new).and_then(|page| field!(page.items).get());
-        let titles = titles(client, sessions.as_deref().unwrap_or_default()).await;
-        Self { totals, listed, titles, nodes, edges, controls, sessions, storage, expiry_pause, more, health }
-    }
-
     /// Whether every part answered.
     pub(crate) fn whole(&self) -> bool {
         [&self.nodes, &self.edges, &self.controls, &self.sessions].iter().all(|part| part.is_ok())
@@ -135,12 +106,17 @@ impl Snapshot {
 
     fn problems(&self) -> Vec<String> {
         let mut problems = match &self.listed {
-            Some(listed) => listed.iter().map(ClusterProblem::line).collect(),
-            None => self.problems_of_parts(),
+            Ok(Some(listed)) => listed.iter().map(ClusterProblem::line).collect(),
+            Ok(None) | Err(_) => self.problems_of_parts(),
         };
         let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions, &self.storage];
         let errors: BTreeSet<_> = parts.iter().filter_map(|part| Some(part.as_ref().err()?.to_string())).collect();
         problems.extend(errors);
+        if let Err(error) = &self.listed
+            && problems.is_empty()
+        {
+            problems.push(format!("the problems cannot be listed: {error}"));
+        }
         problems
     }
 
@@ -195,38 +171,6 @@ fn storage_problem(report: &Value) -> Option<String> {
 
 fn is_forbidden(error: &ClientError) -> bool {
     matches!(error, ClientError::NotAdmin | ClientError::Refused { status: reqwest::StatusCode::FORBIDDEN, .. })
-}
-
-async fn titles(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, String> {
-    let mut titles = BTreeMap::new();
-    for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
-        match client.get(&format!("/v1/streams/{id}")).await {
-            Ok(stream) => {
-                let stream = View::<api::Stream>::new(&stream);
-                titles.insert(id, field!(stream.title).text());
-            }
-            Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
-            // The column of health names the cause.
-            Err(_) => break,
-        }
-    }
-    titles
-}
-
-async fn stream_health(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, Value> {
-    let mut reports = BTreeMap::new();
-    for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
-        match health::fetch(client, &id).await {
-            Ok(report) => drop(reports.insert(id, report)),
-            Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
-            // An outage, a missing scope or an older control-api: the other requests would fail too.
-            Err(error) => {
-                reports.insert(id, json!({ "status": "unavailable", "error": error.to_string() }));
-                break;
-            }
-        }
-    }
-    reports
 }
 
 fn section(lines: &mut Vec<String>, name: &str, part: &Part, table: impl FnOnce(&[Value]) -> Table) {
@@ -409,7 +353,7 @@ mod tests {
         ];
         Snapshot {
             totals: None,
-            listed: None,
+            listed: Ok(None),
             titles: [("cam1".to_owned(), "Front door".to_owned())].into(),
             nodes: Ok(vec![json!({"id": "node-0", "state": "up", "streams": 1, "sessions": 2})]),
             edges: Err(ClientError::UnexpectedResponse("dependency-unavailable: not now".into())),
@@ -458,9 +402,20 @@ mod tests {
     #[test]
     fn the_servers_list_is_shown_and_a_missing_right_is_no_fault() {
         let problem = ClusterProblem::new("not_recording", "cam1", "it is off".to_owned()).with_remedy("turn it on");
-        let listed = Snapshot { listed: Some(vec![problem]), edges: Ok(vec![json!({})]), ..snapshot() };
+        let listed = Snapshot { listed: Ok(Some(vec![problem])), edges: Ok(vec![json!({})]), ..snapshot() };
         assert_eq!(listed.problems(), ["it is off: turn it on"]);
         assert!(Snapshot { nodes: Err(ClientError::NotAdmin), ..snapshot() }.summary().starts_with("UNKNOWN: "));
+    }
+
+    #[test]
+    fn a_list_of_problems_that_fails_is_not_an_empty_one() {
+        for (status, state) in [(403_u16, "OK"), (404, "OK"), (429, "PROBLEM"), (503, "PROBLEM")] {
+            let status = status.try_into().unwrap();
+            let error = ClientError::Refused { code: "code".into(), detail: "why".into(), status, docs: None };
+            let listed = fetch::listed_problems(Err(error));
+            let summary = Snapshot { listed, edges: Ok(vec![json!({})]), ..snapshot() }.summary();
+            assert!(summary.starts_with(state), "{status}: {summary}");
+        }
     }
 
     #[test]
