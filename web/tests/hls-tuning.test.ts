@@ -15,7 +15,10 @@ function simulate(
 ) {
   const step = targets.partTarget || targets.targetduration;
   const result = { stalls: 0, skips: 0, rateChanges: 0, latency: 0 };
-  let [position, end, previousRate, stalled] = [-(targets.partHoldBack || 4), 0, 1, false];
+  let position = -(targets.partHoldBack || 4);
+  let end = 0;
+  let previousRate = 1;
+  let stalled = false;
   pacer.sample(0, 0, targets);
   for (let now = 0; now < seconds; now += TICK) {
     end = Math.max(end, Math.floor((now - delay(now)) / step) * step);
@@ -29,7 +32,8 @@ function simulate(
       result.stalls++;
       pacer.stalled(now);
     }
-    [previousRate, stalled] = [rate, starved];
+    previousRate = rate;
+    stalled = starved;
   }
   return result;
 }
@@ -47,6 +51,15 @@ test.each([
   const result = simulate(PARTS, 30, (now) => outage(now, seconds));
   expect(result).toMatchObject({ stalls: 1, ...expected });
   expect(result.latency).toBeLessThan(0.8);
+});
+
+test.each([
+  [2, { rate: 1, skip: 1 }],
+  [20, { rate: 1.1, skip: 0 }],
+])("a spare second, %d s after joining, gives %j", (now, expected) => {
+  const pacer = new Pacer();
+  pacer.joined(0);
+  expect(pacer.sample(now, 1.5, PARTS)).toEqual(expected);
 });
 
 test("pushed parts play closer to live, except after a stall", () => {

@@ -32,8 +32,9 @@ const CATCH_UP_RATE = 1.1;
 /** Unused buffer above which playback speeds up, and above which it skips ahead. */
 const CATCH_UP_THRESHOLD = 0.2;
 const SKIP_THRESHOLD = 1.5;
-/** The same where the rate must not change. */
-const STEADY_SKIP_THRESHOLD = 0.6;
+/** The same where the rate must not change, and just after joining, when the viewer is not yet following the content. */
+const LOW_SKIP_THRESHOLD = 0.6;
+const JOIN_PERIOD = 6;
 /** Buffer counts as unused after this long. Each stall doubles the time, so unsteady connections keep their larger buffer. */
 const OBSERVATION_MIN = 2;
 const OBSERVATION_MAX = 60;
@@ -55,12 +56,17 @@ export class Pacer {
   #levels: { at: number; buffered: number }[] = [];
   #observation = OBSERVATION_MIN;
   #drainedAt = 0;
+  #joinedAt = Number.NEGATIVE_INFINITY;
   #rate = 1;
   readonly #steady: boolean;
 
   /** A `steady` pacer only skips, and never changes the rate. */
   constructor(steady = false) {
     this.#steady = steady;
+  }
+
+  joined(now: number): void {
+    this.#joinedAt = now;
   }
 
   stalled(now: number): void {
@@ -84,7 +90,8 @@ export class Pacer {
     const needed = holdBack(targets) - step - (isTight ? PUSHED_BUFFER_SAVING : 0);
     const tolerated = isTight ? Math.max(PUSHED_CATCH_UP_THRESHOLD, step / 3) : Math.max(CATCH_UP_THRESHOLD, step / 2);
     const unused = Math.min(...this.#levels.map((level) => level.buffered)) - needed;
-    const skip = unused > Math.max(this.#steady ? STEADY_SKIP_THRESHOLD : SKIP_THRESHOLD, step) ? unused : 0;
+    const prefersSkipping = this.#steady || now - this.#joinedAt < JOIN_PERIOD;
+    const skip = unused > Math.max(prefersSkipping ? LOW_SKIP_THRESHOLD : SKIP_THRESHOLD, step) ? unused : 0;
     if (skip > 0 || unused <= 0 || this.#steady) this.#rate = 1;
     else if (unused > tolerated) this.#rate = CATCH_UP_RATE;
     return { rate: this.#rate, skip };
@@ -105,7 +112,9 @@ const MEASURED_SHARE = 0.5;
 
 /** hls.js counts every transfer as at least 50 ms. The parts of a small rendition are so small that it would never step up again. */
 function measureFastLinks(hls: Hls): void {
-  let [parts, bits, millis] = [0, 0, 0];
+  let parts = 0;
+  let bits = 0;
+  let millis = 0;
   hls.on((hls.constructor as typeof Hls).Events.FRAG_LOADED, (_, { part }) => {
     if (!part) return;
     bits += 8 * part.stats.loaded;
@@ -113,7 +122,9 @@ function measureFastLinks(hls: Hls): void {
     if (++parts < MEASURED_PARTS) return;
     const estimate = (MEASURED_SHARE * 1000 * bits) / millis;
     if (hls.loadLevel < hls.levels.length - 1 && estimate > hls.bandwidthEstimate) hls.bandwidthEstimate = estimate;
-    [parts, bits, millis] = [0, 0, 0];
+    parts = 0;
+    bits = 0;
+    millis = 0;
   });
 }
 
@@ -152,6 +163,7 @@ export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): bo
     const behind = playlist.edge - holdBack(playlist) - video.currentTime;
     if (!joined && playing && bufferedAhead(video) > Math.max(0, behind)) {
       joined = true;
+      pacer.joined(performance.now() / 1000);
       if (behind > holdBack(playlist)) video.currentTime += behind;
     }
     const buffered = playing ? bufferedAhead(video) : 0;
