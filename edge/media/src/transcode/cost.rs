@@ -16,10 +16,8 @@ const DECODE_COST: u64 = 160;
 const PIXEL_RATE_720P30: u64 = 1_280 * 720 * 30;
 /// The frame rate is measured over this much video.
 const RATE_INTERVAL_MS: u32 = 2_000;
-/// What a Low-Latency HLS viewer costs more than a WHEP viewer, with the proxy (`bench/run.sh hls --only front`).
-const HLS_EXTRA_MICROCORES: u32 = 5_400;
-/// A copy also takes a process, its memory, and a part of the owner's quota.
-const BREAK_EVEN_VIEWERS_MIN: u32 = 10;
+/// What a watch page costs more by Low-Latency HLS than by WHEP, with the proxy (`bench/run.sh installed --only link,hls-cost`).
+const HLS_EXTRA_MICROCORES: u32 = 1_400;
 
 pub(super) type Size = (u32, u32);
 
@@ -54,7 +52,7 @@ impl Preset {
 
 /// The audience from which a copy for WebRTC costs less than serving everybody by Low-Latency HLS.
 pub fn break_even_viewers(copy_cost: u32) -> u32 {
-    (copy_cost.saturating_mul(1_000) / HLS_EXTRA_MICROCORES).max(BREAK_EVEN_VIEWERS_MIN)
+    copy_cost.saturating_mul(1_000) / HLS_EXTRA_MICROCORES
 }
 
 pub(super) fn cost(input: Size, outputs: impl IntoIterator<Item = (Size, Preset)>, frame_rate: u32) -> u32 {

@@ -61,8 +61,8 @@ fn x264_defaults_need_hls_and_name_the_remedy() {
 #[test]
 fn a_small_audience_is_sent_to_hls_only_for_video_that_browsers_play_that_way() {
     for (options, expected) in [
-        ("", Some(10)),
-        ("-s 1280x720 -preset ultrafast -bf 2 -t 2", Some(111)),
+        ("", Some(21)),
+        ("-s 1280x720 -preset ultrafast -bf 2 -t 2", Some(428)),
         ("-g 30 -x264-params open-gop=1", None),
         ("-g 30 -x264-params open-gop=1 -bsf:v filter_units=remove_types=5|6", None),
         ("-g 30 -x264-params open-gop=1 -bsf:v filter_units=remove_types=6", None),
