@@ -14,7 +14,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/api"))
 from control_api import ControlApi, running, sql
 
-SMALL, LARGE = 100_000, 1_000_000
+SMALL = 100_000
+LARGE = 1_000_000
 RATIO_MAX = 3
 REPEATS = 9
 STREAMS = """
@@ -62,7 +63,8 @@ def grow_and_measure(api: ControlApi, first: int, last: int) -> list[float]:
 def main() -> int:
     with running() as api:
         sql(api.database_url, STREAMS)
-        small, large = grow_and_measure(api, 1, SMALL), grow_and_measure(api, SMALL + 1, LARGE)
+        small = grow_and_measure(api, 1, SMALL)
+        large = grow_and_measure(api, SMALL + 1, LARGE)
     rows = list(zip(QUERIES, small, large, strict=True))
     print(f"| Request | {SMALL:,} rows | {LARGE:,} rows | Ratio |\n|---|---|---|---|")
     for name, before, after in rows:
