@@ -56,7 +56,8 @@ def convert(folder: Path, output: IO[bytes]) -> None:
             # The only other tensor is the output layer, a copy of the token embedding.
             if not key.startswith("model."):
                 continue
-            name, tensor = key.removeprefix("model."), tensors.get_tensor(key)
+            name = key.removeprefix("model.")
+            tensor = tensors.get_tensor(key)
             for old, new in RENAMES.items():
                 name = name.replace(old, new)
             is_half = tensor.ndim > 1 and name.endswith("weight")

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from http.client import HTTPException
+from operator import itemgetter
 from threading import Thread
 from typing import IO
 from urllib.error import HTTPError
@@ -78,10 +79,11 @@ def send(request: Request, credential: str) -> IO[bytes]:
     try:
         return urlopen(request, timeout=REQUEST_TIMEOUT_S)
     except HTTPError as error:
-        code, detail = "", error.reason
+        code = ""
+        detail = error.reason
         with error, suppress(OSError, HTTPException, ValueError, LookupError, TypeError):
             problem = json.loads(error.read(PROBLEM_BYTES_MAX))
-            code, detail = problem["code"], problem["detail"]
+            code, detail = itemgetter("code", "detail")(problem)
         message = f"{error.code} {code}: {detail}"
         if error.code in (400, 401, 403, 422) or code == "stream-not-found":
             raise Refused(message) from None
