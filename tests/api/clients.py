@@ -44,7 +44,8 @@ def python_client(folder: Path, url: str, key: str) -> list[str]:
 def typescript_client(folder: Path, url: str, key: str) -> list[str]:
     (folder / "node_modules").symlink_to(HERE / "node_modules")
     shutil.copy(HERE / "client.ts", folder / "client.mts")
-    tools, cwd = HERE / "node_modules/.bin", str(folder)
+    tools = HERE / "node_modules/.bin"
+    cwd = str(folder)
     run(tools / "openapi-typescript", "openapi.json", "-o", "schema.d.ts", cwd=cwd)
     run(tools / "tsc", "--strict", "--module", "nodenext", "--target", "es2022", "client.mts", cwd=cwd)
     return run("node", "client.mjs", env={"API_URL": url, "API_KEY": key}, cwd=cwd).split()

@@ -61,8 +61,10 @@ def process(command: list[str], env: dict[str, str] | None = None) -> Iterator[N
 
 @contextlib.contextmanager
 def running() -> Iterator[ControlApi]:
-    server, name = os.environ["TEST_DATABASE_URL"], f"check_{secrets.token_hex(6)}"
-    database_url, listen = urllib.parse.urlsplit(server)._replace(path=name).geturl(), f"127.0.0.1:{free_port()}"
+    server = os.environ["TEST_DATABASE_URL"]
+    name = f"check_{secrets.token_hex(6)}"
+    database_url = urllib.parse.urlsplit(server)._replace(path=name).geturl()
+    listen = f"127.0.0.1:{free_port()}"
     api = ControlApi(f"http://{listen}", database_url, free_port(), secrets.token_hex(16))
     env = {
         "DATABASE_URL": database_url,
