@@ -184,7 +184,8 @@ async function menus({ step, page, first, second, shot }) {
     ["sideways", 760, 360],
   ]) {
     await page.setViewportSize({ width, height });
-    const [menu, box] = [await first.locator(".options").boundingBox(), await first.boundingBox()];
+    const menu = await first.locator(".options").boundingBox();
+    const box = await first.boundingBox();
     assert.ok(menu.x >= box.x && menu.y >= box.y && menu.x + menu.width <= width, `the menu fits ${name}`);
     await second.hover();
     await shot(page, `element-${name}`);

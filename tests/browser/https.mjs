@@ -25,10 +25,8 @@ export async function https({ said, step }) {
     browser = await launch([
       `--ignore-certificate-errors-spki-list=${createHash("sha256").update(key).digest("base64")}`,
     ]);
-    const [studio, viewer] = [
-      await open(browser, said, { permissions: ["camera", "microphone"] }),
-      await open(browser, said),
-    ];
+    const studio = await open(browser, said, { permissions: ["camera", "microphone"] });
+    const viewer = await open(browser, said);
     const urls = [];
     for (const page of [studio, viewer])
       page.on("response", (response) => urls.push(response.url(), response.headers().location ?? ""));

@@ -441,7 +441,8 @@ function keepsDevices() {
     }
   };
   const { mediaDevices } = navigator;
-  const [display, user] = [mediaDevices.getDisplayMedia, mediaDevices.getUserMedia];
+  const display = mediaDevices.getDisplayMedia;
+  const user = mediaDevices.getUserMedia;
   mediaDevices.getDisplayMedia = async (constraints) => {
     keeps.asked++;
     const { refused } = keeps;

@@ -10,7 +10,8 @@ export async function sites({ browser, base, said, step, shot }) {
   await goLive(owner);
 
   const element = `<script type="module" src="${base}/player.js"></script><keystone-player stream="${id}" autoplay muted></keystone-player>`;
-  const [listed, unlisted] = [await serve(browser, element), await serve(browser, element)];
+  const listed = await serve(browser, element);
+  const unlisted = await serve(browser, element);
 
   step("the settings save a description and two sites");
   const settings = await owner.context().newPage();

@@ -98,7 +98,8 @@ async function programme(run, operator, server, encoders) {
     visibility: "public",
     record: true,
   });
-  const [path, platform] = [`streams/${stream.id}`, await api("POST", "streams", { title: "Platform" })];
+  const path = `streams/${stream.id}`;
+  const platform = await api("POST", "streams", { title: "Platform" });
   await api("POST", `${path}/outputs`, { name: "Platform", url: `${server}/live`, stream_key: platform.stream_key });
   const ffmpeg = spawn("ffmpeg", `${INPUT} ${OUTPUT} -an -g 250 ${server}/live/${stream_key}`.split(" "), {
     stdio: "ignore",
@@ -116,7 +117,8 @@ async function programme(run, operator, server, encoders) {
   await api("PATCH", path, { record: false });
   await api("PATCH", recording, { private: true });
   await operator.getByRole("button", { name: "Add source" }).click();
-  const [dialog, card] = [operator.getByRole("dialog"), operator.getByTestId("source")];
+  const dialog = operator.getByRole("dialog");
+  const card = operator.getByTestId("source");
   await dialog.getByRole("radio", { name: "Recordings" }).check({ force: true });
   await dialog.getByRole("checkbox", { name: /Board meeting.*Private/ }).check();
   await dialog.getByLabel("Loop").check();
