@@ -1,5 +1,6 @@
 /** The page of hls-player.mjs. Plays `?url=` with `?library=`, and posts what it presents. Runs in every browser engine. */
-const [WIDTH, HEIGHT] = [32, 18];
+const WIDTH = 32;
+const HEIGHT = 18;
 const POST_INTERVAL_MS = 500;
 
 const query = new URLSearchParams(location.search);
@@ -37,7 +38,8 @@ function onFrame(now, { presentedFrames }) {
   noteCaption();
   context.drawImage(video, 0, 0, WIDTH, HEIGHT);
   const green = context.getImageData(0, 0, WIDTH, HEIGHT).data.filter((_, index) => index % 4 === 1);
-  const [pixels, count] = [btoa(String.fromCharCode(...green)), Math.max(1, presentedFrames - presented)];
+  const pixels = btoa(String.fromCharCode(...green));
+  const count = Math.max(1, presentedFrames - presented);
   presented = presentedFrames;
   // The previous callback ran so late that it got this frame instead of its own.
   if (frames.at(-1)?.[2] === pixels) frames.at(-1)[1] += count;

@@ -16,7 +16,9 @@ import { tmpdir } from "node:os";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const [WIDTH, HEIGHT, SAMPLE_RATE] = [32, 18, 8000];
+const WIDTH = 32;
+const HEIGHT = 18;
+const SAMPLE_RATE = 8000;
 const AUDIO_CHUNK_MS = 100;
 /** Includes starting a browser with a new profile. */
 const START_TIMEOUT_MS = 45_000;
@@ -190,14 +192,19 @@ function vlc() {
   chmodSync(home, 0o777);
   const output = ["--aout=pulse", "--vout=yuv", "--yuv-yuv4mpeg2", `--yuv-file=${fifo}`, "--no-video-title-show"];
   start("vlc", ["--intf=dummy", "--no-dbus", "--play-and-exit", ...output, url], [2, 2], process.getuid() === 0 ? NOBODY : undefined);
-  let [data, width, height] = [Buffer.alloc(0), 0, 0];
+  let data = Buffer.alloc(0);
+  let width = 0;
+  let height = 0;
   new net.Socket({ fd: openSync(fifo, constants.O_RDWR | constants.O_NONBLOCK), writable: false }).on("data", (chunk) => {
     data = Buffer.concat([data, chunk]);
     for (let end = data.indexOf("\n") + 1; end > 0; end = data.indexOf("\n") + 1) {
       const size = /^YUV4MPEG2 W(\d+) H(\d+)/.exec(data.toString("latin1", 0, end));
       const next = size ? end : end + width * height * 1.5;
       if (data.length < next) return;
-      if (size) [width, height] = [Number(size[1]), Number(size[2])];
+      if (size) {
+        width = Number(size[1]);
+        height = Number(size[2]);
+      }
       else {
         /** @type {(pixel: number) => number} */
         const at = (pixel) => Math.floor(((Math.floor(pixel / WIDTH) + 0.5) * height) / HEIGHT) * width + Math.floor((((pixel % WIDTH) + 0.5) * width) / WIDTH);

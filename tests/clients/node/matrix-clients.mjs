@@ -84,7 +84,8 @@ export async function whip(url, token, { video, width, height, frameRate, audio,
   stop = () => client.stop();
 
   const start = performance.now();
-  const [codedWidth, codedHeight] = [width * scale, height * scale];
+  const codedWidth = width * scale;
+  const codedHeight = height * scale;
   const image = new Uint8Array((codedWidth * codedHeight * 3) / 2).fill(128);
   void feed(camera, start, 1000 / frameRate, (index, timestamp) => {
     for (let y = 0; y < codedHeight; y++) {

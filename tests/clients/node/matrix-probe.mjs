@@ -2,7 +2,9 @@
  * Injected into every tab of `make matrix`. Records the frames that media elements present and the audio that they play,
  * in the format of `Samples` in tests/trials/src/matrix/browser.rs. It unmutes them, as a viewer would, and judges nothing.
  */
-const [WIDTH, HEIGHT, SAMPLE_RATE] = [32, 18, 8000];
+const WIDTH = 32;
+const HEIGHT = 18;
+const SAMPLE_RATE = 8000;
 const STATS_INTERVAL_MS = 330;
 const SCAN_INTERVAL_MS = 200;
 
@@ -36,8 +38,10 @@ function observeVideo(video) {
     if (window.sampleIntervalMs) setTimeout(() => video.requestVideoFrameCallback(onFrame), window.sampleIntervalMs);
     else video.requestVideoFrameCallback(onFrame);
     const frame = new VideoFrame(video);
-    const [repeated, count] = [frame.timestamp === previousTimestamp, presentedFrames - presented];
-    [previousTimestamp, presented] = [frame.timestamp, presentedFrames];
+    const repeated = frame.timestamp === previousTimestamp;
+    const count = presentedFrames - presented;
+    previousTimestamp = frame.timestamp;
+    presented = presentedFrames;
     canvas.drawImage(frame, 0, 0, WIDTH, HEIGHT);
     frame.close();
     if (repeated && frames.length > 0) {

@@ -6,7 +6,8 @@ import { holdLatency, LIVE_CONFIG } from "../../../web/src/play/hls-tuning.ts";
 
 const STATS_INTERVAL_MS = 330;
 /** The signal's top row holds the frame number as a Gray code, from the lowest bit. */
-const [NUMBER_BITS, PATTERN_ROWS] = [16, 18];
+const NUMBER_BITS = 16;
+const PATTERN_ROWS = 18;
 /** The left channel has a constant tone, and a higher beep at the start of each second. */
 const TONE_HZ = 700;
 const NOTCH_SPACING = 8;
@@ -56,9 +57,12 @@ function createScreen(inspect) {
 /** @type {(track: MediaStreamTrack, beeps: number[]) => Promise<void>} */
 async function recordBeeps(track, beeps) {
   // The chunk that arrives with the least delay relates the track's timestamps to the page's clock.
-  let [offset, loudAt] = [Infinity, -Infinity];
+  let offset = Infinity;
+  let loudAt = -Infinity;
   for await (const chunk of new MediaStreamTrackProcessor({ track, maxBufferSize: 500 }).readable) {
-    const [left, start, rate] = [new Float32Array(chunk.numberOfFrames), chunk.timestamp / 1000, chunk.sampleRate];
+    const left = new Float32Array(chunk.numberOfFrames);
+    const start = chunk.timestamp / 1000;
+    const rate = chunk.sampleRate;
     chunk.copyTo(left, { planeIndex: 0, format: "f32-planar" });
     chunk.close();
     offset = Math.min(offset, unix() - start);
