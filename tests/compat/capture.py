@@ -35,7 +35,8 @@ def create_accounts(cluster: Cluster) -> dict[str, Any]:
     for name in ("owner", "careful", "host", "manager", "member", "blocked", "stranger"):
         cluster.api("POST", "/auth/register", body={"email": f"{name}@example.org", "password": PASSWORD, "display_name": f"Zoë {name}"})
     run(cluster.programs / "control-api", "admin", "create", "--email", "owner@example.org", stdin=PASSWORD, env=cluster.settings)
-    owner, careful = cluster.login("owner"), cluster.login("careful")
+    owner = cluster.login("owner")
+    careful = cluster.login("careful")
     secret = cluster.api("POST", "/auth/totp", careful)["secret"]
     cluster.api("PUT", "/auth/totp", careful, {"secret": secret, "code": totp(secret), "current_password": PASSWORD})
     cluster.api("POST", "/auth/handle", owner, {"handle": "renamed"})

@@ -146,7 +146,8 @@ def use_profile(cluster: Cluster, profile: dict[str, Any]) -> None:
 
 def check_recording(cluster: Cluster, expected: Expected) -> None:
     """The CLI downloads it, and a guest plays it with the old share link."""
-    stream, recording = expected["stream"], expected["recording"]
+    stream = expected["stream"]
+    recording = expected["recording"]
     file = cluster.download(stream, recording)
     assert frames(file) == expected["frames"], "the MP4 has other frames"
     # The fixtures of 0.1.0 have neither.
