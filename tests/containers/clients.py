@@ -52,7 +52,8 @@ def viewer(name: str, url: str) -> Iterator[Callable[[], None]]:
 
 class User:
     def __init__(self, origin: str, email: str, password: str) -> None:
-        self.origin, self.credentials = origin, {"email": email, "password": password}
+        self.origin = origin
+        self.credentials = {"email": email, "password": password}
         self.token = ""
 
     def sign_in(self) -> None:
@@ -75,12 +76,16 @@ class Stream:
     def __init__(self, user: User, record: bool = False) -> None:
         user.sign_in()
         created = user.api("/streams", {"title": "Containers", "visibility": "public", "record": record})
-        self.user, self.id, self.key = user, created["stream"]["id"], created["stream_key"]
-        self.ingest, self.playback = created["ingest"], created["playback"]
+        self.user = user
+        self.id = created["stream"]["id"]
+        self.key = created["stream_key"]
+        self.ingest = created["ingest"]
+        self.playback = created["playback"]
 
     @contextlib.contextmanager
     def published(self, protocol: str) -> Iterator[None]:
-        url, name = quote(self.ingest[protocol]), f"{protocol}-publisher"
+        url = quote(self.ingest[protocol])
+        name = f"{protocol}-publisher"
         command = {
             "rtmp": f"{FFMPEG} {SIGNAL} -f flv {url}",
             "srt": f"{FFMPEG} {SIGNAL} -f mpegts {url}",

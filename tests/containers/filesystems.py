@@ -15,7 +15,9 @@ CLEAN = "rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archive
 
 def filesystem(name: str, base: str | Path, script: str) -> Path:
     """Runs `script` in a new installation of the release `base`, or in a copy of another filesystem."""
-    root, stamp, log = CACHE / name, CACHE / f"{name}.recipe", CACHE / f"{name}.log"
+    root = CACHE / name
+    stamp = CACHE / f"{name}.recipe"
+    log = CACHE / f"{name}.log"
     recipe = (base.with_suffix(".recipe").read_text() if isinstance(base, Path) else base) + script
     if stamp.exists() and stamp.read_text() == recipe:
         return root

@@ -40,7 +40,8 @@ def install_clients(work: Path, system: Path) -> None:
 
 
 def write_disk(work: Path, system: Path, srs: str) -> None:
-    extra, root = work / "extra", work / "root"
+    extra = work / "extra"
+    root = work / "root"
     run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", work / "key")
     run("install", "-D", "-m", "600", work / "key.pub", extra / "root/.ssh/authorized_keys")
     run("install", Path(__file__).with_name("init.sh"), extra)
@@ -83,7 +84,9 @@ def describe(programs: Path, web: Path, srs: str) -> str:
 
 
 def run_with_guest(work: Path, srs: str) -> int:
-    programs, web, system = Path(sys.argv[1]), Path(sys.argv[2]), filesystems.system()
+    programs = Path(sys.argv[1])
+    web = Path(sys.argv[2])
+    system = filesystems.system()
     install_clients(work, system)
     copy_checkout(work / "checkout")
     write_disk(work, system, srs)

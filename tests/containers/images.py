@@ -51,7 +51,9 @@ def pack(root: Path, archive: Path) -> str:
 
 def write_base_images(target: Path, scratch: Path, srs: str, apt_url: str) -> None:
     """Writes an archive for `docker load`."""
-    archive, apt, extra = scratch / "archive", scratch / "apt", scratch / "extra"
+    archive = scratch / "archive"
+    apt = scratch / "apt"
+    extra = scratch / "extra"
     archive.mkdir(parents=True)
     write(apt / "etc/apt/sources.list.d/debian.sources", f"Types: deb\nURIs: {apt_url}\nSuites: ./\nTrusted: yes\n")
     write(apt / "etc/apt/apt.conf.d/clean", 'APT::Keep-Downloaded-Packages "false";\n')
