@@ -33,7 +33,8 @@ eventually = functools.partial(processes.eventually, timeout=READY_TIMEOUT_SECON
 
 def prepare_image(image: Path, packages: list[str]) -> None:
     """Installs a minimal Debian into `image`, with a local repository from which apt can install `packages` without a network."""
-    stamp, wanted = image / "srv/packages.txt", " ".join(sorted(packages))
+    stamp = image / "srv/packages.txt"
+    wanted = " ".join(sorted(packages))
     if stamp.exists() and stamp.read_text() == wanted:
         return
     shutil.rmtree(image, ignore_errors=True)
@@ -54,7 +55,8 @@ class Machine:
     """Needs a bridge named BRIDGE, and a cgroup namespace with its own /sys/fs/cgroup."""
 
     def __init__(self, root: Path, init: str) -> None:
-        self.root, self.init = root, init
+        self.root = root
+        self.init = init
 
     @classmethod
     @contextlib.contextmanager
@@ -104,7 +106,9 @@ class Machine:
             # nsenter must outlive Ctrl-C, to reap its child.
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             os.execvp("nsenter", ["nsenter", "--target", self.init, "--all", *login, "bash", "-ec", f"cd\n{script}"])
-        pending, shown, answered = [*answers, *([(until, "\x03")] if until else [])], "", 0
+        pending = [*answers, *([(until, "\x03")] if until else [])]
+        shown = ""
+        answered = 0
         deadline = time.monotonic() + COMMAND_TIMEOUT_SECONDS
         # Reading fails with EIO when the last process has closed the terminal.
         with contextlib.suppress(OSError), open(terminal, "r+b", buffering=0) as screen:

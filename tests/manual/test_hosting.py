@@ -142,7 +142,8 @@ class Pages(unittest.TestCase):
         self.assertNotIn(secret, self.machine.shell("journalctl --all"))
 
     def test_one_server(self):
-        machine, host = self.boot(), "live.example.com"
+        machine = self.boot()
+        host = "live.example.com"
         with self.logs_on_failure():
             [install] = blocks(section("server.md", "1. Install Keystone"))
             machine.shell(install)
@@ -188,7 +189,9 @@ class Pages(unittest.TestCase):
         self.assertIn("http://127.0.0.1:8880", shown)
 
     def test_virtual_machines(self):
-        machine, host, password = self.boot(), "keystone.example.com", secrets.token_hex()
+        machine = self.boot()
+        host = "keystone.example.com"
+        password = secrets.token_hex()
         page = read("vms.md")
         settings, services, administrator, node = blocks(page)
         with self.logs_on_failure():
@@ -216,7 +219,8 @@ class Pages(unittest.TestCase):
 if __name__ == "__main__":
     if ISOLATED not in os.environ:
         sys.exit(isolate())
-    WORK, RELEASE = Path(os.environ[ISOLATED]), Path(sys.argv.pop(1)).resolve()
+    WORK = Path(os.environ[ISOLATED])
+    RELEASE = Path(sys.argv.pop(1)).resolve()
     ROOT_CERTIFICATE = WORK / ".local/share/caddy/pki/authorities/local/root.crt"
     # Output appears only after a failure: the runner would count doctor's "skipped" rows as skipped tests.
     unittest.main(buffer=True)
