@@ -89,7 +89,8 @@ class Server(Cluster):
 
     def __init__(self, public=bool(SRS), **settings):
         super().__init__(WORK / "bin", Path(tempfile.mkdtemp(dir=WORK)))
-        self.public, self.store = public, self.data / "recordings"
+        self.public = public
+        self.store = self.data / "recordings"
         origin = "http://127.0.0.1" if public else "http://127.0.0.1:8880"
         self.settings = {"EDGE_BASE_URL": origin, "RTMP_BASE_URL": "rtmp://127.0.0.1", "SRT_BASE_URL": "srt://127.0.0.1:10080"}
         self.configure(**settings)
@@ -109,7 +110,8 @@ class Server(Cluster):
     def up(self, *flags):
         """Yields what the start has printed. In the end, the server is killed."""
         self.create_data_directory()
-        log, others = self.home / "up.log", service_processes()
+        log = self.home / "up.log"
+        others = service_processes()
         command = "keystone up --control 1 --edge 1 --nodes 1 --data data --env-file keystone.env" + " --public" * self.public
         with log.open("w") as file:
             child = subprocess.Popen([*AS_SERVICE, *BIND_PORT_80, *command.split(), *flags], cwd=self.home, stdout=file, stderr=file)
@@ -202,7 +204,9 @@ class Operations(unittest.TestCase):
         server.wait_for_status("OK")
 
     def test_folder(self):
-        old, new, bare = Server(), Server(), Server()
+        old = Server()
+        new = Server()
+        bare = Server()
         with outgoing_connection(POSTGRES_PORT), old.up() as log:
             self.assertIn("PostgreSQL uses port 61320", log())
             recorded = old.record()
@@ -224,7 +228,10 @@ class Operations(unittest.TestCase):
             self.assertEqual(bare.play(recorded[0]), recorded[1])
 
     def test_separate_disk(self):
-        old, mounted, linked, configured = Server(), Server(), Server(), Server()
+        old = Server()
+        mounted = Server()
+        linked = Server()
+        configured = Server()
         for server in [old, configured]:
             server.store = server.home / "disk"
             server.configure(RECORDINGS_URL=f"file://{server.store}")
@@ -276,7 +283,8 @@ class Operations(unittest.TestCase):
 
     @unittest.skipUnless(SRS, "--public needs SRS")
     def test_external_database(self):
-        programs, folder = max(Path("/usr/lib/postgresql").glob("*/bin")), mount(WORK / "postgres", 256)
+        programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+        folder = mount(WORK / "postgres", 256)
         shutil.chown(folder, "postgres")
         as_postgres = ["runuser", "-u", "postgres", "--"]
         run(*as_postgres, programs / "initdb", "--auth=trust", "--encoding=UTF8", folder / "data")
@@ -284,7 +292,9 @@ class Operations(unittest.TestCase):
         run(*control, "start", "--log", folder / "log", "--options", f"-k {folder}")
         self.addCleanup(run, *control, "stop")
         first, second = (f"postgres://postgres@127.0.0.1/{name}?sslmode=disable" for name in ["postgres", "second"])
-        old, new, bare = Server(DATABASE_URL=first), Server(DATABASE_URL=second), Server(DATABASE_URL=first)
+        old = Server(DATABASE_URL=first)
+        new = Server(DATABASE_URL=second)
+        bare = Server(DATABASE_URL=first)
         page = section("backups.md", "With your own PostgreSQL")
         with outgoing_connection(POSTGRES_PORT), old.up():
             old.change_password()
@@ -377,7 +387,8 @@ class Operations(unittest.TestCase):
             server.wait_for_status("PROBLEM.*free up space")
 
     def test_restore_keeps_what_it_replaces(self):
-        old, new = Server(JWT_SECRET="a-secret-that-the-operator-has-chosen"), Server()
+        old = Server(JWT_SECRET="a-secret-that-the-operator-has-chosen")
+        new = Server()
         with old.up():
             old.change_password()
             old.as_service("backup data/backup.zip")
@@ -427,7 +438,8 @@ class Operations(unittest.TestCase):
             body = json.dumps({"email": "stranger@example.org", "password": PASSWORD}).encode()
             return request("POST", f"{server.origin}/api/v1/auth/register", body, {"Content-Type": "application/json"})[0]
 
-        new, upgraded = Server(), Server()
+        new = Server()
+        upgraded = Server()
         with new.up():
             self.assertEqual(register(new), 403)
         new.configure(REGISTRATION="open")
@@ -465,7 +477,8 @@ class Operations(unittest.TestCase):
                     self.assertIn(columns[table], rows, f"{command}: a new column goes at the end, and into columns.txt")
 
             lines = [line.split(maxsplit=1) for line in server.text("nodes", "show", "node-0").splitlines()]
-            keys, fields = [key for key, _ in lines], dict(lines)
+            keys = [key for key, _ in lines]
+            fields = dict(lines)
             self.assertEqual(keys[:5], ["node", "state", "last", "version", "load"])
             self.assertEqual([fields[key] for key in ["id", "state", "streams", "info.version"]], ["node-0", "up", "1", fields["version"]])
             self.assertEqual(keys.count("state"), 1)
@@ -479,5 +492,6 @@ if __name__ == "__main__":
             # The shell is the namespace's init, which reaps the children of a killed server.
             isolate = [*"setpriv --pdeathsig KILL unshare --net --mount --ipc --pid --kill-child --mount-proc bash -c".split(), '"$@"; exit', "init"]
             sys.exit(subprocess.run([*isolate, sys.executable, "-B", *sys.argv], env=os.environ | {ISOLATED: work}).returncode)
-    WORK, PROGRAMS = Path(os.environ[ISOLATED]), Path(sys.argv.pop(1)).resolve()
+    WORK = Path(os.environ[ISOLATED])
+    PROGRAMS = Path(sys.argv.pop(1)).resolve()
     unittest.main()
