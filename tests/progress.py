@@ -25,7 +25,8 @@ def progress(log: list[str]) -> str:
 
 
 def main(log: Path) -> None:
-    start, parent = time.monotonic(), os.getppid()
+    start = time.monotonic()
+    parent = os.getppid()
     while True:
         time.sleep(PRINT_INTERVAL)
         # A shell's background jobs ignore Ctrl-C.

@@ -90,7 +90,8 @@ def read_part(folder: Path, name: str, seconds: int, status: int) -> Part:
 def excerpt(log: list[str]) -> list[str]:
     """The first failure is at the start of a log, and the list of all failures at its end."""
     log = [line for line in log if not line.lstrip().startswith("PASS [")]
-    half, omitted = EXCERPT_LINES_MAX // 2, len(log) - EXCERPT_LINES_MAX
+    half = EXCERPT_LINES_MAX // 2
+    omitted = len(log) - EXCERPT_LINES_MAX
     return [*log[:half], f"[{omitted} lines omitted]", *log[-half:]] if omitted > 0 else log
 
 

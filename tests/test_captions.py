@@ -31,7 +31,10 @@ def say(text):
 class Worker(unittest.TestCase):
     def run_worker(self, plays, posts=(), model=MODEL, hold_posts=False, hang=False):
         """Serves `plays` in turn, then revokes the token. Returns the accepted captions and the log."""
-        plays, posts, captions, revoked = list(plays), list(posts), [], threading.Event()
+        plays = list(plays)
+        posts = list(posts)
+        captions = []
+        revoked = threading.Event()
 
         class Edge(BaseHTTPRequestHandler):
             def do_GET(self):
@@ -72,7 +75,8 @@ class Worker(unittest.TestCase):
         return captions, log
 
     def test_reconnects_until_its_token_is_revoked(self):
-        first, second = "good morning and welcome to our meeting", "the new office will open in the summer"
+        first = "good morning and welcome to our meeting"
+        second = "the new office will open in the summer"
         plays = [(404, "stream-not-live"), flv(say(first))[:-7], None, (503, "edge-full"), flv(say(second))]
         captions, log = self.run_worker(plays, posts=[(429, "cue-rate-limited")])
         self.assertEqual(captions, [first, second])

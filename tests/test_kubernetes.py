@@ -74,7 +74,8 @@ def start(work, *command):
 
 def custom_resource(kind):
     """Stands in for a definition of the Prometheus operator, KEDA or GKE. It accepts any fields."""
-    plural, (group, version) = kind.lower() + "s", CUSTOM_RESOURCES[kind].split("/")
+    plural = kind.lower() + "s"
+    (group, version) = CUSTOM_RESOURCES[kind].split("/")
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     versions = [{"name": version, "served": True, "storage": True, "schema": schema}]
     spec = {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural}, "versions": versions}
@@ -82,14 +83,16 @@ def custom_resource(kind):
 
 
 def setUpModule():
-    work, token = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory())), secrets.token_hex()
+    work = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+    token = secrets.token_hex()
     tools = [REPOSITORY / ".keystone/kubernetes/bin", REPOSITORY / ".keystone/venv/bin", os.environ["PATH"]]
     # Nothing of the user's own clusters may be used.
     for name in [name for name in os.environ if name.startswith(("HELM_", "KUBE"))]:
         del os.environ[name]
     os.environ.update(PATH=":".join(map(str, tools)), HOME=str(work), KUBECONFIG=str(work / "kubeconfig"), NO_PROXY="127.0.0.1")
     client_port, peer_port, port = free_ports(3)
-    etcd, peer = f"http://127.0.0.1:{client_port}", f"http://127.0.0.1:{peer_port}"
+    etcd = f"http://127.0.0.1:{client_port}"
+    peer = f"http://127.0.0.1:{peer_port}"
     (work / "tokens").write_text(f"{token},admin,admin,system:masters\n")
     run("openssl", "genrsa", "-out", work / "key.pem")
     servers = [
@@ -164,7 +167,8 @@ class Chart(unittest.TestCase):
         self.assertEqual((settings["EDGE_BASE_URL"], settings["RTMP_BASE_URL"]), ("https://live.example.com", "rtmp://203.0.113.7:1935"))
         self.assertEqual(self.get("configmap", "srs")["data"]["srs.conf"], (DEPLOY / "srs.conf.container").read_text())
         run("kubectl", "-n", self.namespace, "scale", "deployment/edge-gateway", "--replicas=7")
-        before, hooks = self.generations(), self.get("service", "edge-hooks")["spec"]["clusterIP"]
+        before = self.generations()
+        hooks = self.get("service", "edge-hooks")["spec"]["clusterIP"]
 
         self.install(REQUIRED)
         self.assertEqual(self.generations(), before)
@@ -230,7 +234,8 @@ class Chart(unittest.TestCase):
         values["control"] |= {"secretSettings": ["mail"], "serviceAccount": {"name": "existing"}}
         self.install(values)
         for protocol in ["udp", "tcp"]:
-            service, wanted = self.get("service", f"edge-media-{protocol}"), values["media"]["annotations"] | values["media"][protocol]["annotations"]
+            service = self.get("service", f"edge-media-{protocol}")
+            wanted = values["media"]["annotations"] | values["media"][protocol]["annotations"]
             self.assertLessEqual(wanted.items(), service["metadata"]["annotations"].items())
             self.assertNotIn("loadBalancerIP", service["spec"])
         settings = self.get("configmap", "keystone")["data"]
@@ -256,7 +261,8 @@ class Chart(unittest.TestCase):
         self.assertIn("timeoutSec", self.get("backendconfig", backend["default"])["spec"])
 
         # Runs the pod's two commands with its service account. A folder stands in for its volumes.
-        pod, work = self.pod("deployment/edge-gateway"), Path(self.enterContext(tempfile.TemporaryDirectory()))
+        pod = self.pod("deployment/edge-gateway")
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (work / "token").write_text(run("kubectl", "-n", self.namespace, "create", "token", pod["serviceAccountName"]))
         shutil.copy(Path.home() / "apiserver.crt", work / "ca.crt")
         port = run("kubectl", "config", "view", "-o", "jsonpath={..server}").rsplit(":", 1)[1]
@@ -269,7 +275,8 @@ class Chart(unittest.TestCase):
             run("kubectl", "create", "-f", "-", stdin=json.dumps(node))
             return attempt("sh", "-ec", script, NODE_NAME=name, KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=port)
 
-        public, private = start_on("public", "2001:db8::5", "203.0.113.5"), start_on("private")
+        public = start_on("public", "2001:db8::5", "203.0.113.5")
+        private = start_on("private")
         self.assertEqual(re.findall("WEBRTC_PUBLIC_ADDR=(.*)", public.stdout), ["203.0.113.5"], public.stderr)
         self.assertEqual((private.returncode, private.stderr), (1, "node private has no external IPv4 address\n"))
 
@@ -344,7 +351,8 @@ class Chart(unittest.TestCase):
 
 class Hosting(unittest.TestCase):
     def test_hosting_page_installs_the_images_of_the_release(self):
-        work, page = Path(self.enterContext(tempfile.TemporaryDirectory())), section("kubernetes.md", "1. Write the values")
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        page = section("kubernetes.md", "1. Write the values")
         run(REPOSITORY / "scripts/bundle.sh", "example.com/acme", work)
         (work / "values.yaml").write_text(*blocks(page, "yaml"))
         self.addCleanup(run, "helm", "-n", "keystone", "uninstall", "keystone", "--ignore-not-found")

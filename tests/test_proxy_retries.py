@@ -42,7 +42,8 @@ class Retries(unittest.TestCase):
             threading.Thread(target=self.enterContext(service).serve_forever, args=[0.01], daemon=True).start()
             self.addCleanup(service.shutdown)
         with socket.create_server(("127.0.0.1", 0)) as site, socket.create_server(("127.0.0.1", 0)) as hooks:
-            self.site, self.hooks = site.getsockname()[1], hooks.getsockname()[1]
+            self.site = site.getsockname()[1]
+            self.hooks = hooks.getsockname()[1]
         text = subprocess.check_output([REPOSITORY / "deploy/systemd/caddyfile.sh"], text=True)
         upstreams = " ".join(f"127.0.0.1:{port}" for port in self.services)
         for example, own in {
