@@ -80,7 +80,8 @@ export function parseSei(units: readonly Uint8Array[]): Sei {
       return value + (bytes[offset++] ?? 0);
     };
     while (offset < bytes.length) {
-      const [type, size] = [readNumber(), readNumber()];
+      const type = readNumber();
+      const size = readNumber();
       const payload = bytes.subarray(offset, offset + size);
       offset += size;
       const entries = type === UNREGISTERED_USER_DATA && after(payload, CUE_OWNER);

@@ -98,14 +98,16 @@ export function keep<P extends Kept>(
   const lost = (from: P): void => {
     if (stopped || present !== from) return;
     unwatch?.();
-    [present, former] = [undefined, from];
+    present = undefined;
+    former = from;
     lostAt = Date.now();
     const problem = new Problem(0, "media-lost", proven ? "the connection was lost" : "the network blocks WebRTC");
     if (proven && tries < TRIES_MAX) again(problem, Math.min(4, tries++));
     else end(problem);
   };
   const adopt = (session: P): void => {
-    [present, former] = [session, undefined];
+    present = session;
+    former = undefined;
     const stops = [whenGone(session.pc, () => lost(session)), whenDraining(session.url, () => move(session))];
     unwatch = () => {
       for (const stop of stops) stop();
@@ -121,7 +123,8 @@ export function keep<P extends Kept>(
   /** The server closes `previous` as soon as it accepts the replacement, which is no loss. If it refuses, `previous` continues. */
   const move = async (previous: P): Promise<void> => {
     unwatch?.();
-    [present, former] = [undefined, previous];
+    present = undefined;
+    former = previous;
     await replaceFormer().catch(() => {
       if (stopped) return;
       adopt(previous);

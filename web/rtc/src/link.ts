@@ -56,7 +56,10 @@ export function whenGone(
 
 /** An edge sends nothing before `media` has started. `now` is the report's own time, because the page may get it late. */
 function received(report: Iterable<object>): { bytes: number; packets: number; media: boolean; now: number } {
-  let [bytes, packets, media, now] = [0, 0, false, 0];
+  let bytes = 0;
+  let packets = 0;
+  let media = false;
+  let now = 0;
   for (const row of report as Iterable<Row>) {
     if (row.type === "candidate-pair") {
       bytes += Number(row.bytesReceived ?? 0);

@@ -243,7 +243,8 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
       return true;
     };
     const unwatch = whenGone(pc, lost, onAlive, onSilence);
-    const [jitter, link] = [new JitterTarget(), new SlowLink()];
+    const jitter = new JitterTarget();
+    const link = new SlowLink();
     const unread = follow(pc, "inbound-rtp", (rates) => {
       // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
       if (flow.decoded(rates.at, rates.frames + rates.audioPackets) && rates.at - began > MEDIA_TIMEOUT_MS) tries = 0;
