@@ -312,7 +312,9 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   }
 
   #render(): void {
-    const [load, source, root] = [this.#load, this.#source, this.#root];
+    const load = this.#load;
+    const source = this.#source;
+    const root = this.#root;
     if (this.autoplay && source && "id" in source) load.started ??= true;
     const hadFocus = root.activeElement !== null;
     const props = {
@@ -338,7 +340,8 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   #announceSoon = (): void => queueMicrotask(() => this.#announce());
 
   #announce(): void {
-    const [before, now] = [this.#announced, this.#snapshot()];
+    const before = this.#announced;
+    const now = this.#snapshot();
     this.#announced = now;
     if (now.error) this.#request?.reject(new DOMException(now.error.message, "NotSupportedError"));
     else if (now.paused) this.#request?.reject(new DOMException("playback was paused", "AbortError"));

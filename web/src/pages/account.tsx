@@ -33,7 +33,8 @@ export function Account({ register }: { register: boolean }): JSX.Element {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const field = (name: string): string => String(form.get(name) ?? "");
-    const [email, password] = [field("email").trim(), field("password")];
+    const email = field("email").trim();
+    const password = field("password");
     return run(() =>
       register ? client.register(email, password, field("name").trim()) : client.login(email, password, field("code")),
     );

@@ -45,7 +45,8 @@ export class CaptionDecoder {
   add(samples: readonly { pts: number; bytes?: Uint8Array }[]): void {
     const added = new Map<number, number[]>();
     for (const { pts, bytes } of samples) {
-      const [ms, data] = [Math.round(pts * 1000), bytes ? pairs(bytes) : []];
+      const ms = Math.round(pts * 1000);
+      const data = bytes ? pairs(bytes) : [];
       if (data.length > 0) added.set(ms, [...(added.get(ms) ?? []), ...data]);
     }
     for (const [ms, data] of added) this.#frames.set(ms, data);

@@ -37,7 +37,8 @@ function useRecorded(seeking: Seeking, key: unknown, range?: Range): Listed | un
   useEffect(() => {
     if (key === false) return;
     let token = renewalDelay(listed?.token, Date.now()) ? listed?.token : undefined;
-    let [cancelled, failures] = [false, 0];
+    let cancelled = false;
+    let failures = 0;
     const read = async (): Promise<void> => {
       try {
         token ??= await latest.current.token();

@@ -12,7 +12,8 @@ const EMSG = 0x656d7367;
 
 function* cuesOf(segment: ArrayBuffer): Generator<Cue> {
   const view = new DataView(segment);
-  for (let offset = 0, size = 0; offset + BOX_HEADER_BYTES <= segment.byteLength; offset += size) {
+  let size = 0;
+  for (let offset = 0; offset + BOX_HEADER_BYTES <= segment.byteLength; offset += size) {
     size = Math.max(BOX_HEADER_BYTES, view.getUint32(offset));
     if (view.getUint32(offset + 4) !== EMSG) continue;
     const box = new Uint8Array(segment).subarray(offset, offset + size);

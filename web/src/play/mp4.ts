@@ -2,7 +2,10 @@
 
 const BOX_HEADER_BYTES = 8;
 const NON_SYNC = 0x1_0000;
-const [DATA_OFFSET, DURATION, SIZE, FLAGS] = [0x1, 0x100, 0x200, 0x400];
+const DATA_OFFSET = 0x1;
+const DURATION = 0x100;
+const SIZE = 0x200;
+const FLAGS = 0x400;
 
 /** False if a track of the first fragment starts with a dependent sample. The edge writes flags for every video sample. `head` may be truncated. */
 export function startsWithKeyframe(head: ArrayBuffer): boolean {

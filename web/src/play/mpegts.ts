@@ -14,7 +14,9 @@ function* videoPackets(view: DataView): Generator<{ start: number; payload: numb
     const start = end - TS_PACKET_BYTES;
     const header = view.getUint32(start);
     if (header >>> 24 !== TS_SYNC_BYTE) return;
-    const [startsPes, pid, hasAdaptation] = [header & 0x400000, (header >> 8) & 0x1fff, header & 0x20];
+    const startsPes = header & 0x400000;
+    const pid = (header >> 8) & 0x1fff;
+    const hasAdaptation = header & 0x20;
     let payload = start + (hasAdaptation ? 5 + view.getUint8(start + 4) : 4);
     // A PES header with a video stream ID, 0xE0 to 0xEF.
     if (startsPes && payload + 14 <= end && view.getUint32(payload) >>> 4 === 0x1e) {

@@ -29,7 +29,8 @@ export class Periods {
   confine(hls: Hls, video: HTMLVideoElement, reopen: (position?: number) => void): void {
     const { Events } = hls.constructor as typeof Hls;
     let period: number | undefined;
-    let [previous, loading] = [Number.NaN, Number.NaN];
+    let previous = Number.NaN;
+    let loading = Number.NaN;
     let timer: ReturnType<typeof setInterval> | undefined;
     onTrackChange(hls, () => {
       // After a seek, the change can be anywhere in between.
@@ -38,7 +39,8 @@ export class Periods {
     });
     hls.on(Events.FRAG_LOADING, (_, { frag }) => {
       if (frag.sn === "initSegment" || frag.sn === loading) return;
-      [previous, loading] = [loading, frag.sn];
+      previous = loading;
+      loading = frag.sn;
       period ??= this.#of(frag);
       if (this.#of(frag) === period) return;
       hls.stopLoad();

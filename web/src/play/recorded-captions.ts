@@ -88,7 +88,8 @@ export class RecordedCaptions {
   }
 
   #needsRequest(now: number, language: string | undefined): boolean {
-    const [loaded, request] = [this.#loaded, this.#request];
+    const loaded = this.#loaded;
+    const request = this.#request;
     const needed = Math.min(now + PREFETCH_S, this.source.available().to);
     const coversPlayhead = loaded && loaded.from <= now && needed <= loaded.to;
     if (this.#isLoading || (coversPlayhead && (!language || language === this.#list.language))) return false;

@@ -80,7 +80,8 @@ export class SlidingPlaylist {
 
   /** Adds the piece that starts at {@link cursor}. */
   append(playlist: string): void {
-    const [last, piece] = [this.segments.at(-1), parseSegments(playlist, this.cursor)];
+    const last = this.segments.at(-1);
+    const piece = parseSegments(playlist, this.cursor);
     const overlap = piece.findIndex((segment) => last && pathOf(segment) === pathOf(last));
     const added = piece.filter(({ date }, index) => (overlap < 0 ? !last || date > last.date : index > overlap));
     // Without an overlap, retention has removed what was being played.

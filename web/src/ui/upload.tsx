@@ -86,10 +86,12 @@ async function cut(file: File, { width, height }: Shape): Promise<Blob> {
     throw new Error(uploadTexts.unreadable);
   });
   const scale = Math.max(width / picture.width, height / picture.height);
-  const [across, down] = [width / scale, height / scale];
+  const across = width / scale;
+  const down = height / scale;
   const canvas = Object.assign(document.createElement("canvas"), { width, height });
   const context = canvas.getContext("2d");
-  const [left, top] = [(picture.width - across) / 2, (picture.height - down) / 2];
+  const left = (picture.width - across) / 2;
+  const top = (picture.height - down) / 2;
   context?.drawImage(picture, left, top, across, down, 0, 0, width, height);
   for (const quality of QUALITIES) {
     const blob = await new Promise<Blob | null>((done) => canvas.toBlob(done, "image/jpeg", quality));

@@ -55,7 +55,8 @@ export function EditQuotas({ user, onClose }: { user: User; onClose: () => void 
 function Limit({ quota, account }: { quota: (typeof QUOTAS)[number]; account: AccountQuota }): JSX.Element {
   const text = admin.users;
   const { name, format, scale, unit } = quota;
-  const [override, byDefault] = [account.overrides[name], account.defaults[name]];
+  const override = account.overrides[name];
+  const byDefault = account.defaults[name];
   const [unlimited, setUnlimited] = useState(override === UNLIMITED);
   return (
     <fieldset class="limit" aria-label={studio.quota.names[name]}>

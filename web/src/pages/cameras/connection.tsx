@@ -27,7 +27,8 @@ export function useConnection(): Connection {
   const [address, setAddress] = useState<Address>({ url: "", user: "", password: "" });
   const [tested, setTested] = useState<{ url: string; result: SourceTest }>();
   const [pin, setPin] = useState<{ server: string; fingerprint: string }>();
-  const [url, server] = [join(address), split(address).url.split("/", 3).join("/")];
+  const url = join(address);
+  const server = split(address).url.split("/", 3).join("/");
   const pinned = pin?.server === server ? pin.fingerprint : undefined;
   const test = (form: HTMLFormElement | null, fingerprint = pinned): void => {
     const zone = String(new FormData(form ?? undefined).get("zone") ?? "").trim();

@@ -110,7 +110,8 @@ export function EntryState({ stream, source }: { stream: Stream; source: Source 
 
 /** A placeholder unless the stream is live and the thumbnail is `wanted`. */
 export function Thumbnail({ stream, source, wanted }: Entry & { wanted: boolean }): JSX.Element {
-  const [isShown, isPrivate] = [wanted && Boolean(stream.live), stream.visibility === "private"];
+  const isShown = wanted && Boolean(stream.live);
+  const isPrivate = stream.visibility === "private";
   const { data: token } = useQuery({ ...previewToken(stream.id), enabled: isShown && isPrivate });
   if (isShown && (token || !isPrivate)) return <Picture {...stream} token={isPrivate ? token : undefined} />;
   return (

@@ -100,7 +100,8 @@ const startField = (saved: Source | undefined): string => (saved?.start_at ? loc
 /** `recordings` is `undefined` for an address. */
 function bodyOf(form: FormData, recordings: string[] | undefined, saved: Source | undefined): PutSource {
   const field = (name: string) => String(form.get(name) ?? "").trim();
-  const [start, zone] = [field("start"), field("zone")];
+  const start = field("start");
+  const zone = field("zone");
   const options: PutSource = {
     mode: field("mode") === "on_demand" ? "on_demand" : "always",
     role: field("role") === "backup" ? "backup" : "primary",

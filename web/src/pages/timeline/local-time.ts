@@ -29,7 +29,8 @@ export interface Tick {
 
 /** The times at which the viewer's clock shows a multiple of `step`, or jumps over midnight. */
 export function ticksIn({ from, to }: Range, step: number): Tick[] {
-  const [grid, ticks] = [Math.min(step, OFFSET_STEP), [] as Tick[]];
+  const grid = Math.min(step, OFFSET_STEP);
+  const ticks: Tick[] = [];
   for (let time = Math.ceil(from / grid) * grid; time < to; time += grid) {
     const day = Math.floor(wallClock(time) / DAY);
     const startsDay = day > Math.floor(wallClock(time - grid) / DAY);

@@ -65,7 +65,9 @@ interface Props {
 
 /** Shows `time`, or else the newest recording. A short history fills the view. */
 function firstView({ recordings, complete }: Props, time: number | undefined): Range {
-  const [now, newest, oldest] = [Date.now() / 1000, recordings[0], recordings.at(-1)];
+  const now = Date.now() / 1000;
+  const newest = recordings[0];
+  const oldest = recordings.at(-1);
   const end = newest?.state === "ready" ? unixTime(newest.started_at) + newest.duration_ms / 1000 : now;
   const recorded = complete && oldest ? Math.min(end - unixTime(oldest.started_at), DEFAULT_ZOOM) : DEFAULT_ZOOM;
   const length = [...ZOOMS.keys()].find((zoom) => zoom >= recorded) ?? DEFAULT_ZOOM;
@@ -79,7 +81,8 @@ export function TimelinePanel(props: Props): JSX.Element {
   const [view, setView] = useState(() => firstView(props, rewound));
   const { data, error, refetch, isPlaceholderData } = useListing(stream.id, view, token);
   const now = data?.now() ?? Date.now() / 1000;
-  const [playhead, length] = [rewound ?? now, view.to - view.from];
+  const playhead = rewound ?? now;
+  const length = view.to - view.from;
   const show = (time: number, zoom = length): void => setView(viewAround(time, zoom, now));
   const move = (seconds: number): void => show(view.from + length / 2 + seconds);
   // The view follows the playhead, unless the viewer has moved away from it.

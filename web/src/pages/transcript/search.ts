@@ -23,7 +23,8 @@ export function search(captions: readonly Caption[], query: string): { lines: Li
   const texts = captions.map(({ text }) => singleLine(text));
   const haystack = fold(texts.join(" "));
   const lines: Line[] = [];
-  let [offset, matches] = [0, 0];
+  let offset = 0;
+  let matches = 0;
   let match = needle ? haystack.indexOf(needle) : -1;
   for (const [index, caption] of captions.entries()) {
     const text = texts[index] ?? "";
