@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import { CaptionDecoder } from "../src/play/captions";
 
-const [LOAD, SHOW, ERASE, ROLL_UP, NEW_LINE] = ["\x14\x20", "\x14\x2f", "\x14\x2c", "\x14\x25", "\x14\x2d"];
+const LOAD = "\x14\x20";
+const SHOW = "\x14\x2f";
+const ERASE = "\x14\x2c";
+const ROLL_UP = "\x14\x25";
+const NEW_LINE = "\x14\x2d";
 
 /** One byte pair a second, from second 1. */
 const frames = (pairs: string[], flags = 0xfc) =>

@@ -51,7 +51,8 @@ test.each([
 test("a stream that shows only audio gets no video from the next session", () => {
   const stream = (...names: string[]) => {
     const tracks = new Set(names.map((name) => ({ name, kind: name.slice(0, 5) })));
-    const [addTrack, removeTrack] = [tracks.add.bind(tracks), tracks.delete.bind(tracks)];
+    const addTrack = tracks.add.bind(tracks);
+    const removeTrack = tracks.delete.bind(tracks);
     return { getTracks: () => [...tracks], addTrack, removeTrack } as unknown as MediaStream;
   };
   const shown = stream("audio1");

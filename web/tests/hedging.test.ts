@@ -15,7 +15,9 @@ afterEach(() => {
 
 /** Runs the real loader of hls.js. Returns a function that loads a URL, whose requests get `replies`; the last one is reused. */
 async function player(rttMs: number, header = "x-keystone-peers: 1") {
-  let [urls, replies, inFlight]: [string[], Reply[], number] = [[], [], 0];
+  let urls: string[] = [];
+  let replies: Reply[] = [];
+  let inFlight = 0;
   class Request {
     readyState = 0;
     response = "body";
@@ -40,8 +42,12 @@ async function player(rttMs: number, header = "x-keystone-peers: 1") {
   const Loader = hedgedLoader(Hls.DefaultConfig.loader, () => 200);
   const config = { loadPolicy: { maxTimeToFirstByteMs: 10_000, maxLoadTimeMs: 30_000 } } as LoaderConfiguration;
   const load = async (url: string, ...given: Reply[]) => {
-    [urls, replies] = [[], given];
-    const [loader, start, onSuccess, onError] = [new Loader(Hls.DefaultConfig), performance.now(), vi.fn(), vi.fn()];
+    urls = [];
+    replies = given;
+    const loader = new Loader(Hls.DefaultConfig);
+    const start = performance.now();
+    const onSuccess = vi.fn();
+    const onError = vi.fn();
     loader.load({ url } as LoaderContext, config, { onSuccess, onError, onTimeout: onError });
     while (onSuccess.mock.calls.length + onError.mock.calls.length === 0) vi.advanceTimersToNextTimer();
     loader.destroy();

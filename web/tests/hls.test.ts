@@ -54,7 +54,9 @@ beforeEach(async () => {
     headers: new Headers(),
     arrayBuffer: async () => new ArrayBuffer(0),
   }));
-  [sessions, states, stalls] = [[], [], []];
+  sessions = [];
+  states = [];
+  stalls = [];
   const played = { length: 1, start: () => 0, end: () => video.currentTime };
   video = Object.assign(new EventTarget(), {
     currentTime: 10,

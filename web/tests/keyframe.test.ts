@@ -3,7 +3,10 @@ import { findKeyframe } from "../src/play/keyframe";
 import { startsWithKeyframe } from "../src/play/mp4";
 import { dropVideo, keyframeOffset } from "../src/play/mpegts";
 
-const [VIDEO, AUDIO, IDR, SLICE] = [0xe0, 0xc0, 0x65, 0x41];
+const VIDEO = 0xe0;
+const AUDIO = 0xc0;
+const IDR = 0x65;
+const SLICE = 0x41;
 
 /** One PES packet in TS packets, with `padding` bytes before its NAL unit. */
 function pes(streamId: number, seconds: number, nal: number, padding = 0): number[] {

@@ -48,7 +48,8 @@ test.each([
 
 test("a publisher hears its edge report, and nothing after it was stopped", async () => {
   rows = [pair(5), { type: "remote-inbound-rtp" }];
-  const [first, second] = [whenGone(pc, gone), whenGone(pc, gone)];
+  const first = whenGone(pc, gone);
+  const second = whenGone(pc, gone);
   await pass(1_000);
   first();
   await pass(5_000);

@@ -2,11 +2,9 @@ import type Hls from "hls.js/light";
 import { expect, test } from "vitest";
 import { liveController, recordingController } from "../src/play/long-gop";
 
-const [before, previous, open] = [
-  { sn: 4, end: 10.8 },
-  { sn: 5, end: 13.2 },
-  { sn: 6, end: 13.4 },
-];
+const before = { sn: 4, end: 10.8 };
+const previous = { sn: 5, end: 13.2 };
+const open = { sn: 6, end: 13.4 };
 
 /** What hls.js does while the buffer ends inside the segment that it loaded last, and no part is independent. */
 class Stuck {

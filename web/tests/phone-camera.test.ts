@@ -93,7 +93,8 @@ async function getUserMedia({ video, audio }: { video?: Constraints; audio?: Con
 }
 
 async function goLive(on: System, available = ["front", "back"]): Promise<void> {
-  [system, cameras] = [on, available];
+  system = on;
+  cameras = available;
   void publisher.open({});
   await pass(1_000);
   publisher.start(false);
@@ -108,7 +109,8 @@ function expectLiveWith(camera: string, microphone = "mic"): void {
 
 beforeEach(() => {
   vi.useFakeTimers();
-  [failing, opened] = [{}, []];
+  failing = {};
+  opened = [];
   Object.assign(broadcast, { media: undefined, starts: 0, stops: 0 });
   vi.stubGlobal("MediaStream", Media);
   const enumerateDevices = async () => cameras.map((deviceId) => ({ kind: "videoinput", deviceId }));

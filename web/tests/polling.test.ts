@@ -11,7 +11,8 @@ test.each([
   [1_000, "disconnected", 400],
 ])("in 4 s, %i %s viewers poll %i times", (viewers, state, polls) => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  const [refresh, random] = [vi.fn(), vi.spyOn(Math, "random")];
+  const refresh = vi.fn();
+  const random = vi.spyOn(Math, "random");
   for (let viewer = 0; viewer < viewers; viewer++) {
     random.mockReturnValue((viewer + 0.5) / viewers);
     renderHook(() => usePolling(true, state === "stalled", refresh, viewers));

@@ -31,7 +31,8 @@ vi.mock("../rtc/src/whip", () => ({
 }));
 
 const URL = "https://edge.test/rtc/v1/whip/cam1";
-const [camera, screen] = ["camera", "screen"] as unknown as MediaStream[] as [MediaStream, MediaStream];
+const camera = "camera" as unknown as MediaStream;
+const screen = "screen" as unknown as MediaStream;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const states: string[] = [];
 const onState = ({ state }: { state: string }) => void states.push(state);

@@ -119,7 +119,8 @@ describe("stats", () => {
       { type: "candidate-pair", nominated: true, currentRoundTripTime: 0.04 },
       { type: "candidate-pair", nominated: false, currentRoundTripTime: 9 },
     ];
-    const [before, now] = [read(row(100, 1000), "inbound-rtp", 0), read(row(103, 1030), "inbound-rtp", 1000)];
+    const before = read(row(100, 1000), "inbound-rtp", 0);
+    const now = read(row(103, 1030), "inbound-rtp", 1000);
     expect(rates(now, before)).toMatchObject({ latency: 120, rtt: 40 });
     expect(rates(before, before).latency).toBeUndefined();
   });

@@ -45,7 +45,8 @@ test.each([
 
 test("the time field keeps the second of two equal times, and refuses a skipped one", () => {
   vi.stubEnv("TZ", "Europe/Berlin");
-  const [time, onChange] = [unixTime("2026-10-25T01:30Z"), vi.fn()];
+  const time = unixTime("2026-10-25T01:30Z");
+  const onChange = vi.fn();
   render(<TimeField label="Start" time={time} onChange={onChange} />);
   expect(screen.getByLabelText<HTMLSelectElement>("This time occurs twice").value).toBe(String(time));
   fireEvent.input(screen.getByLabelText("Start"), { target: { value: "2026-03-29T02:30" } });
@@ -97,7 +98,9 @@ test("pieces join without a repeat, and only a gap is a discontinuity", () => {
 });
 
 test("hours of playback need a short playlist and one request a minute, and outlast an outage", async () => {
-  let [playhead, requests, longest] = [0, 0, 0];
+  let playhead = 0;
+  let requests = 0;
+  let longest = 0;
   vi.spyOn(performance, "now").mockImplementation(() => playhead * 1000);
   const cursor = new Cursor(
     () => playhead,
