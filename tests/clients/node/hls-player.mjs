@@ -204,8 +204,7 @@ function vlc() {
       if (size) {
         width = Number(size[1]);
         height = Number(size[2]);
-      }
-      else {
+      } else {
         /** @type {(pixel: number) => number} */
         const at = (pixel) => Math.floor(((Math.floor(pixel / WIDTH) + 0.5) * height) / HEIGHT) * width + Math.floor((((pixel % WIDTH) + 0.5) * width) / WIDTH);
         samples.frames.push([Date.now(), 0, Buffer.from(Array.from({ length: WIDTH * HEIGHT }, (_, pixel) => data[end + at(pixel)])).toString("base64")]);
