@@ -3,6 +3,7 @@
 mod header;
 mod joiner;
 mod movie;
+mod order;
 mod remux;
 mod slots;
 mod tables;
@@ -27,7 +28,7 @@ const REMUXES_PER_ADDRESS_MAX: usize = 3;
 const MOVIE_CACHE_BYTES: u64 = 32 * 1024 * 1024;
 const MOVIE_IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Part of every entity tag. Increase it when the same segments yield other bytes.
-const LAYOUT_VERSION: u64 = 2;
+const LAYOUT_VERSION: u64 = 3;
 
 /// The requested range of a recording's timeline.
 #[derive(Debug, Clone, Copy, Default)]

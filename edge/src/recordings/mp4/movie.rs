@@ -202,7 +202,7 @@ impl Movie {
         let mut write = |source: &mut Source, slot: Slot, chunk: &[Sample]| {
             let chunk: Vec<_> = chunk.iter().filter_map(|sample| self.place(source, slot, *sample)).collect();
             if let Some(track) = self.source_track(source, slot) {
-                writer.push_chunk(slot, &chunk, track.sample_entry, rows);
+                writer.push_chunk(slot, &chunk, track.sample_entry, self.tracks.timescale(slot), rows);
             }
         };
         for chunk in samples.chunk_by(|a, b| a.track == b.track) {

@@ -1,6 +1,9 @@
 //! Writes the sample tables of an MP4 (ISO/IEC 14496-12, 8.6 and 8.7), a few segments at a time. No I/O.
 
-use super::tracks::{SLOTS, Slot};
+use super::{
+    order::PresentationOrder,
+    tracks::{SLOTS, Slot},
+};
 use crate::recordings::index::Sample;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,6 +41,7 @@ pub(super) type Rows = [[Vec<u32>; Table::ALL.len()]; SLOTS];
 pub(super) struct Progress {
     samples: u32,
     chunks: u32,
+    order: PresentationOrder,
     pub(super) first: Option<Sample>,
     /// Relative to the first sample's DTS, like `end_pts`.
     pub(super) last_dts: i64,
@@ -59,7 +63,14 @@ pub(super) struct TableWriter {
 
 impl TableWriter {
     /// Adds samples of one track whose data is contiguous.
-    pub(super) fn push_chunk(&mut self, slot: Slot, samples: &[Sample], sample_entry: u32, rows: &mut Rows) {
+    pub(super) fn push_chunk(
+        &mut self,
+        slot: Slot,
+        samples: &[Sample],
+        sample_entry: u32,
+        timescale: u32,
+        rows: &mut Rows,
+    ) {
         if samples.is_empty() {
             return;
         }
@@ -82,11 +93,14 @@ impl TableWriter {
             track.first.get_or_insert(*sample);
             track.samples = track.samples.saturating_add(1);
             track.last_duration = sample.duration.max(1);
-            let pts = track.last_dts + i64::from(sample.composition_offset);
+            let due = track.last_dts + i64::from(sample.composition_offset);
+            let delay = track.order.delay(due, sample.keyframe, timescale);
+            let offset = sample.composition_offset.saturating_add(delay);
+            let pts = track.last_dts + i64::from(offset);
             track.end_pts = track.end_pts.max(pts + i64::from(track.last_duration));
-            track.has_offsets |= sample.composition_offset != 0;
-            track.has_negative_offsets |= sample.composition_offset < 0;
-            push_run(offsets, sample.composition_offset.cast_unsigned());
+            track.has_offsets |= offset != 0;
+            track.has_negative_offsets |= offset < 0;
+            push_run(offsets, offset.cast_unsigned());
             if sample.keyframe {
                 keyframes.push(track.samples);
             }
