@@ -14,6 +14,9 @@ use std::io;
 const PPS_ID: u32 = 127;
 const ONLY_P_SLICES: u32 = 5;
 const REFERENCE: u8 = 0x60;
+/// Values of `modification_of_pic_nums_idc`.
+const EARLIER_PICTURE: u32 = 0;
+const END_OF_LIST: u32 = 3;
 
 /// The counters in a slice header.
 struct Counters {
@@ -41,7 +44,11 @@ impl Counters {
 /// The sample that can follow the slice `decoded` any number of times. `shown` is a slice of the frame that is presented last.
 pub(crate) fn repeat(sps: &Sps, decoded: &[u8], shown: &[u8]) -> Option<Vec<u8>> {
     let frame_num = Counters::parse(sps, decoded)?.frame_num + u32::from(decoded.first()? & REFERENCE != 0);
-    let order_lsb = Counters::parse(sps, shown)?.order_lsb + 1;
+    let target = Counters::parse(sps, shown)?;
+    let order_lsb = target.order_lsb + 1;
+    // The default reference is the one decoded last. In a B-pyramid, that is not the one shown last.
+    let later_references = frame_num.wrapping_sub(target.frame_num + 1) % (1 << sps.frame_num_bits);
+    let modifies_list = shown.first()? & REFERENCE != 0 && later_references > 0;
     let pps = write_unit(REFERENCE | PPS, |bits| {
         [PPS_ID, sps.id].into_iter().try_for_each(|id| bits.write_ue(id))?;
         // CAVLC, one slice group, one reference frame, no weights, no QP offsets, and deblocking control in the slices.
@@ -58,8 +65,16 @@ pub(crate) fn repeat(sps: &Sps, decoded: &[u8], shown: &[u8]) -> Option<Vec<u8>>
             Order::Delta => bits.write_se(0)?,
             Order::Implicit => {}
         }
-        // The default reference list and QP, and no deblocking.
-        bits.write_var(6, 0b00_1010_u8)?;
+        // The default number of references.
+        bits.write_bit(false)?;
+        bits.write_bit(modifies_list)?;
+        if modifies_list {
+            [EARLIER_PICTURE, later_references, END_OF_LIST]
+                .into_iter()
+                .try_for_each(|number| bits.write_ue(number))?;
+        }
+        // The default QP, and no deblocking.
+        bits.write_var(4, 0b1010_u8)?;
         bits.write_ue(sps.macroblocks)
     });
     let mut sample = Vec::new();
@@ -84,4 +99,32 @@ fn write_unit(header: u8, body: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) 
     body(&mut bits)?;
     bits.write_rbsp_trailing_bits()?;
     Ok(unit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeat_refers_to_the_frame_shown_last() {
+        let mut sps = Sps::parse(b"\x67\x42\xc0\x1e\xd9\0\xa0\x2f\xf9\x70\x11\0").unwrap();
+        sps.frame_num_bits = 4;
+        sps.order = Order::Lsb(4);
+        let slice = |header: u8, frame_num: u8| [header, 0xE0 | (frame_num << 1), 0x10];
+        let modification = |decoded: [u8; 3], shown: [u8; 3]| {
+            let sample = repeat(&sps, &decoded, &shown).unwrap();
+            assert!(is_repeat(&sample));
+            let unit = length_prefixed(&sample, 4).last().unwrap();
+            let mut bits = BitReader::new(ByteReader::skipping_h264_header(unit));
+            bits.skip(30, "earlier fields").unwrap();
+            let is_modified = bits.read_bit("flag").unwrap();
+            is_modified.then(|| ["operation", "distance", "end"].map(|name| bits.read_ue(name).unwrap()))
+        };
+        let shown = slice(0x41, 15);
+        assert_eq!(modification(shown, shown), None);
+        assert_eq!(modification(slice(0x01, 0), shown), None, "a plain B-frame");
+        assert_eq!(modification(slice(0x41, 0), shown), Some([0, 1, 3]), "the top of a pyramid");
+        assert_eq!(modification(slice(0x01, 1), shown), Some([0, 1, 3]), "a B-frame after it");
+        assert_eq!(modification(slice(0x01, 1), slice(0x01, 1)), None, "no reference");
+    }
 }

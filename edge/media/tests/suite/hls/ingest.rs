@@ -295,6 +295,16 @@ fn a_still_screen_keeps_its_frame_and_its_audio() {
     }
 }
 
+#[test]
+fn a_still_screen_after_a_b_pyramid_keeps_the_frame_shown_last() {
+    let flv = encode("-t 4 -vf trim=end_frame=33 -c:v libx264 -bf 3 -b_strategy 0 -c:a aac");
+    let [video, _] = decode(&flv);
+    let [mut shown, _] = decode(&to_flv(&normalize(tags(&flv, 0))));
+    assert!(shown.len() > video.len() + 20, "{} frames", shown.len());
+    shown.dedup();
+    assert_eq!(shown, video);
+}
+
 /// libwebrtc resynchronizes, and drops frames, when the delay of video changes by more than 6,600 ticks.
 #[test]
 fn repeats_are_not_late_enough_to_disturb_a_webrtc_receiver() {
