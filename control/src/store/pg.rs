@@ -209,6 +209,21 @@ impl Pg {
         Ok(Connection::new(self.get().await?, self.failover.clone()))
     }
 
+    /// Runs a statement outside a transaction, and prepares it if it is [`periodic`].
+    fn run_alone<'a>(
+        &self,
+        connection: &'a Connection,
+        sql: &'a str,
+        params: &'a [&'a dyn Param],
+        limit: Duration,
+    ) -> BoxFuture<'a, StoreResult<QueryResult>> {
+        if IS_PERIODIC.try_with(|()| ()).is_ok() && !self.failover.has_pooler() {
+            connection.run_prepared(sql, params, limit).boxed()
+        } else {
+            connection.run(sql, params, limit).boxed()
+        }
+    }
+
     pub async fn begin(&self) -> StoreResult<Transaction> {
         let transaction = Transaction { connection: self.connection().await?, committed: false };
         transaction.run("BEGIN", &[]).await?;
@@ -237,7 +252,7 @@ impl Pg {
     pub(super) async fn urgent(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<QueryResult> {
         let connection = self.connection().await?;
         for _ in 1..=TRIES_MAX {
-            match connection.run(sql, params, URGENT_TIMEOUT).await {
+            match self.run_alone(&connection, sql, params, URGENT_TIMEOUT).await {
                 Err(error) if is_conflict(&error) => {
                     tracing::warn!(%error, "a statement hit a deadlock or serialization failure")
                 }
@@ -270,11 +285,7 @@ impl Db for Pg {
     fn run<'a>(&'a self, sql: &'a str, params: &'a [&'a dyn Param]) -> BoxFuture<'a, StoreResult<QueryResult>> {
         async move {
             let connection = self.connection().await?;
-            if IS_PERIODIC.try_with(|()| ()).is_ok() && !self.failover.has_pooler() {
-                connection.run_prepared(sql, params, STATEMENT_TIMEOUT).await
-            } else {
-                connection.run(sql, params, STATEMENT_TIMEOUT).await
-            }
+            self.run_alone(&connection, sql, params, STATEMENT_TIMEOUT).await
         }
         .boxed()
     }

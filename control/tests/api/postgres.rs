@@ -3,7 +3,7 @@
 use crate::helpers::{Database, Test, settings, until};
 use control::{
     cli::set_up,
-    store::pg::{Db as _, Pg, column, periodic},
+    store::pg::{Db as _, Pg, column, periodic, webhooks},
 };
 use std::{path::Path, process::Command, sync::Arc, time::Duration};
 use tokio::{
@@ -39,6 +39,15 @@ async fn only_periodic_statements_are_prepared_and_they_survive_a_migration() {
     database.run("ALTER TABLE things ADD size int8 DEFAULT 7").await;
     assert_eq!(periodic(select()).await.one(|row| column::<i64>(row, "size")).unwrap(), 7);
     database.drop_it().await;
+}
+
+#[actix_web::test]
+async fn periodic_statements_with_a_short_timeout_are_prepared_too() {
+    let test = Test::start().await;
+    let pg = Pg::new(&test.database.url.clone().into(), 1).unwrap();
+    periodic(webhooks::due(&pg)).await.unwrap();
+    assert_eq!(pg.run("SELECT 1 FROM pg_prepared_statements", &[]).await.unwrap().changed, 1);
+    test.stop().await;
 }
 
 #[actix_web::test]

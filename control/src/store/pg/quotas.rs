@@ -152,14 +152,15 @@ pub struct LiveStream {
 
 /// Live streams of accounts that may have a limit, grouped by owner, oldest first.
 pub async fn live_streams(db: &impl Db, has_defaults: bool) -> StoreResult<Vec<LiveStream>> {
+    // With the flag as a parameter, PostgreSQL would plan this statement on every run.
     let sql = format!(
         "SELECT {OVERRIDES}, s.owner_id AS owner, s.id AS stream, c.session_id AS session, {KBPS} AS kbps,
                 EXISTS (SELECT 1 FROM recordings WHERE stream_id = s.id AND stopped_at IS NULL) AS recording
          FROM claims c JOIN streams s ON s.id = c.stream_id JOIN broadcasts b ON b.id = c.broadcast_id
          LEFT JOIN user_quotas q ON q.user_id = s.owner_id
-         WHERE c.state = 'live' AND ($1 OR q.user_id IS NOT NULL) ORDER BY s.owner_id, b.started_at, s.id"
+         WHERE c.state = 'live' AND ({has_defaults} OR q.user_id IS NOT NULL) ORDER BY s.owner_id, b.started_at, s.id"
     );
-    let answer = db.run(&sql, &[&has_defaults]).await?;
+    let answer = db.run(&sql, &[]).await?;
     answer
         .all(|row| read!(row, LiveStream { overrides: read_overrides(row)?, owner, stream, session, kbps, recording }))
 }
