@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { JitterTarget, SlowLink } from "../rtc/src/adaptation";
+import { JitterTarget, PaintPhase, SlowLink } from "../rtc/src/adaptation";
 import type { Rates } from "../rtc/src/stats";
 
 const CLEAN = { at: 0, frames: 0, audioPackets: 0, bytes: 0, lost: 0, width: 640, height: 360, kbps: 800, fps: 30 };
@@ -32,6 +32,29 @@ test("on a long round trip the first loss lengthens the jitter buffer", () => {
   const target = new JitterTarget();
   const feed = feeder((rates) => target.update(rates));
   expect([...feed(2), ...feed(1, { nacks: 1 })]).toEqual([null, null, 540]);
+});
+
+/** The targets for 30 fps with this playout delay, and these dropped frames in each second. */
+function phaseTargets(drops: number[], delaySeconds = 0.05): number[] {
+  const phase = new PaintPhase();
+  let dropped = 0;
+  return drops.map((more, second) => {
+    dropped += more;
+    const count = 30 * (second + 1);
+    const waited = { seconds: 0, count };
+    return phase.update({ ...CLEAN, at: 1_000 * second, waited, targetSeconds: count * delaySeconds }, dropped);
+  });
+}
+
+test("steady drops shift video by half a frame, forth and back", () => {
+  expect(phaseTargets([0, 4, 0, 1, 1, 1, 0, 4])).toEqual([0, 76, 76, 76, 76, 0, 0, 76]);
+  expect(phaseTargets([0, 4, ...Array(31).fill(0)]).slice(-2)).toEqual([76, 0]);
+  expect(phaseTargets([0, 4], 5)).toEqual([0, 1_000]);
+});
+
+test("an earlier session's drops, rare ones, a hidden page and an unknown delay shift nothing", () => {
+  expect(phaseTargets([4, 1, 0, 1, 0, 1, 30, 30, 2])).toEqual(Array(9).fill(0));
+  expect(phaseTargets([0, 4, 4], 0)).toEqual([0, 0, 0]);
 });
 
 test("a link is slow while video stays choppy after heavy loss", () => {

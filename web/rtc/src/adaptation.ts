@@ -38,6 +38,47 @@ export class JitterTarget {
   }
 }
 
+/** A bad phase drops this many frames within a few readings. More in one reading mean a hidden or overloaded page. */
+const PHASE_DROPS_MIN = 3;
+const PHASE_DROPS_MAX = 6;
+const PHASE_READINGS = 3;
+/** Half a frame at 30 fps. */
+const PHASE_SHIFT_MS = 16;
+/** Chromium counts this in `jitterBufferTarget`, but not in the target that its statistics report. */
+const RENDER_DELAY_MS = 10;
+/** A shift also keeps the delay from falling, so it ends after this time. */
+const PHASE_HOLD_MS = 30_000;
+
+/**
+ * Chromium decodes on a 64 Hz clock, and may paint 30 fps video only 30 times a second. While frames fall due just as it paints, it drops
+ * up to four a second, possibly for minutes. Half a frame more or less of playout delay ends that.
+ */
+export class PaintPhase {
+  #before = { dropped: 0, count: 0, targetSeconds: 0 };
+  #recentDrops: number[] = [];
+  #target = 0;
+  #shiftedAt = 0;
+
+  /** Takes the element's total of dropped frames. Returns the least playout delay for video, in milliseconds. */
+  update({ at, waited, targetSeconds = 0 }: Rates, dropped: number): number {
+    if (at - this.#shiftedAt > PHASE_HOLD_MS) this.#target = 0;
+    const before = this.#before;
+    const count = waited?.count ?? 0;
+    this.#before = { dropped, count, targetSeconds };
+    const drops = dropped - before.dropped;
+    const isUsable = before.targetSeconds > 0 && count > before.count && drops <= PHASE_DROPS_MAX;
+    this.#recentDrops = isUsable ? [...this.#recentDrops, drops].slice(-PHASE_READINGS) : [];
+    if (this.#recentDrops.reduce((sum, each) => sum + each, 0) < PHASE_DROPS_MIN) return this.#target;
+    this.#recentDrops = [];
+    const reportedMs = (1_000 * (targetSeconds - before.targetSeconds)) / (count - before.count);
+    const shifted = reportedMs + RENDER_DELAY_MS + PHASE_SHIFT_MS;
+    // Shifts alternate in direction, so that they never add up.
+    this.#target = this.#target > 0 ? 0 : Math.min(TARGET_MAX_MS, Math.round(shifted));
+    this.#shiftedAt = at;
+    return this.#target;
+  }
+}
+
 /** Losing one packet for each this many bytes is about 15%. */
 const BYTES_PER_LOSS_MAX = 6_000;
 /** The edge then sends less, so the loss ends although the link stays slow. */

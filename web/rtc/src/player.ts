@@ -1,5 +1,5 @@
 /** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
-import { JitterTarget, SlowLink } from "./adaptation.js";
+import { JitterTarget, PaintPhase, SlowLink } from "./adaptation.js";
 import type { Cue } from "./cue.js";
 import type { Failover } from "./failover.js";
 import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
@@ -244,6 +244,7 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     };
     const unwatch = whenGone(pc, lost, onAlive, onSilence);
     const jitter = new JitterTarget();
+    const phase = new PaintPhase();
     const link = new SlowLink();
     const unread = follow(pc, "inbound-rtp", (rates) => {
       // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
@@ -251,8 +252,12 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
       stalledMs = rates.stalledMs;
       if (failover) failover.rttMs = rates.rtt ?? 0;
       selectTracks(video, media, rates);
-      const jitterBufferTarget = jitter.update(rates);
-      for (const { receiver } of pc.getTransceivers()) receiver.jitterBufferTarget = jitterBufferTarget;
+      const lossTarget = jitter.update(rates);
+      const phaseTarget = phase.update(rates, video.getVideoPlaybackQuality?.().droppedVideoFrames ?? 0);
+      for (const { receiver } of pc.getTransceivers()) {
+        const isShifted = phaseTarget > (lossTarget ?? 0) && receiver.track.kind === "video";
+        receiver.jitterBufferTarget = isShifted ? phaseTarget : lossTarget;
+      }
       const isSlow = link.update(rates);
       if (flow.state !== "interrupted") onRates?.(isSlow ? { ...rates, slow: true } : rates);
       if (connected && flow.broken(rates.at)) lost();

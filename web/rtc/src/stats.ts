@@ -13,6 +13,8 @@ export interface Reading {
   rtt?: number;
   /** Frames and samples wait this long for their turn, s, and so many did. */
   waited?: { seconds: number; count: number };
+  /** The sum of the playout delays that the browser aimed at for those frames, s; absent where it does not tell. */
+  targetSeconds?: number;
   /** How long the picture stood still in all, ms; absent where the browser does not count it. */
   stalledMs?: number;
   /** Requests for retransmission; absent until there is one. */
@@ -56,6 +58,7 @@ function add(reading: Reading, row: Row, inbound: boolean): void {
   reading.height = Math.max(reading.height, number("frameHeight"));
   if (typeof row.totalFreezesDuration === "number") reading.stalledMs = row.totalFreezesDuration * 1000;
   if (inbound) reading.waited = { seconds: number("jitterBufferDelay"), count: number("jitterBufferEmittedCount") };
+  if (typeof row.jitterBufferTargetDelay === "number") reading.targetSeconds = row.jitterBufferTargetDelay;
   const reason = row.qualityLimitationReason;
   if (reason === "cpu" || reason === "bandwidth") reading.limited = reason;
 }
