@@ -211,7 +211,7 @@ class Pages(unittest.TestCase):
             self.install_srs()
             machine.shell(f"sed -i s/SECRET/{secret}/ /etc/keystone/srs.env\n" + span(page, "systemctl enable"))
             eventually(lambda: self.assertRegex(machine.shell(span(page, "keystone status")), r"srs-0 +up"))
-            print(machine.shell(span(page, "keystone doctor")))
+            print(machine.shell(span(section("vms.md", "7. Check it"), "keystone doctor")))
             self.check_playback(blocks(section("ffmpeg.md"))[0], self.create_stream(host))
             self.check_log_lacks(secret, f"{PRIVATE_ADDRESS}:11935")
 
