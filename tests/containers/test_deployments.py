@@ -184,7 +184,8 @@ class Deployments(unittest.TestCase):
         old = shell("kubectl -n keystone get pods -l 'app.kubernetes.io/name in (edge-gateway, control-api, web)' -o name").split()
         srt = f"srt://{cluster.MEDIA_ADDRESS}:10080?streamid=%23!::r=live/{stream.id},m=request"
         urls = " ".join(f"-o /dev/null {stream.user.origin}{path}" for path in ["/", "/api/v1/site", f"/live/{stream.id}.m3u8"])
-        visitors = f"{CURL} --rate 2/s -w '%{{http_code}} %{{url}}\\n' {urls}"
+        # The content type tells a service's refusal from a proxy's, and the date finds it in the pods' logs.
+        visitors = f"{CURL} --rate 2/s -w '%{{http_code}} %{{url}} %{{content_type}} %header{{date}}\\n' {urls}"
         with stream.published("rtmp"):
             stream.check_playback()
             check_hls = self.enterContext(viewer("hls-viewer", stream.playback["hls"]))
