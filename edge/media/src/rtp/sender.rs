@@ -21,6 +21,10 @@ const CLOCK_RATE: u32 = TrackKind::Video.clock_rate();
 const SWITCH_AGE_MAX: MediaTime = ms(100);
 /// The least distance between the last frame before a switch and the first after it, in ticks.
 const SWITCH_STEP: u32 = 90;
+/// A viewer's first frames are fast-forwarded if its keyframe is later than this.
+const START_LATENESS_MAX: MediaTime = ms(200);
+/// How much faster than real time an overlap plays.
+const OVERLAP_SPEED: u32 = 64;
 /// The overlap of a switch has been absorbed long before this many packets.
 const OVERLAP_PACKETS_MAX: u64 = 4_096;
 /// Padding repeats the largest of this many recent packets.
@@ -70,7 +74,8 @@ struct Span {
     first_timestamp: u32,
     /// Added to timestamps.
     shift: u32,
-    /// Renditions are later than the original, so the first frames can be ones that the viewer has had. They are squeezed in after those.
+    /// Added to the first timestamp, and used up by fast-forwarding the following frames. A viewer starts with frames that are in the past.
+    /// After a switch, they can be frames that it has had, because renditions are later than the original.
     overlap: u32,
 }
 
@@ -81,7 +86,7 @@ impl Span {
         let mut timestamp = packet.timestamp.wrapping_add(self.shift);
         if self.overlap > 0 && count < OVERLAP_PACKETS_MAX {
             let elapsed = packet.timestamp.wrapping_sub(self.first_timestamp);
-            timestamp = timestamp.wrapping_add(self.overlap.saturating_sub(elapsed - elapsed / 8));
+            timestamp = timestamp.wrapping_add(self.overlap.saturating_sub(elapsed - elapsed / OVERLAP_SPEED));
         }
         Packet { sequence: self.first_index + count, timestamp, ..packet }
     }
@@ -254,9 +259,18 @@ impl Sender {
             let earliest = self.timestamp.wrapping_add(SWITCH_STEP);
             next.overlap =
                 earliest.wrapping_sub(first_timestamp.wrapping_add(next.shift)).cast_signed().max(0).cast_unsigned();
-        } else if stream.buffer().age(keyframe) > START_AGE_MAX {
-            // Receivers reset their timing if a burst spans many seconds.
-            next.overlap = stream.buffer().age(keyframe).wrapping_ticks(CLOCK_RATE) / 8 * 7;
+        } else {
+            let mut lateness = stream.buffer().age(keyframe);
+            if rendition.is_some() {
+                // A transcoder that has just started has yet to catch up.
+                lateness = lateness.max(stream.clock(TrackKind::Video).age(now, keyframe.dts).into());
+            }
+            // Chromium fits a line through the arrivals of all frames. After a burst of late ones it would expect the others
+            // too early, and play them without a jitter buffer.
+            if lateness > START_LATENESS_MAX {
+                let ticks = lateness.wrapping_ticks(CLOCK_RATE);
+                next.overlap = ticks - ticks / OVERLAP_SPEED;
+            }
         }
         // Retransmissions of what congested the link would congest it again.
         self.previous = self.span.replace(next).filter(|_| !self.paused);

@@ -4,6 +4,7 @@
 
 mod copy;
 mod full_link;
+mod start;
 
 use super::*;
 use crate::{
