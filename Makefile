@@ -42,7 +42,7 @@ PARTS.trials := matrix players chaos drill hostile hosts scenarios upgrade
 PARTS := $(foreach stage,$(STAGES),$(PARTS.$(stage)))
 TEST_TARGETS := $(addprefix test-,$(STAGES) $(PARTS))
 # These need no debug build.
-LIGHT_TARGETS := $(addprefix test-,lint trials $(PARTS.lint) $(PARTS.trials) runner deploy ui sim access fuzz kubernetes containers)
+LIGHT_TARGETS := $(addprefix test-,lint trials $(PARTS.lint) $(PARTS.trials) runner deploy ui sim access fuzz pages speech kubernetes containers)
 # A filter of nextest would match nothing in the other parts.
 ifneq ($(TEST_ARGS),)
 PARTS.quick := selected
@@ -158,7 +158,7 @@ test-all: test-prepare ### Run every stage, one after the other
 
 $(LIGHT_TARGETS): test-reset setup
 $(filter-out $(LIGHT_TARGETS),$(TEST_TARGETS)): test-prepare
-test-trials test-matrix test-hosts test-scenarios: web
+test-trials test-matrix test-hosts test-scenarios test-pages test-speech: web
 test-deploy: test-kubernetes
 $(TEST_TARGETS): test-%:
 	@tests/run.sh "$(or $(PARTS.$*),$*)" $(TEST_ARGS)

@@ -42,6 +42,8 @@ nextest() {
 # trial NAME [ARGUMENT…]: a real-time trial, with optimised programs.
 trial() { make -s build-optimised && "$built/release/keystone-trials" "$@"; }
 reported_trial() { mkdir -p .keystone/reports && trial "$1" --write ".keystone/reports/$1.md"; }
+# in_browser SCENARIO: these also judge real time.
+in_browser() { make -s build-optimised && KEYSTONE_BIN="$(realpath "$built")/release/keystone" node tests/browser/run.mjs "$1"; }
 
 part_selected() { nextest default "not $slow" "$@"; }
 part_unit() { nextest default "not $slow & not $long & not $system" --config "$one_root" "$@"; }
@@ -60,8 +62,8 @@ part_builtin() {
     export KEYSTONE_MEDIA=builtin
     nextest builtin "$system & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)" "$@"
 }
-part_pages() { scripts/setup.sh webkit && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
-part_speech() { python3 -B tests/test_captions.py && KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs speech; }
+part_pages() { scripts/setup.sh webkit && in_browser all; }
+part_speech() { python3 -B tests/test_captions.py && in_browser speech; }
 part_packages() { tests/install.sh; }
 part_manual() {
     command -v "${SRS_BIN:-srs}" >/dev/null || { echo "skipped the hosting pages: there is no SRS" && return; }

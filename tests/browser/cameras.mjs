@@ -3,14 +3,12 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { createStream, open, signIn } from "./browser.mjs";
-import { startCluster } from "./cluster.mjs";
+import { PROGRAM, startCluster } from "./cluster.mjs";
 import { assertInView } from "./layout.mjs";
 import { decodes } from "./site.mjs";
 import { inspect } from "./source.mjs";
 
-const KEYSTONE = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
 const PLACES = ["Warehouse", "Car park", "Büro"];
 
 const follow = (page, name) => page.getByRole("link", { name, exact: true }).first().click();
@@ -20,7 +18,7 @@ export async function cameras(run) {
   const cluster = await startCluster([], { SOURCE_NETWORKS: "127.0.0.1/32" });
   const children = [];
   const camera = async (...flags) => {
-    const child = spawn(join(dirname(KEYSTONE), "keystone-trials"), ["camera", ...flags], {
+    const child = spawn(join(dirname(PROGRAM), "keystone-trials"), ["camera", ...flags], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     children.push(child);

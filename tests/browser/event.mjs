@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { open, PASSWORD, PATIENCE, plays, revealKeys, signIn } from "./browser.mjs";
-import { startCluster } from "./cluster.mjs";
+import { PROGRAM, startCluster } from "./cluster.mjs";
 import { changeOfPresenter, problems } from "./handover.mjs";
 import { PROXY_ADDRESS, startNginx } from "./nginx.mjs";
 
@@ -437,8 +437,7 @@ async function passwords(run) {
 }
 
 function keystone({ data }, args, input = "") {
-  const program = process.env.KEYSTONE_BIN ?? inRepository("target/debug/keystone");
-  const { stdout, stderr } = spawnSync(program, [...args, "--json", "--data", data], { input, encoding: "utf8" });
+  const { stdout, stderr } = spawnSync(PROGRAM, [...args, "--json", "--data", data], { input, encoding: "utf8" });
   assert(stdout, stderr);
   return JSON.parse(stdout);
 }
