@@ -4,7 +4,7 @@ use super::{
     clients::{DEFAULT_VIDEO, Lab},
     deployment::{Failure, Mode, Programs},
     network::shell,
-    page::{NEARBY, PROTOCOLS, Pages, play_on, wait},
+    page::{NEARBY, PROTOCOLS, Pages, play_on, settle_if_open, shown_if_open, wait},
     redundancy::{Redundant, Standby},
 };
 use crate::{
@@ -39,14 +39,15 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
         tokio::try_join!(Redundant::start(&lab, Standby::Twin, video), lab.viewers_browser("media"))?;
     let [active, _] = stream.edges(&lab).await?;
     let pages = if args.tuned_encoder {
-        Pages::open(&browser, &stream.link, Some(active), false).await?
+        Pages::open(&browser, &stream.link, Some(active), false).await
     } else {
-        Pages::open_automatic(&browser, &stream.link, active).await?
+        Pages::open_automatic(&browser, &stream.link, active).await
     };
-    checks.push(pages.settle("before the faults").await);
+    checks.push(settle_if_open(&pages, "before the faults").await);
     lab.until_healthy().await?;
     report_usage(&lab, "before the faults").await?;
 
+    let mut has_run_a_fault = false;
     for failure in [Failure::Frozen, Failure::Killed] {
         let name = |service: &str| format!("{}.{service}", failure.name());
         let mut pending = vec!["edge-a", "edge-b", "srs-a", "srs-b", "control-api", "redis", "postgres"];
@@ -61,8 +62,9 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             let service = pending.remove(in_use.unwrap_or(0));
             let fault = name(service);
             say::note(&format!("broadcast: {fault} at {}", time::OffsetDateTime::now_utc().time()));
-            let shown =
-                pages.during(fail_and_recover(&mut lab, &stream, service, failure)).await.context(fault.clone())?;
+            has_run_a_fault = true;
+            let events = Box::pin(fail_and_recover(&mut lab, &stream, service, failure));
+            let Some(shown) = shown_if_open(&pages, events).await.context(fault.clone())? else { continue };
             // "Automatic" gives up HLS if that is slow to start.
             let protocol = if shown[1].edge.is_some() { "WebRTC" } else { "HLS" };
             checks.push(timed(
@@ -80,7 +82,7 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             }
         }
     }
-    ensure!(checks.len() > 1, "no fault starts with any of {:?}", args.faults);
+    ensure!(has_run_a_fault, "no fault starts with any of {:?}", args.faults);
     report_usage(&lab, "after the faults").await?;
     checks.push(stream.check_recording(&lab, "recording").await?);
     Ok(())

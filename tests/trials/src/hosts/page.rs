@@ -6,7 +6,7 @@ use super::{
     network::Host,
 };
 use crate::{
-    expected::{Check, timed, too_slow},
+    expected::{Check, incomplete, timed, too_slow},
     link::Conditions,
     matrix::{
         Browser, Playback, Samples, Tab, poll,
@@ -233,6 +233,25 @@ impl<'a> Pages<'a> {
         sleep(duration).await;
         let end = all().await?;
         Ok([end.0.len() - start.0.len(), end.1.len() - start.1.len()])
+    }
+}
+
+/// Reports pages that did not open as a check, so that the case still reaches its checks of recordings or access.
+pub(super) async fn settle_if_open(pages: &anyhow::Result<Pages<'_>>, when: &str) -> Check {
+    match pages {
+        Ok(pages) => pages.settle(when).await,
+        Err(error) => incomplete(&format!("the watch pages open {when}"), error),
+    }
+}
+
+/// Runs `events` even if the pages did not open.
+pub(super) async fn shown_if_open(
+    pages: &anyhow::Result<Pages<'_>>,
+    events: impl Future<Output = anyhow::Result<()>>,
+) -> anyhow::Result<Option<[Shown; 2]>> {
+    match pages {
+        Ok(pages) => pages.during(events).await.map(Some),
+        Err(_) => events.await.map(|()| None),
     }
 }
 

@@ -3,6 +3,7 @@
 use super::{
     case::{Case, Check, Output, Publisher, Subject},
     judge::{Fault, Verdict},
+    tracks,
 };
 use crate::expected::{Machine, Violation};
 
@@ -59,7 +60,9 @@ impl Row {
             || matches!(
                 cell.subject,
                 Subject::Output(Output::Page | Output::Whep)
-                    | Subject::Check(Check::Aiortc | Check::Str0m | Check::HlsJs)
+                    | Subject::Check(
+                        Check::Aiortc | Check::Str0m | Check::HlsJs | Check::Tracks(tracks::Check::Ladder)
+                    )
             );
         let may_drop = is_real_time && !matches!(cell.subject, Subject::Output(Output::Recording | Output::Mp4));
         let classify = |fault: &Fault| {

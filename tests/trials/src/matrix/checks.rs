@@ -44,7 +44,7 @@ pub(crate) async fn while_live(
         Check::Str0m => return Some(str0m(stream, schedule).await),
         Check::HlsJs => return Some(hls_js(stream, schedule).await),
         Check::Startup => return Some(startup(stream, schedule).await),
-        Check::Tracks(check) => check.while_live(stream, schedule).await?,
+        Check::Tracks(check) => return check.while_live(stream, schedule).await,
         Check::Still => still_viewer(stream, schedule).await,
         Check::Delivery => delivery(stream, schedule).await,
         Check::Continuity => continuity(stream, schedule).await,

@@ -7,7 +7,7 @@ pub(super) use cases::cases;
 use super::{
     case::Output,
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT},
-    judge::{self, Expected, Playback},
+    judge::{self, Expected, Fault, Playback, Verdict},
     lab::{Lab, Stream, poll},
     low_latency::{self, Sections},
     nodes, publish,
@@ -52,17 +52,15 @@ impl Check {
     }
 
     /// `None` for a check that runs [afterwards](Self::afterwards).
-    pub(super) async fn while_live(self, stream: &Stream<'_>, schedule: Schedule) -> Option<anyhow::Result<()>> {
-        Some(match self {
+    pub(super) async fn while_live(self, stream: &Stream<'_>, schedule: Schedule) -> Option<anyhow::Result<Verdict>> {
+        let result = match self {
             Self::KilledNode => Box::pin(killed_node(stream, schedule)).await,
             Self::NoTranscoder => no_transcoder(stream, schedule).await,
-            Self::Ladder => join_all((0..RENDITIONS.len()).map(|index| rendition(stream, index, schedule)))
-                .await
-                .into_iter()
-                .collect(),
+            Self::Ladder => return Some(ladder(stream, schedule).await),
             Self::Languages => Box::pin(languages(stream, schedule)).await,
             Self::Hashes | Self::RecordedLanguages => return None,
-        })
+        };
+        Some(result.map(|()| Verdict::default()))
     }
 
     pub(super) async fn afterwards(self, stream: &Stream<'_>) -> anyhow::Result<()> {
@@ -144,18 +142,30 @@ async fn frame_hashes(stream: &Stream<'_>, file: &Path) -> anyhow::Result<Vec<St
     Ok(frames.filter_map(|line| line.rsplit(' ').next()).map(str::to_owned).collect())
 }
 
-async fn rendition(stream: &Stream<'_>, index: usize, schedule: Schedule) -> anyhow::Result<()> {
+async fn ladder(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdict> {
+    let mut faults = Vec::new();
+    for played in join_all((0..RENDITIONS.len()).map(|index| rendition(stream, index, schedule))).await {
+        faults.extend(played?);
+    }
+    Ok(Verdict { faults, ..Verdict::default() })
+}
+
+/// Returns the faults of the WHEP viewer, which drops what comes late. Any other fault is an error.
+async fn rendition(stream: &Stream<'_>, index: usize, schedule: Schedule) -> anyhow::Result<Vec<Fault>> {
     let (name, height) = RENDITIONS[index];
     let expected = stream.case.expected(Output::Whep);
     let query = format!("?rendition={name}");
     let (whep, hls) = tokio::join!(by_whep(stream, &query, schedule), by_hls(stream, "", index, name, schedule));
     let (whep, shown) = whep?;
-    passes(&format!("{name} by WHEP"), &whep, &expected)?;
     passes(&format!("{name} by LL-HLS"), &hls?, &expected)?;
     ensure!(shown == height, "{name} has {shown} lines by WHEP");
     let packaged = probe(stream, name, "v", "stream=height").await?;
     ensure!(packaged == [height.to_string()], "{name} has {packaged:?} lines by LL-HLS");
-    Ok(())
+    let faults = judge::judge(&whep, &expected).faults;
+    for fault in &faults {
+        local::say::note(&format!("matrix: {name} by WHEP: {fault}"));
+    }
+    Ok(faults)
 }
 
 async fn languages(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {

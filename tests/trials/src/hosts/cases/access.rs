@@ -190,8 +190,8 @@ pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let shown = Page::open(&browser, &broadcast.id).await?.watch(HOLD).await?;
     let figure = format!("it freezes for {:.1?}, at {:?}", shown.longest_freeze, shown.edge);
-    let plays = shown.edge.is_some() && shown.longest_freeze <= GAP_MAX;
-    checks.push(measure("the watch page plays by WebRTC behind one address", plays, &figure));
+    checks.push(measure("the watch page plays by WebRTC behind one address", shown.edge.is_some(), &figure));
+    checks.push(timed("the watch page is smooth behind one address", shown.longest_freeze <= GAP_MAX, &figure));
     Ok(checks)
 }
 

@@ -5,7 +5,7 @@ use crate::hosts::{
     clients::{DEFAULT_VIDEO, Lab, Player, VIDEO},
     deployment::{Failure, SITE},
     network::Host,
-    page::{NEARBY, PROTOCOLS, Pages, play_on, wait},
+    page::{NEARBY, PROTOCOLS, Pages, play_on, settle_if_open, shown_if_open, wait},
     redundancy::{Redundant, Standby},
 };
 use anyhow::{Context as _, ensure};
@@ -40,10 +40,11 @@ pub(super) async fn viewers_edge(lab: &mut Lab, failure: Failure) -> anyhow::Res
     let [webrtc, hls] = &shown;
     checks.extend([
         check(&format!("{fault}: WebRTC moves to the other"), webrtc.edge == Some(Host::EdgeA), "it plays elsewhere"),
+        check(&format!("{fault}: the old session is deleted"), webrtc.deletions > 0, "the page deletes none"),
         timed(
-            &format!("{fault}: no player starts over, and the old session is deleted"),
-            webrtc.restarts + hls.restarts == 0 && webrtc.deletions > 0,
-            &format!("{} restarts by WebRTC, {} by HLS, {} deletions", webrtc.restarts, hls.restarts, webrtc.deletions),
+            &format!("{fault}: no player starts over"),
+            webrtc.restarts + hls.restarts == 0,
+            &format!("{} restarts by WebRTC, {} by HLS", webrtc.restarts, hls.restarts),
         ),
     ]);
     Ok(checks)
@@ -86,13 +87,14 @@ pub(super) async fn publishers_edge(lab: &mut Lab, standby: Standby, failure: Fa
     lab.network.set_access(NEARBY).await?;
     let (stream, browser) = tokio::try_join!(Redundant::start(lab, standby, VIDEO), lab.viewers_browser("video"))?;
     let [active, other] = stream.edges(lab).await?;
-    let pages = Pages::open(&browser, &stream.link, Some(other), false).await?;
-    let mut checks = vec![pages.settle("before the fault").await];
-    ensure!(
-        stream.edges(lab).await? == [active, other],
-        too_slow("the standby has taken over, even without the fault")
-    );
-    checks.extend(play_on(&fault, &pages.during(fail_and_recover(lab, active, failure)).await?, [freeze_max; 2]));
+    let pages = Pages::open(&browser, &stream.link, Some(other), false).await;
+    let mut checks = vec![settle_if_open(&pages, "before the fault").await];
+    let [on_air, _] = stream.edges(lab).await?;
+    if on_air != active {
+        checks.push(timed(&fault, false, "the standby has taken over, even without the fault"));
+    }
+    let shown = shown_if_open(&pages, Box::pin(fail_and_recover(lab, on_air, failure))).await?;
+    checks.extend(shown.iter().flat_map(|shown| play_on(&fault, shown, [freeze_max; 2])));
     if standby == Standby::Twin {
         checks.push(check(&format!("{fault}: it becomes the twin"), stream.edges(lab).await.is_ok(), "there is none"));
         let name = format!("{fault}: the recording has every frame");

@@ -1,6 +1,6 @@
 //! Two regions. The stores, control-api, an edge and a node are in the near one; three edges and a node are in the far one.
 
-use super::{Check, check, measure, servers::flv, timed};
+use super::{Check, check, incomplete, measure, servers::flv, timed};
 use crate::{
     hosts::{
         clients::{FRAME_RATE, HEALTHY_TIMEOUT, Lab, Player},
@@ -10,7 +10,7 @@ use crate::{
     link::{Conditions, Direction, Link},
     matrix::poll,
 };
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use futures_util::future::{join_all, try_join_all};
 use reqwest::Method;
 use serde_json::json;
@@ -40,9 +40,9 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let audiences = try_join_all(FAR_EDGES.map(|edge| Audience::at(lab, edge, &broadcast.id))).await?;
     let (copies, percent) = sample(&links, &audiences).await;
-    ensure!(copies > 1.5, "only {copies:.1} copies cross, so the stream has less than its bitrate");
     let mut checks = vec![
         check("a stream is placed in the near region", broadcast.node == Host::NodeA, "it is in the far one"),
+        timed("the stream crosses at its bitrate", copies > 1.5, &format!("{copies:.1} copies cross")),
         measure("frames and HLS each cross once", copies <= 2.4, &format!("{copies:.2} times the stream")),
         timed(
             "far viewers get every frame",
@@ -68,13 +68,21 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let watching = survivors[1].edge;
     drop((broadcast, survivors));
     sleep(LINGER).await;
+    let far = Box::pin(far_publisher(lab, &links, publishing, watching)).await;
+    checks.extend(far.unwrap_or_else(|error| vec![incomplete("a far publisher is watched", &error)]));
+    Ok(checks)
+}
+
+async fn far_publisher(lab: &Lab, links: &[Link], publishing: Host, watching: Host) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(publishing, VIDEO).await?;
-    let (copies, percent) = sample(&links, &[Audience::at(lab, watching, &broadcast.id).await?]).await;
-    let stays = broadcast.node == Host::NodeB && copies < 0.05 && percent.iter().all(|it| *it >= 99.0);
+    let (copies, percent) = sample(links, &[Audience::at(lab, watching, &broadcast.id).await?]).await;
+    let stays = broadcast.node == Host::NodeB && copies < 0.05;
     let figure =
         format!("on {}, {copies:.3} times the stream crosses; WHEP, FLV, HLS: {percent:.1?}%", broadcast.node.name());
-    checks.push(measure("a far publisher's media stays in its region", stays, &figure));
-    Ok(checks)
+    Ok(vec![
+        measure("a far publisher's media stays in its region", stays, &figure),
+        timed("a far publisher's viewers get every frame", percent.iter().all(|it| *it >= 99.0), &figure),
+    ])
 }
 
 /// Gives every edge and node its region, and returns the links between the two.

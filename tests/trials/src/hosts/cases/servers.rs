@@ -1,12 +1,12 @@
 //! Faults of the servers, and of the network between them.
 
-use super::{Check, check, failover::FREEZES_MAX};
+use super::{Check, check, failover::FREEZES_MAX, incomplete};
 use crate::{
     hosts::{
         clients::{Broadcast, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
         deployment::{SITE, edge_url, readiness_url},
         network::Host,
-        page::{Pages, play_on, wait},
+        page::{Pages, play_on, settle_if_open, shown_if_open, wait},
     },
     link::Conditions,
     matrix::poll,
@@ -122,13 +122,14 @@ pub(super) async fn node_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     ];
     lab.network.set(Host::EdgeB, broadcast.node, Conditions::CUT).await?;
     sleep(DRAIN_TIME).await;
-    let checks = join_all(viewers.iter().map(async |(protocol, viewer)| {
+    let mut checks = join_all(viewers.iter().map(async |(protocol, viewer)| {
         let holds = viewer.advances(RECOVERY_TIMEOUT).await || viewer.progress().ended;
         let name = format!("{protocol} plays or ends when its edge cannot reach the node");
         check(&name, holds, "the session is open without video")
     }))
     .await;
-    control.playing("WHEP at the other edge").await?;
+    let error = control.playing("WHEP at the other edge").await.err();
+    checks.extend(error.map(|error| incomplete("a cut to the node spares the other edge", &error)));
     Ok(checks)
 }
 
@@ -143,8 +144,8 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let publish = serde_json::from_value(serde_json::json!({ "action": "publish", "single_use": false }))?;
     by_token.stream_key = lab.deployment.api.create_token(&by_token.stream.id, &publish).await?.token;
     let browser = lab.viewers_browser("video").await?;
-    let pages = Pages::open(&browser, &broadcast.id, None, false).await?;
-    let mut checks = vec![pages.settle("before the fault").await];
+    let pages = Pages::open(&browser, &broadcast.id, None, false).await;
+    let mut checks = vec![settle_if_open(&pages, "before the fault").await];
     // control-api keeps its stores, so it could act on what it concludes.
     for host in Host::EDGES.into_iter().chain(Host::NODES) {
         for (from, to) in [Host::Stores, Host::Control].into_iter().flat_map(|own| [(own, host), (host, own)]) {
@@ -158,14 +159,14 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         )
     };
     let (shown, key_works, token_works) =
-        tokio::try_join!(pages.during(wait(CUT)), is_admitted(&by_key), is_admitted(&by_token))?;
+        tokio::try_join!(shown_if_open(&pages, wait(CUT)), is_admitted(&by_key), is_admitted(&by_token))?;
     let joins = flv(lab, Host::EdgeA, &broadcast.id)?.advances(RECOVERY_TIMEOUT).await;
     let during = viewer.advances(RECOVERY_TIMEOUT).await;
     lab.network.remove_cuts().await?;
     ensure!(during && broadcast.encoder.try_wait()?.is_none(), "media stopped during the cut");
     lab.deployment.until_nodes_are_up().await?;
     let connected = tokio::time::timeout(AFTERMATH, broadcast.encoder.wait()).await.is_err();
-    checks.extend(play_on("control-api and the stores are cut off", &shown, FREEZES_MAX));
+    checks.extend(shown.iter().flat_map(|shown| play_on("control-api and the stores are cut off", shown, FREEZES_MAX)));
     checks.extend([
         check("an encoder outlasts a cut to the stores", connected, "it was disconnected when control-api returned"),
         check("a viewer joins without the stores", joins, "no video"),
@@ -206,15 +207,17 @@ pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         };
     let works = plays || is_ready().await.is_none();
     let finding = clock_finding(lab).await?;
-    Player::whep(Host::EdgeA, &broadcast.id).await?.playing("WHEP at the other edge").await?;
-    Ok(vec![
+    let error = Player::whep(Host::EdgeA, &broadcast.id).await?.playing("WHEP at the other edge").await.err();
+    let mut checks = vec![
         check(
             "an edge with a wrong clock works or is not ready",
             works,
             "it is ready, and its WHEP viewer gets no video",
         ),
         check("the doctor finds an edge's wrong clock", finding["verdict"] != "ok", &finding["reason"].to_string()),
-    ])
+    ];
+    checks.extend(error.map(|error| incomplete("a wrong clock spares the other edge", &error)));
+    Ok(checks)
 }
 
 async fn clock_finding(lab: &Lab) -> anyhow::Result<Value> {
