@@ -38,6 +38,11 @@ export function inTime(holds, figure) {
   if (!holds) throw new DOMException(figure, "TimeoutError");
 }
 
+/** @type {(cause: Error) => never} Makes the timeout of a wait for a refusal a fault, which no load excuses. */
+export function notRefused(cause) {
+  throw new Error(`access is not refused: ${cause.message}`, { cause });
+}
+
 export const PASSWORD = "correct horse battery";
 
 /** As on a network that lets no UDP through: answers lose their UDP candidates. Runs in the page. */

@@ -55,6 +55,11 @@ export async function presenter(run) {
     assert.equal(sessions.length, 1, "nothing needs a reconnect");
     const recorded = await download(talk);
     await withoutCamera(talk);
+    run.step("the frame rate while the studio was hidden");
+    inTime(
+      rates.hiddenFps >= Math.max(HIDDEN_FPS_MIN, HIDDEN_SHARE_MIN * rates.visibleFps),
+      `${rates.hiddenFps} fps hidden, ${rates.visibleFps} visible`,
+    );
     return { ...rates, recorded };
   } finally {
     await laptop.close();
@@ -96,10 +101,6 @@ async function present({ studio, slides, viewer, base, id, step }) {
     step("hidden: frame rate");
     return frameRate(viewer);
   });
-  inTime(
-    hiddenFps >= Math.max(HIDDEN_FPS_MIN, HIDDEN_SHARE_MIN * visibleFps),
-    `${hiddenFps} fps hidden, ${visibleFps} visible`,
-  );
   return { visibleFps, hiddenFps };
 }
 

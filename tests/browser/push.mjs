@@ -215,8 +215,8 @@ async function manyPlayers(scene) {
   const startedAt = Date.now();
   await allDecode(8 * FPS);
   const eightSecondsMs = Date.now() - startedAt;
-  inTime(eightSecondsMs < 10_000, `8 s of video took ${eightSecondsMs} ms`);
   assert.ok(held.size <= 2, `${held.size} connections are held`);
+  inTime(eightSecondsMs < 10_000, `8 s of video took ${eightSecondsMs} ms`);
   return { eightSecondsMs };
 }
 
