@@ -23,6 +23,7 @@ mod limiter;
 mod rights;
 mod seats;
 mod sites;
+mod visibility;
 
 pub(crate) use callback::{Applicant, Callback};
 pub(crate) use gate::{Gate, Media};
@@ -39,10 +40,7 @@ use crate::{
     metrics::{Degraded, Metrics},
 };
 use kit::kv::{Cmd, Kv, KvError, Reply};
-use proto::{
-    SessionId, StreamId, TokenId, access::StreamAccess, fleet::Placement, internal::Credential, keys,
-    token::MediaClaims,
-};
+use proto::{SessionId, StreamId, TokenId, fleet::Placement, internal::Credential, keys, token::MediaClaims};
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
 /// How long "no such key" and "no such stream" are believed.
@@ -253,25 +251,6 @@ impl Admission {
         if let Err(error) = given {
             self.metrics.degraded(Degraded::GiveBack);
             tracing::warn!(%error, "cannot release a single-use token");
-        }
-    }
-
-    /// Asks control-api for a stream's visibility, believing "no such stream" for a second.
-    async fn stream_of_control(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ApiError> {
-        if self.no_such_stream.contains_key(stream) {
-            return Err(ApiError::StreamNotFound);
-        }
-        match self.control.stream(stream).await {
-            Ok(Some(cache)) => Ok(Some(cache)),
-            Ok(None) => {
-                self.no_such_stream.insert(stream.clone(), ());
-                Err(ApiError::StreamNotFound)
-            }
-            Err(error) => {
-                self.metrics.degraded(Degraded::Visibility);
-                tracing::debug!(%error, "using a stream's cached visibility");
-                Ok(None)
-            }
         }
     }
 

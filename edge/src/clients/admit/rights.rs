@@ -16,13 +16,11 @@ use kit::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    access::{Periods, StreamAccess},
     fleet::{KeyCache, Placement},
     internal::Credential,
     keys,
     limits::SeatClaim,
     session::{EndReason, Known, Role},
-    stream::Visibility,
     stream_key::StreamKey,
     token::MediaClaims,
     viewer::Viewer,
@@ -314,31 +312,6 @@ impl Admission {
         Ok((claims, taken))
     }
 
-    /// Who may play, by Redis, else control-api, else as it was when last asked. None: nobody can tell, as while control-api starts.
-    /// `asked_at`: [`crate::cluster::replica::Replica::changes`] before Redis was asked.
-    pub(super) async fn visible(
-        &self,
-        stream: &StreamId,
-        reply: Option<&Reply>,
-        asked_at: u64,
-    ) -> Result<Option<StreamAccess>, ApiError> {
-        if let Some(access) = reply.and_then(|reply| self.replica.unchanged_visibility(stream, reply.bytes()?)) {
-            return Ok(Some(access));
-        }
-        let cached = reply.and_then(|reply| reply.json::<StreamAccess>().ok().flatten());
-        let known = match cached {
-            Some(cache) => Some(cache),
-            None => self.stream_of_control(stream).await?,
-        };
-        match known {
-            Some(cache) => {
-                self.replica.learn_visibility(stream, &cache, asked_at);
-                Ok(Some(cache))
-            }
-            None => Ok(self.replica.visibility(stream)),
-        }
-    }
-
     async fn take(&self, claims: &MediaClaims, ask: Ask<'_>) -> Result<TokenId, ApiError> {
         match self.kv.one(take(&claims.jti, &ask.session)).await {
             Ok(reply) => self.taken(claims, &reply, ask.session).await.map(|()| claims.jti),
@@ -361,7 +334,7 @@ impl Admission {
         let asked_at = self.replica.changes(stream);
         let replies = self.kv.run(commands).await.ok();
         let (session, right) = replies.as_ref().map_or((None, None), |all| (all.first(), all.get(1)));
-        if public && !is_public(&self.visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?) {
+        if public && !is_public(&self.still_visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?) {
             return Err(ApiError::TokenMissing);
         }
         if token.is_some() && right.is_some_and(Reply::is_nil) && self.filled().await {
@@ -377,15 +350,6 @@ impl Admission {
             None => Standing::Open,
             Some(_) => Standing::Ended(known.session.reason.unwrap_or(EndReason::ClientLeft)),
         })
-    }
-
-    pub(crate) async fn gate(&self, stream: &StreamId) -> Result<Gate, ApiError> {
-        if self.mode == AuthMode::Open {
-            return Ok(Gate::Known(Periods::always(Visibility::Public)));
-        }
-        let asked_at = self.replica.changes(stream);
-        let reply = self.kv.one(Cmd::get(&keys::stream(stream))).await.ok();
-        Ok(Gate::of(self.visible(stream, reply.as_ref(), asked_at).await?.as_ref()))
     }
 }
 

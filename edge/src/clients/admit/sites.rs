@@ -34,7 +34,7 @@ impl Admission {
         } else {
             let is_known = self.replica.visibility(stream).is_some();
             let replies = self.ask_for_viewer("sites", client, is_known, vec![Cmd::get(&keys::stream(stream))]).await?;
-            let access = self.visible(stream, replies.as_ref().and_then(|all| all.first()), changes).await?;
+            let access = self.still_visible(stream, replies.as_ref().and_then(|all| all.first()), changes).await?;
             let sites: Sites = access.and_then(|access| access.allowed_sites).map(Arc::from);
             self.sites.0.insert(stream.clone(), (sites.clone(), changes));
             sites

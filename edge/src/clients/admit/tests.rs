@@ -39,14 +39,16 @@ impl KvStore for Offline {
     }
 }
 
-/// A Redis that fell back in time: every token is there and unused.
+/// A Redis whose replies come from a function.
 #[derive(Debug)]
-struct FellBack;
+struct Answering(fn(&Cmd) -> Reply);
 
-impl KvStore for FellBack {
+/// A Redis that fell back in time: every token is there and unused.
+const FELL_BACK: Answering = Answering(|cmd| if cmd.name == "EVAL" { Reply::Int(1) } else { Reply::Text("1".into()) });
+
+impl KvStore for Answering {
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>> {
-        let reply = |cmd: Cmd| if cmd.name == "EVAL" { Reply::Int(1) } else { Reply::Text("1".into()) };
-        async move { Ok(commands.into_iter().map(reply).collect()) }.boxed()
+        async move { Ok(commands.iter().map(self.0).collect()) }.boxed()
     }
 
     fn subscribe(&self, _: Vec<String>) -> BoxFuture<'_, Result<(), KvError>> {
@@ -174,7 +176,7 @@ async fn tokens_pass_on_signature_unless_revoked_and_single_use_ones_wait() {
 
 #[tokio::test]
 async fn a_redis_that_fell_back_in_time_revives_neither_revoked_tokens_nor_those_used_here() {
-    let world = world_on(Kv::new(FellBack), "off");
+    let world = world_on(Kv::new(FELL_BACK), "off");
     let once = world.token(Role::Publish, true);
     let many = world.token(Role::Publish, false);
     assert!(world.publish_as(1, &once).await.is_ok());
@@ -268,4 +270,24 @@ async fn limits_are_kept_in_memory() {
     assert!(world.play(None).await.is_ok() && world.play(None).await.is_ok());
     assert!(matches!(world.play(None).await, Err(ApiError::RateLimited { .. })));
     assert!(world.admission.limit("patch", [192, 0, 2, 1].into()).await.is_ok(), "each kind has its own");
+}
+
+#[tokio::test(start_paused = true)]
+async fn players_do_not_wait_for_a_frozen_control_api_to_confirm_known_rules() {
+    let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", frozen.local_addr().unwrap()).parse().unwrap();
+    let World { mut admission, replica, metrics, .. } = world_on(Kv::new(Answering(|_| Reply::Nil)), "off");
+    admission.control = Control::new(&[url], replica.clone(), EdgeId::parse("e").unwrap(), metrics).unwrap();
+    let public = access(Visibility::Public);
+    replica.learn_visibility(&cam(), &public, replica.changes(&cam()));
+
+    let started = tokio::time::Instant::now();
+    assert_eq!(admission.gate(&cam()).await, Ok(Gate::Known(public.periods())));
+    assert_eq!(admission.check_site(&cam(), "https://example.com", [192, 0, 2, 1].into()).await, Ok(()));
+    assert!(started.elapsed() < Duration::from_millis(400), "{:?}", started.elapsed());
+
+    let stream = cam();
+    let change = async { replica.forget_stream(&stream) };
+    let (gate, ()) = tokio::join!(biased; admission.gate(&stream), change);
+    assert_eq!(gate, Ok(Gate::Unknown), "a change during the wait counts");
 }
