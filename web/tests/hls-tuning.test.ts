@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Pacer } from "../src/play/hls-tuning";
+import { Pacer, waitsNeedlessly } from "../src/play/hls-tuning";
 
 const PARTS = { partTarget: 0.25, partHoldBack: 0.75, targetduration: 2 };
 const SEGMENTS = { partTarget: 0, partHoldBack: 0, targetduration: 2 };
@@ -86,4 +86,13 @@ test("a connection with an outage every 15 s keeps a larger buffer", () => {
   // It catches up after the first two of 40 outages only.
   expect(result).toMatchObject({ skips: 0, rateChanges: 4 });
   expect(result.stalls).toBeLessThan(5);
+});
+
+test("a stall is ended once the hold-back is buffered", () => {
+  const waits = (readyState: number, end: number) => {
+    const buffered = { length: 1, start: () => 0, end: () => end };
+    const video = { readyState, HAVE_FUTURE_DATA: 3, currentTime: 10, buffered } as unknown as HTMLMediaElement;
+    return waitsNeedlessly(video, { partHoldBack: 0.6, partTarget: 0.2, targetduration: 2 });
+  };
+  expect([waits(2, 10.3), waits(2, 10.7), waits(4, 10.7)]).toEqual([false, true, false]);
 });

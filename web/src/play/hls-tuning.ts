@@ -35,6 +35,8 @@ const SKIP_THRESHOLD = 1.5;
 /** The same where the rate must not change, and just after joining, when the viewer is not yet following the content. */
 const LOW_SKIP_THRESHOLD = 0.6;
 const JOIN_PERIOD = 6;
+/** The distance of a seek that only ends a stall. */
+const RESUME_SKIP = 0.001;
 /** Buffer counts as unused after this long. Each stall doubles the time, so unsteady connections keep their larger buffer. */
 const OBSERVATION_MIN = 2;
 const OBSERVATION_MAX = 60;
@@ -141,16 +143,28 @@ function loadLastParts(hls: Hls): void {
   });
 }
 
+/**
+ * Whether a stall goes on although there is enough to play. Each stall doubles the audio that Chromium waits for, up to 3 s, and a live stream
+ * supplies that in real time. A seek resets it.
+ */
+export function waitsNeedlessly(video: HTMLMediaElement, targets: Targets): boolean {
+  return video.readyState < video.HAVE_FUTURE_DATA && bufferedAhead(video) >= holdBack(targets);
+}
+
 /** Keeps playback near the live edge, and at the quality that the link carries, until `hls` is destroyed. */
 export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): boolean => false): void {
   measureFastLinks(hls);
   loadLastParts(hls);
   // Whenever the playback rate changes, Safari rebuffers, and WebKitGTK unmutes and then pauses. Both name this vendor.
-  const pacer = new Pacer(navigator.vendor.startsWith("Apple"));
+  const isWebKit = navigator.vendor.startsWith("Apple");
+  const pacer = new Pacer(isWebKit);
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;
   let stallPosition = Number.NEGATIVE_INFINITY;
+  /** Each stall gets at most one seek. */
+  let mayResume = false;
   const stalled = (): void => {
+    mayResume = joined && !video.seeking && !isWebKit;
     // One outage often causes several events in a row.
     if (!joined || video.seeking || video.currentTime - stallPosition < OBSERVATION_MIN) return;
     stallPosition = video.currentTime;
@@ -165,6 +179,10 @@ export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): bo
       joined = true;
       pacer.joined(performance.now() / 1000);
       if (behind > holdBack(playlist)) video.currentTime += behind;
+    }
+    if (mayResume && playing && waitsNeedlessly(video, playlist)) {
+      mayResume = false;
+      video.currentTime += RESUME_SKIP;
     }
     const buffered = playing ? bufferedAhead(video) : 0;
     const { rate, skip } = pacer.sample(
