@@ -4,13 +4,11 @@
 
 use crate::{
     error::ApiError,
-    http::{
-        self, Right,
-        caller::{Guarded, InOrder},
-    },
+    http::{self, Right, caller::Guarded},
 };
-use actix_web::{Handler, HttpRequest, Resource, Responder, Route, http::Method, web};
-use std::{collections::BTreeMap, fmt, time::Duration};
+use actix_web::{Handler, HttpRequest, HttpResponse, Resource, Responder, Route, dev::Payload, http::Method, web};
+use futures_util::future::LocalBoxFuture;
+use std::{collections::BTreeMap, fmt, rc::Rc, time::Duration};
 use tracing::Instrument as _;
 
 /// The request timeout. Stores and hooks have their own, shorter timeouts.
@@ -40,23 +38,37 @@ where
 {
     // This runs at startup, and so in every test, but never during a request.
     assert_eq!(Args::RIGHT, right, "{method} {path}: the table and the handler's guard disagree");
+    let prepare: Prepare = Rc::new(move |request, payload| {
+        let handler = handler.clone();
+        Box::pin(async move {
+            let args = Args::in_order(&request, payload).await?;
+            let work: Work =
+                Box::pin(async move { handler.call(args).await.respond_to(&request).map_into_boxed_body() });
+            Ok(work)
+        })
+    });
+    Row { route: route(method.clone(), path, prepare), method, path, right }
+}
+
+/// A call of a handler that has not started.
+type Work = LocalBoxFuture<'static, HttpResponse>;
+/// Extracts a handler's arguments. It hides their types, so that the code of routes and tasks is compiled once, and not for every row.
+type Prepare = Rc<dyn Fn(HttpRequest, Payload) -> LocalBoxFuture<'static, actix_web::Result<Work>>>;
+
+fn route(method: Method, path: &str, prepare: Prepare) -> Route {
     let timeout = if SLOW_PATHS.iter().any(|slow| path.starts_with(slow)) { SLOW_TIMEOUT } else { ANSWER_MAX };
-    let route =
-        web::method(method.clone()).to(move |InOrder(args): InOrder<Args>| answer(handler.clone(), args, timeout));
-    Row { route, method, path, right }
+    web::method(method).to(move |request: HttpRequest, payload: web::Payload| {
+        let prepared = prepare(request, payload.into_inner());
+        async move { answer(prepared.await?, timeout).await }
+    })
 }
 
 /// Runs a handler in its own task. Otherwise a client that disconnects could leave a change in PostgreSQL that never reaches Redis or live
 /// sessions.
-async fn answer<H, Args>(handler: H, args: Args, timeout: Duration) -> Result<H::Output, ApiError>
-where
-    H: Handler<Args>,
-    Args: Guarded + 'static,
-    H::Output: Responder + 'static,
-{
-    let work = async move { handler.call(args).await }.in_current_span();
-    let done = tokio::time::timeout(timeout, actix_web::rt::spawn(work)).await;
-    done.map_err(|_| ApiError::TimedOut)?.map_err(ApiError::internal)
+async fn answer(work: Work, timeout: Duration) -> actix_web::Result<HttpResponse> {
+    let task = actix_web::rt::spawn(work.in_current_span());
+    let joined = tokio::time::timeout(timeout, task).await.map_err(|_| ApiError::TimedOut)?;
+    Ok(joined.map_err(ApiError::internal)?)
 }
 
 /// If two patterns match the same path, the longer one comes first.

@@ -1,5 +1,6 @@
 //! Graceful shutdown: a cancellation token stops the named tasks, and a deadline limits the wait.
 
+use futures_util::future::BoxFuture;
 use std::{future::Future, time::Duration};
 use tokio::{
     signal::unix::{SignalKind, signal},
@@ -34,6 +35,11 @@ impl Tasks {
     where
         F: Future<Output = ()> + Send + 'static,
     {
+        self.spawn_boxed(name, Box::pin(task));
+    }
+
+    /// It is not generic, so that tokio's code for a task is compiled once.
+    fn spawn_boxed(&mut self, name: &'static str, task: BoxFuture<'static, ()>) {
         let stop = self.stop.clone();
         self.set.spawn(async move {
             task.await;

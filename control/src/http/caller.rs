@@ -48,7 +48,7 @@ pub trait Guard: Sized + 'static {
 pub trait Guarded: Sized {
     const RIGHT: Right;
     /// Extracts the guard first, then the other arguments in order. A rejected caller thus sees no validation errors, and causes no further
-    /// work.
+    /// work. actix would extract them concurrently.
     fn in_order(req: &HttpRequest, payload: Payload) -> LocalBoxFuture<'static, Result<Self, Error>>;
 }
 
@@ -76,19 +76,6 @@ guarded!(A B C);
 guarded!(A B C D);
 guarded!(A B C D E);
 guarded!(A B C D E F);
-
-/// Extracts a handler's arguments with [`Guarded::in_order`]; actix would extract them concurrently.
-#[derive(Debug)]
-pub struct InOrder<T>(pub T);
-
-impl<T: Guarded + 'static> FromRequest for InOrder<T> {
-    type Error = Error;
-    type Future = LocalBoxFuture<'static, Result<Self, Error>>;
-    fn from_request(req: &HttpRequest, payload: &mut Payload) -> Self::Future {
-        let args = T::in_order(req, payload.take());
-        Box::pin(async move { args.await.map(Self) })
-    }
-}
 
 /// A client's address, behind trusted proxies. Put into the request by [`super::observe`].
 #[derive(Debug, Clone, Copy)]
