@@ -30,7 +30,7 @@ pub async fn get(
         seals: reseal::scan(&pg, &secrets.sealer, reseal::Mode::Count).await?,
         webhooks: diagnostics::webhooks(&pg).await?,
         restreams: diagnostics::restreams(&pg).await?,
-        sources_failing: sources::failing(&**pg, 1).await?.1.unsigned_abs(),
+        sources_failing: sources::failing(&pg, 1).await?.1.unsigned_abs(),
     }))
 }
 

@@ -1,7 +1,7 @@
 //! The limits that edges enforce for each account.
 
 use super::{
-    Db, Row, StoreResult, column,
+    Db, Pg, Row, STATEMENT_TIMEOUT, StoreResult, column,
     quotas::{OVERRIDES, read_overrides},
     usage::sent_this_month,
 };
@@ -39,7 +39,7 @@ pub struct Account {
 }
 
 /// The accounts that have a limit, or had one. A default applies once an account has a stream.
-pub async fn candidates(db: &impl Db, defaults: &Quotas, only: Option<UserId>) -> StoreResult<Vec<Account>> {
+pub async fn candidates(pg: &Pg, defaults: &Quotas, only: Option<UserId>) -> StoreResult<Vec<Account>> {
     let sql = format!(
         "SELECT u.id, u.email, {OVERRIDES}, l.max_viewers AS viewers, coalesce(l.traffic, 'available') AS traffic,
                 CASE WHEN coalesce(q.monthly_sent_bytes, $2) >= 0 THEN {} ELSE 0 END AS sent_bytes
@@ -49,7 +49,9 @@ pub async fn candidates(db: &impl Db, defaults: &Quotas, only: Option<UserId>) -
              UNION SELECT owner_id FROM streams WHERE deleted_at IS NULL AND coalesce($1, $2) IS NOT NULL)",
         sent_this_month("u.id")
     );
-    db.run(&sql, &[&defaults.max_viewers, &defaults.monthly_sent_bytes, &only]).await?.all(|row| {
+    let rows =
+        pg.without_jit(&sql, &[&defaults.max_viewers, &defaults.monthly_sent_bytes, &only], STATEMENT_TIMEOUT).await?;
+    rows.all(|row| {
         let enforced = Enforced { viewers: column(row, "viewers")?, traffic: column(row, "traffic")? };
         read!(row, Account { overrides: read_overrides(row)?, enforced: enforced, id, email, sent_bytes })
     })

@@ -1,7 +1,7 @@
 //! The sources of streams, and their leases.
 
 use super::{
-    Db, Row, StoreResult,
+    Db, Pg, Row, STATEMENT_TIMEOUT, StoreResult,
     access::{self, Subject, account_columns, recording_columns},
     column,
     people::OWN_STREAMS,
@@ -324,12 +324,12 @@ pub async fn list(db: &impl Db, owner: UserId, after: Option<StreamId>, limit: i
 }
 
 /// The first of all failing sources by title, and how many there are.
-pub async fn failing(db: &impl Db, limit: i64) -> StoreResult<(Vec<SourceSummary>, i64)> {
+pub async fn failing(pg: &Pg, limit: i64) -> StoreResult<(Vec<SourceSummary>, i64)> {
     let sql = format!(
         "SELECT *, count(*) OVER () FROM {} WHERE error IS NOT NULL ORDER BY title, stream LIMIT $1",
         summaries()
     );
-    let rows = db.run(&sql, &[&limit]).await?;
+    let rows = pg.without_jit(&sql, &[&limit], STATEMENT_TIMEOUT).await?;
     let first = rows.all(|row| read!(row, SourceSummary { stream, title, server, state, error, backup }))?;
     Ok((first, rows.first(|row| column(row, "count"))?.unwrap_or(0)))
 }
