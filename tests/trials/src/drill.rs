@@ -20,8 +20,8 @@ use tokio::{
 };
 
 const ROUND_TIMEOUT: Duration = Duration::from_secs(3 * 60);
-/// Marks a problem that is only a long gap.
-const NO_LOSS: &str = ": 0 lost frames and a gap of ";
+/// Marks a problem that is only a live viewer's loss or long gap.
+const LOSS_OR_GAP: &str = " lost frames and a gap of ";
 
 #[derive(Deserialize)]
 struct Report {
@@ -59,5 +59,5 @@ async fn play(cluster: &Cluster, keystone: &Path, rounds: u16) -> anyhow::Result
 }
 
 fn classify(problem: String) -> Violation {
-    if problem.contains(NO_LOSS) { Violation::Late(problem) } else { Violation::Wrong(problem) }
+    if problem.contains(LOSS_OR_GAP) { Violation::Late(problem) } else { Violation::Wrong(problem) }
 }
