@@ -61,7 +61,10 @@ impl Row {
                 cell.subject,
                 Subject::Output(Output::Page | Output::Whep)
                     | Subject::Check(
-                        Check::Aiortc | Check::Str0m | Check::HlsJs | Check::Tracks(tracks::Check::Ladder)
+                        Check::Aiortc
+                            | Check::Str0m
+                            | Check::HlsJs
+                            | Check::Tracks(tracks::Check::Ladder | tracks::Check::Languages)
                     )
             );
         let may_drop = is_real_time && !matches!(cell.subject, Subject::Output(Output::Recording | Output::Mp4));
@@ -89,6 +92,7 @@ pub(super) fn in_real_time(fault: &Fault) -> Violation {
             | Fault::WrongTones(_)
             | Fault::Dropout(_)
             | Fault::OutOfSync(_)
+            | Fault::Late(_)
     );
     if is_late { Violation::Late(fault.to_string()) } else { Violation::Wrong(fault.to_string()) }
 }

@@ -334,7 +334,10 @@ async fn str0m(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdic
     // Frames may arrive in bursts, as long as those are shorter than a freeze.
     sleep_until(schedule.end + Duration::from_secs_f64(judge::FREEZE_MAX_MS / 1_000.0)).await;
     let after = viewer.stop().await?;
-    ensure!((after.gaps, after.frames_bad) == (before.gaps, before.frames_bad), "packets are missing or malformed");
+    ensure!(after.frames_bad == before.frames_bad, "frames are malformed");
+    if after.gaps != before.gaps {
+        return Ok(Fault::Late("packets are missing".into()).into());
+    }
     let seconds = stream.case.window.end - stream.case.window.start;
     let tracks = [
         (after.frames_video - before.frames_video, seconds * stream.case.clip.frame_rate),

@@ -81,6 +81,9 @@ pub(crate) enum Fault {
     OutOfSync(f64),
     #[error("no data arrives for {0:.0} ms")]
     Stall(f64),
+    /// Something else was late, or lost live.
+    #[error("{0}")]
+    Late(String),
     /// The product did something else wrong.
     #[error("{0}")]
     Other(String),

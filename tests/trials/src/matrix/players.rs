@@ -15,10 +15,10 @@ use super::{
 };
 use crate::{
     cli::{self, HlsInput, HlsPlayer},
-    expected::{ExpectedFailure, Results},
+    expected::{ExpectedFailure, Results, TooSlow, Violation, too_slow},
     trial::{self, Interference, Place},
 };
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::ValueEnum;
 use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
 use proto::{api::CreateStream, stream::Visibility};
@@ -34,6 +34,8 @@ const JUDGED_SECONDS: u32 = 9;
 /// The most frames by which a browser's counter runs ahead of what it draws.
 const COUNTER_LEAD_MAX: u32 = 2;
 const STATE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How `hls-player.mjs` reports a player that has neither started nor failed.
+const START_TIMED_OUT: &str = "no video within ";
 const X264_GOP_FRAMES: u32 = 250;
 /// video.js starts at the newest parts, and gives up if ten of them bring no keyframe.
 const KNOWN: [ExpectedFailure; 1] =
@@ -90,9 +92,10 @@ async fn broadcast(
             if misses_keyframe {
                 await_x264_keyframe(&programme).await;
             }
-            play_all(place, &[player], &url, &format!("{}-live", body.title), results).await;
+            play_one(place, player, &url, &format!("{}-live", body.title), in_real_time, results).await;
             if misses_keyframe {
-                play_all(place, &[player], &format!("{url}?latency=standard"), "x264-standard", results).await;
+                play_one(place, player, &format!("{url}?latency=standard"), "x264-standard", in_real_time, results)
+                    .await;
             }
         }
     };
@@ -110,8 +113,20 @@ async fn broadcast(
     let http = reqwest::Client::builder().no_proxy().build()?;
     let listed = async || http.get(&url).send().await.ok()?.text().await.ok().filter(|text| text.contains("SUBTITLES"));
     poll(STATE_TIMEOUT, listed).await.context("the recording lists no captions")?;
-    play_all(place, players, &url, &format!("{}-recorded", body.title), results).await;
+    for &player in players {
+        let classify = |fault: &Fault| in_recording(player, fault);
+        play_one(place, player, &url, &format!("{}-recorded", body.title), classify, results).await;
+    }
     Ok(())
+}
+
+/// Load excuses only the frames and audio that a player drops to keep up. FFmpeg drops none.
+fn in_recording(player: HlsPlayer, fault: &Fault) -> Violation {
+    if player == HlsPlayer::Ffmpeg || matches!(fault, Fault::Late(_)) {
+        Violation::Wrong(fault.to_string())
+    } else {
+        in_real_time(fault)
+    }
 }
 
 /// Waits for the start of a GOP of full length, so that a player which is started now joins far from the next keyframe.
@@ -123,24 +138,38 @@ async fn await_x264_keyframe(programme: &Programme) {
     tokio::time::sleep(Duration::from_secs((keyframe - position).into()) / Clip::CLEAN.frame_rate).await;
 }
 
-async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str, results: &mut Results) {
-    for player in players {
-        let label = format!("{source}-{}", name(player));
-        let judged = if shows_captions(*player) { "audio and captions" } else { "audio" };
-        report(&label, judged, Box::pin(play(place, *player, url, &label)), results).await;
-    }
+async fn play_one(
+    place: &Place,
+    player: HlsPlayer,
+    url: &str,
+    source: &str,
+    classify: impl Fn(&Fault) -> Violation,
+    results: &mut Results,
+) {
+    let label = format!("{source}-{}", name(&player));
+    let judged = if shows_captions(player) { "audio and captions" } else { "audio" };
+    report(&label, judged, Box::pin(play(place, player, url, &label)), classify, results).await;
 }
 
 /// Runs one case. `judged` names what it checks besides the frames.
-async fn report(label: &str, judged: &str, case: impl Future<Output = anyhow::Result<Verdict>>, results: &mut Results) {
+async fn report(
+    label: &str,
+    judged: &str,
+    case: impl Future<Output = anyhow::Result<Verdict>>,
+    classify: impl Fn(&Fault) -> Violation,
+    results: &mut Results,
+) {
     let interference = Interference::watch();
-    let verdict = case.await.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
+    let verdict = case.await.unwrap_or_else(|error| {
+        let message = format!("{error:#}");
+        Verdict::from(if error.is::<TooSlow>() { Fault::Late(message) } else { Fault::Other(message) })
+    });
     let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
     say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
         Some(percent) => format!("{label}: {percent}% of the frames, and the right {judged}"),
         None => format!("{label}: MISSED {}", faults.join(", ")),
     });
-    let violations: Vec<_> = verdict.faults.iter().map(in_real_time).collect();
+    let violations: Vec<_> = verdict.faults.iter().map(classify).collect();
     results.add(label, &violations, &KNOWN, interference.finish());
 }
 
@@ -156,13 +185,14 @@ async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyho
     let frame_rate = Clip::CLEAN.frame_rate;
     let start =
         playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + SETTLE_SECONDS;
+    let mut verdict = judge_window(player, &playback, start..start + JUDGED_SECONDS);
     if shows_captions(player) {
         let shown: captions::Shown = serde_json::from_slice(&std::fs::read(path.with_extension("json"))?)?;
         let settled =
             playback.frames.iter().find(|frame| frame.number >= Some(start * frame_rate)).ok_or(Fault::NoVideo)?;
-        shown.check(&playback.frames, settled.at_ms, JUDGED_SECONDS as usize - 1)?;
+        verdict.faults.extend(shown.check(&playback.frames, settled.at_ms, JUDGED_SECONDS as usize - 1)?);
     }
-    Ok(judge_window(player, &playback, start..start + JUDGED_SECONDS))
+    Ok(verdict)
 }
 
 /// What a player presents in `seconds`. `flags` are for `hls-player.mjs`.
@@ -186,7 +216,11 @@ async fn capture(
         command.arg(script).args([&name(&player), url, &seconds.to_string()]).arg(&samples).args(flags);
         // It ends by itself within its own timeout, and has children to stop first.
         let status = ffmpeg::spawn(command.kill_on_drop(false), &log)?.wait().await?;
-        ensure!(status.success(), "{}", ffmpeg::last_message(&String::from_utf8_lossy(&std::fs::read(log)?)));
+        if !status.success() {
+            let message = ffmpeg::last_message(&String::from_utf8_lossy(&std::fs::read(log)?));
+            ensure!(!message.starts_with(START_TIMED_OUT), too_slow(message));
+            bail!("{message}");
+        }
         serde_json::from_slice::<Samples>(&std::fs::read(samples)?)?.append_to(&mut playback)?;
     }
     programme::unroll(&mut playback.frames);
@@ -227,6 +261,16 @@ fn name(value: &impl ValueEnum) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn load_does_not_excuse_the_content_of_a_recording() {
+        let caption = Fault::Late("a caption".into());
+        let freeze = Fault::Freeze(600.0);
+        assert!(matches!(in_real_time(&caption), Violation::Late(_)));
+        assert!(matches!(in_recording(HlsPlayer::Shaka, &caption), Violation::Wrong(_)));
+        assert!(matches!(in_recording(HlsPlayer::Shaka, &freeze), Violation::Late(_)));
+        assert!(matches!(in_recording(HlsPlayer::Ffmpeg, &freeze), Violation::Wrong(_)));
+    }
 
     #[test]
     fn an_early_count_fills_one_gap() {

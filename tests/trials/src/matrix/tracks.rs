@@ -11,7 +11,7 @@ use super::{
     lab::{Lab, Stream, poll},
     low_latency::{self, Sections},
     nodes, publish,
-    signal::Layout,
+    signal::{self, Layout, Tones},
     viewers::{Capture, Schedule, capture_file, in_browser},
 };
 use anyhow::{Context as _, bail, ensure};
@@ -57,7 +57,7 @@ impl Check {
             Self::KilledNode => Box::pin(killed_node(stream, schedule)).await,
             Self::NoTranscoder => no_transcoder(stream, schedule).await,
             Self::Ladder => return Some(ladder(stream, schedule).await),
-            Self::Languages => Box::pin(languages(stream, schedule)).await,
+            Self::Languages => return Some(Box::pin(languages(stream, schedule)).await),
             Self::Hashes | Self::RecordedLanguages => return None,
         };
         Some(result.map(|()| Verdict::default()))
@@ -168,7 +168,8 @@ async fn rendition(stream: &Stream<'_>, index: usize, schedule: Schedule) -> any
     Ok(faults)
 }
 
-async fn languages(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
+/// Returns the faults of the WHEP viewer, which drops what comes late. The wrong language, or any other fault, is an error.
+async fn languages(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdict> {
     let query = "?audio=de";
     let url = format!("{}/live/{}.flv{query}", stream.lab.egress.http, stream.id);
     let (whep, hls, flv) = tokio::join!(
@@ -182,9 +183,15 @@ async fn languages(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()
     let listed: Vec<_> = tracks.map(|track| track["language"].as_str()).collect();
     ensure!(listed == [Some("en"), Some("de")], "the status lists {listed:?}");
     let expected = second_language(stream);
-    passes("WHEP", &whep?.0, &expected)?;
     passes("LL-HLS", &hls?, &expected)?;
-    passes("FLV", &ffmpeg::decode("second.flv", &stream.dir, "second-flv").await?, &expected)
+    passes("FLV", &ffmpeg::decode("second.flv", &stream.dir, "second-flv").await?, &expected)?;
+    let (whep, _) = whep?;
+    let faults = judge::judge(&whep, &expected).faults;
+    if faults.iter().any(|fault| matches!(fault, Fault::WrongTones(_))) {
+        let as_first = signal::analyse(&whep.audio, stream.case.clip.layout);
+        ensure!(as_first.iter().all(|block| block.tones != Tones::Correct), "WHEP plays the first language");
+    }
+    Ok(Verdict { faults, ..Verdict::default() })
 }
 
 async fn recorded_languages(stream: &Stream<'_>) -> anyhow::Result<()> {

@@ -1,6 +1,10 @@
 //! Captions that name the frame with which they were posted.
 
-use crate::matrix::{clip::Clip, judge::Frame, programme::Programme};
+use crate::matrix::{
+    clip::Clip,
+    judge::{Fault, Frame},
+    programme::Programme,
+};
 use anyhow::{Context as _, ensure};
 use serde::Deserialize;
 use serde_json::json;
@@ -30,7 +34,9 @@ pub(super) struct Shown {
 
 impl Shown {
     /// From `from_ms` on, captions follow each other without a pause or an overlap, and each starts with its frame.
-    pub(super) fn check(&self, frames: &[Frame], from_ms: f64, count_min: usize) -> anyhow::Result<()> {
+    /// Returns what is late or lost. A wrong text or order is an error.
+    pub(super) fn check(&self, frames: &[Frame], from_ms: f64, count_min: usize) -> anyhow::Result<Vec<Fault>> {
+        let mut faults = Vec::new();
         let mut counts = Vec::<u64>::new();
         for (at_ms, text) in self.captions.iter().filter(|(at_ms, _)| *at_ms >= from_ms) {
             let Some(shown) = frames.iter().filter(|frame| frame.at_ms >= *at_ms).find_map(|frame| frame.number) else {
@@ -38,11 +44,16 @@ impl Shown {
             };
             let (count, posted) = parse(text).with_context(|| format!("the caption is {text:?}"))?;
             let skew = Programme::frames_between(posted, shown + 1).min(Programme::frames_between(shown, posted + 1));
-            ensure!(skew <= SKEW_FRAMES_MAX, "the caption for frame {posted} starts at {shown}");
+            if skew > SKEW_FRAMES_MAX {
+                faults.push(Fault::Late(format!("the caption for frame {posted} starts at {shown}")));
+            }
             counts.push(count);
         }
-        ensure!(counts.len() >= count_min && counts.is_sorted_by(|a, b| a + 1 == *b), "the captions are {counts:?}");
-        Ok(())
+        ensure!(counts.is_sorted_by(|a, b| a < b), "the captions are out of order: {counts:?}");
+        if counts.len() < count_min || !counts.is_sorted_by(|a, b| a + 1 == *b) {
+            faults.push(Fault::Late(format!("captions are missing from {counts:?}")));
+        }
+        Ok(faults)
     }
 }
 

@@ -3,8 +3,9 @@
 use super::{JUDGED_SECONDS, capture, judge_window, name, report};
 use crate::{
     cli::HlsPlayer,
-    expected::Results,
+    expected::{Results, too_slow},
     matrix::{
+        cell::in_real_time,
         clip::Clip,
         judge::{Fault, Verdict},
         lab::poll,
@@ -12,7 +13,7 @@ use crate::{
     },
     trial::Place,
 };
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use std::{path::Path, time::Duration};
 use tokio::process::Child;
 
@@ -49,7 +50,8 @@ pub(super) async fn play_all(
         let dropouts: &[Dropout] = if player == HlsPlayer::VideoJs { &[SHORT, LONG] } else { &[SHORT] };
         for dropout in dropouts {
             let label = format!("dropout-{}s-{}", dropout.away_seconds, name(&player));
-            report(&label, "audio", Box::pin(dropout.play(place, player, url, &label, &mut encoder)), results).await;
+            let case = Box::pin(dropout.play(place, player, url, &label, &mut encoder));
+            report(&label, "audio", case, in_real_time, results).await;
         }
     }
 }
@@ -78,17 +80,24 @@ impl Dropout {
         let first_ms = playback.frames.first().ok_or(Fault::NoVideo)?.at_ms;
         let last = *playback.frames.iter().rfind(|frame| frame.number.is_some()).ok_or(Fault::NoVideo)?;
         let played = (last.at_ms - first_ms) / 1_000.0;
-        ensure!(played >= f64::from(seconds - END_MARGIN_SECONDS), "the video ends after {played:.0} of {seconds} s");
         // The clip loops, so frames from before the dropout can have the same numbers.
         let from_ms = last.at_ms - f64::from(JUDGED_SECONDS + 2 * END_MARGIN_SECONDS) * 1_000.0;
         playback.frames.retain(|frame| frame.at_ms >= from_ms);
         let end = last.number.ok_or(Fault::NoVideo)? / Clip::CLEAN.frame_rate;
         let start = end.checked_sub(JUDGED_SECONDS).context("the video does not continue")?;
-        Ok(judge_window(player, &playback, start..end))
+        let mut verdict = judge_window(player, &playback, start..end);
+        if played < f64::from(seconds - END_MARGIN_SECONDS) {
+            let message = format!("the video ends after {played:.0} of {seconds} s");
+            // FFmpeg counts the media's time, so it ends early only if it gives up.
+            verdict.faults.push(if player == HlsPlayer::Ffmpeg { Fault::Other(message) } else { Fault::Late(message) });
+        }
+        Ok(verdict)
     }
 
     async fn interrupt(&self, encoder: &mut Encoder, started: &Path) -> anyhow::Result<()> {
-        poll(START_TIMEOUT, async || started.exists().then_some(())).await.context("the player does not start")?;
+        poll(START_TIMEOUT, async || started.exists().then_some(()))
+            .await
+            .context(too_slow("the player does not start"))?;
         encoder.process.kill().await?;
         tokio::time::sleep(Duration::from_secs(self.away_seconds.into())).await;
         encoder.process = encoder.programme.publish(&encoder.ingest)?;
