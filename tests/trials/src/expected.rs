@@ -58,6 +58,11 @@ pub(crate) fn check(name: &str, holds: bool, otherwise: &str) -> Check {
     Check { name: name.to_owned(), failure: (!holds).then(|| Violation::Wrong(otherwise.to_owned())), figure: None }
 }
 
+/// A check of lateness or live loss that has no figure.
+pub(crate) fn in_time(name: &str, holds: bool, otherwise: &str) -> Check {
+    Check { figure: None, ..timed(name, holds, otherwise) }
+}
+
 /// An error that means only that something was too slow for a case to go on.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]

@@ -15,7 +15,7 @@ pub(super) mod table;
 use super::{clients::Lab, deployment::Failure, redundancy::Standby};
 use crate::{
     cli::HostsCase,
-    expected::{Check, ExpectedFailure, Violation, check, incomplete, measure, timed, too_slow},
+    expected::{Check, ExpectedFailure, Violation, check, in_time, incomplete, measure, timed, too_slow},
 };
 use nodes::NodeFault;
 

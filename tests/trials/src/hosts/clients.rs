@@ -5,7 +5,7 @@ use super::{
     network::{CORE_PUBLIC, Host, Network},
 };
 use crate::{
-    expected::too_slow,
+    expected::{Check, check, in_time, too_slow},
     matrix::{
         Browser, Programme, Tab, ffmpeg, poll,
         signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
@@ -216,6 +216,16 @@ impl Player {
         let wanted = self.progress().frames + u64::from(FRAME_RATE);
         poll(timeout, async || Some(self.progress()).filter(|now| now.frames >= wanted || now.ended)).await;
         self.progress().frames >= wanted
+    }
+
+    /// The same as a check. An open session without video is late, but one that is refused or ends is a fault.
+    pub(super) async fn plays(&self, name: &str, timeout: Duration) -> Check {
+        let advances = self.advances(timeout).await;
+        if self.progress().ended {
+            check(name, advances, "the session has ended")
+        } else {
+            in_time(name, advances, "no video")
+        }
     }
 
     /// The longest time without a new frame during `duration`.

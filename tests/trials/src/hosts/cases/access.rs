@@ -268,7 +268,8 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
     let startup = page.startup;
     page.close().await?;
     let (_studio, stream) = lab.studio(&browser).await?;
-    let publishes = studio_viewer(stream.stream.id.as_str()).await?.advances(PLAY_TIMEOUT).await;
+    let viewer = studio_viewer(stream.stream.id.as_str()).await?;
+    let publishes = viewer.plays(&format!("the studio publishes by {by} on port 443"), PLAY_TIMEOUT).await;
     Ok(vec![
         check(&format!("the watch page plays by {by} on port 443"), !uses_hls, "it uses HLS"),
         timed(
@@ -281,7 +282,7 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
             startup <= STARTUP_MAX,
             &format!("it takes {startup:.1?}"),
         ),
-        check(&format!("the studio publishes by {by} on port 443"), publishes, "its viewer gets no video"),
+        publishes,
     ])
 }
 
@@ -302,8 +303,8 @@ pub(super) async fn ipv6(lab: &Lab) -> anyhow::Result<Vec<Check>> {
     let mut checks = Vec::new();
     for (protocol, url) in [("RTMP", rtmp_url as fn(IpAddr, &str) -> String), ("SRT", srt_url)] {
         lab.player(Some(Host::Client), &url(ipv4, &broadcast.id))?.playing(protocol).await?;
-        let plays = lab.player(Some(Host::Client), &url(ipv6, &broadcast.id))?.advances(PLAY_TIMEOUT).await;
-        checks.push(check(&format!("{protocol} plays by IPv6"), plays, "no video"));
+        let viewer = lab.player(Some(Host::Client), &url(ipv6, &broadcast.id))?;
+        checks.push(viewer.plays(&format!("{protocol} plays by IPv6"), PLAY_TIMEOUT).await);
     }
     Ok(checks)
 }
@@ -316,8 +317,8 @@ pub(super) async fn small_mtu(lab: &Lab) -> anyhow::Result<Vec<Check>> {
     lab.network.set_client_mtu(1_280).await?;
     let mut checks = Vec::new();
     for (protocol, url) in [("HTTP-FLV", format!("https://{SITE}/live/{id}.flv")), ("SRT", srt_url(edge, id))] {
-        let plays = lab.player(Some(Host::Client), &url)?.advances(PLAY_TIMEOUT).await;
-        checks.push(check(&format!("{protocol} plays with an MTU of 1280"), plays, "no video"));
+        let viewer = lab.player(Some(Host::Client), &url)?;
+        checks.push(viewer.plays(&format!("{protocol} plays with an MTU of 1280"), PLAY_TIMEOUT).await);
     }
     Ok(checks)
 }

@@ -1,6 +1,6 @@
 //! Faults of the servers, and of the network between them.
 
-use super::{Check, check, failover::FREEZES_MAX, incomplete};
+use super::{Check, check, failover::FREEZES_MAX, in_time, incomplete};
 use crate::{
     hosts::{
         clients::{Broadcast, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
@@ -42,7 +42,7 @@ pub(super) async fn dead_node(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let viewer = Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?;
     kill_silently(lab, broadcast.node).await?;
     sleep(DRAIN_TIME).await;
-    Ok(vec![check("WHEP outlasts the silent death of its node", viewer.advances(RECOVERY_TIMEOUT).await, "no video")])
+    Ok(vec![viewer.plays("WHEP outlasts the silent death of its node", RECOVERY_TIMEOUT).await])
 }
 
 pub(super) async fn dead_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -65,14 +65,13 @@ pub(super) async fn dead_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let rtmp = format!("rtmp://{}/live/{}", Host::Balancer.public(), broadcast.id);
     let viewers = [lab.player(None, &rtmp)?, lab.player(None, &rtmp)?];
     let failed = failures().await;
-    let plays = join_all(viewers.iter().map(|viewer| viewer.advances(RECOVERY_TIMEOUT))).await == [true; 2];
+    let plays = viewers.iter().map(|viewer| viewer.plays("the RTMP balancer avoids a silent edge", RECOVERY_TIMEOUT));
+    let mut checks = join_all(plays).await;
     let direct = http.get(format!("{}/live/{}.m3u8", edge_url(Host::EdgeA), broadcast.id)).send().await?;
     direct.error_for_status().context("the other edge does not serve the playlist")?;
     let failure = format!("{failed} of {REQUESTS} requests failed");
-    Ok(vec![
-        check("the balancer retries requests to a silent edge", failed == 0, &failure),
-        check("the RTMP balancer avoids a silent edge", plays, "no video"),
-    ])
+    checks.push(check("the balancer retries requests to a silent edge", failed == 0, &failure));
+    Ok(checks)
 }
 
 pub(super) async fn lost_hooks(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -95,22 +94,20 @@ async fn serves_new_clients(lab: &Lab, mut kept: Broadcast, fault: &str) -> anyh
     sleep(TIME_TO_NOTICE).await;
     let stays = kept.encoder.try_wait()?.is_none() && lab.live(&kept.created).await.is_some();
     ensure!(stays, "a healthy publisher was disconnected");
-    let plays = Player::whep(Host::EdgeB, &kept.id).await?.advances(LIVE_TIMEOUT).await;
+    let name = format!("a new WHEP viewer plays when {fault}");
+    let plays = Player::whep(Host::EdgeB, &kept.id).await?.plays(&name, LIVE_TIMEOUT).await;
     let mut encoders = Vec::new();
     while encoders.len() < STREAMS {
         let stream = lab.stream().await?;
-        let encoder = lab.publish(&stream, Host::EdgeB, LIGHT_VIDEO).await?;
+        let mut encoder = lab.publish(&stream, Host::EdgeB, LIGHT_VIDEO).await?;
         if poll(LIVE_TIMEOUT, async || lab.live(&stream).await).await.is_none() {
+            ensure!(encoder.try_wait()?.is_none(), "stream {} of {STREAMS} is refused", encoders.len() + 1);
             break;
         }
         encoders.push(encoder);
     }
-    ensure!(!encoders.is_empty(), "the other node takes no streams either");
     let failure = format!("stream {} of {STREAMS} stays offline", encoders.len() + 1);
-    Ok(vec![
-        check(&format!("new streams go live when {fault}"), encoders.len() == STREAMS, &failure),
-        check(&format!("a new WHEP viewer plays when {fault}"), plays, "no video"),
-    ])
+    Ok(vec![in_time(&format!("new streams go live when {fault}"), encoders.len() == STREAMS, &failure), plays])
 }
 
 pub(super) async fn node_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -125,7 +122,7 @@ pub(super) async fn node_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let mut checks = join_all(viewers.iter().map(async |(protocol, viewer)| {
         let holds = viewer.advances(RECOVERY_TIMEOUT).await || viewer.progress().ended;
         let name = format!("{protocol} plays or ends when its edge cannot reach the node");
-        check(&name, holds, "the session is open without video")
+        in_time(&name, holds, "the session is open without video")
     }))
     .await;
     let error = control.playing("WHEP at the other edge").await.err();
@@ -160,16 +157,18 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     };
     let (shown, key_works, token_works) =
         tokio::try_join!(shown_if_open(&pages, wait(CUT)), is_admitted(&by_key), is_admitted(&by_token))?;
-    let joins = flv(lab, Host::EdgeA, &broadcast.id)?.advances(RECOVERY_TIMEOUT).await;
-    let during = viewer.advances(RECOVERY_TIMEOUT).await;
+    let joins =
+        flv(lab, Host::EdgeA, &broadcast.id)?.plays("a viewer joins without the stores", RECOVERY_TIMEOUT).await;
+    let during = viewer.plays("a viewer plays on without the stores", RECOVERY_TIMEOUT).await;
     lab.network.remove_cuts().await?;
-    ensure!(during && broadcast.encoder.try_wait()?.is_none(), "media stopped during the cut");
+    ensure!(broadcast.encoder.try_wait()?.is_none(), "the encoder was disconnected during the cut");
     lab.deployment.until_nodes_are_up().await?;
     let connected = tokio::time::timeout(AFTERMATH, broadcast.encoder.wait()).await.is_err();
     checks.extend(shown.iter().flat_map(|shown| play_on("control-api and the stores are cut off", shown, FREEZES_MAX)));
     checks.extend([
         check("an encoder outlasts a cut to the stores", connected, "it was disconnected when control-api returned"),
-        check("a viewer joins without the stores", joins, "no video"),
+        during,
+        joins,
         check("a token publishes without the stores", token_works, "it is refused"),
         check("a stream key is refused without the stores", !key_works, "it publishes, though it may be revoked"),
     ]);
@@ -200,20 +199,22 @@ pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     ensure!(error <= 10, "the edge's clock was not shifted");
 
     let is_ready = async || http.get(readiness_url(Host::EdgeB)).send().await.ok()?.error_for_status().ok();
-    let plays = poll(READY_TIMEOUT, is_ready).await.is_some()
-        && match poll(RECOVERY_TIMEOUT, async || Player::whep(Host::EdgeB, &broadcast.id).await.ok()).await {
-            Some(viewer) => viewer.advances(RECOVERY_TIMEOUT).await,
-            None => false,
-        };
-    let works = plays || is_ready().await.is_none();
+    let name = "an edge with a wrong clock works or is not ready";
+    let mut works = if poll(READY_TIMEOUT, is_ready).await.is_some() {
+        match poll(RECOVERY_TIMEOUT, async || Player::whep(Host::EdgeB, &broadcast.id).await.ok()).await {
+            Some(viewer) => viewer.plays(name, RECOVERY_TIMEOUT).await,
+            None => check(name, false, "it is ready, and refuses a WHEP viewer"),
+        }
+    } else {
+        in_time(name, false, "it becomes ready too late")
+    };
+    if works.failure.is_some() && is_ready().await.is_none() {
+        works.failure = None;
+    }
     let finding = clock_finding(lab).await?;
     let error = Player::whep(Host::EdgeA, &broadcast.id).await?.playing("WHEP at the other edge").await.err();
     let mut checks = vec![
-        check(
-            "an edge with a wrong clock works or is not ready",
-            works,
-            "it is ready, and its WHEP viewer gets no video",
-        ),
+        works,
         check("the doctor finds an edge's wrong clock", finding["verdict"] != "ok", &finding["reason"].to_string()),
     ];
     checks.extend(error.map(|error| incomplete("a wrong clock spares the other edge", &error)));

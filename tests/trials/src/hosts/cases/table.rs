@@ -174,7 +174,7 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
     checks.extend(play_on(&fault.to_string(), &shown?, [GAP_MAX; 2]));
     checks.extend(status.map(|said| Check {
         name: format!("{fault}: status names it"),
-        failure: said.err().map(Violation::Wrong),
+        failure: said.err().map(Violation::Late),
         figure: None,
     }));
     Ok(checks)
