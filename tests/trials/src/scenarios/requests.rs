@@ -56,6 +56,15 @@ pub(super) fn differences(real: &Requests, light: &[Requests]) -> Vec<String> {
     kinds.into_iter().filter_map(difference).collect()
 }
 
+/// Whether each side makes every kind of request that the other always makes. Unlike their numbers, that does not depend on timers.
+pub(super) fn have_same_kinds(real: &Requests, light: &[Requests]) -> bool {
+    let once = |requests: &Requests| -> Requests {
+        requests.iter().map(|(kind, count)| (kind.clone(), u32::from(*count > 0))).collect()
+    };
+    let light: Vec<_> = light.iter().map(once).collect();
+    differences(&once(real), &light).is_empty()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -90,6 +99,9 @@ mod tests {
             |open, poll, new| [("open", open), ("poll", poll), ("new", new)].map(|(k, n)| (k.into(), n)).into();
         let light = [requests(1, 18, 0), requests(1, 20, 0)];
         assert!(differences(&requests(1, 22, 0), &light).is_empty());
+        assert!(have_same_kinds(&requests(1, 30, 0), &light));
+        assert!(!have_same_kinds(&requests(1, 20, 1), &light));
+        assert!(!have_same_kinds(&requests(0, 20, 0), &light));
         for real in [requests(1, 20, 1), requests(0, 20, 0), requests(3, 20, 0), requests(1, 30, 0), requests(1, 10, 0)]
         {
             assert_eq!(differences(&real, &light).len(), 1, "{real:?}");

@@ -96,7 +96,7 @@ async fn play(
     phases.end("arriving")?;
     sleep(WAITING).await;
     let open = pages.iter().filter(|page| page.is_open()).count();
-    checks.push(measure("waiting", open == pages.len(), &format!("{open} of {viewers} pages are open")));
+    checks.push(timed("waiting", open == pages.len(), &format!("{open} of {viewers} pages are open")));
     phases.end("waiting")?;
 
     let programme = Programme::start(&installation.root, VIDEO).await?;
@@ -256,5 +256,8 @@ fn alike(installation: &Installation, real: &Requests, records: &[Record]) -> an
     let differences = requests::differences(real, &light);
     let listed: String = differences.iter().map(|difference| format!("; {difference}")).collect();
     let figure = format!("light pages and Chromium differ in {} kinds of request{listed}", differences.len());
-    Ok(measure("alike", differences.is_empty(), &figure))
+    if !requests::have_same_kinds(real, &light) {
+        return Ok(measure("alike", false, &figure));
+    }
+    Ok(timed("alike", differences.is_empty(), &figure))
 }
