@@ -1,6 +1,6 @@
 /** The `cue` events of the element, the iframe and keystone-rtc on another site. Each cue names its frame, and each frame shows its number. */
 import assert from "node:assert/strict";
-import { open } from "./browser.mjs";
+import { inTime, open } from "./browser.mjs";
 import { has, until } from "./element.mjs";
 import { cuePoint, publishFlv } from "./flv.mjs";
 import { pattern } from "./pattern.mjs";
@@ -36,21 +36,27 @@ export async function cues(run) {
   const tag = `<script type="module" src="${base}/player.js"></script>
     <keystone-player stream="${stream.id}" controls autoplay muted></keystone-player>`;
   const scene = { ...run, api, page, visit, tag, id: stream.id, player: page.locator("keystone-player") };
-  const offsetsMs = await renditions(scene);
+  const late = [];
+  const offsetsMs = await renditions(scene, (holds, figure) => holds || late.push(figure));
   for (const part of [rewound, embeds, simulcast, failover]) await part(scene);
+  run.step("live cues come with their frames");
+  inTime(late.length === 0, late.join("; "));
   return { offsetsMs };
 }
 
 /** Waits for more cues and returns them. No cue since the page was loaded may be missing, repeated or out of order. */
-async function next(page, count) {
-  const read = () => page.evaluate(() => window.cues);
+async function next(page, count, judge = assert.ok) {
+  const read = async () => {
+    const received = await page.evaluate(() => window.cues);
+    const frames = received.map(({ frame }) => frame);
+    assert.ok(
+      frames.every((frame, index) => frame === frames[0] + index * FRAMES_PER_CUE),
+      `cues of the frames ${frames}`,
+    );
+    return received;
+  };
   const { length } = await read();
-  const all = await until("cues", read, (now) => now.length >= length + count);
-  const frames = all.map(({ frame }) => frame);
-  assert.ok(
-    frames.every((frame, index) => frame === frames[0] + index * FRAMES_PER_CUE),
-    `cues of the frames ${frames}`,
-  );
+  const all = await until("cues", read, (now) => now.length >= length + count, judge);
   return all.slice(length);
 }
 
@@ -71,7 +77,7 @@ function recordFrames(video) {
 }
 
 /** The time from each frame's display to its event. The extremes depend on the machine's load, so they are only reported. */
-async function measure({ page, player }) {
+async function measure({ page, player }, judge) {
   await decodes(player, 25);
   await player.locator("video").evaluate(recordFrames);
   const events = (await next(page, SAMPLES + 2)).slice(1, SAMPLES + 1);
@@ -80,12 +86,12 @@ async function measure({ page, player }) {
     .map(({ frame, at }) => Math.round(at - shown.find((each) => each.frame >= frame)?.at))
     .sort((a, b) => a - b);
   const median = offsets[SAMPLES / 2];
-  assert.ok(offsets.every(Number.isFinite) && Math.abs(median) <= OFFSET_MAX_MS, `offsets of ${offsets} ms`);
+  judge(offsets.every(Number.isFinite) && Math.abs(median) <= OFFSET_MAX_MS, `offsets of ${offsets} ms`);
   const longestFreeze = Math.round(Math.max(...shown.slice(1).map(({ at }, index) => at - shown[index].at)));
   return { min: offsets[0], median, max: offsets.at(-1), longestFreeze };
 }
 
-async function renditions(scene) {
+async function renditions(scene, judge) {
   const { step, page, visit, tag, player } = scene;
   await visit(tag);
   await has(player, { state: "playing" });
@@ -98,7 +104,8 @@ async function renditions(scene) {
       step(`${rendition} by ${protocol}`);
       await player.getByLabel("Quality").selectOption(rendition);
       await has(player, { state: "playing", protocol, videoHeight });
-      offsets[`${protocol} ${rendition}`] = await measure(scene);
+      const name = `${protocol} ${rendition}`;
+      offsets[name] = await measure(scene, (holds, figure) => judge(holds, `${name}: ${figure}`));
     }
   }
   step("back to WebRTC");
@@ -123,18 +130,18 @@ async function rewound(scene) {
   await player.evaluate((element) => Object.assign(element, { currentTime: 5 }));
   await has(player, { state: "playing", protocol: "recording" });
   await page.evaluate(() => window.cues.splice(0));
-  await measure(scene);
+  await measure(scene, assert.ok);
 }
 
 async function embeds({ step, page, visit, tag, player, base, id }) {
   step("a page that forbids workers");
   await visit(tag, "");
   await has(player, { state: "playing", protocol: "webrtc" });
-  await next(page, 5);
+  await next(page, 5, inTime);
 
   step("the iframe");
   await visit(`<iframe src="${base}/embed/${id}" allow="autoplay"></iframe>`);
-  await next(page, 5);
+  await next(page, 5, inTime);
 }
 
 async function simulcast({ step, api, page, visit, tag, player, base, id }) {
@@ -189,10 +196,10 @@ async function failover({ step, page, visit, base, id, edges }) {
     // Shifts the balancer's round robin.
     if (join % 2) await fetch(`${base}/live/${id}.m3u8`, { method: "HEAD" });
   }
-  await next(page, 8);
+  await next(page, 8, inTime);
   process.kill(pid, "SIGSTOP");
   try {
-    await next(page, 12);
+    await next(page, 12, inTime);
   } finally {
     process.kill(pid, "SIGCONT");
   }

@@ -12,11 +12,12 @@ const POLL_INTERVAL_MS = 200;
 const TOKEN_SECONDS = 6;
 const EVENTS = ["play", "playing", "pause", "ended", "error", "volumechange", "seeked"];
 
-export async function until(what, read, accept = Boolean) {
+/** Its timeout is a fault. Pass `inTime` as `judge` for live media, if no check of access or of a recording follows. */
+export async function until(what, read, accept = Boolean, judge = assert.ok) {
   for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(POLL_INTERVAL_MS)) {
     const value = await read();
     if (accept(value)) return value;
-    assert.ok(Date.now() < deadline, `${what}: ${JSON.stringify(value)}`);
+    judge(Date.now() < deadline, `${what}: ${JSON.stringify(value)}`);
   }
 }
 
