@@ -34,9 +34,18 @@ pub(super) struct Received {
 impl Received {
     fn add(&mut self, data: &[u8], at: Duration) {
         for frame in frames::numbers(data) {
-            if frames::due(frame) <= at && !self.has_reached(frame) {
-                self.arrivals.push(Arrival { frame, at });
+            if frames::due(frame) <= at {
+                self.add_frame(frame, at);
             }
+        }
+    }
+
+    /// A repeated frame is ignored, because an HLS viewer can get a part again within its segment.
+    fn add_frame(&mut self, frame: u32, at: Duration) {
+        if !self.has_reached(frame) {
+            self.arrivals.push(Arrival { frame, at });
+        } else if let Err(1..) = self.arrivals.binary_search_by_key(&frame, |arrival| arrival.frame) {
+            self.error.get_or_insert(format!("frame {frame} arrives out of order"));
         }
     }
 
@@ -165,4 +174,24 @@ async fn get(http: &Client, url: &str) -> anyhow::Result<Vec<u8>> {
         ensure!(body.len() <= BODY_BYTES_MAX, "a response is too large");
     }
     Ok(body)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn error_after(frames: &[u32]) -> Option<String> {
+        let mut received = Received::default();
+        for &frame in frames {
+            received.add_frame(frame, Duration::ZERO);
+        }
+        received.error
+    }
+
+    #[test]
+    fn a_wrong_order_is_told_from_loss_and_repetition() {
+        assert_eq!(error_after(&[5, 7, 6]).as_deref(), Some("frame 6 arrives out of order"));
+        assert_eq!(error_after(&[5, 7, 8]), None);
+        assert_eq!(error_after(&[5, 6, 4, 5, 6, 7]), None);
+    }
 }
