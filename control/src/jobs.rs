@@ -169,13 +169,14 @@ async fn repeat(
 ) {
     let mut clock = tokio::time::interval(period);
     clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut taker = turns.join(period);
     let mut failing = false;
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
             _ = clock.tick() => {}
         }
-        let done = turns.run(pg::periodic(turn(&jobs))).await;
+        let done = taker.run(pg::periodic(turn(&jobs))).await;
         report(&jobs.ports, name, &mut failing, done);
     }
 }
