@@ -17,6 +17,7 @@ use proto::{
     stream_key::StreamKey,
     token::{ISSUER, MEDIA_AUDIENCE, PublicKey},
 };
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 #[derive(Debug)]
 struct Offline;
@@ -41,14 +42,15 @@ impl KvStore for Offline {
 
 /// A Redis whose replies come from a function.
 #[derive(Debug)]
-struct Answering(fn(&Cmd) -> Reply);
+struct Answering(fn(&Cmd) -> Result<Reply, KvError>);
 
 /// A Redis that fell back in time: every token is there and unused.
-const FELL_BACK: Answering = Answering(|cmd| if cmd.name == "EVAL" { Reply::Int(1) } else { Reply::Text("1".into()) });
+const FELL_BACK: Answering =
+    Answering(|cmd| Ok(if cmd.name == "EVAL" { Reply::Int(1) } else { Reply::Text("1".into()) }));
 
 impl KvStore for Answering {
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>> {
-        async move { Ok(commands.iter().map(self.0).collect()) }.boxed()
+        async move { commands.iter().map(self.0).collect() }.boxed()
     }
 
     fn subscribe(&self, _: Vec<String>) -> BoxFuture<'_, Result<(), KvError>> {
@@ -276,7 +278,7 @@ async fn limits_are_kept_in_memory() {
 async fn players_do_not_wait_for_a_frozen_control_api_to_confirm_known_rules() {
     let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", frozen.local_addr().unwrap()).parse().unwrap();
-    let World { mut admission, replica, metrics, .. } = world_on(Kv::new(Answering(|_| Reply::Nil)), "off");
+    let World { mut admission, replica, metrics, .. } = world_on(Kv::new(Answering(|_| Ok(Reply::Nil))), "off");
     admission.control = Control::new(&[url], replica.clone(), EdgeId::parse("e").unwrap(), metrics).unwrap();
     let public = access(Visibility::Public);
     replica.learn_visibility(&cam(), &public, replica.changes(&cam()));
@@ -290,4 +292,21 @@ async fn players_do_not_wait_for_a_frozen_control_api_to_confirm_known_rules() {
     let change = async { replica.forget_stream(&stream) };
     let (gate, ()) = tokio::join!(biased; admission.gate(&stream), change);
     assert_eq!(gate, Ok(Gate::Unknown), "a change during the wait counts");
+}
+
+#[tokio::test]
+async fn a_new_edge_decides_by_a_redis_that_timed_out_once() {
+    static CALLS: AtomicUsize = AtomicUsize::new(0);
+    fn reply(_: &Cmd) -> Result<Reply, KvError> {
+        let visibility = match CALLS.fetch_add(1, Ordering::Relaxed) {
+            1 => Visibility::Public,
+            3 => Visibility::Private,
+            _ => return Err(KvError::Unavailable),
+        };
+        Ok(Reply::Text(serde_json::to_string(&access(visibility)).unwrap().into()))
+    }
+    let play = async || world_on(Kv::new(Answering(reply)), "off").play(None).await.map(drop);
+    assert_eq!(play().await, Ok(()));
+    assert_eq!(play().await, Err(ApiError::TokenMissing));
+    assert_eq!(play().await, Err(ApiError::Unavailable { dependency: "control-api" }));
 }

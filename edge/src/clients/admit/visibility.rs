@@ -45,8 +45,19 @@ impl Admission {
                 self.replica.learn_visibility(stream, &cache, asked_at);
                 Ok(Some(cache))
             }
-            None => Ok(self.replica.visibility(stream)),
+            None => match self.replica.visibility(stream) {
+                Some(remembered) => Ok(Some(remembered)),
+                None => Ok(self.ask_redis_again(stream, asked_at).await),
+            },
         }
+    }
+
+    /// The last resort of an edge that remembers nothing, such as a new one. Redis may only have been slow, or a slow control-api may have
+    /// filled it meanwhile. Many players give up if their first request is refused.
+    async fn ask_redis_again(&self, stream: &StreamId, asked_at: u64) -> Option<StreamAccess> {
+        let access = self.kv.json::<StreamAccess>(&keys::stream(stream)).await.ok()??;
+        self.replica.learn_visibility(stream, &access, asked_at);
+        Some(access)
     }
 
     /// Like [`Self::visible`], for the requests that a player repeats. If the rules have only expired in Redis, a slow control-api confirms them
