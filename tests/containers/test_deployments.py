@@ -20,6 +20,8 @@ from .commands import IS_GUEST, background, copy_checkout, eventually, log_file,
 NAME = "keystone-test"
 PASSWORD = secrets.token_hex()
 COMPOSE = "docker compose -f deploy/docker-compose.option-a.yml"
+# The chart is upgraded once to each of these image tags.
+UPGRADE_TAGS = ["first", "second", "third"]
 
 
 def setUpModule():
@@ -143,12 +145,15 @@ class Deployments(unittest.TestCase):
     def test_kubernetes(self):
         report(cluster.DESCRIPTION)
         version = re.search(r'appVersion: "?([^"\n]+)', Path("deploy/helm/keystone/Chart.yaml").read_text())[1]
-        shell(f"""docker build -f Dockerfile.app -t keystone-app:{version} -t keystone-app:next .
-            docker build -t keystone-web:{version} -t keystone-web:next web""")
+        shell(f"docker build -f Dockerfile.app -t keystone-app:{version} . && docker build -t keystone-web:{version} web")
+        for tag in UPGRADE_TAGS:
+            shell(f"for image in keystone-app keystone-web; do docker tag $image:{version} $image:{tag}; done")
         self.enterContext(cluster.running("keystone-app", "keystone-web"))
         self.addCleanup(shell, f"kubectl cluster-info dump --namespaces keystone >'{log_file('kubernetes')}'")
         user = self.install_chart()
-        self.upgrade_chart(Stream(user))
+        for tag in UPGRADE_TAGS:
+            with contextlib.ExitStack() as viewers:
+                self.upgrade_chart(Stream(user), tag, viewers)
         check_protocols(user, "srt", "whip")
 
     def install_chart(self):
@@ -179,19 +184,19 @@ class Deployments(unittest.TestCase):
         restarted = [pod["metadata"]["name"] for pod in pods if any(status["restartCount"] for status in pod["status"].get("containerStatuses", []))]
         self.assertEqual(restarted, [])
 
-    def upgrade_chart(self, stream):
+    def upgrade_chart(self, stream, tag, viewers):
         upgrade, _ = row(section("upgrade.md", "Kubernetes"), "Helm")
         old = shell("kubectl -n keystone get pods -l 'app.kubernetes.io/name in (edge-gateway, control-api, web)' -o name").split()
         srt = f"srt://{cluster.MEDIA_ADDRESS}:10080?streamid=%23!::r=live/{stream.id},m=request"
-        urls = " ".join(f"-o /dev/null {stream.user.origin}{path}" for path in ["/", "/api/v1/site", f"/live/{stream.id}.m3u8"])
-        # The content type tells a service's refusal from a proxy's, and the date finds it in the pods' logs.
-        visitors = f"{CURL} --rate 2/s -w '%{{http_code}} %{{url}} %{{content_type}} %header{{date}}\\n' {urls}"
+        urls = " ".join(f"-o body {stream.user.origin}{path}" for path in ["/", "/api/v1/site", f"/live/{stream.id}.m3u8"])
+        # The content type tells a service's refusal from a proxy's, and the date finds it in the pods' logs. A refused playlist adds its problem.
+        visitors = f"{CURL} --rate 2/s -w '%{{http_code}} %{{url}} %{{content_type}} %header{{date}}\\n' {urls} || grep code body"
         with stream.published("rtmp"):
             stream.check_playback()
-            check_hls = self.enterContext(viewer("hls-viewer", stream.playback["hls"]))
+            check_hls = viewers.enter_context(viewer("hls-viewer", stream.playback["hls"]))
             with viewer("srt-viewer", srt) as check_srt, background("visitors", f'sh -c "for i in \\$(seq 3600); do {visitors}; sleep 0.3; done"'):
-                report("upgrading to the same images under a new tag")
-                shell(f"{upgrade} --set images.app=keystone-app:next,images.web=keystone-web:next")
+                report(f"upgrading to the same images under the tag {tag}")
+                shell(f"{upgrade} --set images.app=keystone-app:{tag},images.web=keystone-web:{tag}")
                 self.wait_for_rollout()
                 check_srt()
                 check_hls()
@@ -203,4 +208,6 @@ class Deployments(unittest.TestCase):
             shell(f"kubectl -n keystone wait --for delete --timeout 10m {' '.join(old)}")
             check_hls()
             stream.check_playback()
+        stream.user.sign_in()
+        stream.end()
         report("the publisher has reconnected, the old pods are gone, and the same HLS viewer still decodes")
