@@ -10,7 +10,7 @@
 //! | `shard` | the state that callers share, per thread and across threads |
 //! | `collector` | fewer wake-ups while every caller's datagrams may wait for a batch |
 //! | `admission`, `refusal` | rights, passphrases and reject reasons |
-//! | `round_trip` | a publisher's minimum latency |
+//! | `round_trip`, `first_losses` | a publisher's minimum latency, and retransmissions within it |
 //! | `loopback` | libsrt's listeners |
 //! | `session`, `publisher`, `viewer`, `sender` | publishers and viewers |
 //! | `feed` | publishers' original transport streams, also between edges |
@@ -22,6 +22,7 @@ mod collector;
 mod conn;
 mod drops;
 mod feed;
+mod first_losses;
 mod listener;
 mod loopback;
 mod publisher;

@@ -4,6 +4,7 @@
 
 use super::{
     drops::DropReason,
+    first_losses::FirstLosses,
     shard::Shard,
     socket::{Socket, Train},
 };
@@ -67,6 +68,7 @@ pub(super) struct Caller {
     pub(super) server: Cell<Option<u32>>,
     /// The cookie of the newest probe, and who waits for it to return.
     probe: RefCell<Option<(u32, oneshot::Sender<()>)>>,
+    first_losses: RefCell<FirstLosses>,
 }
 
 impl Caller {
@@ -83,6 +85,7 @@ impl Caller {
             gone: Cell::new(false),
             server: Cell::new(None),
             probe: RefCell::default(),
+            first_losses: RefCell::default(),
         }
     }
 
@@ -151,6 +154,9 @@ impl Caller {
             let end = at + datagram.len();
             if through {
                 run.end = end;
+                if side == Side::Node {
+                    self.first_losses.borrow_mut().observe(now, datagram);
+                }
             } else {
                 match Packet::read(datagram) {
                     Ok(packet) if packet.is_handshake() && side == Side::Caller => self.complete_probe(shard, datagram),
@@ -171,6 +177,9 @@ impl Caller {
         }
         self.forward(shard, side, train.bytes.get(run).unwrap_or_default(), train.stride);
         shard.outputs.replace(outputs);
+        while let Some(report) = self.first_losses.borrow_mut().poll(now) {
+            self.perform(shard, Output::ToCaller(report));
+        }
     }
 
     fn forward(&self, shard: &Shard, side: Side, bytes: &[u8], stride: usize) {
