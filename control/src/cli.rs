@@ -141,7 +141,7 @@ pub async fn set_up(config: &Config) -> anyhow::Result<()> {
 }
 
 fn direct(config: &Config) -> anyhow::Result<Pg> {
-    Pg::new(&config.database_url_direct, 1).map_err(anyhow::Error::msg)
+    Pg::for_command(&config.database_url_direct).map_err(anyhow::Error::msg)
 }
 
 async fn create_admin(config: &Config, email: &str) -> anyhow::Result<()> {

@@ -87,6 +87,8 @@ const URGENT_TIMEOUT: Duration = Duration::from_secs(3);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(8);
 /// Limit of every other statement. A change may outlast its request.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
+/// Nobody's request waits for a command, and an upgrade runs `migrate` just when its new processes load the database.
+const COMMAND_CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Attempts after a deadlock or serialization failure. Locks are always taken in the same order, so one should be enough.
 const TRIES_MAX: usize = 3;
 
@@ -175,6 +177,15 @@ impl Pg {
     /// Makes a pool of at most `size` connections. Connects lazily: an unavailable database is noticed at first use.
     /// The error omits the URL, which contains a password.
     pub fn new(url: &SecretString, size: usize) -> Result<Self, String> {
+        Self::with_connect_timeout(url, size, kit::pg::CONNECT_MAX)
+    }
+
+    /// One connection for a command such as `migrate`, which waits longer for a slow server.
+    pub fn for_command(url: &SecretString) -> Result<Self, String> {
+        Self::with_connect_timeout(url, 1, COMMAND_CONNECT_TIMEOUT)
+    }
+
+    fn with_connect_timeout(url: &SecretString, size: usize, connect_timeout: Duration) -> Result<Self, String> {
         let failover = Failover::new(kit::pg::Connector::new(url)?);
         let manager = ManagerConfig { recycling_method: RecyclingMethod::Fast };
         let pool = Pool::builder(Manager::from_connect(tokio_postgres::Config::new(), failover.clone(), manager))
@@ -182,11 +193,7 @@ impl Pg {
             .queue_mode(QueueMode::Lifo)
             .max_size(size)
             .runtime(Runtime::Tokio1)
-            .timeouts(Timeouts {
-                wait: Some(POOL_TIMEOUT),
-                create: Some(kit::pg::CONNECT_MAX),
-                recycle: Some(POOL_TIMEOUT),
-            })
+            .timeouts(Timeouts { wait: Some(POOL_TIMEOUT), create: Some(connect_timeout), recycle: Some(POOL_TIMEOUT) })
             .build();
         pool.map(|pool| Self { pool, failover, reconnect_ms: 0 }).map_err(|error| error.to_string())
     }

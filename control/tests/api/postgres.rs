@@ -23,6 +23,15 @@ async fn migrate_accepts_a_newer_schema_but_no_gap() {
 }
 
 #[actix_web::test]
+async fn migrate_waits_for_a_server_that_accepts_connections_slowly() {
+    let test = Test::start().await;
+    let mut url = url::Url::parse(&test.database.url).unwrap();
+    url.query_pairs_mut().append_pair("options", "-c post_auth_delay=4");
+    set_up(&settings(url.as_str(), &test.redis.url(), &[])).await.unwrap();
+    test.stop().await;
+}
+
+#[actix_web::test]
 async fn only_periodic_statements_are_prepared_and_they_survive_a_migration() {
     let database = Database::empty().await;
     database.run("CREATE TABLE things AS SELECT 1::int8 AS id").await;

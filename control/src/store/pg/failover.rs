@@ -38,7 +38,8 @@ pub(super) struct Failover {
     connector: Arc<Connector>,
     /// The start time of the writable server that was reached last.
     primary: watch::Sender<Option<OffsetDateTime>>,
-    probed_at: Arc<Mutex<Instant>>,
+    /// The time of the last probe or response.
+    checked_at: Arc<Mutex<Instant>>,
     has_pooler: Arc<AtomicBool>,
 }
 
@@ -47,7 +48,7 @@ impl Failover {
         Self {
             connector: Arc::new(connector),
             primary: watch::Sender::new(None),
-            probed_at: Arc::new(Mutex::new(Instant::now())),
+            checked_at: Arc::new(Mutex::new(Instant::now())),
             has_pooler: Arc::default(),
         }
     }
@@ -62,12 +63,17 @@ impl Failover {
     }
 
     /// Awaits a response of the server, and looks for a new primary if that takes long.
-    pub(super) async fn monitor<T>(&self, response: impl Future<Output = T>) -> T {
-        tokio::select! {
+    ///
+    /// A server that responds on any connection is only slow, and probes would add to its load.
+    pub(super) async fn monitor<T>(&self, response: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let has_primary = self.primary.borrow().is_some();
+        let output = tokio::select! {
             biased;
-            output = response => output,
-            never = self.keep_probing() => match never {},
-        }
+            result = response => result?,
+            never = self.keep_probing(), if has_primary => match never {},
+        };
+        *self.checked_at.lock() = Instant::now();
+        Ok(output)
     }
 
     /// Probes connect outside the pool, which stalled statements may have exhausted.
@@ -75,13 +81,13 @@ impl Failover {
         sleep(PROBE_INTERVAL).await;
         loop {
             let next = {
-                let mut probed_at = self.probed_at.lock();
-                if probed_at.elapsed() >= PROBE_INTERVAL {
-                    *probed_at = Instant::now();
+                let mut checked_at = self.checked_at.lock();
+                if checked_at.elapsed() >= PROBE_INTERVAL {
+                    *checked_at = Instant::now();
                     let this = self.clone();
                     tokio::spawn(async move { drop(timeout(CONNECT_MAX, this.open()).await) });
                 }
-                *probed_at + PROBE_INTERVAL
+                *checked_at + PROBE_INTERVAL
             };
             sleep_until(next).await;
         }
@@ -143,5 +149,36 @@ impl deadpool_postgres::Connect for Failover {
                 () = replaced => self.open().await,
             }
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::future::{pending, ready};
+
+    /// Returns how often a stalled statement starts a probe in five seconds.
+    async fn probes(primary: Option<OffsetDateTime>, others_respond: bool) -> usize {
+        let failover = Failover::new(Connector::new(&"host=/nonexistent user=u".into()).unwrap());
+        failover.primary.send_replace(primary);
+        let mut stalled = Box::pin(failover.monitor(pending::<Result<(), Error>>()));
+        let mut count = 0;
+        for _ in 0..18 {
+            let before = *failover.checked_at.lock();
+            timeout(Duration::from_millis(300), &mut stalled).await.unwrap_err();
+            count += usize::from(*failover.checked_at.lock() != before);
+            if others_respond {
+                failover.monitor(ready(Ok(()))).await.unwrap();
+            }
+        }
+        count
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_known_primary_that_is_silent_causes_probes() {
+        let known = Some(OffsetDateTime::UNIX_EPOCH);
+        assert_eq!(probes(known, false).await, 5);
+        assert_eq!(probes(known, true).await, 0);
+        assert_eq!(probes(None, false).await, 0);
     }
 }
