@@ -25,8 +25,9 @@ class Output:
 
 
 OUTPUTS = [
-    Output("deploy/Caddyfile.local", "Caddyfile.j2", {"local": True}),
-    Output("deploy/Caddyfile.option-a", "Caddyfile.j2", {"local": False}),
+    Output("deploy/Caddyfile.local", "Caddyfile.j2", {"local": True, "chart": False}),
+    Output("deploy/Caddyfile.option-a", "Caddyfile.j2", {"local": False, "chart": False}),
+    Output("deploy/helm/keystone/files/Caddyfile", "Caddyfile.j2", {"local": False, "chart": True}),
     Output("deploy/docker-compose.option-a.yml", "compose.yml.j2", {"cluster": False}),
     Output("deploy/docker-compose.cluster.yml", "compose.yml.j2", {"cluster": True}),
 ]

@@ -67,10 +67,10 @@ def ask(port, method, path, headers=None, body=None):
     return answer.status, answer.read().decode()
 
 
-def main(second_edge: int, check: Callable[[int, int, int], int]) -> int:
+def main(second_edge: int | None, check: Callable[[int, int, int], int], caddyfile: str = "Caddyfile.option-a") -> int:
     control, edge, web = stand_in("control"), stand_in("edge"), stand_in("web")
     front, inner, hooks = (free_port() for _ in range(3))
-    text = (DEPLOY / "Caddyfile.option-a").read_text()
+    text = (DEPLOY / caddyfile).read_text()
     text = text.replace("http://:8880", f"http://:{inner}").replace("http://:8881", f"http://:{hooks}")
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder) / "Caddyfile"
@@ -79,7 +79,7 @@ def main(second_edge: int, check: Callable[[int, int, int], int]) -> int:
             **os.environ,
             "KEYSTONE_SITE": f":{front}",
             "CONTROLS": f"127.0.0.1:{control}",
-            "EDGES": f"127.0.0.1:{edge} 127.0.0.1:{second_edge}",
+            "EDGES": " ".join(f"127.0.0.1:{port}" for port in [edge, second_edge] if port),
             "WEB": f"127.0.0.1:{web}",
             "XDG_DATA_HOME": folder,
             "XDG_CONFIG_HOME": folder,
@@ -120,7 +120,8 @@ def check_idle_timeouts(file: pathlib.Path, env: dict[str, str]) -> None:
     services = [proxy for proxy in proxies(config) if proxy["upstreams"][0]["dial"] != env["WEB"]]
     settings = [proxy.get("transport", {}).get("keep_alive") or {} for proxy in services]
     timeouts = ["off" if setting.get("enabled") is False else setting.get("idle_timeout") for setting in settings]
-    if timeouts.count(4_000_000_000) != 4 or timeouts.count("off") != 3:
+    hook_proxies = 2 if "@hooks" in file.read_text() else 0
+    if timeouts.count(4_000_000_000) != 4 or timeouts.count("off") != 1 + hook_proxies:
         sys.exit(f"idle timeouts in ns are {timeouts}; the API and edges need 4 s, session starts and hooks no keep-alive")
 
 
@@ -218,5 +219,17 @@ def slow_edges(front: int, _inner: int, hooks: int) -> int:
     return len(failures)
 
 
+def slow_services(front: int, _inner: int, _hooks: int) -> int:
+    """A Service is a single upstream, which Caddy must keep using however slowly one of its pods responds."""
+    DELAYS.update(control=3.1, edge=3.1)
+    paths = ["/api/v1/streams", "/rtc/v1/whep/a", "/api/v1/streams"]
+    refused = [path for path in paths if ask(front, "POST", path, body="{}")[0] != 200]
+    for path in refused:
+        print(f"failed: {path} at a slow Service")
+    return len(refused)
+
+
 # In the first run, nothing listens at the second edge's port.
-sys.exit(1 if main(free_port(), questions) + main(stand_in("second"), slow_edges) else 0)
+failed = main(free_port(), questions) + main(stand_in("second"), slow_edges)
+failed += main(None, slow_services, "helm/keystone/files/Caddyfile")
+sys.exit(1 if failed else 0)

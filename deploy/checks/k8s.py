@@ -155,7 +155,7 @@ def main(file):
     udp = [p["port"] for s in by_kind["Service"].values() if s["spec"].get("type") == "LoadBalancer" for p in s["spec"]["ports"] if p.get("protocol") == "UDP"]
     if not {8000, 10080} <= set(udp):
         fault("no UDP load balancer for SRT and WebRTC")
-    for copy, original in [("Caddyfile", "Caddyfile.option-a"), ("srs.conf", "srs.conf.container")]:
+    for copy, original in [("Caddyfile", "helm/keystone/files/Caddyfile"), ("srs.conf", "srs.conf.container")]:
         if (DEPLOY / "k8s/base" / copy).read_bytes() != (DEPLOY / original).read_bytes():
             fault(f"deploy/k8s/base/{copy} is no copy of deploy/{original}: run deploy/helm/generate.sh")
     print("\n".join(faults))

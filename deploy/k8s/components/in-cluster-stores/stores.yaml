@@ -75,6 +75,8 @@ metadata:
   labels: { app.kubernetes.io/name: postgres }
 spec:
   clusterIP: None
+  # There is no other pod to use, so a slow probe must not remove its name.
+  publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: postgres }
   ports:
     - { name: postgres, port: 5432, targetPort: postgres }
@@ -141,6 +143,7 @@ metadata:
   labels: { app.kubernetes.io/name: redis }
 spec:
   clusterIP: None
+  publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: redis }
   ports:
     - { name: redis, port: 6379, targetPort: redis }
