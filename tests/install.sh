@@ -26,8 +26,10 @@ for method; do
     deb) package; dpkg-deb --extract "$work"/packages/*.deb "$root" ;;
     archive) package; tar -xzf "$work"/packages/*.tar.gz -C "$root" ;;
     cargo)
-        cargo install --locked --git "file://$PWD" keystone --features standalone \
-            --debug --quiet --root "$prefix" --target-dir "${CARGO_TARGET_DIR:-target}/install"
+        built=${CARGO_TARGET_DIR:-target}/install
+        # Cargo takes the crates that it built from another commit for fresh.
+        [ ! -d "$built" ] || cargo clean --locked --quiet --workspace --target-dir "$built"
+        cargo install --locked --git "file://$PWD" keystone --features standalone --debug --quiet --root "$prefix" --target-dir "$built"
         ;;
     /*) prefix=$method ;;
     *) echo "install.sh: unknown method $method" >&2; exit 64 ;;
