@@ -6,6 +6,7 @@ import os
 import re
 import secrets
 import tempfile
+import textwrap
 import time
 import unittest
 from pathlib import Path
@@ -34,6 +35,11 @@ def setUpModule():
 
 def report(text):
     print(time.strftime("%T"), text, flush=True)
+
+
+def quote(output):
+    """The prefix keeps tests/report.py from counting the checks that the doctor skips as skipped tests."""
+    print(textwrap.indent(output, "> "), flush=True)
 
 
 def commands(page, heading):
@@ -94,7 +100,7 @@ class Deployments(unittest.TestCase):
         recorded.end()
         checksum = recorded.download_recording()
         report("published by RTMP, decoded from HLS, WHEP, port 8083, the thumbnail and the recording")
-        print(shell(commands("container.md", "4. Check it").replace("YOUR PASSWORD", PASSWORD)))
+        quote(shell(commands("container.md", "4. Check it").replace("YOUR PASSWORD", PASSWORD)))
 
         shell(f"{COMPOSE} logs >'{log_file('compose')}'; {COMPOSE} down")
         shell(start)
@@ -129,7 +135,7 @@ class Deployments(unittest.TestCase):
         checksum = recorded.download_recording()
         report("published by RTMP, decoded from HLS, WHEP and the recording")
         maintenance = renamed(section("container.md", "Maintain it"))
-        print(shell(row(maintenance, "check")[0]))
+        quote(shell(row(maintenance, "check")[0]))
 
         shell("\n".join(row(maintenance, "back up")))
         self.assertEqual(shell(f"docker inspect --format '{{{{.State.ExitCode}}}}' {NAME}"), "0\n")
