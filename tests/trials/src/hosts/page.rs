@@ -37,6 +37,8 @@ pub(super) struct Shown {
     pub(super) frames_percent: f64,
     /// The same without the two longest freezes, which a fault and its end may cause.
     steady_percent: f64,
+    /// The frames in each second, which tell a third freeze from a lasting stutter.
+    frame_rates: Vec<u32>,
     pub(super) restarts: u32,
     pub(super) deletions: u32,
     /// The longest time without a frame that is newer than all before it.
@@ -66,7 +68,13 @@ impl Shown {
         let times_ms = playback.frames.iter().map(|frame| frame.at_ms);
         let frozen_ms: f64 = gaps_ms(start.now, times_ms.clone(), end.now).iter().take(2).sum();
         let percent_in = |ms: f64| (100.0 * 1_000.0 * f64::from(count) / (ms * f64::from(FRAME_RATE))).floor();
+        let frames_in_second = |from_ms: f64| {
+            let frames = playback.frames.iter().filter(|frame| (from_ms..from_ms + 1_000.0).contains(&frame.at_ms));
+            frames.map(|frame| 1 + frame.uninspected).sum()
+        };
+        let seconds = std::iter::successors(Some(start.now), |ms| Some(ms + 1_000.0)).take_while(|ms| *ms < end.now);
         Ok(Self {
+            frame_rates: seconds.map(frames_in_second).collect(),
             frames_percent: percent_in(end.now - start.now),
             steady_percent: percent_in(end.now - start.now - frozen_ms),
             restarts: end.player.restarts.saturating_sub(start.player.restarts),
@@ -260,11 +268,14 @@ pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) ->
     const STEADY_PERCENT_MIN: f64 = 97.0;
     let pages = PROTOCOLS.iter().zip(shown).zip(limits);
     pages
-        .map(|((protocol, Shown { longest_freeze, steady_percent, .. }), limit)| {
-            let figure = format!(
+        .map(|((protocol, Shown { longest_freeze, steady_percent, frame_rates, .. }), limit)| {
+            let mut figure = format!(
                 "it freezes for {longest_freeze:.2?} of at most {limit:?}, and shows {steady_percent}% of the other frames"
             );
             let holds = *longest_freeze <= limit && *steady_percent >= STEADY_PERCENT_MIN;
+            if !holds {
+                figure = format!("{figure}; in each second: {frame_rates:?}");
+            }
             timed(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
         })
         .collect()

@@ -10,7 +10,10 @@ use super::{
     low_latency, nodes,
     viewers::{Capture, Schedule, capture_file, finish_recording, in_browser, trace},
 };
-use crate::media::{self, PlayOptions};
+use crate::{
+    expected::too_slow,
+    media::{self, MediaError, PlayOptions},
+};
 use anyhow::{Context as _, ensure};
 use proto::session::{Protocol, Role};
 use reqwest::Method;
@@ -263,13 +266,17 @@ async fn startup(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verd
     let local_ip = Some(stream.lab.ingest_rtc.ip());
     let started = Instant::now();
     let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
-    viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 0).await?;
+    viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 0).await.map_err(late_if_timed_out)?;
     let wait_ms = started.elapsed().as_secs_f64() * 1_000.0;
-    let stats = viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 1).await?;
+    let stats = viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 1).await.map_err(late_if_timed_out)?;
     viewer.stop().await?;
     let gop = stream.case.window.len() as u64 * u64::from(stream.case.clip.frame_rate);
     ensure!(stats.frames_video > gop && stats.gaps + stats.frames_bad == 0, "the first GOP is incomplete");
     Ok(if wait_ms > judge::FREEZE_MAX_MS { Fault::Stall(wait_ms).into() } else { Verdict::default() })
+}
+
+fn late_if_timed_out(error: MediaError) -> anyhow::Error {
+    if matches!(error, MediaError::Timeout { .. }) { too_slow(error.to_string()).into() } else { error.into() }
 }
 
 /// A WHEP viewer who joins in the middle of a pause must get a keyframe.
@@ -277,7 +284,7 @@ async fn still_viewer(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result
     sleep_until(schedule.start - Duration::from_secs(STILL.len() as u64 / 2)).await;
     let local_ip = Some(stream.lab.ingest_rtc.ip());
     let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
-    viewer.until(STILL_START_TIMEOUT, |stats| stats.keyframes > 0).await?;
+    viewer.until(STILL_START_TIMEOUT, |stats| stats.keyframes > 0).await.map_err(late_if_timed_out)?;
     Ok(viewer.stop().await.map(drop)?)
 }
 

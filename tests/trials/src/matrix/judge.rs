@@ -102,6 +102,13 @@ pub(crate) struct Verdict {
     pub(crate) raw_sync_ms: Option<f64>,
 }
 
+impl From<anyhow::Error> for Fault {
+    fn from(error: anyhow::Error) -> Self {
+        let message = format!("{error:#}");
+        if error.is::<crate::expected::TooSlow>() { Self::Late(message) } else { Self::Other(message) }
+    }
+}
+
 impl From<Fault> for Verdict {
     fn from(fault: Fault) -> Self {
         Self { faults: vec![fault], ..Self::default() }

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     cli::{self, HlsInput, HlsPlayer},
-    expected::{ExpectedFailure, Results, TooSlow, Violation, too_slow},
+    expected::{ExpectedFailure, Results, Violation, too_slow},
     trial::{self, Interference, Place},
 };
 use anyhow::{Context as _, bail, ensure};
@@ -160,10 +160,7 @@ async fn report(
     results: &mut Results,
 ) {
     let interference = Interference::watch();
-    let verdict = case.await.unwrap_or_else(|error| {
-        let message = format!("{error:#}");
-        Verdict::from(if error.is::<TooSlow>() { Fault::Late(message) } else { Fault::Other(message) })
-    });
+    let verdict = case.await.unwrap_or_else(|error| Fault::from(error).into());
     let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
     say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
         Some(percent) => format!("{label}: {percent}% of the frames, and the right {judged}"),

@@ -35,7 +35,7 @@ pub(crate) async fn play(lab: &Lab<'_>, case: &Case, slot: SemaphorePermit<'_>) 
     };
     let observations = match Box::pin(broadcast(&stream)).await {
         Ok(observations) => observations,
-        Err(error) => return Row::aborted(case, &Fault::Other(format!("{error:#}"))),
+        Err(error) => return Row::aborted(case, &Fault::from(error)),
     };
     drop(slot);
     let mut player = Player::default();
@@ -49,7 +49,7 @@ pub(crate) async fn play(lab: &Lab<'_>, case: &Case, slot: SemaphorePermit<'_>) 
             Observation::Checked(verdict) => verdict,
             Observation::Deferred(check) => checks::afterwards(&stream, check, &player).await,
         };
-        verdicts.push((*subject, verdict.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into())));
+        verdicts.push((*subject, verdict.unwrap_or_else(|error| Fault::from(error).into())));
     }
     Row { page_used_hls: player.hls, ..Row::new(case, verdicts) }
 }

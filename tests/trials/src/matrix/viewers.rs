@@ -109,7 +109,7 @@ pub(crate) async fn watch(stream: &Stream<'_>, output: Output, schedule: Schedul
         }
         Output::LlHls => Ok(match Sections::capture(stream, schedule.deadline()).await {
             Ok(sections) => Capture::Parts(sections),
-            Err(error) => Capture::Failed(Fault::Other(format!("{error:#}"))),
+            Err(error) => Capture::Failed(Fault::from(error)),
         }),
         Output::Hls => hls(stream, schedule).await,
         Output::Flv => raw("", format!("{}/live/{id}.flv", edge.http)).await,

@@ -10,7 +10,7 @@ use super::{
     staff::{self, Employee},
 };
 use crate::{
-    expected::{Check, measure, timed},
+    expected::{Check, incomplete, measure, timed},
     matrix::{Programme, poll},
     trial::{limits::SOCKET_BUFFER_BYTES, usage::Usage},
 };
@@ -171,7 +171,7 @@ async fn start(
 ) -> anyhow::Result<Duration> {
     let check = match page.until_playing(PLAY_TIMEOUT.saturating_sub(since.elapsed())).await {
         Ok(_) => timed(name, since.elapsed() <= PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
-        Err(error) => measure(name, false, &error.to_string()),
+        Err(error) => incomplete(name, &error),
     };
     checks.push(check);
     let waited = since.elapsed();
