@@ -80,8 +80,7 @@ pub(super) async fn review(db: &impl Db, stream: &StreamId, settings: &Settings)
         None => false,
     };
     let has_other_owner = found.values().any(|candidate| !candidate.has_same_owner);
-    let start_ms =
-        settings.start_at.and_then(|at| (at.unix_timestamp_nanos() / 1_000_000).try_into().ok()).unwrap_or(0);
+    let start_ms = start_ms_of(settings);
     let mut schedule = Schedule { recordings: Vec::new(), trims: Vec::new(), start_ms, repeats: settings.repeats };
     for id in &settings.recordings {
         let Some(candidate) = found.get(id).filter(|candidate| candidate.has_same_owner) else { continue };
@@ -94,6 +93,12 @@ pub(super) async fn review(db: &impl Db, stream: &StreamId, settings: &Settings)
             found.remove(id);
         }
     }
+    // A withdrawal since `settings` were read has moved the start. An edge restarts the programme unless it learns of both changes together.
+    if schedule.recordings.len() < settings.recordings.len()
+        && let Some(current) = store::get_settings(db, stream).await?
+    {
+        schedule.start_ms = start_ms_of(&current);
+    }
     let has_consent = |id: &RecordingId| found.get(id).is_some_and(Candidate::takes_consent);
     let private_recordings = settings.consented.iter().copied().filter(has_consent).collect();
     let schedule = match (schedule.recordings.is_empty(), has_other_owner) {
@@ -102,4 +107,8 @@ pub(super) async fn review(db: &impl Db, stream: &StreamId, settings: &Settings)
         (true, false) => Err(ALL_GONE),
     };
     Ok(Review { schedule, private_recordings })
+}
+
+fn start_ms_of(settings: &Settings) -> u64 {
+    settings.start_at.and_then(|at| (at.unix_timestamp_nanos() / 1_000_000).try_into().ok()).unwrap_or(0)
 }

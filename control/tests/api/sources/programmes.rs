@@ -170,6 +170,28 @@ async fn deleting_recordings_keeps_the_position_of_the_programme() {
     channel.scene.stop().await;
 }
 
+/// An edge restarts a programme whose start moves on its own.
+#[actix_web::test]
+async fn an_edge_learns_of_a_withdrawal_and_the_new_start_together() {
+    let channel = Channel::start("public").await;
+    let [played, current] = channel.recordings().await;
+    channel.set_private(played, true).await;
+    let ada = channel.scene.control().admin("ada").await;
+    let start_at = Some(OffsetDateTime::now_utc() - Duration::minutes(15));
+    let recordings = Some(vec![played, current]);
+    let programme = json!(PutSource { recordings, start_at, allow_private: true, ..PutSource::default() });
+    channel.scene.control().put(&channel.scene.path("/source"), Some(&ada), programme).await.is(200);
+    let before = channel.schedule().await;
+
+    let account = format!("/v1/users/{}", ada.token.user.id);
+    channel.scene.control().patch(&account, Some(&channel.admin), json!({ "disabled": true })).await.is(200);
+    let after = channel.schedule().await;
+    assert_eq!(after.recordings, before.recordings[1..]);
+    assert_eq!(after.start_ms, before.start_ms + 600_000);
+    assert_eq!(channel.schedule().await, after);
+    channel.scene.stop().await;
+}
+
 #[actix_web::test]
 async fn an_audience_gets_a_replay_within_its_trim_and_no_draft_without_consent() {
     let channel = Channel::start("private").await;
