@@ -287,46 +287,17 @@ async fn emit_events(control: &Control, number: usize) {
     client.batch_execute(&sql).await.unwrap();
 }
 
-/// One receiver is down, then slow and flaky, while control-apis are killed. Another gets every event without delay.
-#[actix_web::test]
-async fn nothing_is_missing_or_reordered_despite_failures() {
-    let test = Test::start().await;
-    let admin = test.control.admin("admin").await;
-    let quick = Receiver::start(0, FINE);
-    let port = {
-        let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        free.local_addr().unwrap().port()
-    };
-    for port in [port, quick.port] {
-        create(&test.control, &admin, json!({ "url": format!("http://127.0.0.1:{port}/") })).await;
-    }
-    let mut others = vec![test.another(&[]).await, test.another(&[]).await];
-    for number in 0..EVENTS / 2 {
-        emit_events(&test.control, number).await;
-    }
-    quick.has(SUBJECTS * EVENTS / 2).await;
-    // One request in five is rejected, and one in seven is delayed.
-    let flaky = Receiver::start(port, |number| {
-        let pause = if number.is_multiple_of(7) { Duration::from_millis(400) } else { Duration::ZERO };
-        (if number.is_multiple_of(5) { 500 } else { 200 }, pause)
-    });
-    for number in EVENTS / 2..EVENTS {
-        emit_events(&test.control, number).await;
-        // It is killed while it waits for a response, so other control-apis must resend the request.
-        flaky.has(1).await;
-        until("a request is in flight", async || flaky.got().iter().any(|got| got.status == 0).then_some(())).await;
-        drop(others.pop());
-    }
+async fn expect_every_event_in_order(receiver: &Receiver) {
     let good = async {
         loop {
-            let good: Vec<_> = flaky.got().into_iter().filter(|got| got.status == 200).collect();
+            let good: Vec<_> = receiver.got().into_iter().filter(|got| (200..300).contains(&got.status)).collect();
             if good.iter().map(|got| &got.id).collect::<BTreeSet<_>>().len() >= SUBJECTS * EVENTS {
                 return good;
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    // A killed sender's leases expire after 15 s, and rejections cause a backoff.
+    // A killed sender's leases expire after 20 s, and rejections cause a backoff.
     let good = tokio::time::timeout(Duration::from_secs(90), good).await.expect("every event arrives");
     let mut seen: BTreeMap<i64, Vec<(String, i64)>> = BTreeMap::new();
     for got in &good {
@@ -343,8 +314,40 @@ async fn nothing_is_missing_or_reordered_despite_failures() {
         let numbers: Vec<_> = events.iter().map(|(_, number)| *number).collect();
         assert_eq!(numbers, (0..i64::try_from(EVENTS).unwrap()).collect::<Vec<_>>());
     }
-    // The other receiver never waited for this one.
-    assert_eq!(quick.got().len(), SUBJECTS * EVENTS);
+}
+
+/// One receiver is down, then slow and flaky, while control-apis are killed. Another does not wait for it.
+#[actix_web::test]
+async fn nothing_is_missing_or_reordered_despite_failures() {
+    let test = Test::start().await;
+    let admin = test.control.admin("admin").await;
+    let quick = Receiver::start(0, FINE);
+    let port = {
+        let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        free.local_addr().unwrap().port()
+    };
+    for port in [port, quick.port] {
+        create(&test.control, &admin, json!({ "url": format!("http://127.0.0.1:{port}/") })).await;
+    }
+    let mut others = vec![test.another(&[]).await, test.another(&[]).await];
+    for number in 0..EVENTS / 2 {
+        emit_events(&test.control, number).await;
+    }
+    assert_eq!(quick.has(SUBJECTS * EVENTS / 2).await.len(), SUBJECTS * EVENTS / 2);
+    // One request in five is rejected, and one in seven is delayed.
+    let flaky = Receiver::start(port, |number| {
+        let pause = if number.is_multiple_of(7) { Duration::from_millis(400) } else { Duration::ZERO };
+        (if number.is_multiple_of(5) { 500 } else { 200 }, pause)
+    });
+    for number in EVENTS / 2..EVENTS {
+        emit_events(&test.control, number).await;
+        // It is killed while it waits for a response, so other control-apis must resend the request.
+        flaky.has(1).await;
+        until("a request is in flight", async || flaky.got().iter().any(|got| got.status == 0).then_some(())).await;
+        drop(others.pop());
+    }
+    // A killed sender may have leased events of both receivers.
+    tokio::join!(expect_every_event_in_order(&flaky), expect_every_event_in_order(&quick));
     let left = async || {
         let hooks = test.control.get("/v1/webhooks", Some(&admin)).await.is(200).body;
         hooks["items"].as_array().unwrap().iter().all(|hook| hook["pending"] == 0).then_some(())
