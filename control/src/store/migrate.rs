@@ -4,6 +4,8 @@
 use kit::pg;
 use refinery::{Migration, Runner};
 use secrecy::SecretString;
+use std::error::Error as _;
+use tokio_postgres::{Client, error::SqlState};
 
 /// The version, name and SQL of every migration. Never edit a released one.
 const MIGRATIONS: &[(&str, &str)] = &[
@@ -69,6 +71,8 @@ const MIGRATIONS: &[(&str, &str)] = &[
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.
 const LOCK: i64 = 0x6b73_6d69;
+/// A run fails at this many deadlocks.
+const DEADLOCKS_MAX: usize = 20;
 
 /// Applies pending migrations. Concurrent runs are serialised, so several processes may start at once.
 pub async fn migrate(direct_url: &SecretString) -> anyhow::Result<usize> {
@@ -77,18 +81,37 @@ pub async fn migrate(direct_url: &SecretString) -> anyhow::Result<usize> {
     client.batch_execute(&format!("SELECT pg_advisory_lock({LOCK})")).await?;
     let migrations = MIGRATIONS.iter().map(|(name, sql)| Migration::unapplied(name, sql));
     let migrations = migrations.collect::<Result<Vec<_>, _>>()?;
-    let known = migrations.iter().map(|migration| i64::from(migration.version())).max().unwrap_or_default();
+    let versions: Vec<i64> = migrations.iter().map(|migration| i64::from(migration.version())).collect();
+    let current = schema_version(&client).await?;
     // After a rollback the schema is ahead of this program. In an older schema, a missing migration is still an error.
-    let is_ahead = schema_version(&client).await? > known;
-    let report = Runner::new(&migrations).set_abort_missing(!is_ahead).run_async(&mut client).await?;
+    let is_ahead = versions.iter().all(|version| *version < current);
+    let runner = Runner::new(&migrations).set_abort_missing(!is_ahead);
+    apply(&runner, &mut client).await?;
     client.batch_execute(&format!("SELECT pg_advisory_unlock({LOCK})")).await?;
-    Ok(report.applied_migrations().len())
+    Ok(versions.iter().filter(|version| **version > current).count())
+}
+
+/// A migration that locks several tables can deadlock with a running control-api. PostgreSQL then rolls it back whole, so it can be repeated.
+async fn apply(runner: &Runner, client: &mut Client) -> anyhow::Result<()> {
+    for _ in 0..DEADLOCKS_MAX {
+        match runner.run_async(client).await {
+            Ok(_) => return Ok(()),
+            Err(error) if is_deadlock(&error) => tracing::warn!(%error, "a migration was rolled back by a deadlock"),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    anyhow::bail!("{DEADLOCKS_MAX} deadlocks with other sessions: stop the control-apis, and run it again")
+}
+
+fn is_deadlock(error: &refinery::Error) -> bool {
+    let cause = error.source().and_then(|cause| cause.downcast_ref::<tokio_postgres::Error>());
+    cause.is_some_and(|cause| cause.code() == Some(&SqlState::T_R_DEADLOCK_DETECTED))
 }
 
 /// The newest applied migration; 0 in an empty database.
-async fn schema_version(client: &tokio_postgres::Client) -> Result<i64, tokio_postgres::Error> {
+async fn schema_version(client: &Client) -> Result<i64, tokio_postgres::Error> {
     match client.query_typed_one("SELECT coalesce(max(version), 0)::int8 FROM refinery_schema_history", &[]).await {
-        Err(error) if error.code() == Some(&tokio_postgres::error::SqlState::UNDEFINED_TABLE) => Ok(0),
+        Err(error) if error.code() == Some(&SqlState::UNDEFINED_TABLE) => Ok(0),
         row => row?.try_get(0),
     }
 }

@@ -3,7 +3,10 @@
 use crate::helpers::{Database, Test, settings, until};
 use control::{
     cli::set_up,
-    store::pg::{Db as _, Pg, column, periodic, webhooks},
+    store::{
+        migrate::migrate,
+        pg::{Db as _, Pg, column, periodic, webhooks},
+    },
 };
 use std::{path::Path, process::Command, sync::Arc, time::Duration};
 use tokio::{
@@ -29,6 +32,34 @@ async fn migrate_waits_for_a_server_that_accepts_connections_slowly() {
     url.query_pairs_mut().append_pair("options", "-c post_auth_delay=4");
     set_up(&settings(url.as_str(), &test.redis.url(), &[])).await.unwrap();
     test.stop().await;
+}
+
+#[actix_web::test]
+async fn migrate_repeats_a_migration_after_a_deadlock_up_to_20_times() {
+    // A sequence counts the attempts, because it is not rolled back.
+    const DEADLOCKS: &str = "
+        CREATE SEQUENCE attempts;
+        CREATE FUNCTION deadlock() RETURNS event_trigger LANGUAGE plpgsql AS $$
+        BEGIN
+            PERFORM FROM pg_event_trigger_ddl_commands() WHERE object_identity = 'public.broadcasts_interrupted';
+            IF FOUND AND nextval('attempts') <= 25 THEN
+                RAISE deadlock_detected;
+            END IF;
+        END $$;
+        CREATE EVENT TRIGGER deadlock ON ddl_command_end EXECUTE FUNCTION deadlock()";
+    let database = Database::empty().await;
+    database.run(DEADLOCKS).await;
+    let url = database.url.as_str().into();
+
+    let error = migrate(&url).await.unwrap_err();
+    assert!(error.to_string().contains("stop the control-apis"), "{error:#}");
+    assert_eq!(database.count("attempts WHERE last_value = 20").await, 1);
+    assert_eq!(database.count("refinery_schema_history WHERE version >= 32").await, 0);
+
+    let applied = i64::try_from(migrate(&url).await.unwrap()).unwrap();
+    assert_eq!(database.count("attempts WHERE last_value = 26").await, 1);
+    assert_eq!(database.count("refinery_schema_history WHERE version >= 32").await, applied);
+    database.drop_it().await;
 }
 
 #[actix_web::test]
