@@ -3,7 +3,7 @@
 //! Everything here may panic, because a test cannot run without its store.
 use std::{
     io::{Read, Write},
-    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket},
     path::PathBuf,
     process::{Child, Command, Stdio},
     sync::atomic::{AtomicU32, Ordering},
@@ -141,6 +141,24 @@ pub fn free_port() -> u16 {
         drop(listener.accept()?);
         client.read_to_end(&mut Vec::new())?;
         Ok(address.port())
+    };
+    reserve().expect("a free port")
+}
+
+/// The address of a [`free_port`], which refuses connections until a server binds it.
+pub fn free_address() -> SocketAddr {
+    SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()))
+}
+
+/// Holds a loopback UDP port that looks closed to every sender, because its socket is connected to itself.
+///
+/// # Panics
+/// When the machine has no free port.
+pub fn closed_udp_socket() -> UdpSocket {
+    let reserve = || -> std::io::Result<UdpSocket> {
+        let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
+        socket.connect(socket.local_addr()?)?;
+        Ok(socket)
     };
     reserve().expect("a free port")
 }

@@ -7,7 +7,7 @@ use super::{
 use proto::{NodeId, api::NodeCheck};
 use reqwest::Method;
 use serde_json::{Value, json};
-use std::{net::SocketAddr, process::Stdio, time::Duration};
+use std::{process::Stdio, time::Duration};
 use tokio::{
     io::AsyncReadExt as _,
     net::{TcpListener, UdpSocket},
@@ -42,11 +42,6 @@ fn of<'a>(page: &'a Value, check: &str) -> (bool, &'a str) {
     let found = page["checks"].as_array().unwrap().iter().find(|found| found["check"] == check);
     let found = found.unwrap_or_else(|| panic!("{check}: {page}"));
     (found["ok"].as_bool().unwrap(), found["why"].as_str().unwrap_or_default())
-}
-
-/// A port that nobody listens on.
-async fn closed_tcp() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap()
 }
 
 #[actix_web::test]
@@ -87,8 +82,9 @@ async fn closed_and_silent_ports_block_joining_until_they_respond() {
     let node = Node::quiet("n1", "node-one-secret");
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let quiet = UdpSocket::bind("127.0.0.1:0").await.unwrap();
-    let gone = UdpSocket::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-    let http = closed_tcp().await;
+    let closed = kit::testing::closed_udp_socket();
+    let gone = closed.local_addr().unwrap();
+    let http = kit::testing::free_address();
     let mut body = node.beat_body(1);
     body["http"] = json!([http.to_string()]);
     body["rtmp"] = json!([silent.local_addr().unwrap().to_string()]);
@@ -104,6 +100,7 @@ async fn closed_and_silent_ports_block_joining_until_they_respond() {
     // The dial-back is retried automatically. For WebRTC it can only check that the port is bound, as there is no
     // response.
     let web = TcpListener::bind(http).await.unwrap();
+    drop(closed);
     let rtc = UdpSocket::bind(gone).await.unwrap();
     let serve = actix_web::rt::spawn(async move {
         while let Ok((mut stream, _)) = silent.accept().await {
@@ -200,7 +197,7 @@ async fn a_real_srs_sends_heartbeats_is_dialled_back_and_joins() {
     let admin = control.admin("admin").await;
     let mut ports = Vec::new();
     for _ in 0..3 {
-        ports.push(closed_tcp().await.port());
+        ports.push(kit::testing::free_port());
     }
     for _ in 0..2 {
         ports.push(UdpSocket::bind("0.0.0.0:0").await.unwrap().local_addr().unwrap().port());

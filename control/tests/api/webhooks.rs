@@ -322,10 +322,7 @@ async fn nothing_is_missing_or_reordered_despite_failures() {
     let test = Test::start().await;
     let admin = test.control.admin("admin").await;
     let quick = Receiver::start(0, FINE);
-    let port = {
-        let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        free.local_addr().unwrap().port()
-    };
+    let port = kit::testing::free_port();
     for port in [port, quick.port] {
         create(&test.control, &admin, json!({ "url": format!("http://127.0.0.1:{port}/") })).await;
     }

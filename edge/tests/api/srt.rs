@@ -233,7 +233,8 @@ async fn a_node_that_does_not_answer_is_followed_by_the_next() {
         srt.world.truth.add_stream(name, Visibility::Public);
     }
     let mut members = srt.world.members();
-    let gone = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let closed = kit::testing::closed_udp_socket();
+    let gone = closed.local_addr().unwrap();
     for (member, address) in members.iter_mut().zip([gone, srt.nodes[1].address]) {
         member.at.srt = Some(address.to_string());
         member.at.srt_encrypted = true;

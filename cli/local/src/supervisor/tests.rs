@@ -63,16 +63,15 @@ async fn pong() -> SocketAddr {
     address
 }
 
-/// A port that refuses connections.
-async fn nobody() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap()
-}
-
 #[tokio::test]
 async fn an_early_exit_is_reported_with_its_code_and_log() {
     let dir = Dir::new("ends");
     let mut supervisor = Supervisor::default();
-    let spec = dir.child("quick", "echo first; printf '\\033[31mlast words\\033[0m\\n' >&2; exit 3", nobody().await);
+    let spec = dir.child(
+        "quick",
+        "echo first; printf '\\033[31mlast words\\033[0m\\n' >&2; exit 3",
+        kit::testing::free_address(),
+    );
     let error = supervisor.start(vec![spec]).await.unwrap_err().to_string();
     assert!(error.starts_with("quick ended with exit status: 3; last lines of "), "{error}");
     assert!(error.ends_with("quick.log:\n  first\n  last words"), "{error}");
@@ -83,7 +82,7 @@ async fn an_exit_after_readiness_is_reported_while_another_child_starts() {
     let dir = Dir::new("late-exit");
     let mut supervisor = Supervisor::default();
     let specs = vec![
-        dir.child("edge", "exec sleep 100", nobody().await),
+        dir.child("edge", "exec sleep 100", kit::testing::free_address()),
         dir.child("proxy", "sleep 0.5; exit 3", pong().await),
     ];
     let error = supervisor.start(specs).await.unwrap_err().to_string();
@@ -96,7 +95,7 @@ async fn a_child_that_is_never_ready_is_reported_at_its_deadline() {
     let dir = Dir::new("never");
     let mut supervisor = Supervisor::default();
     let within = Duration::from_millis(200);
-    let spec = Spec { ready_within: within, ..dir.child("slow", "exec sleep 100", nobody().await) };
+    let spec = Spec { ready_within: within, ..dir.child("slow", "exec sleep 100", kit::testing::free_address()) };
     let error = supervisor.start(vec![spec]).await.unwrap_err().to_string();
     assert!(error.contains("slow was not ready within 200ms (waiting for PONG from 127.0.0.1:"), "{error}");
     assert_eq!(supervisor.running().len(), 1);
@@ -166,7 +165,7 @@ async fn a_crash_is_reported_and_a_requested_stop_is_not() {
 #[tokio::test]
 async fn a_one_off_gets_its_input_and_its_failure_is_reported() {
     let dir = Dir::new("once");
-    let here = nobody().await;
+    let here = kit::testing::free_address();
     run_once(&dir.child("good", "read word; test \"$word\" = secret", here), "secret\n").await.unwrap();
     let failed = run_once(&dir.child("bad", "echo no >&2; exit 1", here), "").await.unwrap_err();
     assert!(failed.to_string().ends_with("bad.log:\n  no"), "{failed}");
@@ -179,7 +178,7 @@ async fn a_one_off_gets_its_input_and_its_failure_is_reported() {
 async fn a_child_gets_the_priority_that_nice_would_give_it() {
     let dir = Dir::new("nice");
     for niceness in [-10, 3] {
-        let spec = Spec { niceness, ..dir.child("nice", "read -r line; nice", nobody().await) };
+        let spec = Spec { niceness, ..dir.child("nice", "read -r line; nice", kit::testing::free_address()) };
         run_once(&spec, "go\n").await.unwrap();
         let expected =
             tokio::process::Command::new("nice").args(["-n", &niceness.to_string(), "nice"]).output().await.unwrap();

@@ -70,7 +70,7 @@ async fn a_restream_without_audio_gets_silence_and_warns_of_long_gops() {
     const SAMPLE_BYTES: usize = 48_000 * 2 * 2 * 3;
     let up = Up::start_default(&[]).await;
     let (stream, ingest) = up.recorded_stream().await;
-    let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = kit::testing::free_address();
     let receive = format!(
         "-xerror -listen 1 -i rtmp://{address}/live/key -map 0:a -t 3 -f s16le - -map 0:v -t 3 -f null /dev/null"
     );

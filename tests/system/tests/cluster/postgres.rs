@@ -144,7 +144,7 @@ impl Servers {
             bin: local::tools::postgres_bin(&config).unwrap(),
             stores: folder.path().to_owned(),
             user: local::users::of_store("postgres"),
-            port: std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port(),
+            port: kit::testing::free_port(),
             password: password.clone(),
             log: folder.path().join("postgres.log"),
             env: config.passed_on.clone(),

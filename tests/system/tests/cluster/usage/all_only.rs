@@ -107,7 +107,7 @@ async fn replay(url: &str) -> Count {
 }
 
 async fn restream(up: &Up, id: &StreamId) -> Count {
-    let url = format!("rtmp://{}/live", std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap());
+    let url = format!("rtmp://{}/live", kit::testing::free_address());
     let body = json!({ "name": "Copy", "url": url, "stream_key": "key" });
     up.user.value(Method::POST, &format!("/v1/streams/{id}/outputs"), Some(&body)).await.unwrap();
     Count { seconds: 0.0, ..received(format!("-listen 1 -i {url}/key")).await }

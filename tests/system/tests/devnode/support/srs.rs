@@ -1,6 +1,6 @@
 //! A private SRS on free loopback ports.
 
-use std::net::{TcpListener, UdpSocket};
+use std::net::UdpSocket;
 use std::path::PathBuf;
 use std::process::Stdio;
 
@@ -29,9 +29,9 @@ pub async fn start(hook_url: Option<&str>) -> Option<Srs> {
     }
     let dir = std::env::temp_dir().join(format!("keystone-srs-{}", uuid::Uuid::new_v4().simple()));
     std::fs::create_dir_all(dir.join("html")).unwrap();
-    let rtmp = tcp_port();
-    let api = tcp_port();
-    let http = tcp_port();
+    let rtmp = kit::testing::free_port();
+    let api = kit::testing::free_port();
+    let http = kit::testing::free_port();
     let rtc = udp_port();
     let hooks = hook_url.map_or(String::new(), |url| {
         let each = ["on_connect", "on_close", "on_publish", "on_unpublish", "on_play", "on_stop"]
@@ -71,10 +71,6 @@ pub async fn start(hook_url: Option<&str>) -> Option<Srs> {
 }
 
 /// A port nobody has just now; SRS cannot take port 0.
-fn tcp_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-}
-
 fn udp_port() -> u16 {
     UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
