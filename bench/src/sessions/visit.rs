@@ -1,7 +1,10 @@
 //! The requests of a simulated WHEP viewer: everything that reaches a store, without SDP, ICE or DTLS.
 
 use anyhow::Context as _;
-use edge::clients::{admit::Ask, broker::Broker};
+use edge::clients::{
+    admit::{Ask, Lookup},
+    broker::Broker,
+};
 use kit::kv::Cmd;
 use proto::{handle::Handle, internal::EdgeSession, keys, session::Role};
 use reqwest::{Client, Method};
@@ -21,7 +24,7 @@ impl Edge {
     /// Runs the edge's admission, and imitates its two writes that let another edge adopt the session.
     pub(super) async fn admit(&self, viewer: &EdgeSession) -> anyhow::Result<()> {
         let request = Ask { stream: &viewer.stream, credential: None, client: viewer.client, session: viewer.id };
-        self.broker.admission.play(request, false).await?;
+        self.broker.admission.play(request, Lookup::Rights).await?;
         let key = keys::webrtc_session(&viewer.id);
         let ttl = Duration::from_secs(keys::DESCRIPTION_TTL_SECONDS);
         for value in ["x".repeat(DESCRIPTION_LEN), "connected".to_owned()] {

@@ -17,20 +17,23 @@
 //! such admission is counted.
 
 mod callback;
+mod credentials;
 mod gate;
 mod issuers;
 mod limiter;
-mod rights;
+mod publishers;
 mod seats;
+mod single_use;
 mod sites;
+mod viewers;
 mod visibility;
 
 pub(crate) use callback::{Applicant, Callback};
 pub(crate) use gate::{Gate, Media};
 pub use issuers::Issuers;
 pub use limiter::Limiter;
-pub use rights::Standing;
 pub(crate) use seats::{Arrival, Occupant, player_of};
+pub use viewers::{Lookup, Standing};
 
 use crate::{
     clients::sessions::Bounds,
@@ -242,47 +245,14 @@ impl Admission {
         !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(Reply::Nil) | Err(_))
     }
 
-    /// Gives a single-use token back, if this session holds it.
-    pub async fn give_back(&self, jti: TokenId, session: SessionId) {
-        if self.used.get(&jti) == Some(session) {
-            self.used.invalidate(&jti);
-        }
-        let given = self.kv.one(give_back(&jti, &session)).await;
-        if let Err(error) = given {
-            self.metrics.degraded(Degraded::GiveBack);
-            tracing::warn!(%error, "cannot release a single-use token");
-        }
-    }
-
     /// Checks a credential that came along with a session's own request: signature or check, and stream. It may have expired or been used.
     pub fn check_bystander(&self, credential: &str, stream: &StreamId) -> Result<(), ApiError> {
         if self.mode == AuthMode::Open {
             return Ok(());
         }
         let secrets = self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })?;
-        rights::bystander(credential, &secrets, &self.issuers, stream)
+        credentials::bystander(credential, &secrets, &self.issuers, stream)
     }
-}
-
-/// Takes a single-use token: 1 taken by this session (also when it was before), 0 by another, -1 unknown.
-const TAKE: &str = "local v = redis.call('GET', KEYS[1])
-if not v then return -1 end
-if v == ARGV[1] then return 1 end
-if v ~= '1' then return 0 end
-redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL')
-return 1";
-
-/// Gives it back, if this session holds it.
-const GIVE_BACK: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
-redis.call('SET', KEYS[1], '1', 'KEEPTTL')
-return 1";
-
-fn take(jti: &TokenId, session: &SessionId) -> Cmd {
-    Cmd::eval(TAKE, &keys::token(jti)).arg(session.to_string())
-}
-
-fn give_back(jti: &TokenId, session: &SessionId) -> Cmd {
-    Cmd::eval(GIVE_BACK, &keys::token(jti)).arg(session.to_string())
 }
 
 #[cfg(test)]
@@ -290,7 +260,10 @@ mod tests;
 
 #[cfg(test)]
 mod script_tests {
-    use super::*;
+    use super::{
+        single_use::{give_back, take},
+        *,
+    };
     use kit::{
         env::Env,
         kv::{Kv, Redis, RedisConfig},

@@ -140,7 +140,7 @@ impl Issuer {
                 self.asked.notify_one();
                 return Err(ApiError::Unavailable { dependency: "the token's issuer" });
             }
-            Err(error) => return Err(super::rights::fault(error)),
+            Err(error) => return Err(super::credentials::fault(error)),
         };
         let named = match claims.others.get(stream_claim) {
             Some(Value::Array(all)) => all.iter().collect(),

@@ -158,7 +158,12 @@ impl World {
     async fn play(&self, credential: Option<&str>) -> Result<Admitted, ApiError> {
         let stream = cam();
         let session = SessionId::from_bytes([9; 16]);
-        self.admission.play(Ask { stream: &stream, credential, client: [192, 0, 2, 1].into(), session }, true).await
+        self.admission
+            .play(
+                Ask { stream: &stream, credential, client: [192, 0, 2, 1].into(), session },
+                Lookup::RightsAndPlacement,
+            )
+            .await
     }
 }
 

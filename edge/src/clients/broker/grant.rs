@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     clients::{
-        admit::{Admitted, Applicant, Ask, player_of},
+        admit::{Admitted, Applicant, Ask, Lookup, player_of},
         sessions::{Bounds, Lease, new_session_id},
     },
     cluster::{nodes::NodeAddress, srs::SrsError},
@@ -81,7 +81,11 @@ impl Permit {
             Ask { stream: &request.stream, credential: request.credential.as_deref(), client: request.client, session };
         let mut admitted = match request.role {
             Role::Publish => broker.admission.publish(ask).await?,
-            Role::Play => broker.admission.play(ask, !broker.streams.is_cached(&request.stream)).await?,
+            Role::Play => {
+                let is_cached = broker.streams.is_cached(&request.stream);
+                let lookup = if is_cached { Lookup::Rights } else { Lookup::RightsAndPlacement };
+                broker.admission.play(ask, lookup).await?
+            }
         };
         admitted.bounds.seat.player = player_of(&request.query);
         let mut token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };

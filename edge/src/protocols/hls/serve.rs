@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     clients::{
-        admit::{Applicant, Arrival, Occupant, player_of},
+        admit::{Applicant, Arrival, Lookup, Occupant, player_of},
         sessions::{Session, new_session_id},
     },
     error::ApiError,
@@ -116,7 +116,7 @@ impl Hls {
         let Opening { format, head, ref query, ref page } = *opening;
         let session = new_session_id();
         let ask = ask.right_to(stream, session);
-        let admitted = self.admission.play(ask, false).await?;
+        let admitted = self.admission.play(ask, Lookup::Rights).await?;
         let claim = SeatClaim { player: player_of(query), ..admitted.bounds.seat };
         let occupant = Occupant { session, stream, token: admitted.credential.token(), client: ask.client, claim };
         let open = async {
