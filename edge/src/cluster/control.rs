@@ -110,8 +110,13 @@ pub struct Control {
 }
 
 fn http_client(margin: Duration) -> reqwest::Result<reqwest::Client> {
-    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).no_proxy().tcp_nodelay(true);
-    client.connect_timeout(CONNECT_MAX + margin).pool_idle_timeout(POOL_IDLE_TIMEOUT).build()
+    reqwest::Client::builder()
+        .redirect(reqwest::redirect::Policy::none())
+        .no_proxy()
+        .tcp_nodelay(true)
+        .connect_timeout(CONNECT_MAX + margin)
+        .pool_idle_timeout(POOL_IDLE_TIMEOUT)
+        .build()
 }
 
 impl Control {
@@ -157,7 +162,8 @@ impl Control {
     }
 
     pub async fn srt_passphrase(&self, stream: &StreamId) -> Result<Option<String>, ControlError> {
-        let answer = found::<SrtPassphrase>(self.get(&format!("/internal/v1/streams/{stream}/srt-passphrase")).await)?;
+        let path = format!("/internal/v1/streams/{stream}/srt-passphrase");
+        let answer: Option<SrtPassphrase> = found(self.get(&path).await)?;
         Ok(answer.map(|answer| answer.passphrase))
     }
 
@@ -203,8 +209,9 @@ impl Control {
 
     /// Reports that a publisher has stopped or resumed sending media.
     pub async fn silence(&self, report: &SilenceReport) -> Result<(), ControlError> {
+        let answer = self.post("/internal/v1/publishers:silence", report, LOOKUP_MAX).await;
         // An older control-api lacks the route, and has no use for the report.
-        found::<serde_json::Value>(self.post("/internal/v1/publishers:silence", report, LOOKUP_MAX).await).map(drop)
+        found::<serde_json::Value>(answer).map(drop)
     }
 
     /// Takes or renews a stream's standby lease.
@@ -339,6 +346,7 @@ impl Control {
     }
 }
 
+/// Turns a 404 into `None`.
 fn found<T>(answer: Result<Option<T>, ControlError>) -> Result<Option<T>, ControlError> {
     match answer {
         Err(ControlError::NotFound) => Ok(None),
@@ -348,7 +356,8 @@ fn found<T>(answer: Result<Option<T>, ControlError>) -> Result<Option<T>, Contro
 
 /// A 409 means that the stream is taken, unless its body names a quota.
 async fn conflict(response: reqwest::Response) -> ControlError {
-    let after = response.headers().get(header::RETRY_AFTER).and_then(|v| v.to_str().ok()?.parse().ok());
+    let retry_header = response.headers().get(header::RETRY_AFTER);
+    let after = retry_header.and_then(|value| value.to_str().ok()?.parse().ok());
     let body = srs::read(response, ANSWER_BYTES_MAX).await.unwrap_or_default();
     let problem: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
     match (problem["code"].as_str(), problem["field"].as_str()) {
@@ -368,11 +377,8 @@ async fn ask<T: DeserializeOwned>(request: RequestBuilder) -> Result<Option<T>, 
         StatusCode::NO_CONTENT => return Ok(None),
         StatusCode::NOT_FOUND => return Err(ControlError::NotFound),
         StatusCode::CONFLICT => return Err(conflict(response).await),
-        _ if status.is_server_error()
-            || matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT) =>
-        {
-            return Err(ControlError::Unavailable);
-        }
+        StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT => return Err(ControlError::Unavailable),
+        _ if status.is_server_error() => return Err(ControlError::Unavailable),
         _ if !status.is_success() => {
             tracing::error!(%status, "control-api refuses this edge: do EDGE_SECRET and the clocks agree?");
             return Err(ControlError::Refused(status));

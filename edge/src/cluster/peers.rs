@@ -1,4 +1,7 @@
 //! Finds the other edges in Redis, probes whether they are reachable, and sends requests to them.
+//!
+//! One loop reads the list of edges, and another probes a few of them. A request carries a short-lived ticket for its
+//! path, which is sealed with the cluster secret.
 
 mod detour;
 
@@ -44,7 +47,7 @@ const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time between probes, which is also their timeout.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const DETOUR_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// So many probes in a row must fail.
+/// A peer is unreachable after this many probes in a row have failed.
 const UNREACHABLE_PROBES: u32 = 5;
 /// So many probes in a row must find a peer that reaches what this edge has lost. By then the peer would have noticed a shared outage.
 const CUT_OFF_PROBES: u32 = 2;
@@ -68,6 +71,22 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
+    fn new(info: EdgeInfo, listed_at: Instant) -> Self {
+        Self {
+            id: info.id,
+            url: info.url,
+            region: info.region,
+            region_port: info.region_port,
+            draining: info.state == EdgeState::Draining,
+            transcoding: info.transcoding,
+            transcoding_jobs: info.transcoding_jobs.into(),
+            listed_at,
+            failed_probes: 0,
+            has_detour: false,
+            connected_probes: 0,
+        }
+    }
+
     /// Its name in [`LossyLinks`].
     pub(crate) fn link_name(&self) -> String {
         format!("the edge at {}", self.url)
@@ -142,19 +161,27 @@ impl Peers {
     }
 
     pub(crate) fn is_far(&self, peer: &Peer) -> bool {
-        self.region.as_ref().zip(peer.region.as_ref()).is_some_and(|(own, other)| own.name != *other)
+        match (&self.region, &peer.region) {
+            (Some(own), Some(other)) => own.name != *other,
+            _ => false,
+        }
     }
 
     /// The relays of a stream in a region, best first. In this edge's region, only those that come before itself.
     pub(crate) fn relays(&self, region: &str, stream: &StreamId) -> Vec<Peer> {
         let known = self.known.read();
         let is_fit = |peer: &&Peer| peer.region.as_deref() == Some(region) && !peer.draining && peer.failed_probes == 0;
-        let own = self.region.as_ref().filter(|own| own.name == region).map(|_| &self.edge);
-        let relays = placement::relays(stream, known.values().filter(is_fit).map(|peer| &peer.id).chain(own));
+        let others = known.values().filter(is_fit).map(|peer| &peer.id);
+        let own = match &self.region {
+            Some(own) if own.name == region => Some(&self.edge),
+            _ => None,
+        };
+        let relays = placement::relays(stream, others.chain(own));
+        // This edge is not among the known peers, so the list ends at it.
         relays.into_iter().map_while(|edge| known.get(edge).cloned()).collect()
     }
 
-    /// A peer has not responded. It is probed, and no relay, until it does.
+    /// Records that a peer has not responded. Until it does, it is probed and is not used as a relay.
     pub(crate) fn suspect(&self, edge: &EdgeId) {
         if let Some(peer) = self.known.write().get_mut(edge) {
             peer.failed_probes = peer.failed_probes.max(1);
@@ -166,15 +193,14 @@ impl Peers {
         let mut peers = self.filter(|_| true);
         peers.sort_by_key(|peer| (self.is_far(peer), peer.id < self.edge));
         let others = peers.split_off(NEIGHBOURS.min(peers.len()));
-        peers
-            .into_iter()
-            .chain(others.into_iter().filter(|peer| peer.failed_probes > 0 || peer.connected_probes > 0))
-            .collect()
+        let suspects = others.into_iter().filter(|peer| peer.failed_probes > 0 || peer.connected_probes > 0);
+        peers.into_iter().chain(suspects).collect()
     }
 
     /// Whether a placement names another edge, and that is reachable.
     pub(crate) fn reaches_publisher(&self, at: &Placement) -> bool {
-        at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(Peer::has_route))
+        let Some(edge) = &at.edge else { return false };
+        self.known.read().get(edge).is_some_and(Peer::has_route)
     }
 
     pub(crate) fn is_control_lost(&self) -> bool {
@@ -183,7 +209,13 @@ impl Peers {
 
     /// The dependency that this edge cannot reach, as `/readyz` names it.
     fn lost_dependency(&self) -> Option<&'static str> {
-        if self.kv.connected() { self.is_control_lost().then_some("control-api") } else { Some("redis") }
+        if !self.kv.connected() {
+            Some("redis")
+        } else if self.is_control_lost() {
+            Some("control-api")
+        } else {
+            None
+        }
     }
 
     /// Whether this edge has lost Redis or control-api while another one has not, and so serves new clients and the nodes' hooks worse.
@@ -216,7 +248,8 @@ impl Peers {
 
     /// Whether another edge made this ticket for this path.
     pub(crate) fn accepts(&self, ticket: &str, path: &str) -> bool {
-        self.replica.secrets().is_some_and(|secrets| is_valid(ticket, &secrets.keyring, path, kit::clock::unix()))
+        let Some(secrets) = self.replica.secrets() else { return false };
+        is_valid(ticket, &secrets.keyring, path, kit::clock::unix())
     }
 
     /// Reads the list of edges. During an outage of Redis the last one stays.
@@ -224,29 +257,20 @@ impl Peers {
         let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
         let mut known = self.known.write();
         let listed_at = Instant::now();
-        let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
-        for EdgeInfo { id, url, region, region_port, state, transcoding, transcoding_jobs, .. } in listed {
-            let (failed_probes, has_detour, connected_probes) = known
-                .get(&id)
-                .map_or((0, false, 0), |peer| (peer.failed_probes, peer.has_detour, peer.connected_probes));
-            let draining = state == EdgeState::Draining;
-            let transcoding_jobs = transcoding_jobs.into();
-            known.insert(
-                id.clone(),
-                Peer {
-                    id,
-                    url,
-                    region,
-                    region_port,
-                    draining,
-                    transcoding,
-                    transcoding_jobs,
-                    listed_at,
-                    failed_probes,
-                    has_detour,
-                    connected_probes,
-                },
-            );
+        let Some(listed) = listed else {
+            for peer in known.values_mut() {
+                peer.listed_at = listed_at;
+            }
+            return;
+        };
+        for info in listed {
+            let mut peer = Peer::new(info, listed_at);
+            if let Some(previous) = known.get(&peer.id) {
+                peer.failed_probes = previous.failed_probes;
+                peer.has_detour = previous.has_detour;
+                peer.connected_probes = previous.connected_probes;
+            }
+            known.insert(peer.id.clone(), peer);
         }
         // A draining edge that is missing has signed off.
         known.retain(|_, peer| {
@@ -288,8 +312,11 @@ impl Peers {
         let lost = self.lost_dependency();
         let path = format!("/readyz?only=edge,{}", lost.unwrap_or("redis"));
         let detour = async {
-            peer.failed_probes > 0
-                && matches!(timeout(DETOUR_PROBE_TIMEOUT, self.detour(peer, "/healthz", None)).await, Ok(Some(_)))
+            if peer.failed_probes == 0 {
+                return false;
+            }
+            let response = timeout(DETOUR_PROBE_TIMEOUT, self.detour(peer, "/healthz", None)).await;
+            matches!(response, Ok(Some(_)))
         };
         let (response, has_detour) = tokio::join!(self.get_public(peer, &path).timeout(PROBE_INTERVAL).send(), detour);
         let status = response.ok().filter(|response| is_from(response, peer)).map(|response| response.status());
@@ -311,14 +338,17 @@ pub(crate) fn is_from(response: &reqwest::Response, peer: &Peer) -> bool {
 }
 
 fn seal(keyring: &Keyring, path: &str, now: u64) -> Option<String> {
-    let plain = [&now.saturating_add(TICKET_SECONDS).to_be_bytes(), path.as_bytes()].concat();
-    keyring.current.seal(Purpose::Peer, kit::random::bytes(), plain).map(|sealed| BASE64URL_NOPAD.encode(&sealed))
+    let expiry = now.saturating_add(TICKET_SECONDS);
+    let plain = [&expiry.to_be_bytes(), path.as_bytes()].concat();
+    let sealed = keyring.current.seal(Purpose::Peer, kit::random::bytes(), plain)?;
+    Some(BASE64URL_NOPAD.encode(&sealed))
 }
 
 fn is_valid(ticket: &str, keyring: &Keyring, path: &str, now: u64) -> bool {
-    let plain = BASE64URL_NOPAD.decode(ticket.as_bytes()).ok().and_then(|sealed| keyring.open(Purpose::Peer, &sealed));
-    let fields = plain.as_ref().and_then(|plain| plain.split_first_chunk());
-    fields.is_some_and(|(expiry, scope)| now <= u64::from_be_bytes(*expiry) && scope == path.as_bytes())
+    let Ok(sealed) = BASE64URL_NOPAD.decode(ticket.as_bytes()) else { return false };
+    let Some(plain) = keyring.open(Purpose::Peer, &sealed) else { return false };
+    let Some((expiry, scope)) = plain.split_first_chunk() else { return false };
+    now <= u64::from_be_bytes(*expiry) && scope == path.as_bytes()
 }
 
 #[cfg(test)]

@@ -129,16 +129,24 @@ impl SrsClient {
     /// Opens a session. The answer must carry the ICE ufrag and password that are given.
     pub async fn open(&self, api: &Url, ice: (&str, &str), offer: &str, ask: OpenAt<'_>) -> Result<Accepted, SrsError> {
         let began = std::time::Instant::now();
-        let result = tokio::time::timeout(ask.within, self.post(open_url(api, ice, ask), ask.client, offer)).await;
-        let result = result.unwrap_or(Err(SrsError::TimedOut));
-        let outcome = result.as_ref().map_or_else(|e| e.outcome(), |_| "accepted");
+        let request = self.post(open_url(api, ice, ask), ask.client, offer);
+        let result = tokio::time::timeout(ask.within, request).await.unwrap_or(Err(SrsError::TimedOut));
+        let outcome = match &result {
+            Ok(_) => "accepted",
+            Err(error) => error.outcome(),
+        };
         self.metrics.upstream(ask.role, outcome, began.elapsed());
         result
     }
 
     async fn post(&self, url: Url, client: &str, offer: &str) -> Result<Accepted, SrsError> {
-        let request = self.http.post(url).header(header::CONNECTION, "close").header("X-Forwarded-For", client);
-        let request = request.header(header::CONTENT_TYPE, "application/sdp").body(offer.to_owned());
+        let request = self
+            .http
+            .post(url)
+            .header(header::CONNECTION, "close")
+            .header("X-Forwarded-For", client)
+            .header(header::CONTENT_TYPE, "application/sdp")
+            .body(offer.to_owned());
         let response = request.send().await.map_err(|e| classify(&e))?;
         match response.status() {
             StatusCode::CREATED => {}
@@ -155,19 +163,20 @@ impl SrsClient {
     /// Ends a session. SRS also reports success if it no longer exists. [`SrsError::HungUp`] means that SRS rejected
     /// the token, which happens only for a session of another instance.
     pub async fn delete(&self, api: &Url, stream: &StreamId, session: &SrsSession) -> Result<(), SrsError> {
-        let request = self.http.delete(delete_url(api, stream, session)).header(header::CONNECTION, "close");
+        let url = delete_url(api, stream, session);
+        let request = self.http.delete(url).header(header::CONNECTION, "close");
         let response = request.timeout(DELETE_TIMEOUT).send().await.map_err(|e| classify(&e))?;
-        if response.status().is_success() { Ok(()) } else { Err(SrsError::BadAnswer("status is not 2xx")) }
+        require_success(&response)
     }
 
     /// Requests the node's id, instance and version.
     pub async fn versions(&self, api: &Url, within: Duration) -> Result<Versions, SrsError> {
-        let request = self.http.get(url(api, proto::srs::VERSIONS_PATH, None)).header(header::CONNECTION, "close");
+        let url = url(api, proto::srs::VERSIONS_PATH, None);
+        let request = self.http.get(url).header(header::CONNECTION, "close");
         let response = request.timeout(within).send().await.map_err(|e| classify(&e))?;
-        if !response.status().is_success() {
-            return Err(SrsError::BadAnswer("status is not 2xx"));
-        }
-        serde_json::from_str(&text(response).await?).map_err(|_| SrsError::BadAnswer("no versions"))
+        require_success(&response)?;
+        let body = text(response).await?;
+        serde_json::from_str(&body).map_err(|_| SrsError::BadAnswer("no versions"))
     }
 }
 
@@ -185,8 +194,16 @@ pub(crate) fn http_client() -> reqwest::Result<reqwest::Client> {
         .build()
 }
 
+fn require_success(response: &reqwest::Response) -> Result<(), SrsError> {
+    if !response.status().is_success() {
+        return Err(SrsError::BadAnswer("status is not 2xx"));
+    }
+    Ok(())
+}
+
 async fn text(response: reqwest::Response) -> Result<String, SrsError> {
-    String::from_utf8(read(response, RESPONSE_BYTES_MAX).await?.into()).map_err(|_| SrsError::BadAnswer("not UTF-8"))
+    let body = read(response, RESPONSE_BYTES_MAX).await?;
+    String::from_utf8(body.into()).map_err(|_| SrsError::BadAnswer("not UTF-8"))
 }
 
 /// Reads a body of at most `limit` bytes.
@@ -216,7 +233,9 @@ pub(crate) fn classify(error: &reqwest::Error) -> SrsError {
 fn refused(error: &reqwest::Error) -> bool {
     let mut cause = std::error::Error::source(error);
     while let Some(inner) = cause {
-        if inner.downcast_ref::<std::io::Error>().is_some_and(|io| io.kind() == std::io::ErrorKind::ConnectionRefused) {
+        if let Some(io) = inner.downcast_ref::<std::io::Error>()
+            && io.kind() == std::io::ErrorKind::ConnectionRefused
+        {
             return true;
         }
         cause = inner.source();
@@ -239,26 +258,37 @@ impl SrsSession {
     /// Reads a `Location`; `None` if a value is absent, too long, or has a character that would be split or escaped on the way back.
     pub fn parse(location: &str) -> Option<Self> {
         let (_, query) = location.split_once('?')?;
-        let value = |wanted: &str| query.split('&').filter_map(|p| p.split_once('=')).find(|(n, _)| *n == wanted);
-        let (_, name) = value("session")?;
-        let (_, token) = value("token")?;
+        let name = query_value(query, "session")?;
+        let token = query_value(query, "token")?;
         Self::of(name, token)
     }
 
     /// Validates the two values, for example from a session handle, by the same rules.
     pub fn of(name: &str, token: &str) -> Option<Self> {
-        // ICE characters and the colon that joins two ufrags (RFC 8839 section 5.4).
-        let usable = |text: &str| {
-            let fits = !text.is_empty() && text.len() <= SRS_VALUE_LEN_MAX;
-            fits && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'+' | b'/' | b':' | b'-' | b'_'))
-        };
-        (usable(name) && usable(token)).then(|| Self { name: name.into(), token: token.into() })
+        if !is_usable_value(name) || !is_usable_value(token) {
+            return None;
+        }
+        Some(Self { name: name.into(), token: token.into() })
     }
 
     /// SRS's own ufrag. If it differs from the requested one, SRS already had a session of that name.
     pub fn server_ufrag(&self) -> &str {
         self.name.split(':').next().unwrap_or_default()
     }
+}
+
+/// The first value of a parameter, without decoding.
+fn query_value<'a>(query: &'a str, wanted: &str) -> Option<&'a str> {
+    let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
+    let (_, value) = pairs.find(|(name, _)| *name == wanted)?;
+    Some(value)
+}
+
+fn is_usable_value(text: &str) -> bool {
+    // ICE characters and the colon that joins two ufrags (RFC 8839 section 5.4).
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b':' | b'-' | b'_');
+    let fits = !text.is_empty() && text.len() <= SRS_VALUE_LEN_MAX;
+    fits && text.bytes().all(is_allowed)
 }
 
 fn url(api: &Url, path: &str, query: Option<&str>) -> Url {

@@ -98,24 +98,26 @@ impl NodeTable {
 
     /// The indexes and origins of the `SRS_UPSTREAM` nodes to poll. Omits failing ones, which are already being probed.
     pub fn to_poll(&self) -> Vec<(usize, Url)> {
-        let fails = |id: &NodeId| self.nodes.get(id).is_some_and(|node| node.own == Own::Fails);
-        let asked = self.fixed.iter().enumerate().filter(|(_, one)| !one.id.as_ref().is_some_and(fails));
-        asked.map(|(index, one)| (index, one.upstream.api.clone())).collect()
+        let mut polled = Vec::new();
+        for (index, one) in self.fixed.iter().enumerate() {
+            let node = one.id.as_ref().and_then(|id| self.nodes.get(id));
+            let is_failing = node.is_some_and(|node| node.own == Own::Fails);
+            if !is_failing {
+                polled.push((index, one.upstream.api.clone()));
+            }
+        }
+        polled
     }
 
     /// The id of a node of `SRS_UPSTREAM`, once it is known.
     pub fn fixed_id(&self, index: usize) -> Option<NodeId> {
-        self.fixed.get(index).and_then(|one| one.id.clone())
+        self.fixed.get(index)?.id.clone()
     }
 
     /// The number of nodes in use, and the total.
     pub fn counts(&self) -> (usize, usize) {
         let nameless = self.fixed.iter().filter(|one| one.id.is_none()).count();
-        let up = self
-            .nodes
-            .values()
-            .filter(|node| !matches!(node.state(), MemberState::Down | MemberState::Joining))
-            .count();
+        let up = self.nodes.values().filter(|node| node.is_usable()).count();
         (up, self.nodes.len().saturating_add(nameless))
     }
 
@@ -151,33 +153,44 @@ impl NodeTable {
 
     /// The nodes that do not respond to this edge, although the cluster uses them.
     pub fn unreachable(&self) -> Vec<NodeId> {
-        let is_unreachable = |node: &Node| !node.lost() && (node.own == Own::Fails || node.silences >= SILENCES_MAX);
-        self.nodes.iter().filter(|(_, node)| is_unreachable(node)).map(|(id, _)| id.clone()).collect()
+        self.ids_where(Node::is_unreachable)
     }
 
     /// The nodes that cannot take an SRT caller of this kind.
     pub fn unfit(&self, wanted: Option<SrtPort>) -> Vec<NodeId> {
         let Some(wanted) = wanted else { return Vec::new() };
-        let unfit = |node: &Node| node.at.srt_port() != Some(wanted);
-        self.nodes.iter().filter(|(_, node)| unfit(node)).map(|(id, _)| id.clone()).collect()
+        self.ids_where(|node| node.at.srt_port() != Some(wanted))
+    }
+
+    fn ids_where(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<NodeId> {
+        let wanted = self.nodes.iter().filter(|(_, node)| is_wanted(node));
+        wanted.map(|(id, _)| id.clone()).collect()
     }
 
     /// Whether streams can stay on this instance: it is reachable, and is not evicting them.
     pub fn keeps(&self, id: &NodeId, service: &ServiceId) -> bool {
         let Some(node) = self.nodes.get(id) else { return false };
-        let same = node.service.as_ref().is_none_or(|run| run == service);
-        same && !node.fails() && !node.lost() && !node.member.as_ref().is_some_and(|member| member.evicts)
+        let is_same_instance = node.service.as_ref().is_none_or(|known| known == service);
+        let evicts = node.member.as_ref().is_some_and(|member| member.evicts);
+        is_same_instance && !node.fails() && !node.lost() && !evicts
     }
 
     /// A stream's failover node: the next one on the ring that is up, in the same region if possible. It depends only
     /// on the membership, so all edges agree.
     pub fn successor(&self, stream: &StreamId, home: &NodeId) -> Option<ProposedNode> {
-        let up = |id: &NodeId| {
-            self.nodes.get(id).filter(|node| node.member_state().unwrap_or(MemberState::Up) == MemberState::Up)
-        };
-        let order = self.ring.owners(stream.as_str().as_bytes()).map(|member| &member.id).filter(|id| *id != home);
-        let usable = order.filter_map(|id| Some(ProposedNode { node: id.clone(), service: up(id)?.service.clone()? }));
+        let owners = self.ring.owners(stream.as_str().as_bytes());
+        let others = owners.filter(|member| member.id != *home);
+        let usable = others.filter_map(|member| self.propose(&member.id));
         usable.min_by_key(|next| self.region_of(&next.node) != self.region_of(home))
+    }
+
+    /// A node with its instance, if the cluster considers it up and the instance is known.
+    fn propose(&self, id: &NodeId) -> Option<ProposedNode> {
+        let node = self.nodes.get(id)?;
+        if node.cluster_state() != MemberState::Up {
+            return None;
+        }
+        Some(ProposedNode { node: id.clone(), service: node.service.clone()? })
     }
 
     /// Whether any node has a port for this kind of SRT caller.
@@ -199,12 +212,28 @@ impl NodeTable {
     /// on the membership, so edges with the same membership agree. `None` if there is none, or if this edge cannot
     /// reach it: another edge still might, so choosing the next one could admit two publishers.
     pub fn home(&self, stream: &[u8], last: Option<&NodeId>) -> Option<(NodeId, ServiceId)> {
-        let state = |id: &NodeId| self.nodes.get(id).map(|node| node.member_state().unwrap_or(MemberState::Up));
-        let last = last.filter(|id| matches!(state(id), Some(MemberState::Up | MemberState::Suspect)));
-        let first = |wanted| self.ring.owners(stream).map(|member| &member.id).find(|id| state(id) == Some(wanted));
-        let id = last.or_else(|| first(MemberState::Up)).or_else(|| first(MemberState::Suspect))?;
-        let node = self.nodes.get(id).filter(|node| !node.fails() && node.api.is_some())?;
+        let id = match last {
+            Some(id) if matches!(self.cluster_state(id), Some(MemberState::Up | MemberState::Suspect)) => id,
+            _ => {
+                let up = self.first_owner(stream, MemberState::Up);
+                up.or_else(|| self.first_owner(stream, MemberState::Suspect))?
+            }
+        };
+        let node = self.nodes.get(id)?;
+        if node.fails() || node.api.is_none() {
+            return None;
+        }
         Some((id.clone(), node.service.clone()?))
+    }
+
+    /// The first of a stream's nodes on the ring to which the cluster gives this state.
+    fn first_owner(&self, stream: &[u8], wanted: MemberState) -> Option<&NodeId> {
+        let mut ids = self.ring.owners(stream).map(|member| &member.id);
+        ids.find(|id| self.cluster_state(id) == Some(wanted))
+    }
+
+    fn cluster_state(&self, id: &NodeId) -> Option<MemberState> {
+        self.nodes.get(id).map(Node::cluster_state)
     }
 
     /// Applies a membership if it is newer than the last. One that does not fit a ring changes nothing.
@@ -223,14 +252,14 @@ impl NodeTable {
             changes.extend(node.learn(member));
         }
         nodes.retain(|id, node| {
-            let stays = named.contains(id) || node.fixed;
-            if !named.contains(id) {
-                node.member = None;
+            if named.contains(id) {
+                return true;
             }
-            if !stays {
+            node.member = None;
+            if !node.fixed {
                 changes.push(Change::Lost(id.clone()));
             }
-            stays
+            node.fixed
         });
         self.ring = build(&nodes)?;
         self.nodes = nodes;
@@ -246,12 +275,13 @@ impl NodeTable {
     /// which are really down. Timeouts never remove the last usable node, because there is no alternative.
     pub fn fails(&mut self, id: &NodeId, outcome: ProbeOutcome) -> bool {
         let others = || self.nodes.iter().filter(|(other, _)| *other != id).map(|(_, node)| node);
-        let another = others().any(Node::is_silent_alone);
-        let last = others().all(|node| matches!(node.state(), MemberState::Down | MemberState::Joining));
+        let is_another_silent = others().any(Node::is_silent_alone);
+        let is_last_usable = !others().any(Node::is_usable);
         let Some(node) = self.nodes.get_mut(id) else { return false };
         if outcome != ProbeOutcome::Refused {
             node.silences = node.silences.saturating_add(1);
-            if node.silences < SILENCES_MAX || last || (another && node.member_state() == Some(MemberState::Up)) {
+            let suggests_overload = is_another_silent && node.member_state() == Some(MemberState::Up);
+            if node.silences < SILENCES_MAX || is_last_usable || suggests_overload {
                 return false;
             }
         }
@@ -265,7 +295,8 @@ impl NodeTable {
     /// Records a response from an instance of a node.
     pub fn answers(&mut self, id: &NodeId, service: &ServiceId) -> Option<NodeAnswer> {
         let node = self.nodes.get_mut(id)?;
-        let before = node.service.replace(service.clone()).filter(|old| old != service);
+        let known = node.service.replace(service.clone());
+        let before = known.filter(|known| known != service);
         let came_up = node.fails();
         node.own = Own::Answers;
         node.silences = 0;

@@ -63,6 +63,11 @@ impl Node {
         })
     }
 
+    /// Its state without this edge's own observations. A node outside the membership counts as up.
+    pub(super) fn cluster_state(&self) -> MemberState {
+        self.member_state().unwrap_or(MemberState::Up)
+    }
+
     /// Whether this edge considers it down. An `SRS_UPSTREAM` node must respond first; other members are presumed up
     /// until they fail.
     pub(super) fn fails(&self) -> bool {
@@ -80,7 +85,17 @@ impl Node {
 
     /// Its state on the ring.
     pub(super) fn state(&self) -> MemberState {
-        if self.fails() { MemberState::Down } else { self.member_state().unwrap_or(MemberState::Up) }
+        if self.fails() { MemberState::Down } else { self.cluster_state() }
+    }
+
+    /// Whether it has joined and is not down.
+    pub(super) fn is_usable(&self) -> bool {
+        !matches!(self.state(), MemberState::Down | MemberState::Joining)
+    }
+
+    /// Whether it does not respond to this edge, although the cluster has not declared it down.
+    pub(super) fn is_unreachable(&self) -> bool {
+        !self.lost() && (self.own == Own::Fails || self.silences >= SILENCES_MAX)
     }
 
     /// Whether the cluster has declared it down.
@@ -105,9 +120,14 @@ impl Node {
         }
         let was = before.as_ref().map(|before| before.state);
         // Only what the membership changed counts: this edge may have seen a newer instance itself.
-        let run = member.service.as_ref().filter(|run| before.as_ref().and_then(|b| b.service.as_ref()) != Some(*run));
-        let restarted = run.filter(|run| self.service.as_ref().is_some_and(|old| old != *run)).cloned();
-        if let Some(run) = run {
+        let listed_before = before.as_ref().and_then(|before| before.service.as_ref());
+        let mut restarted = None;
+        if let Some(run) = &member.service
+            && listed_before != Some(run)
+        {
+            if self.service.as_ref().is_some_and(|old| old != run) {
+                restarted = Some(run.clone());
+            }
             self.service = Some(run.clone());
         }
         let back = was == Some(NodeState::Down) && member.state != NodeState::Down;
@@ -122,8 +142,10 @@ impl Node {
         if let Some(run) = restarted {
             return Some(Change::Restarted(member.id.clone(), run));
         }
-        let suspect = member.state == NodeState::Suspect && was != Some(NodeState::Suspect);
-        suspect.then(|| Change::Suspect(member.id.clone()))
+        if member.state == NodeState::Suspect && was != Some(NodeState::Suspect) {
+            return Some(Change::Suspect(member.id.clone()));
+        }
+        None
     }
 
     /// Its entry on the ring.
