@@ -7,13 +7,14 @@
 //! journal entry, its later hooks are journaled too, which preserves their order.
 
 pub mod core;
+mod fallback;
 mod forward;
 pub mod journal;
 
 pub(crate) use forward::Answer;
 pub(crate) use journal::JournalSender;
 
-use self::core::{Bound, Facts, Held, No, Own, TrustedSecrets};
+use self::core::{Bound, No, TrustedSecrets};
 use crate::{
     clients::admit::Limiter,
     cluster::{control::Control, nodes::Keeper},
@@ -25,14 +26,7 @@ use bytes::Bytes;
 use forward::{Outgoing, Patience};
 use journal::Journal;
 use kit::kv::Kv;
-use proto::{
-    NodeId,
-    event::Event,
-    journal::{BATCH_MAX, JournalEntry},
-    secret::sha256,
-    session::{EndReason, Role},
-    srs::hook::{Action, Hook},
-};
+use proto::{NodeId, event::Event, journal::BATCH_MAX, secret::sha256, srs::hook::Hook};
 use secrecy::{ExposeSecret as _, SecretString};
 use std::{
     net::IpAddr,
@@ -170,13 +164,15 @@ impl Hooks {
             self.count("unread", "limited");
             return Err(ApiError::RateLimited { retry_after: 1 });
         };
+        let parsed: Option<Hook> = serde_json::from_slice(&body).ok();
         // A hook with another node's id is left for control-api to reject.
-        let hook: Option<Hook> =
-            serde_json::from_slice(&body).ok().filter(|h: &Hook| h.server_id == credentials.node.as_str());
+        let hook = parsed.filter(|hook| hook.server_id == credentials.node.as_str());
         let kind = hook.as_ref().map_or("unread", |hook| hook.action.as_str());
-        let decidable = hook.as_ref().filter(|_| body.len() <= core::BODY_BYTES_MAX);
+        let decidable = if body.len() <= core::BODY_BYTES_MAX { hook.as_ref() } else { None };
         let digest = credentials.digest();
-        if let Some(answer) = decidable.and_then(|hook| self.behind_the_journal(hook, &digest, &body)) {
+        if let Some(hook) = decidable
+            && let Some(answer) = self.behind_the_journal(hook, &digest, &body)
+        {
             self.wake.notify_one();
             self.count(kind, "accepted");
             return Ok(answer);
@@ -184,8 +180,7 @@ impl Hooks {
         if hook.as_ref().is_some_and(|hook| core::asks(hook.action).is_some()) {
             self.wait_for_flush().await;
         }
-        let can_accept =
-            decidable.is_some_and(|hook| !matches!(self.state(|s| self.decide(s, hook, &digest)), Own::No(_)));
+        let can_accept = decidable.is_some_and(|hook| self.can_accept(hook, &digest));
         let outgoing = Outgoing { path: credentials.path("srs"), from, body: body.clone(), bearer: None };
         let patience = if can_accept { Patience::Brief } else { Patience::Full };
         if let Some(answer) = self.forward(&outgoing, patience).await {
@@ -194,12 +189,7 @@ impl Hooks {
             return Ok(answer);
         }
         let verdict = match decidable {
-            Some(hook) => {
-                let verdict =
-                    self.state(|state| self.apply_decision(state, self.decide(state, hook, &digest), hook, &body));
-                self.wake.notify_one();
-                verdict
-            }
+            Some(hook) => self.answer_locally(hook, &digest, &body),
             None => Err(No::Malformed),
         };
         self.count(kind, if verdict.is_err() { "refused" } else { "accepted" });
@@ -219,9 +209,10 @@ impl Hooks {
             self.count(kind, "limited");
             return Err(ApiError::RateLimited { retry_after: 1 });
         };
-        let path = credentials
-            .as_ref()
-            .map_or_else(|| proto::srs::REGISTER_PATH.into(), |credentials| credentials.path("heartbeat"));
+        let path = match &credentials {
+            Some(credentials) => credentials.path("heartbeat"),
+            None => proto::srs::REGISTER_PATH.into(),
+        };
         let outgoing = Outgoing { path, from, body, bearer };
         let answer = self.forward(&outgoing, Patience::Brief).await;
         let unanswered = answer.is_none();
@@ -242,96 +233,6 @@ impl Hooks {
         }
         self.count(kind, "forwarded");
         Ok(answer)
-    }
-
-    fn decide(&self, state: &FallbackState, hook: &Hook, digest: &[u8; 32]) -> Own {
-        let secrets = self.keeper.replica.secrets();
-        let known =
-            hook.stream().ok().and_then(|stream| self.keeper.replica.placements(|all| all.get(&stream).cloned()));
-        // `on_close` has no stream field, so it ends the client's current session.
-        let from = core::client(hook);
-        let held = from.as_ref().and_then(|from| state.bound.of(from).map(|held| held.stream.clone()));
-        let placement = known.or_else(|| self.keeper.replica.placements(|all| all.get(&held?).cloned()));
-        let facts = Facts {
-            keyring: secrets.as_ref().map(|secrets| &secrets.keyring),
-            placement: placement.as_ref(),
-            bound: &state.bound,
-            trusted: state.trusted_secrets.has(digest) || from.as_ref().is_some_and(|from| state.journal.has(from)),
-            now_ms: kit::clock::unix_ms(),
-        };
-        core::decide(hook, &facts, |session| self.keeper.replica.closed(session))
-    }
-
-    /// Handles a hook locally if it must be ordered after a pending journal entry.
-    fn behind_the_journal(&self, hook: &Hook, digest: &[u8; 32], body: &Bytes) -> Option<Answer> {
-        let client = core::client(hook)?;
-        self.state(|state| {
-            if !state.journal.has(&client) {
-                return None;
-            }
-            match self.decide(state, hook, digest) {
-                own @ (Own::Opens(..) | Own::Ends(..)) => {
-                    Some(Answer::own(self.apply_decision(state, own, hook, body)))
-                }
-                Own::Yes | Own::No(_) => None,
-            }
-        })
-    }
-
-    fn apply_decision(&self, state: &mut FallbackState, own: Own, hook: &Hook, body: &Bytes) -> Result<Action, No> {
-        let now_ms = kit::clock::unix_ms();
-        let (client, event) = match own {
-            Own::Yes => return Ok(hook.action),
-            Own::No(no) => {
-                tracing::info!(
-                    action = hook.action.as_str(),
-                    reason = no.as_str(),
-                    "control-api is unavailable; hook rejected by the edge"
-                );
-                return Err(no);
-            }
-            Own::Opens(client, held) => {
-                let live = (held.role == Role::Publish).then(|| Event::StreamLive {
-                    placement: held.placement(&client),
-                    owner: None,
-                    moved: false,
-                });
-                state.bound.bind(client.clone(), held);
-                (client, live)
-            }
-            Own::Ends(client, over) => {
-                state.bound.release(&client);
-                let ended = over.map(|at| Event::StreamEnded {
-                    stream: at.stream,
-                    epoch: at.epoch,
-                    owner: None,
-                    reason: EndReason::ClientLeft,
-                    reconnect_ms: u32::try_from(proto::internal::RECONNECT_WINDOW_DEFAULT.as_millis())
-                        .unwrap_or(u32::MAX),
-                });
-                (client, ended)
-            }
-        };
-        let body = String::from_utf8_lossy(body).into_owned();
-        let entry = JournalEntry { node: client.node.clone(), body, at_ms: now_ms };
-        let dropped = state.journal.push(client, entry);
-        if dropped > 0 {
-            tracing::warn!(dropped, "hook journal is full: dropped its oldest entries");
-            self.keeper.metrics.hooks.dropped.inc_by(dropped as u64);
-        }
-        self.publish_journal_len(state, JournalChange::Entries);
-        if let Some(event) = event {
-            self.announce(&event);
-        }
-        Ok(hook.action)
-    }
-
-    /// Applies an event at this edge, and queues it for the other edges.
-    fn announce(&self, event: &Event) {
-        self.keeper.apply(event);
-        if self.events.try_send(event.clone()).is_err() {
-            tracing::debug!("stream event not published: the queue is full");
-        }
     }
 
     /// Publishes the journal's length to the metric and to waiting hooks.
@@ -356,27 +257,5 @@ impl Hooks {
         self.wake.notify_one();
         let settled = status.wait_for(|now| now.entries == 0 || now.failed_flushes != before.failed_flushes);
         drop(tokio::time::timeout(FLUSH_TIMEOUT, settled).await);
-    }
-
-    /// Remembers control-api's decision, for use during a later outage.
-    fn learn(&self, hook: Option<&Hook>, digest: [u8; 32], answer: &Answer) {
-        self.state(|state| state.trusted_secrets.record(digest, answer.status));
-        let Some(hook) = hook else { return };
-        let Some(from) = core::client(hook) else { return };
-        if !answer.is_yes() {
-            return;
-        }
-        if core::ends(hook.action) {
-            self.state(|state| state.bound.release(&from));
-        }
-        let Some(role) = core::asks(hook.action) else { return };
-        let secrets = self.keeper.replica.secrets();
-        if let Ok((stream, ticket)) = core::ticket(hook, &from, secrets.as_ref().map(|secrets| &secrets.keyring)) {
-            let session = ticket.session;
-            let protocol = ticket.protocol;
-            let epoch = ticket.epoch;
-            let held = Held { stream, session, role, protocol, epoch, since_ms: kit::clock::unix_ms() };
-            self.state(|state| state.bound.bind(from, held));
-        }
     }
 }
