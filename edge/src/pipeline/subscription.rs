@@ -91,7 +91,11 @@ impl Feed {
 
     fn with_keepalive(self) -> impl Stream<Item = Bytes> {
         stream::unfold(self.chunks, async |mut chunks| {
-            Some((timeout(KEEPALIVE_INTERVAL, chunks.next()).await.unwrap_or(Some(Bytes::new()))?, chunks))
+            let chunk = match timeout(KEEPALIVE_INTERVAL, chunks.next()).await {
+                Ok(next) => next?,
+                Err(_elapsed) => Bytes::new(),
+            };
+            Some((chunk, chunks))
         })
     }
 
@@ -99,8 +103,9 @@ impl Feed {
     pub(crate) fn into_body(self) -> impl Stream<Item = Bytes> {
         self.with_keepalive().flat_map(|chunk| {
             // A chunk of 4 GiB would be refused by the subscriber anyway.
-            let len = Bytes::copy_from_slice(&u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_be_bytes());
-            stream::iter([len, chunk].into_iter().filter(|bytes| !bytes.is_empty()))
+            let len = u32::try_from(chunk.len()).unwrap_or(u32::MAX);
+            let prefix = Bytes::copy_from_slice(&len.to_be_bytes());
+            stream::iter([prefix, chunk].into_iter().filter(|bytes| !bytes.is_empty()))
         })
     }
 }
@@ -121,25 +126,31 @@ impl Subscription {
     /// Subscribes at the publisher's edge. All edges are asked if the placement names none, or if a WHIP publisher has connected to another
     /// than the one that answered its offer.
     pub(crate) async fn find(cluster: &Cluster, at: &Placement, track: PeerTrack) -> io::Result<Self> {
-        let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge)).filter(Peer::has_route);
-        if let Some(peer) = &named {
+        let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge));
+        if let Some(peer) = &named
+            && peer.has_route()
+        {
             let result = Self::through_relay(cluster, Via::Direct(peer), &at.stream, track).await;
             if result.is_ok() || at.protocol != Protocol::Webrtc {
                 return result;
             }
         }
         // The frames of a stream in another region can also come from an edge that pulls them from their node there.
-        let region = cluster.nodes.far_region(&at.node).filter(|_| matches!(track, PeerTrack::Frames { .. }));
-        if let Some(peer) = region.and_then(|region| cluster.peers.relays(&region, &at.stream).into_iter().next()) {
-            return Self::through_relay(cluster, Via::Relay(&peer), &at.stream, track).await;
+        if let Some(region) = cluster.nodes.far_region(&at.node)
+            && matches!(track, PeerTrack::Frames { .. })
+        {
+            let best = cluster.peers.relays(&region, &at.stream).into_iter().next();
+            if let Some(peer) = best {
+                return Self::through_relay(cluster, Via::Relay(&peer), &at.stream, track).await;
+            }
         }
         let others = cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != at.edge.as_ref());
         if others.is_empty() {
             return Err(io::Error::other("no other edge has the stream"));
         }
-        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(cluster, Via::Direct(peer), &at.stream, track))))
-            .await?
-            .0)
+        let attempts = others.iter().map(|peer| Box::pin(Self::open(cluster, Via::Direct(peer), &at.stream, track)));
+        let (subscription, _) = select_ok(attempts).await?;
+        Ok(subscription)
     }
 
     /// Subscribes at this very peer.
@@ -159,8 +170,12 @@ impl Subscription {
             // The end of heartbeats would tell a standby that the publisher has failed.
             let avoids_loss = !peers.is_lossy(peer) && !matches!(track, PeerTrack::Heartbeat(_));
             let body = Self::request(cluster, peer, &path, query, fetching + READ_TIMEOUT).await;
-            body.map(|body| if avoids_loss { body.until(peers.clone().until_lossy(peer.clone())) } else { body })
-                .map(Self::unframed)
+            body.map(|mut body| {
+                if avoids_loss {
+                    body = body.until(peers.clone().until_lossy(peer.clone()));
+                }
+                body.unframed()
+            })
         };
         if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
             peers.suspect(&peer.id);
@@ -188,11 +203,14 @@ impl Subscription {
     ) -> io::Result<Self> {
         let peers = cluster.peers.clone();
         let edge = peer.id.clone();
-        let (response, route) =
-            timeout(response_timeout, peers.send(peer, path, query)).await?.map_err(io::Error::other)?;
+        let sent = timeout(response_timeout, peers.send(peer, path, query)).await?;
+        let (response, route) = sent.map_err(io::Error::other)?;
         let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;
         let backlog_len = match response.headers().get(BACKLOG_HEADER) {
-            Some(len) => len.to_str().ok().and_then(|len| len.parse().ok()).ok_or(io::ErrorKind::InvalidData)?,
+            Some(value) => {
+                let text = value.to_str().map_err(|_| io::ErrorKind::InvalidData)?;
+                text.parse().map_err(|_| io::ErrorKind::InvalidData)?
+            }
             None => 0,
         };
         let chunks = stream::try_unfold(response, move |mut response| async move {
@@ -214,6 +232,7 @@ impl Subscription {
         Self { chunks: self.chunks.take_until(end).boxed(), ..self }
     }
 
+    /// Splits a response body into its chunks, and drops the keepalives.
     fn unframed(self) -> Self {
         let codec = LengthDelimitedCodec::builder().max_frame_length(BUFFER_SIZE_MAX).new_codec();
         let backlog_len = self.backlog_len;

@@ -64,14 +64,20 @@ impl From<RequestFields> for Request {
 
 impl Request {
     fn seal(&self, keys: &Keyring) -> Option<String> {
-        let sealed = keys.current.seal(Purpose::Peer, kit::random::bytes(), serde_json::to_vec(self).ok()?)?;
+        let random = kit::random::bytes();
+        let plain = serde_json::to_vec(self).ok()?;
+        let sealed = keys.current.seal(Purpose::Peer, random, plain)?;
         Some(BASE64URL_NOPAD.encode(&sealed))
     }
 
     fn open(text: &str, keys: &Keyring, now: u64) -> Option<Self> {
-        let plain = keys.open(Purpose::Peer, &BASE64URL_NOPAD.decode(text.as_bytes()).ok()?)?;
+        let sealed = BASE64URL_NOPAD.decode(text.as_bytes()).ok()?;
+        let plain = keys.open(Purpose::Peer, &sealed)?;
         let request: Self = serde_json::from_slice(&plain).ok()?;
-        (now <= request.expires_at).then_some(request)
+        if now > request.expires_at {
+            return None;
+        }
+        Some(request)
     }
 }
 
@@ -95,16 +101,15 @@ struct Cipher {
 impl Cipher {
     fn new(key: &str, salt: [u8; NONCE_LEN]) -> io::Result<Self> {
         let key = BASE64URL_NOPAD.decode(key.as_bytes()).map_err(io::Error::other)?;
-        Ok(Self {
-            key: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).map_err(io::Error::other)?),
-            salt,
-            records: 0,
-        })
+        let key = UnboundKey::new(&AES_256_GCM, &key).map_err(io::Error::other)?;
+        Ok(Self { key: LessSafeKey::new(key), salt, records: 0 })
     }
 
     fn next_nonce(&mut self) -> Nonce {
         let mut nonce = self.salt;
-        nonce.iter_mut().zip(self.records.to_le_bytes()).for_each(|(byte, count)| *byte ^= count);
+        for (byte, count) in nonce.iter_mut().zip(self.records.to_le_bytes()) {
+            *byte ^= count;
+        }
         self.records += 1;
         Nonce::assume_unique_for_key(nonce)
     }
@@ -113,16 +118,20 @@ impl Cipher {
         let nonce = self.next_nonce();
         let mut record = [data, &[kind as u8]].concat();
         self.key.seal_in_place_append_tag(nonce, Aad::empty(), &mut record).map_err(io::Error::other)?;
-        Ok([&u32::try_from(record.len()).map_err(io::Error::other)?.to_be_bytes()[..], &record].concat())
+        let len = u32::try_from(record.len()).map_err(io::Error::other)?;
+        Ok([&len.to_be_bytes()[..], &record].concat())
     }
 
     /// `None` for [`Record::End`].
     fn open(&mut self, mut record: BytesMut) -> io::Result<Option<Bytes>> {
         let nonce = self.next_nonce();
         let plain = self.key.open_in_place(nonce, Aad::empty(), &mut record).map_err(|_| io::ErrorKind::InvalidData)?;
-        let (kind, len) =
-            plain.split_last().map(|(kind, data)| (*kind, data.len())).ok_or(io::ErrorKind::InvalidData)?;
-        Ok((kind != Record::End as u8).then(|| record.split_to(len).freeze()))
+        let (kind, data) = plain.split_last().ok_or(io::ErrorKind::InvalidData)?;
+        if *kind == Record::End as u8 {
+            return Ok(None);
+        }
+        let len = data.len();
+        Ok(Some(record.split_to(len).freeze()))
     }
 }
 
@@ -170,7 +179,8 @@ pub(super) async fn open(
 ) -> io::Result<Subscription> {
     let own = cluster.peers.region.as_ref().ok_or(io::ErrorKind::Unsupported)?.listen;
     let url = url::Url::parse(&peer.url).map_err(io::Error::other)?;
-    let (host, port) = url.host_str().zip(peer.region_port).ok_or(io::ErrorKind::AddrNotAvailable)?;
+    let host = url.host_str().ok_or(io::ErrorKind::AddrNotAvailable)?;
+    let port = peer.region_port.ok_or(io::ErrorKind::AddrNotAvailable)?;
     let mut found = tokio::net::lookup_host((host.trim_matches(['[', ']']), port)).await?;
     let to = found.find(|to| to.is_ipv4() == own.is_ipv4()).ok_or(io::ErrorKind::AddrNotAvailable)?;
 
@@ -179,11 +189,12 @@ pub(super) async fn open(
     let request = Request { stream: stream.clone(), track: track.to_owned(), query, expires_at, key };
     let sealed = cluster.replica.secrets().and_then(|secrets| request.seal(&secrets.keyring));
     let sealed = sealed.ok_or_else(|| io::Error::other("the cluster secret is not known yet"))?;
-    let socket = Socket::reliable(own, BYTES_PER_SECOND_MAX).and_then(|(socket, _)| socket.call(to, &sealed));
-    let socket = socket.map_err(io::Error::other)?;
+    let (socket, _) = Socket::reliable(own, BYTES_PER_SECOND_MAX).map_err(io::Error::other)?;
+    let socket = socket.call(to, &sealed).map_err(io::Error::other)?;
     if !socket.connected().await {
         return Err(io::Error::other(format!("no response from UDP {to}; check EDGE_REGION_LISTEN and the firewall")));
     }
+
     let codec = LengthDelimitedCodec::builder().max_frame_length(BUFFER_SIZE_MAX).new_codec();
     let received = cluster.metrics.nodes.region_bytes.with_label_values(&["received"]);
     let mut reader = RecordReader { socket, input: BytesMut::new(), codec, received };
@@ -197,7 +208,8 @@ pub(super) async fn open(
         loop {
             match reader.record(&mut cipher).await? {
                 Some(chunk) if chunk.is_empty() => {}
-                chunk => return Ok(chunk.map(|chunk| (chunk, (reader, cipher)))),
+                Some(chunk) => return Ok(Some((chunk, (reader, cipher)))),
+                None => return Ok(None),
             }
         }
     });
@@ -235,12 +247,12 @@ impl Listener {
                 tracing::debug!(subscribers = subscribers.len(), "refused a connection from another region");
                 continue;
             };
-            let feed = OptionFuture::from(
-                PeerTrack::parse(&track, query).map(|track| feed(stream.clone(), track, query.relay)),
-            );
+            let track = PeerTrack::parse(&track, query);
+            let feed = OptionFuture::from(track.map(|track| feed(stream.clone(), track, query.relay)));
             let sent = cluster.metrics.nodes.region_bytes.with_label_values(&["sent"]);
             subscribers.spawn(async move {
-                if let Err(error) = respond(&socket, &key, feed.await.flatten(), &sent).await {
+                let feed = feed.await.flatten();
+                if let Err(error) = respond(&socket, &key, feed, &sent).await {
                     tracing::debug!(stream.id = %stream, %error, "a subscriber in another region has disconnected");
                 }
             });
@@ -253,7 +265,8 @@ async fn respond(socket: &Socket, key: &str, feed: Option<Feed>, sent: &IntCount
     let mut cipher = Cipher::new(key, salt)?;
     write(socket, &salt, sent).await?;
     if let Some(feed) = feed {
-        write(socket, &cipher.seal(Record::Accepted, &(feed.backlog_len as u64).to_be_bytes())?, sent).await?;
+        let backlog_len = (feed.backlog_len as u64).to_be_bytes();
+        write(socket, &cipher.seal(Record::Accepted, &backlog_len)?, sent).await?;
         let mut chunks = pin!(feed.with_keepalive());
         while let Some(chunk) = chunks.next().await {
             write(socket, &cipher.seal(Record::Chunk, &chunk)?, sent).await?;

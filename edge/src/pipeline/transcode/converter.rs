@@ -1,4 +1,7 @@
 //! Converts one track of a stream to H.264 or AAC, and keeps its timestamps.
+//!
+//! A job starts at an independent frame, once some edge has capacity for it. It is replaced when it no longer accepts
+//! the input, and started again after a backoff when it fails.
 
 use super::{
     Backoff,
@@ -112,8 +115,13 @@ impl Converter {
 
     /// How far the output is behind the input.
     pub(crate) fn lag(&self) -> MediaTime {
-        let output = |active: &Active| self.position.map_or(active.start, |position| position.max(active.start));
-        self.active.as_ref().map_or(MediaTime::ZERO, |active| self.newest - output(active))
+        let Some(active) = &self.active else { return MediaTime::ZERO };
+        self.newest - self.position_or_later(active.start)
+    }
+
+    /// The later of `time` and the newest output.
+    fn position_or_later(&self, time: MediaTime) -> MediaTime {
+        self.position.map_or(time, |position| position.max(time))
     }
 
     /// Returns false if the frame is not converted.
@@ -126,11 +134,18 @@ impl Converter {
             self.cost = 0;
         }
         self.active.take_if(|active| !active.input.accepts(frame));
-        let result = self.permit().and_then(|()| self.start(frame)).and_then(|()| self.write(frame));
-        if let Err(problem) = result {
+        if let Err(problem) = self.convert(frame) {
             self.stop(problem);
         }
         self.is_running()
+    }
+
+    fn convert(&mut self, frame: &Frame) -> Result<(), Problem> {
+        self.permit()?;
+        if self.active.is_none() {
+            self.start(frame)?;
+        }
+        self.write(frame)
     }
 
     /// Audio costs too little to count towards a quota.
@@ -139,18 +154,14 @@ impl Converter {
     }
 
     fn start(&mut self, frame: &Frame) -> Result<(), Problem> {
-        let Some(mut job) = self.active.is_none().then(|| Job::conversion(frame)).flatten() else { return Ok(()) };
+        let Some(mut job) = Job::conversion(frame) else { return Ok(()) };
         match &mut job {
             Job::Audio { surround, .. } => *surround = self.surround,
             Job::Video { frame_rate, .. } => *frame_rate = self.frame_rate,
             Job::Renditions { .. } => {}
         }
         self.backoff.check()?;
-        if self.checked.is_none_or(|search| search.at.elapsed() >= CHECK_INTERVAL) {
-            self.checked =
-                Some(Search { at: Instant::now(), result: self.transcoder.check(&self.policy, &job, self.cost) });
-        }
-        self.checked.map_or(Ok(()), |search| search.result)?;
+        self.check_capacity(&job)?;
         if frame.is_independent() {
             let meter = job.cost_meter();
             let (input, header) = Input::new(frame, FRAME_RATE_DEFAULT);
@@ -162,6 +173,19 @@ impl Converter {
             self.report(Conversion::Running);
         }
         Ok(())
+    }
+
+    /// Whether some edge would take the job. The result of a recent search is reused.
+    fn check_capacity(&mut self, job: &Job) -> Result<(), Problem> {
+        if let Some(search) = self.checked
+            && search.at.elapsed() < CHECK_INTERVAL
+        {
+            return search.result;
+        }
+        let at = Instant::now();
+        let result = self.transcoder.check(&self.policy, job, self.cost);
+        self.checked = Some(Search { at, result });
+        result
     }
 
     fn write(&mut self, frame: &Frame) -> Result<(), Problem> {
@@ -233,7 +257,9 @@ impl Converter {
             }
             return None;
         };
-        if let Some(Revision::Size(cost)) = active.meter.as_mut().and_then(|meter| meter.push(&tag)) {
+        if let Some(meter) = &mut active.meter
+            && let Some(Revision::Size(cost)) = meter.push(&tag)
+        {
             self.cost = cost;
         }
         let frame = active.input.read(0, tag)?;
@@ -242,7 +268,8 @@ impl Converter {
         if frame.dts.millis() < active.start.millis() {
             return None;
         }
-        let time = *self.position.insert(self.position.map_or(frame.dts, |position| position.max(frame.dts)));
+        let time = self.position_or_later(frame.dts);
+        self.position = Some(time);
         Some(frame.at(time).with_format(|track| {
             track.id = self.track;
             track.language = self.language;

@@ -80,10 +80,11 @@ impl Run {
     pub(crate) fn write(&self, bytes: Bytes) -> Result<(), Problem> {
         let len = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
         let permit = self.room.clone().try_acquire_many_owned(len).map_err(|_| Problem::TooSlow)?;
-        match self.input.as_ref().map(|input| input.try_send((bytes, permit))) {
-            Some(Err(TrySendError::Full(_))) => Err(Problem::TooSlow),
+        let Some(input) = &self.input else { return Ok(()) };
+        match input.try_send((bytes, permit)) {
+            Err(TrySendError::Full(_)) => Err(Problem::TooSlow),
             // A job that has ended says why in its output.
-            Some(Ok(()) | Err(TrySendError::Closed(_))) | None => Ok(()),
+            Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
         }
     }
 
@@ -113,10 +114,12 @@ impl Transcoder {
         ffmpeg: Ffmpeg,
         settings: TranscodeSettings,
     ) -> Self {
-        let disabled = match settings.budget_millicores {
-            _ if ffmpeg == Ffmpeg::Off => Some(Problem::Off),
-            0 => Some(Problem::Off),
-            _ => (!ffmpeg.is_installed()).then_some(Problem::FfmpegMissing),
+        let disabled = if ffmpeg == Ffmpeg::Off || settings.budget_millicores == 0 {
+            Some(Problem::Off)
+        } else if !ffmpeg.is_installed() {
+            Some(Problem::FfmpegMissing)
+        } else {
+            None
         };
         let budget = if disabled.is_some() { 0 } else { settings.budget_millicores };
         let ledger = Arc::new(Ledger::new(budget, cluster.metrics.transcode.clone()));
@@ -157,15 +160,26 @@ impl Transcoder {
         self.encoder_test.lock().clone()
     }
 
-    /// Why this edge cannot run such a job, however idle it is.
-    fn obstacle(&self, encodes_video: bool) -> Option<Problem> {
+    /// Why this edge cannot encode video, however idle it is.
+    fn video_obstacle(&self) -> Option<Problem> {
         let is_broken = self.encoder_test.lock().as_ref().is_some_and(|test| test.error.is_some());
-        self.disabled.or((encodes_video && is_broken).then_some(Problem::Failed))
+        match self.disabled {
+            None if is_broken => Some(Problem::Failed),
+            disabled => disabled,
+        }
+    }
+
+    /// Why this edge cannot run a job, however idle it is.
+    fn obstacle(&self, job: &Job) -> Option<Problem> {
+        if job.encodes_video() { self.video_obstacle() } else { self.disabled }
     }
 
     /// What this edge offers to the others.
     pub(crate) fn capacity(&self) -> Option<TranscodingCapacity> {
-        self.obstacle(true).is_none().then(|| self.ledger.capacity())
+        if self.video_obstacle().is_some() {
+            return None;
+        }
+        Some(self.ledger.capacity())
     }
 
     pub(crate) fn jobs(&self) -> Vec<TranscodingJob> {
@@ -185,21 +199,30 @@ impl Transcoder {
     /// Whether some edge would take a job, as far as is known here. `expected` is its cost, if an earlier run has shown that.
     pub(crate) fn check(&self, policy: &Policy, job: &Job, expected: u32) -> Result<(), Problem> {
         let claim = claim(policy, job, expected);
-        let obstacle = self.obstacle(job.encodes_video());
-        let fits_here = || {
-            let capacity = self.ledger.capacity();
-            free(capacity) >= claim.millicores
-                || make_room(capacity.budget_millicores, &self.ledger.jobs(), &self.jobs_of_peers(None), &claim)
-                    .is_some()
-        };
-        if (obstacle.is_none() && fits_here()) || !self.candidates(&claim).is_empty() {
+        let obstacle = self.obstacle(job);
+        let runs_here = obstacle.is_none() && self.fits_here(&claim);
+        if runs_here || !self.candidates(&claim).is_empty() {
             return Ok(());
         }
-        Err(obstacle.filter(|_| self.peers_with_room(0).is_empty()).unwrap_or(Problem::NoCapacity))
+        match obstacle {
+            Some(problem) if self.peers_with_room(0).is_empty() => Err(problem),
+            _ => Err(Problem::NoCapacity),
+        }
     }
 
+    /// Whether this edge's budget has room for a job, or would have after displacing others.
+    fn fits_here(&self, claim: &TranscodingJob) -> bool {
+        let capacity = self.ledger.capacity();
+        if free(capacity) >= claim.millicores {
+            return true;
+        }
+        let running = self.ledger.jobs();
+        let elsewhere = self.jobs_of_peers(None);
+        make_room(capacity.budget_millicores, &running, &elsewhere, claim).is_some()
+    }
+
+    /// The edges that are not in another region and have room for this cost, those with the most first.
     fn peers_with_room(&self, cost: u32) -> Vec<Peer> {
-        let room = |peer: &Peer| peer.transcoding.map(free).filter(|_| peer.is_ready());
         let mut peers = self.cluster.peers.filter(|peer| room(peer) >= Some(cost) && !self.cluster.peers.is_far(peer));
         peers.sort_by_key(|peer| Reverse(room(peer)));
         peers
@@ -207,25 +230,23 @@ impl Transcoder {
 
     /// The other edges with room, or else those that would make room.
     fn candidates(&self, claim: &TranscodingJob) -> Vec<Peer> {
-        let would_displace = |peer: &Peer| {
-            // Jobs that a peer does not list cannot be displaced.
-            let listed = peer.transcoding_jobs.iter().fold(0, |sum: u32, job| sum.saturating_add(job.millicores));
-            let budget = peer.transcoding.map(|capacity| {
-                capacity.budget_millicores.saturating_sub(capacity.used_millicores.saturating_sub(listed))
-            });
-            let elsewhere = || [self.ledger.jobs(), self.jobs_of_peers(Some(&peer.id))].concat();
-            budget.and_then(|budget| make_room(budget, &peer.transcoding_jobs, &elsewhere(), claim)).is_some()
-        };
         let with_room = self.peers_with_room(claim.millicores);
         if !with_room.is_empty() {
             return with_room;
         }
-        self.cluster
-            .peers
-            .filter(|peer| peer.is_ready() && !self.cluster.peers.is_far(peer))
-            .into_iter()
-            .filter(would_displace)
-            .collect()
+        let near = self.cluster.peers.filter(|peer| peer.is_ready() && !self.cluster.peers.is_far(peer));
+        near.into_iter().filter(|peer| self.would_make_room(peer, claim)).collect()
+    }
+
+    /// Whether another edge would displace some of its jobs for this one.
+    fn would_make_room(&self, peer: &Peer, claim: &TranscodingJob) -> bool {
+        let Some(capacity) = peer.transcoding else { return false };
+        // Jobs that a peer does not list cannot be displaced.
+        let listed = peer.transcoding_jobs.iter().fold(0, |sum: u32, job| sum.saturating_add(job.millicores));
+        let unlisted = capacity.used_millicores.saturating_sub(listed);
+        let budget = capacity.budget_millicores.saturating_sub(unlisted);
+        let elsewhere = [self.ledger.jobs(), self.jobs_of_peers(Some(&peer.id))].concat();
+        make_room(budget, &peer.transcoding_jobs, &elsewhere, claim).is_some()
     }
 
     pub(super) fn jobs_of_peers(&self, except: Option<&EdgeId>) -> Vec<TranscodingJob> {
@@ -244,12 +265,13 @@ impl Transcoder {
 
     pub(crate) fn start(self: &Arc<Self>, policy: &Policy, job: Job, expected: u32) -> Run {
         let claim = claim(policy, &job, expected);
-        self.start_here(job.clone(), claim.clone(), Some(policy.clone())).unwrap_or_else(|_| {
-            let peers = self.cluster.peers.clone();
-            let mut candidates = self.candidates(&claim);
-            candidates.truncate(PEERS_MAX);
-            Run::spawn(|input, output| remote::run(peers, candidates, job, claim, input, output))
-        })
+        if let Ok(run) = self.start_here(job.clone(), claim.clone(), Some(policy.clone())) {
+            return run;
+        }
+        let peers = self.cluster.peers.clone();
+        let mut candidates = self.candidates(&claim);
+        candidates.truncate(PEERS_MAX);
+        Run::spawn(|input, output| remote::run(peers, candidates, job, claim, input, output))
     }
 
     pub(super) fn start_here(
@@ -258,7 +280,9 @@ impl Transcoder {
         claim: TranscodingJob,
         policy: Option<Policy>,
     ) -> Result<Run, Problem> {
-        self.obstacle(job.encodes_video()).map_or(Ok(()), Err)?;
+        if let Some(problem) = self.obstacle(&job) {
+            return Err(problem);
+        }
         let shortage = self.shortage(claim.millicores);
         let reservation = self.ledger.reserve(claim, policy, shortage)?;
         Ok(Run::spawn(|input, output| process::run(self.clone(), job, reservation, input, output)))
@@ -281,6 +305,14 @@ fn claim(policy: &Policy, job: &Job, expected: u32) -> TranscodingJob {
         millicores,
         started_ms: kit::clock::unix_ms(),
     }
+}
+
+/// The free millicores of another edge. `None` if it takes no jobs.
+fn room(peer: &Peer) -> Option<u32> {
+    if !peer.is_ready() {
+        return None;
+    }
+    peer.transcoding.map(free)
 }
 
 const fn free(capacity: TranscodingCapacity) -> u32 {

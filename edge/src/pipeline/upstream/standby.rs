@@ -1,4 +1,7 @@
 //! A standby encoder renews its lease, watches the publisher on air, and takes over when that fails (docs/reconnect.md).
+//!
+//! control-api's response to a renewal tells the standby when to take over. If it can, it first stands in for the
+//! publisher, and announces that to all edges. It then claims the stream and publishes it at a node.
 
 use super::{Claim, Transport, heartbeat, publisher::Task, push::Push};
 use crate::{
@@ -7,7 +10,10 @@ use crate::{
     pipeline::stream::{Phase, StandIn},
 };
 use kit::kv::Cmd;
-use media::source::{Failure, Silence};
+use media::{
+    MediaTime,
+    source::{Failure, Silence},
+};
 use proto::{
     NodeId, SessionId,
     fleet::Placement,
@@ -33,6 +39,14 @@ const ANNOUNCE_DELAY: Duration = Duration::from_millis(150);
 const HEDGE_DELAY: Duration = Duration::from_millis(200);
 
 type Announcement = watch::Sender<Option<Arc<StandIn>>>;
+
+/// What the monitor knows about the publisher on air, copied out of its lock.
+struct Observation {
+    publisher: SessionId,
+    failure: Option<Failure>,
+    /// The result of [`media::source::Monitor::last_common`].
+    common: Option<MediaTime>,
+}
 
 /// A publisher that was admitted while another encoder is on air.
 #[derive(Debug, Clone, Copy)]
@@ -66,7 +80,8 @@ impl Task {
         let verdict_changed = Notify::new();
         let stand_in = Announcement::default();
         // With a copy of the HLS window, it can continue the playlist and the recording of an edge that is gone.
-        let _demands = (self.session.record.protocol != Protocol::Webrtc).then(|| (self.on_air)(&self.stream));
+        let _demands =
+            if self.session.record.protocol == Protocol::Webrtc { None } else { Some((self.on_air)(&self.stream)) };
         tokio::select! {
             biased;
             () = heartbeat::watch(&self.upstream, &self.stream, &self.session, &verdict_changed) => {}
@@ -102,12 +117,9 @@ impl Task {
                 self.upstream.cluster.replica.learn_closed(*id);
                 break;
             }
-            let accepts = |has_left| self.session.redundancy.with_monitor(|monitor| monitor.accepts_takeover(has_left));
             match answer {
                 StandbyAnswer::End => return self.upstream.cluster.replica.learn_closed(*id),
-                StandbyAnswer::TakeOver { replaces }
-                    if replaced.is_some() || accepts(replaces.is_none()) != Some(false) =>
-                {
+                StandbyAnswer::TakeOver { replaces } if replaced.is_some() || self.accepts_takeover(replaces) => {
                     if replaced.is_none()
                         && let Some(started) = self.stand_in(&mut push.transport).await
                     {
@@ -135,30 +147,45 @@ impl Task {
         self.renew(standby, StandbyState::Closed, None).await;
     }
 
+    /// Whether the monitor agrees to a takeover, or there is none. `replaces` is `None` if the publisher has left.
+    fn accepts_takeover(&self, replaces: Option<SessionId>) -> bool {
+        let has_publisher_left = replaces.is_none();
+        let verdict = self.session.redundancy.with_monitor(|monitor| monitor.accepts_takeover(has_publisher_left));
+        verdict.unwrap_or(true)
+    }
+
+    /// The publisher on air, if the monitor has found that it fails.
     fn stalled(&self) -> Option<SessionId> {
-        self.session.redundancy.monitor.lock().as_ref().and_then(|(at, monitor)| monitor.failure().map(|_| at.session))
+        let watched = self.session.redundancy.monitor.lock();
+        let (at, monitor) = watched.as_ref()?;
+        monitor.failure().map(|_| at.session)
+    }
+
+    fn observe(&self) -> Option<Observation> {
+        let watched = self.session.redundancy.monitor.lock();
+        let (at, monitor) = watched.as_ref()?;
+        Some(Observation { publisher: at.session, failure: monitor.failure(), common: monitor.last_common() })
     }
 
     /// A twin always stands in, and a separate backup for a failed edge, which may also delay the node's hooks.
     async fn stand_in(&self, transport: &mut impl Transport) -> Option<Arc<StandIn>> {
-        let (replaces, failure, common) = self
-            .session
-            .redundancy
-            .monitor
-            .lock()
-            .as_ref()
-            .map(|(at, monitor)| (at.session, monitor.failure(), monitor.last_common()))?;
+        let Observation { publisher: replaces, failure, common } = self.observe()?;
         let state = self.stream.state().borrow().clone();
         let is_wanted = state.phase != Phase::Ended && (failure.is_some() || common.is_some());
-        let at = state.placement.filter(|at| is_wanted && at.session == replaces)?;
+        let at = state.placement?;
+        if !is_wanted || at.session != replaces {
+            return None;
+        }
         let EdgeSession { id, protocol, .. } = &self.session.record;
         let edge = Some(self.upstream.cluster.edge.clone());
-        let lost = at.edge.clone().filter(|_| failure == Some(Failure::Edge) && at.edge != edge);
+        let has_other_edge_failed = failure == Some(Failure::Edge) && at.edge != edge;
+        let lost = if has_other_edge_failed { at.edge.clone() } else { None };
         let placement =
             Placement { session: *id, protocol: *protocol, epoch: at.epoch + 1, edge, ..Placement::clone(&at) };
         let stand_in = Arc::new(StandIn { placement, replaces, lost });
         tracing::info!(session.id = %id, stream.id = %at.stream, ?failure, twin = common.is_some(), "standby encoder is taking over");
-        transport.stand_in(stand_in.clone(), common).await.then_some(stand_in)
+        let has_started = transport.stand_in(stand_in.clone(), common).await;
+        has_started.then_some(stand_in)
     }
 
     /// Tells all edges while this publisher stands in. Never returns.
@@ -179,8 +206,9 @@ impl Task {
                 });
             }
             sleep(ANNOUNCE_INTERVAL).await;
+            let on_air = self.stream.state().borrow().live().map(|at| at.session);
             // A third publisher has won the claim.
-            if self.stream.state().borrow().live().is_some_and(|at| ![id, stand_in.replaces].contains(&at.session)) {
+            if on_air.is_some_and(|session| session != id && session != stand_in.replaces) {
                 cluster.replica.learn_closed(id);
             }
         }
@@ -201,9 +229,9 @@ impl Task {
         if record.protocol == Protocol::Webrtc {
             // control-api lists no session for a standby, so other edges serve its URL by this key.
             let ttl = if state == StandbyState::Closed { 0 } else { keys::DESCRIPTION_TTL_SECONDS };
-            if let Err(error) =
-                cluster.kv.one(Cmd::expire(&keys::webrtc_session(&record.id), Duration::from_secs(ttl))).await
-            {
+            let key = keys::webrtc_session(&record.id);
+            let expire = Cmd::expire(&key, Duration::from_secs(ttl));
+            if let Err(error) = cluster.kv.one(expire).await {
                 tracing::debug!(session.id = %record.id, %error, "cannot renew a standby's session URL");
             }
         }
