@@ -123,7 +123,10 @@ impl Capture {
         self.is_complete = is_overdue;
         let subscription = match &mut self.subscription {
             Some(subscription) => subscription,
-            none => none.insert(self.shared.hls.subscribe(&work.stream, Purpose::Recording).map_err(io::Error::other)?),
+            none => {
+                let subscribed = self.shared.hls.subscribe(&work.stream, Purpose::Recording);
+                none.insert(subscribed.map_err(io::Error::other)?)
+            }
         };
         if placement.is_none()
             && let Some(at) = subscription.placement()
@@ -132,8 +135,7 @@ impl Capture {
         }
         let not_before_ms = self.cursor.bounds.not_before_ms;
         let Excerpt { segments, newest, has_open, position, is_ended } = subscription.read(|window| {
-            let permitted = window.has_media_before(not_before_ms).then(|| window.since(not_before_ms));
-            let window = permitted.as_ref().unwrap_or(window);
+            let window = if window.has_media_before(not_before_ms) { &window.since(not_before_ms) } else { window };
             let mut excerpt = Excerpt::new(window, &self.cursor);
             if is_overdue {
                 excerpt.segments.extend(window.open_segment());
@@ -150,11 +152,12 @@ impl Capture {
             self.advanced_at = Instant::now();
         }
         let is_gone = position.is_none() && matches!(placement, Some(Err(ApiError::StreamNotLive)));
-        self.is_complete |= is_gone && self.deadline.is_some() && self.advanced_at.elapsed() > IDLE_TIMEOUT;
+        let is_stopped = self.deadline.is_some();
+        self.is_complete |= is_gone && is_stopped && self.is_idle();
         let Some(last) = self.cursor.last else { return Ok(()) };
-        let is_drained = !has_open && (is_ended || self.advanced_at.elapsed() > IDLE_TIMEOUT);
+        let is_drained = !has_open && (is_ended || self.is_idle());
         let is_past_stop = newest.is_some_and(|newest| self.cursor.is_after_stop(&newest));
-        self.is_complete |= is_past_stop || (is_drained && self.deadline.is_some());
+        self.is_complete |= is_past_stop || (is_drained && is_stopped);
         // A publish that ended while this edge followed the stream may have had no media.
         if let Some(EndedPublish { placement, ended_ms }) = &self.ended
             && (is_drained || self.is_complete)
@@ -163,6 +166,10 @@ impl Capture {
             self.batch.set_captured(placement.epoch);
         }
         Ok(())
+    }
+
+    fn is_idle(&self) -> bool {
+        self.advanced_at.elapsed() > IDLE_TIMEOUT
     }
 
     fn update_bounds(&mut self, work: &RecordingWork) {
@@ -180,7 +187,8 @@ impl Capture {
             let now_ms = kit::clock::unix_ms();
             let reported = work.details.as_ref().and_then(|details| details.stopped_ms);
             let noticed = self.subscription.as_ref().map(|_| now_ms);
-            self.cursor.stopped_ms = reported.or(noticed).or(self.ended.as_ref().map(|ended| ended.ended_ms));
+            let publish_ended = self.ended.as_ref().map(|ended| ended.ended_ms);
+            self.cursor.stopped_ms = reported.or(noticed).or(publish_ended);
             self.is_complete = self.cursor.stopped_ms.is_none_or(|ms| ms + WINDOW_AGE_MAX_MS < now_ms);
             self.batch.set_cut(None);
             self.deadline = Some(Instant::now() + LAST_SEGMENT_TIMEOUT);
@@ -189,13 +197,16 @@ impl Capture {
 
     /// Asks for a rollover if one is due at this segment, and returns whether the response is still awaited.
     fn awaits_cut(&mut self, segment: &Segment) -> bool {
-        let is_cut = self.cursor.is_cut(&listed(segment), segment.duration.millis().unsigned_abs())
-            && !self.closing.is_cancelled();
-        let is_new = is_cut && self.cut_requested_at.is_none_or(|at| at.elapsed() >= CUT_RETRY_INTERVAL);
+        let duration_ms = segment.duration.millis().unsigned_abs();
+        if !self.cursor.is_cut(&listed(segment), duration_ms) || self.closing.is_cancelled() {
+            self.batch.set_cut(None);
+            return false;
+        }
+        let is_new = self.cut_requested_at.is_none_or(|at| at.elapsed() >= CUT_RETRY_INTERVAL);
         if is_new {
             self.cut_requested_at = Some(Instant::now());
         }
-        let waits = is_cut && self.cut_requested_at.is_some_and(|at| at.elapsed() < CUT_TIMEOUT);
+        let waits = self.cut_requested_at.is_some_and(|at| at.elapsed() < CUT_TIMEOUT);
         self.batch.set_cut(waits.then_some(segment.unix_ms));
         if is_new {
             self.shared.report_due.notify_one();
@@ -205,7 +216,9 @@ impl Capture {
 
     async fn copy(&mut self, segments: &[Segment]) -> io::Result<()> {
         let window: Vec<Listed> = segments.iter().map(listed).collect();
-        while let Some(segment) = self.cursor.next(&window).and_then(|index| segments.get(index)) {
+        while let Some(next) = self.cursor.next(&window)
+            && let Some(segment) = segments.get(next)
+        {
             if self.awaits_cut(segment) {
                 break;
             }
@@ -221,8 +234,12 @@ impl Capture {
             self.batch.push(&self.shared, entry, media).await?;
             // A failover or reconnect is not a missing end.
             self.batch.set_captured(segment.epoch.saturating_sub(1));
-            if let Some(last) = self.cursor.last.replace(listed(segment)).filter(|last| last.run == segment.run) {
-                self.shared.storage_metrics.lost.inc_by(segment.sequence.saturating_sub(last.sequence + 1));
+            let previous = self.cursor.last.replace(listed(segment));
+            if let Some(previous) = previous
+                && previous.run == segment.run
+            {
+                let skipped = segment.sequence.saturating_sub(previous.sequence + 1);
+                self.shared.storage_metrics.lost.inc_by(skipped);
             }
         }
         Ok(())
@@ -257,5 +274,6 @@ fn entry(segment: &Segment, samples: &[cmaf::SampleInfo]) -> Entry {
 
 fn first_keyframe(segment: &Segment, samples: &[cmaf::SampleInfo]) -> Option<MediaTime> {
     let keyframe = samples.iter().find(|sample| sample.track == TrackKind::Video && sample.keyframe)?;
-    Some(MediaTime::from_ticks(keyframe.dts.cast_signed(), segment.init.tracks.video.as_ref()?.timescale))
+    let timescale = segment.init.tracks.video.as_ref()?.timescale;
+    Some(MediaTime::from_ticks(keyframe.dts.cast_signed(), timescale))
 }

@@ -1,4 +1,7 @@
-//! Converts a recorded segment to H.264 when a player asks for it, and the frames at the ends of a cut. Each is a job of its own within the transcoding budget.
+//! Converts a recorded segment to H.264 when a player asks for it, and encodes the frames at the ends of a cut again.
+//!
+//! Each conversion is a job of its own within the transcoding budget. Its input starts at a keyframe, which may be in
+//! an earlier segment. Converted segments are cached for all clients.
 
 use super::{
     Playable, Recordings,
@@ -51,14 +54,16 @@ pub(super) struct Conversions {
 impl Conversions {
     pub(super) fn new(hls: Arc<Hls>) -> Self {
         let weigh = |key: &(String, _), frames: &Option<Arc<[Frame]>>| {
-            u32::try_from(size_of_val(key) + key.0.len() + frames.as_deref().map_or(0, size)).unwrap_or(u32::MAX)
+            let bytes = size_of_val(key) + key.0.len() + frames.as_deref().map_or(0, size);
+            u32::try_from(bytes).unwrap_or(u32::MAX)
         };
-        let frames = Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_idle(CACHE_IDLE_TIMEOUT);
-        Self {
-            hls,
-            frames: frames.eviction_policy(EvictionPolicy::lru()).build(),
-            places: Semaphore::new(CONVERSIONS_MAX),
-        }
+        let frames = Cache::builder()
+            .max_capacity(CACHE_BYTES)
+            .weigher(weigh)
+            .time_to_idle(CACHE_IDLE_TIMEOUT)
+            .eviction_policy(EvictionPolicy::lru())
+            .build();
+        Self { hls, frames, places: Semaphore::new(CONVERSIONS_MAX) }
     }
 
     /// Takes a place for a conversion. Call it before the input is read.
@@ -116,7 +121,8 @@ impl Recordings {
             let Some(work) = Work::read(&reader, &listing.segments, init, name).await? else { return Ok(None) };
             Ok(Some(place.convert(&of.stream, &work).await?.into()))
         };
-        let frames = self.conversions.frames.try_get_with((reader.folder.to_string(), name), Box::pin(convert)).await;
+        let key = (reader.folder.to_string(), name);
+        let frames = self.conversions.frames.try_get_with(key, Box::pin(convert)).await;
         frames.map_err(Arc::<ApiError>::unwrap_or_clone)
     }
 }
@@ -141,9 +147,12 @@ impl Work {
         let from = frames.iter().filter(|frame| is_wanted(frame)).map(|frame| frame.pts).min()?;
         let last = frames.iter().filter(|frame| is_wanted(frame)).map(|frame| frame.pts).max()?;
         let source = profile(init, frame_rate(&frames))?;
-        frames.truncate(frames.iter().rposition(is_wanted)? + 1);
-        frames.drain(..frames.iter().rposition(|frame| frame.keyframe && frame.pts <= from)?);
-        Some(Self { frames, from, until: Some(last + MediaTime::from_millis(1)), source, is_replacement: true })
+        let last_wanted = frames.iter().rposition(is_wanted)?;
+        frames.truncate(last_wanted + 1);
+        let keyframe = frames.iter().rposition(|frame| frame.keyframe && frame.pts <= from)?;
+        frames.drain(..keyframe);
+        let until = Some(last + MediaTime::from_millis(1));
+        Some(Self { frames, from, until, source, is_replacement: true })
     }
 
     /// `None` if the segment needs no conversion.
@@ -156,38 +165,28 @@ impl Work {
         if init.tracks.video.is_none() {
             return Ok(None);
         }
-        let video = async |name| {
-            let mut frames = cmaf::frames(init, &reader.file(FileName::Segment(name)).await?).map_err(|_| DAMAGED)?;
-            frames.retain(|frame| frame.track == TrackId::VIDEO);
-            Ok::<_, ApiError>(frames)
-        };
-        let (earlier, next) = neighbours(segments, name);
-        let mut frames = video(name).await?;
+        let Neighbours { earlier, next } = neighbours(segments, name);
+        let mut frames = read_video(reader, init, name).await?;
         let from = first_pts(&frames);
         let frame_rate = frame_rate(&frames);
-        // Leading frames refer to the GOP before their keyframe, and an intra refresh is complete only at the next one.
-        let start = |frames: &[Frame]| {
-            let mut keyframes =
-                frames.iter().enumerate().rev().filter(|(_, frame)| frame.keyframe && Some(frame.pts) <= from);
-            let (newest, keyframe) = keyframes.next()?;
-            if lacks_idr(keyframe) { keyframes.next().map(|(index, _)| index) } else { Some(newest) }
-        };
         for name in earlier {
-            if start(&frames).is_some() || from.is_none() {
+            if from.is_none() || decoding_start(&frames, from).is_some() {
                 break;
             }
             if size(&frames) > INPUT_BYTES_MAX {
                 return Err(ApiError::ConversionUnavailable { reason: "its keyframes are too far apart" });
             }
-            frames.splice(..0, video(name).await?);
+            frames.splice(..0, read_video(reader, init, name).await?);
         }
-        frames.drain(..start(&frames).or(frames.iter().position(|frame| frame.keyframe)).unwrap_or(frames.len()));
+        let first_keyframe = frames.iter().position(|frame| frame.keyframe);
+        let start = decoding_start(&frames, from).or(first_keyframe);
+        frames.drain(..start.unwrap_or(frames.len()));
         if !init.needs_copy() && !frames.iter().any(lacks_idr) {
             return Ok(None);
         }
-        let until = match next.filter(|next| next.keyframe_ms() != Some(0)) {
-            Some(next) => first_pts(&video(next.name).await?),
-            None => None,
+        let until = match next {
+            Some(next) if next.keyframe_ms() != Some(0) => first_pts(&read_video(reader, init, next.name).await?),
+            _ => None,
         };
         let from = from.unwrap_or_default();
         Ok(profile(init, frame_rate).map(|source| Self { frames, from, until, source, is_replacement: false }))
@@ -206,10 +205,13 @@ impl Work {
     async fn run(&self, transcoder: &Arc<Transcoder>, policy: &Policy) -> Result<Vec<Frame>, Problem> {
         let Some(first) = self.frames.first() else { return Ok(Vec::new()) };
         let (mut input, header) = Input::new(first, self.source.frame_rate);
-        let job = self.choose_job(transcoder, policy, input.millis(self.from).try_into().unwrap_or(0))?;
+        let start_ms = input.millis(self.from).try_into().unwrap_or(0);
+        let job = self.choose_job(transcoder, policy, start_ms)?;
         let mut run = transcoder.start(policy, job, 0);
         run.write(header)?;
-        self.frames.iter().try_for_each(|frame| run.write(input.write(frame)))?;
+        for frame in &self.frames {
+            run.write(input.write(frame))?;
+        }
         run.close_input();
         let mut frames = Vec::new();
         while let Some((output, tag)) = run.output.recv().await.transpose()? {
@@ -229,18 +231,17 @@ impl Work {
     /// The best copy that fits the budget.
     fn choose_job(&self, transcoder: &Transcoder, policy: &Policy, start_ms: u32) -> Result<Job, Problem> {
         let job = |output| Job::Renditions { source: self.source, outputs: vec![output], start_ms };
-        let check = |job: Job| transcoder.check(policy, &job, 0).map(|()| job);
         let budget = transcoder.capacity().map_or(0, |capacity| capacity.budget_millicores);
         let mut jobs = self.outputs(|output| job(output).cost() <= budget).into_iter().map(job);
         let cheapest = jobs.next_back().ok_or(Problem::Failed)?;
         for job in jobs {
-            if (self.is_replacement || job.cost() <= PREFERRED_COST_MAX)
-                && let Ok(job) = check(job)
-            {
+            let is_fast_enough = self.is_replacement || job.cost() <= PREFERRED_COST_MAX;
+            if is_fast_enough && transcoder.check(policy, &job, 0).is_ok() {
                 return Ok(job);
             }
         }
-        check(cheapest)
+        transcoder.check(policy, &cheapest, 0)?;
+        Ok(cheapest)
     }
 
     /// Best first. A replacement is smaller than the original only if waiting for this edge's budget would never help.
@@ -267,16 +268,49 @@ fn profile(init: &Init, frame_rate: u32) -> Option<VideoProfile> {
     })
 }
 
-/// The segments before it, nearest first, and the one after it. They end at a discontinuity.
-fn neighbours(segments: &Segments, name: SegmentName) -> (Vec<SegmentName>, Option<Entry>) {
+async fn read_video(reader: &RecordingReader, init: &Init, name: SegmentName) -> Result<Vec<Frame>, ApiError> {
+    let data = reader.file(FileName::Segment(name)).await?;
+    let mut frames = cmaf::frames(init, &data).map_err(|_| DAMAGED)?;
+    frames.retain(|frame| frame.track == TrackId::VIDEO);
+    Ok(frames)
+}
+
+/// The index of the keyframe at which decoding must start to show the frames from `from` on.
+///
+/// Leading frames refer to the GOP before their keyframe, and an intra refresh is complete only at the next one.
+fn decoding_start(frames: &[Frame], from: Option<MediaTime>) -> Option<usize> {
+    let from = from?;
+    let newest_first = frames.iter().enumerate().rev();
+    let mut keyframes = newest_first.filter(|(_, frame)| frame.keyframe && frame.pts <= from);
+    let (newest, keyframe) = keyframes.next()?;
+    if !lacks_idr(keyframe) {
+        return Some(newest);
+    }
+    let (previous, _) = keyframes.next()?;
+    Some(previous)
+}
+
+/// The segments around one. They end at a discontinuity.
+struct Neighbours {
+    /// The nearest comes first.
+    earlier: Vec<SegmentName>,
+    next: Option<Entry>,
+}
+
+fn neighbours(segments: &Segments, name: SegmentName) -> Neighbours {
     // The cached list may not have the segment yet.
+    let before = segments.all().rev().skip_while(|entry| !name.follows(entry.name));
+    let mut earlier = Vec::new();
     let mut later = name;
-    let earlier = segments.all().rev().skip_while(|entry| !name.follows(entry.name)).map(|entry| entry.name);
-    let earlier = earlier.take_while(|earlier| {
-        std::mem::replace(&mut later, *earlier).follows(*earlier) && earlier.init() == name.init()
-    });
+    for entry in before.take(LOOKBACK_SEGMENTS_MAX) {
+        if !later.follows(entry.name) || entry.name.init() != name.init() {
+            break;
+        }
+        earlier.push(entry.name);
+        later = entry.name;
+    }
     let next = segments.all().find(|entry| entry.name.follows(name) && entry.name.init() == name.init());
-    (earlier.take(LOOKBACK_SEGMENTS_MAX).collect(), next.copied())
+    Neighbours { earlier, next: next.copied() }
 }
 
 fn lacks_idr(frame: &Frame) -> bool {
@@ -292,7 +326,9 @@ fn first_pts(frames: &[Frame]) -> Option<MediaTime> {
 fn frame_rate(frames: &[Frame]) -> u32 {
     let [first, .., last] = frames else { return 1 };
     let millis = (last.dts - first.dts).millis().max(1).cast_unsigned();
-    u32::try_from(((frames.len() as u64 - 1) * 1_000 + millis / 2) / millis).unwrap_or(u32::MAX).max(1)
+    let intervals = frames.len() as u64 - 1;
+    let rounded = (intervals * 1_000 + millis / 2) / millis;
+    u32::try_from(rounded).unwrap_or(u32::MAX).max(1)
 }
 
 fn size(frames: &[Frame]) -> usize {

@@ -7,12 +7,8 @@ use super::{
     Recordings,
     batch::Batch,
     checks::{Checks, PollKind},
-    recorder::{
-        Outcome, {self},
-    },
-    spool::{
-        BatchKey, blocking, {self},
-    },
+    recorder::{self, Outcome},
+    spool::{self, BatchKey, blocking},
 };
 use crate::{cluster::Cluster, coordination::workers::Workers, metrics::gauge};
 use proto::{
@@ -102,7 +98,8 @@ impl Scheduler {
         checks.poll(PollKind::Last);
         self.sync_briefly(Intent::Rescue).await;
         self.closing.cancel();
-        if timeout(LAST_CAPTURE_TIMEOUT, std::mem::take(&mut self.recorders).join()).await.is_err() {
+        let recorders = std::mem::take(&mut self.recorders);
+        if timeout(LAST_CAPTURE_TIMEOUT, recorders.join()).await.is_err() {
             tracing::error!("the last segments of recordings were not written to the spool in time");
         }
         loop {
@@ -113,7 +110,8 @@ impl Scheduler {
                 break;
             }
         }
-        if let segments @ 1.. = self.batches.iter().map(|batch| batch.waiting()).sum::<usize>() {
+        let segments: usize = self.batches.iter().map(|batch| batch.waiting()).sum();
+        if segments > 0 {
             tracing::warn!(spool = %shared.spool.display(), segments, "segments remain in the spool until an edge starts with it");
         }
     }
@@ -159,11 +157,9 @@ impl Scheduler {
     async fn adopt_abandoned(&mut self) {
         let path = self.shared.spool.clone();
         let limit = BATCHES_MAX.saturating_sub(self.batches.len());
+        let abandoned = blocking(move || spool::abandoned(&path, limit)).await;
         // The monitor reports a spool that cannot be used.
-        let Ok(spool::Abandoned { batches, unreadable }) = blocking(move || spool::abandoned(&path, limit)).await
-        else {
-            return;
-        };
+        let Ok(spool::Abandoned { batches, unreadable }) = abandoned else { return };
         for (path, error) in unreadable.iter().filter(|(path, _)| !self.unreadable.contains(path)) {
             tracing::warn!(path = %path.display(), %error, "cannot resume a spooled recording");
         }
@@ -179,8 +175,9 @@ impl Scheduler {
     fn status(&self, intent: Intent) -> RecorderStatus {
         let health = self.shared.monitor.health();
         let leaving = intent == Intent::Leave;
-        let busy =
-            self.recorders.len().saturating_sub(self.deletions).max(self.batches.len().saturating_sub(BATCHES_MAX));
+        let recordings = self.recorders.len().saturating_sub(self.deletions);
+        let excess_batches = self.batches.len().saturating_sub(BATCHES_MAX);
+        let busy = recordings.max(excess_batches);
         let unable = leaving || health.problem() == Some(StorageProblem::SpoolUnwritable);
         RecorderStatus {
             capacity: if unable { 0 } else { RECORDINGS_MAX.saturating_sub(busy) as u64 },
@@ -230,7 +227,8 @@ impl Scheduler {
                 return false;
             }
         };
-        if !std::mem::replace(&mut self.wrong_store, wrong_store) && wrong_store {
+        let was_wrong_store = std::mem::replace(&mut self.wrong_store, wrong_store);
+        if wrong_store && !was_wrong_store {
             tracing::error!(
                 "RECORDINGS_URL is not the cluster's store, so this edge takes no recordings. Mount the store or correct the setting. \
                  If the store was replaced on purpose, run `keystone recordings adopt-store {}`",
@@ -243,7 +241,8 @@ impl Scheduler {
         self.outcomes.drain(..self.outcomes.len().min(WORK_ENTRIES_MAX));
         // Reported batches move to the back, so that all get their turn.
         let mut closed = Vec::new();
-        for (batch, report) in self.batches.drain(..reports.len()).zip(reports).collect::<Vec<_>>() {
+        let reported: Vec<_> = self.batches.drain(..reports.len()).zip(reports).collect();
+        for (batch, report) in reported {
             if discard.contains(&report.recording) {
                 batch.discard.cancel();
             } else if !wrong_store {
@@ -269,13 +268,15 @@ impl Scheduler {
         self.deletions = work.iter().filter(|item| item.task == RecordingTask::Delete).count();
         let start = |_: &_, lease: watch::Receiver<RecordingWork>| {
             let RecordingWork { id: recording, stream, task, .. } = lease.borrow().clone();
-            let batch = (task != RecordingTask::Delete).then(|| {
-                let batch = u32::from_be_bytes(kit::random::bytes());
-                let batch = Arc::new(Batch::new(BatchKey { stream, recording, batch }));
+            let batch = if task == RecordingTask::Delete {
+                None
+            } else {
+                let key = BatchKey { stream, recording, batch: u32::from_be_bytes(kit::random::bytes()) };
+                let batch = Arc::new(Batch::new(key));
                 self.uploads.spawn(batch.clone().upload(self.shared.clone()));
                 self.batches.push(batch.clone());
-                batch
-            });
+                Some(batch)
+            };
             recorder::run(self.shared.clone(), lease, batch, self.closing.clone())
         };
         self.recorders.adopt(work.into_iter().map(|item| (item.id, item)), start);
@@ -290,7 +291,8 @@ impl Scheduler {
         storage_metrics.free_bytes.set(status.free_bytes.try_into().unwrap_or(i64::MAX));
         let current = if self.wrong_store { Some(StorageProblem::StoreNotShared) } else { status.problem };
         for problem in StorageProblem::ALL {
-            storage_metrics.problem.with_label_values(&[problem.as_str()]).set((current == Some(problem)).into());
+            let is_current = current == Some(problem);
+            storage_metrics.problem.with_label_values(&[problem.as_str()]).set(is_current.into());
         }
     }
 }

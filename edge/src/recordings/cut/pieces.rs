@@ -40,6 +40,20 @@ pub(super) struct Side {
     pub(super) boundary: Boundary,
 }
 
+impl Side {
+    /// Its boundary, if the group starts or ends within its reach.
+    fn boundary_for(&self, group: &Group) -> Option<&Boundary> {
+        let reaches = self.reach.contains(group.start()) || self.reach.contains(group.end());
+        reaches.then_some(&self.boundary)
+    }
+}
+
+/// The ends of a cut that apply to a group.
+struct Boundaries<'a> {
+    start: Option<&'a Boundary>,
+    end: Option<&'a Boundary>,
+}
+
 #[derive(Debug)]
 pub(super) struct Plan {
     /// The segments of which anything may be kept.
@@ -83,24 +97,27 @@ impl Plan {
             let Some(first) = sources.first() else { continue };
             let is_last = number + 1 == groups.len() && self.end.is_some();
             let is_first = number == 0 && self.start.is_some();
-            let entry = match self.piece(all, group).zip(self.entry(sources, group, is_first, is_last)) {
-                Some((piece, entry)) => {
+            let piece = self.piece(all, group);
+            let piece_entry = self.entry(sources, group, is_first, is_last);
+            let entry = match (piece, piece_entry) {
+                (Some(piece), Some(entry)) => {
                     cues.join(whole_cues, &piece.sources, entry.name, |pts_ms| piece.excerpt.covers_cue(pts_ms));
                     cut.pieces.insert(entry.name, Arc::new(piece));
                     entry
                 }
-                None => {
+                _ => {
                     cues.copy(whole_cues, first.entry.name);
                     first.entry
                 }
             };
             if number == 0 {
                 let start_ms = |entry: Entry| entry.details.map_or(0, |details| details.start_ms);
-                cut.origin_ms = first.position.saturating_add_signed(start_ms(entry) - start_ms(first.entry));
+                let trimmed_ms = start_ms(entry) - start_ms(first.entry);
+                cut.origin_ms = first.position.saturating_add_signed(trimmed_ms);
             }
             entries.push(entry);
         }
-        if let Some((first, last)) = groups.first().zip(groups.last()) {
+        if let (Some(first), Some(last)) = (groups.first(), groups.last()) {
             cut.positions = self.shown(all, *first.start()..=*last.end(), |placed| placed.position);
             cut.dates = self.shown(all, *first.start()..=*last.end(), |placed| placed.date);
         }
@@ -111,7 +128,8 @@ impl Plan {
     fn shown(&self, all: &[Placed], indices: Group, clock: fn(&Placed) -> u64) -> Range<u64> {
         let at = |side: &Side| {
             let placed = all.get(side.index)?;
-            Some(clock(placed).saturating_add_signed(side.boundary.time.saturating_sub(placed.media()?.start)))
+            let offset_ms = side.boundary.time.saturating_sub(placed.media()?.start);
+            Some(clock(placed).saturating_add_signed(offset_ms))
         };
         let start = all.get(*indices.start()).map_or(0, clock);
         let end = all.get(*indices.end()).map_or(0, |last| clock(last).saturating_add(last.entry.duration_ms));
@@ -126,8 +144,7 @@ impl Plan {
     }
 
     fn groups(&self, all: &[Placed], bounds: &Bounds) -> Vec<Group> {
-        let is_kept =
-            |index: &usize| !self.outlines.contains_key(index) || self.tracks(&(*index..=*index)) != Tracks::default();
+        let is_kept = |index: &usize| self.keeps_any(*index);
         let Some(first) = self.indices.clone().find(is_kept) else { return Vec::new() };
         let Some(last) = self.indices.clone().rfind(is_kept) else { return Vec::new() };
         let mut groups = Vec::from_iter((first..=last).map(|index| index..=index));
@@ -143,9 +160,21 @@ impl Plan {
         {
             merge(&mut groups, number, self.end.as_ref());
         }
-        let end_ms = |group: &Group| all.get(*group.end()).map(|it| it.position.saturating_add(it.entry.duration_ms));
-        groups.retain(|group| bounds.settled_ms.is_none_or(|settled_ms| end_ms(group) <= Some(settled_ms)));
+        if let Some(settled_ms) = bounds.settled_ms {
+            groups.retain(|group| {
+                let Some(last) = all.get(*group.end()) else { return true };
+                last.position.saturating_add(last.entry.duration_ms) <= settled_ms
+            });
+        }
         groups
+    }
+
+    /// Whether anything of a segment is kept. One that was not read is kept whole.
+    fn keeps_any(&self, index: usize) -> bool {
+        if !self.outlines.contains_key(&index) {
+            return true;
+        }
+        self.tracks(&(index..=index)) != Tracks::default()
     }
 
     fn loses_track(&self, index: usize) -> bool {
@@ -168,20 +197,23 @@ impl Plan {
             .filter(|it| excerpt.copies(it.timing))
             .map(|it| KeptFrame { dts: it.timing.dts, keyframe: it.keyframe });
         let encoded = excerpt.encoded_runs().flat_map(|run| run.iter().enumerate());
-        copied.chain(encoded.map(|(number, timing)| KeptFrame { dts: timing.dts, keyframe: number == 0 })).collect()
+        let encoded = encoded.map(|(number, timing)| KeptFrame { dts: timing.dts, keyframe: number == 0 });
+        copied.chain(encoded).collect()
     }
 
     /// The boundaries that apply to these segments.
-    fn boundaries(&self, group: &Group) -> [Option<&Boundary>; 2] {
-        [&self.start, &self.end].map(|side| {
-            let reaches = |side: &&Side| side.reach.contains(group.start()) || side.reach.contains(group.end());
-            side.as_ref().filter(reaches).map(|side| &side.boundary)
-        })
+    fn boundaries(&self, group: &Group) -> Boundaries<'_> {
+        Boundaries {
+            start: self.start.as_ref().and_then(|side| side.boundary_for(group)),
+            end: self.end.as_ref().and_then(|side| side.boundary_for(group)),
+        }
     }
 
     fn slots(&self, group: &Group) -> Vec<&Slot> {
-        let [start, end] = self.boundaries(group);
-        let span = start.map_or(i64::MIN, |start| start.time)..end.map_or(i64::MAX, |end| end.time);
+        let Boundaries { start, end } = self.boundaries(group);
+        let from = start.map_or(i64::MIN, |start| start.time);
+        let to = end.map_or(i64::MAX, |end| end.time);
+        let span = from..to;
         let mut slots = Vec::from_iter(start.into_iter().chain(end).flat_map(|boundary| &boundary.slots));
         slots.retain(|slot| group.contains(&slot.index) && span.contains(&slot.timing.pts));
         // Within one GOP, both boundaries have a slot for the last frames.
@@ -191,7 +223,7 @@ impl Plan {
     }
 
     fn excerpt(&self, group: &Group) -> Excerpt {
-        let [start, end] = self.boundaries(group);
+        let Boundaries { start, end } = self.boundaries(group);
         let mut excerpt = Excerpt::WHOLE;
         if let Some(start) = start {
             excerpt.span.start = start.time;
@@ -212,15 +244,14 @@ impl Plan {
         if group.start() == group.end() && excerpt.keeps(outline) {
             return None;
         }
-        let names = |indices: Group| Vec::from_iter(all.get(indices).into_iter().flatten().map(|it| it.entry.name));
         let slots = self.slots(group);
         let first = slots.iter().map(|slot| *slot.inputs.start()).min();
         let last = slots.iter().map(|slot| *slot.inputs.end()).max();
         let inputs = match (first, last) {
-            (Some(first), Some(last)) => names(first..=last),
+            (Some(first), Some(last)) => names(all, first..=last),
             _ => Vec::new(),
         };
-        Some(Piece { sources: names(group.clone()), excerpt, inputs })
+        Some(Piece { sources: names(all, group.clone()), excerpt, inputs })
     }
 
     /// The entry of a piece. `None` for segments that were not read.
@@ -238,7 +269,8 @@ impl Plan {
         // The number keeps it next to its neighbour.
         let name = if is_first { last.entry.name } else { first.entry.name };
         let mark = Mark::new(fingerprint(&excerpt, sources.len()), is_first, is_last);
-        let name = SegmentName { fmp4: Some(Checksums { cut: Some(mark), ..name.fmp4? }), ..name };
+        let checksums = Checksums { cut: Some(mark), ..name.fmp4? };
+        let name = SegmentName { fmp4: Some(checksums), ..name };
         let details = first.entry.details?;
         let details = Details {
             unix_ms: details.unix_ms.saturating_add(start_ms.abs_diff(stored.start)),
@@ -252,10 +284,16 @@ impl Plan {
     }
 }
 
+fn names(all: &[Placed], indices: Group) -> Vec<SegmentName> {
+    let segments = all.get(indices).unwrap_or_default();
+    segments.iter().map(|placed| placed.entry.name).collect()
+}
+
 /// Joins a group and the next, if they are on the side's clock.
 fn merge(groups: &mut Vec<Group>, number: usize, side: Option<&Side>) {
     let Some([first, second]) = groups.get_mut(number..=number + 1) else { return };
-    if side.is_some_and(|side| side.reach.contains(first.end()) && side.reach.contains(second.start())) {
+    let Some(side) = side else { return };
+    if side.reach.contains(first.end()) && side.reach.contains(second.start()) {
         *first = *first.start()..=*second.end();
         groups.remove(number + 1);
     }
@@ -264,7 +302,8 @@ fn merge(groups: &mut Vec<Group>, number: usize, side: Option<&Side>) {
 /// Identifies what a piece keeps. It must be equal at every edge and in every release, because it becomes part of a URL.
 fn fingerprint(Excerpt { span, copied, encoded }: &Excerpt, sources: usize) -> u32 {
     let times = encoded.iter().flat_map(|Timing { dts, pts, .. }| [*dts, *pts]);
-    let words =
-        [span.start, span.end, copied.start, copied.end, sources.try_into().unwrap_or(0)].into_iter().chain(times);
-    checksum(Vec::from_iter(words.map(i64::to_be_bytes)).as_flattened())
+    let sources = i64::try_from(sources).unwrap_or(0);
+    let words = [span.start, span.end, copied.start, copied.end, sources].into_iter().chain(times);
+    let bytes = Vec::from_iter(words.map(i64::to_be_bytes));
+    checksum(bytes.as_flattened())
 }

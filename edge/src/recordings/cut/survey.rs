@@ -39,8 +39,13 @@ impl Default for Outlines {
             let size = size_of_val(&**pictures) + size_of_val(&**audio) + size_of_val(&**others);
             u32::try_from(size_of_val(key) + key.0.len() + size).unwrap_or(u32::MAX)
         };
-        let cache = Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_idle(CACHE_IDLE_TIMEOUT);
-        Self(cache.eviction_policy(EvictionPolicy::lru()).build())
+        let cache = Cache::builder()
+            .max_capacity(CACHE_BYTES)
+            .weigher(weigh)
+            .time_to_idle(CACHE_IDLE_TIMEOUT)
+            .eviction_policy(EvictionPolicy::lru())
+            .build();
+        Self(cache)
     }
 }
 
@@ -95,16 +100,16 @@ impl<'a> Survey<'a> {
     /// False if playback can start only after the segments that were read.
     async fn try_start(&mut self, index: usize, from: i64, reencoding: Reencoding) -> Result<bool, ApiError> {
         let first = self.read_back(index, from).await?;
-        let continues = |survey: &Self, last: usize| last + 1 < survey.bounds.indices.end && survey.joins(last + 1);
         let mut last = index;
-        while last - index < SEGMENTS_MAX
-            && continues(self, last)
-            && (last == index || !self.has_start(first..=last, from))
-        {
+        while last - index < SEGMENTS_MAX && self.continues_after(last) {
+            if last > index && self.has_start(first..=last, from) {
+                break;
+            }
             last += 1;
             self.read(last).await?;
         }
-        let is_final = !continues(self, last) && (self.bounds.is_complete || last + 1 < self.all.len());
+        let is_settled = self.bounds.is_complete || last + 1 < self.all.len();
+        let is_final = !self.continues_after(last) && is_settled;
         let reencoding = self.reencoding_at(index, reencoding).await?;
         let Some(boundary) = Boundary::start(&self.pictures(first..=last), from, is_final, reencoding) else {
             return Ok(false);
@@ -115,11 +120,20 @@ impl<'a> Survey<'a> {
         Ok(true)
     }
 
+    /// Whether the next segment is within the limits, and continues the timestamps of this one.
+    fn continues_after(&self, index: usize) -> bool {
+        index + 1 < self.bounds.indices.end && self.joins(index + 1)
+    }
+
     /// Whether these have the next keyframe and its leading frames, or no video at all.
     fn has_start(&self, indices: RangeInclusive<usize>, from: i64) -> bool {
         let pictures = self.pictures(indices);
-        let mut rest = pictures.iter().map(|(_, it)| it).skip_while(|it| !it.keyframe || it.timing.pts < from);
-        pictures.is_empty() || rest.next().is_some_and(|keyframe| rest.any(|it| it.timing.pts > keyframe.timing.pts))
+        if pictures.is_empty() {
+            return true;
+        }
+        let mut rest = pictures.iter().map(|(_, picture)| picture);
+        let Some(keyframe) = rest.find(|picture| picture.keyframe && picture.timing.pts >= from) else { return false };
+        rest.any(|picture| picture.timing.pts > keyframe.timing.pts)
     }
 
     async fn end(&mut self, bound: Bound, reencoding: Reencoding) -> Result<(), ApiError> {
@@ -138,8 +152,8 @@ impl<'a> Survey<'a> {
         loop {
             let outline = self.read(first).await?;
             let has_keyframe = outline.pictures.iter().any(|picture| picture.keyframe && picture.timing.pts <= time);
-            if has_keyframe || index - first == SEGMENTS_MAX || !self.joins(first) || self.size(index).await?.is_none()
-            {
+            let can_go_back = index - first != SEGMENTS_MAX && self.joins(first);
+            if has_keyframe || !can_go_back || self.size(index).await?.is_none() {
                 return Ok(first);
             }
             first -= 1;
@@ -151,9 +165,11 @@ impl<'a> Survey<'a> {
         let reader = self.reader;
         let read = async move {
             let init = reader.init(name.init().ok_or(DAMAGED)?).await?;
-            Outline::read(&init, &reader.original(name).await?).map(Arc::new).map_err(|_| DAMAGED)
+            let data = reader.original(name).await?;
+            Outline::read(&init, &data).map(Arc::new).map_err(|_| DAMAGED)
         };
-        let outline = Box::pin(self.cache.0.try_get_with((reader.folder.to_string(), name), read)).await;
+        let key = (reader.folder.to_string(), name);
+        let outline = Box::pin(self.cache.0.try_get_with(key, read)).await;
         let outline = outline.map_err(Arc::<ApiError>::unwrap_or_clone)?;
         self.plan.outlines.insert(index, outline.clone());
         Ok(outline)
@@ -161,7 +177,8 @@ impl<'a> Survey<'a> {
 
     /// The width and height of a segment's video. `None` without video.
     async fn size(&self, index: usize) -> Result<Option<(u16, u16)>, ApiError> {
-        let init = self.reader.init(self.name(index)?.init().ok_or(DAMAGED)?).await?;
+        let checksum = self.name(index)?.init().ok_or(DAMAGED)?;
+        let init = self.reader.init(checksum).await?;
         Ok(init.tracks.video.and_then(|track| track.format.dimensions))
     }
 
@@ -181,13 +198,15 @@ impl<'a> Survey<'a> {
     }
 
     fn time(&self, bound: Bound) -> Option<i64> {
-        Some(self.all.get(bound.index)?.media()?.start.saturating_add_unsigned(bound.offset_ms))
+        let media = self.all.get(bound.index)?.media()?;
+        Some(media.start.saturating_add_unsigned(bound.offset_ms))
     }
 
     /// Whether a segment continues the timestamps of the one before it.
     fn joins(&self, index: usize) -> bool {
-        let pair = index.checked_sub(1).and_then(|previous| self.all.get(previous)).zip(self.all.get(index));
-        pair.is_some_and(|(previous, own)| !own.entry.is_discontinuous(&previous.entry))
+        let Some(before) = index.checked_sub(1) else { return false };
+        let (Some(previous), Some(own)) = (self.all.get(before), self.all.get(index)) else { return false };
+        !own.entry.is_discontinuous(&previous.entry)
     }
 
     fn pictures(&self, indices: RangeInclusive<usize>) -> Vec<Located> {
@@ -199,7 +218,8 @@ impl<'a> Survey<'a> {
     async fn start_of_mpegts(&mut self, bound: Bound) -> Result<(), ApiError> {
         let end = self.plan.indices.end;
         self.plan.indices.start = end;
-        for index in (bound.index + usize::from(bound.offset_ms > 0)..end).take(SEGMENTS_MAX) {
+        let first_whole = if bound.offset_ms > 0 { bound.index + 1 } else { bound.index };
+        for index in (first_whole..end).take(SEGMENTS_MAX) {
             if self.is_independent(index).await? {
                 self.plan.indices.start = index;
                 break;
@@ -215,8 +235,8 @@ impl<'a> Survey<'a> {
         while let Some(index) = self.plan.indices.clone().next_back()
             && let Some(placed) = self.all.get(index)
         {
-            let margin_ms = to_ms.checked_sub(placed.position.saturating_add(placed.entry.duration_ms));
-            if let Some(margin_ms) = margin_ms
+            let end_ms = placed.position.saturating_add(placed.entry.duration_ms);
+            if let Some(margin_ms) = to_ms.checked_sub(end_ms)
                 && (margin_ms >= TS_REORDER_MS || !self.joins(index + 1) || self.is_independent(index + 1).await?)
             {
                 break;
@@ -229,7 +249,9 @@ impl<'a> Survey<'a> {
 
     /// Whether its video, if it has any, starts with a keyframe.
     async fn is_independent(&self, index: usize) -> Result<bool, ApiError> {
-        let frames = mpegts::frames(&self.reader.file(FileName::MpegTs(self.name(index)?)).await?);
-        Ok(frames.iter().find(|frame| frame.codec.is_video()).is_none_or(mpegts::Pes::is_entry_point))
+        let file = FileName::MpegTs(self.name(index)?);
+        let frames = mpegts::frames(&self.reader.file(file).await?);
+        let first_video = frames.iter().find(|frame| frame.codec.is_video());
+        Ok(first_video.is_none_or(mpegts::Pes::is_entry_point))
     }
 }

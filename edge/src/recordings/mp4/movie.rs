@@ -5,12 +5,8 @@
 
 use super::{
     Selection,
-    header::{
-        Piece, TableLengths, {self},
-    },
-    tables::{
-        Rows, TableWriter, {self},
-    },
+    header::{self, Piece, TableLengths},
+    tables::{self, Rows, TableWriter},
     tracks::{Method, Slot, SourceTrack, SourceTracks, Tracks, VIDEO, audio_slot, main_slot},
 };
 use crate::{
@@ -81,7 +77,8 @@ impl Movie {
         };
         for source in &sources {
             if inits.len() <= INITS_MAX && !inits.contains_key(&source.init) {
-                let added = tracks.add(&reader.init(source.init).await?).ok_or(DAMAGED)?;
+                let init = reader.init(source.init).await?;
+                let added = tracks.add(&init).ok_or(DAMAGED)?;
                 inits.insert(source.init, added);
             }
         }
@@ -115,13 +112,15 @@ impl Movie {
     /// The last keyframe of the first segment up to `from_ms`, or that time itself if there is none.
     async fn find_start(&self, reader: &RecordingReader, from_ms: u64) -> Result<MediaTime, ApiError> {
         let mut source = *self.sources.first().ok_or(ApiError::RecordingNotFound)?;
-        let samples = Index::new(&reader.part(source.part, source.name).await?).samples(source.name).ok_or(DAMAGED)?;
+        let part = reader.part(source.part, source.name).await?;
+        let samples = Index::new(&part).samples(source.name).ok_or(DAMAGED)?;
         let keyframes = samples
             .into_iter()
             .filter(|sample| sample.keyframe)
             .filter_map(|sample| self.place(&mut source, VIDEO, sample));
         let times = keyframes.map(|sample| MediaTime::from_ticks(sample.dts, self.tracks.timescale(VIDEO)));
-        Ok(times.filter(|dts| *dts < time(from_ms + 1)).max().unwrap_or(time(from_ms)))
+        let latest = times.filter(|dts| *dts < time(from_ms + 1)).max();
+        Ok(latest.unwrap_or(time(from_ms)))
     }
 
     async fn lay_out(&mut self, reader: &RecordingReader) -> Result<(), ApiError> {
@@ -146,7 +145,8 @@ impl Movie {
                 self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
                 awaits_keyframe = source.awaits_keyframe;
                 self.sources[number].embedded = source.embedded;
-                media.push((usize::try_from(writer.offset - offset).map_err(|_| DAMAGED)?, Piece::Segment(number)));
+                let len = usize::try_from(writer.offset - offset).map_err(|_| DAMAGED)?;
+                media.push((len, Piece::Segment(number)));
             }
             lengths.push(rows.each_ref().map(|track| track.each_ref().map(|words| size_of_val(&**words))));
             tokio::task::yield_now().await;
@@ -159,7 +159,8 @@ impl Movie {
         self.header_len = header::length(&header);
         self.pieces.reserve_exact(header.len() + media.len());
         for (len, piece) in header.into_iter().chain(media).filter(|(len, _)| *len > 0) {
-            self.pieces.push((self.len()..self.len() + len, piece));
+            let start = self.len();
+            self.pieces.push((start..start + len, piece));
         }
         Ok(())
     }
@@ -185,10 +186,15 @@ impl Movie {
         }
         let pts = sample.dts.saturating_add(sample.composition_offset.into());
         if sample.keyframe {
-            source.first_pts = (std::mem::take(&mut source.awaits_keyframe) && self.tracks.is_hevc()).then_some(pts);
+            let starts_hevc = source.awaits_keyframe && self.tracks.is_hevc();
+            source.first_pts = starts_hevc.then_some(pts);
+            source.awaits_keyframe = false;
         }
         let is_decodable = !source.awaits_keyframe && source.first_pts.is_none_or(|first| pts >= first);
-        (sample.track == TrackKind::Audio || is_decodable).then_some(sample)
+        if sample.track != TrackKind::Audio && !is_decodable {
+            return None;
+        }
+        Some(sample)
     }
 
     fn write_rows(
@@ -199,22 +205,33 @@ impl Movie {
         rows: &mut Rows,
     ) -> Result<(), ApiError> {
         let samples = index.samples(source.name).ok_or(DAMAGED)?;
-        let mut write = |source: &mut Source, slot: Slot, chunk: &[Sample]| {
-            let chunk: Vec<_> = chunk.iter().filter_map(|sample| self.place(source, slot, *sample)).collect();
-            if let Some(track) = self.source_track(source, slot) {
-                writer.push_chunk(slot, &chunk, track.sample_entry, self.tracks.timescale(slot), rows);
-            }
-        };
         for chunk in samples.chunk_by(|a, b| a.track == b.track) {
-            write(source, main_slot(chunk[0].track), chunk);
+            self.write_chunk(source, main_slot(chunk[0].track), chunk, writer, rows);
         }
-        for track in (0..AUDIO_TRACKS_MAX).filter(|track| self.tracks.trak(audio_slot(*track)).is_some()) {
-            if let Some(chunk) = index.embedded(source.name, track) {
+        for track in 0..AUDIO_TRACKS_MAX {
+            let slot = audio_slot(track);
+            if self.tracks.trak(slot).is_some()
+                && let Some(chunk) = index.embedded(source.name, track)
+            {
                 source.embedded |= 1 << track;
-                write(source, audio_slot(track), &chunk);
+                self.write_chunk(source, slot, &chunk, writer, rows);
             }
         }
         Ok(())
+    }
+
+    fn write_chunk(
+        &self,
+        source: &mut Source,
+        slot: Slot,
+        chunk: &[Sample],
+        writer: &mut TableWriter,
+        rows: &mut Rows,
+    ) {
+        let placed: Vec<_> = chunk.iter().filter_map(|sample| self.place(source, slot, *sample)).collect();
+        if let Some(track) = self.source_track(source, slot) {
+            writer.push_chunk(slot, &placed, track.sample_entry, self.tracks.timescale(slot), rows);
+        }
     }
 
     pub(super) fn read(
@@ -224,7 +241,7 @@ impl Movie {
     ) -> impl Stream<Item = Result<Bytes, ApiError>> + Send + use<> {
         let Range { start, end } = range;
         let first = self.pieces.partition_point(|(piece, _)| piece.end <= start);
-        let numbers = first..self.pieces.partition_point(|(piece, _)| piece.start < end);
+        let after_last = self.pieces.partition_point(|(piece, _)| piece.start < end);
         let read = move |number: usize| {
             let movie = self.clone();
             let reader = reader.clone();
@@ -234,10 +251,12 @@ impl Movie {
                 if bytes.len() != at.len() {
                     return Err(DAMAGED);
                 }
-                Ok(bytes.slice(start.saturating_sub(at.start)..end.min(at.end) - at.start))
+                let from = start.saturating_sub(at.start);
+                let to = end.min(at.end) - at.start;
+                Ok(bytes.slice(from..to))
             }
         };
-        stream::iter(numbers).then(read)
+        stream::iter(first..after_last).then(read)
     }
 
     async fn read_piece(&self, reader: &RecordingReader, piece: &Piece) -> Result<Bytes, ApiError> {
@@ -306,7 +325,9 @@ fn sources(selection: &Selection) -> Option<Vec<Source>> {
     let mut next = None;
     for run in sources.chunk_by_mut(|a, b| a.init == b.init).rev() {
         let next_init = next.replace(run.first()?.init);
-        run.iter_mut().for_each(|source| source.next_init = next_init.unwrap_or(source.init));
+        for source in run {
+            source.next_init = next_init.unwrap_or(source.init);
+        }
     }
     sources.shrink_to_fit();
     Some(sources)
