@@ -1,4 +1,7 @@
-//! HLS between edges. A follower subscribes to the packager's window, and `{PEER_PATH}/{stream}/status` returns a [`Status`].
+//! Shares a stream's HLS window between edges.
+//!
+//! One edge packages the stream. To find it, an edge surveys the others at `{PEER_PATH}/{stream}/status`, which returns a
+//! [`Status`]. It then follows the packager by a subscription, which brings a snapshot of the window and then its events.
 
 use super::{
     channel::Channel,
@@ -66,6 +69,15 @@ pub(crate) struct KeyframeQuery {
     pub(crate) from_ms: u64,
 }
 
+/// Why an edge copies the window of another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum CopyPurpose {
+    /// It needs only the snapshot.
+    CatchUp,
+    /// It follows the packager. Such a copy comes through this region's relay.
+    Follow,
+}
+
 /// Whether this edge has admitted the publisher on air, who may still be connecting.
 pub(super) fn has_publisher(stream: &Stream) -> bool {
     !stream.sessions(Session::is_on_air).is_empty()
@@ -107,14 +119,20 @@ impl Channels {
     ) -> Option<Feed> {
         let channel = self.get(stream)?;
         let (snapshot, events) = channel.read(|state| {
-            let feed = state.feed().filter(|_| held.is_some() || state.packaging.is_some());
+            let has_events = held.is_some() || state.packaging.is_some();
+            let feed = if has_events { state.feed() } else { None };
             (Snapshot::of(&state.window), feed.map(broadcast::Sender::subscribe))
         });
         let live = stream::unfold((events, held), async |(mut events, held)| {
-            Some((events.as_mut()?.recv().await.ok()?, (events, held)))
+            let event = events.as_mut()?.recv().await.ok()?;
+            Some((event, (events, held)))
         });
         let recorded = recorded.then_some(channel);
-        let mark = move || recorded.iter().for_each(|channel| channel.mark_recorded());
+        let mark = move || {
+            if let Some(channel) = &recorded {
+                channel.mark_recorded();
+            }
+        };
         mark();
         Some(Feed::new(snapshot.encode(known), live.inspect(move |_| mark())))
     }
@@ -133,7 +151,8 @@ impl Channels {
         }
         let caller = query.takeover.map(|epoch| Term { epoch, at_ingest: true });
         let superseded = channel.read(|state| {
-            state.packaging.as_ref().filter(|own| Some(own.term) < caller).map(|own| own.superseded.clone())
+            let own = state.packaging.as_ref()?;
+            if own.term < caller? { Some(own.superseded.clone()) } else { None }
         });
         if let Some(superseded) = superseded {
             superseded.cancel();
@@ -149,7 +168,8 @@ impl Channels {
 
     pub(crate) fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
         let keyframe = |window: &Window| if window.is_ended() { None } else { window.keyframe() };
-        self.get(stream)?.read(|state| state.view(from_ms, |window, _| keyframe(window)))
+        let channel = self.get(stream)?;
+        channel.read(|state| state.view(from_ms, |window, _| keyframe(window)))
     }
 }
 
@@ -246,8 +266,8 @@ impl Channels {
     ) -> Result<Status, SrsError> {
         let path = format!("{PEER_PATH}/{stream}/status");
         let request = async {
-            let (response, _) =
-                self.cluster.peers.send(peer, &path, query).await.map_err(|error| srs::classify(&error))?;
+            let sent = self.cluster.peers.send(peer, &path, query).await;
+            let (response, _) = sent.map_err(|error| srs::classify(&error))?;
             if !peers::is_from(&response, peer) {
                 return Err(SrsError::NotListening);
             }
@@ -259,33 +279,44 @@ impl Channels {
 
     pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
         let peer = self.peer(edge)?;
-        let mut keyframe =
-            Subscription::open(&self.cluster, Via::Direct(&peer), stream, PeerTrack::Keyframe { from_ms }).await?;
+        let track = PeerTrack::Keyframe { from_ms };
+        let mut keyframe = Subscription::open(&self.cluster, Via::Direct(&peer), stream, track).await?;
         keyframe.next().await?.context("no keyframe")
     }
 
-    /// Replaces the channel's window by that of another edge. A copy that `follows` the packager comes through this region's relay.
-    pub(super) async fn copy_from(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<Follower> {
-        let result = self.snapshot_of(edge, channel, follows).await;
-        self.cluster.metrics.hls.fetched("playlist", if result.is_ok() { "found" } else { "failed" });
+    /// Replaces the channel's window by that of another edge.
+    pub(super) async fn copy_from(
+        &self,
+        edge: &EdgeId,
+        channel: &Channel,
+        purpose: CopyPurpose,
+    ) -> anyhow::Result<Follower> {
+        let result = self.snapshot_of(edge, channel, purpose).await;
+        let outcome = if result.is_ok() { "found" } else { "failed" };
+        self.cluster.metrics.hls.fetched("playlist", outcome);
         let (window, follower) = result?;
         channel.replace(window);
-        if follows {
+        if purpose == CopyPurpose::Follow {
             channel.update(|state| state.followed = Some(edge.clone()));
         }
         Ok(follower)
     }
 
-    async fn snapshot_of(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<(Window, Follower)> {
+    async fn snapshot_of(
+        &self,
+        edge: &EdgeId,
+        channel: &Channel,
+        purpose: CopyPurpose,
+    ) -> anyhow::Result<(Window, Follower)> {
         let peer = self.peer(edge)?;
         // The second attempt is for a window whose segments differ from those of the other edge.
         let attempts = [channel.read(|state| Snapshot::of(&state.window)), Snapshot::default()];
         for own in attempts {
             let track = PeerTrack::Hls { recorded: channel.is_recorded(), known: Some(own.segments) };
-            let mut subscription = if follows {
-                Subscription::through_relay(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
-            } else {
-                Subscription::open(&self.cluster, Via::Direct(&peer), &channel.stream, track).await?
+            let via = Via::Direct(&peer);
+            let mut subscription = match purpose {
+                CopyPurpose::Follow => Subscription::through_relay(&self.cluster, via, &channel.stream, track).await?,
+                CopyPurpose::CatchUp => Subscription::open(&self.cluster, via, &channel.stream, track).await?,
             };
             let received = own.receive(&mut subscription, &channel.fetched).await?;
             if let Some(Received { window, rest }) = received {
@@ -311,8 +342,10 @@ impl Follower {
     /// Applies events until the other edge stops packaging.
     pub(super) async fn follow(mut self, channel: &Channel) -> anyhow::Result<()> {
         loop {
-            let events =
-                std::iter::from_fn(|| Event::decode(&mut self.input).transpose()).collect::<Result<Vec<_>, _>>()?;
+            let mut events = Vec::new();
+            while let Some(event) = Event::decode(&mut self.input)? {
+                events.push(event);
+            }
             if !events.is_empty() {
                 channel.apply(events)?;
             }

@@ -1,10 +1,14 @@
-//! The task behind a channel. It packages the stream, follows the edge that does, or waits, as [`media::hls::election`] decides.
+//! The supervisor is the task that fills a channel's window.
+//!
+//! It works in steps. Each begins with a survey of the other edges, from which [`media::hls::election`] decides whether
+//! this edge packages the stream, follows the edge that does, asks another edge to package, or waits. The step lasts until
+//! that decision may no longer hold.
 
 use super::{
     channel::{Channel, FEED_EVENTS_MAX, Packaging},
     channels::Channels,
     packager::{Input, Packager},
-    peers::StatusQuery,
+    peers::{CopyPurpose, StatusQuery},
 };
 use crate::pipeline::stream::{Origin, Phase, Stream, StreamState};
 use media::hls::{
@@ -34,12 +38,15 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The publisher of a live stream, and the term that this edge would package it under.
 fn claim(state: &StreamState) -> Option<(SessionId, Term)> {
-    state.live().map(|at| (at.session, Term { epoch: at.epoch, at_ingest: state.ingest.is_some() }))
+    let placement = state.live()?;
+    let term = Term { epoch: placement.epoch, at_ingest: state.ingest.is_some() };
+    Some((placement.session, term))
 }
 
 /// The epoch of a standby encoder that stands in for the publisher.
 fn stand_in_epoch(state: &StreamState) -> Option<u64> {
-    state.stand_in.as_ref().and(state.live()).map(|at| at.epoch)
+    let placement = state.live()?;
+    state.stand_in.is_some().then_some(placement.epoch)
 }
 
 async fn sleep_until_some(at: Option<Instant>) {
@@ -81,21 +88,36 @@ impl<'a> Supervisor<'a> {
         let stream = self.stream;
         let state = self.observe();
         let (publisher, term) = claim(&state).unzip();
-        let takeover = term.filter(|term| term.at_ingest).map(|term| term.epoch);
+        let takeover = match term {
+            Some(Term { epoch, at_ingest: true }) => Some(epoch),
+            _ => None,
+        };
         // Frames are held during the survey, so that a slow edge does not cost the start of the stream.
         let open = |publisher, origin| Input::open(&channels.upstream, stream, publisher, origin);
-        let input = publisher.zip(state.ingest).map(|(publisher, origin)| open(publisher, origin));
+        let input = match (publisher, state.ingest) {
+            (Some(publisher), Some(origin)) => Some(open(publisher, origin)),
+            _ => None,
+        };
         let query = StatusQuery { takeover, ..StatusQuery::default() };
+        let has_better_claim = |now: &StreamState| claim(now).is_some_and(|(_, own)| Some(own) > term);
         let mut survey = tokio::select! {
             survey = channels.survey(stream.id(), &state, query) => survey,
             // A takeover goes on, because its input has frames that would not come again.
-            () = self.wait_until(|now| claim(now).is_some_and(|(_, own)| Some(own) > term)), if takeover.is_none() => return Ok(()),
+            () = self.wait_until(has_better_claim), if takeover.is_none() => return Ok(()),
         };
         for (_, status) in &mut survey.responses {
             status.term.take_if(|replaced| Some(replaced.epoch) < stand_in_epoch(&state));
         }
-        channel.update(|state| state.placement = state.placement.take().or_else(|| survey.placement().cloned()));
-        self.orphaned_since = term.map(|_| self.orphaned_since.unwrap_or_else(Instant::now));
+        channel.update(|state| {
+            if state.placement.is_none() {
+                state.placement = survey.placement().cloned();
+            }
+        });
+        if term.is_none() {
+            self.orphaned_since = None;
+        } else if self.orphaned_since.is_none() {
+            self.orphaned_since = Some(Instant::now());
+        }
         let decision = survey.decide(Candidate {
             edge: &channels.cluster.edge,
             stream: stream.id(),
@@ -112,26 +134,35 @@ impl<'a> Supervisor<'a> {
         self.catch_up(&survey).await;
         match (decision, publisher) {
             (Decision::Package(term), Some(publisher)) => {
-                return self.package(publisher, term, input.unwrap_or_else(|| open(publisher, Origin::Node))).await;
+                let input = input.unwrap_or_else(|| open(publisher, Origin::Node));
+                return self.package(publisher, term, input).await;
             }
             (Decision::Assign(edge), _) => channels.assign(edge, stream.id()).await?,
             _ if state.phase == Phase::Ended => self.end_playlist()?,
             _ => {}
         }
         drop(input);
+        self.wait_for_next_survey(&state).await;
+        Ok(())
+    }
+
+    /// Waits until the stream's phase or this edge's claim differs from that in `surveyed`, or a retry is due.
+    async fn wait_for_next_survey(&mut self, surveyed: &StreamState) {
         // A survey is a request to every edge, so a stream that stays without a packager backs off.
         let backoff = self.orphaned_since.map(|since| since.elapsed().clamp(SURVEY_INTERVAL_MIN, SURVEY_INTERVAL_MAX));
+        let retry_at = backoff.map(|backoff| Instant::now() + backoff);
+        let has_changed = |now: &StreamState| now.phase != surveyed.phase || claim(now) != claim(surveyed);
         tokio::select! {
-            () = self.wait_until(|now| (now.phase, claim(now)) != (state.phase, claim(&state))) => {}
-            () = sleep_until_some(backoff.map(|backoff| Instant::now() + backoff)) => {}
+            () = self.wait_until(has_changed) => {}
+            () = sleep_until_some(retry_at) => {}
         }
-        Ok(())
     }
 
     /// Adopts the most advanced window in the cluster, which has everything that viewers can still be given.
     async fn catch_up(&self, survey: &Survey) {
-        if let Some(edge) = survey.ahead_of(self.channel.read(|state| state.window.position()))
-            && let Err(error) = self.channels.copy_from(edge, self.channel, false).await
+        let position = self.channel.read(|state| state.window.position());
+        if let Some(edge) = survey.ahead_of(position)
+            && let Err(error) = self.channels.copy_from(edge, self.channel, CopyPurpose::CatchUp).await
         {
             tracing::warn!(stream.id = %self.channel.stream, peer = %edge, %error, "cannot copy an HLS window");
         }
@@ -148,7 +179,7 @@ impl<'a> Supervisor<'a> {
                 || claim(now).is_some_and(|(_, own)| own.at_ingest && own > term)
         };
         let follower = tokio::select! {
-            follower = channels.copy_from(edge, channel, true) => follower?,
+            follower = channels.copy_from(edge, channel, CopyPurpose::Follow) => follower?,
             () = self.wait_until(is_replaced) => return Ok(()),
         };
         channel.update(|state| {
@@ -156,8 +187,10 @@ impl<'a> Supervisor<'a> {
             state.relayed = Some(broadcast::Sender::new(FEED_EVENTS_MAX));
         });
         self.orphaned_since = None;
-        let publisher =
-            || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
+        let publisher = || {
+            let session = channel.read(|state| state.placement.as_ref().map(|at| at.session));
+            if term.at_ingest { session } else { None }
+        };
         self.followed = publisher();
         let copy = StatusQuery { copy: true, ..StatusQuery::default() };
         let viewers = StatusQuery { viewers: true, ..StatusQuery::default() };
@@ -173,7 +206,10 @@ impl<'a> Supervisor<'a> {
         };
         channel.update(|state| state.relayed = None);
         // A packager stops cleanly when a publisher connects elsewhere. If it fails, it still had the current one.
-        result.inspect_err(|_| self.followed = publisher())
+        if result.is_err() {
+            self.followed = publisher();
+        }
+        result
     }
 
     async fn package(&mut self, publisher: SessionId, term: Term, input: Input) -> anyhow::Result<()> {
@@ -199,18 +235,21 @@ impl<'a> Supervisor<'a> {
             };
             if ended || channels.stopping.is_cancelled() {
                 let drain = superseded.run_until_cancelled(packager.run(ours));
-                result = timeout(DRAIN_TIMEOUT, drain).await.ok().flatten().unwrap_or(result);
+                if let Ok(Some(drained)) = timeout(DRAIN_TIMEOUT, drain).await {
+                    result = drained;
+                }
             }
             // The drain may have taken the first frames of the next publisher. A new packager would lose the rest of that GOP.
-            match packager.publisher().filter(|next| ended && result.is_ok() && stream.ingest(*next).is_some()) {
-                Some(next) => current = next,
-                None => break (result, ended),
+            match packager.publisher() {
+                Some(next) if ended && result.is_ok() && stream.ingest(next).is_some() => current = next,
+                _ => break (result, ended),
             }
         };
         result = result.and(packager.finish(ours));
         // A publisher that connects meanwhile continues the playlist.
-        if ended && superseded.run_until_cancelled(self.stays_ended()).await == Some(true) {
-            result = result.and_then(|()| self.end_playlist());
+        let is_over = ended && superseded.run_until_cancelled(self.stays_ended()).await == Some(true);
+        if is_over && result.is_ok() {
+            result = self.end_playlist();
         }
         channel.update(|state| state.packaging = None);
         Ok(result?)
@@ -223,14 +262,16 @@ impl<'a> Supervisor<'a> {
             let state = self.observe();
             let mut is_assigned = false;
             if let Some((session, term)) = claim(&state) {
-                if state.ingest.map_or(session != publisher, |ingest| ingest != origin) {
+                let has_other_input = match state.ingest {
+                    Some(ingest) => ingest != origin,
+                    None => session != publisher,
+                };
+                if has_other_input {
                     return false;
                 }
                 publisher = session;
                 is_assigned = !term.at_ingest;
-                if self.channel.read(|state| state.packaging.as_ref().is_some_and(|own| own.term != term)) {
-                    self.channel.update(|state| state.packaging.iter_mut().for_each(|own| own.term = term));
-                }
+                self.update_term(term);
                 if is_assigned && Instant::now() >= check_at {
                     let edge = &self.channels.cluster.edge;
                     let stream = self.stream.id();
@@ -247,6 +288,17 @@ impl<'a> Supervisor<'a> {
                 _ = self.state.changed() => {}
                 () = sleep_until_some(is_assigned.then_some(check_at)) => {}
             }
+        }
+    }
+
+    fn update_term(&self, term: Term) {
+        let is_outdated = self.channel.read(|state| state.packaging.as_ref().is_some_and(|own| own.term != term));
+        if is_outdated {
+            self.channel.update(|state| {
+                if let Some(own) = &mut state.packaging {
+                    own.term = term;
+                }
+            });
         }
     }
 
@@ -267,11 +319,12 @@ impl<'a> Supervisor<'a> {
             if condition(&state) {
                 return;
             }
-            let expires_at = self.channel.read(|own| own.expires_at()).filter(|_| state.phase == Phase::Ended);
+            let expires_at = self.channel.read(|own| own.expires_at());
+            let clear_at = if state.phase == Phase::Ended { expires_at } else { None };
             tokio::select! {
                 _ = self.state.changed() => {}
                 () = self.channels.stopping.cancelled() => return,
-                () = sleep_until_some(expires_at) => {
+                () = sleep_until_some(clear_at) => {
                     self.channel.replace(Window::default());
                     self.channel.update(|state| state.placement = None);
                 }
@@ -282,7 +335,9 @@ impl<'a> Supervisor<'a> {
     /// The stream's state. This also tells the channel's readers of a new placement.
     fn observe(&mut self) -> StreamState {
         let state = self.state.borrow_and_update().clone();
-        if let Some(at) = state.live().filter(|at| self.channel.read(|own| own.placement.as_ref() != Some(at))) {
+        if let Some(at) = state.live()
+            && self.channel.read(|own| own.placement.as_ref() != Some(at))
+        {
             self.channel.update(|own| own.placement = Some(Placement::clone(at)));
         }
         state
