@@ -143,7 +143,10 @@ impl Gateway {
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
         let shares_port = settings.webrtc_tcp && settings.webrtc_tcp_listen.is_none();
         let (mut public, addresses) = socket::bind(settings.webrtc, shares_port, count)?;
-        let tcp_address = settings.webrtc_tcp_listen.map(|at| socket::bind_tcp(at, &mut public)).transpose()?;
+        let tcp_address = match settings.webrtc_tcp_listen {
+            Some(at) => Some(socket::bind_tcp(at, &mut public)?),
+            None => None,
+        };
         let certificate = Certificate::generate().map_err(io::Error::other)?;
         let (certificate_der, key_der) = certificate.to_der().map_err(io::Error::other)?;
         let encoded = description::encode(&certificate_der, &key_der);
@@ -151,11 +154,13 @@ impl Gateway {
         let (milestones, progress) = mpsc::channel(2 * WAITING_MAX);
         let (silent, silent_nodes) = mpsc::channel(WAITING_MAX);
         let registry = Arc::new(Registry::new(replica, metrics, adopt, milestones));
-        let (polls, wakers): (Vec<_>, Vec<_>) =
-            (0..count).map(|_| Thread::poll()).collect::<io::Result<Vec<_>>>()?.into_iter().unzip();
+        let pairs = (0..count).map(|_| Thread::poll()).collect::<io::Result<Vec<_>>>()?;
+        let (polls, wakers): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
         let inboxes = registry.open(wakers);
-        let (handshakes, mut threads) = Handshakes::start(count.div_ceil(THREADS_PER_HANDSHAKE_THREAD), &registry)?;
-        for (number, ((public, poll), commands)) in public.into_iter().zip(polls).zip(inboxes).enumerate() {
+        let handshake_threads = count.div_ceil(THREADS_PER_HANDSHAKE_THREAD);
+        let (handshakes, mut threads) = Handshakes::start(handshake_threads, &registry)?;
+        let per_thread = public.into_iter().zip(polls).zip(inboxes);
+        for (number, ((public, poll), commands)) in per_thread.enumerate() {
             let registry = registry.clone();
             let handshakes = handshakes.clone();
             let nodes = NodeMonitor::new(silent.clone(), activity.clone());
@@ -169,13 +174,15 @@ impl Gateway {
                 link_wait: link.register(),
             };
             let thread = Thread::new(start, poll, commands)?;
-            threads.push(std::thread::Builder::new().name(format!("webrtc-{number}")).spawn(move || thread.run())?);
+            let builder = std::thread::Builder::new().name(format!("webrtc-{number}"));
+            threads.push(builder.spawn(move || thread.run())?);
         }
+        let udp_address = addresses.first().copied().unwrap_or(settings.webrtc);
         let gateway = Self {
             registry,
             certificate: Arc::new(certificate),
             encoded,
-            hosts: candidates::hosts(settings, addresses.first().copied().unwrap_or(settings.webrtc), tcp_address),
+            hosts: candidates::hosts(settings, udp_address, tcp_address),
             addresses,
             threads: Mutex::new(threads),
             hasher: RandomState::new(),
@@ -202,7 +209,9 @@ impl Gateway {
     ) -> Result<(Answer, [u32; 2]), AnswerError> {
         let ufrag = proto::ice::ufrag(session);
         // The SSRCs are distinct and not 0.
-        let sources = [u32::from_ne_bytes(kit::random::bytes()) | 1, u32::from_ne_bytes(kit::random::bytes()) & !1 | 2];
+        let audio_ssrc = u32::from_ne_bytes(kit::random::bytes()) | 1;
+        let video_ssrc = u32::from_ne_bytes(kit::random::bytes()) & !1 | 2;
+        let sources = [audio_ssrc, video_ssrc];
         let answer = offer.answer(&AnswerOptions {
             ufrag: &ufrag,
             password: &proto::ice::password(&secrets.keyring.current, &ufrag),
@@ -266,27 +275,23 @@ impl Gateway {
             Direction::Publish { lost, side } => {
                 let run = (node.clone(), service.clone());
                 let certificate = certificate.clone();
-                Media::Publish {
-                    formats,
-                    side,
-                    upload: upload.map(|to| Box::new(NodeLink { run, lost, to, certificate })),
-                }
+                let upload = upload.map(|to| Box::new(NodeLink { run, lost, to, certificate }));
+                Media::Publish { formats, side, upload }
             }
             Direction::Play(feed) => {
                 let [audio, video] = formats;
                 let [audio_ssrc, video_ssrc] = sources;
-                Media::Play {
-                    feed,
-                    formats: [audio.zip(Some(core::Ssrc(audio_ssrc))), video.zip(Some(core::Ssrc(video_ssrc)))].into(),
-                    pinned: rendition,
-                    resumes: description.resumes,
-                }
+                let audio = audio.map(|format| (format, core::Ssrc(audio_ssrc)));
+                let video = video.map(|format| (format, core::Ssrc(video_ssrc)));
+                Media::Play { feed, formats: [audio, video].into(), pinned: rendition, resumes: description.resumes }
             }
         };
         if answered_by == AnsweredBy::OtherEdge {
             self.registry.metrics.adopted.inc();
         }
-        let key = IntegrityKey::new(&proto::ice::password(&secrets.keyring.current, &proto::ice::ufrag(id)));
+        let ufrag = proto::ice::ufrag(id);
+        let password = proto::ice::password(&secrets.keyring.current, &ufrag);
+        let key = IntegrityKey::new(&password);
         self.registry.expect(Expected { lease, key, terms: Terms { certificate, peer }, media });
     }
 
@@ -309,7 +314,11 @@ impl Gateway {
 
     /// The offer to a media node, and the SSRCs that a push will use.
     pub(crate) fn node_offer(&self, role: Role, ufrag: &str, media: [bool; 2]) -> (String, [Option<u32>; 2]) {
-        let sources = if role == Role::Publish { [media[0].then_some(1), media[1].then_some(2)] } else { [None; 2] };
+        let [has_audio, has_video] = media;
+        let sources = match role {
+            Role::Publish => [has_audio.then_some(1), has_video.then_some(2)],
+            Role::Play => [None; 2],
+        };
         let password = kit::random::letters(24);
         let fingerprint = &self.certificate.fingerprint;
         let offer = NodeOffer { role, ufrag, password: &password, fingerprint, sources };

@@ -1,4 +1,7 @@
 //! Pushes to media nodes by WHIP, and pulls from them by WHEP. The signaling happens here; the gateway's threads carry the media.
+//!
+//! [`WebrtcPush`] and [`WebrtcPull`] are the transports that failover drives. A pull also keeps a spare connection to the
+//! node that would have the stream next.
 
 mod cold_start;
 
@@ -63,18 +66,21 @@ impl Webrtc {
         let (offer, sources) = self.gateway.node_offer(role, &own_ufrag, tracks);
         let secrets = self.upstream.cluster.replica.secrets().ok_or(SrsError::Unreachable)?;
         let password = ice::password(&secrets.keyring.current, &ufrag);
-        let client = &target.client.map_or_else(|| PULL_ADDRESS.to_owned(), |client| client.to_string());
+        let client = match target.client {
+            Some(client) => client.to_string(),
+            None => PULL_ADDRESS.to_owned(),
+        };
         let within = target.deadline.saturating_duration_since(Instant::now());
-        let request = self.upstream.srs.open(
-            &address.api,
-            (&ufrag, &password),
-            &offer,
-            OpenAt { stream, role, ticket, client, within },
-        );
-        let accepted = request.instrument(tracing::info_span!("srs.post", %node, role = role.as_str())).await?;
+        let at = OpenAt { stream, role, ticket, client: &client, within };
+        let request = self.upstream.srs.open(&address.api, (&ufrag, &password), &offer, at);
+        let span = tracing::info_span!("srs.post", %node, role = role.as_str());
+        let accepted = request.instrument(span).await?;
         self.upstream.cluster.nodes.fine(node, service);
         let link = self.gateway.link((node.clone(), service.clone()), socket, &own_ufrag, &accepted, sources);
-        let lost = link.as_ref().map(|link| link.lost.clone()).unwrap_or_default();
+        let lost = match &link {
+            Ok(link) => link.lost.clone(),
+            Err(_) => CancellationToken::new(),
+        };
         let connection =
             Connection { instance: target.instance.clone(), stream: stream.clone(), names: accepted.session, lost };
         let error = match link {
@@ -111,7 +117,10 @@ impl Webrtc {
 async fn webrtc_address(node: &NodeAddress) -> Result<SocketAddr, SrsError> {
     let endpoint = match &node.at.rtc {
         Some(endpoint) => endpoint.clone(),
-        None => format!("{}:{SRS_WEBRTC_PORT}", node.api.host_str().ok_or(SrsError::Unreachable)?),
+        None => {
+            let host = node.api.host_str().ok_or(SrsError::Unreachable)?;
+            format!("{host}:{SRS_WEBRTC_PORT}")
+        }
     };
     nodes::resolve(&endpoint, RESOLVE_TIMEOUT).await.map_err(|error| {
         tracing::warn!(node = %node.id, %error, "cannot resolve a media node's WebRTC address");
@@ -146,9 +155,9 @@ impl Transport for WebrtcPush {
     }
 
     async fn close(&mut self) {
-        match self.connection.as_ref().zip(self.session.disconnected.get()) {
-            Some((connection, reason)) => self.webrtc.unpublish(self.session.id(), connection, *reason).await,
-            None => self.webrtc.gateway.cut(&self.session),
+        match (&self.connection, self.session.disconnected.get()) {
+            (Some(connection), Some(reason)) => self.webrtc.unpublish(self.session.id(), connection, *reason).await,
+            _ => self.webrtc.gateway.cut(&self.session),
         }
     }
 }
@@ -176,7 +185,10 @@ impl WebrtcPull {
     }
 
     fn release(webrtc: &Webrtc, connection: Option<Connection>) {
-        let Some(connection) = connection.filter(|connection| !connection.lost.is_cancelled()) else { return };
+        let Some(connection) = connection else { return };
+        if connection.lost.is_cancelled() {
+            return;
+        }
         connection.lost.cancel();
         let owned = webrtc.clone();
         webrtc.upstream.cluster.clean_up(async move { owned.delete(&connection).await });
@@ -195,14 +207,22 @@ impl WebrtcPull {
         if has_spare && !self.spare_is_primer {
             return Ok(());
         }
-        Self::release(&self.webrtc, self.spare.take_if(|_| !has_spare));
+        if !has_spare {
+            Self::release(&self.webrtc, self.spare.take());
+        }
         if let Some(next) = successor
             && gateway.pulls() <= SPARES_MAX
         {
             let target = Target::for_pull(cluster, stream, &next, Self::PROTOCOL)?;
-            let opened =
-                self.open(&target).await.inspect_err(|error| keeper.erred(&next.node, &next.service, *error))?;
-            Self::release(&self.webrtc, self.spare.replace(opened));
+            let opened = match self.open(&target).await {
+                Ok(opened) => opened,
+                Err(error) => {
+                    keeper.erred(&next.node, &next.service, error);
+                    return Err(error);
+                }
+            };
+            let previous = self.spare.replace(opened);
+            Self::release(&self.webrtc, previous);
             self.spare_is_primer = target.address.needs_priming && !has_spare;
             if self.spare_is_primer {
                 self.spare_check_at = Instant::now() + SPARE_PRIMING_DELAY;
@@ -225,13 +245,16 @@ impl Transport for WebrtcPull {
         let has_moved = self.connection.as_ref().is_some_and(|previous| previous.instance != target.instance);
         let next =
             if self.has_spare_at(&target.instance) { self.spare.take() } else { Some(self.open(&target).await?) };
-        Self::release(&self.webrtc, std::mem::replace(&mut self.connection, next));
-        self.spare_check_at = Instant::now() + if has_moved { MOVED_SPARE_DELAY } else { SPARE_DELAY };
+        let previous = std::mem::replace(&mut self.connection, next);
+        Self::release(&self.webrtc, previous);
+        let delay = if has_moved { MOVED_SPARE_DELAY } else { SPARE_DELAY };
+        self.spare_check_at = Instant::now() + delay;
         Ok(())
     }
 
     async fn lost(&mut self) {
-        let Some(lost) = self.connection.as_ref().map(|connection| connection.lost.clone()) else { return };
+        let Some(connection) = &self.connection else { return };
+        let lost = connection.lost.clone();
         let keep_spare = async {
             loop {
                 sleep_until(self.spare_check_at).await;

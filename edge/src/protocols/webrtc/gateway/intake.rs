@@ -42,6 +42,22 @@ pub(super) enum SentBy {
     Node,
 }
 
+/// How a packet carries a track's media.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Carriage {
+    Original,
+    /// It repeats a packet under the track's RTX payload type.
+    Retransmission,
+}
+
+/// The missing packet that an RTX packet repeats.
+struct Recovered<'p> {
+    ssrc: u32,
+    /// The extended sequence number.
+    index: u64,
+    payload: &'p [u8],
+}
+
 #[derive(Debug)]
 pub(super) struct Intake {
     formats: PerTrack<Option<Format>>,
@@ -112,12 +128,7 @@ impl Intake {
     ) -> Result<Vec<Frame<Packets>>, Drop> {
         let header = Header::parse(packet).ok_or(Drop::Malformed)?;
         let Decrypted { index, plain, replayed } = open.rtp(packet, &header).ok_or(Drop::Integrity)?;
-        let uses = |format: &Format| {
-            let is_retransmission = format.retransmission == Some(header.payload_type);
-            (is_retransmission || format.payload_type == header.payload_type).then_some(is_retransmission)
-        };
-        let found = TrackKind::ALL.into_iter().find_map(|track| Some((track, uses(self.formats[track].as_ref()?)?)));
-        let (track, is_retransmission) = found.ok_or(Drop::Protocol)?;
+        let (track, carriage) = self.track_of(header.payload_type).ok_or(Drop::Protocol)?;
         if replayed && self.sent_by == SentBy::Publisher {
             return Err(Drop::Duplicate);
         }
@@ -125,12 +136,12 @@ impl Intake {
         let mut payload = header.payload(plain).ok_or(Drop::Malformed)?;
         let mut ssrc = header.ssrc;
         let mut index = index;
-        if is_retransmission {
-            let Some(missing) = self.missing(track, payload) else {
+        if carriage == Carriage::Retransmission {
+            let Some(recovered) = self.recover(track, payload) else {
                 feed.dropped.add(Drop::Padding, 1);
                 return Ok(Vec::new());
             };
-            (ssrc, index, payload) = missing;
+            Recovered { ssrc, index, payload } = recovered;
         }
         if payload.is_empty() && self.sent_by == SentBy::Publisher {
             feed.dropped.add(Drop::Padding, 1);
@@ -165,36 +176,67 @@ impl Intake {
             feed.request_keyframe(Urgency::Normal);
         }
         self.layers[track].is_h264 = track == TrackKind::Video && !is_vp8;
-        let is_top = self.layers[track].take(now, ssrc, packet.keyframe || track == TrackKind::Audio, packet.payload);
+        let can_switch = packet.keyframe || track == TrackKind::Audio;
+        let is_top = self.layers[track].take(now, ssrc, can_switch, packet.payload);
         // Only the top layer of VP8 is converted.
-        let side = self.side.as_ref().filter(|_| track == TrackKind::Video && is_top == is_vp8);
+        let is_for_side = track == TrackKind::Video && is_top == is_vp8;
         if is_top && !is_vp8 {
             self.receivers[track].push(now, ssrc, &packet, &mut feed.stream, &mut output);
-        } else if side.is_none_or(|side| side.try_send(SidePacket::new(ssrc, &packet)).is_err()) {
+        } else if !is_for_side || !self.send_to_side(ssrc, &packet) {
             feed.dropped.add(Drop::Layer, u64::from(!packet.payload.is_empty()));
         }
         Ok(schedule(now, feed, output))
     }
 
+    /// The track that uses a payload type.
+    fn track_of(&self, payload_type: u8) -> Option<(TrackKind, Carriage)> {
+        for track in TrackKind::ALL {
+            let Some(format) = &self.formats[track] else { continue };
+            if format.retransmission == Some(payload_type) {
+                return Some((track, Carriage::Retransmission));
+            }
+            if format.payload_type == payload_type {
+                return Some((track, Carriage::Original));
+            }
+        }
+        None
+    }
+
+    /// Returns whether the side channel took the packet.
+    fn send_to_side(&self, ssrc: u32, packet: &Packet<'_>) -> bool {
+        let Some(side) = &self.side else { return false };
+        side.try_send(SidePacket::new(ssrc, packet)).is_ok()
+    }
+
     /// Adds the frames that are no longer held back to the feed, and returns them.
     pub(super) fn poll(&mut self, now: Mono, feed: &mut Feed) -> Vec<Frame<Packets>> {
         let mut output = Output::default();
-        TrackKind::ALL.into_iter().for_each(|track| self.receivers[track].poll(now, &mut feed.stream, &mut output));
+        for track in TrackKind::ALL {
+            self.receivers[track].poll(now, &mut feed.stream, &mut output);
+        }
         schedule(now, feed, output)
     }
 
-    /// The SSRC, sequence number and payload of the missing packet that an RTX packet repeats (RFC 4588).
-    fn missing<'p>(&self, track: TrackKind, payload: &'p [u8]) -> Option<(u32, u64, &'p [u8])> {
-        let (low, payload) = payload.split_first_chunk::<2>()?;
-        let mut sources = self.receptions.iter().filter(|(of, _)| *of == track);
-        sources.find_map(|(_, one)| Some((one.ssrc, one.missing(u16::from_be_bytes(*low))?, payload)))
+    /// Unwraps the payload of an RTX packet (RFC 4588). `None` unless it repeats a packet that is missing.
+    fn recover<'p>(&self, track: TrackKind, payload: &'p [u8]) -> Option<Recovered<'p>> {
+        let (sequence, payload) = payload.split_first_chunk::<2>()?;
+        let sequence = u16::from_be_bytes(*sequence);
+        for (kind, reception) in &self.receptions {
+            if *kind == track
+                && let Some(index) = reception.missing(sequence)
+            {
+                return Some(Recovered { ssrc: reception.ssrc, index, payload });
+            }
+        }
+        None
     }
 
     /// Records a packet's arrival for TWCC feedback.
     fn count(&mut self, now: Mono, header: &Header, plain: &[u8], track: TrackKind) {
-        let wide = self.formats[track].as_ref().and_then(|format| format.transport_wide);
-        let number = wide.and_then(|id| header.element(plain, id)).and_then(|value| value.first_chunk::<2>());
-        if let Some(number) = number
+        if let Some(format) = &self.formats[track]
+            && let Some(extension_id) = format.transport_wide
+            && let Some(value) = header.element(plain, extension_id)
+            && let Some(number) = value.first_chunk::<2>()
             && self.arrivals.len() < FEEDBACK_PACKETS_MAX
         {
             let micros = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
@@ -230,16 +272,29 @@ impl Intake {
 
     /// Appends the RTCP that is due. Returns the quality of video, or of audio in a stream without video.
     pub(super) fn feedback(&mut self, now: Mono, feed: &mut Feed, out: &mut Vec<u8>) -> Quality {
-        let mut quality = Quality::default();
-        if self.sent_by == SentBy::Publisher && now >= self.report_at && !self.receptions.is_empty() {
-            self.report_at = now + REPORT_INTERVAL;
-            let losses: Vec<_> = self.receptions.iter_mut().map(|(_, one)| one.loss(now)).collect();
-            rtcp::receiver_report(out, OWN_SSRC, &losses);
-            let shown = if self.layers.video.current.is_some() { TrackKind::Video } else { TrackKind::Audio };
-            if let Some(loss) = losses.iter().find(|loss| Some(loss.ssrc) == self.layers[shown].current) {
-                quality = self.meter.take(now, Duration::ZERO, shown, loss);
-            }
+        let quality = self.write_receiver_report(now, out);
+        self.write_nacks(now, feed, out);
+        self.write_keyframe_requests(now, feed, out);
+        self.write_transport_feedback(now, out);
+        quality
+    }
+
+    /// Returns the quality since the previous report, or the default if none is due.
+    fn write_receiver_report(&mut self, now: Mono, out: &mut Vec<u8>) -> Quality {
+        if self.sent_by != SentBy::Publisher || now < self.report_at || self.receptions.is_empty() {
+            return Quality::default();
         }
+        self.report_at = now + REPORT_INTERVAL;
+        let losses: Vec<_> = self.receptions.iter_mut().map(|(_, one)| one.loss(now)).collect();
+        rtcp::receiver_report(out, OWN_SSRC, &losses);
+        let shown = if self.layers.video.current.is_some() { TrackKind::Video } else { TrackKind::Audio };
+        match losses.iter().find(|loss| Some(loss.ssrc) == self.layers[shown].current) {
+            Some(loss) => self.meter.take(now, Duration::ZERO, shown, loss),
+            None => Quality::default(),
+        }
+    }
+
+    fn write_nacks(&mut self, now: Mono, feed: &mut Feed, out: &mut Vec<u8>) {
         let mut missing = Vec::new();
         for (track, one) in &mut self.receptions {
             let is_top = self.layers[*track].current == Some(one.ssrc);
@@ -247,13 +302,17 @@ impl Intake {
                 continue;
             }
             missing.clear();
-            if one.ask(now, &mut missing) && is_top && *track == TrackKind::Video {
+            let needs_keyframe = one.ask(now, &mut missing);
+            if needs_keyframe && is_top && *track == TrackKind::Video {
                 feed.request_keyframe(Urgency::Normal);
             }
             if !missing.is_empty() {
                 rtcp::nack(out, OWN_SSRC, one.ssrc, missing.iter().copied());
             }
         }
+    }
+
+    fn write_keyframe_requests(&mut self, now: Mono, feed: &mut Feed, out: &mut Vec<u8>) {
         if let Some(current) = self.layers.video.current {
             let better = self.layers.video.better(now);
             // A standby has no node that requests keyframes, and needs a recent one when it takes over.
@@ -265,18 +324,24 @@ impl Intake {
                 rtcp::keyframe_request(out, OWN_SSRC, better.unwrap_or(current));
             }
         }
-        self.side_requests.drain(..).for_each(|ssrc| rtcp::keyframe_request(out, OWN_SSRC, ssrc));
-        if now >= self.feedback_at && !self.arrivals.is_empty() {
-            self.feedback_at = now + FEEDBACK_INTERVAL;
-            let first = self.arrivals.first().map_or(0, |(number, _)| *number);
-            self.arrivals.sort_by_key(|(number, _)| number.wrapping_sub(first).cast_signed());
-            self.arrivals.dedup_by_key(|(number, _)| *number);
-            let source = self.receptions.first().map_or(0, |(_, one)| one.ssrc);
-            rtcp::transport_feedback(out, OWN_SSRC, source, self.feedbacks, &self.arrivals);
-            self.feedbacks = self.feedbacks.wrapping_add(1);
-            self.arrivals.clear();
+        for ssrc in self.side_requests.drain(..) {
+            rtcp::keyframe_request(out, OWN_SSRC, ssrc);
         }
-        quality
+    }
+
+    fn write_transport_feedback(&mut self, now: Mono, out: &mut Vec<u8>) {
+        if now < self.feedback_at {
+            return;
+        }
+        let Some(&(first, _)) = self.arrivals.first() else { return };
+        self.feedback_at = now + FEEDBACK_INTERVAL;
+        // The numbers wrap, so they are ordered by their signed distance from the first.
+        self.arrivals.sort_by_key(|(number, _)| number.wrapping_sub(first).cast_signed());
+        self.arrivals.dedup_by_key(|(number, _)| *number);
+        let source = self.receptions.first().map_or(0, |(_, one)| one.ssrc);
+        rtcp::transport_feedback(out, OWN_SSRC, source, self.feedbacks, &self.arrivals);
+        self.feedbacks = self.feedbacks.wrapping_add(1);
+        self.arrivals.clear();
     }
 }
 
@@ -289,15 +354,19 @@ struct Content<'p> {
 
 impl<'p> Content<'p> {
     fn parse(track: TrackKind, is_vp8: bool, payload: &'p [u8]) -> Option<Self> {
+        if payload.is_empty() {
+            return Some(Self::default());
+        }
         match track {
-            _ if payload.is_empty() => Some(Self::default()),
-            TrackKind::Audio => rtp::is_opus(payload).then(|| Self { bytes: payload.into(), keyframe: false }),
-            TrackKind::Data => None,
+            TrackKind::Audio if rtp::is_opus(payload) => Some(Self { bytes: payload.into(), keyframe: false }),
+            TrackKind::Audio | TrackKind::Data => None,
             TrackKind::Video if is_vp8 => {
-                vp8_payload(payload).map(|parsed| Self { bytes: payload.into(), keyframe: parsed.starts_keyframe })
+                let keyframe = vp8_payload(payload)?.starts_keyframe;
+                Some(Self { bytes: payload.into(), keyframe })
             }
             TrackKind::Video => {
-                h264::parse(payload).map(|h264::Payload { bytes, keyframe, .. }| Self { bytes, keyframe })
+                let h264::Payload { bytes, keyframe, .. } = h264::parse(payload)?;
+                Some(Self { bytes, keyframe })
             }
         }
     }

@@ -24,6 +24,11 @@ const ENCRYPTED: u32 = 1 << 31;
 /// The limit on SSRCs per connection.
 const SOURCES_MAX: usize = 32;
 
+/// The first of the three key derivation labels of SRTP, and of SRTCP (RFC 3711 section 4.3.2). They select the encryption
+/// key, the authentication key and the salt, in this order.
+const RTP_LABELS: u8 = 0;
+const RTCP_LABELS: u8 = 3;
+
 /// A protection profile of RFC 5764 and 7714.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Profile {
@@ -81,7 +86,10 @@ struct Sources<const BLOCKS: usize>(Vec<(u32, ReplayWindow<BLOCKS>)>);
 
 impl<const BLOCKS: usize> Sources<BLOCKS> {
     fn get(&self, ssrc: u32) -> &ReplayWindow<BLOCKS> {
-        self.0.iter().find(|(known, _)| *known == ssrc).map_or(&ReplayWindow::EMPTY, |(_, window)| window)
+        match self.0.iter().find(|(known, _)| *known == ssrc) {
+            Some((_, window)) => window,
+            None => &ReplayWindow::EMPTY,
+        }
     }
 
     /// `None`: the SSRC is new, and there are too many.
@@ -113,10 +121,9 @@ pub(super) fn keys(profile: Profile, material: &[u8], active: bool) -> Option<(E
     let client = Keys::new(profile, client_key, client_salt)?;
     let server = Keys::new(profile, server_key, server_salt)?;
     let (ours, theirs) = if active { (client, server) } else { (server, client) };
-    Some((
-        Encryptor { keys: ours, reports: 0 },
-        Decryptor { keys: theirs, rtp: Sources::default(), rtcp: Sources::default() },
-    ))
+    let encryptor = Encryptor { keys: ours, reports: 0 };
+    let decryptor = Decryptor { keys: theirs, rtp: Sources::default(), rtcp: Sources::default() };
+    Some((encryptor, decryptor))
 }
 
 impl Keys {
@@ -141,7 +148,8 @@ impl Keys {
                     let algorithm = if profile == Profile::Aes256Gcm { &AES_256_GCM } else { &AES_128_GCM };
                     let mut salt = [0; NONCE_LEN];
                     derive(first + 2, &mut salt);
-                    Cipher::Gcm { key: LessSafeKey::new(UnboundKey::new(algorithm, key).ok()?), salt }
+                    let key = LessSafeKey::new(UnboundKey::new(algorithm, key).ok()?);
+                    Cipher::Gcm { key, salt }
                 }
                 Profile::Aes128CmSha1 => {
                     let mut sign = [0; 20];
@@ -149,11 +157,12 @@ impl Keys {
                     derive(first + 1, &mut sign);
                     derive(first + 2, &mut salt);
                     let key = EncryptingKey::ctr(UnboundCipherKey::new(&AES_128, key).ok()?).ok()?;
-                    Cipher::Counter { key, salt, mac: hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &sign) }
+                    let mac = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &sign);
+                    Cipher::Counter { key, salt, mac }
                 }
             })
         };
-        Some(Self { rtp: cipher(0)?, rtcp: cipher(3)? })
+        Some(Self { rtp: cipher(RTP_LABELS)?, rtcp: cipher(RTCP_LABELS)? })
     }
 }
 
@@ -171,7 +180,8 @@ fn nonce(salt: &[u8; NONCE_LEN], ssrc: u32, index: u64) -> Nonce {
     let mut iv = *salt;
     let [_, _, i0, i1, i2, i3, i4, i5] = index.to_be_bytes();
     let [s0, s1, s2, s3] = ssrc.to_be_bytes();
-    iv.iter_mut().zip([0, 0, s0, s1, s2, s3, i0, i1, i2, i3, i4, i5]).for_each(|(iv, over)| *iv ^= over);
+    let mask = [0, 0, s0, s1, s2, s3, i0, i1, i2, i3, i4, i5];
+    iv.iter_mut().zip(mask).for_each(|(iv, mask)| *iv ^= mask);
     Nonce::assume_unique_for_key(iv)
 }
 
@@ -180,9 +190,18 @@ fn counter(salt: &[u8; 14], ssrc: u32, index: u64) -> EncryptionContext {
     let mut iv = [0; 16];
     let [_, _, i0, i1, i2, i3, i4, i5] = index.to_be_bytes();
     let [s0, s1, s2, s3] = ssrc.to_be_bytes();
-    let over = [0, 0, 0, 0, s0, s1, s2, s3, i0, i1, i2, i3, i4, i5];
-    iv.iter_mut().zip(salt.iter().zip(over)).for_each(|(iv, (salt, over))| *iv = salt ^ over);
+    let mask = [0, 0, 0, 0, s0, s1, s2, s3, i0, i1, i2, i3, i4, i5];
+    iv.iter_mut().zip(salt.iter().zip(mask)).for_each(|(iv, (salt, mask))| *iv = salt ^ mask);
     EncryptionContext::Iv128(FixedLength::from(iv))
+}
+
+/// The associated data of an SRTCP packet: its unencrypted head, and then its E flag and index (RFC 7714 section 9).
+fn rtcp_aad(head: &[u8], trailer: [u8; 4]) -> Aad<[u8; REPORT_HEAD + 4]> {
+    let mut aad = [0; REPORT_HEAD + 4];
+    for (to, from) in aad.iter_mut().zip(head.iter().chain(&trailer)) {
+        *to = *from;
+    }
+    Aad::from(aad)
 }
 
 fn sign(mac: &hmac::Key, parts: [&[u8]; 2]) -> [u8; SHORT_TAG] {
@@ -225,8 +244,10 @@ impl Encryptor {
             Cipher::Counter { key, salt, mac } => {
                 out.extend_from_slice(payload);
                 out.extend_from_slice(padding);
-                let sealed = key.less_safe_encrypt(out.get_mut(text..).unwrap_or_default(), counter(salt, ssrc, index));
-                let tag = sign(mac, [out.get(start..).unwrap_or_default(), &rounds(index)]);
+                let text = out.get_mut(text..).unwrap_or_default();
+                let sealed = key.less_safe_encrypt(text, counter(salt, ssrc, index));
+                let packet = out.get(start..).unwrap_or_default();
+                let tag = sign(mac, [packet, &rounds(index)]);
                 out.extend_from_slice(&tag);
                 sealed.map(drop)
             }
@@ -247,12 +268,11 @@ impl Encryptor {
         out.extend_from_slice(reports);
         let sealed = match &self.keys.rtcp {
             Cipher::Gcm { key, salt } => {
-                let mut aad = [0; REPORT_HEAD + 4];
-                aad.iter_mut().zip(head.iter().chain(&trailer)).for_each(|(to, from)| *to = *from);
+                let aad = rtcp_aad(head, trailer);
                 out.resize(reports.len() + GCM_TAG, 0);
                 let (text, tag) = out.get_mut(REPORT_HEAD..).unwrap_or_default().split_at_mut(text.len());
                 let nonce = nonce(salt, ssrc, self.reports.into());
-                let sealed = key.seal_in_place_scatter(nonce, Aad::from(aad), text, &[], tag);
+                let sealed = key.seal_in_place_scatter(nonce, aad, text, &[], tag);
                 out.extend_from_slice(&trailer);
                 sealed
             }
@@ -279,15 +299,18 @@ impl Decryptor {
             Cipher::Gcm { key, salt } => {
                 let (head, text) = packet.split_at_mut_checked(header.len)?;
                 let nonce = nonce(salt, header.ssrc, index);
-                header.len + key.open_in_place(nonce, Aad::from(&*head), text).ok()?.len()
+                let plain = key.open_in_place(nonce, Aad::from(&*head), text).ok()?;
+                header.len + plain.len()
             }
             Cipher::Counter { key, salt, mac } => {
                 let end = packet.len().checked_sub(SHORT_TAG)?;
                 let (signed, tag) = packet.split_at_mut_checked(end)?;
-                if !proto::secret::same(&sign(mac, [signed, &rounds(index)]), tag) {
+                let expected = sign(mac, [signed, &rounds(index)]);
+                if !proto::secret::same(&expected, tag) {
                     return None;
                 }
-                key.less_safe_encrypt(signed.get_mut(header.len..)?, counter(salt, header.ssrc, index)).ok()?;
+                let text = signed.get_mut(header.len..)?;
+                key.less_safe_encrypt(text, counter(salt, header.ssrc, index)).ok()?;
                 end
             }
         };
@@ -314,16 +337,17 @@ impl Decryptor {
                 let (body, trailer) = packet.split_last_chunk_mut::<4>()?;
                 let trailer = u32::from_be_bytes(*trailer);
                 let (head, text) = body.split_at_mut_checked(REPORT_HEAD)?;
-                let mut aad = [0; REPORT_HEAD + 4];
-                aad.iter_mut().zip(head.iter().chain(&trailer.to_be_bytes())).for_each(|(to, from)| *to = *from);
+                let aad = rtcp_aad(head, trailer.to_be_bytes());
                 let nonce = nonce(salt, ssrc, (trailer & !ENCRYPTED).into());
                 // Unencrypted SRTCP fails here, because all profiles encrypt.
-                let text = key.open_in_place(nonce, Aad::from(aad), text).ok()?;
+                let text = key.open_in_place(nonce, aad, text).ok()?;
                 (trailer, REPORT_HEAD + text.len())
             }
             Cipher::Counter { key, salt, mac } => {
-                let (signed, tag) = packet.split_at_mut_checked(packet.len().checked_sub(SHORT_TAG)?)?;
-                if !proto::secret::same(&sign(mac, [signed, &[]]), tag) {
+                let signed_len = packet.len().checked_sub(SHORT_TAG)?;
+                let (signed, tag) = packet.split_at_mut_checked(signed_len)?;
+                let expected = sign(mac, [signed, &[]]);
+                if !proto::secret::same(&expected, tag) {
                     return None;
                 }
                 let (body, trailer) = signed.split_last_chunk_mut::<4>()?;

@@ -23,7 +23,8 @@ const fn slot(number: u64) -> u64 {
 
 /// The slots and payloads of the cue packets before a packet of the stream.
 fn cue_packets(feed: &Feed, kind: TrackKind, number: u64) -> impl Iterator<Item = (u64, &[u8])> {
-    (number * SLOTS..slot(number)).zip(feed.cues.before(number)).filter(move |_| kind == TrackKind::Video)
+    let slots = number * SLOTS..slot(number);
+    slots.zip(feed.cues.before(number)).filter(move |_| kind == TrackKind::Video)
 }
 
 #[derive(Debug)]
@@ -81,7 +82,11 @@ impl NodeSender {
     /// Sends what the node has not had yet. Returns whether more is waiting.
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
         self.pace.refill(now, feed.top_rate());
-        TrackKind::ALL.map(|kind| self.send_track(now, feed, kind, link)).contains(&true)
+        let mut has_more = false;
+        for kind in TrackKind::ALL {
+            has_more |= self.send_track(now, feed, kind, link);
+        }
+        has_more
     }
 
     fn send_track(&mut self, now: Mono, feed: &Feed, kind: TrackKind, link: &mut Link<'_>) -> bool {
@@ -127,9 +132,14 @@ impl NodeSender {
     }
 
     pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, kind: TrackKind, number: u64, link: &mut Link<'_>) {
-        let Some(track) = self.tracks[kind].as_mut().filter(|track| Some(number) < track.next) else { return };
+        let Some(track) = &mut self.tracks[kind] else { return };
+        let has_passed = track.next.is_some_and(|next| number < next);
+        if !has_passed {
+            return;
+        }
         if track.sequences.is_too_late(slot(number)) {
-            link.batch.dropped.add(Drop::Late, feed.stream.packet(kind, number).is_some().into());
+            let is_buffered = feed.stream.packet(kind, number).is_some();
+            link.batch.dropped.add(Drop::Late, u64::from(is_buffered));
         } else {
             track.send(now, feed, kind, slot(number), link);
         }
@@ -138,14 +148,16 @@ impl NodeSender {
     pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) -> u64 {
         let mut count = 0;
         for kind in TrackKind::ALL {
-            let Some(track) = self.tracks[kind].as_mut().filter(|track| track.rtp.ssrc == Ssrc(nack.ssrc)) else {
+            let Some(track) = &mut self.tracks[kind] else { continue };
+            if track.rtp.ssrc != Ssrc(nack.ssrc) {
                 continue;
-            };
-            let mut numbers = nack.numbers();
-            while self.pace.is_open()
-                && let Some(len) =
-                    numbers.find_map(|wire| track.send(now, feed, kind, track.sequences.number(wire)?, link))
-            {
+            }
+            for wire in nack.numbers() {
+                if !self.pace.is_open() {
+                    break;
+                }
+                let Some(at) = track.sequences.number(wire) else { continue };
+                let Some(len) = track.send(now, feed, kind, at, link) else { continue };
                 self.pace.spend(len);
                 count += 1;
             }
@@ -158,7 +170,10 @@ impl NodeSender {
             return;
         }
         for kind in TrackKind::ALL {
-            let Some(track) = self.tracks[kind].as_mut().filter(|track| track.is_ready) else { continue };
+            let Some(track) = &mut self.tracks[kind] else { continue };
+            if !track.is_ready {
+                continue;
+            }
             track.is_reported = true;
             let Some((ntp, time)) = feed.stream.clock(kind).sender_report(now, unix) else { continue };
             let ntp = if kind == TrackKind::Audio { ntp.wrapping_sub(AUDIO_DELAY) } else { ntp };
@@ -167,7 +182,8 @@ impl NodeSender {
             let ahead = if time > kind.clock_rate() { 0 } else { 2 };
             let ntp = ntp.wrapping_add(u64::from(ahead) * NTP_SECOND);
             let time = time.wrapping_add(ahead * kind.clock_rate());
-            track.rtp.report(now, (ntp.wrapping_sub(NTP_SECOND), time.wrapping_sub(kind.clock_rate())), out);
+            let second_before = (ntp.wrapping_sub(NTP_SECOND), time.wrapping_sub(kind.clock_rate()));
+            track.rtp.report(now, second_before, out);
             track.rtp.report(now, (ntp, time), out);
             self.reports.reported(now);
         }

@@ -25,6 +25,14 @@ use std::{collections::VecDeque, ops::Range, time::Duration};
 /// The limit on queued retransmissions. The viewer asks again for others.
 const REQUESTED_MAX: usize = 256;
 
+/// A packet that the viewer has asked for again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Requested {
+    ssrc: Ssrc,
+    /// The sequence number in its header.
+    wire: u16,
+}
+
 /// Audio has one source, so its sequence numbers are those of [`Feed::audio`] less a constant.
 #[derive(Debug)]
 struct AudioTrack {
@@ -60,7 +68,7 @@ pub(in crate::protocols::webrtc::gateway) struct ViewerSender {
     audio: Option<AudioTrack>,
     video: Option<VideoTrack>,
     /// Requested packets that wait for the pace. A NACK after a burst of loss asks for more than one pass may send.
-    requested: VecDeque<(Ssrc, u16)>,
+    requested: VecDeque<Requested>,
     pace: Pace,
     not_before: Option<Mono>,
     report_clock: ReportClock,
@@ -142,7 +150,8 @@ impl ViewerSender {
         }
         let mut end = start;
         while end < buffered.end && self.pace.is_open() {
-            self.pace.spend(feed.audio.packet(&feed.stream, end).map_or(0, |packet| packet.payload.len()));
+            let len = feed.audio.packet(&feed.stream, end).map_or(0, |packet| packet.payload.len());
+            self.pace.spend(len);
             end += 1;
         }
         audio.next = Some(end);
@@ -176,7 +185,8 @@ impl ViewerSender {
     }
 
     pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) {
-        for request in nack.numbers().map(|wire| (Ssrc(nack.ssrc), wire)).take(REQUESTED_MAX) {
+        for wire in nack.numbers().take(REQUESTED_MAX) {
+            let request = Requested { ssrc: Ssrc(nack.ssrc), wire };
             if self.requested.len() < REQUESTED_MAX && !self.requested.contains(&request) {
                 self.requested.push_back(request);
             }
@@ -191,7 +201,7 @@ impl ViewerSender {
     #[inline]
     fn send_requested(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) {
         while self.pace.is_open()
-            && let Some((ssrc, wire)) = self.requested.pop_front()
+            && let Some(Requested { ssrc, wire }) = self.requested.pop_front()
         {
             if let Some(len) = self.resend(now, feed, ssrc, wire, link) {
                 self.pace.spend(len);
@@ -202,13 +212,19 @@ impl ViewerSender {
 
     /// Retransmits the packet whose header had the sequence number `wire`, and returns its size.
     fn resend(&mut self, now: Mono, feed: &Feed, ssrc: Ssrc, wire: u16, link: &mut Link<'_>) -> Option<usize> {
-        if let Some(video) = self.video.as_mut().filter(|video| video.rtp.ssrc == ssrc) {
+        if let Some(video) = &mut self.video
+            && video.rtp.ssrc == ssrc
+        {
             let outgoing = video.selector.retransmit(now, wire, feed.video())?;
             video.rtp.send(now, link, &outgoing);
             return Some(outgoing.packet.payload.len());
         }
-        let audio = self.audio.as_mut().filter(|audio| audio.rtp.ssrc == ssrc)?;
-        let sequence = SeqNo(audio.next? - audio.offset).latest_before(wire)?;
+        let audio = self.audio.as_mut()?;
+        if audio.rtp.ssrc != ssrc {
+            return None;
+        }
+        let next = SeqNo(audio.next? - audio.offset);
+        let sequence = next.latest_before(wire)?;
         audio.send(now, feed, sequence.0 + audio.offset, link)
     }
 
@@ -218,13 +234,15 @@ impl ViewerSender {
             return;
         }
         let unix = self.report_clock.time(unix, feed.stream.clock(Audio));
-        if let Some(audio) = self.audio.as_mut().filter(|audio| audio.rtp.has_sent())
+        if let Some(audio) = &mut self.audio
+            && audio.rtp.has_sent()
             && let Some((ntp, time)) = feed.stream.clock(Audio).sender_report(now, unix)
         {
             audio.rtp.report(now, (ntp, time.wrapping_ticks(Audio.clock_rate())), out);
             self.reports.reported(now);
         }
-        if let Some(video) = self.video.as_mut().filter(|video| video.rtp.has_sent())
+        if let Some(video) = &mut self.video
+            && video.rtp.has_sent()
             && let Some(clocks) = video.selector.sender_report(now, unix, feed.video())
         {
             video.rtp.report(now, clocks, out);
@@ -238,8 +256,9 @@ impl ViewerSender {
 
     /// The viewer's current rendition, if there is a choice.
     pub(in crate::protocols::webrtc::gateway) fn rendition(&self, feed: &Feed) -> Option<Rendition> {
-        let rendition = self.video.as_ref()?.selector.rendition();
-        rendition.filter(|name| *name != Rendition::Source || feed.renditions.choices().len() > 1)
+        let rendition = self.video.as_ref()?.selector.rendition()?;
+        let has_choice = rendition != Rendition::Source || feed.renditions.choices().len() > 1;
+        has_choice.then_some(rendition)
     }
 
     pub(in crate::protocols::webrtc::gateway) fn needs_renditions(&self, feed: &Feed) -> bool {
@@ -265,7 +284,8 @@ impl ViewerSender {
         age: Duration,
         loss: &Loss,
     ) -> Quality {
-        match (self.video.as_mut().filter(|video| video.rtp.has_sent()), &mut self.audio) {
+        let sent_video = self.video.as_mut().filter(|video| video.rtp.has_sent());
+        match (sent_video, &mut self.audio) {
             (Some(video), _) if video.rtp.ssrc == Ssrc(loss.ssrc) => {
                 video.selector.receiver_report(now, loss.fraction, feed.video());
                 video.rtp.meter.take(now, age, Video, loss)
