@@ -40,8 +40,11 @@ struct Body {
     duration_ms: Option<Value>,
 }
 
+fn invalid(detail: &str) -> ApiError {
+    ApiError::BadRequest(detail.to_owned())
+}
+
 fn parse(body: &[u8]) -> Result<Cue, ApiError> {
-    let invalid = |detail: &str| ApiError::BadRequest(detail.to_owned());
     let body: Body =
         serde_json::from_slice(body).map_err(|error| invalid(&format!("the body is not a cue in JSON: {error}")))?;
     let mut cue = match (body.kind.as_str(), body.data) {
@@ -51,17 +54,24 @@ fn parse(body: &[u8]) -> Result<Cue, ApiError> {
         ("metadata", value) => Cue::new(CueKind::Metadata, value.to_string()),
         _ => return Err(invalid("`kind` must be `caption` or `metadata`")),
     };
-    if let Some(tag) = body.language.filter(|tag| tag != "und") {
-        cue.language =
-            Some(Language::parse(&tag).ok_or_else(|| invalid("`language` must be a tag like `en` or `pt-BR`"))?);
+    if let Some(tag) = body.language
+        && tag != "und"
+    {
+        let language = Language::parse(&tag).ok_or_else(|| invalid("`language` must be a tag like `en` or `pt-BR`"))?;
+        cue.language = Some(language);
     }
     if let Some(value) = body.duration_ms {
-        let (min, max) = if cue.kind == CueKind::Caption { (1, CAPTION_DURATION_MAX_MS) } else { (0, u32::MAX) };
-        let millis = u32::deserialize(value).ok().filter(|millis| (min..=max).contains(millis));
-        cue.duration_ms =
-            millis.ok_or_else(|| invalid(&format!("`duration_ms` must be an integer from {min} to {max}")))?;
+        cue.duration_ms = parse_duration_ms(cue.kind, value)?;
     }
     if cue.data.len() > DATA_LEN_MAX { Err(TOO_LARGE) } else { Ok(cue) }
+}
+
+fn parse_duration_ms(kind: CueKind, value: Value) -> Result<u32, ApiError> {
+    let allowed = if kind == CueKind::Caption { 1..=CAPTION_DURATION_MAX_MS } else { 0..=u32::MAX };
+    match u32::deserialize(value) {
+        Ok(millis) if allowed.contains(&millis) => Ok(millis),
+        _ => Err(invalid(&format!("`duration_ms` must be an integer from {} to {}", allowed.start(), allowed.end()))),
+    }
 }
 
 pub(super) async fn post(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
@@ -72,14 +82,17 @@ pub(super) async fn post(req: HttpRequest, body: web::Payload, services: web::Da
     // No session is opened.
     let ask = Ask { stream: &id, credential: credential.as_deref(), client, session: SessionId::from_bytes([0; 16]) };
     let token_holder = services.broker.admission.cue(ask).await?;
-    let cue =
-        parse(&body.map_err(|error| if matches!(error, ApiError::BodyTooLarge { .. }) { TOO_LARGE } else { error })?)?;
+    let cue = match body {
+        Ok(body) => parse(&body)?,
+        Err(ApiError::BodyTooLarge { .. }) => return Err(TOO_LARGE),
+        Err(error) => return Err(error),
+    };
 
     let stream = services.broker.streams.get(&id)?;
     let state = stream.state().borrow().clone();
-    let at = match state.live().filter(|_| state.stand_in.is_some()) {
-        Some(at) => at.clone(),
-        None => stream.locate(None).await?.ok_or(ApiError::Unavailable { dependency: "control-api" })?,
+    let at = match state.live() {
+        Some(at) if state.stand_in.is_some() => at.clone(),
+        _ => stream.locate(None).await?.ok_or(ApiError::Unavailable { dependency: "control-api" })?,
     };
     if token_holder.is_some_and(|session| session != at.session) {
         return Err(ApiError::TokenInvalid(Fault::Used));
@@ -92,13 +105,16 @@ pub(super) async fn post(req: HttpRequest, body: web::Payload, services: web::Da
 
 pub(super) async fn forwarded(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
     let cluster = &services.cluster;
-    let session =
-        request::last(&req).parse().ok().filter(|_| request::is_from_peer_by(&Method::POST, &req, &cluster.peers));
-    let session = session.ok_or(ApiError::RouteNotFound)?;
+    let session = request::last(&req).parse().map_err(|_| ApiError::RouteNotFound)?;
+    if !request::is_from_peer_by(&Method::POST, &req, &cluster.peers) {
+        return Err(ApiError::RouteNotFound);
+    }
     let sealed = request::body(&req, body, BODY_LEN_MAX).await?;
-    let cue = cluster.secrets()?.keyring.open(Purpose::Peer, &sealed).and_then(|record| Cue::read(&mut record.into()));
+    let record = cluster.secrets()?.keyring.open(Purpose::Peer, &sealed);
+    let cue = record.and_then(|record| Cue::read(&mut record.into()));
     let publisher = publisher(cluster, session).ok_or(ApiError::SessionNotFound)?;
-    accept(cluster, &publisher, cue.ok_or(UNREACHABLE)?).await
+    let cue = cue.ok_or(UNREACHABLE)?;
+    accept(cluster, &publisher, cue).await
 }
 
 /// The session, if its media arrives at this edge.
@@ -110,7 +126,8 @@ async fn accept(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> HttpRe
     let kind = cue.kind;
     let result = submit(cluster, publisher, cue).await;
     cluster.metrics.media.cue(kind, result.is_ok());
-    Ok(HttpResponse::Ok().json(json!({ "id": result?.to_string() })))
+    let id = result?;
+    Ok(HttpResponse::Ok().json(json!({ "id": id.to_string() })))
 }
 
 /// A WHIP publisher may have connected to another edge than the one in its placement.
@@ -144,8 +161,14 @@ async fn send(
     let sealed = cluster.secrets()?.keyring.current.seal(Purpose::Peer, kit::random::bytes(), record);
     let sealed = sealed.ok_or(ApiError::Internal)?;
     let path = format!("{PEER_PATH}/{publisher}");
-    let request = async { copy_response(cluster.peers.post_once(peer, &path, sealed).await?).await };
-    let result = tokio::time::timeout(FORWARD_TIMEOUT, request).await.unwrap_or_else(|late| Err(late.into()));
+    let request = async {
+        let response = cluster.peers.post_once(peer, &path, sealed).await?;
+        copy_response(response).await
+    };
+    let result = match tokio::time::timeout(FORWARD_TIMEOUT, request).await {
+        Ok(result) => result,
+        Err(elapsed) => Err(elapsed.into()),
+    };
     result.map_err(|error| {
         tracing::warn!(peer = %peer.id, %error, "cannot forward a cue");
         UNREACHABLE

@@ -1,4 +1,7 @@
-//! Live HLS for players (docs/hls.md).
+//! Serves live HLS to players (docs/hls.md).
+//!
+//! The handlers read what a player asks for from its URL and headers, get the content from [`crate::protocols::hls`], and
+//! add the headers that say how it may be cached.
 
 pub(super) mod push;
 
@@ -46,67 +49,91 @@ fn target(req: &HttpRequest) -> Option<(StreamId, &str)> {
 }
 
 pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
-    let requested = match request::value(req.query_string(), "format").as_deref() {
+    let query = req.query_string();
+    let requested = match request::value(query, "format").as_deref() {
         None => None,
         Some("fmp4") => Some(Container::Fmp4),
         Some("ts") => Some(Container::Ts),
         Some(_) => return Err(ApiError::BadRequest("format must be fmp4 or ts".into())),
     };
-    let latency = request::value(req.query_string(), "latency").map(|name| {
-        Latency::parse(&name).ok_or(ApiError::BadRequest("latency must be low, mobile or standard".into()))
-    });
-    let short_segments = match request::value(req.query_string(), "segments").as_deref() {
+    let short_segments = match request::value(query, "segments").as_deref() {
         None => false,
         Some("short") => true,
         Some(_) => return Err(ApiError::BadRequest("segments must be short".into())),
     };
-    let video = match request::value(req.query_string(), "video").as_deref() {
+    let video = match request::value(query, "video").as_deref() {
         None => None,
         Some("original") => Some(VideoMode::Original),
         Some("h264") => Some(VideoMode::H264),
         Some(_) => return Err(ApiError::BadRequest("video must be original or h264".into())),
     };
-    let audio = request::value(req.query_string(), "audio").map(|text| {
-        AudioRequest::parse(&text)
-            .ok_or(ApiError::BadRequest("audio must be a language, a track's index or all".into()))
-    });
-    let captions = request::value(req.query_string(), "captions").map(|text| {
-        let rule =
-            format!("captions must be all, none, or up to {} languages such as en,de", CaptionRequest::NAMED_MAX);
-        CaptionRequest::parse(&text).ok_or(ApiError::BadRequest(rule))
-    });
-    let agent = req.headers().get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
+    let latency = latency(query)?;
+    let audio = audio(query)?;
+    let captions = captions(query)?;
+    let agent = request::header_text(req, header::USER_AGENT).unwrap_or_default();
     let needs_ts = TS_AGENTS.iter().any(|name| agent.contains(name));
     Ok(Format {
         requested,
         preferred: needs_ts.then_some(Container::Ts),
-        latency: latency.transpose()?,
+        latency,
         short_segments,
         video,
-        audio: audio.transpose()?,
-        captions: captions.transpose()?,
+        audio,
+        captions,
         // A media element asks for a range of the playlist, which players that run in a page do not.
         is_chromium: agent.contains("Chrome/") && req.headers().contains_key(header::RANGE),
         stops_at_gaps: GAPLESS_AGENTS.iter().any(|name| agent.contains(name)),
     })
 }
 
+fn latency(query: &str) -> Result<Option<Latency>, ApiError> {
+    let Some(name) = request::value(query, "latency") else { return Ok(None) };
+    match Latency::parse(&name) {
+        Some(latency) => Ok(Some(latency)),
+        None => Err(ApiError::BadRequest("latency must be low, mobile or standard".into())),
+    }
+}
+
+fn audio(query: &str) -> Result<Option<AudioRequest>, ApiError> {
+    let Some(text) = request::value(query, "audio") else { return Ok(None) };
+    match AudioRequest::parse(&text) {
+        Some(audio) => Ok(Some(audio)),
+        None => Err(ApiError::BadRequest("audio must be a language, a track's index or all".into())),
+    }
+}
+
+fn captions(query: &str) -> Result<Option<CaptionRequest>, ApiError> {
+    let Some(text) = request::value(query, "captions") else { return Ok(None) };
+    let Some(captions) = CaptionRequest::parse(&text) else {
+        let max = CaptionRequest::NAMED_MAX;
+        let rule = format!("captions must be all, none, or up to {max} languages such as en,de");
+        return Err(ApiError::BadRequest(rule));
+    };
+    Ok(Some(captions))
+}
+
 fn number<T: FromStr>(query: &str, name: &str) -> Result<Option<T>, ApiError> {
-    let parsed = request::value(query, name).map(|text| text.parse()).transpose();
-    parsed.map_err(|_| ApiError::BadRequest(format!("{name} must be a non-negative integer")))
+    let Some(text) = request::value(query, name) else { return Ok(None) };
+    match text.parse() {
+        Ok(number) => Ok(Some(number)),
+        Err(_) => Err(ApiError::BadRequest(format!("{name} must be a non-negative integer"))),
+    }
 }
 
 fn directives(query: &str, compressed: bool) -> Result<Directives, ApiError> {
-    let block_until = match (number(query, "_HLS_msn")?, number(query, "_HLS_part")?) {
+    let msn = number(query, "_HLS_msn")?;
+    let part = number(query, "_HLS_part")?;
+    let block_until = match (msn, part) {
+        (Some(msn), part) => Some((msn, part)),
         (None, Some(_)) => return Err(ApiError::BadRequest("_HLS_part needs _HLS_msn".into())),
-        (msn, part) => msn.map(|msn| (msn, part)),
+        (None, None) => None,
     };
-    Ok(Directives {
-        block_until,
-        skip: matches!(request::value(query, "_HLS_skip").as_deref(), Some("YES" | "v2")),
-        gaps: number(query, "gaps")?.map_or(GapListing::Listed, |counted| GapListing::Omitted { counted }),
-        compressed,
-    })
+    let skip = matches!(request::value(query, "_HLS_skip").as_deref(), Some("YES" | "v2"));
+    let gaps = match number(query, "gaps")? {
+        Some(counted) => GapListing::Omitted { counted },
+        None => GapListing::Listed,
+    };
+    Ok(Directives { block_until, skip, gaps, compressed })
 }
 
 const fn cache_control(freshness: Freshness) -> &'static str {
@@ -139,19 +166,20 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     let served = services.hls.media_playlist(&stream, (variant, layout), &ask, directives).await?;
     let ((body, etag), freshness) = served.content;
     let (mut response, sent) = file::answer(&req, body, &etag, PLAYLIST, cache_control(freshness).into());
-    response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
+    let headers = response.headers_mut();
+    headers.insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
     if services.hls.check_push(variant, layout).is_ok() {
-        response.headers_mut().insert(PUSH_OFFER, HeaderValue::from_static("1"));
-        response.headers_mut().insert(TIMING_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+        headers.insert(PUSH_OFFER, HeaderValue::from_static("1"));
+        headers.insert(TIMING_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     }
     if compressed {
-        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+        headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
-    count_sent(&services, served.viewer, (&stream, &ask), sent);
+    count_sent(&services, served.viewer, &stream, &ask, sent);
     Ok(response)
 }
 
-fn count_sent(services: &Services, viewer: Option<Arc<Session>>, (stream, ask): (&StreamId, &Ask), bytes: u64) {
+fn count_sent(services: &Services, viewer: Option<Arc<Session>>, stream: &StreamId, ask: &Ask, bytes: u64) {
     match viewer {
         Some(viewer) => viewer.traffic.sent(bytes),
         None if bytes > 0 => services.cluster.replica.sessions.credit(stream, ask.client, bytes),
@@ -181,13 +209,14 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     let served = services.hls.file(&stream, name, &ask).await?;
     let cache =
         if ask.viewer.is_some() { "private, max-age=3600, immutable" } else { "public, max-age=3600, immutable" };
-    // A name always has the same content, so it serves as the entity tag.
     let (body, content_type) = served.content;
     let len = body.len() as u64;
-    let (response, sent) = file::answer(&req, body, &format!("\"{name}\""), content_type, cache.into());
+    // A name always has the same content, so it serves as the entity tag.
+    let etag = format!("\"{name}\"");
+    let (response, sent) = file::answer(&req, body, &etag, content_type, cache.into());
     if let Some(viewer) = &served.viewer {
         services.hls.seat_sharer(viewer, name, sent, len).await?;
     }
-    count_sent(&services, served.viewer, (&stream, &ask), sent);
+    count_sent(&services, served.viewer, &stream, &ask, sent);
     Ok(response)
 }

@@ -38,7 +38,7 @@ fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
 pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, relay: bool) -> Option<Feed> {
     let streams = &services.broker.streams;
     let channels = &services.hls.channels;
-    let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;
+    let stream = if relay { streams.get(id).ok()? } else { streams.find(id)? };
     let urgency = stream.pacing().require(track.pace());
     let feed = match track {
         PeerTrack::Pace => node::serve_pace(&stream),
@@ -48,7 +48,8 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, r
         PeerTrack::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
         PeerTrack::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),
         PeerTrack::Keyframe { from_ms } => {
-            Some(Feed::new(vec![channels.keyframe(id, from_ms)?], futures_util::stream::empty()))
+            let keyframe = channels.keyframe(id, from_ms)?;
+            Some(Feed::new(vec![keyframe], futures_util::stream::empty()))
         }
     };
     Some(feed?.with_urgency(urgency))
@@ -63,7 +64,8 @@ pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -
     let query: Query = query(&req)?;
     let track = PeerTrack::parse(request::last(&req), query);
     let track = track.ok_or_else(|| ApiError::BadRequest("unknown track or version".into()))?;
-    let feed = feed(&services, &stream(&req)?, track, query.relay).await.ok_or(ApiError::StreamNotLive)?;
+    let stream = stream(&req)?;
+    let feed = feed(&services, &stream, track, query.relay).await.ok_or(ApiError::StreamNotLive)?;
     Ok(respond(feed.backlog_len, feed.into_body()))
 }
 
@@ -73,22 +75,31 @@ pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> Http
     let stream = stream(&req)?;
     let channels = &services.hls.channels;
     match request::last(&req) {
-        "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
+        "status" => {
+            let status = channels.status(&stream, query(&req)?).await?;
+            Ok(HttpResponse::Ok().json(status))
+        }
         // Only version 0.4 asks here. Without an answer, it would replicate the window for each thumbnail.
-        "keyframe" => Ok(HttpResponse::Ok()
-            .body(channels.keyframe(&stream, query::<KeyframeQuery>(&req)?.from_ms).ok_or(ApiError::ThumbnailAbsent)?)),
+        "keyframe" => {
+            let KeyframeQuery { from_ms } = query(&req)?;
+            let keyframe = channels.keyframe(&stream, from_ms).ok_or(ApiError::ThumbnailAbsent)?;
+            Ok(HttpResponse::Ok().body(keyframe))
+        }
         _ => Err(ApiError::RouteNotFound),
     }
 }
 
 pub(super) async fn stand_in(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
     authorize(&Method::POST, &req, &services)?;
-    let body = body.to_bytes_limited(STAND_IN_BYTES_MAX).await.ok().and_then(Result::ok);
-    let stand_in = body.and_then(|body| serde_json::from_slice::<StandIn>(&body).ok());
-    let stand_in = stand_in.ok_or_else(|| ApiError::BadRequest("not a stand-in".into()))?;
+    let stand_in = read_stand_in(body).await.ok_or_else(|| ApiError::BadRequest("not a stand-in".into()))?;
     // An edge without viewers needs it too, because those of the failed edge are about to come.
     services.broker.streams.get(&stand_in.placement.stream)?.stand_in(stand_in.into());
     Ok(HttpResponse::NoContent().finish())
+}
+
+async fn read_stand_in(body: web::Payload) -> Option<StandIn> {
+    let Ok(Ok(bytes)) = body.to_bytes_limited(STAND_IN_BYTES_MAX).await else { return None };
+    serde_json::from_slice(&bytes).ok()
 }
 
 pub(super) async fn job(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {

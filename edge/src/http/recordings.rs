@@ -1,4 +1,6 @@
 //! Serves recordings under `/live/{stream}/`: their playlists, segments and pictures, and each as one MP4.
+//!
+//! A handler first admits the client, which yields a [`Playable`]. With that it gets the content from [`Recordings`].
 
 pub(super) mod captions;
 pub(super) mod cut;
@@ -113,7 +115,8 @@ async fn playlist_response(
         Offer::Multivariant(text) => text.into(),
         Offer::Media { variant, container, is_padded } => {
             let request = PlaylistRequest { container: Some(container), viewer: None, variant, is_padded, gzip };
-            render(request, if skips { Form::Delta } else { Form::Whole }).await?
+            let form = if skips { Form::Delta } else { Form::Whole };
+            render(request, form).await?
         }
     };
     let mut response = HttpResponse::Ok();
@@ -130,9 +133,11 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     let (recordings, playable) = admit(&req, &services, Content::Media).await?;
     let uri = |variant| media_uri(&req, playable.value.as_deref(), variant);
     let render = async |request, form| {
-        recordings.playlist(&playable, PlaylistRequest { viewer: playable.value.clone(), ..request }, form).await
+        let request = PlaylistRequest { viewer: playable.value.clone(), ..request };
+        recordings.playlist(&playable, request, form).await
     };
-    playlist_response(&req, Box::pin(recordings.offer(&playable, tracks, uri)).await?, render).await
+    let offer = Box::pin(recordings.offer(&playable, tracks, uri)).await?;
+    playlist_response(&req, offer, render).await
 }
 
 /// `{recording}/{file}`: a segment or an init section.
@@ -146,7 +151,9 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
         let text = Box::pin(recordings.subtitles(&playable, language, stored)).await?;
         return Ok(captions::respond(&req, text.into(), webvtt::CONTENT_TYPE));
     }
-    let (stored, is_padded) = stored.strip_prefix(PADDED).map_or((stored, false), |rest| (rest, true));
+    let unpadded = stored.strip_prefix(PADDED);
+    let is_padded = unpadded.is_some();
+    let stored = unpadded.unwrap_or(stored);
     let is_piece = Box::pin(recordings.check_limits(&playable, stored)).await?;
     let body = if is_padded {
         Box::pin(recordings.padded_file(&playable, variant, stored)).await?
@@ -169,7 +176,8 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
         if let Some(playback) = rewinding {
             playback.seat_sharer(req.query_string(), name, sent, len as u64).await?;
         }
-        let watched = Amount::time(duration.mul_f64(sent as f64 / len as f64));
+        let fraction_sent = sent as f64 / len as f64;
+        let watched = Amount::time(duration.mul_f64(fraction_sent));
         services.cluster.replica.sessions.meter(&playable.stream, UsageKind::Replay, watched);
     }
     Ok(response)
@@ -181,7 +189,8 @@ pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
     let (recordings, playable) = admit(&req, &services, Content::Description).await?;
     let (jpeg, is_final) = recordings.thumbnail(&playable, at_ms).await?;
     let cache = if is_final { cache_control(&playable) } else { "no-store".to_owned() };
-    Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", cache).0)
+    let (response, _) = file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", cache);
+    Ok(response)
 }
 
 /// `{recording}.mp4?from={seconds}&to={seconds}`: a download of what there is now.
@@ -189,7 +198,9 @@ pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
     let clip = clip(&req)?;
     let (recordings, playable) = admit(&req, &services, Content::Media).await?;
     let name = format!("{}-{}{}.mp4", playable.stream, playable.id, name_suffix(clip));
-    send_download(&req, recordings.download(&playable, clip, request::client(&req, &services)?).await?, &name).await
+    let client = request::client(&req, &services)?;
+    let download = recordings.download(&playable, clip, client).await?;
+    send_download(&req, download, &name).await
 }
 
 async fn send_download(req: &HttpRequest, download: Download<'_>, name: &str) -> HttpResult {
@@ -220,7 +231,8 @@ fn name_suffix(clip: Clip) -> String {
     let position = |ms: u64| format!("{}m{:02}s", ms / 60_000, ms / 1000 % 60);
     match (clip.from_ms, clip.to_ms) {
         (0, None) => String::new(),
-        (from_ms, to_ms) => format!("-{}-{}", position(from_ms), to_ms.map_or_else(|| "end".to_owned(), position)),
+        (from_ms, None) => format!("-{}-end", position(from_ms)),
+        (from_ms, Some(to_ms)) => format!("-{}-{}", position(from_ms), position(to_ms)),
     }
 }
 
@@ -235,10 +247,19 @@ fn clip(req: &HttpRequest) -> Result<Clip, ApiError> {
 
 /// Reads a query parameter in seconds.
 fn position_ms(req: &HttpRequest, name: &str) -> Result<Option<u64>, ApiError> {
-    let parse = |text: String| {
-        let seconds = text.parse().ok().filter(|seconds| *seconds <= f64::from(u32::MAX))?;
-        u64::try_from(Duration::try_from_secs_f64(seconds).ok()?.as_millis()).ok()
-    };
-    let invalid = || ApiError::BadRequest(format!("`{name}` must be a number of seconds, such as 90 or 12.5"));
-    request::value(req.query_string(), name).map(|text| parse(text).ok_or_else(invalid)).transpose()
+    let Some(text) = request::value(req.query_string(), name) else { return Ok(None) };
+    match seconds_to_ms(&text) {
+        Some(millis) => Ok(Some(millis)),
+        None => Err(ApiError::BadRequest(format!("`{name}` must be a number of seconds, such as 90 or 12.5"))),
+    }
+}
+
+fn seconds_to_ms(text: &str) -> Option<u64> {
+    let seconds: f64 = text.parse().ok()?;
+    if seconds > f64::from(u32::MAX) {
+        return None;
+    }
+    // This refuses negative numbers and NaN.
+    let duration = Duration::try_from_secs_f64(seconds).ok()?;
+    u64::try_from(duration.as_millis()).ok()
 }

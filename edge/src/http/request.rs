@@ -1,4 +1,7 @@
-//! What handlers read out of a request.
+//! Reads the parts of a request that handlers share: its path, query, credential, body, and the client's address.
+//!
+//! All of it is untrusted. Bodies and queries have size limits, and `X-Forwarded-*` headers count only if a trusted proxy
+//! wrote them.
 
 use super::{Listener, Services};
 use crate::error::ApiError;
@@ -13,6 +16,11 @@ pub(super) const BODY_WITHIN: Duration = Duration::from_secs(3);
 /// How much of a body that is too large is read and dropped before it is refused, in bytes: closing while the client still sends would lose
 /// the answer in a connection reset.
 const DISCARD_BYTES_MAX: usize = 2 * 1024 * 1024;
+
+/// The first value of a header, if it is visible ASCII.
+pub(super) fn header_text(req: &HttpRequest, name: header::HeaderName) -> Option<&str> {
+    req.headers().get(name)?.to_str().ok()
+}
 
 /// The last part of a path as it was sent: names are never percent-encoded, so one that is cannot exist.
 pub(super) fn last(req: &HttpRequest) -> &str {
@@ -43,12 +51,15 @@ pub(super) fn bearer(req: &HttpRequest) -> Result<Option<String>, ApiError> {
 
 /// The Bearer, else the value of `?token=`.
 pub(super) fn credential(req: &HttpRequest) -> Result<Option<String>, ApiError> {
-    Ok(bearer(req)?.or_else(|| value(req.query_string(), "token")))
+    match bearer(req)? {
+        Some(credential) => Ok(Some(credential)),
+        None => Ok(value(req.query_string(), "token")),
+    }
 }
 
 /// The `Referer`.
 pub(super) fn page(req: &HttpRequest) -> Option<String> {
-    req.headers().get(header::REFERER)?.to_str().ok().map(str::to_owned)
+    header_text(req, header::REFERER).map(str::to_owned)
 }
 
 /// Whether a query value says yes: `1` or `true`.
@@ -58,20 +69,23 @@ pub(super) fn flag(req: &HttpRequest, name: &str) -> bool {
 
 /// Whether `Accept-Encoding` lists gzip with a weight above zero.
 pub(super) fn accepts_gzip(req: &HttpRequest) -> bool {
-    let line = req.headers().get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let line = header_text(req, header::ACCEPT_ENCODING).unwrap_or_default();
     line.split(',').any(|entry| {
         let (coding, weight) = entry.split_once(';').unwrap_or((entry, "1"));
-        coding.trim().eq_ignore_ascii_case("gzip") && weight.contains(|digit| ('1'..='9').contains(&digit))
+        let is_gzip = coding.trim().eq_ignore_ascii_case("gzip");
+        is_gzip && weight.contains(|digit| ('1'..='9').contains(&digit))
     })
 }
 
 /// Refuses any other media type than `wanted`.
 pub(super) fn require_type(req: &HttpRequest, wanted: &'static str) -> Result<(), ApiError> {
-    let value = req.headers().get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    if value.is_some_and(|value| is_media_type(value, wanted)) { Ok(()) } else { Err(ApiError::ContentType { wanted }) }
+    match header_text(req, header::CONTENT_TYPE) {
+        Some(value) if is_media_type(value, wanted) => Ok(()),
+        _ => Err(ApiError::ContentType { wanted }),
+    }
 }
 
-/// The client's address, by a trusted proxy's word where there is one.
+/// The client's address. Behind a trusted proxy, it is taken from `X-Forwarded-For`.
 pub(super) fn client(req: &HttpRequest, services: &Services) -> Result<IpAddr, ApiError> {
     let peer = peer(req).ok_or(ApiError::Internal)?;
     if !is_from_proxy(req, services) {
@@ -87,26 +101,39 @@ pub(super) fn inside(req: &HttpRequest, services: &Services, networks: &Networks
     let proxied = req.headers().contains_key(header::X_FORWARDED_FOR) || req.headers().contains_key(header::FORWARDED);
     let by_trusted = is_from_proxy(req, services);
     let from = client(req, services)?;
-    Ok(Some(from).filter(|from| networks.contains(*from) && (!proxied || by_trusted)))
+    let is_inside = networks.contains(from) && (!proxied || by_trusted);
+    Ok(is_inside.then_some(from))
 }
 
-/// The origin (`scheme://host[:port]`) that a client used, without a slash at the end; forwarded values only by a trusted proxy's word. `None` when the
-/// request names no usable host.
+/// The origin (`scheme://host[:port]`) that a client used, without a slash at the end. Forwarded values count only from a
+/// trusted proxy. `None` when the request names no usable host.
 pub(super) fn origin(req: &HttpRequest, services: &Services) -> Option<String> {
-    let text = |name: header::HeaderName| req.headers().get(name).and_then(|value| value.to_str().ok());
     let trusted = is_from_proxy(req, services);
-    let forwarded = |name| if trusted { text(name) } else { None };
-    let host = text(header::HOST).or_else(|| req.uri().authority().map(|authority| authority.as_str()));
+    let forwarded = |name| if trusted { header_text(req, name) } else { None };
+    let host = match header_text(req, header::HOST) {
+        Some(host) => Some(host),
+        None => req.uri().authority().map(|authority| authority.as_str()),
+    };
     let scheme = if is_tls(req) { Some("https") } else { forwarded(header::X_FORWARDED_PROTO) };
     origin_of(host, scheme, forwarded(header::X_FORWARDED_HOST))
 }
 
 fn origin_of(sent: Option<&str>, forwarded_proto: Option<&str>, forwarded_host: Option<&str>) -> Option<String> {
-    let first = |list: &'_ str| list.split(',').next().unwrap_or_default().trim().to_owned();
-    let https = forwarded_proto.is_some_and(|proto| first(proto).eq_ignore_ascii_case("https"));
-    let host = forwarded_host.map(first).filter(|host| is_authority(host));
-    let host = host.or_else(|| sent.map(str::to_owned).filter(|host| is_authority(host)))?;
-    Some(format!("{}://{host}", if https { "https" } else { "http" }))
+    let scheme = match forwarded_proto.map(first_entry) {
+        Some(proto) if proto.eq_ignore_ascii_case("https") => "https",
+        _ => "http",
+    };
+    let host = match (forwarded_host.map(first_entry), sent) {
+        (Some(forwarded), _) if is_authority(forwarded) => forwarded,
+        (_, Some(sent)) if is_authority(sent) => sent,
+        _ => return None,
+    };
+    Some(format!("{scheme}://{host}"))
+}
+
+/// The first entry of a comma-separated list.
+fn first_entry(list: &str) -> &str {
+    list.split(',').next().unwrap_or_default().trim()
 }
 
 /// `host[:port]` in the characters that hosts, IPv4 and bracketed IPv6 addresses have; anything else could bend the URL it goes into.
@@ -130,9 +157,10 @@ fn peer(req: &HttpRequest) -> Option<IpAddr> {
 
 /// Reads a body of at most `limit` bytes within [`BODY_WITHIN`].
 pub(super) async fn body(req: &HttpRequest, payload: web::Payload, limit: usize) -> Result<Vec<u8>, ApiError> {
-    let announced =
-        req.headers().get(header::CONTENT_LENGTH).and_then(|v| v.to_str().ok()).and_then(|v| v.parse().ok());
-    if announced.is_some_and(|announced: usize| announced > DISCARD_BYTES_MAX) {
+    if let Some(text) = header_text(req, header::CONTENT_LENGTH)
+        && let Ok(announced) = text.parse::<usize>()
+        && announced > DISCARD_BYTES_MAX
+    {
         return Err(ApiError::BodyTooLarge { limit });
     }
     let read = tokio::time::timeout(BODY_WITHIN, collect(payload, limit)).await;
@@ -224,8 +252,14 @@ impl<'a> SrsQuery<'a> {
         }
         let mut query = Self::default();
         let text = text.strip_suffix('&').unwrap_or(text);
-        for part in text.split('&').filter(|_| !text.is_empty()) {
-            let (name, value) = part.split_once('=').filter(|(_, value)| !value.contains('=')).ok_or_else(ambiguous)?;
+        if text.is_empty() {
+            return Ok(query);
+        }
+        for part in text.split('&') {
+            let (name, value) = part.split_once('=').ok_or_else(ambiguous)?;
+            if value.contains('=') {
+                return Err(ambiguous());
+            }
             let slot = match name {
                 "app" => &mut query.app,
                 "stream" => &mut query.stream,
@@ -247,7 +281,8 @@ pub(super) fn value(text: &str, name: &str) -> Option<String> {
         return None;
     }
     let mut pairs = url::form_urlencoded::parse(text.as_bytes());
-    pairs.find(|(n, v)| n == name && !v.is_empty()).map(|(_, value)| value.into_owned())
+    let (_, value) = pairs.find(|(key, value)| key == name && !value.is_empty())?;
+    Some(value.into_owned())
 }
 
 /// What a `webrtc://` URL of SRS's JSON form names.
@@ -268,8 +303,10 @@ impl<'a> StreamUrl<'a> {
         let host = parts.next()?;
         let app = parts.next()?;
         let stream = parts.next()?;
-        let whole = parts.next().is_none() && !scheme.is_empty() && !host.is_empty();
-        (whole && !app.is_empty() && !stream.is_empty()).then_some(Self { app, stream, query })
+        if parts.next().is_some() || [scheme, host, app, stream].contains(&"") {
+            return None;
+        }
+        Some(Self { app, stream, query })
     }
 }
 
@@ -279,8 +316,8 @@ pub(super) fn is_from_peer_by(
     req: &HttpRequest,
     peers: &crate::cluster::peers::Peers,
 ) -> bool {
-    let ticket = bearer(req).ok().flatten().filter(|_| req.method() == method);
-    ticket.is_some_and(|ticket| peers.accepts(&ticket, req.path()))
+    let Ok(Some(ticket)) = bearer(req) else { return false };
+    req.method() == method && peers.accepts(&ticket, req.path())
 }
 
 #[cfg(test)]

@@ -70,20 +70,28 @@ pub(super) async fn post(
     let stream = request::stream(&req)?;
     let token = request::value(req.query_string(), "token");
     let wanted = wanted(&req, &services, role, stream, token)?;
-    let [takeover, backup, defer] = ["takeover", "backup", "defer"].map(|name| request::flag(&req, name));
-    let wanted = wanted.with_tracks(|name| request::value(req.query_string(), name).filter(|_| role == Role::Play));
+    let takeover = request::flag(&req, "takeover");
+    let backup = request::flag(&req, "backup");
+    let defer = request::flag(&req, "defer");
+    let wanted = wanted.with_tracks(|name| match role {
+        Role::Play => request::value(req.query_string(), name),
+        Role::Publish => None,
+    });
     let rendition = if role == Role::Play { rendition(&req)? } else { None };
-    open(&req, body, &services, SessionRequest { takeover, backup, defer, rendition, ..wanted }).await
+    let wanted = SessionRequest { takeover, backup, defer, rendition, ..wanted };
+    open(&req, body, &services, wanted).await
 }
 
 fn rendition(req: &HttpRequest) -> Result<Option<Rendition>, ApiError> {
-    let unknown = || {
-        ApiError::BadRequest(format!("`rendition` must be one of {}", Rendition::ALL.map(Rendition::as_str).join(", ")))
+    let Some(name) = request::value(req.query_string(), "rendition") else { return Ok(None) };
+    let Some(rendition) = Rendition::parse(&name) else {
+        let names = Rendition::ALL.map(Rendition::as_str).join(", ");
+        return Err(ApiError::BadRequest(format!("`rendition` must be one of {names}")));
     };
-    request::value(req.query_string(), "rendition").map(|name| Rendition::parse(&name).ok_or_else(unknown)).transpose()
+    Ok(Some(rendition))
 }
 
-/// 204 for every name that a stream can have; nobody is asked whether it exists.
+/// 204 for every valid stream name, without a check that the stream exists.
 pub(super) async fn is_whip(req: HttpRequest) -> HttpResult {
     request::stream(&req).map(|_| HttpResponse::NoContent().finish())
 }
@@ -93,7 +101,7 @@ pub(super) async fn is_whep(req: HttpRequest) -> HttpResult {
     request::stream(&req).map(|_| HttpResponse::Ok().content_type(SDP).finish())
 }
 
-/// What a POST asks for, whichever URL it came by; `token` is the one in that, which a Bearer stands above.
+/// What a POST asks for, at any of the URLs. `token` is the one in the URL; a Bearer takes precedence over it.
 fn wanted(
     req: &HttpRequest,
     services: &Services,
@@ -102,7 +110,8 @@ fn wanted(
     token: Option<String>,
 ) -> Result<SessionRequest, ApiError> {
     let credential = request::bearer(req)?.or(token);
-    let wanted = SessionRequest::new(role, Protocol::Webrtc, stream, credential, request::client(req, services)?);
+    let client = request::client(req, services)?;
+    let wanted = SessionRequest::new(role, Protocol::Webrtc, stream, credential, client);
     Ok(SessionRequest { query: req.query_string().to_owned(), page: request::page(req), ..wanted })
 }
 
@@ -116,13 +125,12 @@ async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted
     request::require_type(req, SDP)?;
     let offer = request::body(req, body, BODY_BYTES_MAX).await?;
     check_site(req, services, &wanted).await?;
-    let before = req.headers().get(REPLACES).and_then(|url| url.to_str().ok()?.rsplit('/').next());
-    let replaces = before.and_then(|handle| services.signaling.replaced(&wanted, handle));
-    let silence_timeout =
-        silence_timeout_ms(services.cluster.peers.count(), services.cluster.replica.sessions.connections())
-            .filter(|_| wanted.role == Role::Play);
-    let Opened { handle, answer, session, .. } =
-        services.signaling.open(SessionRequest { replaces, ..wanted }, offer).await?;
+    let replaces = previous_handle(req).and_then(|handle| services.signaling.replaced(&wanted, handle));
+    let peers = services.cluster.peers.count();
+    let connections = services.cluster.replica.sessions.connections();
+    let silence_timeout = if wanted.role == Role::Play { silence_timeout_ms(peers, connections) } else { None };
+    let wanted = SessionRequest { replaces, ..wanted };
+    let Opened { handle, answer, session, .. } = services.signaling.open(wanted, offer).await?;
     let mut created = HttpResponse::Created();
     created.insert_header((header::CONTENT_TYPE, SDP));
     created.insert_header((header::LOCATION, session_url(req, services, &handle)));
@@ -133,14 +141,21 @@ async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted
     if let Some(millis) = silence_timeout {
         created.insert_header((SILENCE_TIMEOUT, millis));
     }
-    for link in services.config.turn.iter().flat_map(|turn| turn.links(session, kit::clock::unix())) {
-        created.append_header((header::LINK, link));
+    if let Some(turn) = &services.config.turn {
+        for link in turn.links(session, kit::clock::unix()) {
+            created.append_header((header::LINK, link));
+        }
     }
     Ok(created.body(answer))
 }
 
-/// Where the session is from now on: absolute and without a query, because clients resolve anything else in different ways.
-/// A request that names no host (HTTP/1.0) hears the address it was accepted at.
+/// The last segment of the URL in [`REPLACES`].
+fn previous_handle(req: &HttpRequest) -> Option<&str> {
+    request::header_text(req, REPLACES)?.rsplit('/').next()
+}
+
+/// The session's URL. It is absolute and without a query, because clients resolve anything else in different ways.
+/// A request that names no host (HTTP/1.0) gets the address at which it was accepted.
 fn session_url(req: &HttpRequest, services: &Services, handle: &str) -> String {
     let origin = match &services.config.base_url {
         Some(base) => base.origin().ascii_serialization(),
@@ -161,9 +176,13 @@ pub(super) async fn srs_post(
     if query.action.is_some_and(|action| action != role.as_str()) {
         return Err(ApiError::BadRequest(format!("`action` must be `{}` or absent at this URL", role.as_str())));
     }
-    let name = query.stream.filter(|name| !name.is_empty());
-    let name = name.ok_or_else(|| ApiError::BadRequest("`stream` is missing".to_owned()))?;
-    open(&req, body, &services, srs_wanted(&req, &services, role, query.app.unwrap_or(APP), name, &query)?).await
+    let name = query.stream.unwrap_or_default();
+    if name.is_empty() {
+        return Err(ApiError::BadRequest("`stream` is missing".to_owned()));
+    }
+    let app = query.app.unwrap_or(APP);
+    let wanted = srs_wanted(&req, &services, role, app, name, &query)?;
+    open(&req, body, &services, wanted).await
 }
 
 /// Reads a request that names its stream as SRS does, by an application and a raw name. A stream that cannot exist is not found.
@@ -208,18 +227,21 @@ pub(super) async fn srs_call(
     body: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResponse {
-    srs_answer(&services, srs_json(&req, body, &services, role).await)
+    let opened = srs_json(&req, body, &services, role).await;
+    srs_answer(&services, opened)
 }
 
 async fn srs_json(req: &HttpRequest, body: web::Payload, services: &Services, role: Role) -> Result<Opened, ApiError> {
     let body = request::body(req, body, BODY_BYTES_MAX).await?;
     // The parser's own words would repeat what the client sent.
-    let SrsBody { sdp, streamurl } = serde_json::from_slice(&body)
-        .map_err(|_| ApiError::BadRequest("an object with the texts `sdp` and `streamurl` is expected".to_owned()))?;
-    let url = StreamUrl::parse(&streamurl).ok_or_else(|| {
-        ApiError::BadRequest("`streamurl` must be like webrtc://host/live/stream?token=..".to_owned())
-    })?;
-    let wanted = srs_wanted(req, services, role, url.app, url.stream, &SrsQuery::parse(url.query)?)?;
+    let Ok(SrsBody { sdp, streamurl }) = serde_json::from_slice(&body) else {
+        return Err(ApiError::BadRequest("an object with the texts `sdp` and `streamurl` is expected".to_owned()));
+    };
+    let Some(url) = StreamUrl::parse(&streamurl) else {
+        return Err(ApiError::BadRequest("`streamurl` must be like webrtc://host/live/stream?token=..".to_owned()));
+    };
+    let query = SrsQuery::parse(url.query)?;
+    let wanted = srs_wanted(req, services, role, url.app, url.stream, &query)?;
     let wanted = SessionRequest { query: url.query.to_owned(), ..wanted };
     check_site(req, services, &wanted).await?;
     services.signaling.open(wanted, sdp.into_bytes()).await
@@ -248,7 +270,8 @@ fn srs_answer(services: &Services, opened: Result<Opened, ApiError>) -> HttpResp
 ///
 /// `?check=drain` is the clients' poll. It skips the lookup of the session, so it needs no store unless an edge is draining.
 pub(super) async fn session(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
-    let handle = if request::value(req.query_string(), "check").is_some_and(|check| check == "drain") {
+    let is_poll = request::value(req.query_string(), "check").as_deref() == Some("drain");
+    let handle = if is_poll {
         services.signaling.open_handle(&path)?
     } else {
         services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?
@@ -264,7 +287,8 @@ pub(super) async fn session(req: HttpRequest, path: web::Path<String>, services:
 /// Counts a request to a session URL. A viewer's authentic URL has the generous limit.
 async fn limit(name: &'static str, req: &HttpRequest, handle: &str, services: &Services) -> Result<(), ApiError> {
     let is_viewer = services.signaling.open_handle(handle).is_ok_and(|handle| handle.role == Role::Play);
-    services.broker.admission.limit_viewer(name, request::client(req, services)?, is_viewer).await
+    let client = request::client(req, services)?;
+    services.broker.admission.limit_viewer(name, client, is_viewer).await
 }
 
 /// Trickled candidates: 204 without a tag, and nothing else happens, since nodes are ICE-lite. Preconditions are looked at last (RFC 9110 section 13.2.1).
@@ -290,15 +314,18 @@ pub(super) async fn patch(
 /// Ends the session: 200, whatever `If-Match` says (RFC 9725 section 4.3.1). 404 when it is gone.
 pub(super) async fn delete(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
     limit("delete", &req, &path, &services).await?;
-    let stalled_ms = match request::value(req.query_string(), "stalled_ms") {
-        Some(text) => {
-            Some(text.parse().map_err(|_| ApiError::BadRequest("`stalled_ms` must be whole milliseconds".to_owned()))?)
-        }
-        None => None,
-    };
+    let stalled_ms = stalled_ms(&req)?;
     let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
     services.signaling.delete(&handle, stalled_ms).await?;
     Ok(HttpResponse::Ok().finish())
+}
+
+fn stalled_ms(req: &HttpRequest) -> Result<Option<u32>, ApiError> {
+    let Some(text) = request::value(req.query_string(), "stalled_ms") else { return Ok(None) };
+    match text.parse() {
+        Ok(millis) => Ok(Some(millis)),
+        Err(_) => Err(ApiError::BadRequest("`stalled_ms` must be whole milliseconds".to_owned())),
+    }
 }
 
 #[cfg(test)]
