@@ -62,7 +62,10 @@ pub fn decode_in(bytes: &[u8], language: Option<Language>) -> Result<String, Err
     if matches!(bytes, [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..]) {
         return Err(Error::Document);
     }
-    let unicode = Encoding::for_bom(bytes).map(|(encoding, _)| encoding).or_else(|| unmarked_utf16(bytes));
+    let unicode = match Encoding::for_bom(bytes) {
+        Some((encoding, _)) => Some(encoding),
+        None => unmarked_utf16(bytes),
+    };
     let mut text = match (unicode, str::from_utf8(bytes)) {
         (Some(encoding), _) => decode_as(bytes, encoding)?,
         (None, Ok(text)) if !text.is_ascii() && spelling::is_utf8_by_chance(text) => {
@@ -70,9 +73,10 @@ pub fn decode_in(bytes: &[u8], language: Option<Language>) -> Result<String, Err
         }
         (None, Ok(text)) => text.to_owned(),
         (None, Err(_)) if has_utf8_line(bytes) => decode_as(bytes, UTF_8)?,
-        (None, Err(error)) => western(bytes, language)
-            .or_else(|| detected(bytes))
-            .ok_or_else(|| Error::Uncertain { line: line_at(bytes, error.valid_up_to()) })?,
+        (None, Err(error)) => match western(bytes, language).or_else(|| detected(bytes)) {
+            Some(text) => text,
+            None => return Err(Error::Uncertain { line: line_at(bytes, error.valid_up_to()) }),
+        },
     };
     text.truncate(text.trim_end_matches(['\0', '\u{1a}']).len());
     // UTF-32 and ISO-2022 get this far.
@@ -133,14 +137,21 @@ fn detected(bytes: &[u8]) -> Option<String> {
     let is_sure = words.len() >= SAMPLE_WORDS_MIN
         && CODE_PAGES.contains(&encoding)
         && (0..2).all(|half| guess(words.iter().skip(half).step_by(2)) == encoding);
-    read(bytes, encoding).filter(|text| is_sure && spelling::oddities(text) == 0)
+    let text = read(bytes, encoding)?;
+    if !is_sure || spelling::oddities(&text) > 0 {
+        return None;
+    }
+    Some(text)
 }
 
 /// `None` if the code page does not assign one of the bytes.
 fn read(bytes: &[u8], encoding: &'static Encoding) -> Option<String> {
     let text = encoding.decode_without_bom_handling_and_without_replacement(bytes)?;
-    (!text.contains(|letter| matches!(letter, '\u{80}'..='\u{9f}' | '\u{e000}'..='\u{f8ff}')))
-        .then(|| text.into_owned())
+    let is_unassigned = |letter| matches!(letter, '\u{80}'..='\u{9f}' | '\u{e000}'..='\u{f8ff}');
+    if text.contains(is_unassigned) {
+        return None;
+    }
+    Some(text.into_owned())
 }
 
 /// Different words, because a list that repeats one is no more evidence than the word.

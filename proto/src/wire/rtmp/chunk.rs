@@ -72,22 +72,33 @@ pub fn check_chunk_size(size: u32) -> Result<u32, ChunkError> {
 
 /// Appends a full (type 0) header, or a continuation header.
 pub fn push_head(header: &Header, continuation: bool, out: &mut Vec<u8>) {
-    let extended = header.timestamp >= EXTENDED_FROM;
-    push_basic(if continuation { 3 } else { 0 }, header.csid, out);
-    if !continuation {
-        out.extend_from_slice(&be24(header.timestamp.min(EXTENDED_FROM)));
-        out.extend_from_slice(&be24(header.len));
-        out.push(header.kind);
-        out.extend_from_slice(&header.stream.to_le_bytes());
+    if continuation {
+        push_basic(3, header.csid, out);
+        push_extended_timestamp(header.timestamp, out);
+    } else {
+        push_full_head(header, out);
     }
-    if extended {
-        out.extend_from_slice(&header.timestamp.to_be_bytes());
+}
+
+fn push_full_head(header: &Header, out: &mut Vec<u8>) {
+    push_basic(0, header.csid, out);
+    out.extend_from_slice(&be24(header.timestamp.min(EXTENDED_FROM)));
+    out.extend_from_slice(&be24(header.len));
+    out.push(header.kind);
+    out.extend_from_slice(&header.stream.to_le_bytes());
+    push_extended_timestamp(header.timestamp, out);
+}
+
+/// Appends nothing if the timestamp fits the header's own field.
+fn push_extended_timestamp(timestamp: u32, out: &mut Vec<u8>) {
+    if timestamp >= EXTENDED_FROM {
+        out.extend_from_slice(&timestamp.to_be_bytes());
     }
 }
 
 /// Appends a message with a full header. `header.len` must be the length of `payload`.
 pub fn push_message(header: &Header, payload: &[u8], chunk_size: u32, out: &mut Vec<u8>) {
-    push_head(header, false, out);
+    push_full_head(header, out);
     push_payload(header, header.timestamp, payload, chunk_size, out);
 }
 
@@ -96,9 +107,7 @@ fn push_payload(header: &Header, stamp: u32, payload: &[u8], chunk_size: u32, ou
     for (index, piece) in payload.chunks(size).enumerate() {
         if index > 0 {
             push_basic(3, header.csid, out);
-            if stamp >= EXTENDED_FROM {
-                out.extend_from_slice(&stamp.to_be_bytes());
-            }
+            push_extended_timestamp(stamp, out);
         }
         out.extend_from_slice(piece);
     }

@@ -60,10 +60,7 @@ pub struct Command {
 impl Command {
     /// Parses a command's payload. A missing name is empty, and a missing transaction id is 0.
     pub fn read(kind: u8, payload: &[u8]) -> Result<Self, AmfError> {
-        let payload = in_amf0(kind, payload);
-        // SRS ignores what follows the arguments it needs: four values of `publish` and `play`, three of `connect`.
-        let values = amf0::read_all(payload).or_else(|_| leading(payload, 4)).or_else(|_| leading(payload, 3));
-        let mut values = values?.into_iter();
+        let mut values = command_values(in_amf0(kind, payload))?.into_iter();
         let name = values.next().as_ref().and_then(Value::text).unwrap_or_default().to_owned();
         let transaction = values.next().as_ref().and_then(Value::number).unwrap_or_default();
         Ok(Self { name, transaction, args: values.collect() })
@@ -101,12 +98,29 @@ impl Command {
     }
 }
 
+/// The values of a command. SRS ignores what follows those that it needs: four of `publish` and `play`, three of `connect`.
+fn command_values(payload: &[u8]) -> Result<Vec<Value>, AmfError> {
+    if let Ok(values) = amf0::read_all(payload) {
+        return Ok(values);
+    }
+    if let Ok(values) = leading(payload, 4) {
+        return Ok(values);
+    }
+    leading(payload, 3)
+}
+
 /// The first `count` values. As in SRS, an object that ends with the message needs no end marker.
 fn leading(payload: &[u8], count: usize) -> Result<Vec<Value>, AmfError> {
-    amf0::read_first(payload, count).or_else(|error| {
-        let closed = amf0::read_first(&[payload, &[0, 0, 9]].concat(), count).ok();
-        closed.filter(|values| matches!(values.last(), Some(Value::Object(_)))).ok_or(error)
-    })
+    const OBJECT_END: &[u8] = &[0, 0, 9];
+    let error = match amf0::read_first(payload, count) {
+        Ok(values) => return Ok(values),
+        Err(error) => error,
+    };
+    let closed = [payload, OBJECT_END].concat();
+    match amf0::read_first(&closed, count) {
+        Ok(values) if matches!(values.last(), Some(Value::Object(_))) => Ok(values),
+        Ok(_) | Err(_) => Err(error),
+    }
 }
 
 /// AMF3 messages start with a byte that indicates AMF0. librtmp omits it.
@@ -124,13 +138,14 @@ pub fn metadata(kind: u8, payload: &[u8]) -> Option<Vec<u8>> {
     let mut values = leading(in_amf0(kind, payload), 3).ok()?.into_iter();
     let first = values.next()?;
     let name = if first.text() == Some("@setDataFrame") { values.next()? } else { first };
-    let object = values.next().filter(|value| matches!(value, Value::Object(_)))?;
-    (name.text() == Some(METADATA)).then(|| {
-        let mut out = Vec::with_capacity(payload.len());
-        amf0::push_text(METADATA, &mut out);
-        object.push(&mut out);
-        out
-    })
+    let object = values.next()?;
+    if !matches!(object, Value::Object(_)) || name.text() != Some(METADATA) {
+        return None;
+    }
+    let mut out = Vec::with_capacity(payload.len());
+    amf0::push_text(METADATA, &mut out);
+    object.push(&mut out);
+    Some(out)
 }
 
 /// A header for an outgoing message, with timestamp 0.

@@ -172,17 +172,19 @@ impl Builder<'_> {
         if block.has("rtcp-rsize") {
             lines.push("a=rtcp-rsize".to_owned());
         }
-        let own = |value: &str| value.split(' ').next() == Some(payload_type);
-        lines.extend(block.attributes("rtpmap").filter(|value| own(value)).map(|value| format!("a=rtpmap:{value}")));
+        for map in block.attributes("rtpmap") {
+            if map.split(' ').next() == Some(payload_type) {
+                lines.push(format!("a=rtpmap:{map}"));
+            }
+        }
         lines.extend(fmtp(offered, payload_type, self.offer.role()));
-        let offers = |kind: &str| {
-            let mut all = block.attributes("rtcp-fb").filter_map(attribute::format_and_rest);
-            all.any(|(pt, rest)| (pt == "*" || pt == payload_type) && rest == kind)
-        };
-        lines
-            .extend(FEEDBACK.iter().filter(|kind| offers(kind)).map(|kind| format!("a=rtcp-fb:{payload_type} {kind}")));
+        for kind in FEEDBACK {
+            if offers_feedback(block, payload_type, kind) {
+                lines.push(format!("a=rtcp-fb:{payload_type} {kind}"));
+            }
+        }
         if publishes || !offered.is_audio() {
-            if offers("transport-cc") {
+            if offers_feedback(block, payload_type, "transport-cc") {
                 format.transport_wide = extension(block, TRANSPORT_WIDE);
             }
             if let Some(id) = format.transport_wide {
@@ -198,21 +200,32 @@ impl Builder<'_> {
         if publishes {
             layers(block, &mut lines);
         } else {
-            let track = format!("{} {}{place}", self.options.msid, offered.media);
-            let [sound, pictures] = self.options.sources;
-            let source = if offered.is_audio() { sound } else { pictures };
-            lines.push(format!("a=msid:{track}"));
-            let rtx = format.retransmission.map(|_| rtx_source(source));
-            lines.extend(rtx.map(|rtx| format!("a=ssrc-group:FID {source} {rtx}")));
-            for source in std::iter::once(source).chain(rtx) {
-                lines.push(format!("a=ssrc:{source} cname:{}", self.options.msid));
-                lines.push(format!("a=ssrc:{source} msid:{track}"));
-            }
+            self.push_sources(place, offered, &format, &mut lines);
         }
-        let formats =
-            [payload_type.to_owned()].into_iter().chain(format.retransmission.map(|rtx| rtx.to_string())).collect();
-        *(if offered.is_audio() { &mut self.audio } else { &mut self.video }) = Some(format);
+        let rtx = format.retransmission.map(|rtx| rtx.to_string());
+        let formats = std::iter::once(payload_type.to_owned()).chain(rtx).collect();
+        if offered.is_audio() {
+            self.audio = Some(format);
+        } else {
+            self.video = Some(format);
+        }
         Section { formats, block: Block { lines }, port: 9, ..offered.clone() }
+    }
+
+    /// Announces the track that a viewer receives, and its SSRCs.
+    fn push_sources(&self, place: usize, offered: &Section, format: &Format, lines: &mut Vec<String>) {
+        let track = format!("{} {}{place}", self.options.msid, offered.media);
+        let [audio, video] = self.options.sources;
+        let source = if offered.is_audio() { audio } else { video };
+        lines.push(format!("a=msid:{track}"));
+        let rtx = format.retransmission.map(|_| rtx_source(source));
+        if let Some(rtx) = rtx {
+            lines.push(format!("a=ssrc-group:FID {source} {rtx}"));
+        }
+        for source in std::iter::once(source).chain(rtx) {
+            lines.push(format!("a=ssrc:{source} cname:{}", self.options.msid));
+            lines.push(format!("a=ssrc:{source} msid:{track}"));
+        }
     }
 
     /// A rejected section. It still has the transport attributes, because aiortc rejects an answer without them.
@@ -225,11 +238,16 @@ impl Builder<'_> {
     }
 }
 
+/// Whether this kind of RTCP feedback is offered for the payload type, or for all.
+fn offers_feedback(block: &Block, payload_type: &str, kind: &str) -> bool {
+    let mut all = block.attributes("rtcp-fb").filter_map(attribute::format_and_rest);
+    all.any(|(format, rest)| (format == "*" || format == payload_type) && rest == kind)
+}
+
 /// Chooses the payload type. For H.264, it prefers Constrained Baseline in packetization mode 1.
 fn chosen(offered: &Section, role: Role) -> &str {
     let rank = |pt: &&str| {
-        let mut all = offered.block.attributes("fmtp").filter_map(attribute::format_and_rest);
-        let Some((_, parameters)) = all.find(|(format, _)| format == pt) else { return 2 };
+        let Some(parameters) = offer::format_parameters(offered, pt) else { return 2 };
         let is = |name, value: &str| {
             attribute::parameter(parameters, name).is_some_and(|found| found.eq_ignore_ascii_case(value))
         };
@@ -244,15 +262,14 @@ fn chosen(offered: &Section, role: Role) -> &str {
 
 /// The offered format parameters, with stereo switched on for Opus (RFC 7587 section 7.1): browsers downmix unless the receiver asks for it.
 fn fmtp(offered: &Section, payload_type: &str, role: Role) -> Option<String> {
-    let mut all = offered.block.attributes("fmtp").filter_map(attribute::format_and_rest);
-    let parameters = all.find(|(format, _)| *format == payload_type).map(|(_, parameters)| parameters);
+    let parameters = offer::format_parameters(offered, payload_type);
     if !offered.is_audio() {
         return Some(format!("a=fmtp:{payload_type} {}", parameters?));
     }
     let stereo = if role == Role::Publish { "stereo=1" } else { "stereo=1;sprop-stereo=1" };
     let kept = |one: &&str| !matches!(one.split('=').next(), Some("" | "stereo" | "sprop-stereo"));
-    let list: Vec<&str> =
-        parameters.unwrap_or_default().split(';').map(str::trim).filter(kept).chain([stereo]).collect();
+    let given = parameters.unwrap_or_default().split(';').map(str::trim);
+    let list: Vec<&str> = given.filter(kept).chain([stereo]).collect();
     Some(format!("a=fmtp:{payload_type} {}", list.join(";")))
 }
 
@@ -278,11 +295,7 @@ fn extension(block: &Block, uri: &str) -> Option<u8> {
 
 /// Accepts all of a publisher's simulcast layers (RFC 8853), because encoders abort if one is rejected.
 fn layers(block: &Block, lines: &mut Vec<String>) {
-    let sent = block.attributes("simulcast").find_map(|value| {
-        let mut words = value.split_ascii_whitespace();
-        words.find(|part| *part == "send").and_then(|_| words.next())
-    });
-    let Some(sent) = sent else { return };
+    let Some(sent) = block.attributes("simulcast").find_map(sent_layers) else { return };
     let Some(id) = extension(block, LAYER) else { return };
     let names = sent.split(';').filter_map(|one| one.split(',').next()).map(|name| name.trim_start_matches('~'));
     let offered = |name: &&str| block.attributes("rid").any(|rid| rid.split(' ').next() == Some(name));
@@ -291,9 +304,18 @@ fn layers(block: &Block, lines: &mut Vec<String>) {
         return;
     }
     lines.push(format!("a=extmap:{id} {LAYER}"));
-    lines.extend(extension(block, SECTION).map(|id| format!("a=extmap:{id} {SECTION}")));
+    if let Some(id) = extension(block, SECTION) {
+        lines.push(format!("a=extmap:{id} {SECTION}"));
+    }
     lines.extend(names.iter().map(|name| format!("a=rid:{name} recv")));
     lines.push(format!("a=simulcast:recv {}", names.join(";")));
+}
+
+/// The list that follows `send` in a `simulcast` attribute.
+fn sent_layers(value: &str) -> Option<&str> {
+    let mut words = value.split_ascii_whitespace();
+    words.find(|word| *word == "send")?;
+    words.next()
 }
 
 /// A host candidate.

@@ -107,9 +107,8 @@ impl Offer {
     }
 
     /// The sections that go to SRS, with their index in the offer.
-    pub(super) fn media(&self) -> impl Iterator<Item = (usize, &super::text::Section)> {
-        let all = self.text.sections.iter().zip(&self.fates).enumerate();
-        all.filter(|(_, (_, fate))| **fate == Fate::Media).map(|(index, (section, _))| (index, section))
+    pub(super) fn media(&self) -> impl Iterator<Item = (usize, &Section)> {
+        media_sections(&self.text, &self.fates)
     }
 }
 
@@ -122,6 +121,12 @@ pub(super) enum Fate {
     Data,
     /// Disabled by the client. It is not forwarded to SRS, and the answer rejects it.
     Off,
+}
+
+/// The audio and video sections, with their index in the offer.
+fn media_sections<'a>(text: &'a Description, fates: &'a [Fate]) -> impl Iterator<Item = (usize, &'a Section)> {
+    let all = text.sections.iter().zip(fates).enumerate();
+    all.filter(|(_, (_, fate))| **fate == Fate::Media).map(|(index, (section, _))| (index, section))
 }
 
 /// Classifies each section.
@@ -138,19 +143,24 @@ pub(super) fn fates(text: &Description) -> Result<Vec<Fate>, SdpError> {
 
 /// The `mid`s of the first BUNDLE group.
 pub(super) fn bundle(text: &Description) -> Option<impl Iterator<Item = &str>> {
-    let groups = text.session.attributes("group").map(str::split_ascii_whitespace);
-    groups.map(|mut words| (words.next(), words)).find(|(kind, _)| *kind == Some("BUNDLE")).map(|(_, mids)| mids)
+    for group in text.session.attributes("group") {
+        let mut words = group.split_ascii_whitespace();
+        if words.next() == Some("BUNDLE") {
+            return Some(words);
+        }
+    }
+    None
 }
 
 /// The value of a transport attribute: the section's, the session's, or for a `bundle-only` section the one of the section whose
 /// transport it shares (RFC 8843 section 7.1.3: it leaves them out).
 pub(super) fn transport<'a>(text: &'a Description, part: &'a Section, name: &'a str) -> Option<&'a str> {
-    let tagged = || {
-        let tag = bundle(text)?.next()?;
-        let shared = text.sections.iter().find(|s| s.mid() == Some(tag))?;
-        if part.block.has("bundle-only") { shared.block.attribute(name) } else { None }
-    };
-    text.inherited(part, name).or_else(tagged)
+    if let Some(value) = text.inherited(part, name) {
+        return Some(value);
+    }
+    let tag = bundle(text)?.next()?;
+    let shared = text.sections.iter().find(|section| section.mid() == Some(tag))?;
+    if part.block.has("bundle-only") { shared.block.attribute(name) } else { None }
 }
 
 /// All certificate fingerprints of a section's transport.
@@ -158,26 +168,21 @@ pub(super) fn fingerprints<'a>(text: &'a Description, part: &'a Section) -> impl
     let tag = bundle(text).and_then(|mut mids| mids.next());
     let tagged = text.sections.iter().find(|section| section.mid() == tag).map(|section| &section.block);
     let blocks = [Some(&part.block), Some(&text.session), tagged];
-    blocks
-        .into_iter()
-        .flatten()
-        .find(|block| block.has("fingerprint"))
-        .into_iter()
-        .flat_map(|block| block.attributes("fingerprint"))
+    let nearest = blocks.into_iter().flatten().find(|block| block.has("fingerprint"));
+    nearest.into_iter().flat_map(|block| block.attributes("fingerprint"))
 }
 
 /// Validates the session part and each media section.
 pub(super) fn all(text: &Description, fates: &[Fate], role: Role) -> Result<(), SdpError> {
     session(&text.session)?;
-    let media = || text.sections.iter().zip(fates).enumerate().filter(|(_, (_, fate))| **fate == Fate::Media);
-    for (section, (part, _)) in media() {
+    for (section, part) in media_sections(text, fates) {
         grammar(section, &part.block)?;
         protocol(section, part)?;
         direction(text, section, part, role)?;
     }
     let bundled: BTreeSet<&str> = bundle(text).ok_or(SdpError::NoBundle)?.collect();
     let mut mids = BTreeSet::new();
-    for (section, (part, _)) in media() {
+    for (section, part) in media_sections(text, fates) {
         let mid = part.mid().ok_or(SdpError::NoMid { section })?;
         if !mids.insert(mid) {
             return Err(SdpError::SameMid { section });
@@ -192,7 +197,7 @@ pub(super) fn all(text: &Description, fates: &[Fate], role: Role) -> Result<(), 
         }
     }
     match role {
-        Role::Publish => tracks(media().map(|(section, (part, _))| (section, part))),
+        Role::Publish => tracks(media_sections(text, fates)),
         Role::Play => Ok(()),
     }
 }
@@ -253,7 +258,7 @@ fn direction(text: &Description, section: usize, part: &Section, role: Role) -> 
 /// Validates the transport attributes: rtcp-mux, ICE and DTLS.
 fn security(text: &Description, section: usize, part: &Section) -> Result<(), SdpError> {
     let find = |name| transport(text, part, name);
-    if find("rtcp-mux").or_else(|| find("rtcp-mux-only")).is_none() {
+    if find("rtcp-mux").is_none() && find("rtcp-mux-only").is_none() {
         return Err(SdpError::NoRtcpMux { section });
     }
     let ufrag = find("ice-ufrag").ok_or(SdpError::NoIce { section })?;
@@ -278,16 +283,14 @@ fn security(text: &Description, section: usize, part: &Section) -> Result<(), Sd
 
 /// Payload types, as written, that the edge can serve: Opus, and H.264 unless it is interleaved. A publisher without H.264 may send VP8.
 pub(super) fn served(part: &Section, role: Role) -> impl Iterator<Item = &str> {
-    with_codec(
-        part,
-        if part.is_audio() {
-            "opus"
-        } else if uses_vp8(part, role) {
-            "VP8"
-        } else {
-            "H264"
-        },
-    )
+    let codec = if part.is_audio() {
+        "opus"
+    } else if uses_vp8(part, role) {
+        "VP8"
+    } else {
+        "H264"
+    };
+    with_codec(part, codec)
 }
 
 pub(super) fn uses_vp8(part: &Section, role: Role) -> bool {
@@ -297,22 +300,36 @@ pub(super) fn uses_vp8(part: &Section, role: Role) -> bool {
 impl Offer {
     /// Whether a publisher's video would have to be converted.
     pub fn sends_vp8(&self) -> bool {
-        let mut sections = self.text.sections.iter().zip(&self.fates);
-        sections.any(|(part, fate)| matches!(fate, Fate::Media) && uses_vp8(part, self.role()))
+        self.media().any(|(_, part)| uses_vp8(part, self.role()))
     }
 }
 
+/// The payload types of a codec that the section lists, except interleaved ones.
 fn with_codec<'a>(part: &'a Section, wanted: &'static str) -> impl Iterator<Item = &'a str> {
-    let maps = part.block.attributes("rtpmap").filter_map(|v| Some((v.split_once(' ')?.0, attribute::rtpmap(v)?)));
-    let named = maps.filter(move |(pt, map)| {
-        map.codec.eq_ignore_ascii_case(wanted) && part.formats.iter().any(|format| format == pt)
-    });
-    let fits = move |pt: &str| {
-        let mut all = part.block.attributes("fmtp").filter_map(attribute::format_and_rest);
-        let Some((_, parameters)) = all.find(|(format, _)| *format == pt) else { return true };
-        attribute::parameter(parameters, "packetization-mode") != Some("2")
-    };
-    named.map(|(pt, _)| pt).filter(move |pt| fits(pt))
+    part.block.attributes("rtpmap").filter_map(move |value| {
+        let (payload_type, _) = value.split_once(' ')?;
+        let map = attribute::rtpmap(value)?;
+        if !map.codec.eq_ignore_ascii_case(wanted) {
+            return None;
+        }
+        let is_listed = part.formats.iter().any(|format| format == payload_type);
+        if !is_listed || is_interleaved(part, payload_type) {
+            return None;
+        }
+        Some(payload_type)
+    })
+}
+
+fn is_interleaved(part: &Section, payload_type: &str) -> bool {
+    let Some(parameters) = format_parameters(part, payload_type) else { return false };
+    attribute::parameter(parameters, "packetization-mode") == Some("2")
+}
+
+/// The parameters in a payload type's first `fmtp` attribute.
+pub(super) fn format_parameters<'a>(part: &'a Section, payload_type: &str) -> Option<&'a str> {
+    let mut all = part.block.attributes("fmtp").filter_map(attribute::format_and_rest);
+    let (_, parameters) = all.find(|(format, _)| *format == payload_type)?;
+    Some(parameters)
 }
 
 /// Track of each source of a section: the source's own `msid`, else the section's.
@@ -322,10 +339,12 @@ pub(super) fn source_tracks(part: &Section) -> BTreeMap<u32, Option<&str>> {
     }
     let own = part.block.attribute("msid").and_then(second);
     let mut tracks = BTreeMap::new();
-    let sources = part.block.attributes("ssrc").filter_map(attribute::source).filter(|(_, _, value)| value.is_some());
-    for (number, name, value) in sources {
+    for (number, name, value) in part.block.attributes("ssrc").filter_map(attribute::source) {
+        let Some(value) = value else { continue };
         let entry = tracks.entry(number).or_insert(own);
-        if let (true, Some(track)) = (name == "msid", value.and_then(second)) {
+        if name == "msid"
+            && let Some(track) = second(value)
+        {
             *entry = Some(track);
         }
     }
