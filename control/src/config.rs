@@ -29,6 +29,8 @@ pub use site::SiteConfig;
 const DAYS_MAX: NonZeroU32 = NonZeroU32::new(36_500).expect("not zero");
 const JWT_SECRET_BYTES_MIN: usize = 32;
 const EDGE_SECRET_BYTES_MIN: usize = 16;
+/// Sessions start at an edge, which creates their root spans.
+const BEGINS_TRACES: bool = false;
 const NODE_SECRET_BYTES_MIN: usize = 8;
 
 /// A secret and, during a rotation, its predecessor.
@@ -203,7 +205,7 @@ impl Config {
             site_url,
             log_format: env.or("LOG_FORMAT", LogFormat::default()),
             log_filter: env.text("RUST_LOG"),
-            otlp: Otlp::read(&mut env, "control-api", false),
+            otlp: Otlp::read(&mut env, "control-api", BEGINS_TRACES),
         };
         env.finish(config)
     }

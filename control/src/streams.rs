@@ -15,7 +15,7 @@ use crate::{
         account::Email,
         listing::Listing,
         recordings::check_retention,
-        settings::{self, Settings},
+        settings::{self, Previous, Settings},
         stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, title},
     },
     error::ApiError,
@@ -108,7 +108,7 @@ impl Streams {
     ) -> Result<(StreamRow, StreamKey), ApiError> {
         let title = title(&body.title)?;
         let mut settings = self.check(settings::initial(body).map_err(ApiError::internal)?)?;
-        settings.imply_review(false, false);
+        settings.imply_review(Previous::default());
         if store::count_of(db, by.user).await?.ok_or(ApiError::Unauthenticated)? >= STREAMS_PER_OWNER_MAX {
             return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
         }
@@ -129,9 +129,9 @@ impl Streams {
         Ok((made, key))
     }
 
-    /// Returns `wanted`, or fails if recording is requested but not configured.
-    pub(crate) const fn records(&self, wanted: bool) -> Result<bool, ApiError> {
-        if wanted && !self.recordings { Err(ApiError::RecordingsOff) } else { Ok(wanted) }
+    /// Fails if recording is not configured.
+    pub(crate) const fn require_recordings(&self) -> Result<(), ApiError> {
+        if self.recordings { Ok(()) } else { Err(ApiError::RecordingsOff) }
     }
 
     /// Creates the stream that a publisher at an open edge names, owned by `OPEN_STREAMS_OWNER`.
@@ -163,7 +163,7 @@ impl Streams {
     pub async fn update(&self, id: &StreamId, body: &UpdateStream, by: &Actor) -> Result<Stream, ApiError> {
         let mut settings = self.check(body.clone())?;
         let (transaction, was) = self.lock(id, by).await?;
-        settings.imply_review(was.details.rehearsal, was.has_audience());
+        settings.imply_review(Previous { was_rehearsal: was.details.rehearsal, had_audience: was.has_audience() });
         let changed = apply(&transaction, &was, &settings).await?;
         let action = match (was.details.rehearsal, changed.details.rehearsal) {
             (false, true) => "stream.rehearse",
@@ -191,7 +191,9 @@ impl Streams {
     }
 
     fn check(&self, change: UpdateStream) -> Result<Settings, ApiError> {
-        self.records(change.record == Some(true))?;
+        if change.record == Some(true) {
+            self.require_recordings()?;
+        }
         Ok(Settings::check(change, crate::clock::now())?)
     }
 

@@ -73,17 +73,26 @@ pub struct Row {
 pub fn parse(bytes: &[u8]) -> Result<Vec<Row>, ListError> {
     let text = proto::wire::text::decode(bytes)?;
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let rows = table(&text).unwrap_or_else(|| {
-        let rows = (1..)
-            .zip(text.lines())
-            .flat_map(|(line, text)| people_in(text).into_iter().map(move |person| Row { line, person }));
-        rows.take(PEOPLE_MAX + 1).collect()
-    });
+    let rows = table(&text).unwrap_or_else(|| without_header(&text));
     match rows.len() {
         0 => Err(ListError::Empty),
         1..=PEOPLE_MAX => Ok(rows),
         _ => Err(ListError::TooLong),
     }
+}
+
+/// Reads each line by itself. It stops at the first person above the limit.
+fn without_header(text: &str) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for (line, content) in (1..).zip(text.lines()) {
+        for person in people_in(content) {
+            rows.push(Row { line, person });
+            if rows.len() > PEOPLE_MAX {
+                return rows;
+            }
+        }
+    }
+    rows
 }
 
 /// Google Workspace appends `[Required]`.
@@ -111,7 +120,23 @@ fn is_filler(c: char) -> bool {
 fn unquote(cell: &str) -> String {
     let cell = cell.trim_matches(is_filler);
     let inner = ['"', '\''].iter().find_map(|quote| cell.strip_prefix(*quote)?.strip_suffix(*quote));
-    inner.map_or_else(|| cell.to_owned(), |inner| inner.trim().replace("\"\"", "\"").replace("\\\"", "\""))
+    match inner {
+        Some(inner) => inner.trim().replace("\"\"", "\"").replace("\\\"", "\""),
+        None => cell.to_owned(),
+    }
+}
+
+/// A record's most frequent delimiter, if the record is a header: one that has a column for addresses.
+fn header_delimiter(record: &str) -> Option<char> {
+    let delimiter = DELIMITERS.into_iter().max_by_key(|delimiter| split(record, &[*delimiter]).count())?;
+    let has_email = split(record, &[delimiter]).any(|heading| EMAIL.contains(&keyword(heading).as_str()));
+    has_email.then_some(delimiter)
+}
+
+/// A record's unquoted cell. It is empty if the table or the record lacks that column.
+fn cell_at(record: &str, delimiter: &[char], column: Option<usize>) -> String {
+    let Some(column) = column else { return String::new() };
+    split(record, delimiter).nth(column).map(unquote).unwrap_or_default()
 }
 
 /// `None` if no header precedes the first address.
@@ -124,8 +149,8 @@ fn table(text: &str) -> Option<Vec<Row>> {
     });
     let mut leading = records.by_ref().take(HEADER_SEARCH_ROWS).take_while(|(_, record)| !record.contains('@'));
     let (delimiter, header) = leading.find_map(|(_, record)| {
-        let delimiter = DELIMITERS.into_iter().max_by_key(|delimiter| split(record, &[*delimiter]).count())?;
-        split(record, &[delimiter]).any(|heading| EMAIL.contains(&&*keyword(heading))).then_some(([delimiter], record))
+        let delimiter = header_delimiter(record)?;
+        Some(([delimiter], record))
     })?;
     let column = |names: &[&str]| {
         names.iter().find_map(|name| split(header, &delimiter).position(|heading| keyword(heading) == *name))
@@ -143,9 +168,9 @@ fn table(text: &str) -> Option<Vec<Row>> {
         if split(record, &delimiter).skip(width).any(|cell| !unquote(cell).is_empty()) {
             return Err(RowError::Ambiguous);
         }
-        let [email, full, first, last] =
-            columns.map(|at| at.and_then(|at| split(record, &delimiter).nth(at)).map(unquote).unwrap_or_default());
-        person(&email, &if full.is_empty() { format!("{first} {last}") } else { full })
+        let [email, full, first, last] = columns.map(|column| cell_at(record, &delimiter, column));
+        let name = if full.is_empty() { format!("{first} {last}") } else { full };
+        person(&email, &name)
     };
     let filled = records.filter(|(_, record)| !record.chars().all(|c| is_filler(c) || c == '"'));
     Some(filled.take(PEOPLE_MAX + 1).map(|(line, record)| Row { line, person: read(record) }).collect())
@@ -205,8 +230,10 @@ fn person(address: &str, name: &str) -> Result<Person, RowError> {
     }
     let email = Email::parse(address).map_err(|_| RowError::Email)?;
     // Mail programs repeat the address where they know no name, and names are shown to others.
-    let name = Some(name.trim()).filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(address));
-    Ok(Person { name: display_name(name, &email).map_err(|_| RowError::Name)?, email })
+    let name = name.trim();
+    let given = if name.is_empty() || name.eq_ignore_ascii_case(address) { None } else { Some(name) };
+    let name = display_name(given, &email).map_err(|_| RowError::Name)?;
+    Ok(Person { email, name })
 }
 
 #[cfg(test)]

@@ -18,6 +18,13 @@ const REMOVED_IF_EMPTY: [&str; 3] = ["description", "summary", "allowed_sites"];
 #[derive(Debug, Clone)]
 pub struct Settings(Map<String, Value>);
 
+/// A stream's state before a change. The default is that of a new stream.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Previous {
+    pub was_rehearsal: bool,
+    pub had_audience: bool,
+}
+
 /// The change that gives a new stream its settings.
 pub fn initial(body: &CreateStream) -> serde_json::Result<UpdateStream> {
     serde_json::from_value(serde_json::to_value(CreateStream { retention: None, ..body.clone() })?)
@@ -54,9 +61,10 @@ impl Settings {
     }
 
     /// Turns `review_recordings` on if this change starts a rehearsal or adds an audience, unless it says otherwise.
-    pub fn imply_review(&mut self, was_rehearsal: bool, had_audience: bool) {
-        let starts_rehearsal = !was_rehearsal && self.0.get("rehearsal") == Some(&Value::Bool(true));
-        if starts_rehearsal || !had_audience && self.0.get("audience").is_some_and(Value::is_object) {
+    pub fn imply_review(&mut self, previous: Previous) {
+        let starts_rehearsal = !previous.was_rehearsal && self.0.get("rehearsal") == Some(&Value::Bool(true));
+        let adds_audience = !previous.had_audience && self.0.get("audience").is_some_and(Value::is_object);
+        if starts_rehearsal || adds_audience {
             self.0.entry("review_recordings").or_insert(Value::Bool(true));
         }
     }

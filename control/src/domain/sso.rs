@@ -87,16 +87,20 @@ fn string<'a>(claims: &'a Claims, name: &str) -> Option<&'a str> {
 
 /// Entra ID has no `email_verified`; its optional `xms_edov` means the same.
 fn verified(claims: &Claims) -> Option<bool> {
-    let flag =
-        ["email_verified", "xms_edov"].iter().filter_map(|name| claims.get(*name)).find(|flag| !flag.is_null())?;
-    Some(
-        flag == true || flag == 1 || flag == "1" || flag.as_str().is_some_and(|flag| flag.eq_ignore_ascii_case("true")),
-    )
+    let mut flags = ["email_verified", "xms_edov"].iter().filter_map(|name| claims.get(*name));
+    let flag = flags.find(|flag| !flag.is_null())?;
+    match flag.as_str() {
+        Some(text) => Some(text == "1" || text.eq_ignore_ascii_case("true")),
+        None => Some(flag == true || flag == 1),
+    }
 }
 
 /// Some providers send identifiers as numbers.
 fn identifier(value: &Value) -> Option<String> {
-    value.as_str().map(str::to_owned).or_else(|| value.as_u64().map(|number| number.to_string()))
+    match value.as_str() {
+        Some(text) => Some(text.to_owned()),
+        None => value.as_u64().map(|number| number.to_string()),
+    }
 }
 
 pub fn subject(claims: &Claims) -> Option<String> {
@@ -109,7 +113,24 @@ fn items(value: &Value) -> &[Value] {
 }
 
 fn address(claims: &Claims) -> Option<Email> {
-    ADDRESS_CLAIMS.iter().find_map(|name| Email::parse(items(claims.get(*name)?).first()?.as_str()?).ok())
+    ADDRESS_CLAIMS.iter().find_map(|name| {
+        let claim = claims.get(*name)?;
+        let first = items(claim).first()?;
+        Email::parse(first.as_str()?).ok()
+    })
+}
+
+/// A claim by its name, or by a dotted path. Auth0's custom claims are URLs, so the literal name comes first.
+fn claim_at<'a>(claims: &'a Claims, path: &str) -> Option<&'a Value> {
+    if let Some(value) = claims.get(path) {
+        return Some(value);
+    }
+    let (first, rest) = path.split_once('.')?;
+    let mut value = claims.get(first)?;
+    for name in rest.split('.') {
+        value = value.get(name)?;
+    }
+    Some(value)
 }
 
 /// An object is one group with a `name`, or has the groups as its keys, as Zitadel's roles do.
@@ -147,12 +168,11 @@ impl Policy {
     }
 
     fn groups(&self, claims: &Claims) -> Option<Vec<String>> {
-        // Auth0's custom claims are URLs, so the literal name comes first.
-        let value = claims.get(&self.groups_claim).or_else(|| {
-            let (first, rest) = self.groups_claim.split_once('.')?;
-            rest.split('.').try_fold(claims.get(first)?, |value, name| value.get(name))
-        })?;
-        (!value.is_null()).then(|| items(value).iter().flat_map(group_names).collect())
+        let value = claim_at(claims, &self.groups_claim)?;
+        if value.is_null() {
+            return None;
+        }
+        Some(items(value).iter().flat_map(group_names).collect())
     }
 
     /// Whether the ID token lacks a claim that the decision depends on.
@@ -164,15 +184,20 @@ impl Policy {
 
     /// Whether a rule cannot be decided without userinfo. Missing groups must not demote an administrator.
     pub fn depends_on_userinfo(&self, claims: &Claims) -> bool {
-        address(claims).is_none()
-            || !self.allowed_domains.is_empty() && !self.trusts_email && verified(claims).is_none()
-            || self.uses_groups() && self.groups(claims).is_none() && !self.has_overage(claims)
+        if address(claims).is_none() {
+            return true;
+        }
+        let needs_verification = !self.allowed_domains.is_empty() && !self.trusts_email;
+        if needs_verification && verified(claims).is_none() {
+            return true;
+        }
+        self.uses_groups() && self.groups(claims).is_none() && !self.has_overage(claims)
     }
 
     fn has_overage(&self, claims: &Claims) -> bool {
         let distributed = claims.get("_claim_names").and_then(|names| names.get(&self.groups_claim)).is_some();
-        (distributed || self.groups_claim == "groups" && claims.contains_key("hasgroups"))
-            && self.groups(claims).is_none()
+        let is_omitted = distributed || (self.groups_claim == "groups" && claims.contains_key("hasgroups"));
+        is_omitted && self.groups(claims).is_none()
     }
 
     pub fn identify(&self, issuer: &str, claims: &Claims) -> Result<Identity, Refusal> {

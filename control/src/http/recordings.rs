@@ -238,7 +238,7 @@ pub async fn start(
     quotas: Data<AccountQuotas>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    streams.records(true)?;
+    streams.require_recordings()?;
     let (transaction, stream) = streams.lock(&owner.stream.details.id, &owner.by).await?;
     quotas.check_storage(&transaction, stream.details.owner).await?;
     let found = store::start(&transaction, &stream.details.id).await?;

@@ -46,8 +46,14 @@ pub struct ListQuery {
     responses((status = 200, body = Page<Webhook>), (status = 403, description = "forbidden")))]
 pub async fn list(user: User, query: Query<ListQuery>, pg: Data<Pg>) -> Result<web::Json<Page<Webhook>>, ApiError> {
     let items = match query.owner {
-        None => store::list(&**pg, user.by.user, user.identity.is_admin()).await?,
-        Some(owner) if may(Some(owner), user.identity.who()) => store::list(&**pg, owner, false).await?,
+        None => {
+            let scope =
+                if user.identity.is_admin() { store::Scope::AccountAndInstallation } else { store::Scope::Account };
+            store::list(&**pg, user.by.user, scope).await?
+        }
+        Some(owner) if may(Some(owner), user.identity.who()) => {
+            store::list(&**pg, owner, store::Scope::Account).await?
+        }
         Some(_) => return Err(ApiError::Forbidden),
     };
     Ok(web::Json(Page { items, next_cursor: None }))

@@ -6,7 +6,7 @@ use crate::{
     secrets::Secrets,
     store::{
         cache::{self, WHOLE},
-        pg::{stream_keys, tokens},
+        pg::{sources, stream_keys, tokens},
     },
 };
 use cluster::{
@@ -33,6 +33,7 @@ use proto::{
     ticket::{Scope, Ticket},
     token::MediaClaims,
 };
+use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
 /// Binds a single-use token to a session, by replacing `1` with the session's id. Returns `ok`, `used` or `none`.
@@ -54,6 +55,12 @@ redis.call('RPUSH', KEYS[1], ARGV[1])
 local over = redis.call('LLEN', KEYS[1]) - tonumber(ARGV[2])
 if over > 0 then redis.call('LPOP', KEYS[1], over) return over end
 return 0";
+
+/// The value of the next reply. `None` if there is no reply, or if its value is missing or malformed.
+fn next_json<T: DeserializeOwned>(replies: &mut impl Iterator<Item = Reply>) -> Option<T> {
+    let reply = replies.next()?;
+    reply.json().ok().flatten()
+}
 
 impl Ports {
     fn known_secrets(&self) -> Result<Arc<Secrets>, Refusal> {
@@ -139,8 +146,13 @@ impl HookPorts for Ports {
 
     async fn is_revoked(&self, credential: &Credential) -> StoreResult<bool> {
         match credential {
-            Credential::StreamKey { hash } => Ok(stream_keys::find(&self.pg, hash).await?.is_none()
-                && !crate::store::pg::sources::has_credential(&self.pg, hash).await?),
+            Credential::StreamKey { hash } => {
+                if stream_keys::find(&self.pg, hash).await?.is_some() {
+                    return Ok(false);
+                }
+                let is_of_source = sources::has_credential(&self.pg, hash).await?;
+                Ok(!is_of_source)
+            }
             Credential::Token { jti } => tokens::is_revoked(&self.pg, *jti).await,
             Credential::Open => Ok(false),
         }
@@ -150,15 +162,16 @@ impl HookPorts for Ports {
         let mut commands = vec![Cmd::get(&keys::placement(stream)), Cmd::get(&keys::stream(stream))];
         commands.extend(session.map(|id| Cmd::get(&keys::session(&id))));
         let mut replies = self.kv.run(commands).await.unwrap_or_default().into_iter();
-        let placement = replies.next();
-        let known = replies.next();
-        let opened = replies.next();
-        Playing {
-            placement: placement.and_then(|reply| reply.json().ok().flatten()),
-            stream: known.and_then(|reply| reply.json().ok().flatten()),
-            // Without Redis, only the session table has the session.
-            session: opened.and_then(|reply| reply.json().ok().flatten()).or_else(|| self.sessions.find(session?)),
+        let placement = next_json(&mut replies);
+        let known = next_json(&mut replies);
+        let mut opened = next_json(&mut replies);
+        // Without Redis, only the session table has the session.
+        if opened.is_none()
+            && let Some(id) = session
+        {
+            opened = self.sessions.find(id);
         }
+        Playing { placement, stream: known, session: opened }
     }
 
     async fn cache_stream(&self, stream: &StreamId, present: &StreamWithClaim) {

@@ -33,9 +33,15 @@ fn percent(permille: u32) -> f64 {
 /// When the viewer left. That is before the session closed if it timed out, or if its edge's report was delayed.
 fn left_at(session: &Session, last_sample: Option<Sample>) -> Option<OffsetDateTime> {
     let closed_at = session.closed_at?;
-    let since_epoch = last_sample.and_then(|sample| Duration::from_millis(sample.at_ms).try_into().ok());
-    let sampled_at = since_epoch.and_then(|duration| OffsetDateTime::UNIX_EPOCH.checked_add(duration));
-    Some(sampled_at.map_or(closed_at, |at| at.max(session.opened_at).min(closed_at)))
+    match last_sample.and_then(sampled_at) {
+        Some(at) => Some(at.max(session.opened_at).min(closed_at)),
+        None => Some(closed_at),
+    }
+}
+
+fn sampled_at(sample: Sample) -> Option<OffsetDateTime> {
+    let since_epoch = Duration::from_millis(sample.at_ms).try_into().ok()?;
+    OffsetDateTime::UNIX_EPOCH.checked_add(since_epoch)
 }
 
 /// Builds the view records of ended sessions. `carried` is the edge's report for a single session, which is more accurate than Redis.
@@ -71,10 +77,14 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
             metadata: BTreeMap::new(),
         })
     };
-    viewers
-        .into_iter()
-        .filter_map(|known| Some(Ended { view: view(&known.session, token_of(known))?, token: token_of(known) }))
-        .collect()
+    let mut views = Vec::new();
+    for known in viewers {
+        let token = token_of(known);
+        if let Some(view) = view(&known.session, token) {
+            views.push(Ended { view, token });
+        }
+    }
+    views
 }
 
 /// Adds traffic statistics and share link names to sessions. Statistics are absent without Redis, and for sessions whose media bypasses the
@@ -86,8 +96,8 @@ pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
         join3(samples(kv, &asked), labels(pg, &tokens), issuers_viewer_ids(kv, &tokens)).await;
     labels.extend(issued.into_iter().map(|(token, id)| (token, Labels { name: None, viewer_id: Some(id) })));
     let add = |known: Known| {
-        let Labels { name: link, viewer_id } =
-            token_of(&known).and_then(|token| labels.get(&token).cloned()).unwrap_or_default();
+        let found = token_of(&known).and_then(|token| labels.get(&token));
+        let Labels { name: link, viewer_id } = found.cloned().unwrap_or_default();
         let session = known.session;
         let sample = samples.get(&session.id);
         let quality = sample.map(|sample| sample.quality).unwrap_or_default();
@@ -133,11 +143,14 @@ pub(super) async fn issuers_viewer_ids(kv: &Kv, tokens: &[TokenId]) -> HashMap<T
         tracing::debug!(%error, "cannot read the viewer ids of other issuers' tokens");
         Vec::new()
     });
-    tokens
-        .into_iter()
-        .zip(replies)
-        .filter_map(|(token, reply)| Some((token, valid_viewer_id(reply.text()?)?)))
-        .collect()
+    let mut viewer_ids = HashMap::new();
+    for (token, reply) in tokens.into_iter().zip(replies) {
+        let Some(text) = reply.text() else { continue };
+        if let Some(viewer_id) = valid_viewer_id(text) {
+            viewer_ids.insert(token, viewer_id);
+        }
+    }
+    viewer_ids
 }
 
 /// The sums over the edges that have carried each session.
@@ -153,11 +166,15 @@ async fn samples(kv: &Kv, sessions: &[&Session]) -> HashMap<SessionId, Sample> {
     let sum = |session: &&Session| {
         let mut by_edge = replies.next()?.map().unwrap_or_default();
         if let Some(edge) = &session.edge {
-            by_edge.extend(replies.next()?.text().map(|own| (edge.to_string(), own.to_owned().into())));
+            let reply = replies.next()?;
+            if let Some(own) = reply.text() {
+                by_edge.insert(edge.to_string(), own.to_owned().into());
+            }
         }
         let mut sum = None::<Sample>;
         for (edge, text) in &by_edge {
-            let Some(sample) = std::str::from_utf8(text).ok().and_then(Sample::decode) else { continue };
+            let Ok(text) = std::str::from_utf8(text) else { continue };
+            let Some(sample) = Sample::decode(text) else { continue };
             let is_own = session.edge.as_ref().is_some_and(|own| own.as_str() == edge);
             let allowance_ms = if is_own && session.role == Role::Play { VIEWER_INTERVAL_MAX_MS } else { 0 };
             sum = Some(sum.unwrap_or_default().and(sample, now_ms.saturating_sub(allowance_ms)));
@@ -172,10 +189,13 @@ pub async fn egress(kv: &Kv) -> Result<HashMap<StreamId, u64>, KvError> {
     let reads: Vec<_> = edges(kv).await?.iter().map(|edge| Cmd::get(&keys::egress(edge))).collect();
     let replies = if reads.is_empty() { Vec::new() } else { kv.run(reads).await? };
     let mut totals = HashMap::new();
-    let reports = replies.iter().filter_map(|reply| serde_json::from_str::<HashMap<StreamId, u64>>(reply.text()?).ok());
-    for (stream, kbps) in reports.flatten() {
-        let total: &mut u64 = totals.entry(stream).or_default();
-        *total = total.saturating_add(kbps);
+    for reply in &replies {
+        let Some(text) = reply.text() else { continue };
+        let Ok(report) = serde_json::from_str::<HashMap<StreamId, u64>>(text) else { continue };
+        for (stream, kbps) in report {
+            let total: &mut u64 = totals.entry(stream).or_default();
+            *total = total.saturating_add(kbps);
+        }
     }
     Ok(totals)
 }

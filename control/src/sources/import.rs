@@ -89,7 +89,10 @@ impl Sources {
         for Row { line, title, camera } in list.rows {
             let server = camera.as_ref().ok().map(|camera| camera.server.clone());
             let camera = camera.and_then(|camera| {
-                streams.records(camera.stream.record).map(|_| camera).map_err(|error| error.to_string())
+                if camera.stream.record {
+                    streams.require_recordings().map_err(|error| error.to_string())?;
+                }
+                Ok(camera)
             });
             let (outcome, existing, error) = match camera.map(|camera| (known.get(&camera.identity()), camera)) {
                 Err(error) => (ImportOutcome::Invalid, None, Some(error)),

@@ -124,7 +124,7 @@ impl Health {
     /// The node's silence so far proves nothing, because this control-api was cut off itself.
     pub fn forget_silence(&mut self, now_ms: u64) {
         self.missing_since = self.missing_since.map(|_| now_ms);
-        self.hooks.compare(false, now_ms);
+        self.hooks.forget_silence();
     }
 
     /// Sets whether this process is the node's prober. A new prober starts from the previous one's state.

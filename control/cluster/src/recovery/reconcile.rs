@@ -234,11 +234,14 @@ impl<P: ReconcilePorts> Reconciler<P> {
         }
         self.ports.count_claims("restored", 1);
         // A placement with a later epoch belongs to a publisher from degraded mode that lost the conflict.
-        if let Some(Placement { epoch, .. }) = found.filter(|found| found.epoch > held.epoch) {
+        if let Some(Placement { epoch, .. }) = found
+            && epoch > held.epoch
+        {
             let reconnect_ms = self.ports.store().reconnect_ms();
             self.ports.stream_ended(&held.stream, epoch, held.owner, EndReason::Reconciled, reconnect_ms).await;
         }
-        self.ports.stream_live(held, false).await;
+        let moved = false;
+        self.ports.stream_live(held, moved).await;
         let known = Known { session: held.session(), owner: held.owner, credential: Some(held.credential.clone()) };
         self.ports.open_session(known).await;
         // A publisher that failed over meanwhile keeps its session under a higher epoch.
@@ -282,9 +285,16 @@ const UNCLAIMED_TIMEOUT_MS: u64 = 15_000;
 /// An entry expires if it is not seen for this long. The control-apis take turns to reconcile.
 const UNCLAIMED_TTL_MS: u64 = 120_000;
 
-/// When each was first and last seen without a claim.
+/// The publishers that have no claim.
 #[derive(Debug, Default)]
-struct Unclaimed(Mutex<HashMap<(ServiceId, ClientId), (u64, u64)>>);
+struct Unclaimed(Mutex<HashMap<(ServiceId, ClientId), Seen>>);
+
+/// When a publisher was first and last seen without a claim.
+#[derive(Debug)]
+struct Seen {
+    first_ms: u64,
+    last_ms: u64,
+}
 
 impl Unclaimed {
     fn has_any_of(&self, service: &ServiceId) -> bool {
@@ -295,15 +305,17 @@ impl Unclaimed {
     fn observe(&self, service: &ServiceId, now: Vec<ClientId>, now_ms: u64) -> Vec<ClientId> {
         let mut all = self.0.lock();
         let present: HashSet<&ClientId> = now.iter().collect();
-        all.retain(|(instance, client), (_, last)| {
-            now_ms.saturating_sub(*last) < UNCLAIMED_TTL_MS && (instance != service || present.contains(client))
+        all.retain(|(instance, client), seen| {
+            let is_recent = now_ms.saturating_sub(seen.last_ms) < UNCLAIMED_TTL_MS;
+            is_recent && (instance != service || present.contains(client))
         });
-        let long = |client: &ClientId| {
-            let (first, last) = all.entry((service.clone(), client.clone())).or_insert((now_ms, now_ms));
-            *last = now_ms;
-            now_ms.saturating_sub(*first) >= UNCLAIMED_TIMEOUT_MS
+        let has_timed_out = |client: &ClientId| {
+            let key = (service.clone(), client.clone());
+            let seen = all.entry(key).or_insert(Seen { first_ms: now_ms, last_ms: now_ms });
+            seen.last_ms = now_ms;
+            now_ms.saturating_sub(seen.first_ms) >= UNCLAIMED_TIMEOUT_MS
         };
-        now.into_iter().filter(long).collect()
+        now.into_iter().filter(has_timed_out).collect()
     }
 }
 

@@ -33,8 +33,17 @@ fn texts(events: &[EventType]) -> Vec<&'static str> {
     events.iter().map(|of| of.as_str()).collect()
 }
 
-/// The webhooks of an account, newest first; with `installation`, also those without an owner.
-pub async fn list(db: &impl Db, owner: UserId, installation: bool) -> StoreResult<Vec<Webhook>> {
+/// Which webhooks a list has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    Account,
+    /// Also those without an owner.
+    AccountAndInstallation,
+}
+
+/// The webhooks of an account, newest first.
+pub async fn list(db: &impl Db, owner: UserId, scope: Scope) -> StoreResult<Vec<Webhook>> {
+    let installation = scope == Scope::AccountAndInstallation;
     let sql = format!(
         "SELECT {COLUMNS} FROM webhooks WHERE owner_id = $1 OR ($2 AND owner_id IS NULL) ORDER BY created_at DESC, id"
     );

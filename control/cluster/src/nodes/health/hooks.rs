@@ -27,6 +27,11 @@ impl Hooks {
         }
     }
 
+    /// Restarts the timeout, which runs again once another node's hooks arrive.
+    pub(super) const fn forget_silence(&mut self) {
+        self.others_since = None;
+    }
+
     pub(super) fn are_missing(&self, now_ms: u64) -> bool {
         self.others_since.is_some_and(|since| now_ms.saturating_sub(since.max(self.heard_ms)) >= HOOKS_TIMEOUT_MS)
     }
