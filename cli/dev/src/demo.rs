@@ -19,7 +19,7 @@ use local::{
     report, restart, say,
     up::{cancel_on_signal, finish},
 };
-use stage::{Show, Stage};
+use stage::{Period, Show, Stage};
 use std::{process::ExitCode, time::Duration};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -69,7 +69,7 @@ async fn show(args: &Demo, cluster: &mut Cluster, cancel: &CancellationToken) ->
     let mut missing = Vec::new();
     // The main stream's total is the last line.
     for show in stage.shows.iter().rev() {
-        let total = show.line(true).await;
+        let total = show.line(Period::Total).await;
         print(args.json, &stage, show, &total);
         missing.extend(show.missing(&total));
     }
@@ -116,7 +116,7 @@ async fn lines(json: bool, stage: &mut Stage) {
         ticks.tick().await;
         let mut all = Vec::with_capacity(stage.shows.len());
         for show in &stage.shows {
-            all.push(show.line(false).await);
+            all.push(show.line(Period::SinceLastLine).await);
         }
         if json {
             all.iter().for_each(|line| say::out(&line.json()));

@@ -29,6 +29,13 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// Between two tries to watch or publish.
 const TRY_EVERY: Duration = Duration::from_millis(500);
 
+/// The time over which a line's bit rate is averaged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Period {
+    SinceLastLine,
+    Total,
+}
+
 /// Everything that is shown.
 pub(super) struct Stage {
     /// The WHIP stream first.
@@ -262,14 +269,17 @@ impl Show {
     }
 
     /// What is so now. An API that does not answer shows as a stream that is not live.
-    pub(super) async fn line(&self, total: bool) -> Line {
+    pub(super) async fn line(&self, period: Period) -> Line {
         let live = self.api.stream(&self.stream).await.ok().and_then(|stream| stream.live);
         let mut received = self.before;
         if let Some(viewer) = &self.viewer {
             received.add(viewer.session.stats());
         }
         let now = Instant::now();
-        let (last_at, last_bytes) = if total { (self.since, 0) } else { self.last.replace((now, received.bytes)) };
+        let (last_at, last_bytes) = match period {
+            Period::SinceLastLine => self.last.replace((now, received.bytes)),
+            Period::Total => (self.since, 0),
+        };
         Line {
             t: (now - self.since).as_secs(),
             stream: self.stream.to_string(),
@@ -282,7 +292,7 @@ impl Show {
             frames_audio: received.audio,
             bytes: received.bytes,
             kbps: kbps(received.bytes - last_bytes, now - last_at),
-            total,
+            total: period == Period::Total,
         }
     }
 
