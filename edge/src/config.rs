@@ -46,6 +46,8 @@ use url::Url;
 pub const UPSTREAMS_MAX: usize = proto::internal::PROPOSED_NODES_MAX;
 /// Shortest `EDGE_SECRET`, in bytes.
 pub const SECRET_LEN_MIN: usize = 16;
+/// Sessions start at an edge, so it creates their root spans.
+const BEGINS_TRACES: bool = true;
 
 /// Least and most `EDGE_HLS_CACHE`, in MiB: under the least, one segment may not fit.
 pub const HLS_CACHE_MIB: (u64, u64) = (32, 65_536);
@@ -363,7 +365,7 @@ impl Config {
             transcode: TranscodeSettings::read(env_mut),
             log_format: env_mut.or("LOG_FORMAT", LogFormat::Json),
             log_filter: env_mut.text("RUST_LOG"),
-            otlp: Otlp::read(env_mut, "edge-gateway", true),
+            otlp: Otlp::read(env_mut, "edge-gateway", BEGINS_TRACES),
         };
         env.finish(config)
     }

@@ -15,6 +15,13 @@ const SLICES_MAX: usize = 64;
 /// Bytes of heads that share an allocation.
 const HEADS_LEN: usize = 1024;
 
+/// A chunk's place in its message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Chunk {
+    First,
+    Continuation,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Outgoing {
     pieces: VecDeque<Bytes>,
@@ -37,18 +44,18 @@ impl Outgoing {
         let header = header(tag);
         let (prefix, data) = tag.body.parts();
         let first_len = data.len().min(CHUNK_LEN - prefix.len());
-        self.push_head(&header, false, prefix);
+        self.push_head(&header, Chunk::First, prefix);
         self.push(data.slice(..first_len));
         for start in (first_len..data.len()).step_by(CHUNK_LEN) {
-            self.push_head(&header, true, &[]);
+            self.push_head(&header, Chunk::Continuation, &[]);
             self.push(data.slice(start..data.len().min(start + CHUNK_LEN)));
         }
     }
 
     /// `prefix` is the start of the chunk's payload.
-    fn push_head(&mut self, header: &Header, continuation: bool, prefix: &[u8]) {
+    fn push_head(&mut self, header: &Header, chunk: Chunk, prefix: &[u8]) {
         self.head.clear();
-        push_head(header, continuation, &mut self.head);
+        push_head(header, chunk == Chunk::Continuation, &mut self.head);
         self.head.extend_from_slice(prefix);
         if self.heads.capacity() < self.head.len() {
             self.heads = BytesMut::with_capacity(HEADS_LEN);
