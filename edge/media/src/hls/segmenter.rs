@@ -98,43 +98,23 @@ impl Segmenter {
     ///
     /// Further video tracks need a [`Ladder`](super::Ladder).
     pub fn push(&mut self, unix_ms: u64, epoch: u64, frame: &Frame, events: &mut Vec<Event>) {
-        let index = frame.track.index;
         match frame.kind() {
-            TrackKind::Audio => {
-                let mut samples = std::mem::take(&mut self.audio_samples);
-                samples.extend(self.audio.entry(index).or_default().read(frame));
-                for sample in samples.drain(..) {
-                    let Some(sample) = self.adopt(frame.track, sample) else { continue };
-                    if index == 0 {
-                        self.add(unix_ms, sample, events);
-                    } else {
-                        self.further.drain(..self.further.len().saturating_sub(HELD_SAMPLES_MAX - 1));
-                        self.further.push_back((index, sample));
-                    }
+            TrackKind::Audio => self.push_audio(unix_ms, frame, events),
+            TrackKind::Video if frame.track.index > 0 => return,
+            TrackKind::Video => self.push_video(unix_ms, frame, events),
+            TrackKind::Data => {
+                if let Some(cue) = frame.cue() {
+                    self.tracks.cues.push(frame.pts, cue);
                 }
-                self.audio_samples = samples;
+                return;
             }
-            TrackKind::Video if index > 0 => return,
-            TrackKind::Data => return frame.cue().into_iter().for_each(|cue| self.tracks.cues.push(frame.pts, cue)),
-            TrackKind::Video => match self.video.read(frame) {
-                Some(video::Read::Frame(sample)) => {
-                    self.video_bytes += sample.size();
-                    let timing = Timing { dts: sample.dts, pts: sample.pts(), is_keyframe: sample.keyframe };
-                    match self.adopt(frame.track, sample) {
-                        Some(sample) => self.add(unix_ms, sample, events),
-                        None => self.tracks.cues.skip(),
-                    }
-                    self.shifts.note(timing, self.tracks.offset);
-                }
-                Some(video::Read::Slices(data)) => self.extend_frame(&data),
-                None => {}
-            },
         }
         self.output.epoch = epoch;
         let metadata = &frame.payload.catalog.metadata;
         if *metadata != self.metadata {
             self.metadata.clone_from(metadata);
-            events.push(Event::Bitrate { kbps: metadata.as_deref().map_or(0, flv::announced_kbps) });
+            let kbps = metadata.as_deref().map_or(0, flv::announced_kbps);
+            events.push(Event::Bitrate { kbps });
         }
         if self.holds_too_much() {
             self.flush(events);
@@ -144,6 +124,39 @@ impl Segmenter {
             if self.clock.is_settled() {
                 self.output.write(&mut self.tracks, &self.clock, events);
             }
+        }
+    }
+
+    fn push_audio(&mut self, unix_ms: u64, frame: &Frame, events: &mut Vec<Event>) {
+        let index = frame.track.index;
+        let mut samples = std::mem::take(&mut self.audio_samples);
+        samples.extend(self.audio.entry(index).or_default().read(frame));
+        for sample in samples.drain(..) {
+            let Some(sample) = self.adopt(frame.track, sample) else { continue };
+            if index == 0 {
+                self.add(unix_ms, sample, events);
+            } else {
+                let excess = self.further.len().saturating_sub(HELD_SAMPLES_MAX - 1);
+                self.further.drain(..excess);
+                self.further.push_back((index, sample));
+            }
+        }
+        self.audio_samples = samples;
+    }
+
+    fn push_video(&mut self, unix_ms: u64, frame: &Frame, events: &mut Vec<Event>) {
+        match self.video.read(frame) {
+            Some(video::Read::Frame(sample)) => {
+                self.video_bytes += sample.size();
+                let timing = Timing { dts: sample.dts, pts: sample.pts(), is_keyframe: sample.keyframe };
+                match self.adopt(frame.track, sample) {
+                    Some(sample) => self.add(unix_ms, sample, events),
+                    None => self.tracks.cues.skip(),
+                }
+                self.shifts.note(timing, self.tracks.offset);
+            }
+            Some(video::Read::Slices(data)) => self.extend_frame(&data),
+            None => {}
         }
     }
 
@@ -166,13 +179,23 @@ impl Segmenter {
 
     /// No part ends before the source has reached this timestamp. `None` if any frame can end one.
     pub fn next_part_due(&self) -> Option<MediaTime> {
-        let is_running = self.probe.is_none() && !self.tracks.finished;
-        is_running.then(|| self.output.position() - self.tracks.offset + cut::PART_DURATION)
+        if !self.is_running() {
+            return None;
+        }
+        Some(self.output.position() - self.tracks.offset + cut::PART_DURATION)
+    }
+
+    /// Whether the probe has ended, and a sample has arrived since the last flush.
+    const fn is_running(&self) -> bool {
+        self.probe.is_none() && !self.tracks.finished
     }
 
     /// Queues the further audio that is at most `lead` ahead of the main tracks, and drops any that is on another clock.
     fn release_further(&mut self, lead: MediaTime) {
-        let Some(newest) = self.newest().filter(|_| self.probe.is_none() && !self.tracks.finished) else { return };
+        if !self.is_running() {
+            return;
+        }
+        let Some(newest) = self.newest() else { return };
         self.further.retain(|(index, sample)| {
             if (newest - TRACK_TIMEOUT..=newest + lead).contains(&sample.dts) {
                 self.tracks.push_further(*index, sample.clone(), self.output.position());
@@ -231,9 +254,11 @@ impl Segmenter {
         self.positions.audio.max(self.positions.video)
     }
 
+    /// Whether the probe goes on, because a track may still start.
     fn awaits_track(&self, frame: &Frame) -> bool {
         let Some(probe) = &self.probe else { return false };
-        let Some((first, newest)) = probe.first().zip(self.newest()) else { return true };
+        let Some(first) = probe.first() else { return true };
+        let Some(newest) = self.newest() else { return true };
         let other = first.format.kind().other();
         let waited = newest - first.dts;
         let catalog = &frame.payload.catalog;
@@ -252,9 +277,14 @@ impl Segmenter {
             None => PROBE_TIMEOUT[other],
             Some(Carriage::Audio(_) | Carriage::Converted) => MediaTime::ZERO,
         };
-        (self.positions[other].is_none() && waited < timeout)
-            || (catalog.tracks().any(is_missing) && waited < PROBE_TIMEOUT.video)
-            || (!catalog.converted.iter().all(has_started) && waited < TRACK_TIMEOUT)
+        if self.positions[other].is_none() && waited < timeout {
+            return true;
+        }
+        if catalog.tracks().any(is_missing) && waited < PROBE_TIMEOUT.video {
+            return true;
+        }
+        let awaits_conversion = !catalog.converted.iter().all(has_started);
+        awaits_conversion && waited < TRACK_TIMEOUT
     }
 
     fn end_probe(&mut self) {

@@ -65,24 +65,31 @@ impl Draft {
     pub(super) fn new(start: MediaTime, previous: &Formats, tracks: &Tracks, may_defer: bool) -> Self {
         let next_frame = tracks.queues.video.front();
         let first = next_frame.filter(|sample| sample.dts < start + CHANGE_SKEW_MAX);
-        let video = first.map(|sample| &sample.format).or(previous.main.video.as_ref()).filter(|_| tracks.has_video());
+        let previous_video = previous.main.video.as_ref();
+        let video = match first {
+            _ if !tracks.has_video() => None,
+            Some(sample) => Some(&sample.format),
+            None => previous_video,
+        };
         let continues_gop = next_frame.is_some_and(|sample| !sample.keyframe && sample.dts < start + TARGET_DURATION);
-        if may_defer && continues_gop && video == previous.main.video.as_ref() && video.is_some() {
+        if may_defer && continues_gop && video == previous_video && video.is_some() {
             return Self { start, formats: previous.clone(), independent: false };
         }
+
         let limit = start.max(tracks.audio_start.unwrap_or_default()) + CHANGE_SKEW_MAX;
-        let format = |queue: &VecDeque<Sample>, previous: Option<&Arc<Format>>| {
-            let mut near = queue.iter().take_while(|sample| sample.dts < limit).map(|sample| &sample.format);
-            if video.is_some() { near.last() } else { near.next() }.or(previous).cloned()
+        let audio_format = |queue: &VecDeque<Sample>, previous: Option<&Arc<Format>>| {
+            let mut near = queue.iter().take_while(|sample| sample.dts < limit);
+            let declared = if video.is_some() { near.last() } else { near.next() };
+            declared.map(|sample| &sample.format).or(previous).cloned()
         };
-        let further = tracks.further.iter();
-        let formats = Formats {
-            main: PerTrack { audio: format(&tracks.queues.audio, previous.main.audio.as_ref()), video: video.cloned() },
-            further: further
-                .filter_map(|(index, track)| Some((*index, format(&track.queue, previous.further.get(index))?)))
-                .collect(),
-        };
-        Self { start, formats, independent: first.is_some_and(|sample| sample.keyframe) }
+        let audio = audio_format(&tracks.queues.audio, previous.main.audio.as_ref());
+        let further = tracks.further.iter().filter_map(|(index, track)| {
+            let format = audio_format(&track.queue, previous.further.get(index))?;
+            Some((*index, format))
+        });
+        let formats = Formats { main: PerTrack { audio, video: video.cloned() }, further: further.collect() };
+        let independent = first.is_some_and(|sample| sample.keyframe);
+        Self { start, formats, independent }
     }
 
     /// Whether it can be decoded without the previous segment.
@@ -102,42 +109,65 @@ impl Draft {
             let due = if segment_end > position { segment_end.max(position + PART_DURATION) } else { position };
             return is_known(due).then_some(Cut { end: segment_end, last: true });
         }
-        let boundary = |least: MediaTime| {
-            let mut boundaries = tracks.queues[self.leading_track()].iter().map(|sample| whole_ms(sample.dts));
-            boundaries.find(|dts| *dts >= position + least).filter(|dts| *dts <= limit)
-        };
-        // Without a keyframe, a segment ends after a whole part. In playlists of whole GOPs, that part is not the last of its segment.
-        let cut_at = |end| Cut { end, last: end + PART_TARGET >= self.start + SEGMENT_DURATION_MAX };
-        if let Some(end) = boundary(PART_DURATION) {
-            return is_known(end).then_some(cut_at(end));
+        if let Some(end) = self.frame_boundary(position + PART_DURATION, limit, tracks) {
+            return is_known(end).then_some(self.cut_at(end));
         }
-        let cut = cut_at(boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION));
-        let remaining = TrackKind::ALL.map(|kind| tracks.queues[kind].get(self.count(kind, cut, tracks)));
-        let declared =
-            remaining.into_iter().flatten().filter(|sample| self.formats.main[sample.format.kind()].is_some());
-        let next = declared.map(|sample| whole_ms(sample.dts)).fold(segment_end, MediaTime::min);
+        let boundary = self.frame_boundary(position + PART_DURATION_MIN, limit, tracks);
+        let cut = self.cut_at(boundary.unwrap_or(position + PART_DURATION));
+        let next = self.next_sample_after(cut, tracks).map_or(segment_end, |dts| dts.min(segment_end));
         if next < segment_end.min(cut.end + PART_DURATION_MIN) {
             // The duration of the next sample decides whether it still fits the segment.
             return is_known(limit.max(next) + STEP_MIN).then_some(cut);
         }
         // hls.js loads an empty part again and again, so this one extends to the next sample. Playlists understate its duration,
         // and the segment ends before such errors add up to the second that hls.js tolerates.
-        is_known(next)
-            .then_some(Cut { end: next, last: next == segment_end || next - self.start >= SEGMENT_DURATION_MIN })
+        let last = next == segment_end || next - self.start >= SEGMENT_DURATION_MIN;
+        is_known(next).then_some(Cut { end: next, last })
+    }
+
+    /// The first start of a sample of the leading track from `earliest` on, unless that is after `latest`.
+    fn frame_boundary(&self, earliest: MediaTime, latest: MediaTime, tracks: &Tracks) -> Option<MediaTime> {
+        let mut boundaries = tracks.queues[self.leading_track()].iter().map(|sample| whole_ms(sample.dts));
+        let boundary = boundaries.find(|dts| *dts >= earliest)?;
+        (boundary <= latest).then_some(boundary)
+    }
+
+    /// Without a keyframe, a segment ends after a whole part. In playlists of whole GOPs, that part is not the last of its segment.
+    fn cut_at(&self, end: MediaTime) -> Cut {
+        let last = end + PART_TARGET >= self.start + SEGMENT_DURATION_MAX;
+        Cut { end, last }
+    }
+
+    /// The start of the first sample that `cut` leaves in the queue of a declared track.
+    fn next_sample_after(&self, cut: Cut, tracks: &Tracks) -> Option<MediaTime> {
+        let remaining = TrackKind::ALL.map(|kind| tracks.queues[kind].get(self.count(kind, cut, tracks)));
+        let is_declared = |sample: &&Sample| self.formats.main[sample.format.kind()].is_some();
+        remaining.into_iter().flatten().filter(is_declared).map(|sample| whole_ms(sample.dts)).min()
     }
 
     /// Where the segment ends, as far as the queued samples tell.
     fn end(&self, tracks: &Tracks) -> MediaTime {
-        let limit = self.start + SEGMENT_DURATION_MAX;
-        let [audio, video] = TrackKind::ALL.map(|kind| tracks.queues[kind].iter().find(|sample| !self.accepts(sample)));
-        let audio = audio.and_then(|change| {
-            let earliest = (change.dts - CHANGE_SKEW_MAX).max(self.start + CHANGE_SKEW_MAX);
-            let keyframe = tracks.queues.video.iter().find(|sample| sample.keyframe && sample.dts > earliest);
-            if self.leading_track() == TrackKind::Audio { Some(change) } else { keyframe }
-        });
+        let for_audio = self.end_for_audio_change(tracks);
+        let for_video = tracks.queues.video.iter().find(|sample| !self.accepts(sample));
         let next = tracks.queues[self.leading_track()].iter().find(|sample| self.starts_next(sample, tracks));
-        let ends = [audio, video, next].into_iter().flatten().map(|sample| whole_ms(sample.dts));
-        ends.chain(tracks.finished.then(|| tracks.horizon())).fold(limit, MediaTime::min)
+        let mut end = self.start + SEGMENT_DURATION_MAX;
+        for sample in [for_audio, for_video, next].into_iter().flatten() {
+            end = end.min(whole_ms(sample.dts));
+        }
+        if tracks.finished {
+            end = end.min(tracks.horizon());
+        }
+        end
+    }
+
+    /// The sample before which a change of the audio's format ends the segment. With video, that is a keyframe.
+    fn end_for_audio_change<'a>(&self, tracks: &'a Tracks) -> Option<&'a Sample> {
+        let change = tracks.queues.audio.iter().find(|sample| !self.accepts(sample))?;
+        if self.leading_track() == TrackKind::Audio {
+            return Some(change);
+        }
+        let earliest = (change.dts - CHANGE_SKEW_MAX).max(self.start + CHANGE_SKEW_MAX);
+        tracks.queues.video.iter().find(|sample| sample.keyframe && sample.dts > earliest)
     }
 
     /// Whether a sample of the leading track starts the next segment.
@@ -149,8 +179,9 @@ impl Draft {
             TrackKind::Video | TrackKind::Data => {
                 let is_splice = sample.keyframe && tracks.cues.has_splice(self.start, sample.dts);
                 let is_too_long = sample.end() > self.start + SEGMENT_DURATION_MAX;
-                (sample.keyframe && elapsed >= SEGMENT_DURATION_MIN)
-                    || ((is_splice || is_too_long) && elapsed >= CHANGE_SKEW_MAX)
+                let is_regular = sample.keyframe && elapsed >= SEGMENT_DURATION_MIN;
+                let is_forced = (is_splice || is_too_long) && elapsed >= CHANGE_SKEW_MAX;
+                is_regular || is_forced
             }
         }
     }
@@ -185,22 +216,30 @@ impl Draft {
         let queue = &tracks.queues[kind];
         let count = queue.partition_point(|sample| sample.dts < cut.end);
         if cut.last {
-            let mut near = queue.iter().take_while(|sample| sample.dts < cut.end + CHANGE_SKEW_MAX);
-            let change = near.position(|sample| !self.accepts(sample)).unwrap_or(count);
-            // Audio that changes just before a keyframe is left to the segment that declares it.
-            let is_left = |sample: &Sample| {
-                let mut frames = tracks.queues.video.iter().skip(1);
-                sample.dts + CHANGE_SKEW_MAX > cut.end && frames.any(|frame| frame.keyframe && frame.dts == cut.end)
-            };
-            let is_deferred = kind == TrackKind::Audio
-                && self.formats.main.video.is_some()
-                && !queue.get(change).is_some_and(is_left);
-            return if is_deferred { change.max(count) } else { change };
+            return self.count_in_last_part(kind, cut.end, count, tracks);
         }
         // A sample that extends into the next part is left to it, because that part may be too short to have another.
         let leaves_video = !tracks.finished && tracks.queues.video.get(1).is_some_and(|sample| sample.dts <= cut.end);
         let extends = count > 1 && queue.get(count - 1).is_some_and(|sample| whole_ms(sample.end()) > cut.end);
-        count - usize::from(extends && (kind == TrackKind::Video || !leaves_video))
+        let is_left = extends && (kind == TrackKind::Video || !leaves_video);
+        if is_left { count - 1 } else { count }
+    }
+
+    /// The same for a segment's last part, whose samples reach up to a change of format near its `end`. `before_end` of them start before that end.
+    fn count_in_last_part(&self, kind: TrackKind, end: MediaTime, before_end: usize, tracks: &Tracks) -> usize {
+        let queue = &tracks.queues[kind];
+        let mut near = queue.iter().take_while(|sample| sample.dts < end + CHANGE_SKEW_MAX);
+        let change = near.position(|sample| !self.accepts(sample)).unwrap_or(before_end);
+        let may_defer = kind == TrackKind::Audio && self.formats.main.video.is_some();
+        if !may_defer {
+            return change;
+        }
+        // Audio that changes just before a keyframe is left to the segment that declares it.
+        let is_left = |sample: &Sample| {
+            let mut frames = tracks.queues.video.iter().skip(1);
+            sample.dts + CHANGE_SKEW_MAX > end && frames.any(|frame| frame.keyframe && frame.dts == end)
+        };
+        if queue.get(change).is_some_and(is_left) { change } else { change.max(before_end) }
     }
 
     const fn leading_track(&self) -> TrackKind {

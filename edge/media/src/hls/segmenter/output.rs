@@ -1,4 +1,7 @@
 //! Numbers, dates and writes parts.
+//!
+//! At each cut, the part's samples leave the queues and become an MP4 fragment. The first part of a segment also gets a [`Header`], which continues
+//! the counters of the previous segment. If the formats have changed, it has a new initialization section.
 
 use super::{
     Segmenter,
@@ -67,13 +70,16 @@ impl Segmenter {
 impl Output {
     pub(super) fn new(run: u32, window: &Window) -> Self {
         let newest = window.newest();
+        let continued = if window.is_ended() { None } else { newest };
+        let epoch_min = match continued {
+            Some(entry) if entry.header.run != entry.header.init_run => entry.header.epoch,
+            Some(_) | None => 0,
+        };
         Self {
             run,
             epoch: 0,
-            epoch_min: newest
-                .filter(|entry| !window.is_ended() && entry.header.run != entry.header.init_run)
-                .map_or(0, |entry| entry.header.epoch),
-            first_epoch: newest.filter(|_| !window.is_ended()).map(|entry| entry.header.first_epoch),
+            epoch_min,
+            first_epoch: continued.map(|entry| entry.header.first_epoch),
             header: newest.map(|entry| entry.header.clone()),
             end_unix_ms: newest.map(|entry| entry.segment.unix_ms + entry.segment.duration.millis().cast_unsigned()),
             formats: Formats::default(),
@@ -108,7 +114,10 @@ impl Output {
 
     /// `None` before the first segment, and if playlists end with as many gaps as they may.
     pub(super) fn gap(&mut self) -> Option<Event> {
-        self.header.as_ref().filter(|header| self.gaps < header.gaps + GAPS_MAX)?;
+        let header = self.header.as_ref()?;
+        if self.gaps >= header.gaps + GAPS_MAX {
+            return None;
+        }
         self.gaps += 1;
         Some(Event::Gaps { total: self.gaps })
     }
@@ -120,32 +129,47 @@ impl Output {
                 return;
             }
             let may_defer = !self.deferral.is_overdue(self.position);
-            let draft =
-                self.open.clone().unwrap_or_else(|| Draft::new(self.position, &self.formats, tracks, may_defer));
+            let draft = match &self.open {
+                Some(open) => open.clone(),
+                None => Draft::new(self.position, &self.formats, tracks, may_defer),
+            };
             let Some(cut) = draft.cut(self.position, tracks) else { return };
             let is_full = self.open.is_some() && self.segment_size >= SEGMENT_SIZE_MAX;
             let event = if cut.end == self.position || is_full {
                 Event::Complete
             } else {
-                let timestamp = self.position - tracks.offset;
-                let header = self.open.is_none().then(|| self.next_header(&draft, timestamp, clock)).transpose();
-                let samples = draft.take(cut, tracks);
-                let cues = tracks.cues.take(self.position..cut.end);
-                let part = header.and_then(|header| self.part(&draft, header, cut, samples, &cues));
-                // The limits on samples keep them within what MP4 can express.
-                debug_assert!(part.is_ok(), "{part:?}");
-                self.position = cut.end;
-                part.unwrap_or(Event::Complete)
+                self.write_part(&draft, cut, tracks, clock)
             };
-            self.open = matches!(event, Event::Part { last: false, .. }).then_some(draft);
+            let stays_open = matches!(event, Event::Part { last: false, .. });
+            self.open = if stays_open { Some(draft) } else { None };
             events.push(event);
         }
     }
 
+    /// Takes the samples and cues up to `cut` from `tracks`, and advances to there even if they cannot be written.
+    fn write_part(&mut self, draft: &Draft, cut: Cut, tracks: &mut Tracks, clock: &WallClock) -> Event {
+        let timestamp = self.position - tracks.offset;
+        let header = if self.open.is_none() { self.next_header(draft, timestamp, clock).map(Some) } else { Ok(None) };
+        let samples = draft.take(cut, tracks);
+        let cues = tracks.cues.take(self.position..cut.end);
+        let part = header.and_then(|header| self.part(draft, header, cut, samples, &cues));
+        // The limits on samples keep them within what MP4 can express.
+        debug_assert!(part.is_ok(), "{part:?}");
+        self.position = cut.end;
+        part.unwrap_or(Event::Complete)
+    }
+
+    /// The [`Header::received_ms`] of the next segment. It never decreases.
     fn received_ms(&mut self, draft: &Draft, estimate_ms: u64) -> u64 {
         let previous = self.header.as_ref();
-        self.cached_ms.take_if(|_| draft.is_decodable() && previous.is_some_and(|previous| previous.run == self.run));
-        estimate_ms.min(self.cached_ms.unwrap_or(u64::MAX)).max(previous.map_or(0, |previous| previous.received_ms))
+        let follows_own_segment = previous.is_some_and(|previous| previous.run == self.run);
+        if draft.is_decodable() && follows_own_segment {
+            // The first GOP is over.
+            self.cached_ms = None;
+        }
+        let received_ms = estimate_ms.min(self.cached_ms.unwrap_or(u64::MAX));
+        let previous_ms = previous.map_or(0, |previous| previous.received_ms);
+        received_ms.max(previous_ms)
     }
 
     /// `timestamp` is the segment's start on the source's clock.
@@ -160,17 +184,21 @@ impl Output {
         let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
         let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
         let next_gop = previous.map_or(sequence, |previous| previous.gop + 1);
-        if let Some(previous) = previous.filter(|_| draft.formats == self.formats) {
+        if let Some(previous) = previous
+            && draft.formats == self.formats
+        {
             // Players reset their decoders at the tag that marks a jump, so the jump waits for a keyframe.
             let jump_from = self.end_unix_ms.filter(|end| unix_ms >= end + DATE_JUMP_MIN_MS);
             let follows_gap = self.gaps > previous.gaps;
             let date_jumps = follows_gap || (jump_from.is_some() && draft.is_decodable());
-            let continues = !draft.is_decodable()
-                && !follows_gap
-                && !self.was_short
-                && start - previous.gop_start <= GOP_TARGET_DURATION - TARGET_DURATION;
-            let gop = if continues { previous.gop } else { next_gop };
-            let gop_start = if continues { previous.gop_start } else { start };
+            let unix_ms = match jump_from {
+                Some(end) if !date_jumps => end,
+                Some(_) | None => unix_ms,
+            };
+            let gop_has_room = start - previous.gop_start <= GOP_TARGET_DURATION - TARGET_DURATION;
+            let continues_gop = !draft.is_decodable() && !follows_gap && !self.was_short && gop_has_room;
+            let gop = if continues_gop { previous.gop } else { next_gop };
+            let gop_start = if continues_gop { previous.gop_start } else { start };
             return Ok(Header {
                 run,
                 gop,
@@ -179,7 +207,7 @@ impl Output {
                 epoch,
                 sequence,
                 discontinuity_sequence: previous.discontinuity_sequence + u64::from(date_jumps),
-                unix_ms: jump_from.filter(|_| !date_jumps).unwrap_or(unix_ms),
+                unix_ms,
                 received_ms,
                 date_jumps,
                 start,
@@ -213,17 +241,25 @@ impl Output {
         mut samples: Samples,
         cues: &[TimedCue],
     ) -> Result<Event, cmaf::Error> {
-        self.segment_has_video &= header.is_none();
+        if header.is_some() {
+            self.segment_has_video = false;
+        }
         // FFmpeg reads only the first initialization section, and needs parameter sets in whichever segment it starts with.
         for sample in &mut samples.video {
-            if std::mem::replace(&mut self.segment_has_video, true) && !sample.keyframe {
+            if self.segment_has_video && !sample.keyframe {
                 sample.parameter_sets.clear();
             }
+            self.segment_has_video = true;
         }
-        let init = &header.as_ref().or(self.header.as_ref()).ok_or(cmaf::Error::Invalid("no tracks"))?.init;
+        let current = header.as_ref().or(self.header.as_ref());
+        let init = &current.ok_or(cmaf::Error::Invalid("no tracks"))?.init;
         let (audio, embedded) = self.deferral.arrange(init, self.position..cut.end, samples.audio)?;
-        let independent = samples.video.first().map_or(init.tracks.video.is_none(), |sample| sample.keyframe);
-        let fragment = cmaf::fragment(init, self.next_part, &PerTrack { audio, video: samples.video }, &embedded)?;
+        let independent = match samples.video.first() {
+            Some(sample) => sample.keyframe,
+            None => init.tracks.video.is_none(),
+        };
+        let main = PerTrack { audio, video: samples.video };
+        let fragment = cmaf::fragment(init, self.next_part, &main, &embedded)?;
         let part = Part {
             number: self.next_part,
             duration: cut.end - self.position,
@@ -254,7 +290,9 @@ fn init(formats: &Formats) -> Result<Init, cmaf::Error> {
 fn media_end(entry: &Entry) -> MediaTime {
     let ends = entry.samples().filter_map(|sample| {
         let timescale = entry.header.init.tracks[sample.track].as_ref()?.timescale;
-        Some(ms(((sample.dts + u64::from(sample.duration)) * 1_000).div_ceil(timescale.into()).cast_signed()))
+        let end_ticks = sample.dts + u64::from(sample.duration);
+        let end_ms = (end_ticks * 1_000).div_ceil(timescale.into());
+        Some(ms(end_ms.cast_signed()))
     });
     ends.fold(entry.segment.end(), MediaTime::max)
 }

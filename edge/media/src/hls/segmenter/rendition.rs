@@ -77,23 +77,11 @@ impl RenditionSegmenter {
     pub(crate) fn push(&mut self, frame: &Frame) {
         self.is_derived = frame.format().is_none_or(|track| track.derived_from.is_some());
         match self.reader.read(frame) {
-            Some(video::Read::Frame(sample)) => {
-                if sample.keyframe {
-                    let delay = match &self.reordering {
-                        Some(known) if known.format == sample.format => known.delay.min(sample.composition_offset),
-                        Some(_) | None => sample.composition_offset,
-                    };
-                    self.reordering = Some(Reordering { format: sample.format.clone(), delay });
-                }
-                if let Some(previous) = self.queue.back()
-                    && !self.is_derived
-                {
-                    self.interval = sample.dts - previous.dts;
-                }
-                self.queue.push_back(sample);
-            }
+            Some(video::Read::Frame(sample)) => self.enqueue(sample),
             Some(video::Read::Slices(slices)) => {
-                self.queue.back_mut().into_iter().for_each(|last| last.extend(&slices))
+                if let Some(last) = self.queue.back_mut() {
+                    last.extend(&slices);
+                }
             }
             None => {}
         }
@@ -101,6 +89,22 @@ impl RenditionSegmenter {
             self.queue.clear();
             self.restart();
         }
+    }
+
+    fn enqueue(&mut self, sample: Sample) {
+        if sample.keyframe {
+            let delay = match &self.reordering {
+                Some(known) if known.format == sample.format => known.delay.min(sample.composition_offset),
+                Some(_) | None => sample.composition_offset,
+            };
+            self.reordering = Some(Reordering { format: sample.format.clone(), delay });
+        }
+        if let Some(previous) = self.queue.back()
+            && !self.is_derived
+        {
+            self.interval = sample.dts - previous.dts;
+        }
+        self.queue.push_back(sample);
     }
 
     /// A new run gives new names, and makes windows drop the earlier segments.
@@ -113,39 +117,42 @@ impl RenditionSegmenter {
     pub(crate) fn write(&mut self, parent: &Segmenter, window: &Window, events: &mut Vec<Event>) {
         while let Some(number) = self.next_part.or_else(|| self.start(parent, window)) {
             let Some(entry) = window.entries().find(|entry| entry.next_part() > number) else { return };
-            let Some(index) = entry.parts.iter().position(|part| part.number == number) else { return self.restart() };
+            let Some(index) = entry.parts.iter().position(|part| part.number == number) else {
+                self.restart();
+                return;
+            };
             match self.part(parent, window, entry, index) {
                 Ok(Some(event)) => events.push(Event::Rendition { name: self.name, event: Box::new(event) }),
                 Ok(None) => return,
                 Err(_) => {
                     self.queue.clear();
-                    return self.restart();
+                    self.restart();
+                    return;
                 }
             }
             self.next_part = Some(number + 1);
         }
     }
 
-    /// Finds the first segment that the queued frames cover.
+    /// Finds the first segment that the queued frames cover, drops the frames before it, and returns the number of its first part.
     fn start(&mut self, parent: &Segmenter, window: &Window) -> Option<u64> {
         while self.queue.pop_front_if(|sample| !sample.keyframe).is_some() {}
         let own = self.reordering.as_ref()?.delay;
         let first = parent.shifts.place(self.queue.front()?, own)?;
-        // The keyframe of an open GOP is decoded early, so only its presentation time identifies it.
-        let distance = |placed: Placed, start: &Sample| {
-            if start.keyframe { placed.pts - start.pts() } else { placed.dts - start.dts }
-        };
-        // A parent that has resumed another starts within a GOP, where a transcoder has no keyframe.
         let mut entries = window.entries().filter(|entry| entry.header.run == parent.output.run).peekable();
-        entries.next_if(|entry| {
-            self.is_derived && entry.header.run != entry.header.init_run && !entry.segment.independent
-        });
+        // A parent that has resumed another starts within a GOP, where a transcoder has no keyframe.
+        if self.is_derived {
+            entries.next_if(|entry| entry.header.run != entry.header.init_run && !entry.segment.independent);
+        }
         let (entry, start) = entries.filter(|entry| entry.segment.end() > first.dts).find_map(|entry| {
-            let start = cmaf::read(&entry.header.init, &entry.parts.first()?.data).ok()?.video.into_iter().next()?;
-            (distance(first, &start) <= TOLERANCE).then_some((entry, start))
+            let start = first_video_sample(entry)?;
+            let is_covered = distance(first, &start) <= TOLERANCE;
+            is_covered.then_some((entry, start))
         })?;
-        let is_early = |sample: &Sample| {
-            parent.shifts.place(sample, own).is_none_or(|placed| distance(placed, &start) + TOLERANCE < MediaTime::ZERO)
+
+        let is_early = |sample: &Sample| match parent.shifts.place(sample, own) {
+            Some(placed) => distance(placed, &start) + TOLERANCE < MediaTime::ZERO,
+            None => true,
         };
         if self.queue.back().is_none_or(is_early) {
             return None;
@@ -167,7 +174,7 @@ impl RenditionSegmenter {
         let original = entry.parts.get(index).ok_or(cmaf::Error::Invalid("no such part"))?;
         let of_parent = cmaf::read(&entry.header.init, &original.data)?;
         let Some(mut video) = self.take(parent, &of_parent.video) else { return Ok(None) };
-        let header = (index == 0).then(|| self.header(window, &entry.header, video.first())).transpose()?;
+        let header = if index == 0 { Some(self.header(window, &entry.header, video.first())?) } else { None };
         let Section { init, video: format, .. } = self.section.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
         for (position, sample) in video.iter_mut().enumerate() {
             // A copy that cannot keep up becomes smaller. It cannot have a discontinuity of its own, so only its parameter sets say so.
@@ -181,43 +188,52 @@ impl RenditionSegmenter {
         }
         let independent = video.first().is_some_and(|sample| sample.keyframe);
         let embedded = cmaf::copy_embedded(&original.data)?;
-        let data = cmaf::fragment(init, original.number, &PerTrack { audio: of_parent.audio, video }, &embedded)?;
-        let data = cmaf::with_cues(&cmaf::cues(&original.data), data)?;
+        let samples = PerTrack { audio: of_parent.audio, video };
+        let fragment = cmaf::fragment(init, original.number, &samples, &embedded)?;
+        let data = cmaf::with_cues(&cmaf::cues(&original.data), fragment)?;
+        let part = Part { independent, data, ..original.clone() };
+
         let is_open = window.open.as_ref().is_some_and(|open| open.header.sequence == entry.header.sequence);
         let last = !is_open && index + 1 == entry.parts.len();
-        Ok(Some(Event::Part { header, part: Part { independent, data, ..original.clone() }, last }))
+        Ok(Some(Event::Part { header, part, last }))
     }
 
     /// The frames that replace `original`. They cover the same time, even if they are fewer.
-    fn take(&mut self, Segmenter { shifts, tracks, .. }: &Segmenter, original: &[Sample]) -> Option<Vec<Sample>> {
-        let Some((first, last)) = original.first().zip(original.last()) else { return Some(Vec::new()) };
+    fn take(&mut self, parent: &Segmenter, original: &[Sample]) -> Option<Vec<Sample>> {
+        let Some(first) = original.first() else { return Some(Vec::new()) };
+        let last = original.last().unwrap_or(first);
+        let shifts = &parent.shifts;
         let own = self.reordering.as_ref()?.delay;
         let newest = shifts.place(self.queue.back()?, own)?;
         let keyframe = shifts.keyframe_at(last.end());
         // Frames that follow the keyframe of an open GOP in the main video may precede it here.
         let leading = keyframe.map_or(MediaTime::ZERO, |pts| pts - last.end() - newest.reordering);
         let limit = last.dts + leading.max(MediaTime::ZERO);
-        let has_ended = tracks.finished && newest.dts + self.interval > limit + TOLERANCE;
+        let has_ended = parent.tracks.finished && newest.dts + self.interval > limit + TOLERANCE;
         if newest.dts + TOLERANCE < limit && !has_ended {
             return None;
         }
+
         // With more reordering than the main video, it must be decoded earlier. The extra step covers rounding.
         let early = if own > newest.reordering { own - newest.reordering + STEP_MIN } else { MediaTime::ZERO };
         let mut taken = Vec::<Sample>::new();
-        while let Some((sample, placed)) =
-            self.queue.front().and_then(|sample| Some((sample, shifts.place(sample, own)?)))
-        {
+        while let Some(sample) = self.queue.front() {
+            let Some(placed) = shifts.place(sample, own) else { break };
             let starts_next = sample.keyframe && keyframe.is_some_and(|pts| (placed.pts - pts).abs() <= TOLERANCE);
-            if starts_next || (placed.dts > limit + TOLERANCE && !taken.is_empty()) {
+            let is_beyond = placed.dts > limit + TOLERANCE;
+            if starts_next || (is_beyond && !taken.is_empty()) {
                 break;
             }
-            let dts = taken.last().map_or(first.dts - early, |previous| {
-                (placed.dts - early).min(placed.pts).max(previous.dts + STEP_MIN)
-            });
+            let wanted = placed.dts - early;
+            let dts = match taken.last() {
+                Some(previous) => wanted.min(placed.pts).max(previous.dts + STEP_MIN),
+                None => first.dts - early,
+            };
             // A frame that stands in for missing ones is also presented at their time.
-            let is_moved = (placed.dts - early - dts).abs() > MOVE_MAX;
-            let composition_offset = placed.pts - if is_moved { placed.dts - early } else { dts };
-            taken.push(Sample { dts, composition_offset: composition_offset.max(MediaTime::ZERO), ..sample.clone() });
+            let is_moved = (wanted - dts).abs() > MOVE_MAX;
+            let reference = if is_moved { wanted } else { dts };
+            let composition_offset = (placed.pts - reference).max(MediaTime::ZERO);
+            taken.push(Sample { dts, composition_offset, ..sample.clone() });
             self.queue.pop_front();
         }
         fit(&mut taken, last.end() - early);
@@ -228,24 +244,53 @@ impl RenditionSegmenter {
         let section = match self.section.take() {
             Some(known) if known.number == parent.init_number => known,
             known => {
-                let format = first.map(|sample| sample.format.clone()).or(known.map(|known| known.video));
-                let format =
-                    format.filter(|_| parent.init.tracks.video.is_some()).ok_or(cmaf::Error::Invalid("no video"))?;
-                let audio = parent.init.tracks.audio.as_ref().map(|track| &track.format);
-                let further = parent.init.audio().filter(|(index, _)| *index > 0);
-                let init = Arc::new(Init::new(PerTrack { audio, video: Some(&*format) }, further)?);
-                Section { number: parent.init_number, init, video: format }
+                let format = match first {
+                    Some(sample) => Some(sample.format.clone()),
+                    None => known.map(|known| known.video),
+                };
+                Section::new(parent, format)?
             }
         };
         let previous = window.rendition(self.name).and_then(Window::newest).map(|entry| &entry.header);
-        let resumed = previous.filter(|previous| {
-            parent.run != parent.init_run
-                && previous.init_number == section.number
-                && previous.init.data == section.init.data
-        });
-        let init_run = resumed.map_or(self.run, |previous| previous.init_run);
-        Ok(Header { run: self.run, init_run, init: self.section.insert(section).init.clone(), ..parent.clone() })
+        let is_parent_resumed = parent.run != parent.init_run;
+        let init_run = match previous {
+            Some(previous) if is_parent_resumed && section.is_used_by(previous) => previous.init_run,
+            Some(_) | None => self.run,
+        };
+        let init = section.init.clone();
+        self.section = Some(section);
+        Ok(Header { run: self.run, init_run, init, ..parent.clone() })
     }
+}
+
+impl Section {
+    /// The parent's section, with another format of the video.
+    fn new(parent: &Header, video: Option<Arc<Format>>) -> Result<Self, cmaf::Error> {
+        let video = match video {
+            Some(video) if parent.init.tracks.video.is_some() => video,
+            Some(_) | None => return Err(cmaf::Error::Invalid("no video")),
+        };
+        let audio = parent.init.tracks.audio.as_ref().map(|track| &track.format);
+        let further = parent.init.audio().filter(|(index, _)| *index > 0);
+        let init = Init::new(PerTrack { audio, video: Some(&*video) }, further)?;
+        Ok(Self { number: parent.init_number, init: Arc::new(init), video })
+    }
+
+    fn is_used_by(&self, header: &Header) -> bool {
+        header.init_number == self.number && header.init.data == self.init.data
+    }
+}
+
+fn first_video_sample(entry: &Entry) -> Option<Sample> {
+    let part = entry.parts.first()?;
+    let samples = cmaf::read(&entry.header.init, &part.data).ok()?;
+    samples.video.into_iter().next()
+}
+
+/// How much later a rendition's frame is than `start`, the first frame of a segment of the parent.
+fn distance(placed: Placed, start: &Sample) -> MediaTime {
+    // The keyframe of an open GOP is decoded early, so only its presentation time identifies it.
+    if start.keyframe { placed.pts - start.pts() } else { placed.dts - start.dts }
 }
 
 /// Sets the durations so that the last frame lasts until `end`. If it is due later, all are decoded at even intervals, and presented as before.
@@ -253,15 +298,18 @@ fn fit(samples: &mut [Sample], mut end: MediaTime) {
     if let [first, .., last] = &*samples
         && last.dts + TOLERANCE >= end
     {
-        let step = ms((end - first.dts).millis() / i64::try_from(samples.len()).unwrap_or(i64::MAX)).max(STEP_MIN);
-        let times = std::iter::successors(Some(first.dts), |dts| Some(*dts + step));
-        for (sample, dts) in samples.iter_mut().zip(times) {
+        let count = i64::try_from(samples.len()).unwrap_or(i64::MAX);
+        let step = ms((end - first.dts).millis() / count).max(STEP_MIN);
+        let mut dts = first.dts;
+        for sample in samples.iter_mut() {
             let pts = sample.pts();
             sample.dts = dts;
             sample.composition_offset = (pts - dts).max(MediaTime::ZERO);
+            dts = dts + step;
         }
     }
     for sample in samples.iter_mut().rev() {
-        sample.duration = (std::mem::replace(&mut end, sample.dts) - sample.dts).max(STEP_MIN);
+        sample.duration = (end - sample.dts).max(STEP_MIN);
+        end = sample.dts;
     }
 }

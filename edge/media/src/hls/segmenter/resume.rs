@@ -1,4 +1,7 @@
 //! Continues another segmenter's window in the middle of a GOP, from a second copy of the same frames.
+//!
+//! The replayed frames are matched with the window's samples by content, which gives the offset between their timestamps. Frames that the window
+//! already has are then skipped.
 
 use super::{Segmenter, audio, clock::WallClock, video};
 use crate::{
@@ -27,6 +30,14 @@ pub(super) struct Resumed {
     own: Option<Arc<Format>>,
 }
 
+/// A run of samples that the window and the replay have in common. The best is the greatest, so the order of the fields matters.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Alignment {
+    reaches_window_end: bool,
+    samples: usize,
+    offset: MediaTime,
+}
+
 impl Segmenter {
     /// Prepares a new segmenter for frames that begin within `window`. It then skips those that the window has.
     ///
@@ -36,7 +47,10 @@ impl Segmenter {
     }
 
     fn try_resume(&mut self, unix_ms: u64, window: &Window, new: &Samples) -> Option<()> {
-        let newest = window.newest().filter(|_| !window.is_ended())?;
+        if window.is_ended() {
+            return None;
+        }
+        let newest = window.newest()?;
         let leading = if newest.header.init.tracks.video.is_some() { TrackId::VIDEO } else { TrackId::AUDIO };
         let position = newest.segment.end();
         let replay = new.get(&leading)?;
@@ -47,11 +61,10 @@ impl Segmenter {
         self.probe = None;
         self.tracks.offset = offset;
         self.clock = WallClock::after_replay(unix_ms, end);
-        for (track, last) in stored.iter().filter_map(|(track, samples)| Some((*track, samples.last()?))) {
-            let distance = |sample: &&Sample| (sample.dts + offset - last.dts).abs();
-            let near = new.get(&track).into_iter().flatten().filter(|sample| distance(sample) <= AUDIO_SKEW_MAX);
-            let same = near.filter(|sample| is_copy(last, sample)).min_by_key(distance);
-            let packaged_until = Some(same.map_or(last.middle() - offset, |sample| sample.dts));
+        for (&track, samples) in &stored {
+            let Some(last) = samples.last() else { continue };
+            let replayed = new.get(&track).map(Vec::as_slice).unwrap_or_default();
+            let packaged_until = Some(source_dts(last, replayed, offset));
             self.resumed.insert(track, Resumed { packaged_until, stored: last.format.clone(), own: None });
             self.tracks.resume(track, last, position);
         }
@@ -64,14 +77,28 @@ impl Segmenter {
         let Some(resumed) = self.resumed.get_mut(&track) else { return Some(sample) };
         if let Some(until) = resumed.packaged_until {
             if sample.dts <= until || resumed.own.is_none() {
-                resumed.own = Some(sample.format.clone()).filter(|own| is_equivalent(own, &resumed.stored));
+                let is_same = is_equivalent(&sample.format, &resumed.stored);
+                resumed.own = if is_same { Some(sample.format.clone()) } else { None };
             }
-            resumed.packaged_until.take_if(|_| sample.dts > until)?;
+            if sample.dts <= until {
+                return None;
+            }
+            resumed.packaged_until = None;
         }
         if resumed.own.as_ref() == Some(&sample.format) {
             sample.format = resumed.stored.clone();
         }
         Some(sample)
+    }
+}
+
+/// The source's timestamp of a stored sample: that of its nearest copy in `replay`, or else its middle, moved to the source's clock.
+fn source_dts(stored: &Sample, replay: &[Sample], offset: MediaTime) -> MediaTime {
+    let distance = |sample: &&Sample| (sample.dts + offset - stored.dts).abs();
+    let near = replay.iter().filter(|sample| distance(sample) <= AUDIO_SKEW_MAX);
+    match near.filter(|sample| is_copy(stored, sample)).min_by_key(distance) {
+        Some(copy) => copy.dts,
+        None => stored.middle() - offset,
     }
 }
 
@@ -90,10 +117,13 @@ fn is_copy(stored: &Sample, new: &Sample) -> bool {
 fn find_offset(stored: &[Sample], replay: &[Sample]) -> Option<MediaTime> {
     let alignments = (0..stored.len()).filter_map(|start| {
         let common = stored.iter().skip(start).zip(replay).take_while(|(stored, new)| is_copy(stored, new));
-        let (count, (known, new)) = (1..).zip(common).last()?;
-        Some((start + count == stored.len(), count, known.dts - new.dts))
+        let (index, (known, new)) = common.enumerate().last()?;
+        let samples = index + 1;
+        let reaches_window_end = start + samples == stored.len();
+        Some(Alignment { reaches_window_end, samples, offset: known.dts - new.dts })
     });
-    alignments.max().map(|(.., offset)| super::whole_ms(offset))
+    let best = alignments.max()?;
+    Some(super::whole_ms(best.offset))
 }
 
 fn read_frames<'a>(frames: impl Iterator<Item = &'a Frame>) -> Samples {
@@ -106,7 +136,11 @@ fn read_frames<'a>(frames: impl Iterator<Item = &'a Frame>) -> Samples {
         } else if frame.track.is_main() {
             match video.read(frame) {
                 Some(video::Read::Frame(sample)) => track.push(sample),
-                Some(video::Read::Slices(slices)) => track.last_mut().into_iter().for_each(|last| last.extend(&slices)),
+                Some(video::Read::Slices(slices)) => {
+                    if let Some(last) = track.last_mut() {
+                        last.extend(&slices);
+                    }
+                }
                 None => {}
             }
         }
@@ -123,10 +157,9 @@ fn read_window(window: &Window, from: MediaTime) -> Result<Samples, cmaf::Error>
             samples.entry(TrackId::AUDIO).or_default().extend(main.audio);
             for embedded in cmaf::embedded_audio(&entry.header.init, &part.data) {
                 let cmaf::EmbeddedAudio { index, init, data, .. } = embedded?;
-                samples
-                    .entry(TrackId { kind: TrackKind::Audio, index })
-                    .or_default()
-                    .extend(cmaf::read(&init, &data)?.audio);
+                let track = TrackId { kind: TrackKind::Audio, index };
+                let further = cmaf::read(&init, &data)?;
+                samples.entry(track).or_default().extend(further.audio);
             }
         }
     }

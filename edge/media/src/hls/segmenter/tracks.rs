@@ -91,15 +91,22 @@ impl Tracks {
     /// With B-frames, video is presented later than it is decoded. Audio that begins with that presentation needs silence only if it
     /// `continues` earlier audio.
     pub(super) fn start(&mut self, samples: Vec<Sample>, position: MediaTime, continues: bool) {
-        self.rebase(samples.iter().map(|sample| sample.dts).min().unwrap_or_default(), position);
-        samples.into_iter().for_each(|sample| self.push(sample, position));
-        if let Some(first) = self.queues.video.front_mut().filter(|first| first.dts - position >= GAP_MIN) {
+        let earliest = samples.iter().map(|sample| sample.dts).min().unwrap_or_default();
+        self.rebase(earliest, position);
+        for sample in samples {
+            self.push(sample, position);
+        }
+        if let Some(first) = self.queues.video.front_mut()
+            && first.dts - position >= GAP_MIN
+        {
             if first.duration > MediaTime::ZERO {
                 first.duration = first.end() - position;
             }
             first.dts = position;
         }
-        if let Some(first) = self.queues.audio.front().filter(|first| first.dts - position >= GAP_MIN) {
+        if let Some(first) = self.queues.audio.front()
+            && first.dts - position >= GAP_MIN
+        {
             let reordering = self.queues.video.front().map_or(MediaTime::ZERO, |video| video.composition_offset);
             if !continues && first.dts - position < reordering.min(REORDERING_MAX) + GAP_MIN {
                 self.audio_start = Some(first.dts);
@@ -113,15 +120,20 @@ impl Tracks {
     pub(super) fn resume(&mut self, track: TrackId, last: &Sample, position: MediaTime) {
         self.newest = position;
         let audio = Audio::after(last, position);
-        let dts = last.dts;
-        let step = last.duration;
         match track {
             TrackId::VIDEO => {
-                self.video =
-                    Some(Video { dts, end: Some(last.end()), seen_at: position, source_dts: dts - self.offset, step });
+                self.video = Some(Video {
+                    dts: last.dts,
+                    end: Some(last.end()),
+                    seen_at: position,
+                    source_dts: last.dts - self.offset,
+                    step: last.duration,
+                });
             }
             TrackId::AUDIO => self.audio = Some(audio),
-            TrackId { index, .. } => _ = self.further.insert(index, Further { queue: VecDeque::new(), audio }),
+            TrackId { index, .. } => {
+                self.further.insert(index, Further { queue: VecDeque::new(), audio });
+            }
         }
     }
 
@@ -132,7 +144,8 @@ impl Tracks {
 
     /// `position` is where the next part starts.
     pub(super) fn push(&mut self, sample: Sample, position: MediaTime) {
-        if std::mem::take(&mut self.finished) && sample.dts + self.offset - position >= GAP_MIN {
+        let was_finished = std::mem::take(&mut self.finished);
+        if was_finished && sample.dts + self.offset - position >= GAP_MIN {
             self.rebase(sample.dts, position);
         }
         self.cues.place(self.offset);
@@ -155,12 +168,7 @@ impl Tracks {
     pub(super) fn push_further(&mut self, index: u8, mut sample: Sample, position: MediaTime) {
         sample.dts = (sample.dts + self.offset).max(MediaTime::ZERO);
         let Some(Further { queue, audio }) = self.further.get_mut(&index) else {
-            let mut queue = VecDeque::from([sample.clone()]);
-            let start = position.max(self.audio_start.unwrap_or_default());
-            if sample.dts - start >= GAP_MIN {
-                pad_start(&mut queue, start);
-            }
-            self.further.insert(index, Further { queue, audio: Audio::after(&sample, self.newest) });
+            self.start_further(index, &sample, position);
             return;
         };
         let error = audio.error(&sample);
@@ -176,6 +184,16 @@ impl Tracks {
         sample.dts = audio.end;
         *audio = Audio { drift: audio.drift, late, ..Audio::after(&sample, self.newest) };
         queue.push_back(sample);
+    }
+
+    fn start_further(&mut self, index: u8, first: &Sample, position: MediaTime) {
+        let mut queue = VecDeque::from([first.clone()]);
+        let start = position.max(self.audio_start.unwrap_or_default());
+        if first.dts - start >= GAP_MIN {
+            pad_start(&mut queue, start);
+        }
+        let audio = Audio::after(first, self.newest);
+        self.further.insert(index, Further { queue, audio });
     }
 
     fn push_audio(&mut self, mut sample: Sample) {
@@ -196,9 +214,9 @@ impl Tracks {
             drift = audio.drift;
         }
         self.newest = self.newest.max(sample.dts);
+        let seen_at = self.audio.as_ref().map_or(self.newest, |audio| audio.seen_at.max(self.newest));
         // The delay advances video, which must not look like a pause of the audio.
-        let seen_at = self.audio.as_ref().map_or(self.newest, |audio| audio.seen_at.max(self.newest)) + delay;
-        self.audio = Some(Audio { drift, late, ..Audio::after(&sample, seen_at) });
+        self.audio = Some(Audio { drift, late, ..Audio::after(&sample, seen_at + delay) });
         self.queues.audio.push_back(sample);
     }
 
@@ -213,24 +231,33 @@ impl Tracks {
         };
         self.end_frame(dts);
         self.newest = self.newest.max(wanted);
-        let step = self.video.map(|previous| sample.dts - previous.source_dts).filter(|step| *step >= STEP_MIN);
-        let step = step.unwrap_or(FRAME_DURATION_DEFAULT).min(FRAME_DURATION_MAX);
+        let step = match self.video.map(|previous| sample.dts - previous.source_dts) {
+            Some(step) if step >= STEP_MIN => step.min(FRAME_DURATION_MAX),
+            Some(_) | None => FRAME_DURATION_DEFAULT,
+        };
         self.video = Some(Video { dts, end: None, seen_at: self.newest, source_dts: sample.dts, step });
         self.queues.video.push_back(Sample { dts, ..sample });
     }
 
+    /// Sets the end of the previous video frame, unless it has one.
     fn end_frame(&mut self, end: MediaTime) {
-        if let (Some(video @ Video { end: None, .. }), Some(sample)) = (&mut self.video, self.queues.video.back_mut()) {
+        if let Some(video) = &mut self.video
+            && video.end.is_none()
+            && let Some(sample) = self.queues.video.back_mut()
+        {
             video.end = Some(end);
             sample.duration = end - sample.dts;
         }
     }
 
     fn time_out_video(&mut self) {
-        let Some(video) = self.video.filter(|video| self.has_paused(video)) else { return };
-        self.end_frame(
-            whole_ms(self.newest).min(video.source_dts + self.offset + FRAME_DURATION_MAX).max(video.dts + STEP_MIN),
-        );
+        let Some(video) = self.video else { return };
+        if !self.has_paused(&video) {
+            return;
+        }
+        let earliest = video.dts + STEP_MIN;
+        let latest = video.source_dts + self.offset + FRAME_DURATION_MAX;
+        self.end_frame(whole_ms(self.newest).min(latest).max(earliest));
         if self.newest - video.seen_at > TRACK_TIMEOUT {
             self.video = None;
         }
@@ -243,17 +270,20 @@ impl Tracks {
     /// Gives the last video frame the duration of the one before it, and continues any silence to its end.
     pub(super) fn finish(&mut self) {
         if let Some(video) = self.video {
-            self.end_frame(video.dts + video.step);
-            if let Some(audio) = self.audio.as_mut().filter(|audio| audio.end > audio.previous.end()) {
-                audio.fill(video.dts + video.step, &mut self.queues.audio);
+            let end = video.dts + video.step;
+            self.end_frame(end);
+            if let Some(audio) = &mut self.audio
+                && audio.ends_with_silence()
+            {
+                audio.fill(end, &mut self.queues.audio);
             }
         }
         self.finished = true;
         let end = self.horizon();
-        for Further { queue, audio } in
-            self.further.values_mut().filter(|track| track.audio.end > track.audio.previous.end())
-        {
-            audio.fill(end, queue);
+        for Further { queue, audio } in self.further.values_mut() {
+            if audio.ends_with_silence() {
+                audio.fill(end, queue);
+            }
         }
     }
 
@@ -264,23 +294,38 @@ impl Tracks {
 
     /// The time before which all samples and their durations are known.
     pub(super) fn horizon(&self) -> MediaTime {
-        let video = self.video.filter(|video| self.finished || !self.has_paused(video));
-        let pending = || self.queues.video.back().map(|sample| sample.dts);
-        let ends = video
-            .and_then(|video| video.end.or_else(pending))
-            .into_iter()
-            .chain(self.audio.as_ref().map(|audio| audio.end));
-        let further = self.further.values().map(|track| track.audio.end);
-        whole_ms(if self.finished { ends.max() } else { ends.chain(further).min() }.unwrap_or_default())
+        let audio = self.audio.as_ref().map(|audio| audio.end);
+        let main = self.video_horizon().into_iter().chain(audio);
+        let horizon = if self.finished {
+            main.max()
+        } else {
+            let further = self.further.values().map(|track| track.audio.end);
+            main.chain(further).min()
+        };
+        whole_ms(horizon.unwrap_or_default())
+    }
+
+    /// `None` if there is no video to wait for.
+    fn video_horizon(&self) -> Option<MediaTime> {
+        let video = self.video?;
+        if !self.finished && self.has_paused(&video) {
+            return None;
+        }
+        match video.end {
+            Some(end) => Some(end),
+            None => self.queues.video.back().map(|sample| sample.dts),
+        }
     }
 }
 
 /// Inserts silence between `start` and the first frame.
 fn pad_start(queue: &mut VecDeque<Sample>, start: MediaTime) {
-    let mut silent = queue.front().and_then(|first| Some(Sample { data: silence(first)?, ..first.clone() }));
-    while let Some(sample) = silent.as_mut().filter(|sample| sample.dts - sample.duration >= start) {
-        sample.dts = sample.dts - sample.duration;
-        queue.push_front(sample.clone());
+    let Some(first) = queue.front() else { return };
+    let Some(data) = silence(first) else { return };
+    let mut silent = Sample { data, ..first.clone() };
+    while silent.dts - silent.duration >= start {
+        silent.dts = silent.dts - silent.duration;
+        queue.push_front(silent.clone());
     }
 }
 
@@ -291,7 +336,8 @@ impl Audio {
 
     /// Continues the track with silence if the stream has reached `newest` without it.
     fn fill_pause(&mut self, newest: MediaTime, queue: &mut VecDeque<Sample>) {
-        self.fill(self.previous.end() + (newest - self.seen_at) - AUDIO_TIMEOUT, queue);
+        let pause = newest - self.seen_at;
+        self.fill(self.previous.end() + pause - AUDIO_TIMEOUT, queue);
     }
 
     /// How far the timestamps are ahead of the sample count. Zero while that may be jitter.
@@ -304,7 +350,8 @@ impl Audio {
         if error.abs() > DRIFT_MAX {
             let continues = frames > 0 && (error > MediaTime::ZERO) == (least_error > MediaTime::ZERO);
             self.drift = if continues {
-                Drift { frames: frames + 1, least_error: std::cmp::min_by_key(error, least_error, |error| error.abs()) }
+                let least_error = std::cmp::min_by_key(error, least_error, |error| error.abs());
+                Drift { frames: frames + 1, least_error }
             } else {
                 Drift { frames: 1, least_error: error }
             };
@@ -312,8 +359,12 @@ impl Audio {
         if self.drift.frames == DRIFT_FRAMES { std::mem::take(&mut self.drift).least_error } else { MediaTime::ZERO }
     }
 
+    fn ends_with_silence(&self) -> bool {
+        self.end > self.previous.end()
+    }
+
     fn is_late_batch(&self, sample: &Sample) -> bool {
-        let follows_silence = self.end > self.previous.end() || self.late > MediaTime::ZERO;
+        let follows_silence = self.ends_with_silence() || self.late > MediaTime::ZERO;
         follows_silence && self.end - sample.dts >= OVERLAP_MIN && self.late < LATE_BATCH_MAX
     }
 
@@ -321,7 +372,9 @@ impl Audio {
     fn fill(&mut self, until: MediaTime, queue: &mut VecDeque<Sample>) {
         let silent = std::cell::LazyCell::new(|| silence(&self.previous));
         while self.end + self.previous.duration <= until {
-            queue.extend((*silent).clone().map(|data| Sample { dts: self.end, data, ..self.previous.clone() }));
+            if let Some(data) = &*silent {
+                queue.push_back(Sample { dts: self.end, data: data.clone(), ..self.previous.clone() });
+            }
             self.end = self.end + self.previous.duration;
         }
     }
