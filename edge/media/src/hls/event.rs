@@ -106,19 +106,8 @@ impl Event {
     fn write(&self, out: &mut Vec<u8>) {
         match self {
             Self::Part { header, part, last } => {
-                out.extend([PART, (*last).into(), header.is_some().into()]);
-                header.iter().for_each(|header| header.write(out));
-                out.put_u64(part.number);
-                out.put_i64(part.duration.millis());
-                out.put_u8(part.independent.into());
-                put_bytes(out, &part.data);
-                out.put_u8(header.as_ref().is_some_and(|header| header.date_jumps).into());
-                if let Some(Header { received_ms, gop, gop_start, gaps, init_run, .. }) = header {
-                    [*received_ms, *gop, gop_start.millis().cast_unsigned(), *gaps]
-                        .into_iter()
-                        .for_each(|field| out.put_u64(field));
-                    out.put_u32(*init_run);
-                }
+                out.extend([PART, (*last).into()]);
+                write_part(out, header.as_ref(), part);
             }
             Self::Complete => out.put_u8(COMPLETE),
             Self::End => out.put_u8(END),
@@ -149,7 +138,9 @@ impl Event {
             }
             Self::CopyOffer(size) => {
                 out.push(COPY_OFFER);
-                <[u32; 2]>::from(size.unwrap_or_default()).into_iter().for_each(|side| out.put_u32(side));
+                let (width, height) = size.unwrap_or_default();
+                out.put_u32(width);
+                out.put_u32(height);
             }
             Self::Bitrate { kbps } => {
                 out.push(BITRATE);
@@ -180,12 +171,16 @@ impl Event {
     fn read_rendition(body: &mut Bytes) -> Result<Option<Self>, Error> {
         body.try_get_u8()?;
         let name = std::str::from_utf8(&bytes(body)?).ok().and_then(parse_rendition);
-        Ok(name.zip(Self::read(body)?).map(|(name, event)| Self::Rendition { name, event: Box::new(event) }))
+        match (name, Self::read(body)?) {
+            (Some(name), Some(event)) => Ok(Some(Self::Rendition { name, event: Box::new(event) })),
+            _ => Ok(None),
+        }
     }
 
     fn read_part(body: &mut Bytes) -> Result<Self, Error> {
         let last = flag(body)?;
-        let mut header = flag(body)?.then(|| Header::read(body)).transpose()?;
+        let has_header = flag(body)?;
+        let mut header = if has_header { Some(Header::read(body)?) } else { None };
         let part = Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? };
         let date_jumps = flag(body)?;
         if let Some(header) = &mut header {
@@ -209,13 +204,19 @@ impl Event {
             Ok(RESTORE) => {
                 Self::Restore { listed_from: number(body)?, keyframe: detached(body)?, keyframe_ms: number(body)? }
             }
-            Ok(CUES) => Self::Cues(CueIndex::read(Bytes::copy_from_slice(body)).ok_or(Error::Malformed)?),
+            Ok(CUES) => {
+                let index = CueIndex::read(Bytes::copy_from_slice(body));
+                Self::Cues(index.ok_or(Error::Malformed)?)
+            }
             Ok(WITHDRAW) => Self::Withdraw,
             Ok(LATENCY) => {
-                return Ok(std::str::from_utf8(&bytes(body)?).ok().and_then(Latency::parse).map(Self::Latency));
+                let name = bytes(body)?;
+                let latency = std::str::from_utf8(&name).ok().and_then(Latency::parse);
+                return Ok(latency.map(Self::Latency));
             }
             Ok(COPY_OFFER) => {
-                Self::CopyOffer(Some((body.try_get_u32()?, body.try_get_u32()?)).filter(|size| *size != (0, 0)))
+                let size = (body.try_get_u32()?, body.try_get_u32()?);
+                Self::CopyOffer(if size == (0, 0) { None } else { Some(size) })
             }
             Ok(GAPS) => Self::Gaps { total: number(body)? },
             Ok(BITRATE) => Self::Bitrate { kbps: body.try_get_u32()? },
@@ -243,11 +244,12 @@ impl Header {
 
     fn write(&self, out: &mut Vec<u8>) {
         out.put_u32(self.run);
-        for field in
-            [self.epoch, self.first_epoch, self.sequence, self.discontinuity_sequence, self.init_number, self.unix_ms]
-        {
-            out.put_u64(field);
-        }
+        out.put_u64(self.epoch);
+        out.put_u64(self.first_epoch);
+        out.put_u64(self.sequence);
+        out.put_u64(self.discontinuity_sequence);
+        out.put_u64(self.init_number);
+        out.put_u64(self.unix_ms);
         out.put_i64(self.start.millis());
         put_bytes(out, &self.init.data);
     }
@@ -273,6 +275,27 @@ impl Header {
     }
 }
 
+/// Some fields of the header precede the part, and the others follow it.
+fn write_part(out: &mut Vec<u8>, header: Option<&Header>, part: &Part) {
+    out.put_u8(header.is_some().into());
+    if let Some(header) = header {
+        header.write(out);
+    }
+    out.put_u64(part.number);
+    out.put_i64(part.duration.millis());
+    out.put_u8(part.independent.into());
+    put_bytes(out, &part.data);
+    let date_jumps = header.is_some_and(|header| header.date_jumps);
+    out.put_u8(date_jumps.into());
+    if let Some(header) = header {
+        out.put_u64(header.received_ms);
+        out.put_u64(header.gop);
+        out.put_u64(header.gop_start.millis().cast_unsigned());
+        out.put_u64(header.gaps);
+        out.put_u32(header.init_run);
+    }
+}
+
 fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.put_u32(bytes.len().try_into().unwrap_or(u32::MAX));
     out.extend_from_slice(bytes);
@@ -283,7 +306,11 @@ fn flag(body: &mut Bytes) -> Result<bool, Error> {
 }
 
 fn number(body: &mut Bytes) -> Result<u64, Error> {
-    Some(body.try_get_u64()?).filter(|number| *number <= NUMBER_MAX).ok_or(Error::Malformed)
+    let number = body.try_get_u64()?;
+    if number > NUMBER_MAX {
+        return Err(Error::Malformed);
+    }
+    Ok(number)
 }
 
 fn time(body: &mut Bytes) -> Result<MediaTime, Error> {
@@ -292,7 +319,10 @@ fn time(body: &mut Bytes) -> Result<MediaTime, Error> {
 
 fn bytes(body: &mut Bytes) -> Result<Bytes, Error> {
     let len = body.try_get_u32()? as usize;
-    (len <= body.len()).then(|| body.split_to(len)).ok_or(Error::Malformed)
+    if len > body.len() {
+        return Err(Error::Malformed);
+    }
+    Ok(body.split_to(len))
 }
 
 /// Copies a long-lived field, which would otherwise keep the whole input buffer allocated.

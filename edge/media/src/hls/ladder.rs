@@ -1,4 +1,6 @@
 //! Packages a stream's further video tracks: the encoder's, the transcoder's, and the H.264 copy.
+//!
+//! Each rendition has a rung with its own segmenter. A rung is made for its first frame, and withdrawn when its track has ended.
 
 use super::{Event, Segmenter, Window, segmenter::RenditionSegmenter};
 use crate::{Frame, MediaTime, TrackId, codec::Codec, time::ms};
@@ -30,6 +32,23 @@ struct Rung {
     seen_at: Option<MediaTime>,
 }
 
+impl Rung {
+    fn has_ended(&self, name: Rendition, main: Option<MainVideo>, plan: &Plan) -> bool {
+        let idle = match (main, self.seen_at) {
+            (Some(main), Some(seen_at)) => main.newest - seen_at,
+            _ => MediaTime::ZERO,
+        };
+        if name == Rendition::Source {
+            let is_kept = plan.is_copy_wanted && plan.copy_offer.is_some();
+            idle > COPY_TIMEOUT && !is_kept
+        } else if self.is_derived {
+            !plan.wanted.contains(&name)
+        } else {
+            idle > ENCODER_TRACK_TIMEOUT
+        }
+    }
+}
+
 #[derive(Debug, Clone, Copy)]
 struct MainVideo {
     newest: MediaTime,
@@ -51,11 +70,18 @@ impl Ladder {
         let Some(track) = frame.format() else { return };
         if frame.track == TrackId::VIDEO {
             self.main = Some(MainVideo { newest: frame.dts, codec: track.codec });
-            return self.rungs.values_mut().for_each(|rung| rung.seen_at = rung.seen_at.or(Some(frame.dts)));
+            for rung in self.rungs.values_mut() {
+                rung.seen_at.get_or_insert(frame.dts);
+            }
+            return;
         }
+        let Some(name) = track.rendition else { return };
         // A copy of H.264 is usually for WebRTC alone.
         let needs_copy = self.plan.is_copy_wanted || self.main.is_some_and(|main| main.codec != Codec::H264);
-        let Some(name) = track.rendition.filter(|name| *name != Rendition::Source || needs_copy) else { return };
+        if name == Rendition::Source && !needs_copy {
+            return;
+        }
+
         let is_derived = track.derived_from.is_some();
         let new =
             || Rung { segmenter: RenditionSegmenter::new(name, new_run()), is_derived, dts: frame.dts, seen_at: None };
@@ -73,27 +99,26 @@ impl Ladder {
     pub fn announce(&mut self, window: &Window, events: &mut Vec<Event>) {
         let plan = &self.plan;
         let main = self.main;
-        let ended = self.rungs.extract_if(.., |name, rung| {
-            let idle = main.zip(rung.seen_at).map_or(MediaTime::ZERO, |(main, seen_at)| main.newest - seen_at);
-            match (*name == Rendition::Source, rung.is_derived) {
-                (true, _) => idle > COPY_TIMEOUT && !(plan.is_copy_wanted && plan.copy_offer.is_some()),
-                (false, true) => !plan.wanted.contains(name),
-                (false, false) => idle > ENCODER_TRACK_TIMEOUT,
-            }
-        });
+        let ended = self.rungs.extract_if(.., |name, rung| rung.has_ended(*name, main, plan));
         events.extend(ended.map(|(name, _)| Event::Rendition { name, event: Box::new(Event::Withdraw) }));
-        let count = plan.running.len() + self.rungs.values().filter(|rung| !rung.is_derived).count();
-        let renditions = u8::try_from(count).unwrap_or(u8::MAX);
-        if std::mem::replace(&mut self.announced, renditions) != renditions {
+
+        let from_encoder = self.rungs.values().filter(|rung| !rung.is_derived).count();
+        let renditions = u8::try_from(plan.running.len() + from_encoder).unwrap_or(u8::MAX);
+        if self.announced != renditions {
+            self.announced = renditions;
             events.push(Event::Announce { renditions });
             self.rungs
                 .retain(|name, rung| !rung.is_derived || *name == Rendition::Source || plan.running.contains(name));
         }
-        events.extend((plan.copy_offer != window.copy_offer()).then_some(Event::CopyOffer(plan.copy_offer)));
+        if plan.copy_offer != window.copy_offer() {
+            events.push(Event::CopyOffer(plan.copy_offer));
+        }
     }
 
     /// Writes the parts of `window` for which it has the frames. `parent` is the segmenter that fills the window.
     pub fn write(&mut self, parent: &Segmenter, window: &Window, events: &mut Vec<Event>) {
-        self.rungs.values_mut().for_each(|rung| rung.segmenter.write(parent, window, events));
+        for rung in self.rungs.values_mut() {
+            rung.segmenter.write(parent, window, events);
+        }
     }
 }

@@ -25,6 +25,15 @@ pub struct Layout {
     pub whole_gops: bool,
 }
 
+/// What makes one segment of a playlist.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Grouping {
+    /// One segment of the window.
+    Segments,
+    /// The window's segments of one GOP.
+    WholeGops,
+}
+
 impl Layout {
     /// The shortest segments and parts of a container.
     pub const fn short(container: Container) -> Self {
@@ -37,6 +46,10 @@ impl Layout {
 
     pub const fn has_parts(self) -> bool {
         matches!((self.container, self.latency), (Container::Fmp4, Latency::Low | Latency::Mobile))
+    }
+
+    pub(super) const fn grouping(self) -> Grouping {
+        if self.whole_gops { Grouping::WholeGops } else { Grouping::Segments }
     }
 
     /// How many of the window's parts make one.
@@ -109,14 +122,16 @@ impl<'a> Unit<'a> {
 
 impl Window {
     /// All available segments, including the open one. A GOP is known to be complete when the next one starts, or after a short part.
-    pub(super) fn units(&self, whole_gops: bool) -> Vec<Unit<'_>> {
+    pub(super) fn units(&self, grouping: Grouping) -> Vec<Unit<'_>> {
+        let whole_gops = grouping == Grouping::WholeGops;
         let mut units: Vec<Unit<'_>> = Vec::new();
         for entry in self.entries() {
             let number = if whole_gops { entry.header.gop } else { entry.header.sequence };
-            match units.last_mut().filter(|_| whole_gops && !entry.starts_gop()) {
-                Some(unit) => unit.entries.push(entry),
-                None if whole_gops && !entry.starts_gop() => {}
-                None => units.push(Unit { number, first: entry, entries: vec![entry], is_complete: true }),
+            let starts_unit = !whole_gops || entry.starts_gop();
+            if starts_unit {
+                units.push(Unit { number, first: entry, entries: vec![entry], is_complete: true });
+            } else if let Some(unit) = units.last_mut() {
+                unit.entries.push(entry);
             }
         }
         if let Some(last) = units.last_mut() {
@@ -127,10 +142,10 @@ impl Window {
     }
 
     /// The segments of a playlist, including the open one.
-    pub(super) fn listed_units(&self, whole_gops: bool) -> Vec<Unit<'_>> {
-        let mut units = self.units(whole_gops);
+    pub(super) fn listed_units(&self, grouping: Grouping) -> Vec<Unit<'_>> {
+        let mut units = self.units(grouping);
         let first_epoch = self.first_epoch();
-        if whole_gops {
+        if grouping == Grouping::WholeGops {
             units.retain(|unit| unit.first.header.first_epoch == first_epoch);
             let end = units.iter().rfind(|unit| unit.is_complete).map_or(MediaTime::ZERO, Unit::end);
             units.retain(|unit| end - unit.end() < GOPS_LISTED);
@@ -142,12 +157,13 @@ impl Window {
 
     /// Chromium's built-in player queues the last three segments, and fails if it has loaded them all when playback begins.
     pub fn can_start_chromium(&self) -> bool {
-        self.listed_units(true).iter().filter(|unit| unit.is_complete).count() >= CHROMIUM_GOPS_MIN
+        let gops = self.listed_units(Grouping::WholeGops);
+        gops.iter().filter(|unit| unit.is_complete).count() >= CHROMIUM_GOPS_MIN
     }
 
     /// The layout for a new player. It gets whole GOPs if one of the last two has several segments.
     pub fn layout(&self, container: Container, latency: Option<Latency>) -> Layout {
-        let units = self.listed_units(true);
+        let units = self.listed_units(Grouping::WholeGops);
         let mut recent = units.iter().rev().filter(|unit| unit.is_complete).take(2);
         // VLC reloads once per target duration, and would run out of a shorter playlist. Players of MPEG-TS can wait for a keyframe.
         let listed = total_duration(units.iter().flat_map(|unit| &unit.entries).map(|entry| &entry.segment));

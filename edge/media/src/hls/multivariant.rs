@@ -1,4 +1,6 @@
-//! Writes a window's multivariant playlist.
+//! Writes a window's multivariant playlist, which lists the variants that a player can choose from.
+//!
+//! Their bitrates and frame rates are measured in the listed segments.
 
 use super::{CaptionRequest, Container, Layout, Presentation, Segment, Variant, Window, layout::Unit};
 use crate::{
@@ -34,11 +36,7 @@ impl Window {
     pub fn multivariant_playlist(&self, uri: impl Fn(Variant) -> String, layout: Layout, choice: Choice) -> String {
         let mut text = String::from("#EXTM3U\n");
         let has_captions = self.recent_video().is_some_and(|video| video.has_captions);
-        let is_independent = |(_, window): (_, &Self)| {
-            window.listed_units(layout.whole_gops).iter().all(|unit| unit.first.segment.independent)
-        };
-        // A single segment does not show where the next keyframe is.
-        if self.listed_units(layout.whole_gops).len() > 1 && self.variants(layout).all(is_independent) {
+        if self.has_independent_segments(layout) {
             text += "#EXT-X-INDEPENDENT-SEGMENTS\n";
         }
         if has_captions {
@@ -51,14 +49,26 @@ impl Window {
         for rendition in self.offered(layout, choice.video) {
             let variant = Variant { rendition, tracks: choice.tracks };
             // The copy is described by its source, because it may not run yet.
-            let window = self.variant(variant).filter(|_| !variant.is_copy()).unwrap_or(self);
-            text += &format!(
-                "#EXT-X-STREAM-INF:{}{captions}{subtitles}\n{}\n",
-                window.attributes(layout, variant),
-                uri(variant)
-            );
+            let window = match self.variant(variant) {
+                Some(window) if !variant.is_copy() => window,
+                Some(_) | None => self,
+            };
+            let attributes = window.attributes(layout, variant);
+            text += &format!("#EXT-X-STREAM-INF:{attributes}{captions}{subtitles}\n{}\n", uri(variant));
         }
         text
+    }
+
+    /// Whether every listed segment of every variant can be decoded without the one before it.
+    fn has_independent_segments(&self, layout: Layout) -> bool {
+        // A single segment does not show where the next keyframe is.
+        if self.listed_units(layout.grouping()).len() <= 1 {
+            return false;
+        }
+        self.variants(layout).all(|(_, window)| {
+            let units = window.listed_units(layout.grouping());
+            units.iter().all(|unit| unit.first.segment.independent)
+        })
     }
 
     /// The [`Variant::rendition`] of each variant in the multivariant playlist. There may be none for H.264 or MPEG-TS.
@@ -70,41 +80,74 @@ impl Window {
         let is_unfit = |init: &Init| (wants_h264 && init.needs_copy()) || (is_ts && !init.fits_mpegts());
         let fitting = self.variants(layout).filter(|(_, window)| !window.init().is_some_and(is_unfit));
         let mut offered: Vec<_> = fitting.map(|(name, _)| name).collect();
-        offered.retain(|name| name.map_or(!(wants_h264 && has_copy), |name| name != Rendition::Source));
-        offered.extend(has_copy.then_some(Variant::COPY.rendition));
+        offered.retain(|name| match name {
+            None => !(wants_h264 && has_copy),
+            Some(name) => *name != Rendition::Source,
+        });
+        if has_copy {
+            offered.push(Variant::COPY.rendition);
+        }
         offered.sort();
         offered
     }
 
     fn recent_video(&self) -> Option<VideoFacts> {
-        inspect_video(self.listed().rev().take(2).map(|entry| &entry.segment).max_by_key(|segment| segment.duration)?)
+        let recent = self.listed().rev().take(2).map(|entry| &entry.segment);
+        let longest = recent.max_by_key(|segment| segment.duration)?;
+        inspect_video(longest)
     }
 
     /// Describes the newest format, with the bitrates of the listed segments. Players keep the peak, and a broadcast often starts with a still image,
     /// so that is at least what the encoder has announced.
     fn attributes(&self, layout: Layout, variant: Variant) -> String {
-        let mut listed = self.listed_units(layout.whole_gops);
+        let mut listed = self.listed_units(layout.grouping());
         listed.retain(|unit| unit.is_complete);
-        let duration = |units: &[Unit<'_>]| units.iter().fold(MediaTime::ZERO, |sum, unit| sum + unit.duration());
-        let bitrate = |units: &[Unit<'_>]| {
-            let bits = units.iter().map(|unit| unit.size() as u64 * 8).sum::<u64>();
-            (bits * 1_000).div_ceil(duration(units).millis().max(1).cast_unsigned())
-        };
-        let spans = listed.windows(1).chain(listed.windows(2)).filter(|span| duration(span) >= PEAK_DURATION_MIN);
-        let peak = spans.map(bitrate).fold(bitrate(&listed).max(u64::from(self.announced_kbps) * 1_000), u64::max);
-        let overhead =
-            |rate| if layout.container == Container::Ts { rate * TS_OVERHEAD_PERCENT / 100 + TS_OVERHEAD } else { 0 };
-        let factor = if variant.is_copy() { COPY_BITRATE_FACTOR } else { 1 };
-        let [peak, average] = [peak, bitrate(&listed)].map(|rate| factor * (rate + overhead(rate)));
+        let average = bitrate(&listed);
+        let announced = u64::from(self.announced_kbps) * 1_000;
+        let peak = peak_bitrate(&listed).max(average).max(announced);
+        let peak = bandwidth(peak, layout.container, variant);
+        let average = bandwidth(average, layout.container, variant);
+
         let mut presentation = Presentation::new(self.init());
-        presentation.size = self.copy_offer().filter(|_| variant.is_copy()).or(presentation.size);
-        let mut attributes =
-            format!("BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{}", presentation.attributes(variant));
+        if variant.is_copy()
+            && let Some(size) = self.copy_offer()
+        {
+            presentation.size = Some(size);
+        }
+        let tracks = presentation.attributes(variant);
+        let mut attributes = format!("BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{tracks}");
         if let Some(VideoFacts { frame_rate, .. }) = self.recent_video() {
             attributes += &format!(",FRAME-RATE={frame_rate:.3}");
         }
         attributes
     }
+}
+
+fn duration(units: &[Unit<'_>]) -> MediaTime {
+    units.iter().fold(MediaTime::ZERO, |sum, unit| sum + unit.duration())
+}
+
+/// In bits per second.
+fn bitrate(units: &[Unit<'_>]) -> u64 {
+    let bits: u64 = units.iter().map(|unit| unit.size() as u64 * 8).sum();
+    let millis = duration(units).millis().max(1).cast_unsigned();
+    (bits * 1_000).div_ceil(millis)
+}
+
+/// The highest bitrate of one segment or two adjacent ones that last at least [`PEAK_DURATION_MIN`]. Zero if none do.
+fn peak_bitrate(units: &[Unit<'_>]) -> u64 {
+    let spans = units.windows(1).chain(units.windows(2));
+    spans.filter(|span| duration(span) >= PEAK_DURATION_MIN).map(bitrate).fold(0, u64::max)
+}
+
+/// The bits per second that a player of `variant` needs, if the stored segments have `bitrate`.
+fn bandwidth(bitrate: u64, container: Container, variant: Variant) -> u64 {
+    let overhead = match container {
+        Container::Ts => bitrate * TS_OVERHEAD_PERCENT / 100 + TS_OVERHEAD,
+        Container::Fmp4 => 0,
+    };
+    let factor = if variant.is_copy() { COPY_BITRATE_FACTOR } else { 1 };
+    factor * (bitrate + overhead)
 }
 
 struct VideoFacts {

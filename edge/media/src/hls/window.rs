@@ -1,4 +1,7 @@
-//! The most recent segments of a stream.
+//! A window holds the most recent segments of a stream.
+//!
+//! It grows by applying [`Event`]s, part by part. An old segment is first unlisted, which removes it from playlists, and dropped later, because
+//! players may still request it. [`snapshot`] turns a window back into events for another edge.
 
 mod cues;
 mod entry;
@@ -6,6 +9,7 @@ mod keyframe;
 mod renditions;
 mod requests;
 mod restricted;
+mod snapshot;
 
 pub(super) use entry::Entry;
 pub use requests::{Assembly, Found, Reload};
@@ -15,6 +19,7 @@ use super::{
     TARGET_DURATION,
     cue_index::CueIndex,
     event::{Header, Part},
+    layout::Grouping,
 };
 use crate::{MediaTime, codec::Codec, format::cmaf, time::ms};
 use bytes::Bytes;
@@ -71,14 +76,7 @@ impl Window {
     pub fn apply(&mut self, event: Event) -> Result<(), Error> {
         match event {
             Event::Part { header, part, last } => {
-                self.check(header.as_ref(), &part)?;
-                if let Some(header) = header {
-                    self.start_segment(header, part.independent);
-                }
-                let open = self.open.as_mut().ok_or(Error::OutOfOrder)?;
-                open.segment.duration = open.segment.duration + part.duration;
-                open.index(&part).for_each(|cue| self.index.add(cue));
-                open.parts.push(part);
+                self.append_part(header, part)?;
                 if last {
                     self.complete_segment();
                 }
@@ -87,21 +85,14 @@ impl Window {
             Event::End => {
                 self.complete_segment();
                 self.ended = !self.complete.is_empty();
-                self.renditions.values_mut().try_for_each(|window| window.apply(Event::End))?;
+                for window in self.renditions.values_mut() {
+                    window.apply(Event::End)?;
+                }
             }
             Event::Rendition { name, event } => self.apply_to_rendition(name, *event)?,
             Event::Announce { renditions } => self.announced = renditions,
             Event::CopyOffer(size) => self.copy_offer = size,
-            Event::Gaps { total } => {
-                let newest = self.newest().filter(|_| !self.ended).ok_or(Error::OutOfOrder)?;
-                self.gaps = total.clamp(newest.header.gaps, newest.header.gaps + GAPS_MAX);
-                self.complete_segment();
-                // A rendition that lags gets them with its next segment.
-                let position = self.position();
-                for window in self.renditions.values_mut().filter(|window| window.position() == position) {
-                    window.gaps = total;
-                }
-            }
+            Event::Gaps { total } => self.add_gaps(total)?,
             Event::Cues(index) => self.index = index,
             Event::Latency(latency) => self.latency = latency,
             Event::Bitrate { kbps } => self.announced_kbps = kbps,
@@ -118,36 +109,72 @@ impl Window {
         Ok(())
     }
 
-    fn check(&self, header: Option<&Header>, part: &Part) -> Result<(), Error> {
-        let follows = |newest: &Entry| {
-            part.number == newest.next_part()
-                && header.is_none_or(|next| {
-                    next.sequence == newest.header.sequence + 1 && next.start >= newest.segment.end()
-                })
-        };
-        if !self.newest().is_none_or(follows) {
+    /// With a header, the part starts a new segment.
+    fn append_part(&mut self, header: Option<Header>, part: Part) -> Result<(), Error> {
+        self.check(header.as_ref(), &part)?;
+        if let Some(header) = header {
+            self.start_segment(header, part.independent);
+        }
+        let open = self.open.as_mut().ok_or(Error::OutOfOrder)?;
+        open.segment.duration = open.segment.duration + part.duration;
+        for cue in open.index(&part) {
+            self.index.add(cue);
+        }
+        open.parts.push(part);
+        Ok(())
+    }
+
+    fn add_gaps(&mut self, total: u64) -> Result<(), Error> {
+        if self.ended {
             return Err(Error::OutOfOrder);
         }
-        let has_room = |open: &Entry| {
-            open.parts.len() < SEGMENT_PARTS_MAX
-                && open.segment.duration + part.duration <= SEGMENT_DURATION_MAX
-                && open.size() + part.data.len() <= SIZE_MAX
-        };
-        let is_valid = (ms(1)..=SEGMENT_DURATION_MAX).contains(&part.duration) && part.data.len() <= PART_SIZE_MAX;
-        (is_valid && (header.is_some() || self.open.as_ref().is_none_or(has_room))).then_some(()).ok_or(Error::TooLarge)
+        let newest = self.newest().ok_or(Error::OutOfOrder)?;
+        self.gaps = total.clamp(newest.header.gaps, newest.header.gaps + GAPS_MAX);
+        self.complete_segment();
+        // A rendition that lags gets them with its next segment.
+        let position = self.position();
+        for window in self.renditions.values_mut().filter(|window| window.position() == position) {
+            window.gaps = total;
+        }
+        Ok(())
+    }
+
+    /// Checks that a part continues the window, and that it and its segment stay within their limits.
+    fn check(&self, header: Option<&Header>, part: &Part) -> Result<(), Error> {
+        if let Some(newest) = self.newest()
+            && !follows(newest, header, part)
+        {
+            return Err(Error::OutOfOrder);
+        }
+        let has_valid_duration = (ms(1)..=SEGMENT_DURATION_MAX).contains(&part.duration);
+        if !has_valid_duration || part.data.len() > PART_SIZE_MAX {
+            return Err(Error::TooLarge);
+        }
+        if header.is_none()
+            && let Some(open) = &self.open
+            && !has_room(open, part)
+        {
+            return Err(Error::TooLarge);
+        }
+        Ok(())
     }
 
     fn start_segment(&mut self, mut header: Header, independent: bool) {
         // The previous packager may still finish a longer version of the open segment. In a recording, the higher epoch wins.
-        if let Some(open) = self.open.as_mut().filter(|open| header.resumes(&open.header)) {
+        if let Some(open) = &mut self.open
+            && header.resumes(&open.header)
+        {
             open.header.epoch = header.epoch;
             open.segment.epoch = header.epoch;
         }
         self.complete_segment();
-        if let Some(previous) = self.newest().filter(|previous| previous.header.init.data == header.init.data) {
+        if let Some(previous) = self.newest()
+            && previous.header.init.data == header.init.data
+        {
             header.init = previous.header.init.clone();
         }
-        if std::mem::take(&mut self.ended) || self.complete.is_empty() {
+        let was_ended = std::mem::take(&mut self.ended);
+        if was_ended || self.complete.is_empty() {
             self.listed_from = header.sequence;
             self.index = CueIndex::default();
         }
@@ -164,12 +191,15 @@ impl Window {
         entry.segment.data = concat(entry.chunks());
         let mut rest = entry.segment.data.clone();
         let end = entry.segment.end();
-        entry.parts.iter_mut().for_each(|part| part.data = rest.split_to(part.data.len()));
+        for part in &mut entry.parts {
+            part.data = rest.split_to(part.data.len());
+        }
         entry.parts.shrink_to_fit();
         self.complete.push_back(entry);
         self.expire(end);
     }
 
+    /// Unlists and drops old segments. `end` is where the newest complete one ends.
     fn expire(&mut self, end: MediaTime) {
         let age = |segment: &Segment| end - segment.end();
         let entry_point = self.segments().rfind(|segment| segment.independent && end - segment.start >= HOLD_BACK);
@@ -177,9 +207,11 @@ impl Window {
         let recent = self.segments().find(|segment| age(segment) < LISTED);
         let first = needed.into_iter().chain(recent).map(|segment| segment.sequence).min();
         self.listed_from = self.listed_from.max(first.unwrap_or_default());
+
         while let Some(oldest) = self.complete.front() {
             let is_whole_gop = self.entries().take(2).all(|entry| entry.segment.independent && entry.starts_gop());
-            let is_due = age(&oldest.segment) >= if is_whole_gop { RETAINED } else { LONG_GOP_RETAINED };
+            let retained = if is_whole_gop { RETAINED } else { LONG_GOP_RETAINED };
+            let is_due = age(&oldest.segment) >= retained;
             if !is_due && self.complete.len() <= SEGMENTS_MAX && self.size() <= 2 * SIZE_MAX {
                 break;
             }
@@ -193,9 +225,8 @@ impl Window {
         self.listed_from = self.listed_from.max(oldest.header.sequence + 1);
         self.index.expire(oldest.segment.end().millis().unsigned_abs());
         for window in self.renditions.values_mut() {
-            if window.complete.len() > 1
-                && window.segments().next().is_some_and(|own| own.sequence <= oldest.header.sequence)
-            {
+            let is_as_old = window.segments().next().is_some_and(|own| own.sequence <= oldest.header.sequence);
+            if window.complete.len() > 1 && is_as_old {
                 window.drop_oldest();
             }
         }
@@ -212,50 +243,26 @@ impl Window {
 
     /// The same, but it also keeps at least `kept`.
     pub fn shrink_keeping(&mut self, bytes: usize, kept: Duration) {
-        while self.size() > bytes && total_duration(self.segments().skip(1)) >= HOLD_BACK.max(kept.into()) {
+        let kept = HOLD_BACK.max(kept.into());
+        while self.size() > bytes && self.duration_without_oldest() >= kept {
             self.drop_oldest();
         }
     }
 
     /// Drops the segments from before a date that a new player's playlist would not list, but keeps at least `kept`.
     pub fn drop_unlisted(&mut self, before_ms: u64, kept: Duration) {
-        let whole_gops = self.layout(Container::Fmp4, None).whole_gops;
-        let first_listed = self.listed_units(whole_gops).first().map_or(0, |unit| unit.first.header.sequence);
+        let grouping = self.layout(Container::Fmp4, None).grouping();
+        let first_listed = self.listed_units(grouping).first().map_or(0, |unit| unit.first.header.sequence);
         let needed_from = first_listed.min(self.listed_from);
-        while self.segments().next().is_some_and(|oldest| oldest.sequence < needed_from && oldest.unix_ms < before_ms)
-            && total_duration(self.segments().skip(1)) >= MediaTime::from(kept)
-        {
+        let is_unneeded = |segment: &Segment| segment.sequence < needed_from && segment.unix_ms < before_ms;
+        let kept = MediaTime::from(kept);
+        while self.segments().next().is_some_and(is_unneeded) && self.duration_without_oldest() >= kept {
             self.drop_oldest();
         }
     }
 
-    /// The events that turn an empty window into this one.
-    pub fn snapshot(&self) -> Vec<Event> {
-        let mut events = Vec::new();
-        let mut previous = None;
-        for entry in self.entries() {
-            if previous.replace(&entry.header).is_some_and(|previous| entry.header.resumes(previous)) {
-                events.push(Event::Complete);
-            }
-            let mut header = Some(entry.header.clone());
-            events.extend(entry.parts.iter().map(|part| Event::Part {
-                header: header.take(),
-                part: part.clone(),
-                last: false,
-            }));
-        }
-        if !events.is_empty() {
-            events.extend((self.trailing_gaps() > 0).then_some(Event::Gaps { total: self.gaps }));
-            events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
-            let keyframe = self.expired_keyframe.clone();
-            let keyframe_ms = self.expired_keyframe_ms;
-            events.push(Event::Restore { listed_from: self.listed_from, keyframe, keyframe_ms });
-            events.push(Event::Cues(self.index.clone()));
-        }
-        events.extend((self.latency != Latency::default()).then_some(Event::Latency(self.latency)));
-        events.extend((self.announced_kbps > 0).then_some(Event::Bitrate { kbps: self.announced_kbps }));
-        events.extend(self.rendition_snapshots());
-        events
+    fn duration_without_oldest(&self) -> MediaTime {
+        total_duration(self.segments().skip(1))
     }
 
     /// The media sequence number and part index that come next.
@@ -277,10 +284,10 @@ impl Window {
 
     /// Players reject a playlist without a complete segment. Without parts, they also need enough to play until they reload it.
     pub fn is_playable(&self, layout: Layout) -> bool {
-        let needed = if layout.has_parts() || self.ended { ms(1) } else { TARGET_DURATION - PART_TARGET };
         if layout.whole_gops {
-            return self.listed_units(true).iter().any(|unit| unit.is_complete);
+            return self.listed_units(Grouping::WholeGops).iter().any(|unit| unit.is_complete);
         }
+        let needed = if layout.has_parts() || self.ended { ms(1) } else { TARGET_DURATION - PART_TARGET };
         total_duration(self.listed().map(|entry| &entry.segment)) >= needed
     }
 
@@ -338,6 +345,21 @@ impl Window {
     pub(super) fn listed(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.complete.iter().filter(|entry| entry.header.sequence >= self.listed_from)
     }
+}
+
+/// Whether `part` is the next after `newest`, and so is the segment that it starts if it has a `header`.
+fn follows(newest: &Entry, header: Option<&Header>, part: &Part) -> bool {
+    if part.number != newest.next_part() {
+        return false;
+    }
+    let Some(next) = header else { return true };
+    next.sequence == newest.header.sequence + 1 && next.start >= newest.segment.end()
+}
+
+fn has_room(open: &Entry, part: &Part) -> bool {
+    open.parts.len() < SEGMENT_PARTS_MAX
+        && open.segment.duration + part.duration <= SEGMENT_DURATION_MAX
+        && open.size() + part.data.len() <= SIZE_MAX
 }
 
 pub(super) fn total_duration<'a>(segments: impl Iterator<Item = &'a Segment>) -> MediaTime {

@@ -1,7 +1,13 @@
 //! The windows of a stream's renditions. They live in the parent's window, so they are replicated and expire with it.
 
 use super::{Error, Event, Layout, Window};
-use crate::{format::cmaf::Init, hls::Variant};
+use crate::{
+    format::cmaf::Init,
+    hls::{
+        Variant,
+        event::{Header, Part},
+    },
+};
 use proto::api::Rendition;
 
 /// A rendition is removed when its parent is this many segments ahead. Its players then get an error, and switch to another.
@@ -14,7 +20,10 @@ const AWAIT_OFFER_SEGMENTS_MAX: usize = 2;
 impl Window {
     /// The window that a variant's files come from.
     pub fn variant(&self, variant: Variant) -> Option<&Self> {
-        variant.rendition.map_or(Some(self), |name| self.renditions.get(&name))
+        match variant.rendition {
+            Some(name) => self.rendition(name),
+            None => Some(self),
+        }
     }
 
     pub(in crate::hls) fn rendition(&self, name: Rendition) -> Option<&Self> {
@@ -59,17 +68,26 @@ impl Window {
             return Ok(());
         }
         if let Event::Part { header: Some(header), part, .. } = &event {
-            // A new run continues after a discontinuity of the parent, as when another edge takes over. Otherwise it replaces the window.
-            let continues = |window: &Self| {
-                window.check(Some(header), part).is_ok()
-                    && (header.is_discontinuity()
-                        || window.newest().is_some_and(|newest| newest.header.init_run == header.init_run))
-            };
-            window = window.filter(continues).or_else(|| Some(Self::default()));
+            let continues = window.as_ref().is_some_and(|window| window.is_continued_by(header, part));
+            if !continues {
+                window = Some(Self::default());
+            }
         }
         // A rendition that cannot continue is dropped. That must not disturb the parent.
-        self.renditions.extend(window.and_then(|mut window| window.apply(event).is_ok().then_some((name, window))));
+        if let Some(mut window) = window
+            && window.apply(event).is_ok()
+        {
+            self.renditions.insert(name, window);
+        }
         Ok(())
+    }
+
+    /// A new run continues a rendition after a discontinuity of the parent, as when another edge takes over. Otherwise it replaces the window.
+    fn is_continued_by(&self, header: &Header, part: &Part) -> bool {
+        if self.check(Some(header), part).is_err() {
+            return false;
+        }
+        header.is_discontinuity() || self.newest().is_some_and(|newest| newest.header.init_run == header.init_run)
     }
 
     pub(super) fn drop_lagging_renditions(&mut self) {
@@ -77,23 +95,16 @@ impl Window {
         let own = sequence(self);
         let keeps_copy = self.can_copy_catch_up();
         self.renditions.retain(|name, window| {
-            own <= sequence(window) + LAG_SEGMENTS_MAX || (*name == Rendition::Source && keeps_copy)
+            let keeps_up = own <= sequence(window) + LAG_SEGMENTS_MAX;
+            keeps_up || (*name == Rendition::Source && keeps_copy)
         });
     }
 
     /// The copy's players have nothing to switch to. So it may lag while its packager has the segments that it still needs.
     fn can_copy_catch_up(&self) -> bool {
         let Some(copied) = self.rendition(Rendition::Source).and_then(Self::newest) else { return false };
-        let run = self.newest().map(|entry| entry.header.run);
-        self.entries().any(|entry| entry.header.sequence == copied.header.sequence && Some(entry.header.run) == run)
-    }
-
-    pub(super) fn rendition_snapshots(&self) -> impl Iterator<Item = Event> {
-        let windows = self.renditions.iter().flat_map(|(name, window)| {
-            window.snapshot().into_iter().map(|event| Event::Rendition { name: *name, event: Box::new(event) })
-        });
-        windows
-            .chain(self.copy_offer.map(|size| Event::CopyOffer(Some(size))))
-            .chain((self.announced > 0).then_some(Event::Announce { renditions: self.announced }))
+        let Some(newest) = self.newest() else { return false };
+        let run = newest.header.run;
+        self.entries().any(|entry| entry.header.sequence == copied.header.sequence && entry.header.run == run)
     }
 }

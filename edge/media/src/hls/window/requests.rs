@@ -3,7 +3,14 @@
 use super::{Entry, Window, concat};
 use crate::{
     format::cmaf::{self, Selection},
-    hls::{Container, Layout, Name, event::Part, gap::GapFile, layout::Unit, name::Kind, webvtt},
+    hls::{
+        Container, Layout, Name,
+        event::Part,
+        gap::GapFile,
+        layout::{Grouping, Unit},
+        name::Kind,
+        webvtt,
+    },
 };
 use bytes::Bytes;
 use proto::stream::Latency;
@@ -15,6 +22,23 @@ const SEGMENTS_AHEAD_MAX: u64 = 2;
 
 /// A media sequence number and a part index.
 type Position = (u64, u32);
+
+/// How far a playlist has come.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::hls) struct Progress {
+    /// The media sequence number of the segment that gets the next part.
+    pub(in crate::hls) sequence: u64,
+    /// How many parts that segment has.
+    pub(in crate::hls) parts: u32,
+    /// The segment before it, unless that is a gap.
+    pub(in crate::hls) previous: Option<CompleteSegment>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(in crate::hls) struct CompleteSegment {
+    pub(in crate::hls) sequence: u64,
+    pub(in crate::hls) parts: u32,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
@@ -63,48 +87,72 @@ impl Window {
         if let Some(content) = GapFile::content(name) {
             return Found::Ready(if tracks.is_captions() { webvtt::file([]).into() } else { content });
         }
-        let Name { kind, run, number } = *name;
-        let units = |whole_gops| self.units(whole_gops).into_iter().filter(move |unit| unit.first.header.run == run);
-        let container = if matches!(kind, Kind::TsSegment | Kind::TsGop) { Container::Ts } else { Container::Fmp4 };
-        let assemble =
-            |entry: &Entry, parts: &mut dyn Iterator<Item = &Part>| self.assemble(entry, parts, container, tracks);
-        let stored = |entry: &Entry, data: &Bytes, parts: &[Part]| {
-            if tracks == Selection::Stored { Found::Ready(data.clone()) } else { assemble(entry, &mut parts.iter()) }
+        let found = match name.kind {
+            Kind::Init => self.find_init(name, tracks),
+            Kind::Part => self.find_part(name, tracks),
+            Kind::Segment => self.find_segment(name, tracks),
+            Kind::TsSegment => self.find_unit(name, Grouping::Segments, Container::Ts, tracks),
+            Kind::Gop => self.find_unit(name, Grouping::WholeGops, Container::Fmp4, tracks),
+            Kind::TsGop => self.find_unit(name, Grouping::WholeGops, Container::Ts, tracks),
+            Kind::LongPart | Kind::LongGopPart => self.find_long_part(name, tracks),
         };
-        let mut of_run = self.entries().rev().filter(|entry| entry.header.run == run);
-        let found = match kind {
-            Kind::Init => self
-                .entries()
-                .rfind(|entry| (entry.header.init_run, entry.header.init_number) == (run, number))
-                .map(|entry| stored(entry, &entry.header.init.data, &[])),
-            Kind::Part => of_run.find_map(|entry| {
-                let part = entry.parts.iter().find(|part| part.number == number)?;
-                Some(stored(entry, &part.data, std::slice::from_ref(part)))
-            }),
-            Kind::Segment => {
-                let entry =
-                    self.complete.iter().rfind(|entry| (entry.header.run, entry.header.sequence) == (run, number));
-                entry.map(|entry| stored(entry, &entry.segment.data, &entry.parts))
-            }
-            Kind::TsSegment | Kind::Gop | Kind::TsGop => {
-                let unit = units(kind != Kind::TsSegment).find(|unit| unit.number == number && unit.is_complete);
-                unit.map(|unit| assemble(unit.first, &mut unit.all_parts()))
-            }
-            Kind::LongPart | Kind::LongGopPart => {
-                let layout = Layout {
-                    container: Container::Fmp4,
-                    latency: Latency::Mobile,
-                    whole_gops: kind == Kind::LongGopPart,
-                };
-                let unit = units(layout.whole_gops).find(|unit| unit.all_parts().any(|part| part.number == number));
-                let is_wanted = |run: &Vec<&Part>| run.first().is_some_and(|part| part.number == number);
-                unit.and_then(|unit| match unit.parts(layout).into_iter().find(is_wanted) {
-                    Some(run) => Some(assemble(unit.first, &mut run.into_iter())),
-                    None => (!unit.is_complete).then_some(Found::Pending),
-                })
-            }
-        };
-        found.unwrap_or_else(|| if self.expects(name) { Found::Pending } else { Found::Absent })
+        match found {
+            Some(found) => found,
+            None if self.expects(name) => Found::Pending,
+            None => Found::Absent,
+        }
+    }
+
+    fn find_init(&self, name: &Name, tracks: Selection) -> Option<Found> {
+        let is_named = |entry: &&Entry| entry.header.init_run == name.run && entry.header.init_number == name.number;
+        let entry = self.entries().rfind(is_named)?;
+        Some(self.stored_file(entry, &entry.header.init.data, &[], tracks))
+    }
+
+    fn find_part(&self, name: &Name, tracks: Selection) -> Option<Found> {
+        let mut of_run = self.entries().rev().filter(|entry| entry.header.run == name.run);
+        of_run.find_map(|entry| {
+            let part = entry.parts.iter().find(|part| part.number == name.number)?;
+            Some(self.stored_file(entry, &part.data, std::slice::from_ref(part), tracks))
+        })
+    }
+
+    fn find_segment(&self, name: &Name, tracks: Selection) -> Option<Found> {
+        let is_named = |entry: &&Entry| entry.header.run == name.run && entry.header.sequence == name.number;
+        let entry = self.complete.iter().rfind(is_named)?;
+        Some(self.stored_file(entry, &entry.segment.data, &entry.parts, tracks))
+    }
+
+    /// Finds a playlist's segment that is not stored as such: one in MPEG-TS, or a whole GOP.
+    fn find_unit(&self, name: &Name, grouping: Grouping, container: Container, tracks: Selection) -> Option<Found> {
+        let unit = self.units_of_run(name.run, grouping).find(|unit| unit.number == name.number && unit.is_complete)?;
+        Some(self.assemble(unit.first, &mut unit.all_parts(), container, tracks))
+    }
+
+    /// A long part has the number of the first of the window's parts that it joins.
+    fn find_long_part(&self, name: &Name, tracks: Selection) -> Option<Found> {
+        let whole_gops = name.kind == Kind::LongGopPart;
+        let layout = Layout { container: Container::Fmp4, latency: Latency::Mobile, whole_gops };
+        let mut units = self.units_of_run(name.run, layout.grouping());
+        let unit = units.find(|unit| unit.all_parts().any(|part| part.number == name.number))?;
+        let is_named = |parts: &Vec<&Part>| parts.first().is_some_and(|part| part.number == name.number);
+        match unit.parts(layout).into_iter().find(is_named) {
+            Some(parts) => Some(self.assemble(unit.first, &mut parts.into_iter(), Container::Fmp4, tracks)),
+            None if unit.is_complete => None,
+            None => Some(Found::Pending),
+        }
+    }
+
+    fn units_of_run(&self, run: u32, grouping: Grouping) -> impl Iterator<Item = Unit<'_>> {
+        self.units(grouping).into_iter().filter(move |unit| unit.first.header.run == run)
+    }
+
+    /// `data` is the file with the stored tracks. Any other selection is assembled from `parts`.
+    fn stored_file(&self, entry: &Entry, data: &Bytes, parts: &[Part], tracks: Selection) -> Found {
+        if tracks == Selection::Stored {
+            return Found::Ready(data.clone());
+        }
+        self.assemble(entry, &mut parts.iter(), Container::Fmp4, tracks)
     }
 
     fn assemble(
@@ -115,53 +163,65 @@ impl Window {
         tracks: Selection,
     ) -> Found {
         if let Selection::Captions(language) = tracks {
-            return self.subtitles(language, container, &Vec::from_iter(parts.map(|part| part.number)));
+            let numbers: Vec<_> = parts.map(|part| part.number).collect();
+            return self.subtitles(language, container, &numbers);
         }
         let init = entry.header.init.clone();
         if tracks.is_empty(&init) || (container == Container::Ts && !tracks.fits_mpegts(&init)) {
             return Found::Absent;
         }
-        Found::Assemble(Assembly { fragments: parts.map(|part| part.data.clone()).collect(), init, container, tracks })
+        let fragments = parts.map(|part| part.data.clone()).collect();
+        Found::Assemble(Assembly { fragments, init, container, tracks })
     }
 
     /// A successor does not take over the hinted name: a cache may hold a part that its predecessor served under it.
     fn expects(&self, name: &Name) -> bool {
-        let Some((newest, (sequence, _))) = self.newest().zip(self.position()) else { return true };
-        let is_running = name.run == newest.header.run && !self.ended;
+        let Some(newest) = self.newest() else { return true };
+        let Some((sequence, _)) = self.position() else { return true };
         let (next, ahead) = match name.kind {
             Kind::Part | Kind::LongPart | Kind::LongGopPart => (newest.next_part(), PARTS_AHEAD_MAX.into()),
             Kind::Gop | Kind::TsGop => (newest.header.gop, SEGMENTS_AHEAD_MAX),
             Kind::Init | Kind::Segment | Kind::TsSegment => (sequence, SEGMENTS_AHEAD_MAX),
         };
-        (next..=next + ahead).contains(&name.number)
-            && (is_running || self.entries().all(|entry| entry.header.run != name.run))
+        if !(next..=next + ahead).contains(&name.number) {
+            return false;
+        }
+        let is_running = name.run == newest.header.run && !self.ended;
+        is_running || self.entries().all(|entry| entry.header.run != name.run)
     }
 
     /// Whether the playlist has what `_HLS_msn` and `_HLS_part` ask for (6.2.5.2).
-    pub fn reload(&self, layout: Layout, msn: u64, part: Option<u32>) -> Reload {
-        let Some(((sequence, parts), last)) = self.position_in(layout) else { return Reload::Pending };
-        let is_past = last.is_some_and(|(last, parts)| last == msn && part >= Some(parts));
-        let (msn, part) = if is_past { (sequence, Some(0)) } else { (msn, part) };
+    pub fn reload(&self, layout: Layout, mut msn: u64, mut part: Option<u32>) -> Reload {
+        let Some(Progress { sequence, parts, previous }) = self.progress(layout) else { return Reload::Pending };
+        // A part beyond the end of a complete segment means the first part of the next.
+        if let Some(previous) = previous
+            && previous.sequence == msn
+            && part.is_some_and(|part| part >= previous.parts)
+        {
+            msn = sequence;
+            part = Some(0);
+        }
         let present = if msn == sequence { parts } else { 0 };
         if self.ended || msn < sequence || part.is_some_and(|part| part < present) {
-            Reload::Ready
-        } else if msn >= sequence + SEGMENTS_AHEAD_MAX + u64::from(parts > 0) || part >= Some(present + PARTS_AHEAD_MAX)
-        {
-            Reload::TooFar
-        } else {
-            Reload::Pending
+            return Reload::Ready;
         }
+        let first_too_far = sequence + SEGMENTS_AHEAD_MAX + u64::from(parts > 0);
+        if msn >= first_too_far || part >= Some(present + PARTS_AHEAD_MAX) {
+            return Reload::TooFar;
+        }
+        Reload::Pending
     }
 
     /// The `_HLS_msn` and `_HLS_part` that ask for a playlist's next part.
     pub fn next_position(&self, layout: Layout) -> Option<Position> {
-        self.position_in(layout).map(|(next, _)| next)
+        let progress = self.progress(layout)?;
+        Some((progress.sequence, progress.parts))
     }
 
     /// The parts of a playlist's segments from a position on.
     pub fn parts_from(&self, layout: Layout, (msn, part): Position) -> Vec<Name> {
         let mut names = Vec::new();
-        for unit in self.listed_units(layout.whole_gops).iter().filter(|unit| unit.sequence() >= msn) {
+        for unit in self.listed_units(layout.grouping()).iter().filter(|unit| unit.sequence() >= msn) {
             let skipped = if unit.sequence() == msn { part as usize } else { 0 };
             let numbers = unit.parts(layout).into_iter().skip(skipped).filter_map(|run| Some(run.first()?.number));
             names.extend(numbers.map(|number| Name { kind: layout.part_kind(), run: unit.first.header.run, number }));
@@ -169,24 +229,39 @@ impl Window {
         names
     }
 
-    /// [`Self::position`] in a playlist, and the sequence number and part count of its last complete segment.
-    pub(in crate::hls) fn position_in(&self, layout: Layout) -> Option<(Position, Option<Position>)> {
-        let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
-        // Every blocked request asks this after every part.
-        let ((next, parts), last) = if !layout.whole_gops && layout.latency == Latency::Low {
-            (
-                self.position()?,
-                self.complete.back().map(|last| (last.header.sequence + last.header.gaps, count(last.parts.len()))),
-            )
-        } else {
-            let units = self.units(layout.whole_gops);
-            let parts = |unit: &Unit<'_>| count(unit.parts(layout).len());
-            let next = units
-                .last()
-                .map(|unit| if unit.is_complete { (unit.number + 1, 0) } else { (unit.number, parts(unit)) })?;
-            (next, units.iter().rfind(|unit| unit.is_complete).map(|unit| (unit.sequence(), parts(unit))))
-        };
-        let sequence = next + self.newest()?.header.gaps + self.trailing_gaps();
-        Some(((sequence, parts), last.filter(|(last, _)| last + 1 == sequence)))
+    /// Like [`Self::position`], but counted as a playlist with this layout does, with its gaps.
+    pub(in crate::hls) fn progress(&self, layout: Layout) -> Option<Progress> {
+        // Every blocked request asks this after every part, so the usual layout does without building units.
+        let is_as_stored = !layout.whole_gops && layout.latency == Latency::Low;
+        let mut progress = if is_as_stored { self.progress_of_entries()? } else { self.progress_of_units(layout)? };
+        progress.sequence += self.newest()?.header.gaps + self.trailing_gaps();
+        progress.previous = progress.previous.filter(|previous| previous.sequence + 1 == progress.sequence);
+        Some(progress)
     }
+
+    /// Its `sequence` does not count gaps yet, and `previous` is the last complete segment even if gaps follow it.
+    fn progress_of_entries(&self) -> Option<Progress> {
+        let (sequence, parts) = self.position()?;
+        let previous = self.complete.back().map(|last| CompleteSegment {
+            sequence: last.header.sequence + last.header.gaps,
+            parts: saturating_count(last.parts.len()),
+        });
+        Some(Progress { sequence, parts, previous })
+    }
+
+    /// The same for any layout.
+    fn progress_of_units(&self, layout: Layout) -> Option<Progress> {
+        let units = self.units(layout.grouping());
+        let part_count = |unit: &Unit<'_>| saturating_count(unit.parts(layout).len());
+        let last = units.last()?;
+        let sequence = if last.is_complete { last.number + 1 } else { last.number };
+        let parts = if last.is_complete { 0 } else { part_count(last) };
+        let complete = units.iter().rfind(|unit| unit.is_complete);
+        let previous = complete.map(|unit| CompleteSegment { sequence: unit.sequence(), parts: part_count(unit) });
+        Some(Progress { sequence, parts, previous })
+    }
+}
+
+fn saturating_count(len: usize) -> u32 {
+    u32::try_from(len).unwrap_or(u32::MAX)
 }
