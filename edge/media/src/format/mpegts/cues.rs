@@ -43,8 +43,10 @@ impl CueReader {
             self.previous.replace(*packet).is_some_and(|previous| packet[3].wrapping_sub(previous[3]) & 0x0f == 1);
         match &mut self.tag {
             _ if unit_start => {
-                self.tag =
-                    read_pes_header(data, &mut clock).map(|(times, _, rest)| (rest.to_vec(), times.map(|at| at.pts)));
+                self.tag = read_pes_header(data, &mut clock).map(|header| {
+                    let pts = header.timestamps.map(|at| at.pts);
+                    (header.data.to_vec(), pts)
+                });
             }
             Some((tag, _)) if is_next => tag.extend_from_slice(data),
             _ => self.tag = None,

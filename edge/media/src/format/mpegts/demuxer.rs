@@ -1,11 +1,14 @@
 //! Turns a live transport stream into frames, which have yet to be normalized.
+//!
+//! The program tables say which packet IDs (PIDs) are the selected tracks. Each track joins the payloads of its packets
+//! into PES packets, and cuts frames from those. Its continuity counter shows where packets were lost.
 
 use super::{
     PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
     audio::{AudioFramer, split_opus, unpack_302m},
     cues::CueReader,
     payload, pid, read_timestamp,
-    tables::{Entry, Tables},
+    tables::{Entry, PAT_PID, Tables},
 };
 use crate::{Demuxed, Frame, MediaTime, PerTrack, TrackId, TrackKind, codec::Codec, time::ms};
 use bytes::Bytes;
@@ -29,6 +32,16 @@ pub(super) struct Timestamps {
     pub(super) pts: MediaTime,
 }
 
+/// What the first transport packet of a PES packet holds.
+#[derive(Debug)]
+pub(super) struct PesHeader<'a> {
+    pub(super) timestamps: Option<Timestamps>,
+    /// The length of the whole payload, if it is given.
+    payload_len: Option<usize>,
+    /// The start of the payload.
+    pub(super) data: &'a [u8],
+}
+
 /// The payload of a PES packet. For video, it includes later packets of the same frame.
 #[derive(Debug)]
 struct Unit {
@@ -38,6 +51,23 @@ struct Unit {
     missing: Option<usize>,
     /// When a packet arrived that may be the last.
     ended_at: Option<Duration>,
+}
+
+impl Unit {
+    /// Appends a packet's `data` up to the end of the PES packet, and returns how many bytes it took.
+    fn append(&mut self, now: Duration, packet: &Packet, mut data: &[u8]) -> usize {
+        let may_be_last = match &mut self.missing {
+            Some(missing) => {
+                data = data.get(..*missing).unwrap_or(data);
+                *missing -= data.len();
+                *missing == 0
+            }
+            None => is_stuffed(packet),
+        };
+        self.data.extend_from_slice(data);
+        self.ended_at = may_be_last.then_some(now);
+        data.len()
+    }
 }
 
 #[derive(Debug)]
@@ -83,39 +113,47 @@ impl Demuxer {
     /// The selected tracks that may need no conversion.
     pub fn tracks(&self) -> PerTrack<bool> {
         PerTrack::from_fn(|kind| {
-            self.tables
-                .tracks
-                .get(&TrackId::main(kind))
-                .is_some_and(|entry| entry.codec.is_universal() || entry.codec == Codec::Hevc)
+            let Some(entry) = self.tables.tracks.get(&TrackId::main(kind)) else { return false };
+            entry.codec.is_universal() || entry.codec == Codec::Hevc
         })
     }
 
     /// Reads the output of an [`Aligner`](super::Aligner). Call it during pauses too, without packets.
     pub fn push(&mut self, now: Duration, packets: &[u8], out: &mut Vec<Demuxed>) {
         for packet in packets.as_chunks::<PACKET_LEN>().0 {
-            let packet_pid = pid(packet[1], packet[2]);
-            let has_error = packet[1] & 0x80 != 0;
-            if packet[1] & 0x40 != 0 && !has_error {
-                self.tables.count(packet_pid);
-            }
-            let track = self.tracks.values_mut().rfind(|track| track.entry.pid == packet_pid);
-            match track {
-                _ if has_error => {}
-                Some(track) if packet_pid != 0 => track.push(now, packet, &mut self.clock, out),
-                Some(_) | None => {
-                    self.tables.push(packet_pid, packet[1] & 0x40 != 0, payload(packet));
-                    self.follow_tables(out);
-                    if let Some((_, kind)) = self.tables.cues.iter().find(|(pid, _)| *pid == packet_pid) {
-                        self.cues.entry(packet_pid).or_default().push(*kind, packet, self.clock, out);
-                    }
-                }
-            }
+            self.push_packet(now, packet, out);
         }
         if let Some(track) = self.tracks.get_mut(&TrackId::VIDEO)
             && !track.is_unaligned
-            && track.unit.as_ref().and_then(|unit| unit.ended_at).is_some_and(|at| now >= at + FRAME_END_TIMEOUT)
+            && let Some(unit) = &track.unit
+            && let Some(ended_at) = unit.ended_at
+            && now >= ended_at + FRAME_END_TIMEOUT
         {
             track.emit(out);
+        }
+    }
+
+    fn push_packet(&mut self, now: Duration, packet: &Packet, out: &mut Vec<Demuxed>) {
+        let has_error = packet[1] & 0x80 != 0;
+        if has_error {
+            return;
+        }
+        let packet_pid = pid(packet[1], packet[2]);
+        let unit_start = packet[1] & 0x40 != 0;
+        if unit_start {
+            self.tables.count(packet_pid);
+        }
+        if packet_pid != PAT_PID
+            && let Some(track) = self.tracks.values_mut().rfind(|track| track.entry.pid == packet_pid)
+        {
+            track.push(now, packet, &mut self.clock, out);
+            return;
+        }
+        self.tables.push(packet_pid, unit_start, payload(packet));
+        self.follow_tables(out);
+        if let Some((_, kind)) = self.tables.cues.iter().find(|(pid, _)| *pid == packet_pid) {
+            let reader = self.cues.entry(packet_pid).or_default();
+            reader.push(*kind, packet, self.clock, out);
         }
     }
 
@@ -134,9 +172,10 @@ impl Demuxer {
     fn follow_tables(&mut self, out: &mut Vec<Demuxed>) {
         self.cues.retain(|known, _| self.tables.cues.iter().any(|(pid, _)| pid == known));
         let listed = &self.tables.tracks;
-        self.tracks
-            .extract_if(.., |id, track| listed.get(id) != Some(&track.entry))
-            .for_each(|(_, mut track)| track.finish(out));
+        let removed = self.tracks.extract_if(.., |id, track| listed.get(id) != Some(&track.entry));
+        for (_, mut track) in removed {
+            track.finish(out);
+        }
         for (id, entry) in listed {
             self.tracks.entry(*id).or_insert_with(|| ElementaryStream::new(*id, *entry));
         }
@@ -168,29 +207,36 @@ impl ElementaryStream {
             return;
         }
         if unit_start {
-            let Some((timestamps, len, rest)) = read_pes_header(data, clock) else { return self.lose(out) };
-            let is_same_frame = |unit: &Unit| timestamps.is_none() || timestamps == unit.timestamps;
-            if self.kind == TrackKind::Audio {
-                self.emit(out);
-            } else if !self.unit.as_ref().is_some_and(is_same_frame) {
-                self.held = self.take_unit();
-            }
-            let new = || Unit { timestamps, data: std::mem::take(&mut self.spare), missing: None, ended_at: None };
-            self.unit.get_or_insert_with(new).missing = len;
-            data = rest;
+            let Some(header) = read_pes_header(data, clock) else { return self.lose(out) };
+            self.start_pes_packet(&header, out);
+            data = header.data;
         }
         let Some(unit) = &mut self.unit else { return };
-        let data = unit.missing.and_then(|missing| data.get(..missing)).unwrap_or(data);
-        unit.data.extend_from_slice(data);
-        unit.missing = unit.missing.map(|missing| missing - data.len());
-        unit.ended_at = unit.missing.map_or(is_stuffed(packet), |missing| missing == 0).then_some(now);
-        if unit.data.len() + self.held.as_ref().map_or(0, |held| held.data.len()) > FRAME_LEN_MAX {
+        let new_len = unit.append(now, packet, data);
+        let held_len = self.held.as_ref().map_or(0, |held| held.data.len());
+        if unit.data.len() + held_len > FRAME_LEN_MAX {
             self.lose(out);
         } else if self.kind == TrackKind::Audio && unit.missing == Some(0) {
             self.emit(out);
         } else {
-            self.complete_held(data.len(), out);
+            self.complete_held(new_len, out);
         }
+    }
+
+    /// Starts a new unit, unless the PES packet continues the current video frame.
+    fn start_pes_packet(&mut self, header: &PesHeader<'_>, out: &mut Vec<Demuxed>) {
+        let timestamps = header.timestamps;
+        let is_same_frame = |unit: &Unit| timestamps.is_none() || timestamps == unit.timestamps;
+        if self.kind == TrackKind::Audio {
+            self.emit(out);
+        } else if !self.unit.as_ref().is_some_and(is_same_frame) {
+            self.held = self.take_unit();
+        }
+        let unit = self.unit.get_or_insert_with(|| {
+            let data = std::mem::take(&mut self.spare);
+            Unit { timestamps, data, missing: None, ended_at: None }
+        });
+        unit.missing = header.payload_len;
     }
 
     /// Emits the held frame if the next one starts within the last `new_len` bytes.
@@ -257,15 +303,14 @@ impl ElementaryStream {
             (codec, Some(Timestamps { dts, pts })) => {
                 // Normalization finds the keyframes among NAL units, and a converter's decoder those of other codecs.
                 let has_units = codec.syntax().is_some();
-                let start = if has_units { data.windows(3).position(|code| code == [0, 0, 1]) } else { Some(0) };
-                if let Some(frame) = start.and_then(|start| data.get(start..)) {
-                    let times = (dts, pts.clamp(dts, dts + REORDERING_MAX));
-                    out.push(Demuxed::Frame(Frame::new(
-                        &self.format,
-                        times,
-                        !has_units,
-                        Bytes::copy_from_slice(frame),
-                    )));
+                let start = if has_units { find_start_code(&data) } else { Some(0) };
+                if let Some(start) = start
+                    && let Some(bytes) = data.get(start..)
+                {
+                    let pts = pts.clamp(dts, dts + REORDERING_MAX);
+                    let keyframe = !has_units;
+                    let frame = Frame::new(&self.format, (dts, pts), keyframe, Bytes::copy_from_slice(bytes));
+                    out.push(Demuxed::Frame(frame));
                 }
             }
             (_, None) => {}
@@ -277,14 +322,20 @@ impl ElementaryStream {
     }
 }
 
+fn find_start_code(data: &[u8]) -> Option<usize> {
+    data.windows(3).position(|code| code == [0, 0, 1])
+}
+
 /// Whether `bytes` can be the start of a frame, and not a further slice or filler data.
 fn starts_frame(codec: Codec, bytes: &[u8]) -> bool {
     const MPEG2_SLICES: std::ops::RangeInclusive<u8> = 0x01..=0xAF;
     let unit = bytes.strip_prefix(&[0, 0, 1]);
-    match codec.syntax() {
-        Some(syntax) => unit.is_some_and(|unit| syntax.starts_frame(unit) != Some(false) && !syntax.is_filler(unit)),
-        None if codec == Codec::Mpeg2 => unit.and_then(<[u8]>::first).is_some_and(|code| !MPEG2_SLICES.contains(code)),
-        None => true,
+    match (codec.syntax(), unit) {
+        (Some(syntax), Some(unit)) => syntax.starts_frame(unit) != Some(false) && !syntax.is_filler(unit),
+        (Some(_), None) => false,
+        (None, _) if codec != Codec::Mpeg2 => true,
+        (None, Some([code, ..])) => !MPEG2_SLICES.contains(code),
+        (None, _) => false,
     }
 }
 
@@ -298,21 +349,23 @@ const fn is_stuffed(packet: &Packet) -> bool {
     packet[3] & 0x20 != 0 && (len == 0 || flags == 0 || (flags & OTHER_FIELDS == 0 && len > needed))
 }
 
-/// The timestamps, the length of the payload if it is given, and its start.
-pub(super) fn read_pes_header<'a>(
-    data: &'a [u8],
-    clock: &mut Option<MediaTime>,
-) -> Option<(Option<Timestamps>, Option<usize>, &'a [u8])> {
+/// Reads the start of a PES packet. Its timestamps are unwrapped near `clock`, which then moves to its decode timestamp.
+pub(super) fn read_pes_header<'a>(data: &'a [u8], clock: &mut Option<MediaTime>) -> Option<PesHeader<'a>> {
+    const HAS_PTS: u8 = 0x80;
+    const HAS_DTS: u8 = 0x40;
     let [0, 0, 1, _, high, low, _, flags, header_len, rest @ ..] = data else { return None };
-    let (fields, rest) = rest.split_at_checked(usize::from(*header_len))?;
-    let len = usize::from(u16::from_be_bytes([*high, *low])).checked_sub(3 + fields.len());
-    if flags & 0x80 == 0 {
-        return Some((None, len, rest));
+    let (fields, data) = rest.split_at_checked(usize::from(*header_len))?;
+    let packet_len = usize::from(u16::from_be_bytes([*high, *low]));
+    let payload_len = packet_len.checked_sub(3 + fields.len());
+    if flags & HAS_PTS == 0 {
+        return Some(PesHeader { timestamps: None, payload_len, data });
     }
     let time = |field: &[u8]| read_timestamp(field).map(|ticks| MediaTime::from_ticks(ticks, TIMESCALE));
     let pts = time(fields)?;
+    let dts = if flags & HAS_DTS == 0 { pts } else { time(fields.get(5..)?)? };
     let period = MediaTime::from_ticks(TIMESTAMP_RANGE, TIMESCALE);
-    let dts = if flags & 0x40 == 0 { pts } else { time(fields.get(5..)?)? };
-    let dts = *clock.insert(dts.unwrap_near(clock.unwrap_or(dts), period));
-    Some((Some(Timestamps { dts, pts: pts.unwrap_near(dts, period) }), len, rest))
+    let dts = dts.unwrap_near(clock.unwrap_or(dts), period);
+    let pts = pts.unwrap_near(dts, period);
+    *clock = Some(dts);
+    Some(PesHeader { timestamps: Some(Timestamps { dts, pts }), payload_len, data })
 }

@@ -8,6 +8,7 @@ use crate::{Language, PerTrack, TrackId, TrackKind, codec::Codec, cue::CueKind};
 use proto::wire::srt::TrackSelection;
 use std::collections::BTreeMap;
 
+pub(super) const PAT_PID: u16 = 0;
 const PAT: u8 = 0;
 pub(super) const PMT: u8 = 2;
 const STUFFING: u8 = 0xff;
@@ -32,9 +33,10 @@ impl Sections {
     /// The sections that this payload completes. A lost packet shows as a wrong CRC.
     pub(super) fn push(&mut self, unit_start: bool, payload: &[u8]) -> Vec<Vec<u8>> {
         let mut complete = Vec::new();
-        let (continued, started) = match payload.split_first().filter(|_| unit_start) {
-            Some((pointer, rest)) => rest.split_at_checked(usize::from(*pointer)).unwrap_or_default(),
-            None => (payload, &[][..]),
+        // The pointer field says how many bytes still belong to the previous section.
+        let (continued, started) = match payload {
+            [pointer, rest @ ..] if unit_start => rest.split_at_checked(usize::from(*pointer)).unwrap_or_default(),
+            _ => (payload, &[][..]),
         };
         if !self.0.is_empty() {
             self.extend(continued, &mut complete);
@@ -68,8 +70,9 @@ impl Sections {
 struct Program {
     number: u16,
     pmt_pid: u16,
-    /// The tracks in its PMT, and how often that has arrived with any.
+    /// The tracks in its PMT.
     tracks: PerTrack<Vec<Entry>>,
+    /// How often its PMT has arrived with any tracks.
     arrivals: u8,
     cues: Vec<(u16, CueKind)>,
 }
@@ -103,33 +106,40 @@ impl Tables {
     }
 
     pub(super) fn push(&mut self, packet_pid: u16, unit_start: bool, payload: &[u8]) {
-        if packet_pid != 0 && self.programs.iter().all(|program| program.pmt_pid != packet_pid) {
+        if !is_table_pid(&self.programs, packet_pid) {
             return;
         }
-        for section in self.sections.entry(packet_pid).or_default().push(unit_start, payload) {
+        let sections = self.sections.entry(packet_pid).or_default();
+        for section in sections.push(unit_start, payload) {
             let [table_id, _, _, id_high, id_low, version, _, last_section, body @ .., _, _, _, _] = section.as_slice()
             else {
                 continue;
             };
             let id = u16::from_be_bytes([*id_high, *id_low]);
             let is_current = version & 1 != 0;
-            let program =
-                self.programs.iter_mut().find(|program| (program.number, program.pmt_pid) == (id, packet_pid));
-            match (*table_id, program) {
-                (PAT, _) if is_current && packet_pid == 0 => self.read_pat(body, *last_section == 0),
-                (PMT, Some(program)) if is_current => {
-                    program.read_pmt(body);
-                    self.select();
-                }
-                _ => {}
+            if !is_current {
+                continue;
+            }
+            let is_subject = |program: &&mut Program| program.number == id && program.pmt_pid == packet_pid;
+            if *table_id == PAT && packet_pid == PAT_PID {
+                let is_whole_table = *last_section == 0;
+                self.read_pat(body, is_whole_table);
+            } else if *table_id == PMT
+                && let Some(program) = self.programs.iter_mut().find(is_subject)
+            {
+                program.read_pmt(body);
+                self.select();
             }
         }
     }
 
     fn read_pat(&mut self, body: &[u8], is_whole_table: bool) {
-        let entries = body.as_chunks::<4>().0.iter().map(|&[a, b, c, d]| (u16::from_be_bytes([a, b]), pid(c, d)));
+        let (entries, _) = body.as_chunks::<4>();
+        let entries = entries.iter().map(|&[a, b, c, d]| (u16::from_be_bytes([a, b]), pid(c, d)));
         let listed: Vec<_> = entries.filter(|(number, _)| *number != 0).collect();
-        self.programs.retain(|program| !is_whole_table || listed.iter().any(|(number, _)| *number == program.number));
+        if is_whole_table {
+            self.programs.retain(|program| listed.iter().any(|(number, _)| *number == program.number));
+        }
         for (number, pmt_pid) in listed {
             let has_room = self.programs.len() < PROGRAMS_MAX;
             match self.programs.iter_mut().find(|program| program.number == number) {
@@ -138,58 +148,74 @@ impl Tables {
                 None => {}
             }
         }
-        self.sections.retain(|at, _| *at == 0 || self.programs.iter().any(|program| program.pmt_pid == *at));
-        let is_listed = |number| self.programs.iter().any(|program| program.number == number);
-        if self.programs.is_empty()
-            || (is_whole_table && self.selection.program.is_some_and(|wanted| !is_listed(wanted)))
-        {
+        self.sections.retain(|section_pid, _| is_table_pid(&self.programs, *section_pid));
+        let lacks_wanted = self.selection.program.is_some_and(|wanted| self.program(wanted).is_none());
+        if self.programs.is_empty() || (is_whole_table && lacks_wanted) {
             self.tracks = BTreeMap::new();
             self.selection_missing = self.selection.program.is_some();
         }
     }
 
+    fn program(&self, number: u16) -> Option<&Program> {
+        self.programs.iter().find(|program| program.number == number)
+    }
+
     /// Stays with the current program for as long as it is listed. Otherwise it takes the first with video, or else with audio. Multiplexes list
     /// data services, and programs that they do not carry, so an earlier program is awaited until a later one has been described twice.
     fn choose(&self) -> Option<&Program> {
-        let find = |number| self.programs.iter().find(|program| program.number == number);
-        if let Some(number) = self.selection.program.or(self.current.filter(|number| find(*number).is_some())) {
-            return find(number).filter(|program| program.arrivals > 0);
+        let current = self.current.filter(|number| self.program(*number).is_some());
+        if let Some(number) = self.selection.program.or(current) {
+            return self.program(number).filter(|program| program.is_described());
         }
-        let has_video = |program: &Program| !program.tracks.video.is_empty();
         let first = self.programs.first()?;
-        if has_video(first) || self.programs.len() == 1 {
+        if first.has_video() || self.programs.len() == 1 {
             return Some(first);
         }
         let is_complete = self.programs.iter().any(|program| program.arrivals > 1);
         if !is_complete {
             return None;
         }
-        let with_video = self.programs.iter().find(|program| has_video(program));
-        with_video.or_else(|| self.programs.iter().find(|program| program.arrivals > 0))
+        if let Some(program) = self.programs.iter().find(|program| program.has_video()) {
+            return Some(program);
+        }
+        self.programs.iter().find(|program| program.is_described())
+    }
+
+    /// The audio track that was asked for, or else the best one that is carried.
+    fn main_audio<'a>(&self, listed: &'a [Entry]) -> Option<&'a Entry> {
+        if let Some(number) = self.selection.audio {
+            return listed.get(usize::from(number.get()) - 1);
+        }
+        let packets = |entry: &Entry| self.packets.get(&entry.pid).copied().unwrap_or(0);
+        let is_settled = listed.iter().any(|entry| packets(entry) >= CARRIED_PACKETS_MIN);
+        let mut carried = listed.iter().filter(|entry| !is_settled || packets(entry) > 0);
+        // Broadcast feeds often put MP2 or AC-3 before AAC.
+        let first_aac = carried.clone().find(|entry| entry.codec == Codec::Aac);
+        first_aac.or_else(|| carried.next())
+    }
+
+    /// Whether tracks or programs are left out, other than by request.
+    fn leaves_tracks_out(&self, found: &PerTrack<Vec<Entry>>) -> bool {
+        let has_other_audio = found.audio.len() > usize::from(TrackId::PUBLISHED_MAX.audio);
+        let described = self.programs.iter().filter(|program| program.is_described());
+        let has_other_programs = described.count() > 1;
+        found.video.len() > 1
+            || (has_other_audio && self.selection.audio.is_none())
+            || (has_other_programs && self.selection.program.is_none())
     }
 
     /// Selects the tracks of the program that [`Self::choose`] returns.
     fn select(&mut self) {
         let Some(Program { number, tracks: found, cues, .. }) = self.choose() else { return };
-        let packets = |entry: &Entry| self.packets.get(&entry.pid).copied().unwrap_or(0);
-        let is_settled = found.audio.iter().any(|entry| packets(entry) >= CARRIED_PACKETS_MIN);
-        let mut carried = found.audio.iter().filter(|entry| !is_settled || packets(entry) > 0);
-        // Broadcast feeds often put MP2 or AC-3 before AAC.
-        let first_aac = carried.clone().find(|entry| entry.codec == Codec::Aac);
-        let audio = match self.selection.audio {
-            Some(number) => found.audio.get(usize::from(number.get()) - 1),
-            None => first_aac.or_else(|| carried.next()),
-        };
-        let further = found.audio.iter().filter(|entry| self.selection.audio.is_none() && Some(*entry) != audio);
-        let audio_tracks =
-            (0..TrackId::PUBLISHED_MAX.audio).map(TrackId::audio).zip(audio.into_iter().chain(further).copied());
-        let has_other_programs = self.programs.iter().filter(|program| program.arrivals > 0).count() > 1;
+        let main_audio = self.main_audio(&found.audio);
+        let takes_all_audio = self.selection.audio.is_none();
+        let further_audio = found.audio.iter().filter(|entry| takes_all_audio && Some(*entry) != main_audio);
+        let audio_entries = main_audio.into_iter().chain(further_audio).copied();
+        let audio_ids = (0..TrackId::PUBLISHED_MAX.audio).map(TrackId::audio);
         let video_track = found.video.first().map(|video| (TrackId::VIDEO, *video));
-        let tracks = audio_tracks.chain(video_track).collect();
-        let selection_missing = self.selection.audio.is_some() && audio.is_none();
-        let has_other_tracks = found.video.len() > 1
-            || (found.audio.len() > TrackId::PUBLISHED_MAX.audio.into() && self.selection.audio.is_none())
-            || (has_other_programs && self.selection.program.is_none());
+        let tracks = audio_ids.zip(audio_entries).chain(video_track).collect();
+        let selection_missing = self.selection.audio.is_some() && main_audio.is_none();
+        let has_other_tracks = self.leaves_tracks_out(found);
         let number = *number;
 
         self.cues = cues.clone();
@@ -201,6 +227,14 @@ impl Tables {
 }
 
 impl Program {
+    const fn is_described(&self) -> bool {
+        self.arrivals > 0
+    }
+
+    const fn has_video(&self) -> bool {
+        !self.tracks.video.is_empty()
+    }
+
     fn read_pmt(&mut self, body: &[u8]) {
         let [_, _, high, low, rest @ ..] = body else { return };
         let mut entries = rest.get(length(*high, *low)..).unwrap_or_default();
@@ -209,10 +243,13 @@ impl Program {
         while let [stream_type, pid_high, pid_low, high, low, rest @ ..] = entries
             && let Some((descriptors, rest)) = rest.split_at_checked(length(*high, *low))
         {
+            let pid = pid(*pid_high, *pid_low);
             if let Some((kind, codec)) = identify(*stream_type, descriptors) {
-                found[kind].push(Entry { pid: pid(*pid_high, *pid_low), codec, language: language(descriptors) });
-            } else if self.cues.len() < CUE_PIDS_MAX {
-                self.cues.extend(identify_cues(*stream_type, descriptors).map(|kind| (pid(*pid_high, *pid_low), kind)));
+                found[kind].push(Entry { pid, codec, language: language(descriptors) });
+            } else if self.cues.len() < CUE_PIDS_MAX
+                && let Some(kind) = identify_cues(*stream_type, descriptors)
+            {
+                self.cues.push((pid, kind));
             }
             entries = rest;
         }
@@ -221,6 +258,11 @@ impl Program {
         }
         self.tracks = found;
     }
+}
+
+/// Whether a PID carries the PAT, or the PMT of one of these programs.
+fn is_table_pid(programs: &[Program], pid: u16) -> bool {
+    pid == PAT_PID || programs.iter().any(|program| program.pmt_pid == pid)
 }
 
 /// `None` for data, subtitles and unknown types.

@@ -48,11 +48,30 @@ struct KeyframeSigns {
     has_sps: bool,
 }
 
+/// What is added to a frame before its slices.
+#[derive(Debug, Clone, Copy)]
+struct Additions<'a> {
+    /// The current parameter sets, which replace the frame's own.
+    sets: bool,
+    /// SEI that arrived before the frame.
+    prefix: &'a [Vec<u8>],
+    recovery_point: bool,
+}
+
+impl Additions<'_> {
+    const fn is_empty(&self) -> bool {
+        !self.recovery_point && !self.sets && self.prefix.is_empty()
+    }
+}
+
 /// Whether `data` has exactly these units, with 4-byte lengths.
 fn is_normal(data: &[u8], units: &[&[u8]]) -> bool {
     let len: usize = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum();
+    if len != data.len() {
+        return false;
+    }
     let mut found = length_prefixed(data, LENGTH_SIZE);
-    len == data.len() && units.iter().all(|unit| found.next().is_some_and(|found| std::ptr::eq(found, *unit)))
+    units.iter().all(|unit| found.next().is_some_and(|found| std::ptr::eq(found, *unit)))
 }
 
 #[derive(Debug)]
@@ -88,8 +107,7 @@ impl Video {
         let data = frame.data();
         let Some(mut units) = self.split(data) else {
             // Some encoders label their record as a frame. Nodes ignore frames before a sequence header, but hang up on a damaged one after it.
-            let is_record = |(_, sets): (_, Vec<_>)| data.len() <= CONFIG_LEN_MAX && self.are_complete(&sets);
-            if self.syntax.read_record(data).is_some_and(is_record) {
+            if self.is_record(data) {
                 self.configure(&track.with_config(frame.shared_data()), out);
             } else if self.announced.is_none() {
                 out.push(Demuxed::Frame(frame.with_format(|track| track.config.clear())));
@@ -98,46 +116,66 @@ impl Video {
             }
             return;
         };
-        units.retain(|unit| self.syntax != Syntax::H264 || !envelope::is_reserved(unit));
+        if self.syntax == Syntax::H264 {
+            units.retain(|unit| !envelope::is_reserved(unit));
+        }
         self.frame(track, &frame, &units, out);
+    }
+
+    fn is_record(&self, data: &[u8]) -> bool {
+        let Some((_, sets)) = self.syntax.read_record(data) else { return false };
+        data.len() <= CONFIG_LEN_MAX && self.are_complete(&sets)
     }
 
     /// Takes a record, or parameter sets with start codes. Incomplete ones are left out, because frames may have them.
     pub(super) fn configure(&mut self, track: &Track, out: &mut Vec<Demuxed>) {
-        let (record, sets) = if starts_with_code(&track.config) {
+        let mut record = None;
+        let sets = if starts_with_code(&track.config) {
             let sets = annex_b_units(&track.config).filter(|unit| self.syntax.is_parameter_set(unit));
-            (None, sets.map(<[u8]>::to_vec).collect())
+            sets.map(<[u8]>::to_vec).collect()
         } else {
             let Some((length_size, sets)) = self.syntax.read_record(&track.config) else { return };
             self.length_size = length_size;
-            ((length_size == LENGTH_SIZE).then(|| track.config.clone()), sets)
+            if length_size == LENGTH_SIZE {
+                record = Some(track.config.clone());
+            }
+            sets
         };
         if !self.are_complete(&sets) {
             return;
         }
         self.sets = ParameterSets::default();
-        self.sets.update(self.syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
+        let units: Vec<_> = sets.iter().map(Vec::as_slice).collect();
+        self.sets.update(self.syntax, &units, true);
         self.has_new_sets = false;
         self.announce(track, record, out);
     }
 
     fn are_complete(&self, sets: &[Vec<u8>]) -> bool {
-        sets.iter().any(|set| self.syntax.is_sps(set)) && sets.iter().any(|set| self.syntax.is_pps(set))
+        let has_sps = sets.iter().any(|set| self.syntax.is_sps(set));
+        has_sps && sets.iter().any(|set| self.syntax.is_pps(set))
     }
 
     fn announce(&mut self, track: &Track, original: Option<Bytes>, out: &mut Vec<Demuxed>) {
         let syntax = self.syntax;
         let sets = self.sets.units();
-        let Some(record) = original.or_else(|| Some(syntax.write_record(&sets)?.into())) else { return };
+        let record = match original {
+            Some(record) => record,
+            None => {
+                let Some(written) = syntax.write_record(&sets) else { return };
+                Bytes::from(written)
+            }
+        };
         out.push(Demuxed::Track(track.with_config(record.clone())));
-        self.announced = Some(Announced { record, sets: self.sets.clone(), format: Format::video(syntax, &sets) });
+        let format = Format::video(syntax, &sets);
+        self.announced = Some(Announced { record, sets: self.sets.clone(), format });
     }
 
     /// Only a new format gets a new sequence header. Players and converters restart at one, and some encoders change their sets in every GOP.
     fn is_announced(&self) -> bool {
         let Some(announced) = &self.announced else { return false };
-        let format = Format::video(self.syntax, &self.sets.units());
-        format.is_none_or(|format| announced.format.as_ref().is_some_and(|known| known.is_similar(&format)))
+        let Some(format) = Format::video(self.syntax, &self.sets.units()) else { return true };
+        announced.format.as_ref().is_some_and(|known| known.is_similar(&format))
     }
 
     /// The NAL units of a frame, in whichever framing fits.
@@ -151,7 +189,11 @@ impl Video {
         if units.is_empty() && !starts_with_code(data) {
             return None;
         }
-        units.iter().all(|unit| self.syntax.is_valid(unit)).then_some(units)
+        self.are_valid(&units).then_some(units)
+    }
+
+    fn are_valid(&self, units: &[&[u8]]) -> bool {
+        units.iter().all(|unit| self.syntax.is_valid(unit))
     }
 
     /// Android's encoders output start codes, which some libraries leave inside their lengths.
@@ -164,11 +206,15 @@ impl Video {
             }
             len += size + unit.len();
             let (first, rest) = h264::split_at_start_code(unit);
-            let inner = std::iter::once(first).filter(|unit| !unit.is_empty()).chain(annex_b_units(rest));
-            units.extend(inner.take(FRAME_UNITS_MAX.saturating_sub(units.len())));
+            let first = std::iter::once(first).filter(|unit| !unit.is_empty());
+            let room = FRAME_UNITS_MAX.saturating_sub(units.len());
+            units.extend(first.chain(annex_b_units(rest)).take(room));
         }
         let is_whole = data.get(len..)?.iter().all(|byte| *byte == 0);
-        (is_whole && units.iter().all(|unit| self.syntax.is_valid(unit))).then_some(units)
+        if !is_whole || !self.are_valid(&units) {
+            return None;
+        }
+        Some(units)
     }
 
     fn split_annex_b<'a>(&self, data: &'a [u8]) -> Vec<&'a [u8]> {
@@ -183,45 +229,71 @@ impl Video {
         let own_sets: Vec<_> = units.iter().copied().filter(|unit| syntax.is_parameter_set(unit)).collect();
         let Some(first_slice) = units.iter().position(|unit| syntax.starts_frame(unit).is_some()) else {
             self.has_new_sets |= self.sets.update(syntax, &own_sets, true);
-            let len: usize = self.prefix.iter().map(Vec::len).chain(units.iter().map(|unit| unit.len())).sum();
-            if len <= PREFIX_LEN_MAX {
-                let messages = units.iter().filter(|unit| syntax.is_sei(unit));
-                self.prefix.extend(messages.map(|unit| unit.to_vec()));
-            }
+            self.hold_sei(units);
             return;
         };
         let prefix = std::mem::take(&mut self.prefix);
-        let is_random_access =
-            prefix.iter().map(Vec::as_slice).chain(units.iter().copied()).any(|unit| syntax.is_random_access(unit));
         let had_new_sets = std::mem::take(&mut self.has_new_sets);
+
+        let mut all_units = prefix.iter().map(Vec::as_slice).chain(units.iter().copied());
+        let is_random_access = all_units.any(|unit| syntax.is_random_access(unit));
         let has_sps = had_new_sets || own_sets.iter().any(|set| syntax.is_sps(set));
-        let is_intra = self.starts_at_intra_frame(dts, units, KeyframeSigns { is_random_access, is_flagged, has_sps });
+        let signs = KeyframeSigns { is_random_access, is_flagged, has_sps };
+        let is_intra = self.starts_at_intra_frame(dts, units, signs);
         let keyframe = is_random_access || is_intra || (is_flagged && syntax == Syntax::H265);
-        if (self.sets.update(syntax, &own_sets, keyframe) || had_new_sets) && !self.is_announced() {
+
+        let changes_sets = self.sets.update(syntax, &own_sets, keyframe);
+        if (changes_sets || had_new_sets) && !self.is_announced() {
             self.announce(track, None, out);
         }
-        // A viewer who starts at this frame knows only the sequence header.
-        let is_known =
-            |set: &&[u8]| own_sets.contains(set) || self.announced.iter().any(|known| known.sets.contains(set));
-        let needs_sets = (keyframe || had_new_sets) && !self.sets.units().iter().all(is_known);
-        let is_unchanged = is_normal(frame.data(), units) && !is_intra && !needs_sets && prefix.is_empty();
-        let data = if is_unchanged {
+
+        let needs_sets = (keyframe || had_new_sets) && !self.are_sets_known(&own_sets);
+        let additions = Additions { sets: needs_sets, prefix: &prefix, recovery_point: is_intra };
+        let mut data = if is_normal(frame.data(), units) && additions.is_empty() {
             frame.shared_data()
         } else {
             let (head, slices) = units.split_at(first_slice);
-            let is_replaced = |unit: &&[u8]| syntax.is_delimiter(unit) || (needs_sets && syntax.is_parameter_set(unit));
-            let sets = if needs_sets { self.sets.units() } else { Vec::new() };
-            let head = prefix.iter().map(Vec::as_slice).chain(head.iter().copied().filter(|unit| !is_replaced(unit)));
-            let head = sets.iter().copied().chain(head).chain(is_intra.then_some(h264::IMMEDIATE_RECOVERY));
-            h264::to_sample(head.chain(slices.iter().copied())).into()
+            self.rewrite(head, slices, additions)
         };
-        let data = captions::move_before_slices(track.codec, &data).map_or(data, Bytes::from);
-        out.push(match &self.announced {
-            Some(known) => {
-                Demuxed::Frame(self.maker.make(&track.with_config(known.record.clone()), (dts, pts), keyframe, data))
-            }
-            None => Demuxed::Unusable(frame.clone()),
-        });
+        if let Some(moved) = captions::move_before_slices(track.codec, &data) {
+            data = Bytes::from(moved);
+        }
+
+        let Some(announced) = &self.announced else {
+            out.push(Demuxed::Unusable(frame.clone()));
+            return;
+        };
+        let track = track.with_config(announced.record.clone());
+        let normalized = self.maker.make(&track, (dts, pts), keyframe, data);
+        out.push(Demuxed::Frame(normalized));
+    }
+
+    /// Keeps the SEI among `units` for the next frame.
+    fn hold_sei(&mut self, units: &[&[u8]]) {
+        let held_len: usize = self.prefix.iter().map(Vec::len).sum();
+        let new_len: usize = units.iter().map(|unit| unit.len()).sum();
+        if held_len + new_len <= PREFIX_LEN_MAX {
+            let messages = units.iter().filter(|unit| self.syntax.is_sei(unit));
+            self.prefix.extend(messages.map(|unit| unit.to_vec()));
+        }
+    }
+
+    /// Whether a viewer who starts at a frame has all current sets. It knows only the sequence header and the frame's `own_sets`.
+    fn are_sets_known(&self, own_sets: &[&[u8]]) -> bool {
+        let is_announced = |set: &[u8]| self.announced.as_ref().is_some_and(|known| known.sets.contains(set));
+        self.sets.units().iter().all(|set| own_sets.contains(set) || is_announced(set))
+    }
+
+    /// Writes a frame with 4-byte lengths. `head` has its units before the first slice, and `slices` the others.
+    fn rewrite(&self, head: &[&[u8]], slices: &[&[u8]], additions: Additions<'_>) -> Bytes {
+        let syntax = self.syntax;
+        let sets = if additions.sets { self.sets.units() } else { Vec::new() };
+        let prefix = additions.prefix.iter().map(Vec::as_slice);
+        let is_replaced = |unit: &[u8]| syntax.is_delimiter(unit) || (additions.sets && syntax.is_parameter_set(unit));
+        let head = head.iter().copied().filter(|unit| !is_replaced(unit));
+        let recovery_point = additions.recovery_point.then_some(h264::IMMEDIATE_RECOVERY);
+        let before_slices = sets.iter().copied().chain(prefix).chain(head).chain(recovery_point);
+        h264::to_sample(before_slices.chain(slices.iter().copied())).into()
     }
 
     /// Whether an H.264 frame needs a recovery point, without which browsers do not start at it.
@@ -230,13 +302,22 @@ impl Video {
             self.random_access = Some(RandomAccess { has_any: true, since: dts });
             return false;
         }
-        let RandomAccess { has_any, since } =
-            *self.random_access.get_or_insert(RandomAccess { has_any: false, since: dts });
-        let is_wanted = signs.is_flagged || (signs.has_sps && !has_any) || (dts - since).abs() >= RANDOM_ACCESS_TIMEOUT;
-        // The second field of an intra frame is usually predicted from the first.
-        let mut slices = units.iter().filter_map(|unit| Some((self.syntax.starts_frame(unit)?, Nal::parse(unit))));
-        is_wanted
-            && slices.next() == Some((true, Some(Nal::ISlice)))
-            && slices.take_while(|(starts, _)| !starts).all(|(_, nal)| nal == Some(Nal::ISlice))
+        let last = *self.random_access.get_or_insert(RandomAccess { has_any: false, since: dts });
+        let is_overdue = (dts - last.since).abs() >= RANDOM_ACCESS_TIMEOUT;
+        let is_wanted = signs.is_flagged || (signs.has_sps && !last.has_any) || is_overdue;
+        is_wanted && self.is_intra(units)
+    }
+
+    /// Whether the first picture has only I slices. The second field of an intra frame is usually predicted from the first.
+    fn is_intra(&self, units: &[&[u8]]) -> bool {
+        let mut slices = units.iter().filter_map(|unit| {
+            let starts_picture = self.syntax.starts_frame(unit)?;
+            Some((starts_picture, Nal::parse(unit)))
+        });
+        if slices.next() != Some((true, Some(Nal::ISlice))) {
+            return false;
+        }
+        let mut same_picture = slices.take_while(|(starts_picture, _)| !starts_picture);
+        same_picture.all(|(_, nal)| nal == Some(Nal::ISlice))
     }
 }
