@@ -43,8 +43,7 @@ pub struct Buffer<P = Sample> {
     /// Where a reader can start: the main tracks' keyframes, and audio frames while there is no video to start with.
     entry_points: VecDeque<EntryPoint>,
     now_ms: u64,
-    /// When the current source's publish began, and when its first entry point was written.
-    source: Option<(u64, Option<u64>)>,
+    source: Option<Source>,
     newest: PerTrack<Option<MediaTime>>,
     /// The last timestamp of each track but the main ones.
     further: BTreeMap<TrackId, MediaTime>,
@@ -52,6 +51,15 @@ pub struct Buffer<P = Sample> {
     audio_only_since: Option<MediaTime>,
     size: usize,
     share: Share,
+}
+
+/// A connection that starts with a cached GOP. Its times are in Unix milliseconds.
+#[derive(Debug, Clone, Copy)]
+struct Source {
+    /// When its publish began.
+    published_ms: u64,
+    /// When its first entry point was written.
+    first_entry_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -150,18 +158,20 @@ impl<P: Payload> Buffer<P> {
 
     /// Moves the time back, for frames that are later than the publisher's.
     pub fn backdate(&mut self, delay: std::time::Duration) {
-        self.now_ms = self.now_ms.saturating_sub(delay.as_millis().try_into().unwrap_or(u64::MAX));
+        let delay_ms = delay.as_millis().try_into().unwrap_or(u64::MAX);
+        self.now_ms = self.now_ms.saturating_sub(delay_ms);
     }
 
     /// The following frames come from a new connection, which starts with a cached GOP of a publish that began at `published_ms`.
     pub const fn expect_cached_gop(&mut self, published_ms: u64) {
-        self.source = Some((published_ms, None));
+        self.source = Some(Source { published_ms, first_entry_ms: None });
     }
 
     fn date_entry_point(&mut self) -> u64 {
-        let Some((published_ms, first_ms)) = &mut self.source else { return self.now_ms };
-        let is_cached = self.now_ms < *first_ms.get_or_insert(self.now_ms) + CACHE_BURST_MS;
-        if is_cached { cached_gop_ms(self.now_ms, *published_ms) } else { self.now_ms }
+        let Some(source) = &mut self.source else { return self.now_ms };
+        let first_entry_ms = *source.first_entry_ms.get_or_insert(self.now_ms);
+        let is_cached = self.now_ms < first_entry_ms + CACHE_BURST_MS;
+        if is_cached { cached_gop_ms(self.now_ms, source.published_ms) } else { self.now_ms }
     }
 
     /// Appends a frame and returns its position.
@@ -176,19 +186,15 @@ impl<P: Payload> Buffer<P> {
         let position = self.first + self.frames.len() as u64;
         if frame.track.is_main() {
             self.newest[frame.kind()] = self.newest[frame.kind()].max(Some(frame.dts));
-            self.audio_only_since = (frame.track == TrackId::AUDIO).then(|| self.audio_only_since.unwrap_or(frame.dts));
+            if frame.track == TrackId::AUDIO {
+                self.audio_only_since.get_or_insert(frame.dts);
+            } else {
+                self.audio_only_since = None;
+            }
         } else {
             self.further.insert(frame.track, frame.dts);
         }
-        let keyframe = self.entry_points().next_back().map(|(_, entry)| entry).filter(|entry| entry.keyframe);
-        let is_entry_point = match frame.kind() {
-            _ if !frame.track.is_main() => false,
-            // A keyframe can arrive in several parts.
-            TrackKind::Video => frame.keyframe && keyframe.is_none_or(|keyframe| keyframe.dts != frame.dts),
-            TrackKind::Audio => keyframe.is_none() || !self.has_video(),
-            TrackKind::Data => false,
-        };
-        if is_entry_point {
+        if self.is_entry_point(&frame) {
             let estimate_ms = self.date_entry_point();
             let received_ms = frame.payload.received_ms().unwrap_or(estimate_ms).min(self.now_ms);
             self.entry_points.push_back(EntryPoint { position, received_ms });
@@ -199,15 +205,35 @@ impl<P: Payload> Buffer<P> {
         position
     }
 
+    /// Whether a reader can start at a frame that is about to be appended.
+    fn is_entry_point(&self, frame: &Frame<P>) -> bool {
+        if !frame.track.is_main() {
+            return false;
+        }
+        let newest = self.entry_points().next_back().map(|(_, entry)| entry);
+        let keyframe = newest.filter(|entry| entry.keyframe);
+        match frame.kind() {
+            // A keyframe can arrive in several parts.
+            TrackKind::Video => frame.keyframe && keyframe.is_none_or(|keyframe| keyframe.dts != frame.dts),
+            TrackKind::Audio => keyframe.is_none() || !self.has_video(),
+            TrackKind::Data => false,
+        }
+    }
+
+    /// The position of the newest entry point that is at least `age` old.
+    fn entry_point_aged(&self, age: MediaTime) -> Option<u64> {
+        // The last entry points of a track that has ended never age, so the current track decides.
+        let (_, newest) = self.entry_points().next_back()?;
+        let current = self.entry_points().filter(|(_, frame)| frame.track == newest.track);
+        let old = current.take_while(|(_, frame)| self.age(frame) >= age);
+        old.last().map(|(position, _)| position)
+    }
+
     /// Drops frames that have expired or exceed the buffer's share. Call it periodically while nothing is pushed, because the share can shrink.
     pub fn evict(&mut self) {
         let held = self.frames_from(self.held_from).find(|frame| frame.track.is_main());
         let retention = RETENTION + held.map_or(MediaTime::ZERO, |frame| self.age(frame));
-        // The last entry points of a track that has ended never age, so the current track decides.
-        let track = self.entry_points().next_back().map(|(_, frame)| frame.track);
-        let current = self.entry_points().filter(|(_, frame)| Some(frame.track) == track);
-        let old = current.take_while(|(_, frame)| self.age(frame) >= retention);
-        let keep_from = old.last().map_or(0, |(position, _)| position);
+        let keep_from = self.entry_point_aged(retention).unwrap_or(0);
         let limit = self.share.limit();
         while self.frames.len() > 1
             && let Some(oldest) = self.frames.front()
@@ -238,7 +264,8 @@ impl<P: Payload> Buffer<P> {
     }
 
     pub fn get(&self, position: u64) -> Option<&Frame<P>> {
-        self.frames.get(usize::try_from(position.checked_sub(self.first)?).ok()?)
+        let index = usize::try_from(position.checked_sub(self.first)?).ok()?;
+        self.frames.get(index)
     }
 
     /// The buffered frames at and after `position`.
@@ -276,8 +303,13 @@ impl<P: Payload> Buffer<P> {
 
     /// Whether video has started and not ended.
     pub fn has_video(&self) -> bool {
-        let audio_only = self.newest.audio.zip(self.audio_only_since);
-        self.newest.video.is_some() && audio_only.is_none_or(|(newest, since)| newest - since <= TRACK_TIMEOUT)
+        if self.newest.video.is_none() {
+            return false;
+        }
+        match (self.newest.audio, self.audio_only_since) {
+            (Some(newest), Some(since)) => newest - since <= TRACK_TIMEOUT,
+            _ => true,
+        }
     }
 
     /// A cursor for a new reader.
@@ -293,11 +325,7 @@ impl<P: Payload> Buffer<P> {
 
     /// The next frame for a reader; `None` if it is up to date or waits for a keyframe.
     pub fn read(&self, cursor: &mut Cursor) -> Option<&Frame<P>> {
-        let is_permitted = |entry: &&EntryPoint| {
-            let stamp = self.get(entry.position).and_then(|frame| frame.payload.stamp());
-            entry.received_ms >= cursor.not_before_ms
-                || stamp.is_some_and(|stamp| Some(stamp.publisher) == cursor.publisher)
-        };
+        let is_permitted = |entry: &&EntryPoint| self.may_start_at(cursor, entry);
         let position = match cursor.next {
             Some(next) if next >= self.first => next,
             None if cursor.from_oldest => self.entry_points.iter().find(is_permitted)?.position,
@@ -305,8 +333,20 @@ impl<P: Payload> Buffer<P> {
             Some(_) => self.entry_points.back()?.position,
         };
         let frame = self.get(position)?;
-        cursor.skipped += cursor.next.replace(position + 1).map_or(0, |next| position - next);
+        if let Some(next) = cursor.next {
+            cursor.skipped += position - next;
+        }
+        cursor.next = Some(position + 1);
         Some(frame)
+    }
+
+    /// Whether an entry point is recent enough for a new reader, or comes from the publisher that it accepts.
+    fn may_start_at(&self, cursor: &Cursor, entry: &EntryPoint) -> bool {
+        if entry.received_ms >= cursor.not_before_ms {
+            return true;
+        }
+        let stamp = self.get(entry.position).and_then(|frame| frame.payload.stamp());
+        stamp.is_some_and(|stamp| Some(stamp.publisher) == cursor.publisher)
     }
 }
 

@@ -67,8 +67,10 @@ struct SentTrack {
     frames: VecDeque<Sent>,
     /// How many of `frames` are known to be packaged or lost.
     settled: usize,
-    /// The timestamp of the newest frame, and its distance from the one before.
-    newest: Option<(MediaTime, Option<MediaTime>)>,
+    /// The timestamp of the newest frame.
+    newest: Option<MediaTime>,
+    /// Its distance from the one before.
+    step: Option<MediaTime>,
     /// The time of the last frame that a sample was certainly a copy of.
     identified: Option<MediaTime>,
     is_converted: bool,
@@ -95,23 +97,45 @@ impl SentTrack {
         if self.is_converted {
             return None;
         }
-        let is_equal = |frame: &&Sent| frame.fingerprint == sample.fingerprint;
         let later = self.frames.range(self.settled..).skip_while(|frame| frame.time < expected - JITTER_MAX);
         let near = later.take_while(|frame| frame.time <= expected + JITTER_MAX);
-        let unique = || {
-            if sample.is_filler || self.past.contains(sample.fingerprint) {
-                return None;
-            }
-            let mut equal = self.frames.iter().filter(is_equal);
-            // An earlier frame has been packaged already, so this is a file that plays in a loop.
-            equal.next().filter(|frame| Some(frame.time) >= self.identified && equal.next().is_none())
-        };
-        near.filter(is_equal).min_by_key(|frame| (frame.time - expected).abs()).or_else(unique).copied()
+        let equal = near.filter(|frame| frame.fingerprint == sample.fingerprint);
+        match equal.min_by_key(|frame| (frame.time - expected).abs()) {
+            Some(nearest) => Some(*nearest),
+            None => self.unique_match(sample),
+        }
+    }
+
+    /// The only frame that has the sample's fingerprint.
+    fn unique_match(&self, sample: &Packaged) -> Option<Sent> {
+        if sample.is_filler || self.past.contains(sample.fingerprint) {
+            return None;
+        }
+        let mut equal = self.frames.iter().filter(|frame| frame.fingerprint == sample.fingerprint);
+        let frame = equal.next()?;
+        // An earlier frame has been packaged already, so this is a file that plays in a loop.
+        if Some(frame.time) < self.identified || equal.next().is_some() {
+            return None;
+        }
+        Some(*frame)
+    }
+
+    /// The duration of a frame that comes `step` after the newest one. It is zero if that is unknown.
+    fn duration(&self, step: Option<MediaTime>, codec: Codec) -> MediaTime {
+        let Some(step) = step else { return MediaTime::ZERO };
+        let Some(before) = self.step else { return MediaTime::ZERO };
+        // One long step is a pause, and two are a low frame rate.
+        let duration = if step - before > before { before } else { step };
+        if codec == Codec::Opus && duration > OPUS_PACKET_MAX {
+            return MediaTime::ZERO;
+        }
+        duration
     }
 
     /// Accounts for a sample at `time`: the last frame up to there is packaged, and those since the previous sample are lost.
     fn advance(&mut self, kind: TrackKind, time: MediaTime) {
-        let end = self.settled + self.frames.range(self.settled..).take_while(|frame| frame.time <= time).count();
+        let passed = self.frames.range(self.settled..).take_while(|frame| frame.time <= time);
+        let end = self.settled + passed.count();
         while self.settled < end
             && let Some(frame) = self.pending()
         {
@@ -187,35 +211,28 @@ pub struct LossDetector {
 impl LossDetector {
     /// Notes a frame, or a further part of one. Timestamps are on one timeline, and do not decrease within a track.
     pub(crate) fn sent(&mut self, now: Duration, kind: TrackKind, codec: Codec, time: MediaTime, data: &[u8]) {
-        let newest = self.tracks.audio.newest.max(self.tracks.video.newest);
-        if newest.is_some_and(|(newest, _)| time - newest > TOLERANCE) {
+        if self.newest().is_some_and(|newest| time - newest > TOLERANCE) {
             self.tracks.audio.is_paused = true;
             self.tracks.video.is_paused = true;
         }
         let track = &mut self.tracks[kind];
         let fingerprint = fingerprint(data);
-        if let Some(frame) = track.frames.back_mut().filter(|frame| frame.time >= time) {
+        if let Some(frame) = track.frames.back_mut()
+            && frame.time >= time
+        {
             frame.fingerprint = fingerprint;
             return;
         }
-        // One long step is a pause, and two are a low frame rate.
-        let step = track.newest.map(|(previous, _)| time - previous);
-        let before = track.newest.and_then(|(_, step)| step);
-        let duration = step.zip(before).map(|(step, before)| if step - before > before { before } else { step });
-        let duration = duration.filter(|duration| codec != Codec::Opus || *duration <= OPUS_PACKET_MAX);
-        track.newest = Some((time, step));
+        let step = track.newest.map(|previous| time - previous);
+        let duration = track.duration(step, codec);
+        track.newest = Some(time);
+        track.step = step;
         track.is_converted = !matches!(codec, Codec::H264 | Codec::Aac | Codec::Mp3);
         let resumes = std::mem::take(&mut track.is_paused);
         if track.frames.len() == track.frames.capacity() {
             track.frames.reserve_exact(FRAMES_GROWTH);
         }
-        track.frames.push_back(Sent {
-            time,
-            arrival: now,
-            duration: duration.unwrap_or_default(),
-            fingerprint,
-            resumes,
-        });
+        track.frames.push_back(Sent { time, arrival: now, duration, fingerprint, resumes });
         track.forget_old_frames(kind, now);
     }
 
@@ -231,8 +248,10 @@ impl LossDetector {
 
     /// For a twin, whose segments begin with skipped frames: places the newest frame at the playlist's `end`, unless the offset is known.
     pub fn align(&mut self, end: MediaTime) {
-        if let (None, Some((newest, _))) = (self.offset, self.tracks.audio.newest.max(self.tracks.video.newest)) {
-            let first = self.pending().map(|frame| frame.time).min().unwrap_or(newest);
+        if self.offset.is_none()
+            && let Some(newest) = self.newest()
+        {
+            let first = self.first_pending().unwrap_or(newest);
             self.offset = Some(end - newest);
             self.start = Some(first + end - newest);
         }
@@ -246,7 +265,8 @@ impl LossDetector {
     fn skip_before(&mut self, time: MediaTime) {
         for kind in TrackKind::ALL {
             let track = &mut self.tracks[kind];
-            track.settled = track.settled.max(track.frames.partition_point(|frame| frame.time < time));
+            let earlier = track.frames.partition_point(|frame| frame.time < time);
+            track.settled = track.settled.max(earlier);
         }
     }
 
@@ -267,7 +287,7 @@ impl LossDetector {
     /// Where a sample is on the publisher's timeline. `None` if it is none of the publisher's.
     fn locate(&mut self, sample: &Packaged) -> Option<MediaTime> {
         if self.offset.is_none() {
-            self.offset = self.pending().map(|frame| frame.time).min().map(|first| sample.time - first);
+            self.offset = self.first_pending().map(|first| sample.time - first);
         }
         let offset = self.offset.as_mut()?;
         let track = &mut self.tracks[sample.track];
@@ -311,6 +331,14 @@ impl LossDetector {
         TrackKind::ALL.into_iter().filter_map(|kind| self.tracks[kind].pending())
     }
 
+    fn first_pending(&self) -> Option<MediaTime> {
+        self.pending().map(|frame| frame.time).min()
+    }
+
+    fn newest(&self) -> Option<MediaTime> {
+        self.tracks.audio.newest.max(self.tracks.video.newest)
+    }
+
     /// Gives up the frames that are overdue.
     pub fn expire(&mut self, now: Duration) {
         self.compared_at = Some(now);
@@ -326,8 +354,11 @@ impl LossDetector {
     /// Whether a track keeps arriving while none of its frames reaches a segment.
     pub(crate) fn has_no_output(&self, now: Duration, kind: TrackKind) -> bool {
         let track = &self.tracks[kind];
-        let since = track.missing.map(|hole| hole.from).or_else(|| track.pending().map(|frame| frame.arrival));
-        let Some(since) = since else { return false };
+        let since = match (track.missing, track.pending()) {
+            (Some(hole), _) => hole.from,
+            (None, Some(frame)) => frame.arrival,
+            (None, None) => return false,
+        };
         let Some(newest) = track.frames.back() else { return false };
         let is_compared = self.compared_at.is_some_and(|at| now.saturating_sub(at) <= COMPARISON_TIMEOUT);
         is_compared && newest.arrival.saturating_sub(since) >= OUTPUT_TIMEOUT
@@ -335,7 +366,9 @@ impl LossDetector {
 
     /// No more segments follow.
     pub fn finish(&mut self) {
-        TrackKind::ALL.into_iter().for_each(|kind| self.tracks[kind].lose_while(kind, |_| true));
+        for kind in TrackKind::ALL {
+            self.tracks[kind].lose_while(kind, |_| true);
+        }
     }
 
     /// When the oldest frame arrived that is still on its way to a segment.

@@ -76,12 +76,21 @@ impl Mapping {
     }
 }
 
+/// A frame that both the stream and the source have.
+#[derive(Debug)]
+pub(crate) struct CommonFrame<P> {
+    /// As the stream has it.
+    pub(crate) known: Frame<P>,
+    /// As the source sent it.
+    pub(crate) new: Frame<P>,
+}
+
 /// How a source continues the stream.
 #[derive(Debug)]
 pub(crate) struct Splice<P> {
     pub(crate) mapping: Mapping,
-    /// One frame as the stream has it and as the source sent it, if they overlap.
-    pub(crate) common: Option<(Frame<P>, Frame<P>)>,
+    /// Present if the stream and the source overlap.
+    pub(crate) common: Option<CommonFrame<P>>,
     /// The frames that were held back, with the source's timestamps. They include those that overlap.
     pub(crate) frames: Vec<Frame<P>>,
 }
@@ -94,6 +103,14 @@ struct Arrivals {
     /// When transit last fell by [`BURST_GAIN`], and its value then.
     gained_at: Duration,
     transit_at_gain: MediaTime,
+}
+
+/// Whether the source is still sending its burst of old frames.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Burst {
+    Running,
+    /// It has ended, or is not awaited any longer.
+    Settled,
 }
 
 #[derive(Debug)]
@@ -153,17 +170,16 @@ impl<P: Payload + Clone> Splicer<P> {
         let timed_out = now.saturating_sub(arrivals.first) >= BURST_TIMEOUT;
         // Buffered playout needs the end of a burst only to find an overlap.
         let is_appended = self.playout == Playout::Buffered && self.repetition == Repetition::Impossible;
-        let settled =
-            is_appended || timed_out || self.is_full() || now.saturating_sub(arrivals.gained_at) >= SETTLE_TIME;
-        if let Some(overlap) = self.overlap(buffer, track, estimate, settled) {
+        let has_ended = now.saturating_sub(arrivals.gained_at) >= SETTLE_TIME;
+        let settled = is_appended || timed_out || self.is_full() || has_ended;
+        let burst = if settled { Burst::Settled } else { Burst::Running };
+        if let Some(overlap) = self.overlap(buffer, track, estimate, burst) {
             let certain = overlap.unique && (track == TrackKind::Video || overlap.len >= AUDIO_OVERLAP_MIN);
-            // An error in real-time audio would shift it against the video.
-            let strict = self.playout == Playout::RealTime && track == TrackKind::Audio;
-            let error_max = if strict { LATENESS_MAX } else { ESTIMATE_ERROR_MAX };
-            let plausible = (overlap.offset() - estimate).abs() <= error_max || self.repetition == Repetition::Expected;
-            if (certain && (overlap.caught_up || self.is_full())) || (settled && plausible) {
+            let complete = overlap.caught_up || self.is_full();
+            let plausible = self.is_plausible(track, overlap.offset() - estimate);
+            if (certain && complete) || (settled && plausible) {
                 let mapping = Mapping::shift(overlap.offset());
-                let common = (overlap.known.clone(), overlap.new.clone());
+                let common = CommonFrame { known: overlap.known.clone(), new: overlap.new.clone() };
                 return Some(self.finish(mapping, Some(common)));
             }
             // The burst has stalled, or else an encoder is playing the same file again.
@@ -171,8 +187,10 @@ impl<P: Payload + Clone> Splicer<P> {
                 return None;
             }
         }
+        if !settled {
+            return None;
+        }
         let mapping = match (self.playout, track) {
-            _ if !settled => return None,
             (Playout::Buffered, _) => Mapping::shift(self.append(buffer, track)?),
             (Playout::RealTime, TrackKind::Audio) => self.skip_late_audio(buffer.newest(track)?, live, estimate)?,
             (Playout::RealTime, TrackKind::Video | TrackKind::Data) => {
@@ -182,17 +200,26 @@ impl<P: Payload + Clone> Splicer<P> {
         Some(self.finish(mapping, None))
     }
 
+    /// Whether an overlap can be real if it is `error` away from where arrival times put the source.
+    fn is_plausible(&self, track: TrackKind, error: MediaTime) -> bool {
+        // An error in real-time audio would shift it against the video.
+        let strict = self.playout == Playout::RealTime && track == TrackKind::Audio;
+        let error_max = if strict { LATENESS_MAX } else { ESTIMATE_ERROR_MAX };
+        error.abs() <= error_max || self.repetition == Repetition::Expected
+    }
+
     /// Joins a source that started in the middle of a GOP to the beginning of that GOP. The stream consists of `cached` before the common frame, and
     /// of the source from there on. `cached` must reach up to about the present.
     pub(crate) fn follow_cached(&mut self, cached: &[Frame<P>]) -> Option<Splice<P>> {
         let estimate = cached.last()?.dts - self.held().next_back()?.dts;
-        let overlap = overlap::find(cached.iter(), self.held(), estimate)
-            .filter(|overlap| overlap.caught_up || (overlap.offset() - estimate).abs() <= CACHE_LEAD_MAX)?;
+        let overlap = overlap::find(cached.iter(), self.held(), estimate)?;
+        if !overlap.caught_up && (overlap.offset() - estimate).abs() > CACHE_LEAD_MAX {
+            return None;
+        }
         let mapping = Mapping::shift(overlap.offset());
-        let known = overlap.known.clone();
-        let new = overlap.new.clone();
-        self.held.retain(|(frame, _)| frame.dts >= new.dts);
-        Some(self.finish(mapping, Some((known, new))))
+        let common = CommonFrame { known: overlap.known.clone(), new: overlap.new.clone() };
+        self.held.retain(|(frame, _)| frame.dts >= common.new.dts);
+        Some(self.finish(mapping, Some(common)))
     }
 
     /// The track that decides. Video is preferred, because silent audio frames are all equal and nodes transcode audio separately.
@@ -206,7 +233,10 @@ impl<P: Payload + Clone> Splicer<P> {
         if has(TrackKind::Video) {
             return Some(TrackKind::Video);
         }
-        (last.dts - first.dts >= VIDEO_TIMEOUT || self.is_full()).then_some(TrackKind::Audio)
+        if last.dts - first.dts >= VIDEO_TIMEOUT || self.is_full() {
+            return Some(TrackKind::Audio);
+        }
+        None
     }
 
     /// During a burst, only the frame that the buffer ends with is worth a search: nothing before it is new.
@@ -215,27 +245,36 @@ impl<P: Payload + Clone> Splicer<P> {
         buffer: &'a Buffer<P>,
         track: TrackKind,
         estimate: MediaTime,
-        settled: bool,
+        burst: Burst,
     ) -> Option<Overlap<'a, P>> {
         let known = || buffer.frames_from(0).filter(move |frame| frame.track == TrackId::main(track));
         let last_known = known().rev().find_map(|frame| frame.payload.fingerprint())?;
         if self.repetition == Repetition::Impossible {
             return None;
         }
-        if !settled && self.held().next_back()?.payload.fingerprint()? != last_known {
-            return None;
+        if burst == Burst::Running {
+            let last_held = self.held().next_back()?.payload.fingerprint()?;
+            if last_held != last_known {
+                return None;
+            }
         }
-        overlap::find(known(), self.held().filter(|frame| frame.track == TrackId::main(track)), estimate)
+        let held = self.held().filter(|frame| frame.track == TrackId::main(track));
+        overlap::find(known(), held, estimate)
     }
 
     /// Discards the frames before the first keyframe or independent frame of `track`, and returns its timestamp.
     fn seek_entry_point(&mut self, track: TrackKind) -> Option<MediaTime> {
         let entry_point = self.held().position(|frame| {
-            (frame.keyframe && frame.track.is_main()) || (frame.track == TrackId::main(track) && frame.is_independent())
+            let is_keyframe = frame.keyframe && frame.track.is_main();
+            is_keyframe || (frame.track == TrackId::main(track) && frame.is_independent())
         });
-        let kept = if self.is_full() { 0 } else { UNDECODABLE_FRAMES_MAX };
-        self.discard(entry_point.unwrap_or(self.held.len().saturating_sub(kept)));
-        entry_point.and(self.held().next()).map(|frame| frame.dts)
+        let Some(entry_point) = entry_point else {
+            let kept = if self.is_full() { 0 } else { UNDECODABLE_FRAMES_MAX };
+            self.discard(self.held.len().saturating_sub(kept));
+            return None;
+        };
+        self.discard(entry_point);
+        self.held().next().map(|frame| frame.dts)
     }
 
     /// The offset at which the source follows the stream in decoding order and, with B-frames, also in presentation order.
@@ -253,25 +292,35 @@ impl<P: Payload + Clone> Splicer<P> {
 
     fn skip_late_audio(&mut self, end: MediaTime, live: MediaTime, offset: MediaTime) -> Option<Mapping> {
         let after = if live - end <= AUDIO_BACKFILL_MAX { end + ROUNDING } else { live - LATENESS_MAX };
-        self.discard(self.held().take_while(|frame| frame.dts + offset <= after).count());
-        (!self.held.is_empty()).then_some(Mapping::shift(offset))
+        let late = self.held().take_while(|frame| frame.dts + offset <= after).count();
+        self.discard(late);
+        if self.held.is_empty() {
+            return None;
+        }
+        Some(Mapping::shift(offset))
     }
 
     /// A decoder needs every frame since the keyframe. Those that are not live are stamped with about their arrival time, so it decodes them at once.
     fn fast_forward(&mut self, end: MediaTime, arrivals: Arrivals, offset: MediaTime) -> Option<Mapping> {
         self.seek_entry_point(TrackKind::Video)?;
         let keyframe = self.held().rfind(|frame| frame.keyframe)?.dts;
-        self.discard(self.held().take_while(|frame| frame.dts != keyframe).count());
+        let outdated = self.held().take_while(|frame| frame.dts != keyframe).count();
+        self.discard(outdated);
         let due = self.held.iter().rev().map(|(frame, arrival)| (frame.dts, *arrival - arrivals.least_transit));
         let mut fast_forwarded = due.collect::<BTreeMap<_, _>>();
         let mut next = None;
         for (dts, moved) in fast_forwarded.iter_mut().rev() {
             let wanted = if *moved - *dts > LATENESS_MAX { *moved } else { *dts };
-            *moved = next.map_or(*dts, |next| wanted.min(next - STEP_MIN));
+            *moved = match next {
+                Some(next) => wanted.min(next - STEP_MIN),
+                None => *dts,
+            };
             next = Some(*moved);
         }
         fast_forwarded.retain(|dts, moved| dts != moved);
-        Some(Mapping { offset: offset.max(end + STEP_MIN - next?), fast_forwarded })
+        let first = next?;
+        let offset = offset.max(end + STEP_MIN - first);
+        Some(Mapping { offset, fast_forwarded })
     }
 
     pub(crate) const fn is_full(&self) -> bool {
@@ -285,8 +334,9 @@ impl<P: Payload + Clone> Splicer<P> {
         }
     }
 
-    fn finish(&mut self, mapping: Mapping, common: Option<(Frame<P>, Frame<P>)>) -> Splice<P> {
-        Splice { mapping, common, frames: self.held.drain(..).map(|(frame, _)| frame).collect() }
+    fn finish(&mut self, mapping: Mapping, common: Option<CommonFrame<P>>) -> Splice<P> {
+        let frames = self.held.drain(..).map(|(frame, _)| frame).collect();
+        Splice { mapping, common, frames }
     }
 }
 

@@ -66,8 +66,9 @@ impl Transport {
 /// A track's previous frame.
 #[derive(Debug, Clone, Copy)]
 struct Previous {
-    /// What was added to its timestamp, and the number of jumps when that was chosen.
+    /// What was added to its timestamp.
     offset: MediaTime,
+    /// The number of jumps when that offset was chosen.
     generation: u64,
     /// Its timestamp plus that offset. `mapped` is later where the track would otherwise have stepped back.
     unclamped: MediaTime,
@@ -85,6 +86,10 @@ impl Previous {
 
     fn elapsed(&self, now: Duration) -> MediaTime {
         now.saturating_sub(self.arrival).into()
+    }
+
+    fn is_silent(&self, now: Duration) -> bool {
+        now.saturating_sub(self.arrival) >= OUTAGE
     }
 }
 
@@ -145,7 +150,10 @@ impl Timeline {
         timestamp: MediaTime,
         step: MediaTime,
     ) -> MediaTime {
-        let target = self.position(track).map_or(timestamp, |position| position + step.max(STEP_MIN));
+        let target = match self.position(track) {
+            Some(position) => position + step.max(STEP_MIN),
+            None => timestamp,
+        };
         self.apply(now, track, timestamp, &Choice::Rebase(target))
     }
 
@@ -157,8 +165,14 @@ impl Timeline {
         let offsets = frames.into_iter().filter_map(|(track, timestamp)| {
             let first = *first.get_or_insert(timestamp);
             let timestamp = timestamp.unwrap_near(first, self.transport.period(track));
-            let own_end = self.track_end(track).filter(|own| end - *own <= PAUSE);
-            ((timestamp - first).abs() <= SKEW_MAX).then(|| own_end.unwrap_or(end) - timestamp)
+            if (timestamp - first).abs() > SKEW_MAX {
+                return None;
+            }
+            let start = match self.track_end(track) {
+                Some(own_end) if end - own_end <= PAUSE => own_end,
+                _ => end,
+            };
+            Some(start - timestamp)
         });
         let Some(offset) = offsets.max() else { return };
         self.offset = Some(offset);
@@ -172,7 +186,8 @@ impl Timeline {
     /// Applies the track's current offset without advancing, as for a retransmission or a sender report.
     pub(crate) fn peek(&self, track: TrackKind, timestamp: MediaTime) -> MediaTime {
         let Some(previous) = &self.tracks[track] else { return timestamp };
-        (timestamp + previous.offset).unwrap_near(previous.unclamped, self.transport.period(track))
+        let shifted = timestamp + previous.offset;
+        shifted.unwrap_near(previous.unclamped, self.transport.period(track))
     }
 
     /// The mapped timestamp of the track's previous frame.
@@ -196,14 +211,19 @@ impl Timeline {
 
     /// Where a new encoder starts, if its first frame belongs to a track that the previous encoder did not send.
     fn start_with_new_track(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> Option<MediaTime> {
-        let is_silent = |previous: &Previous| now.saturating_sub(previous.arrival) >= OUTAGE;
         let other = self.tracks[track.other()]?;
-        if self.transport != Transport::Rtmp || !is_silent(&other) {
+        if self.transport != Transport::Rtmp || !other.is_silent(now) {
             return None;
         }
-        let is_new = self.tracks[track].is_none_or(|own| is_silent(&own) && own.generation < other.generation);
+        let is_new = match self.tracks[track] {
+            Some(own) => own.is_silent(now) && own.generation < other.generation,
+            None => true,
+        };
+        if !is_new || self.independent {
+            return None;
+        }
         let earliest = other.mapped - self.transport.tolerance().backward;
-        if !is_new || self.independent || self.with_newest_offset(track, timestamp) >= Some(earliest) {
+        if self.with_newest_offset(track, timestamp) >= Some(earliest) {
             return None;
         }
         self.tracks[track.other()] = Some(Previous { follows: true, ..other });
@@ -226,8 +246,9 @@ impl Timeline {
         let tolerance = self.transport.tolerance();
         let kept = self.peek(track, timestamp);
         let expected = previous.mapped + previous.elapsed(now).max(STEP_MIN);
-        let continuous = previous.mapped - kept <= tolerance.backward && (kept - expected).abs() <= tolerance.gap;
-        if continuous { Choice::Keep } else { Choice::Rebase(expected) }
+        let rewound = previous.mapped - kept > tolerance.backward;
+        let jumped = (kept - expected).abs() > tolerance.gap;
+        if rewound || jumped { Choice::Rebase(expected) } else { Choice::Keep }
     }
 
     fn choose_with_other_track(
@@ -240,7 +261,8 @@ impl Timeline {
         let mut tolerance = self.transport.tolerance();
         // A new encoder can start so close to where the old one stopped that only one track would notice.
         if let Some(other) = &mut self.tracks[track.other()]
-            && now.saturating_sub(previous.arrival.max(other.arrival)) >= OUTAGE
+            && previous.is_silent(now)
+            && other.is_silent(now)
         {
             other.follows = other.generation == previous.generation;
             tolerance.backward = MediaTime::ZERO;
@@ -248,18 +270,21 @@ impl Timeline {
         let kept = self.peek(track, timestamp);
         let adopted = self.with_newest_offset(track, timestamp);
         let newest = self.newest().unwrap_or(previous.mapped);
-        if previous.follows && adopted.is_some_and(|adopted| (adopted - newest).abs() <= PAUSE) {
+        let distance = |time: MediaTime| (time - newest).abs();
+        if previous.follows && adopted.is_some_and(|adopted| distance(adopted) <= PAUSE) {
             return Choice::Adopt;
         }
-        if (MediaTime::ZERO..=tolerance.frame).contains(&(kept - previous.unclamped)) {
+        let step = kept - previous.unclamped;
+        if (MediaTime::ZERO..=tolerance.frame).contains(&step) {
             return Choice::Keep;
         }
         let rewound = previous.unclamped - kept > tolerance.backward;
-        let crossed = adopted.is_some_and(|adopted| rewound || (adopted - newest).abs() < (kept - newest).abs());
+        let crossed = adopted.is_some_and(|adopted| rewound || distance(adopted) < distance(kept));
         if self.jumps > previous.generation && crossed {
             return Choice::Adopt;
         }
-        if !rewound && kept <= newest.max(previous.mapped + previous.elapsed(now)) + tolerance.gap {
+        let expected = newest.max(previous.mapped + previous.elapsed(now));
+        if !rewound && kept <= expected + tolerance.gap {
             return Choice::Keep;
         }
         let paused = previous.elapsed(now) >= PAUSE || newest - previous.mapped >= PAUSE;
@@ -275,14 +300,23 @@ impl Timeline {
         let shifted = timestamp + self.offset?;
         let newest = self.newest().unwrap_or(shifted);
         let mapped = shifted.unwrap_near(newest, self.transport.period(track));
-        ((mapped - newest).abs() <= SKEW_MAX).then_some(mapped)
+        if (mapped - newest).abs() > SKEW_MAX {
+            return None;
+        }
+        Some(mapped)
     }
 
     fn apply(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime, choice: &Choice) -> MediaTime {
         let previous = self.tracks[track];
         let (unclamped, generation) = match *choice {
-            Choice::Keep => (self.peek(track, timestamp), previous.map_or(0, |previous| previous.generation)),
-            Choice::Adopt => (self.with_newest_offset(track, timestamp).unwrap_or(timestamp), self.jumps),
+            Choice::Keep => {
+                let generation = previous.map_or(0, |previous| previous.generation);
+                (self.peek(track, timestamp), generation)
+            }
+            Choice::Adopt => {
+                let adopted = self.with_newest_offset(track, timestamp);
+                (adopted.unwrap_or(timestamp), self.jumps)
+            }
             Choice::Rebase(target) => {
                 if self.offset.is_some() {
                     self.jumps += 1;
@@ -298,7 +332,7 @@ impl Timeline {
             let frame_max = self.transport.tolerance().frame;
             // Messages with equal timestamps are parts of one frame.
             let same_frame = step == MediaTime::ZERO && generation == previous.generation;
-            earliest = previous.mapped + if same_frame { MediaTime::ZERO } else { STEP_MIN };
+            earliest = if same_frame { previous.mapped } else { previous.mapped + STEP_MIN };
             duration = match choice {
                 Choice::Keep if step > frame_max => previous.duration.or(Some(frame_max)),
                 Choice::Keep if step >= STEP_MIN => Some(step),

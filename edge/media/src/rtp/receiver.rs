@@ -7,7 +7,7 @@ use super::{Packet, Packets, Pushed, Stream, packets::Assembly};
 use crate::{
     Frame, MediaTime, Timeline, TrackKind, Transport,
     format::rtp::h264_slice_data,
-    splice::{Mapping, Playout, Repetition, Splice, Splicer},
+    splice::{CommonFrame, Mapping, Playout, Repetition, Splice, Splicer},
     time::ms,
     timeline::STEP_MIN,
 };
@@ -39,6 +39,12 @@ pub struct Output {
 enum ReceiverState {
     Splicing(Box<Splicer<Packets>>),
     Spliced(Link),
+}
+
+impl ReceiverState {
+    fn splicing(repetition: Repetition) -> Self {
+        Self::Splicing(Box::new(Splicer::new(Playout::RealTime, repetition)))
+    }
 }
 
 /// How the source's packets become the stream's.
@@ -91,7 +97,7 @@ pub struct Receiver {
 impl Receiver {
     /// For a pull. Several can serve one stream, and the last that starts to deliver replaces the others.
     pub fn from_node(track: TrackKind) -> Self {
-        let state = ReceiverState::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Possible)));
+        let state = ReceiverState::splicing(Repetition::Possible);
         Self { track, from_node: true, run: None, timeline: Timeline::new(Transport::Rtp), assembly: None, state }
     }
 
@@ -109,16 +115,18 @@ impl Receiver {
             self.restart(now, stream, out);
         }
         if self.run.is_none() && !self.from_node {
-            self.state = ReceiverState::Spliced(Link::append(stream, self.track, packet.sequence, Mapping::default()));
+            let link = Link::append(stream, self.track, packet.sequence, Mapping::default());
+            self.state = ReceiverState::Spliced(link);
         }
         let time = self.map_timestamp(now, packet);
         if self.run.is_none_or(|run| packet.sequence > run.highest) {
             let first = self.run.map_or(packet.sequence, |run| run.first);
-            self.run =
-                Some(Run { ssrc, first, highest: packet.sequence, arrival: now, ends_frame: self.ends_frame(packet) });
+            let ends_frame = self.ends_frame(packet);
+            self.run = Some(Run { ssrc, first, highest: packet.sequence, arrival: now, ends_frame });
         }
         self.flush_if(now, stream, out, |assembly| !assembly.continues_with(packet.sequence, time));
-        self.assembly.get_or_insert_with(|| Assembly::new(now, self.track, packet.sequence, time)).push(now, packet);
+        let assembly = self.assembly.get_or_insert_with(|| Assembly::new(now, self.track, packet.sequence, time));
+        assembly.push(now, packet);
         self.flush_if(now, stream, out, Assembly::is_complete);
     }
 
@@ -129,7 +137,8 @@ impl Receiver {
         for (sequence, payload) in (first..).zip(packets.payloads()) {
             let marker = sequence + 1 == first + packets.count();
             let keyframe = frame.keyframe && sequence == first;
-            self.push(now, 0, &Packet { sequence, timestamp, marker, keyframe, payload, padding: 0 }, stream, out);
+            let packet = Packet { sequence, timestamp, marker, keyframe, payload, padding: 0 };
+            self.push(now, 0, &packet, stream, out);
         }
     }
 
@@ -147,23 +156,33 @@ impl Receiver {
         if !self.from_node || self.is_replaced(stream) {
             return false;
         }
-        let known = match &self.state {
-            ReceiverState::Splicing(splicer) => splicer.held().find_map(|frame| frame.payload.payload(packet.sequence)),
-            ReceiverState::Spliced(link) => {
-                link.sequence(packet.sequence).and_then(|sequence| Some(stream.packet(self.track, sequence)?.payload))
-            }
-        };
+        let known = self.known_payload(packet.sequence, stream);
+        if run.highest.saturating_sub(packet.sequence) > NODE_REWIND_MAX {
+            return false;
+        }
+        if known.is_some_and(|known| known != packet.payload) {
+            return true;
+        }
         let can_start = packet.keyframe || self.track == TrackKind::Audio;
-        run.highest.saturating_sub(packet.sequence) <= NODE_REWIND_MAX
-            && (known.is_some_and(|known| known != packet.payload)
-                || (can_start && now.saturating_sub(run.arrival) >= PAUSE))
+        can_start && now.saturating_sub(run.arrival) >= PAUSE
+    }
+
+    /// The payload that the source has already sent under this number.
+    fn known_payload<'a>(&'a self, sequence: u64, stream: &'a Stream) -> Option<&'a [u8]> {
+        match &self.state {
+            ReceiverState::Splicing(splicer) => splicer.held().find_map(|frame| frame.payload.payload(sequence)),
+            ReceiverState::Spliced(link) => {
+                let packet = stream.packet(self.track, link.sequence(sequence)?)?;
+                Some(packet.payload)
+            }
+        }
     }
 
     /// The sequence numbers and timestamps of the following packets are unrelated to the earlier ones.
     pub fn restart(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
         self.flush_if(now, stream, out, |_| true);
         self.run = None;
-        self.state = ReceiverState::Splicing(Box::new(Splicer::new(Playout::RealTime, Repetition::Impossible)));
+        self.state = ReceiverState::splicing(Repetition::Impossible);
     }
 
     /// Applies a sender report of the source.
@@ -171,13 +190,17 @@ impl Receiver {
         if let ReceiverState::Spliced(link) = &self.state
             && !self.is_replaced(stream)
         {
-            let time = self.timeline.peek(self.track, MediaTime::from_ticks(timestamp.into(), self.track.clock_rate()));
+            let timestamp = MediaTime::from_ticks(timestamp.into(), self.track.clock_rate());
+            let time = self.timeline.peek(self.track, timestamp);
             stream.clocks[self.track].report(ntp, link.mapping.apply(time));
         }
     }
 
     fn is_replaced(&self, stream: &Stream) -> bool {
-        matches!(&self.state, ReceiverState::Spliced(link) if link.generation != stream.generations[self.track])
+        match &self.state {
+            ReceiverState::Spliced(link) => link.generation != stream.generations[self.track],
+            ReceiverState::Splicing(_) => false,
+        }
     }
 
     fn ends_frame(&self, packet: &Packet<'_>) -> bool {
@@ -203,15 +226,16 @@ impl Receiver {
         let time = timeline.peek(track, timestamp);
         let elapsed = now.saturating_sub(run.arrival);
         if packet.sequence <= run.highest {
-            return if (time - position).abs() <= REORDER_MAX {
-                time.min(position + B_FRAME_DELAY_MAX)
-            } else {
-                position
-            };
+            if (time - position).abs() > REORDER_MAX {
+                return position;
+            }
+            return time.min(position + B_FRAME_DELAY_MAX);
         }
+        let starts_next_frame = run.ends_frame && packet.sequence == run.highest + 1;
         // SRS turns a jump or pause of more than 3 s into a step of zero, and receivers discard a frame whose timestamp they have seen.
-        if self.from_node && run.ends_frame && packet.sequence == run.highest + 1 && time == position {
-            return timeline.advance(now, track, timestamp, if elapsed >= PAUSE { elapsed.into() } else { STEP_MIN });
+        if self.from_node && starts_next_frame && time == position {
+            let step = if elapsed >= PAUSE { elapsed.into() } else { STEP_MIN };
+            return timeline.advance(now, track, timestamp, step);
         }
         let bridge_starts = track == TrackKind::Audio && run.highest - run.first < BRIDGE_STARTUP_PACKETS;
         if bridge_starts && time - position > BRIDGE_CORRECTION + elapsed.into() {
@@ -221,7 +245,8 @@ impl Receiver {
     }
 
     fn flush_if(&mut self, now: Duration, stream: &mut Stream, out: &mut Output, due: impl FnOnce(&Assembly) -> bool) {
-        let Some(frame) = self.assembly.take_if(|assembly| due(assembly)).map(Assembly::finish) else { return };
+        let Some(assembly) = self.assembly.take_if(|assembly| due(assembly)) else { return };
+        let frame = assembly.finish();
         match &mut self.state {
             ReceiverState::Spliced(link) => write(link, frame, stream, out),
             ReceiverState::Splicing(splicer) => {
@@ -243,13 +268,17 @@ impl Receiver {
             splice = start_with_cached_gop(splicer, stream, out);
         }
         let Some(Splice { mapping, common, frames }) = splice else { return };
-        let mut link = Link::append(stream, track, frames.first().map_or(0, |frame| frame.payload.first), mapping);
-        if let Some((known, new)) = common {
+        let first = frames.first().map_or(0, |frame| frame.payload.first);
+        let mut link = Link::append(stream, track, first, mapping);
+        if let Some(CommonFrame { known, new }) = common {
             // Nodes packetize alike, so the new one also completes the frames that the old one delivered in part.
-            link.sequence_offset =
-                known.payload.content_start().wrapping_sub(new.payload.content_start()).cast_signed();
+            let known_start = known.payload.content_start();
+            let new_start = new.payload.content_start();
+            link.sequence_offset = known_start.wrapping_sub(new_start).cast_signed();
         }
-        frames.into_iter().for_each(|frame| write(&link, frame, stream, out));
+        for frame in frames {
+            write(&link, frame, stream, out);
+        }
         self.state = ReceiverState::Spliced(link);
     }
 }
@@ -261,8 +290,9 @@ fn start_with_cached_gop(
     out: &mut Output,
 ) -> Option<Splice<Packets>> {
     let mut splice = splicer.follow_cached(&stream.cached_gop)?;
-    let (common, _) = splice.common.take()?;
-    for mut frame in std::mem::take(&mut stream.cached_gop).into_iter().take_while(|frame| frame.dts < common.dts) {
+    let common = splice.common.take()?.known;
+    let cached = std::mem::take(&mut stream.cached_gop);
+    for mut frame in cached.into_iter().take_while(|frame| frame.dts < common.dts) {
         frame.payload.first = stream.next_sequence(frame.kind());
         out.frames.push((frame.clone(), stream.push(frame)));
     }
@@ -274,7 +304,10 @@ fn write(link: &Link, mut frame: Frame<Packets>, stream: &mut Stream, out: &mut 
         out.discarded += frame.payload.count();
         return;
     }
-    let Some(first) = link.sequence(frame.payload.first) else { return out.frames.push((frame, Pushed::Expired)) };
+    let Some(first) = link.sequence(frame.payload.first) else {
+        out.frames.push((frame, Pushed::Expired));
+        return;
+    };
     frame.payload.first = first;
     let dts = link.mapping.apply(frame.dts);
     let frame = frame.at(dts);

@@ -3,6 +3,8 @@
 //! An SRTP index must never be used for two different packets. Media indexes only grow, and each [`Span`] of them is tied to one rendition for good.
 //! Whatever is sent again goes on the RTX stream under a new index. Without RTX it is repeated byte for byte, and so carries no transport-wide number.
 
+mod feedback;
+
 use super::{
     Packet, Stream, Video,
     renditions::PACKET_OVERHEAD,
@@ -10,7 +12,7 @@ use super::{
 };
 use crate::{
     MediaTime, TrackKind,
-    select::{Congestion, Controller, Estimator, Report, Throttle},
+    select::{Controller, Estimator, Report, Throttle},
     time::ms,
 };
 use proto::api::Rendition;
@@ -86,7 +88,8 @@ impl Span {
         let mut timestamp = packet.timestamp.wrapping_add(self.shift);
         if self.overlap > 0 && count < OVERLAP_PACKETS_MAX {
             let elapsed = packet.timestamp.wrapping_sub(self.first_timestamp);
-            timestamp = timestamp.wrapping_add(self.overlap.saturating_sub(elapsed - elapsed / OVERLAP_SPEED));
+            let absorbed = elapsed - elapsed / OVERLAP_SPEED;
+            timestamp = timestamp.wrapping_add(self.overlap.saturating_sub(absorbed));
         }
         Packet { sequence: self.first_index + count, timestamp, ..packet }
     }
@@ -151,8 +154,16 @@ impl Sender {
 
     /// Whether frames of a rendition can matter to it now.
     pub fn needs_renditions(&self, video: Video<'_>) -> bool {
-        self.span.is_none_or(|span| span.rendition.is_some())
-            || self.controller.target(video.renditions.choices()).is_none_or(|choice| !choice.original)
+        if !self.sends_original() {
+            return true;
+        }
+        let target = self.controller.target(video.renditions.choices());
+        target.is_none_or(|choice| !choice.original)
+    }
+
+    #[inline]
+    fn sends_original(&self) -> bool {
+        self.span.is_some_and(|span| span.rendition.is_none())
     }
 
     /// How many packets the viewer has lost by falling behind since the last call.
@@ -163,17 +174,17 @@ impl Sender {
     /// The next packet, or padding for a probe. `None` if nothing is due.
     #[inline]
     pub fn poll<'a>(&mut self, now: Duration, video: Video<'a>) -> Option<Outgoing<'a>> {
-        let is_drained =
-            |span: &Span| video.stream(span.rendition).is_none_or(|stream| self.next >= sequences(stream).end);
         if !self.throttle.is_open(now) {
             return None;
         }
-        if self.at_boundary || self.span.as_ref().is_none_or(is_drained) {
-            self.skipping |= self.throttle.is_active() && self.lag(video) > Some(LAG_MAX);
+        if self.at_boundary || self.is_drained(video) {
+            if self.throttle.is_active() && self.lag(video) > Some(LAG_MAX) {
+                self.skipping = true;
+            }
             // The copy starts with the frame that is live now, and takes a while. A viewer who went on with the original would step back.
-            self.skipping |= self.at_boundary
-                && self.span.is_some_and(|span| span.rendition.is_none())
-                && video.renditions.is_converting(now);
+            if self.at_boundary && self.sends_original() && video.renditions.is_converting(now) {
+                self.skipping = true;
+            }
             self.switch(now, video);
             if self.paused || self.skipping {
                 return None;
@@ -184,21 +195,31 @@ impl Sender {
         let buffered = sequences(stream);
         if self.next < buffered.start {
             let resumed = stream.viewer_start(TrackKind::Video).unwrap_or(buffered.end);
-            self.skipped += resumed - std::mem::replace(&mut self.next, resumed);
+            self.skipped += resumed - self.next;
+            self.next = resumed;
         }
         while self.next < buffered.end {
+            let number = self.next;
             self.next += 1;
-            if let Some(packet) = stream.packet(TrackKind::Video, self.next - 1).map(|packet| span.map(packet)) {
-                if !packet.payload.is_empty() {
-                    self.timestamp = packet.timestamp;
-                    self.at_boundary = packet.marker;
-                }
-                let earned = packet.payload.len() * RETRANSMISSION_PERCENT / 100;
-                self.budget = (self.budget + earned).min(RETRANSMISSION_BYTES_MAX);
-                return Some(self.send(now, packet, None));
+            let Some(packet) = stream.packet(TrackKind::Video, number) else { continue };
+            let packet = span.map(packet);
+            if !packet.payload.is_empty() {
+                self.timestamp = packet.timestamp;
+                self.at_boundary = packet.marker;
             }
+            let earned = packet.payload.len() * RETRANSMISSION_PERCENT / 100;
+            self.budget = (self.budget + earned).min(RETRANSMISSION_BYTES_MAX);
+            return Some(self.send(now, packet, None));
         }
         self.pad(now, span, video)
+    }
+
+    /// Whether the viewer's rendition has no further packet for it.
+    #[inline]
+    fn is_drained(&self, video: Video<'_>) -> bool {
+        let Some(span) = &self.span else { return true };
+        let Some(stream) = video.stream(span.rendition) else { return true };
+        self.next >= sequences(stream).end
     }
 
     /// Call this while the edge's link is full. A viewer that is far behind skips to a newer keyframe, and steps down if it can.
@@ -220,28 +241,26 @@ impl Sender {
         Some(stream.buffer().age(stream.frame(TrackKind::Video, self.next)?))
     }
 
-    fn start_estimator(&mut self) {
-        if self.options.rtx && self.options.transport_wide {
-            self.estimator.get_or_insert_default();
-        }
-    }
-
     /// Moves to the controller's choice, if that has a keyframe to start with.
     fn switch(&mut self, now: Duration, video: Video<'_>) -> Option<()> {
         let choices = video.renditions.choices();
         if self.controller.adapts(choices) {
             self.start_estimator();
         }
-        let rendition = self.controller.target(choices).map(|choice| (!choice.original).then_some(choice.name))?;
+        let choice = self.controller.target(choices)?;
+        let rendition = if choice.original { None } else { Some(choice.name) };
         let is_same = self.span.is_some_and(|span| span.rendition == rendition);
         if is_same && !self.paused && !self.skipping {
             return None;
         }
         let stream = video.stream(rendition)?;
         let is_resuming = self.options.resumes && self.span.is_none();
-        let first = stream.video_start(if is_resuming { RESUME_AGE_MAX } else { START_AGE_MAX })?;
+        let age_max = if is_resuming { RESUME_AGE_MAX } else { START_AGE_MAX };
+        let first = stream.video_start(age_max)?;
         let keyframe = stream.frame(TrackKind::Video, first)?;
-        if self.options.not_before.is_some_and(|earliest| stream.arrival(keyframe) < Some(earliest.into())) {
+        if let Some(earliest) = self.options.not_before
+            && stream.arrival(keyframe) < Some(earliest.into())
+        {
             return None;
         }
         let first_index = self.next_index();
@@ -254,16 +273,18 @@ impl Sender {
                 return None;
             }
             // Each rendition's clock says which of its timestamps is live, so the viewer's clock runs on, and stays in sync with audio.
-            let live = |stream: &Stream| Some(stream.clock(TrackKind::Video).live(now)?.wrapping_ticks(CLOCK_RATE));
-            next.shift = live(video.stream(span.rendition)?)?.wrapping_add(span.shift).wrapping_sub(live(stream)?);
+            let old_live = live_timestamp(now, video.stream(span.rendition)?)?;
+            let new_live = live_timestamp(now, stream)?;
+            next.shift = old_live.wrapping_add(span.shift).wrapping_sub(new_live);
             let earliest = self.timestamp.wrapping_add(SWITCH_STEP);
-            next.overlap =
-                earliest.wrapping_sub(first_timestamp.wrapping_add(next.shift)).cast_signed().max(0).cast_unsigned();
+            let shifted = first_timestamp.wrapping_add(next.shift);
+            next.overlap = earliest.wrapping_sub(shifted).cast_signed().max(0).cast_unsigned();
         } else {
             let mut lateness = stream.buffer().age(keyframe);
             if rendition.is_some() {
                 // A transcoder that has just started has yet to catch up.
-                lateness = lateness.max(stream.clock(TrackKind::Video).age(now, keyframe.dts).into());
+                let age = stream.clock(TrackKind::Video).age(now, keyframe.dts);
+                lateness = lateness.max(age.into());
             }
             // Chromium fits a line through the arrivals of all frames. After a burst of late ones it would expect the others
             // too early, and play them without a jitter buffer.
@@ -273,7 +294,8 @@ impl Sender {
             }
         }
         // Retransmissions of what congested the link would congest it again.
-        self.previous = self.span.replace(next).filter(|_| !self.paused);
+        self.previous = if self.paused { None } else { self.span };
+        self.span = Some(next);
         self.next = first;
         self.paused = false;
         self.skipping = false;
@@ -281,7 +303,10 @@ impl Sender {
     }
 
     fn next_index(&self) -> u64 {
-        self.span.map_or(self.options.first_index, |span| span.first_index + (self.next - span.first))
+        match self.span {
+            Some(span) => span.first_index + (self.next - span.first),
+            None => self.options.first_index,
+        }
     }
 
     #[inline]
@@ -291,7 +316,8 @@ impl Sender {
         self.throttle.spend(now, len);
         if let rate @ 1.. = self.controller.probe_rate(now) {
             let duration = Duration::from_micros(len as u64 * 1_000_000 / rate);
-            self.padded_until = self.padded_until.max(now.saturating_sub(PADDING_BURST)) + duration;
+            let from = self.padded_until.max(now.saturating_sub(PADDING_BURST));
+            self.padded_until = from + duration;
         }
         Outgoing { packet, rtx_index, transport_wide }
     }
@@ -306,10 +332,9 @@ impl Sender {
         if self.controller.probe_rate(now) == 0 || self.padded_until >= now {
             return None;
         }
-        let recent = self.next.saturating_sub(PADDING_CANDIDATES).max(span.first)..self.next;
-        let packet = recent
-            .filter_map(|number| video.packet(span.rendition, number))
-            .max_by_key(|packet| packet.payload.len())?;
+        let oldest = self.next.saturating_sub(PADDING_CANDIDATES).max(span.first);
+        let recent = (oldest..self.next).filter_map(|number| video.packet(span.rendition, number));
+        let packet = recent.max_by_key(|packet| packet.payload.len())?;
         Some(self.send_again(now, span.map(packet)))
     }
 
@@ -329,7 +354,11 @@ impl Sender {
 
     /// A packet of the original that arrived after later ones, if the viewer has passed it.
     pub fn late<'a>(&mut self, now: Duration, number: u64, video: Video<'a>) -> Option<Outgoing<'a>> {
-        let span = self.span.filter(|span| span.rendition.is_none() && (span.first..self.next).contains(&number))?;
+        let span = self.span?;
+        let is_passed = (span.first..self.next).contains(&number);
+        if span.rendition.is_some() || !is_passed {
+            return None;
+        }
         let packet = span.map(video.packet(None, number)?);
         Some(if self.estimator.is_some() { self.send_again(now, packet) } else { self.send(now, packet, None) })
     }
@@ -337,53 +366,17 @@ impl Sender {
     /// An NTP timestamp and the viewer's RTP timestamp of the same instant.
     pub fn sender_report(&self, now: Duration, unix: Duration, video: Video<'_>) -> Option<(u64, u32)> {
         let span = self.span?;
-        let (ntp, time) = video.stream(span.rendition)?.clock(TrackKind::Video).sender_report(now, unix)?;
-        Some((ntp, (time + video.original.video_lag()).wrapping_ticks(CLOCK_RATE).wrapping_add(span.shift)))
+        let clock = video.stream(span.rendition)?.clock(TrackKind::Video);
+        let (ntp, time) = clock.sender_report(now, unix)?;
+        let timestamp = (time + video.original.video_lag()).wrapping_ticks(CLOCK_RATE);
+        Some((ntp, timestamp.wrapping_add(span.shift)))
     }
+}
 
-    /// See [`Estimator::feedback`].
-    pub fn feedback(&mut self, now: Duration, arrivals: impl Iterator<Item = (u16, Option<i64>)>, video: Video<'_>) {
-        if let Some(report) = self.estimator.as_mut().and_then(|estimator| estimator.feedback(now, arrivals)) {
-            self.observe(now, report, video);
-        }
-    }
-
-    /// The fraction lost of a receiver report, in 256ths. It counts only without transport-wide feedback.
-    pub fn receiver_report(&mut self, now: Duration, fraction: u8, video: Video<'_>) {
-        if self.estimator.is_none() {
-            let report = Report { received: 256 - u64::from(fraction), lost: fraction.into(), timing: None };
-            self.observe(now, report, video);
-            // Feedback costs too much to request it of every viewer.
-            if report.is_lossy() {
-                self.start_estimator();
-            }
-        }
-    }
-
-    fn observe(&mut self, now: Duration, report: Report, video: Video<'_>) {
-        let choices = video.renditions.choices();
-        // Until a step down has taken effect, reports describe the previous rendition.
-        if self.controller.target(choices).map(|choice| choice.name) > self.rendition() {
-            return self.estimator.iter_mut().for_each(|estimator| estimator.forget());
-        }
-        if let Some(floor) = self.controller.floor(choices)
-            && self.controller.probe_rate(now) == 0
-        {
-            if self.throttle.observe(now, report, floor.rate) {
-                self.paused = true;
-                self.estimator.iter_mut().for_each(|estimator| estimator.forget());
-            }
-            if self.throttle.is_active() {
-                return;
-            }
-        } else {
-            self.throttle = Throttle::default();
-        }
-        if let Some(Congestion { pause }) = self.controller.observe(now, report, choices) {
-            self.paused = pause;
-            self.estimator.iter_mut().for_each(|estimator| estimator.forget());
-        }
-    }
+/// The video timestamp that is live now.
+fn live_timestamp(now: Duration, stream: &Stream) -> Option<u32> {
+    let live = stream.clock(TrackKind::Video).live(now)?;
+    Some(live.wrapping_ticks(CLOCK_RATE))
 }
 
 #[inline]

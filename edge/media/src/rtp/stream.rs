@@ -57,7 +57,8 @@ impl Index {
 
     #[inline]
     fn slot(&self, sequence: u64) -> Option<Slot> {
-        *self.slots.get(usize::try_from(sequence.checked_sub(self.first)?).ok()?)?
+        let index = usize::try_from(sequence.checked_sub(self.first)?).ok()?;
+        *self.slots.get(index)?
     }
 
     fn claim(&mut self, sequences: Range<u64>, slot: Slot) {
@@ -72,9 +73,11 @@ impl Index {
     }
 
     fn trim(&mut self, buffer: &Buffer<Packets>) {
-        while let Some(oldest) = self.slots.front()
-            && (self.slots.len() as u64 > PACKETS_MAX || oldest.is_none_or(|slot| buffer.get(slot.position).is_none()))
-        {
+        while let Some(oldest) = self.slots.front() {
+            let has_room = self.slots.len() as u64 <= PACKETS_MAX;
+            if has_room && oldest.is_some_and(|slot| buffer.get(slot.position).is_some()) {
+                break;
+            }
             self.slots.pop_front();
             self.first += 1;
         }
@@ -132,12 +135,7 @@ impl Stream {
             self.timeline_offsets[track] = frame.payload.timeline_offset;
         }
         if track == TrackKind::Video {
-            let starts_gop = frame.keyframe && self.keyframes().next().is_none_or(|newest| newest.dts != frame.dts);
-            self.gop_bytes = frame.payload.bytes().saturating_add(if starts_gop { 0 } else { self.gop_bytes });
-            if let Some(newest) = self.buffer.newest(track).filter(|newest| frame.dts > *newest) {
-                let is_sparse = frame.dts - newest >= STILL_STEP_MIN && frame.payload.bytes() <= STILL_FRAME_LEN_MAX;
-                self.is_still = is_sparse || frame.payload.payloads().last().is_some_and(is_repeat_slice);
-            }
+            self.measure_video(&frame);
             self.cached_gop.clear();
         }
         let timestamp = frame.pts.wrapping_ticks(track.clock_rate());
@@ -147,22 +145,46 @@ impl Stream {
         if late { Pushed::Late } else { Pushed::Appended }
     }
 
+    /// Updates the size of the GOP, and whether the picture is still, for a frame that is about to be buffered.
+    fn measure_video(&mut self, frame: &Frame<Packets>) {
+        let starts_gop = frame.keyframe && self.keyframes().next().is_none_or(|newest| newest.dts != frame.dts);
+        if starts_gop {
+            self.gop_bytes = 0;
+        }
+        self.gop_bytes = self.gop_bytes.saturating_add(frame.payload.bytes());
+        if let Some(newest) = self.buffer.newest(TrackKind::Video)
+            && frame.dts > newest
+        {
+            let is_sparse = frame.dts - newest >= STILL_STEP_MIN && frame.payload.bytes() <= STILL_FRAME_LEN_MAX;
+            self.is_still = is_sparse || frame.payload.payloads().last().is_some_and(is_repeat_slice);
+        }
+    }
+
     /// Adds a frame of a [`Bridge`](super::Bridge), which takes the track over from any receiver. Returns it with the stream's numbers.
     pub fn append(&mut self, mut frame: Frame<Packets>) -> (Frame<Packets>, Pushed) {
         let track = frame.kind();
-        let newest = self.buffer.newest(frame.kind());
-        let current = self.timeline_offsets[track].filter(|offset| Some(frame.dts + *offset) > newest);
-        let offset = current.unwrap_or_else(|| {
-            self.generations[track] += 1;
-            self.clocks[track].forget_reports();
-            let live = frame.payload.arrival().and_then(|now| self.clocks[track].live(now));
-            live.max(newest.map(|newest| newest + STEP_MIN)).map_or(MediaTime::ZERO, |start| start - frame.dts)
-        });
+        let offset = match self.timeline_offsets[track] {
+            Some(offset) if Some(frame.dts + offset) > self.buffer.newest(track) => offset,
+            _ => self.take_over(&frame),
+        };
         frame.payload.first = self.next_sequence(track);
         frame.payload.timeline_offset = Some(offset);
         let dts = frame.dts + offset;
         let frame = frame.at(dts);
         (frame.clone(), self.push(frame))
+    }
+
+    /// Starts a new generation of the frame's track. Returns the offset that makes the frame live, and later than all others.
+    fn take_over(&mut self, frame: &Frame<Packets>) -> MediaTime {
+        let track = frame.kind();
+        self.generations[track] += 1;
+        self.clocks[track].forget_reports();
+        let live = frame.payload.arrival().and_then(|now| self.clocks[track].live(now));
+        let earliest = self.buffer.newest(track).map(|newest| newest + STEP_MIN);
+        match live.max(earliest) {
+            Some(start) => start - frame.dts,
+            None => MediaTime::ZERO,
+        }
     }
 
     pub(super) fn next_sequence(&self, track: TrackKind) -> u64 {
@@ -172,7 +194,10 @@ impl Stream {
     /// How much later video arrives than audio with the same timestamp. Zero if the tracks have separate clocks.
     pub(super) fn video_lag(&self) -> MediaTime {
         let transit = |track| Some(self.clocks[track].least_transit()? + self.timeline_offsets[track]?);
-        transit(TrackKind::Video).zip(transit(TrackKind::Audio)).map_or(MediaTime::ZERO, |(video, audio)| video - audio)
+        match (transit(TrackKind::Video), transit(TrackKind::Audio)) {
+            (Some(video), Some(audio)) => video - audio,
+            _ => MediaTime::ZERO,
+        }
     }
 
     /// See [`Buffer::evict`].
@@ -182,7 +207,9 @@ impl Stream {
     }
 
     fn trim_indexes(&mut self) {
-        TrackKind::ALL.into_iter().for_each(|track| self.indexes[track].trim(&self.buffer));
+        for track in TrackKind::ALL {
+            self.indexes[track].trim(&self.buffer);
+        }
     }
 
     /// Lets video start with these frames once a receiver overlaps them. They replace those offered before. False if video has already started.
@@ -241,7 +268,10 @@ impl Stream {
         let keyframe = self.keyframes().next()?;
         let age = self.buffer.age(keyframe);
         let is_recent = age <= age_max || (self.is_still && age <= STILL_AGE_MAX);
-        (is_recent && self.gop_bytes <= START_BYTES_MAX).then_some(keyframe.payload.first)
+        if !is_recent || self.gop_bytes > START_BYTES_MAX {
+            return None;
+        }
+        Some(keyframe.payload.first)
     }
 
     /// When a buffered video frame arrived. That of a cached GOP is reckoned from the first frame that came live.
@@ -250,9 +280,10 @@ impl Stream {
             return Some(received);
         }
         let later = self.buffer.frames_from(0).filter(|later| later.track == frame.track && later.dts >= frame.dts);
-        std::iter::once(frame)
-            .chain(later)
-            .find_map(|later| Some(MediaTime::from(later.payload.arrival()?) - (later.dts - frame.dts)))
+        std::iter::once(frame).chain(later).find_map(|later| {
+            let arrival = MediaTime::from(later.payload.arrival()?);
+            Some(arrival - (later.dts - frame.dts))
+        })
     }
 
     /// Where a media node starts: at a keyframe that a previous node has forwarded, so that viewers' edges find an overlap, with the audio since then.
