@@ -47,7 +47,8 @@ fn boxes(data: &[u8]) -> impl Iterator<Item = Mp4Box<'_>> {
             1 => usize::try_from(rest.try_get_u64().ok()?).ok()?.checked_sub(16)?,
             _ => (size as usize).checked_sub(8)?,
         };
-        Some(Mp4Box { offset, kind, content: rest.split_off(..len.min(rest.len()))? })
+        let content = rest.split_off(..len.min(rest.len()))?;
+        Some(Mp4Box { offset, kind, content })
     })
 }
 
@@ -67,7 +68,8 @@ fn field(data: &mut &[u8], flag: u32, default: u32) -> Option<u32> {
 /// The content of the MPEG-4 descriptor at the start.
 fn descriptor(data: &[u8]) -> Option<&[u8]> {
     let mut rest = data.get(1..)?;
-    let digits = rest.split_off(..=rest.iter().take(4).position(|byte| *byte < 0x80)?)?;
+    let last_digit = rest.iter().take(4).position(|byte| *byte < 0x80)?;
+    let digits = rest.split_off(..=last_digit)?;
     let len = digits.iter().fold(0_usize, |len, digit| len << 7 | usize::from(digit & 0x7F));
     Some(rest.get(..len).unwrap_or(rest))
 }
@@ -80,10 +82,7 @@ fn format<'a>(name: &[u8], entry: &'a [u8]) -> Option<(Codec, &'a [u8])> {
         b"hvc1" | b"hev1" | b"dvh1" | b"dvhe" => (Codec::Hevc, record("hvcC")?),
         b"av01" => (Codec::Av1, record("av1C")?),
         b"vp09" => (Codec::Vp9, record("vpcC")?.get(4..)?),
-        b"mp4a" => match descriptor(descriptor(find(entry.get(AUDIO_ENTRY_LEN..)?, "esds")?.get(4..)?)?.get(3..)?)? {
-            [0x69 | 0x6B, ..] => (Codec::Mp3, &[]),
-            decoder => (Codec::Aac, decoder.get(13..).and_then(descriptor).unwrap_or_default()),
-        },
+        b"mp4a" => mp4a_format(entry)?,
         b"Opus" => (Codec::Opus, &[]),
         b"ac-3" => (Codec::Ac3, &[]),
         b"ec-3" => (Codec::Eac3, &[]),
@@ -92,13 +91,58 @@ fn format<'a>(name: &[u8], entry: &'a [u8]) -> Option<(Codec, &'a [u8])> {
     })
 }
 
+/// The decoder configuration in the `esds` box says whether an `mp4a` entry is MP3 or AAC.
+fn mp4a_format(entry: &[u8]) -> Option<(Codec, &[u8])> {
+    let esds = find(entry.get(AUDIO_ENTRY_LEN..)?, "esds")?;
+    let elementary_stream = descriptor(esds.get(4..)?)?;
+    let decoder = descriptor(elementary_stream.get(3..)?)?;
+    if let [0x69 | 0x6B, ..] = decoder {
+        return Some((Codec::Mp3, &[]));
+    }
+    let config = decoder.get(13..).and_then(descriptor);
+    Some((Codec::Aac, config.unwrap_or_default()))
+}
+
+fn u32_at(data: &[u8], offset: usize) -> Option<u32> {
+    data.get(offset..)?.try_get_u32().ok()
+}
+
+/// Reads a field of a `tkhd` or `mdhd` box. Version 1 has wider times before it, so the offset depends on the version.
+fn versioned_field(header: &[u8], narrow_offset: usize, wide_offset: usize) -> Option<u32> {
+    let version = *header.first()?;
+    u32_at(header, if version == 0 { narrow_offset } else { wide_offset })
+}
+
+/// The language of an `mdhd` box is three letters of five bits each.
+fn unpack_language(letters: u32) -> Option<Language> {
+    let letter = |shift: u32| char::from_u32(0x60 | letters >> shift & 31);
+    let code: String = [26, 21, 16].into_iter().filter_map(letter).collect();
+    Language::parse(&code)
+}
+
+/// What applies to a sample that lacks these fields.
+#[derive(Debug, Clone, Copy)]
+struct SampleDefaults {
+    duration: u32,
+    size: u32,
+    flags: u32,
+}
+
+impl SampleDefaults {
+    /// Reads a track's `trex` box. What is missing is zero.
+    fn parse(mvex: &[u8], track_number: u32) -> Self {
+        let trex = children(mvex, "trex").find(|trex| u32_at(trex, 4) == Some(track_number));
+        let read = |offset| u32_at(trex.unwrap_or_default(), offset).unwrap_or(0);
+        Self { duration: read(12), size: read(16), flags: read(20) }
+    }
+}
+
 #[derive(Debug)]
 struct Stream {
     number: u32,
     track: Track,
     timescale: u32,
-    /// A sample's duration, size and flags.
-    defaults: [u32; 3],
+    defaults: SampleDefaults,
     dts: i64,
     /// Decode timestamps are moved back by this much, if composition offsets are negative.
     lead: i64,
@@ -113,32 +157,33 @@ impl Stream {
             b"soun" => TrackKind::Audio,
             _ => return None,
         };
-        // Version 1 has wider times before these fields.
-        let word = |path, [narrow, wide]: [usize; 2]| {
-            let data = find(trak, path)?;
-            data.get(if data.first()? == &0 { narrow } else { wide }..)?.try_get_u32().ok()
-        };
-        let number = word("tkhd", [12, 20])?;
-        let timescale = word("mdia/mdhd", [12, 20])?;
-        let letters = word("mdia/mdhd", [20, 32])?;
-        let language: String =
-            [26, 21, 16].iter().filter_map(|shift| char::from_u32(0x60 | letters >> shift & 31)).collect();
-        let Mp4Box { kind: name, content: entry, .. } = boxes(find(trak, "mdia/minf/stbl/stsd")?.get(8..)?).next()?;
-        let (codec, config) = format(name, entry).unwrap_or((Codec::Other("an unknown codec"), &[]));
-        let trex = children(find(moov, "mvex")?, "trex").find(|trex| trex.get(4..8) == Some(&number.to_be_bytes()));
-        let defaults = [12, 16, 20].map(|at| trex.and_then(|trex| trex.get(at..)?.try_get_u32().ok()).unwrap_or(0));
-        let language = Language::parse(&language).filter(|_| kind == TrackKind::Audio);
+        let number = versioned_field(find(trak, "tkhd")?, 12, 20)?;
+        let mdhd = find(trak, "mdia/mdhd")?;
+        let timescale = versioned_field(mdhd, 12, 20)?;
+        let letters = versioned_field(mdhd, 20, 32)?;
+        let stsd = find(trak, "mdia/minf/stbl/stsd")?;
+        let entry = boxes(stsd.get(8..)?).next()?;
+        let (codec, config) = format(entry.kind, entry.content).unwrap_or((Codec::Other("an unknown codec"), &[]));
+        let defaults = SampleDefaults::parse(find(moov, "mvex")?, number);
+        let language = if kind == TrackKind::Audio { unpack_language(letters) } else { None };
         let track = Track { language, ..Track::new(TrackId::main(kind), codec, config.to_vec()) };
         Some(Self { number, track, timescale, defaults, dts: 0, lead: 0, floor: MediaTime::ZERO })
     }
 
     fn frame(&mut self, duration: u32, flags: u32, offset: i64, data: &[u8]) -> Frame {
         self.lead = self.lead.max(-offset);
-        let [dts, pts] =
-            [-self.lead, offset].map(|by| media_time(self.dts.saturating_add(by), self.timescale).max(self.floor));
+        let dts = self.time(-self.lead);
+        let pts = self.time(offset);
         self.floor = dts;
         self.dts = self.dts.saturating_add(duration.into());
-        Frame::new(&self.track, (dts, pts), flags & NON_SYNC == 0, data.to_vec())
+        let keyframe = flags & NON_SYNC == 0;
+        Frame::new(&self.track, (dts, pts), keyframe, data.to_vec())
+    }
+
+    /// The time that is `offset` ticks after the next sample's decode time.
+    fn time(&self, offset: i64) -> MediaTime {
+        let ticks = self.dts.saturating_add(offset);
+        media_time(ticks, self.timescale).max(self.floor)
     }
 }
 
@@ -152,6 +197,35 @@ struct Samples<'a> {
     frames: Vec<Frame>,
 }
 
+impl Samples<'_> {
+    /// Reads the samples of a `trun` box, up to the first damaged one. Its data offset counts from `base`.
+    fn read_run(&mut self, mut run: &[u8], base: usize, defaults: SampleDefaults, stream: &mut Stream) -> Option<()> {
+        let present = run.try_get_u32().ok()?;
+        let count = run.try_get_u32().ok()?;
+        if present & HAS_DATA_OFFSET != 0 {
+            let data_offset = run.try_get_i32().ok()?;
+            self.position = base.checked_add_signed(data_offset as isize)?;
+        }
+        let mut next_flags = field(&mut run, present & HAS_FIRST_FLAGS, defaults.flags)?;
+        for _ in 0..count {
+            let duration = field(&mut run, present & HAS_DURATION, defaults.duration);
+            let size = field(&mut run, present & HAS_SIZE, defaults.size);
+            let flags = field(&mut run, present & HAS_FLAGS, next_flags);
+            let offset = field(&mut run, present & HAS_COMPOSITION_OFFSET, 0);
+            next_flags = defaults.flags;
+            let data = self.data.get(self.position..)?.get(..size? as usize)?;
+            if self.frames.len() >= SEGMENT_FRAMES_MAX {
+                return None;
+            }
+            self.unused_len = self.unused_len.checked_sub(data.len().max(1))?;
+            self.position += data.len();
+            let offset = i64::from(offset?.cast_signed());
+            self.frames.push(stream.frame(duration?, flags?, offset, data));
+        }
+        Some(())
+    }
+}
+
 #[derive(Debug)]
 pub struct Demuxer {
     streams: Vec<Stream>,
@@ -162,14 +236,18 @@ impl Demuxer {
     pub fn new(init: &[u8]) -> Option<Self> {
         let moov = find(init, "moov")?;
         let mut streams = Vec::<Stream>::new();
-        for mut stream in children(moov, "trak").take(TRACKS_MAX).filter_map(|trak| Stream::parse(moov, trak)) {
+        let traks = children(moov, "trak").take(TRACKS_MAX);
+        for mut stream in traks.filter_map(|trak| Stream::parse(moov, trak)) {
             let id = &mut stream.track.id;
             id.index = streams.iter().map(|other| u8::from(other.track.id.kind == id.kind)).sum();
             if id.is_main() || (id.kind == TrackKind::Audio && usize::from(id.index) < AUDIO_TRACKS_MAX) {
                 streams.push(stream);
             }
         }
-        (!streams.is_empty()).then_some(Self { streams })
+        if streams.is_empty() {
+            return None;
+        }
+        Some(Self { streams })
     }
 
     pub fn tracks(&self) -> impl Iterator<Item = Track> {
@@ -178,7 +256,9 @@ impl Demuxer {
 
     /// The intact frames of a segment, in decoding order.
     pub fn frames(&mut self, data: &[u8]) -> Vec<Frame> {
-        self.streams.iter_mut().for_each(|stream| stream.floor = MediaTime::ZERO);
+        for stream in &mut self.streams {
+            stream.floor = MediaTime::ZERO;
+        }
         let mut samples = Samples { data, position: 0, unused_len: data.len(), frames: Vec::new() };
         for Mp4Box { offset, content: moof, .. } in boxes(data).filter(|found| found.kind == b"moof") {
             samples.position = offset;
@@ -205,34 +285,19 @@ impl Demuxer {
         if present & HAS_DESCRIPTION_INDEX != 0 {
             header.split_off(..4)?;
         }
-        let [duration, size, flags] = stream.defaults;
-        let default_duration = field(header, present & HAS_DEFAULT_DURATION, duration)?;
-        let default_size = field(header, present & HAS_DEFAULT_SIZE, size)?;
-        let default_flags = field(header, present & HAS_DEFAULT_FLAGS, flags)?;
-        if let Some(([version, ..], mut time)) = find(traf, "tfdt").and_then(<[u8]>::split_first_chunk::<4>) {
-            stream.dts = time.try_get_uint(if *version == 0 { 4 } else { 8 }).ok()?.cast_signed();
+        let defaults = SampleDefaults {
+            duration: field(header, present & HAS_DEFAULT_DURATION, stream.defaults.duration)?,
+            size: field(header, present & HAS_DEFAULT_SIZE, stream.defaults.size)?,
+            flags: field(header, present & HAS_DEFAULT_FLAGS, stream.defaults.flags)?,
+        };
+        if let Some(tfdt) = find(traf, "tfdt")
+            && let Some(([version, ..], mut time)) = tfdt.split_first_chunk::<4>()
+        {
+            let time_len = if *version == 0 { 4 } else { 8 };
+            stream.dts = time.try_get_uint(time_len).ok()?.cast_signed();
         }
-        for mut run in children(traf, "trun") {
-            let present = run.try_get_u32().ok()?;
-            let count = run.try_get_u32().ok()?;
-            if present & HAS_DATA_OFFSET != 0 {
-                samples.position = base.checked_add_signed(run.try_get_i32().ok()? as isize)?;
-            }
-            let mut next_flags = field(&mut run, present & HAS_FIRST_FLAGS, default_flags)?;
-            for _ in 0..count {
-                let duration = field(&mut run, present & HAS_DURATION, default_duration);
-                let size = field(&mut run, present & HAS_SIZE, default_size);
-                let flags = field(&mut run, present & HAS_FLAGS, next_flags);
-                let offset = field(&mut run, present & HAS_COMPOSITION_OFFSET, 0);
-                next_flags = default_flags;
-                let data = samples.data.get(samples.position..)?.get(..size? as usize)?;
-                if samples.frames.len() >= SEGMENT_FRAMES_MAX {
-                    return None;
-                }
-                samples.unused_len = samples.unused_len.checked_sub(data.len().max(1))?;
-                samples.position += data.len();
-                samples.frames.push(stream.frame(duration?, flags?, offset?.cast_signed().into(), data));
-            }
+        for run in children(traf, "trun") {
+            samples.read_run(run, base, defaults, stream)?;
         }
         Some(())
     }

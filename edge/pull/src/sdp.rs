@@ -74,16 +74,25 @@ pub struct Description {
 
 /// The value of each `a=name:value` line.
 fn attributes<'a>(lines: &'a [&str], name: &'static str) -> impl Iterator<Item = &'a str> {
-    let all =
-        lines.iter().filter_map(|line| line.strip_prefix("a=")).map(|line| line.split_once(':').unwrap_or((line, "")));
-    all.filter(move |(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
+    lines.iter().filter_map(move |line| {
+        let attribute = line.strip_prefix("a=")?;
+        let (key, value) = attribute.split_once(':').unwrap_or((attribute, ""));
+        key.trim().eq_ignore_ascii_case(name).then(|| value.trim())
+    })
 }
 
 /// Attributes that start with a payload type.
 fn typed<'a>(lines: &'a [&str], name: &'static str) -> impl Iterator<Item = (u8, &'a str)> {
-    attributes(lines, name)
-        .filter_map(|value| Some((text::number(value)?, value.split_once([' ', '\t'])?.1)))
-        .take(FORMATS_MAX)
+    let all = attributes(lines, name).filter_map(|value| {
+        let payload_type = text::number(value)?;
+        let (_, rest) = value.split_once([' ', '\t'])?;
+        Some((payload_type, rest))
+    });
+    all.take(FORMATS_MAX)
+}
+
+fn control(lines: &[&str]) -> String {
+    attributes(lines, "control").last().unwrap_or_default().to_owned()
 }
 
 impl Description {
@@ -94,48 +103,78 @@ impl Description {
         let session = sections.next().unwrap_or_default();
         let parameters = typed(&lines, "fmtp").collect::<Vec<_>>();
         let media = sections.take(SECTIONS_MAX).map(|section| Media::parse(section, session, &parameters)).collect();
-        Self { control: attributes(session, "control").last().unwrap_or_default().to_owned(), media }
+        Self { control: control(session), media }
     }
 }
 
 impl Media {
     fn parse(lines: &[&str], session: &[&str], all_parameters: &[(u8, &str)]) -> Self {
         let first = lines.first().copied().unwrap_or_default().to_ascii_lowercase();
-        let kinds = [("video", TrackKind::Video), ("audio", TrackKind::Audio)];
-        let kind = kinds.into_iter().find(|(name, _)| first.contains(name)).map(|(_, kind)| kind);
+        let kind = if first.contains("video") {
+            Some(TrackKind::Video)
+        } else if first.contains("audio") {
+            Some(TrackKind::Audio)
+        } else {
+            None
+        };
         let listed: Vec<u8> = first.split_whitespace().skip(3).filter_map(text::number).take(FORMATS_MAX).collect();
-        let mut formats: Vec<_> =
-            typed(lines, "rtpmap").map(|(payload_type, map)| Format::new(payload_type, map)).collect();
-        for &payload_type in &listed {
-            if formats.iter().all(|format| format.payload_type != payload_type) {
-                let misnumbered = formats.iter().find(|format| !listed.contains(&format.payload_type));
-                let misnumbered = misnumbered.map(|format| Format { payload_type, ..format.clone() });
-                formats.extend(Format::assigned(payload_type).or(misnumbered));
-            }
-        }
-        formats.sort_by_key(|format| listed.iter().position(|it| *it == format.payload_type).unwrap_or(FORMATS_MAX));
-        let mut sizes = attributes(lines, "x-dimensions").chain(typed(lines, "framesize").map(|(_, size)| size));
-        let size = sizes.find_map(|size| size.split_once([',', '-']));
+        let mut formats = formats(lines, &listed);
+        let dimensions = dimensions(lines);
         for format in &mut formats {
-            let is_own = |(payload_type, _): &(u8, &str)| *payload_type == format.payload_type;
-            let mut found: Vec<_> = typed(lines, "fmtp").filter(is_own).map(|(_, parameters)| parameters).collect();
-            // Cameras give the line another payload type, or put it into another section.
-            if found.is_empty() {
-                let in_section = typed(lines, "fmtp").next();
-                let elsewhere = all_parameters.iter().copied().find(is_own);
-                if let Some((_, parameters)) = in_section.or(elsewhere) {
-                    found.push(parameters);
-                }
-            }
-            format.parameters = found.join(";").chars().take(PARAMETERS_LEN_MAX).collect();
-            format.dimensions = size.and_then(|(width, height)| text::number(width).zip(text::number(height)));
+            format.parameters = parameters(lines, format.payload_type, all_parameters);
+            format.dimensions = dimensions;
         }
         Self {
             kind,
-            control: attributes(lines, "control").last().unwrap_or_default().to_owned(),
+            control: control(lines),
             is_send_only: attributes(lines, "sendonly").next().is_some(),
             language: attributes(lines, "lang").chain(attributes(session, "lang")).find_map(Language::parse),
             formats,
         }
     }
+}
+
+/// The formats of a section, in the order of the payload types that its `m=` line has `listed`.
+fn formats(lines: &[&str], listed: &[u8]) -> Vec<Format> {
+    let maps = typed(lines, "rtpmap");
+    let mut formats: Vec<_> = maps.map(|(payload_type, map)| Format::new(payload_type, map)).collect();
+    for &payload_type in listed {
+        if formats.iter().any(|format| format.payload_type == payload_type) {
+            continue;
+        }
+        if let Some(assigned) = Format::assigned(payload_type) {
+            formats.push(assigned);
+        } else if let Some(misnumbered) = formats.iter().find(|format| !listed.contains(&format.payload_type)) {
+            formats.push(Format { payload_type, ..misnumbered.clone() });
+        }
+    }
+    formats.sort_by_key(|format| {
+        let position = listed.iter().position(|payload_type| *payload_type == format.payload_type);
+        position.unwrap_or(FORMATS_MAX)
+    });
+    formats
+}
+
+/// The width and height that a section gives.
+fn dimensions(lines: &[&str]) -> Option<(u16, u16)> {
+    let frame_sizes = typed(lines, "framesize").map(|(_, size)| size);
+    let mut sizes = attributes(lines, "x-dimensions").chain(frame_sizes);
+    let (width, height) = sizes.find_map(|size| size.split_once([',', '-']))?;
+    Some((text::number(width)?, text::number(height)?))
+}
+
+/// Joins the `a=fmtp` lines of a payload type. `all_parameters` has those of the whole description.
+fn parameters(lines: &[&str], payload_type: u8, all_parameters: &[(u8, &str)]) -> String {
+    let is_own = |(other, _): &(u8, &str)| *other == payload_type;
+    let own = typed(lines, "fmtp").filter(is_own);
+    let mut found: Vec<_> = own.map(|(_, parameters)| parameters).collect();
+    // Cameras give the line another payload type, or put it into another section.
+    if found.is_empty() {
+        let in_section = typed(lines, "fmtp").next();
+        let elsewhere = all_parameters.iter().copied().find(is_own);
+        if let Some((_, parameters)) = in_section.or(elsewhere) {
+            found.push(parameters);
+        }
+    }
+    found.join(";").chars().take(PARAMETERS_LEN_MAX).collect()
 }

@@ -72,20 +72,29 @@ fn attribute<'a>(list: &'a str, name: &str) -> Option<&'a str> {
 }
 
 fn seconds(text: &str) -> Duration {
-    let number = text.trim().split([',', ' ']).next().and_then(|number| number.parse().ok());
-    number.and_then(|number| Duration::try_from_secs_f64(number).ok()).unwrap_or_default().min(DURATION_MAX)
+    let number = text.trim().split([',', ' ']).next().unwrap_or_default();
+    let Ok(seconds) = number.parse() else { return Duration::ZERO };
+    let duration = Duration::try_from_secs_f64(seconds).unwrap_or_default();
+    duration.min(DURATION_MAX)
 }
 
 fn range(text: &str, default_offset: u64) -> Option<(u64, u64)> {
-    let offset = text.split_once('@').and_then(|(_, offset)| text::number(offset)).unwrap_or(default_offset);
+    let offset = match text.split_once('@') {
+        Some((_, offset)) => text::number(offset).unwrap_or(default_offset),
+        None => default_offset,
+    };
     let len = text::number(text)?;
     Some((offset, len))
 }
 
 /// Each line's tag and value. A URI has no tag.
 fn tags(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text::lines(text)
-        .map(|line| if line.starts_with('#') { line.split_once(':').unwrap_or((line, "")) } else { ("", line) })
+    text::lines(text).map(|line| {
+        if !line.starts_with('#') {
+            return ("", line);
+        }
+        line.split_once(':').unwrap_or((line, ""))
+    })
 }
 
 impl Playlist {
@@ -96,7 +105,10 @@ impl Playlist {
             return None;
         }
         let variants = variants(text);
-        Some(if variants.is_empty() { Self::Media(MediaPlaylist::parse(text)?) } else { Self::Multivariant(variants) })
+        if variants.is_empty() {
+            return MediaPlaylist::parse(text).map(Self::Media);
+        }
+        Some(Self::Multivariant(variants))
     }
 }
 
@@ -147,21 +159,70 @@ impl MediaPlaylist {
             }
         }
         // The tag can be missing, or far from the truth.
-        let longest =
-            playlist.segments.iter().map(|segment| segment.duration).max().filter(|longest| !longest.is_zero());
-        Some(Self { target_duration: longest.unwrap_or(playlist.target_duration), ..playlist })
+        let longest = playlist.segments.iter().map(|segment| segment.duration).max();
+        if let Some(longest) = longest
+            && !longest.is_zero()
+        {
+            playlist.target_duration = longest;
+        }
+        Some(playlist)
     }
 }
 
 impl Key {
     fn parse(list: &str) -> Option<Self> {
-        let iv = attribute(list, "IV")
-            .and_then(|iv| u128::from_str_radix(iv.to_lowercase().trim_start_matches("0x"), 16).ok());
-        match (&*attribute(list, "METHOD")?.to_uppercase(), attribute(list, "KEYFORMAT"), attribute(list, "URI")) {
+        let iv = attribute(list, "IV").and_then(parse_iv);
+        let method = attribute(list, "METHOD")?.to_uppercase();
+        let format = attribute(list, "KEYFORMAT");
+        let uri = attribute(list, "URI");
+        match (method.as_str(), format, uri) {
             ("NONE", ..) => None,
             ("AES-128", None | Some("identity"), Some(uri)) => Some(Self::Aes128 { uri: uri.to_owned(), iv }),
             _ => Some(Self::Unsupported),
         }
+    }
+}
+
+fn parse_iv(text: &str) -> Option<u128> {
+    let text = text.to_lowercase();
+    u128::from_str_radix(text.trim_start_matches("0x"), 16).ok()
+}
+
+/// Orders variants by its fields in turn. The least is preferred.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    lacks_video: bool,
+    exceeds_limit: bool,
+    distance_from_limit: u64,
+}
+
+impl Rank {
+    /// `list` has the attributes of an `EXT-X-STREAM-INF` tag.
+    fn of(list: &str) -> Self {
+        let codecs = attribute(list, "CODECS");
+        let bandwidth: u64 = attribute(list, "BANDWIDTH").and_then(text::number).unwrap_or(0);
+        Self {
+            lacks_video: codecs.is_some_and(|codecs| codecs.split(',').all(is_audio_codec)),
+            exceeds_limit: bandwidth > BANDWIDTH_MAX,
+            distance_from_limit: bandwidth.abs_diff(BANDWIDTH_MAX),
+        }
+    }
+}
+
+fn is_audio_codec(codec: &str) -> bool {
+    ["mp4a", "ac-3", "ec-3", "opus"].iter().any(|name| codec.trim().starts_with(name))
+}
+
+impl Variant {
+    /// `list` has the attributes of its `EXT-X-STREAM-INF` tag, and `audio` those of each audio rendition in the playlist.
+    fn parse(list: &str, uri: &str, audio: &[&str]) -> Self {
+        let group = attribute(list, "AUDIO");
+        let in_group = audio.iter().filter(|list| attribute(list, "GROUP-ID") == group);
+        let renditions = in_group.map(|list| Rendition {
+            uri: attribute(list, "URI").filter(|own| *own != uri).map(str::to_owned),
+            language: attribute(list, "LANGUAGE").and_then(Language::parse),
+        });
+        Self { uri: uri.to_owned(), audio: renditions.take(AUDIO_TRACKS_MAX).collect() }
     }
 }
 
@@ -173,26 +234,18 @@ fn variants(text: &str) -> Vec<Variant> {
         match tag {
             "#EXT-X-STREAM-INF" => pending = Some(value),
             "#EXT-X-MEDIA" if attribute(value, "TYPE") == Some("AUDIO") => audio.push(value),
-            "" => variants.extend(pending.take().map(|list| (list, value))),
+            "" => {
+                if let Some(list) = pending.take() {
+                    variants.push((list, value));
+                }
+            }
             _ => {}
         }
     }
     audio.sort_by_cached_key(|list| attribute(list, "DEFAULT") != Some("YES"));
-    variants.sort_by_cached_key(|(list, _)| {
-        let is_audio = |codec: &str| ["mp4a", "ac-3", "ec-3", "opus"].iter().any(|name| codec.trim().starts_with(name));
-        let lacks_video = attribute(list, "CODECS").is_some_and(|codecs| codecs.split(',').all(is_audio));
-        let bandwidth: u64 = attribute(list, "BANDWIDTH").and_then(text::number).unwrap_or(0);
-        (lacks_video, bandwidth > BANDWIDTH_MAX, bandwidth.abs_diff(BANDWIDTH_MAX))
-    });
-    let variant = |(list, uri): (&str, &str)| {
-        let group = attribute(list, "AUDIO");
-        let audio = audio.iter().filter(|list| attribute(list, "GROUP-ID") == group).map(|list| Rendition {
-            uri: attribute(list, "URI").filter(|own| *own != uri).map(str::to_owned),
-            language: attribute(list, "LANGUAGE").and_then(Language::parse),
-        });
-        Variant { uri: uri.to_owned(), audio: audio.take(AUDIO_TRACKS_MAX).collect() }
-    };
-    variants.into_iter().take(VARIANTS_MAX).map(variant).collect()
+    variants.sort_by_cached_key(|(list, _)| Rank::of(list));
+    let best = variants.into_iter().take(VARIANTS_MAX);
+    best.map(|(list, uri)| Variant::parse(list, uri, &audio)).collect()
 }
 
 #[cfg(test)]

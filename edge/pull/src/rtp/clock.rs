@@ -5,23 +5,18 @@
 //!
 //! Stalls, bursts and batches move arrival times, so no timestamp is corrected for what a delay can explain.
 
-use super::drift::{Meter, is_near};
+mod track;
+
+use super::drift::is_near;
 use crate::ms;
 use media::{MediaTime, TrackKind};
-use std::{collections::VecDeque, time::Duration};
+use std::time::Duration;
+use track::{Offer, Position, Report, TrackClock};
 
 /// It leaves room for tracks that start earlier than the first.
 const START: MediaTime = ms(60_000);
-/// A frame that is further before its expected time has jumped, unless it is a B-frame.
-const JITTER_MAX: MediaTime = ms(250);
 /// How far timestamps and arrival times may disagree.
 const ARRIVAL_TOLERANCE: MediaTime = ms(600);
-/// Frames that are decoded before a B-frame but shown after it, and the time that they span.
-const REORDERED_FRAMES_MAX: usize = 5;
-const REORDERING_MAX: MediaTime = ms(5_000);
-/// Tracks cross the same jump within this time.
-const OFFER_TIMEOUT: Duration = Duration::from_secs(3);
-const HISTORY_FRAMES: usize = 16;
 /// Smaller errors are left alone: at first, and later, when reports may only jitter.
 const FIRST_SYNC_TOLERANCE: MediaTime = ms(15);
 const SYNC_TOLERANCE: MediaTime = ms(80);
@@ -35,113 +30,6 @@ const RATE_FACTOR_MAX: u32 = 8;
 const JUMPING_RATE_FACTOR: u32 = 3;
 /// A camera's clock may be slower than ours by one part in this many.
 const DRIFT_DIVISOR: u32 = 1_000;
-/// A track is timed by its arrival for this many frames after it has repeated a timestamp.
-const REPEAT_MEMORY_FRAMES: u8 = 250;
-
-#[derive(Debug, Clone, Copy)]
-struct Position {
-    /// The previous timestamp and its time.
-    timestamp: u32,
-    time: MediaTime,
-    /// The latest time, and when it arrived.
-    newest: MediaTime,
-    arrival: Duration,
-}
-
-impl Position {
-    fn at(&self, now: Duration) -> MediaTime {
-        self.newest + now.saturating_sub(self.arrival).into()
-    }
-}
-
-/// Maps the RTP timestamps of one track to the session's timeline.
-#[derive(Debug, Default)]
-struct TrackClock {
-    rate: u32,
-    announced_rate: u32,
-    /// All tracks have kept real time at their announced rates, so a later difference is a delay.
-    is_rate_proven: bool,
-    /// It counts down from [`REPEAT_MEMORY_FRAMES`].
-    repeat_memory: u8,
-    is_video: bool,
-    announced_start: Option<u32>,
-    position: Option<Position>,
-    /// The times of the last frames, in ascending order.
-    history: VecDeque<MediaTime>,
-    has_b_frames: bool,
-    /// Another track's shift at its last jump, and when that was.
-    offered_shift: Option<(MediaTime, Duration)>,
-    /// The timestamp and wall clock of unused sender reports: its own, and the first track's.
-    reports: [Option<(u32, MediaTime)>; 2],
-    /// What remains of the error that the previous pair of reports showed.
-    sync_error: Option<MediaTime>,
-    meter: Meter,
-    /// Its smallest distance from the first track in the meter's window.
-    least_skew: Option<MediaTime>,
-    was_skewed: bool,
-}
-
-impl TrackClock {
-    fn span(&self, from: u32, to: u32) -> MediaTime {
-        crate::media_time(to.wrapping_sub(from).cast_signed().into(), self.rate)
-    }
-
-    fn time(&self, timestamp: u32) -> Option<MediaTime> {
-        self.position.map(|position| position.time + self.span(position.timestamp, timestamp))
-    }
-
-    fn shift(&mut self, by: MediaTime) {
-        if let Some(position) = &mut self.position {
-            position.time = position.time + by;
-            position.newest = position.newest + by;
-        }
-    }
-
-    fn keeps_announced_rate(&self) -> bool {
-        self.meter.rate().is_some_and(|rate| is_near(rate, self.announced_rate, 10))
-    }
-
-    fn steps(&self) -> impl Iterator<Item = MediaTime> {
-        self.history.iter().zip(self.history.iter().skip(1)).map(|(earlier, later)| *later - *earlier)
-    }
-
-    /// The median distance between frames.
-    fn interval(&self) -> MediaTime {
-        let mut steps: Vec<_> = self.steps().collect();
-        steps.sort_unstable();
-        steps.get(steps.len() / 2).copied().unwrap_or(ms(1))
-    }
-
-    /// A B-frame fills a hole between recent frames.
-    fn is_b_frame(&self, time: MediaTime, newest: MediaTime) -> bool {
-        let Err(at) = self.history.binary_search(&time) else { return false };
-        let neighbours = self.history.get(at.wrapping_sub(1)).zip(self.history.get(at));
-        // Lost frames raise the median. So does each B-frame that is taken for a jump, and that would never end.
-        let step = match self.steps().min() {
-            Some(shortest) if self.has_b_frames => shortest,
-            Some(_) | None => self.interval(),
-        };
-        let is_hole = neighbours.is_some_and(|(before, after)| 2 * (*after - *before).millis() >= 3 * step.millis());
-        let is_near = self.history.len() - at <= REORDERED_FRAMES_MAX && newest - time <= REORDERING_MAX;
-        self.is_video && is_near && (is_hole || self.history.len() < HISTORY_FRAMES / 2)
-    }
-
-    /// `session` is the latest position of any track. A frame that B-frames follow is ahead of it.
-    fn has_jumped(&mut self, time: MediaTime, newest: MediaTime, session: MediaTime) -> bool {
-        let error = |shift| (time + shift - newest - self.interval()).abs();
-        if !self.has_b_frames && self.offered_shift.is_some_and(|(shift, _)| error(shift) < error(MediaTime::ZERO)) {
-            return true;
-        }
-        if time < newest {
-            let is_b_frame = self.is_b_frame(time, newest);
-            self.has_b_frames |= is_b_frame;
-            return !is_b_frame && newest + self.interval() - time > JITTER_MAX;
-        }
-        let lead = time - session - ARRIVAL_TOLERANCE;
-        let may_lead = self.has_b_frames || self.history.len() < HISTORY_FRAMES / 2;
-        lead > MediaTime::ZERO && lead > if may_lead { REORDERING_MAX } else { self.interval() }
-    }
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Clock {
@@ -158,13 +46,7 @@ fn slowest_clock(now: Duration) -> MediaTime {
 
 impl Clock {
     pub(super) fn add(&mut self, kind: TrackKind, rate: u32, announced_start: Option<u32>) {
-        self.tracks.push(TrackClock {
-            rate,
-            announced_rate: rate,
-            is_video: kind == TrackKind::Video,
-            announced_start,
-            ..TrackClock::default()
-        });
+        self.tracks.push(TrackClock::new(kind, rate, announced_start));
     }
 
     pub(super) fn set_rate(&mut self, index: usize, rate: u32) {
@@ -176,7 +58,7 @@ impl Clock {
     }
 
     pub(super) fn needs_arrival_times(&self) -> bool {
-        self.tracks.iter().any(|track| track.repeat_memory > 0)
+        self.tracks.iter().any(TrackClock::repeats_timestamps)
     }
 
     fn position(&self, now: Duration) -> MediaTime {
@@ -187,9 +69,15 @@ impl Clock {
     pub(super) fn start(&mut self, now: Duration, index: usize, timestamp: u32) {
         let by_arrival = self.position(now);
         let Some(track) = self.tracks.get_mut(index) else { return };
-        let since_start = track.announced_start.map(|start| track.span(start, timestamp));
-        let announced = since_start.map(|since| *self.announced_start.get_or_insert(by_arrival - since) + since);
-        let time = announced.filter(|time| (*time - by_arrival).abs() <= SKEW_MAX).unwrap_or(by_arrival);
+        let mut time = by_arrival;
+        if let Some(start) = track.announced_start {
+            let since_start = track.span(start, timestamp);
+            let session_start = *self.announced_start.get_or_insert(by_arrival - since_start);
+            let announced = session_start + since_start;
+            if (announced - by_arrival).abs() <= SKEW_MAX {
+                time = announced;
+            }
+        }
         track.position = Some(Position { timestamp, time, newest: time, arrival: now });
     }
 
@@ -202,33 +90,36 @@ impl Clock {
         let track = self.tracks.get_mut(index)?;
         let previous = track.position?;
         let mut time = track.time(timestamp)?;
-        let latest = track.history.back().copied();
-        track.offered_shift.take_if(|(_, since)| now.saturating_sub(*since) > OFFER_TIMEOUT);
+        let latest = track.latest();
+        track.expire_offer(now);
         let is_repeated = latest.is_some() && timestamp == previous.timestamp;
-        track.repeat_memory = if is_repeated { REPEAT_MEMORY_FRAMES } else { track.repeat_memory.saturating_sub(1) };
+        track.count_frame(is_repeated);
         if !is_repeated && track.has_jumped(time, previous.newest, session) {
             time = time + self.cross_jump(now, index, time)?;
         }
         let is_ahead = index > 0 && self.is_ahead(now, time);
         let track = self.tracks.get_mut(index)?;
-        let shown = match time {
-            _ if is_repeated => previous.at(now).max(previous.newest + ms(1)),
-            time if latest.is_some() && time <= previous.newest && !track.is_b_frame(time, previous.newest) => {
-                previous.newest + ms(1)
-            }
-            time => time,
+        let shown = if is_repeated {
+            previous.at(now).max(previous.newest + ms(1))
+        } else if latest.is_some() && time <= previous.newest && !track.is_b_frame(time, previous.newest) {
+            previous.newest + ms(1)
+        } else {
+            time
         };
-        let (newest, arrival) =
-            if shown >= previous.newest { (shown, now) } else { (previous.newest, previous.arrival) };
-        track.position = Some(Position { timestamp, time, newest, arrival });
+        let position = if shown >= previous.newest {
+            Position { timestamp, time, newest: shown, arrival: now }
+        } else {
+            Position { timestamp, time, ..previous }
+        };
+        track.position = Some(position);
         let is_usable = track.is_video || (Some(shown) > latest && !is_ahead);
         if is_usable {
-            track.history.insert(track.history.partition_point(|known| *known < shown), shown);
-            track.history.drain(..track.history.len().saturating_sub(HISTORY_FRAMES));
+            track.remember(shown);
         }
         let ends_window = track.meter.push(now, timestamp);
         if index == 0 {
-            self.live_offset = self.live_offset.max(Some(newest - slowest_clock(now)));
+            let offset = position.newest - slowest_clock(now);
+            self.live_offset = self.live_offset.max(Some(offset));
         } else {
             self.measure_skew(now, index);
         }
@@ -241,15 +132,20 @@ impl Clock {
     /// Returns the shift that continues the track.
     fn cross_jump(&mut self, now: Duration, index: usize, time: MediaTime) -> Option<MediaTime> {
         let track = self.tracks.get_mut(index)?;
-        let next = track.position?.newest + track.interval();
-        let by_arrival = track.position?.at(now);
-        let own = if by_arrival - next > ARRIVAL_TOLERANCE { by_arrival - time } else { next - time };
-        let fits = |shift: &MediaTime| [own, next - time].iter().any(|own| (*shift - *own).abs() <= ARRIVAL_TOLERANCE);
-        let adopted = track.offered_shift.take().map(|(shift, _)| shift).filter(fits);
+        let position = track.position?;
+        let next = position.newest + track.interval();
+        let by_arrival = position.at(now);
+        let gapless = next - time;
+        let own = if by_arrival - next > ARRIVAL_TOLERANCE { by_arrival - time } else { gapless };
+        let agree = |a: MediaTime, b: MediaTime| (a - b).abs() <= ARRIVAL_TOLERANCE;
+        let adopted = match track.offer.take() {
+            Some(Offer { shift, .. }) if agree(shift, own) || agree(shift, gapless) => Some(shift),
+            _ => None,
+        };
         for (other, track) in self.tracks.iter_mut().enumerate() {
-            track.reports = [None; 2];
+            track.forget_reports();
             if other != index && adopted.is_none() {
-                track.offered_shift = Some((own, now));
+                track.offer = Some(Offer { shift: own, since: now });
             }
         }
         Some(adopted.unwrap_or(own))
@@ -257,15 +153,16 @@ impl Clock {
 
     /// `ntp` is in the format of RFC 3550.
     pub(super) fn report(&mut self, index: usize, timestamp: u32, ntp: u64) {
-        let wall = crate::media_time((ntp >> 16).cast_signed(), 1 << 16);
         if ntp == 0 {
             return;
         }
-        for (other, TrackClock { reports: [own, first], .. }) in self.tracks.iter_mut().enumerate().skip(1) {
+        let wall = crate::media_time((ntp >> 16).cast_signed(), 1 << 16);
+        let report = Report { timestamp, wall };
+        for (other, track) in self.tracks.iter_mut().enumerate().skip(1) {
             if index == 0 {
-                *first = Some((timestamp, wall));
+                track.first_report = Some(report);
             } else if index == other {
-                *own = Some((timestamp, wall));
+                track.own_report = Some(report);
             }
         }
     }
@@ -273,11 +170,12 @@ impl Clock {
     /// The wall clock can step between two tracks' reports, so all but a small first error must be seen twice.
     fn align(&mut self, now: Duration, index: usize) -> Option<()> {
         let [first, track] = self.tracks.get_disjoint_mut([0, index]).ok()?;
-        let [Some((timestamp, wall)), Some((first_timestamp, first_wall))] = track.reports else { return None };
-        let error = (wall - track.time(timestamp)?) - (first_wall - first.time(first_timestamp)?);
-        track.reports = [None; 2];
-        let is_plausible = (track.position?.at(now) + error - first.position?.at(now)).abs() <= REPORTED_SKEW_MAX;
-        if !is_plausible {
+        let own_report = track.own_report?;
+        let first_report = track.first_report?;
+        let error = track.wall_offset(own_report)? - first.wall_offset(first_report)?;
+        track.forget_reports();
+        let skew = track.position?.at(now) + error - first.position?.at(now);
+        if skew.abs() > REPORTED_SKEW_MAX {
             track.sync_error = None;
             return None;
         }
@@ -310,7 +208,10 @@ impl Clock {
     fn better_rate(&self, index: usize) -> Option<u32> {
         let track = self.tracks.get(index)?;
         if track.is_rate_proven || track.keeps_announced_rate() {
-            return Some(track.announced_rate).filter(|rate| *rate != track.rate);
+            if track.rate == track.announced_rate {
+                return None;
+            }
+            return Some(track.announced_rate);
         }
         let rate = track.meter.rate()?;
         let is_wrong = if self.tracks.len() == 1 {
@@ -327,7 +228,9 @@ impl Clock {
     /// Corrects a track's rate at the end of its meter's window, and realigns it after that or after two skewed windows.
     fn correct_drift(&mut self, now: Duration, index: usize) -> Option<()> {
         if self.tracks.iter().all(TrackClock::keeps_announced_rate) {
-            self.tracks.iter_mut().for_each(|track| track.is_rate_proven = true);
+            for track in &mut self.tracks {
+                track.is_rate_proven = true;
+            }
         }
         let rate = self.better_rate(index);
         let first = self.tracks.first()?.position;
@@ -335,7 +238,8 @@ impl Clock {
         track.rate = rate.unwrap_or(track.rate);
         let least = track.least_skew.take()?;
         let skew = if rate.is_some() { first?.at(now) - track.position?.at(now) } else { least };
-        let is_skewed = skew.abs() > if track.sync_error.is_some() { REPORTED_SKEW_MAX } else { SKEW_MAX };
+        let skew_max = if track.sync_error.is_some() { REPORTED_SKEW_MAX } else { SKEW_MAX };
+        let is_skewed = skew.abs() > skew_max;
         let realigns = (is_skewed && track.was_skewed) || rate.is_some();
         track.was_skewed = is_skewed && !realigns;
         if realigns {
@@ -346,10 +250,8 @@ impl Clock {
 
     /// Whether audio is so far ahead that it would hold up the first track.
     fn is_ahead(&self, now: Duration, time: MediaTime) -> bool {
-        self.tracks
-            .first()
-            .and_then(|first| first.position)
-            .is_some_and(|first| time - first.at(now) > REPORTED_SKEW_MAX)
+        let Some(first) = self.tracks.first() else { return false };
+        first.position.is_some_and(|position| time - position.at(now) > REPORTED_SKEW_MAX)
     }
 }
 

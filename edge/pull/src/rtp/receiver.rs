@@ -32,6 +32,39 @@ fn usable(media: &Media) -> Option<(&Format, Payload)> {
     media.formats.iter().find_map(|format| Some((format, Payload::new(format)?)))
 }
 
+fn usable_codec(media: &Media) -> Option<Codec> {
+    usable(media).map(|(_, payload)| payload.codec)
+}
+
+/// The kind of its usable format, or else the one that the SDP gives.
+fn kind_of(media: &Media) -> Option<TrackKind> {
+    match usable(media) {
+        Some((_, payload)) => Some(payload.kind()),
+        None => media.kind,
+    }
+}
+
+/// The media of one kind, in the order of preference.
+fn candidates(description: &Description, kind: TrackKind) -> Vec<&Media> {
+    let mut all: Vec<_> = description.media.iter().filter(|media| kind_of(media) == Some(kind)).collect();
+    let has_regular = all.iter().any(|media| !media.is_send_only && usable(media).is_some());
+    if has_regular {
+        all.retain(|media| !media.is_send_only);
+    }
+    // What needs no conversion comes first.
+    all.sort_by_key(|media| match usable_codec(media) {
+        Some(codec) => u8::from(codec == Codec::Mjpeg),
+        None => 2,
+    });
+    all
+}
+
+/// Whether to pull audio besides the main track. Without a language, it is the same in another codec, or a loudspeaker.
+fn is_further_audio(media: &Media) -> bool {
+    let Some(codec) = usable_codec(media) else { return false };
+    media.language.is_some() || codec == Codec::Aac
+}
+
 #[derive(Debug)]
 pub struct Selection {
     /// The video comes first.
@@ -42,32 +75,18 @@ pub struct Selection {
 impl Selection {
     /// The error has the name of the codec that cannot be pulled, if there is any media.
     pub fn of(description: &Description) -> Result<Self, Option<&'static str>> {
-        let of_kind = |kind| {
-            let is_kind =
-                |media: &&Media| usable(media).map(|(_, payload)| payload.kind()).or(media.kind) == Some(kind);
-            let mut all: Vec<_> = description.media.iter().filter(is_kind).collect();
-            let has_regular = all.iter().any(|media| !media.is_send_only && usable(media).is_some());
-            all.retain(|media| !(has_regular && media.is_send_only));
-            // What needs no conversion comes first.
-            all.sort_by_key(|media| usable(media).map_or(2, |(_, payload)| u8::from(payload.codec == Codec::Mjpeg)));
-            all
-        };
-        let video = of_kind(TrackKind::Video);
-        let audio = of_kind(TrackKind::Audio);
+        let video = candidates(description, TrackKind::Video);
+        let audio = candidates(description, TrackKind::Audio);
         let main = video.first().or(audio.first()).ok_or(None)?;
         if usable(main).is_none() {
             let format = main.formats.first().cloned().unwrap_or_default();
             return Err(Some(Payload::other(&format).codec.name()));
         }
-        // Without a language, further audio is the same in another codec, or a loudspeaker.
-        let codec = |media| usable(media).map(|(_, payload)| payload.codec);
-        let further = audio
-            .iter()
-            .skip(1)
-            .filter(|media| codec(media).is_some_and(|codec| media.language.is_some() || codec == Codec::Aac));
+        let further = audio.iter().skip(1).filter(|media| is_further_audio(media));
         let chosen = audio.first().into_iter().chain(further).take(AUDIO_TRACKS_MAX);
         let tracks: Vec<_> = video.first().into_iter().chain(chosen).copied().cloned().collect();
-        Ok(Self { has_others: tracks.len() < video.len() + audio.len(), tracks })
+        let has_others = tracks.len() < video.len() + audio.len();
+        Ok(Self { tracks, has_others })
     }
 }
 
@@ -76,6 +95,12 @@ pub struct Output {
     pub items: Vec<Demuxed>,
     /// The payloads of a track that carries MPEG-TS.
     pub transport_stream: Vec<u8>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct AacPacket {
+    timestamp: u32,
+    frames: usize,
 }
 
 #[derive(Debug)]
@@ -93,8 +118,7 @@ struct Stream {
     foreign_packets: usize,
     /// The bytes that have arrived since the last frame.
     unused_len: usize,
-    /// The timestamp of the first packet of AAC, and the number of its frames.
-    first_aac: Option<(u32, usize)>,
+    first_aac: Option<AacPacket>,
     aac_packets: u8,
 }
 
@@ -117,12 +141,13 @@ impl Receiver {
         let kind = payload.kind();
         let index = self.streams.iter().map(|stream| u8::from(stream.track.id.kind == kind)).sum();
         self.clock.add(kind, payload.rate, announced_start);
-        let language = media.language.filter(|_| kind == TrackKind::Audio);
+        let language = if kind == TrackKind::Audio { media.language } else { None };
+        let track = Track::new(TrackId { kind, index }, payload.codec, payload.config);
         self.streams.push(Stream {
             formats: media.formats.clone(),
             payload_type: format.payload_type,
             depacketizer: payload.depacketizer,
-            track: Track { language, ..Track::new(TrackId { kind, index }, payload.codec, payload.config) },
+            track: Track { language, ..track },
             previous: None,
             is_routed: false,
             counts: false,
@@ -160,10 +185,7 @@ impl Receiver {
         }
         // Some cameras set the padding bit without padding.
         let payload = header.payload(data).or(data.get(header.len..)).unwrap_or_default();
-        let step = stream
-            .previous
-            .filter(|previous| previous.ssrc == header.ssrc)
-            .map(|previous| header.sequence.wrapping_sub(previous.sequence));
+        let step = stream.sequence_step(&header);
         if payload.is_empty() || !stream.accepts(&header, |rate| self.clock.set_rate(index, rate)) {
             if step == Some(1) {
                 stream.previous = Some(header);
@@ -180,7 +202,8 @@ impl Receiver {
             self.clock.start(now, index, header.timestamp);
         }
         // Some cameras have one sequence for all tracks.
-        let is_next = self.sequence.replace(header.sequence) == Some(header.sequence.wrapping_sub(1));
+        let is_next = self.sequence == Some(header.sequence.wrapping_sub(1));
+        self.sequence = Some(header.sequence);
         let follows_loss = stream.counts && step > Some(1) && !is_next;
         let packet = Packet { timestamp: header.timestamp, marker: header.marker, follows_loss, payload };
         let mut units = std::mem::take(&mut self.units);
@@ -205,26 +228,32 @@ impl Receiver {
 
     /// Some cameras use other channels than they have announced. Then the payload type decides.
     fn route(&mut self, track: Option<usize>, header: &Header) -> Option<usize> {
-        let lists = |stream: &Stream| stream.formats.iter().any(|format| format.payload_type == header.payload_type);
-        if let Some(stream) = track.and_then(|index| self.streams.get_mut(index)).filter(|stream| lists(stream)) {
+        if let Some(index) = track
+            && let Some(stream) = self.streams.get_mut(index)
+            && stream.lists(header.payload_type)
+        {
             stream.is_routed = true;
             return track;
         }
-        self.streams.iter().position(|stream| !stream.is_routed && lists(stream)).or(track)
+        let by_type = self.streams.iter().position(|stream| !stream.is_routed && stream.lists(header.payload_type));
+        by_type.or(track)
     }
 
     fn report(&mut self, track: Option<usize>, data: &[u8]) {
         for message in rtcp::messages(data) {
-            if let rtcp::Message::SenderReport { ssrc, ntp, timestamp, .. } = message {
-                let is_sender = |index: &usize| {
-                    self.streams.get(*index).and_then(|stream| stream.previous).is_some_and(|it| it.ssrc == ssrc)
-                };
-                let index = track.into_iter().chain(0..self.streams.len()).find(is_sender).or(track);
-                if let Some(index) = index {
-                    self.clock.report(index, timestamp, ntp);
-                }
+            let rtcp::Message::SenderReport { ssrc, ntp, timestamp, .. } = message else { continue };
+            let mut indexes = track.into_iter().chain(0..self.streams.len());
+            let by_ssrc = indexes.find(|index| self.ssrc(*index) == Some(ssrc));
+            if let Some(index) = by_ssrc.or(track) {
+                self.clock.report(index, timestamp, ntp);
             }
         }
+    }
+
+    /// The SSRC of a track's previous packet.
+    fn ssrc(&self, index: usize) -> Option<u32> {
+        let previous = self.streams.get(index)?.previous?;
+        Some(previous.ssrc)
     }
 
     fn emit(&mut self, now: Duration, index: usize, unit: Unit, out: &mut Vec<Demuxed>) -> Option<()> {
@@ -237,7 +266,8 @@ impl Receiver {
             Unit::Damaged => out.push(Demuxed::Loss),
             Unit::Video { timestamp, keyframe, data } => {
                 stream.unused_len = 0;
-                let times = self.decode_times.next(self.clock.frame(now, index, timestamp)?);
+                let pts = self.clock.frame(now, index, timestamp)?;
+                let times = self.decode_times.next(pts);
                 if !self.awaits_keyframe {
                     out.push(Demuxed::Frame(Frame::new(&stream.track, times, keyframe, data)));
                 }
@@ -260,9 +290,22 @@ impl Receiver {
 }
 
 impl Stream {
+    fn lists(&self, payload_type: u8) -> bool {
+        self.formats.iter().any(|format| format.payload_type == payload_type)
+    }
+
+    /// How far the sequence number has advanced since the previous packet, if that had the same SSRC.
+    fn sequence_step(&self, header: &Header) -> Option<u16> {
+        let previous = self.previous?;
+        if previous.ssrc != header.ssrc {
+            return None;
+        }
+        Some(header.sequence.wrapping_sub(previous.sequence))
+    }
+
     /// The second packet of AAC shows whether its clock has one of the usual rates, whatever the SDP says.
     fn aac_clock_rate(&mut self, timestamp: u32, frames: usize) -> Option<u32> {
-        let (first, frames) = *self.first_aac.get_or_insert((timestamp, frames));
+        let first = *self.first_aac.get_or_insert(AacPacket { timestamp, frames });
         if self.track.codec == Codec::Aac {
             self.aac_packets = self.aac_packets.saturating_add(1);
         }
@@ -270,8 +313,12 @@ impl Stream {
             return None;
         }
         let core_rate = aac_core_rate(&self.track.config)?;
-        let ticks = |rate: u32| frames as u64 * u64::from(AAC_FRAME_SAMPLES) * u64::from(rate) / u64::from(core_rate);
-        [core_rate, 90_000].into_iter().find(|rate| ticks(*rate).abs_diff(timestamp.wrapping_sub(first).into()) <= 1)
+        let samples = first.frames as u64 * u64::from(AAC_FRAME_SAMPLES);
+        let elapsed = u64::from(timestamp.wrapping_sub(first.timestamp));
+        [core_rate, 90_000].into_iter().find(|rate| {
+            let expected = samples * u64::from(*rate) / u64::from(core_rate);
+            expected.abs_diff(elapsed) <= 1
+        })
     }
 
     /// Follows a camera that sends another format than the first one that it has listed.
@@ -280,18 +327,21 @@ impl Stream {
             self.foreign_packets += 1;
             let listed = self.formats.iter().find(|format| format.payload_type == header.payload_type);
             let is_first = self.previous.is_none();
-            if self.foreign_packets < FOREIGN_PACKETS_MAX && !(is_first && listed.is_some()) {
+            let switches = self.foreign_packets >= FOREIGN_PACKETS_MAX || (is_first && listed.is_some());
+            if !switches {
                 return false;
             }
-            match listed.cloned().or(Format::assigned(header.payload_type)).as_ref().map(Payload::new) {
-                Some(Some(payload)) if payload.kind() == self.track.id.kind => {
-                    set_rate(payload.rate);
-                    self.depacketizer = payload.depacketizer;
-                    self.track.codec = payload.codec;
-                    self.track.config = payload.config.into();
+            if let Some(format) = listed.cloned().or(Format::assigned(header.payload_type)) {
+                let Some(payload) = Payload::new(&format) else { return false };
+                if payload.kind() != self.track.id.kind {
+                    return false;
                 }
-                None if is_first => {}
-                _ => return false,
+                set_rate(payload.rate);
+                self.depacketizer = payload.depacketizer;
+                self.track.codec = payload.codec;
+                self.track.config = payload.config.into();
+            } else if !is_first {
+                return false;
             }
         }
         self.payload_type = header.payload_type;
