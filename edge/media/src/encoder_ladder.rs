@@ -35,7 +35,8 @@ pub struct EncoderLadder {
 impl EncoderLadder {
     /// Takes a video track before its frames. Encoders announce all of them first, so no name has to change later.
     pub fn announce(&mut self, track: &Track) {
-        self.measure(&Frame::new(track, Default::default(), true, ""));
+        let keyframe = true;
+        self.measure(&Frame::new(track, Default::default(), keyframe, ""));
     }
 
     /// Gives the video frame of a further track its rendition. `None` if that track is none.

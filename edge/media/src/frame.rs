@@ -113,7 +113,8 @@ impl Frame {
 
     /// A frame of audio, which is presented when it is decoded and is never a keyframe.
     pub fn audio(track: &Track, time: MediaTime, data: impl Into<Bytes>) -> Self {
-        Self::new(track, (time, time), false, data)
+        let keyframe = false;
+        Self::new(track, (time, time), keyframe, data)
     }
 
     fn in_catalog(

@@ -53,6 +53,19 @@ const NEGATIVE_MAX: u64 = 50_000;
 /// Used single-use tokens remembered at most.
 const USED_MAX: u64 = 100_000;
 
+/// Which rate limit a viewer's request counts against.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Allowance {
+    Strict,
+    Generous,
+}
+
+impl Allowance {
+    pub(crate) const fn generous_if(is_entitled: bool) -> Self {
+        if is_entitled { Self::Generous } else { Self::Strict }
+    }
+}
+
 /// Who asks for what.
 #[derive(Clone, Copy)]
 pub struct Ask<'a> {
@@ -139,14 +152,14 @@ impl Admission {
         }
     }
 
-    /// Like [`Self::limit`], with the generous limit if the viewer `is_entitled`.
+    /// Like [`Self::limit`], with the limit that `allowance` selects.
     pub(crate) async fn limit_viewer(
         &self,
         name: &'static str,
         client: IpAddr,
-        is_entitled: bool,
+        allowance: Allowance,
     ) -> Result<(), ApiError> {
-        self.ask_for_viewer(name, client, is_entitled, Vec::new()).await.map(drop)
+        self.ask_for_viewer(name, client, allowance, Vec::new()).await.map(drop)
     }
 
     /// Whether the stream needed no token when it was last looked up. This selects a rate limit, and grants nothing.
@@ -154,15 +167,15 @@ impl Admission {
         self.is_open() || self.replica.visibility(stream).is_some_and(|access| gate::is_public(&access))
     }
 
-    /// Like [`Self::ask`], with the generous limit if the viewer `is_entitled`.
+    /// Like [`Self::ask`], with the limit that `allowance` selects.
     async fn ask_for_viewer(
         &self,
         name: &'static str,
         client: IpAddr,
-        is_entitled: bool,
+        allowance: Allowance,
         commands: Vec<Cmd>,
     ) -> Result<Option<Vec<Reply>>, ApiError> {
-        if !is_entitled {
+        if allowance == Allowance::Strict {
             return self.ask(name, client, commands).await;
         }
         self.viewer_limiter.locally(name, client, kit::clock::since_epoch())?;

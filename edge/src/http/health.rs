@@ -105,7 +105,7 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
     let none = "none: neither control-api enrolled one nor SRS_UPSTREAM names one";
     vec![
         if peers.is_cut_off() {
-            entry("edge", false, "", CUT_OFF)
+            Dependency { name: "edge", ready: false, detail: CUT_OFF.to_owned() }
         } else {
             entry("edge", !drain.started.is_cancelled(), "takes sessions", "is about to end")
         },
@@ -115,7 +115,7 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
         entry("nodes", up > 0, &answer, if all > 0 { &answer } else { none }),
         // Like `edge`, but ready after SIGTERM. Kubernetes sends a terminating pod no new flows, and deletes its UDP flows if it is not ready.
         if peers.is_cut_off() {
-            entry("serving", false, "", CUT_OFF)
+            Dependency { name: "serving", ready: false, detail: CUT_OFF.to_owned() }
         } else {
             entry("serving", !drain.started.is_cancelled() || drain.is_signalled(), "serves its sessions", "is drained")
         },

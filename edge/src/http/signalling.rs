@@ -20,7 +20,7 @@ use super::{
     sites,
 };
 use crate::{
-    clients::broker::SessionRequest,
+    clients::{admit::Allowance, broker::SessionRequest},
     cluster::drain,
     error::ApiError,
     protocols::webrtc::{Opened, etag},
@@ -288,7 +288,7 @@ pub(super) async fn session(req: HttpRequest, path: web::Path<String>, services:
 async fn limit(name: &'static str, req: &HttpRequest, handle: &str, services: &Services) -> Result<(), ApiError> {
     let is_viewer = services.signaling.open_handle(handle).is_ok_and(|handle| handle.role == Role::Play);
     let client = request::client(req, services)?;
-    services.broker.admission.limit_viewer(name, client, is_viewer).await
+    services.broker.admission.limit_viewer(name, client, Allowance::generous_if(is_viewer)).await
 }
 
 /// Trickled candidates: 204 without a tag, and nothing else happens, since nodes are ICE-lite. Preconditions are looked at last (RFC 9110 section 13.2.1).

@@ -12,7 +12,10 @@ use super::{
     hls_cluster::add_peer,
 };
 use futures_util::future::join_all;
-use media::format::flv::{Tag, file_header};
+use media::{
+    PerTrack,
+    format::flv::{Tag, file_header},
+};
 use proto::{event::Event, session::Role, stream::Visibility};
 use std::{
     io::Write as _,
@@ -88,7 +91,7 @@ impl World {
             "rtmp" => {
                 let mut player =
                     Caller::connect(self.rtmp(), Role::Play, "rtmp://edge.example/live", "cam").await.accepted();
-                file.extend(file_header(true, true));
+                file.extend(file_header(PerTrack { audio: true, video: true }));
                 while file.len() < 10_000 {
                     let message = player.next().await.unwrap();
                     let tag = Tag::new(message.header.kind, message.header.timestamp, message.payload);

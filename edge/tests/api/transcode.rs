@@ -11,7 +11,10 @@ use super::{
     hls::List,
     hls_cluster::add_peer,
 };
-use media::format::flv::{Tag, file_header};
+use media::{
+    PerTrack,
+    format::flv::{Tag, file_header},
+};
 use proto::{
     api::{Rendition, Transcoding, TranscodingProblem},
     session::Role,
@@ -77,7 +80,7 @@ async fn flv_lists_converted_audio_before_ffmpeg_has_started() {
     let mut publisher = world.publish_rtmp().await;
     send_at(1, &mut publisher, &clip(3, "-c:a pcm_alaw -ar 8000")).await;
     let start = world.get(0, "/live/cam.flv").await.chunk().await.unwrap().unwrap();
-    assert_eq!(start[..13], file_header(true, true));
+    assert_eq!(start[..13], file_header(PerTrack { audio: true, video: true }));
 }
 
 /// Players take their tracks from the first segment, so it must have the converted one however busy the machine is.

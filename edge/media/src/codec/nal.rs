@@ -14,6 +14,15 @@ const RECORD_LEN_MAX: usize = 64 * 1024;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ParameterSets(Vec<Vec<u8>>);
 
+/// How new parameter sets combine with those in effect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SetsUpdate {
+    /// Sets that include an SPS replace all of their types. Others are added.
+    Replace,
+    /// They are added, and override earlier ones with their ID in the decoder.
+    Add,
+}
+
 impl ParameterSets {
     pub(crate) fn units(&self) -> Vec<&[u8]> {
         self.0.iter().map(Vec::as_slice).collect()
@@ -23,15 +32,14 @@ impl ParameterSets {
         self.0.iter().any(|known| known == set)
     }
 
-    /// At a keyframe, sets that include an SPS replace all of their types. Others are added, and override earlier ones with their ID in the decoder.
     /// Returns whether anything has changed.
-    pub(crate) fn update(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) -> bool {
+    pub(crate) fn update(&mut self, syntax: Syntax, new: &[&[u8]], update: SetsUpdate) -> bool {
         if new.is_empty() {
             return false;
         }
         let before = self.0.clone();
         let Self(sets) = self;
-        if keyframe && new.iter().any(|set| syntax.is_sps(set)) {
+        if update == SetsUpdate::Replace && new.iter().any(|set| syntax.is_sps(set)) {
             sets.retain(|old| new.iter().all(|set| syntax.unit_type(set) != syntax.unit_type(old)));
         }
         for set in new.iter().filter(|set| set.len() <= SET_LEN_MAX) {

@@ -52,7 +52,7 @@ impl H264View {
             self.release(|held| held < dts, out);
             // FFmpeg's parser follows a change from the encoder's H.264 only by parameter sets within the frame.
             let frame = if frame.keyframe {
-                frame.with_data(Frame::from_h264(dts, true, frame.h264_units()).shared_data())
+                frame.with_data(Frame::from_h264(dts, frame.keyframe, frame.h264_units()).shared_data())
             } else {
                 frame
             };

@@ -2,7 +2,7 @@
 
 use super::{Container, Job};
 use crate::{
-    Frame, MediaTime, TrackKind,
+    Frame, MediaTime, PerTrack, TrackKind,
     codec::{Codec, captions},
     format::{
         flv::{self, Demuxer, Tag},
@@ -70,7 +70,7 @@ impl Input {
         };
         let header = match codec.matroska_id() {
             Some(id) => matroska::header(kind, id, &private, frame_rate),
-            None => flv::file_header(kind == TrackKind::Audio, kind == TrackKind::Video).into(),
+            None => flv::file_header(PerTrack::from_fn(|track| track == kind)).into(),
         };
         let origin = ms(first.dts.millis()) - START;
         (

@@ -2,7 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 use media::{
-    AudioChoice, Budget, Buffer, Cataloger, Demuxed, Frame, Selection, Selector, TrackKind,
+    AudioChoice, Budget, Buffer, Cataloger, Demuxed, Frame, PerTrack, Selection, Selector, TrackKind,
     format::{
         flv::{self, Tag},
         mpegts::{Aligner, Demuxer, LiveMuxer, NotTransportStream, PACKET_LEN, Slicer},
@@ -84,7 +84,7 @@ fn timestamps(demuxed: &[Demuxed], track: TrackKind) -> Vec<u32> {
 }
 
 fn to_flv(demuxed: &[Demuxed]) -> Vec<u8> {
-    let mut file = flv::file_header(true, true).to_vec();
+    let mut file = flv::file_header(PerTrack { audio: true, video: true }).to_vec();
     tags(demuxed).for_each(|tag| tag.write(&mut file));
     file
 }

@@ -3,7 +3,7 @@
 //! The rate limit and the question whether the credential was revoked go to Redis in one round trip. A bad credential
 //! counts against the limit too, so its refusal is returned only after that round trip.
 
-use super::{Admission, Admitted, Ask, Bounds, credentials::Claimed, single_use};
+use super::{Admission, Admitted, Allowance, Ask, Bounds, credentials::Claimed, single_use};
 use crate::{
     error::{ApiError, Fault, ScopeFault},
     metrics::Degraded,
@@ -62,7 +62,8 @@ impl Admission {
             Ok(None) | Err(_) => Vec::new(),
         };
         // One address may caption many streams, each of which has its own limit.
-        let replies = self.ask_for_viewer("cue", ask.client, claimed.is_ok(), commands).await?;
+        let allowance = Allowance::generous_if(claimed.is_ok());
+        let replies = self.ask_for_viewer("cue", ask.client, allowance, commands).await?;
         let reply = replies.as_ref().and_then(|replies| replies.first());
         match claimed? {
             None => Ok(None),

@@ -1,6 +1,6 @@
 //! Decides whether a page of another site may play a stream, by the list of sites that the stream's owner keeps.
 
-use super::Admission;
+use super::{Admission, Allowance};
 use crate::error::ApiError;
 use kit::kv::Cmd;
 use moka::sync::Cache;
@@ -32,8 +32,9 @@ impl Admission {
         let sites = if let Some((sites, _)) = self.sites.0.get(stream).filter(|(_, at)| *at == changes) {
             sites
         } else {
-            let is_known = self.replica.visibility(stream).is_some();
-            let replies = self.ask_for_viewer("sites", client, is_known, vec![Cmd::get(&keys::stream(stream))]).await?;
+            let allowance = Allowance::generous_if(self.replica.visibility(stream).is_some());
+            let replies =
+                self.ask_for_viewer("sites", client, allowance, vec![Cmd::get(&keys::stream(stream))]).await?;
             let access = self.still_visible(stream, replies.as_ref().and_then(|all| all.first()), changes).await?;
             let sites: Sites = access.and_then(|access| access.allowed_sites).map(Arc::from);
             self.sites.0.insert(stream.clone(), (sites.clone(), changes));

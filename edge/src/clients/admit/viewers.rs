@@ -2,7 +2,7 @@
 //!
 //! One round trip to Redis shows who may play the stream, and whether the viewer's token was revoked.
 
-use super::{Admission, Admitted, Ask, Bounds, Gate, Media, credentials::Claimed, gate::is_public};
+use super::{Admission, Admitted, Allowance, Ask, Bounds, Gate, Media, credentials::Claimed, gate::is_public};
 use crate::{
     error::{ApiError, Fault},
     metrics::Degraded,
@@ -121,8 +121,8 @@ impl Admission {
             commands.push(Cmd::get(&keys::placement(ask.stream)));
         }
         let has_token = jti.is_some_and(|jti| !self.replica.revoked(&jti));
-        let is_entitled = has_token || self.was_public(ask.stream);
-        let Some(replies) = self.ask_for_viewer(Role::Play.as_str(), ask.client, is_entitled, commands).await? else {
+        let allowance = Allowance::generous_if(has_token || self.was_public(ask.stream));
+        let Some(replies) = self.ask_for_viewer(Role::Play.as_str(), ask.client, allowance, commands).await? else {
             return Ok(Stored::default());
         };
         let mut replies = replies.into_iter();

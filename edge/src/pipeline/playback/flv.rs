@@ -4,7 +4,7 @@ use super::Playback;
 use crate::metrics::DropReason;
 use bytes::Bytes;
 use media::{
-    Frame, SilentTrack, TrackKind,
+    Frame, PerTrack, SilentTrack, TrackKind,
     format::flv::{Body, Muxer, Tag, file_header},
 };
 use std::collections::VecDeque;
@@ -72,7 +72,7 @@ impl FlvPlayback {
         if !audio && catalog.announces_audio() {
             self.silence = SilentTrack::new(None).map(Box::new);
         }
-        Bytes::copy_from_slice(&file_header(audio || self.silence.is_some(), video))
+        Bytes::copy_from_slice(&file_header(PerTrack { audio: audio || self.silence.is_some(), video }))
     }
 
     /// The next part of the file.

@@ -13,6 +13,7 @@ use futures_util::{
     },
 };
 use media::{
+    PerTrack,
     format::flv::{Content, Tag, file_header},
     transcode::{Container, Job, Revision},
 };
@@ -113,7 +114,7 @@ async fn write(mut stdin: ChildStdin, mut input: InputReceiver) {
 fn tags(pipe: pipe::Receiver) -> impl futures_util::Stream<Item = Tag> {
     stream::unfold((pipe, None::<BytesMut>), async |(mut pipe, input)| {
         if input.is_none() {
-            pipe.read_exact(&mut file_header(false, false)).await.ok()?;
+            pipe.read_exact(&mut file_header(PerTrack::default())).await.ok()?;
         }
         let mut input = input.unwrap_or_default();
         loop {

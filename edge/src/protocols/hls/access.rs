@@ -20,7 +20,7 @@ pub(crate) use rewind::Rewind;
 use super::{Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE, sharing::Fetches};
 use crate::{
     clients::{
-        admit::{Admitted, Gate, Media},
+        admit::{Admitted, Allowance, Gate, Media},
         sessions::new_session_id,
     },
     error::{ApiError, Fault, ScopeFault},
@@ -210,7 +210,8 @@ impl Hls {
             self.lookups.streams.invalidate(&key).await;
         }
         if let Some(client) = limited {
-            self.admission.limit_viewer(RATE_LIMIT, client, self.admission.was_public(stream)).await?;
+            let allowance = Allowance::generous_if(self.admission.was_public(stream));
+            self.admission.limit_viewer(RATE_LIMIT, client, allowance).await?;
         }
         // After a change, all waiting players get here at once, and share one lookup.
         let look_up = async { self.admission.gate(stream).await.map(CachedGate::new) };

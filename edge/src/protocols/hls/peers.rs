@@ -247,7 +247,8 @@ impl Channels {
         query: StatusQuery,
     ) {
         loop {
-            demand.becomes(true).await;
+            let wanted = true;
+            demand.becomes(wanted).await;
             if let Ok(peer) = self.peer(edge)
                 && let Err(error) = self.status_of(&peer, stream, query, STATUS_TIMEOUT).await
             {

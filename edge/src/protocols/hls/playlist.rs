@@ -22,21 +22,16 @@ const CACHED_MAX: usize = 512;
 
 const LAYOUTS: usize = 8;
 /// The media playlists of a stream, by what follows the stream id and its dot.
-const FILES: [(&str, Layout); LAYOUTS] = {
-    const fn layout(container: Container, latency: Latency, whole_gops: bool) -> Layout {
-        Layout { container, latency, whole_gops }
-    }
-    [
-        ("fmp4.m3u8", layout(Container::Fmp4, Latency::Low, false)),
-        ("ts.m3u8", layout(Container::Ts, Latency::Low, false)),
-        ("mobile.fmp4.m3u8", layout(Container::Fmp4, Latency::Mobile, false)),
-        ("standard.fmp4.m3u8", layout(Container::Fmp4, Latency::Standard, false)),
-        ("gop.fmp4.m3u8", layout(Container::Fmp4, Latency::Low, true)),
-        ("gop.ts.m3u8", layout(Container::Ts, Latency::Low, true)),
-        ("gop.mobile.fmp4.m3u8", layout(Container::Fmp4, Latency::Mobile, true)),
-        ("gop.standard.fmp4.m3u8", layout(Container::Fmp4, Latency::Standard, true)),
-    ]
-};
+const FILES: [(&str, Layout); LAYOUTS] = [
+    ("fmp4.m3u8", Layout { container: Container::Fmp4, latency: Latency::Low, whole_gops: false }),
+    ("ts.m3u8", Layout { container: Container::Ts, latency: Latency::Low, whole_gops: false }),
+    ("mobile.fmp4.m3u8", Layout { container: Container::Fmp4, latency: Latency::Mobile, whole_gops: false }),
+    ("standard.fmp4.m3u8", Layout { container: Container::Fmp4, latency: Latency::Standard, whole_gops: false }),
+    ("gop.fmp4.m3u8", Layout { container: Container::Fmp4, latency: Latency::Low, whole_gops: true }),
+    ("gop.ts.m3u8", Layout { container: Container::Ts, latency: Latency::Low, whole_gops: true }),
+    ("gop.mobile.fmp4.m3u8", Layout { container: Container::Fmp4, latency: Latency::Mobile, whole_gops: true }),
+    ("gop.standard.fmp4.m3u8", Layout { container: Container::Fmp4, latency: Latency::Standard, whole_gops: true }),
+];
 
 pub(crate) fn parse_layout(file: &str) -> Option<Layout> {
     FILES.into_iter().find(|(name, _)| *name == file).map(|(_, layout)| layout)
@@ -92,11 +87,16 @@ struct Personal {
 }
 
 impl Template {
+    /// The playlist without a viewer value.
+    pub(super) fn anonymous(&self, compressed: bool) -> Playlist {
+        let compress = || tagged(gzip(&self.anonymous.0));
+        if compressed { self.anonymous_gzip.get_or_init(compress) } else { &self.anonymous }.clone()
+    }
+
     /// The playlist for a viewer. The URIs of other playlists always have the viewer value, and those of media if `is_private`.
     pub(super) fn fill(&self, value: Option<&str>, is_private: bool, compressed: bool) -> Playlist {
         let Some(value) = value.filter(|_| is_private || self.names_playlists) else {
-            let compress = || tagged(gzip(&self.anonymous.0));
-            return if compressed { self.anonymous_gzip.get_or_init(compress) } else { &self.anonymous }.clone();
+            return self.anonymous(compressed);
         };
         let personal = self.personal(is_private, value.len());
         let text = personal.pieces.join(value);
@@ -111,7 +111,8 @@ impl Template {
 
     /// The gzipped playlist of pushed responses, into which each player puts its own viewer value.
     pub(super) fn pushed(&self, is_private: bool) -> &Bytes {
-        let compress = || gzip(&self.fill(Some(VIEWER_VARIABLE), is_private, false).0);
+        let compressed = false;
+        let compress = || gzip(&self.fill(Some(VIEWER_VARIABLE), is_private, compressed).0);
         self.pushed[usize::from(is_private)].get_or_init(compress)
     }
 

@@ -89,7 +89,8 @@ impl Hls {
         let contents = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
                 window.position().ok_or(ApiError::StreamNotLive)?;
-                let template = playlists.get(window, stream, (variant, layout), false, GapListing::Listed);
+                let skip = false;
+                let template = playlists.get(window, stream, (variant, layout), skip, GapListing::Listed);
                 template.and_then(|template| cursor.contents(window, template)).ok_or(ApiError::SegmentNotFound)
             })
         })?;

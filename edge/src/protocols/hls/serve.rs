@@ -110,7 +110,7 @@ impl Hls {
         let (template, has_ladder) = current?;
         let Some(viewer) = viewer else {
             let freshness = if reached && block_until.is_some() { Freshness::Versioned } else { Freshness::Latest };
-            let playlist = template.fill(None, false, directives.compressed);
+            let playlist = template.anonymous(directives.compressed);
             return Ok(Served { content: (playlist, freshness), viewer: None });
         };
         self.note_playlist(&viewer, layout, has_ladder.then_some(variant));

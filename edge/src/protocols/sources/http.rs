@@ -134,7 +134,8 @@ async fn images(body: Body, sink: &mut Sink) -> Result<(), Error> {
         let Some(image) = images.take(data)? else { return Ok(None) };
         time = (time + IMAGE_INTERVAL_MIN).max(started.elapsed().into());
         count += 1;
-        items.push(Item::Demuxed(Demuxed::Frame(Frame::new(&track, (time, time), true, image))));
+        let keyframe = true;
+        items.push(Item::Demuxed(Demuxed::Frame(Frame::new(&track, (time, time), keyframe, image))));
         // Only a second image shows that this is video.
         Ok(Some(if count > 1 { std::mem::take(&mut items) } else { Vec::new() }))
     })

@@ -218,7 +218,7 @@ impl ScheduleReader<'_> {
                     follows_gap = true;
                     misses += 1;
                     is_intact = false;
-                    self.playback.set_readable(of.id, false);
+                    self.playback.set_readable(of.id, is_intact);
                 }
             }
         }

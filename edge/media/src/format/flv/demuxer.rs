@@ -120,7 +120,7 @@ impl Demuxer {
 /// The frames of a whole FLV file that needs no repair.
 pub fn read_file(file: &[u8]) -> Vec<Frame> {
     let mut demuxer = Demuxer::default();
-    let mut rest = file.get(file_header(true, true).len()..).unwrap_or_default();
+    let mut rest = file.get(file_header(PerTrack { audio: true, video: true }).len()..).unwrap_or_default();
     let tags = std::iter::from_fn(|| Tag::take(&mut rest));
     tags.filter_map(|tag| demuxer.push(Tag::new(tag.tag_type, tag.timestamp, tag.body.to_vec()))).collect()
 }

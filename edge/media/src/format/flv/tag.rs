@@ -1,7 +1,7 @@
 //! Reads and writes FLV tags, and writes the file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
-use crate::{MediaTime, TrackKind};
+use crate::{MediaTime, PerTrack, TrackKind};
 use bytes::{Buf, BufMut as _, Bytes, BytesMut};
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
 
@@ -110,8 +110,8 @@ impl<B: Buf + Clone> Tag<B> {
 }
 
 /// What precedes the first tag of a file.
-pub fn file_header(audio: bool, video: bool) -> [u8; 13] {
-    [b'F', b'L', b'V', 1, u8::from(audio) << 2 | u8::from(video), 0, 0, 0, 9, 0, 0, 0, 0]
+pub fn file_header(present: PerTrack<bool>) -> [u8; 13] {
+    [b'F', b'L', b'V', 1, u8::from(present.audio) << 2 | u8::from(present.video), 0, 0, 0, 9, 0, 0, 0, 0]
 }
 
 #[cfg(test)]
@@ -124,6 +124,6 @@ mod tests {
         Tag::new(kind::VIDEO, 0x0102_0304, vec![0x17, 1, 9]).write(&mut file);
         assert_eq!(file, [9, 0, 0, 3, 2, 3, 4, 1, 0, 0, 0, 0x17, 1, 9, 0, 0, 0, 14]);
         assert_eq!(Tag::take(&mut &*file), Some(Tag { tag_type: 9, timestamp: 0x0102_0304, body: &file[11..14] }));
-        assert_eq!(file_header(true, false), *b"FLV\x01\x04\0\0\0\x09\0\0\0\0");
+        assert_eq!(file_header(PerTrack { audio: true, video: false }), *b"FLV\x01\x04\0\0\0\x09\0\0\0\0");
     }
 }

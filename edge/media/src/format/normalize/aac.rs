@@ -92,7 +92,8 @@ impl Aac {
 
     fn emit(&mut self, track: &Track, dts: MediaTime, raw: Bytes, out: &mut Vec<Demuxed>) {
         self.is_checked = true;
-        out.push(Demuxed::Frame(self.maker.make(&track.with_config(self.config.clone()), (dts, dts), false, raw)));
+        let keyframe = false;
+        out.push(Demuxed::Frame(self.maker.make(&track.with_config(self.config.clone()), (dts, dts), keyframe, raw)));
     }
 
     fn hold(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {

@@ -9,7 +9,7 @@ use crate::{
     codec::{
         captions,
         h264::{self, Nal, annex_b_units, length_prefixed},
-        nal::{ParameterSets, Syntax, starts_with_code},
+        nal::{ParameterSets, SetsUpdate, Syntax, starts_with_code},
     },
     format::{cmaf::Format, envelope},
     time::ms,
@@ -146,7 +146,7 @@ impl Video {
         }
         self.sets = ParameterSets::default();
         let units: Vec<_> = sets.iter().map(Vec::as_slice).collect();
-        self.sets.update(self.syntax, &units, true);
+        self.sets.update(self.syntax, &units, SetsUpdate::Replace);
         self.has_new_sets = false;
         self.announce(track, record, out);
     }
@@ -228,7 +228,7 @@ impl Video {
         let &Frame { dts, pts, keyframe: is_flagged, .. } = frame;
         let own_sets: Vec<_> = units.iter().copied().filter(|unit| syntax.is_parameter_set(unit)).collect();
         let Some(first_slice) = units.iter().position(|unit| syntax.starts_frame(unit).is_some()) else {
-            self.has_new_sets |= self.sets.update(syntax, &own_sets, true);
+            self.has_new_sets |= self.sets.update(syntax, &own_sets, SetsUpdate::Replace);
             self.hold_sei(units);
             return;
         };
@@ -242,7 +242,8 @@ impl Video {
         let is_intra = self.starts_at_intra_frame(dts, units, signs);
         let keyframe = is_random_access || is_intra || (is_flagged && syntax == Syntax::H265);
 
-        let changes_sets = self.sets.update(syntax, &own_sets, keyframe);
+        let update = if keyframe { SetsUpdate::Replace } else { SetsUpdate::Add };
+        let changes_sets = self.sets.update(syntax, &own_sets, update);
         if (changes_sets || had_new_sets) && !self.is_announced() {
             self.announce(track, None, out);
         }

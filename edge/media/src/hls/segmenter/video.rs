@@ -7,7 +7,7 @@ use crate::{
         carriage::{Bitstream, WholeFrames},
         h264::{self, length_prefixed},
         h265,
-        nal::{ParameterSets, Syntax},
+        nal::{ParameterSets, SetsUpdate, Syntax},
     },
     format::cmaf::{Format, Sample},
 };
@@ -82,7 +82,8 @@ impl VideoSampler {
             .filter(|unit| !unit.is_empty() && !syntax.is_delimiter(unit))
             .partition(|unit| syntax.is_parameter_set(unit));
         let keyframe = frame.keyframe || units.iter().any(|unit| syntax.is_random_access(unit));
-        self.update_sets(syntax, &sets, keyframe);
+        let update = if keyframe { SetsUpdate::Replace } else { SetsUpdate::Add };
+        self.update_sets(syntax, &sets, update);
         // Chromium starts only at an immediate recovery point. FFmpeg obeys the last one, and still waits for the refresh to finish.
         if let Some(index) = units.iter().position(|unit| syntax == Syntax::H264 && h264::is_gradual_recovery(unit)) {
             units.insert(index, h264::IMMEDIATE_RECOVERY);
@@ -125,12 +126,12 @@ impl VideoSampler {
             self.record = Some(record.clone());
             self.length_size = length_size;
             self.has_new_record = true;
-            self.update_sets(syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
+            self.update_sets(syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), SetsUpdate::Replace);
         }
     }
 
-    fn update_sets(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) {
-        if self.sets.update(syntax, new, keyframe) {
+    fn update_sets(&mut self, syntax: Syntax, new: &[&[u8]], update: SetsUpdate) {
+        if self.sets.update(syntax, new, update) {
             self.joined_sets = join(&self.sets.units());
             self.unsent = true;
             self.undescribed = true;

@@ -6,7 +6,7 @@ use super::{
     source::{Tags, ms},
 };
 use media::{
-    Cataloger, Demuxed, StillFiller, TrackKind,
+    Cataloger, Demuxed, PerTrack, StillFiller, TrackKind,
     codec::h264::{DecoderConfig, annex_b_units},
     format::normalize::Normalizer,
     format::{
@@ -61,7 +61,7 @@ fn to_annex_b<'a>(units: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
 }
 
 fn to_flv(tags: &Tags) -> Vec<u8> {
-    let mut file = flv::file_header(true, true).to_vec();
+    let mut file = flv::file_header(PerTrack { audio: true, video: true }).to_vec();
     tags.iter().for_each(|(_, tag)| tag.write(&mut file));
     file
 }

@@ -2,7 +2,7 @@
 
 use super::{Media, Pass, RATE_LIMIT, is_playback};
 use crate::{
-    clients::admit::Admitted,
+    clients::admit::{Admitted, Allowance},
     error::{ApiError, Fault},
     protocols::hls::{Ask, Hls, RECHECK_INTERVAL},
 };
@@ -45,7 +45,7 @@ impl Hls {
     ) -> Result<Playback<'a>, ApiError> {
         let playback = self.playback(stream, ask).await?;
         if !matches!(playback.pass, Pass::Admitted(..)) {
-            self.admission.limit_viewer(RATE_LIMIT, ask.client, true).await?;
+            self.admission.limit_viewer(RATE_LIMIT, ask.client, Allowance::Generous).await?;
         }
         Ok(Playback { is_counted: true, ..playback })
     }
@@ -111,7 +111,8 @@ impl Playback<'_> {
         match cached {
             Some((access, _, checked)) if checked.elapsed() < RECHECK_INTERVAL => return Ok(access),
             None if !self.is_counted => {
-                admission.limit_viewer(RATE_LIMIT, self.ask.client, request.token.is_some()).await?
+                let allowance = Allowance::generous_if(request.token.is_some());
+                admission.limit_viewer(RATE_LIMIT, self.ask.client, allowance).await?
             }
             Some(_) | None => {}
         }

@@ -6,7 +6,7 @@
 use super::{Pass, RATE_LIMIT, is_playback, playback::Playback};
 use crate::{
     clients::{
-        admit::{Applicant, Arrival, Occupant, player_of},
+        admit::{Allowance, Applicant, Arrival, Occupant, player_of},
         sessions::derived_session_id,
     },
     error::ApiError,
@@ -113,7 +113,7 @@ impl Playback<'_> {
         if kv.one(Cmd::expire(&key, APPROVAL_TTL)).await.and_then(|reply| reply.int()) == Ok(1) {
             return Ok(());
         }
-        self.hls.admission.limit_viewer(RATE_LIMIT, client, true).await?;
+        self.hls.admission.limit_viewer(RATE_LIMIT, client, Allowance::Generous).await?;
         let ask = self.ask.right_to(self.stream, session);
         self.hls
             .admission

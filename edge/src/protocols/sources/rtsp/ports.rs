@@ -80,7 +80,8 @@ impl Ports {
         }
         self.camera = transport.server_ports.map(|ports| ports.map(|port| (camera, port).into()));
         if let Some([media, _]) = self.camera {
-            self.sockets[0].send_to(&Header::new(0, false, 0, 0, self.ssrc).to_bytes(), media).await.ok();
+            let marker = false;
+            self.sockets[0].send_to(&Header::new(0, marker, 0, 0, self.ssrc).to_bytes(), media).await.ok();
         }
         self.report().await;
         self

@@ -31,15 +31,10 @@ impl Sent {
         self.lost += loss.packets as u64;
     }
 
-    const fn count(&mut self, len: usize, segment_len: usize, is_sent: bool) {
-        let packets = len.div_ceil(segment_len) as u64;
-        if is_sent {
-            self.packets += packets;
-            self.messages += 1;
-            self.bytes += len as u64;
-        } else {
-            self.lost += packets;
-        }
+    const fn count(&mut self, len: usize, segment_len: usize) {
+        self.packets += len.div_ceil(segment_len) as u64;
+        self.messages += 1;
+        self.bytes += len as u64;
     }
 }
 
@@ -96,7 +91,11 @@ impl SendQueue {
             self.messages.push(Message { to, from, range, segment_len });
         } else {
             let is_sent = destination.send(self.bytes.get(range.clone()).unwrap_or_default(), segment_len);
-            self.sent.count(range.len(), segment_len, is_sent);
+            if is_sent {
+                self.sent.count(range.len(), segment_len);
+            } else {
+                self.sent.lost += range.len().div_ceil(segment_len) as u64;
+            }
             self.bytes.truncate(range.start);
         }
         if self.messages.len() >= MESSAGES_MAX || self.bytes.len() >= QUEUE_LEN_MAX {
@@ -106,7 +105,7 @@ impl SendQueue {
 
     pub(super) fn flush(&mut self) {
         let Some(udp) = self.socket.take() else { return };
-        self.messages.iter().for_each(|message| self.sent.count(message.range.len(), message.segment_len, true));
+        self.messages.iter().for_each(|message| self.sent.count(message.range.len(), message.segment_len));
         self.sent.lose(udp.send(&self.bytes, &mut self.messages));
         self.messages.clear();
         self.bytes.clear();
