@@ -2,6 +2,7 @@
 
 use super::helpers::{World, until};
 use edge::{ApiError, clients::broker::SessionRequest, cluster::srs::SrsError};
+use futures_util::FutureExt as _;
 use proto::{
     StreamId, TokenId,
     event::Event,
@@ -9,6 +10,7 @@ use proto::{
     stream::Visibility,
 };
 use std::time::Duration;
+use tokio::task::coop;
 
 fn wanted(role: Role, stream: &StreamId, credential: Option<String>) -> SessionRequest {
     SessionRequest::new(role, Protocol::Rtmp, stream.clone(), credential, "127.0.0.1".parse().unwrap())
@@ -37,6 +39,18 @@ async fn a_publisher_s_grant_holds_the_stream_until_it_is_dropped() {
     drop(grant);
     until("its reservation is released", || async { !world.truth.claimed(&cam()) }).await;
     assert!(broker.grant(publish(&world)).await.is_ok());
+}
+
+#[actix_web::test]
+async fn a_publisher_that_hangs_up_while_its_session_starts_releases_its_claim() {
+    let world = World::start().await;
+    let grant = world.broker(0).grant(publish(&world)).await.unwrap();
+    // Without a budget, the task cannot take the actor's reply, however early that comes.
+    while coop::has_budget_remaining() {
+        coop::consume_budget().await;
+    }
+    assert!(grant.relay().now_or_never().is_none());
+    until("control-api is told by a release", || async { !world.truth.claimed(&cam()) }).await;
 }
 
 #[actix_web::test]

@@ -13,7 +13,7 @@ use crate::{
     error::ApiError,
     pipeline::{
         stream::Stream,
-        upstream::{NoPush, Standby, Target, Transport},
+        upstream::{Claim, NoPush, Standby, Target, Transport},
     },
 };
 use proto::{SessionId, TokenId, fleet::Placement, internal::EdgeSession, session::Role};
@@ -217,18 +217,23 @@ impl Grant {
         let standby = self.standby();
         let lease = broker.lease(&stream, self.record.clone(), self.request.role, self.bounds, None);
         lease.session.relayed.store(transport.is_none(), Ordering::Relaxed);
-        let token = self.commit();
+        let opening = self.begin();
         let session = lease.session.clone();
         match session.role {
             Role::Publish => broker.publisher(stream, session, standby).start(transport).await?,
             Role::Play => stream.check(&session).await?,
         }
-        token.spend();
+        opening.confirm().spend();
         Ok(lease)
     }
 
     /// Counts the admission and keeps the reservation.
     pub(crate) fn commit(self) -> TokenUse {
+        self.begin().confirm()
+    }
+
+    /// Counts the admission, and makes a publisher's stream live at this edge.
+    fn begin(self) -> Opening {
         let EdgeSession { id, stream, protocol, node, .. } = &self.record;
         let role = self.request.role;
         self.broker.cluster.metrics.admission(role, "ok");
@@ -236,8 +241,25 @@ impl Grant {
             session.id = %id, stream.id = %stream, role = role.as_str(), protocol = protocol.as_str(), %node,
             standby = self.standby().is_some(), "session opened"
         );
+        let mut reserved = None;
         if let Place::Reserved(claim, _turn) = self.place {
-            claim.confirm(&self.broker.upstream);
+            claim.go_live(&self.broker.upstream);
+            reserved = Some(claim);
+        }
+        Opening { claim: reserved, token: self.token }
+    }
+}
+
+/// What a session holds while it starts. A client that hangs up meanwhile drops this, which releases both.
+struct Opening {
+    claim: Option<Claim>,
+    token: TokenUse,
+}
+
+impl Opening {
+    fn confirm(self) -> TokenUse {
+        if let Some(claim) = self.claim {
+            claim.confirm();
         }
         self.token
     }

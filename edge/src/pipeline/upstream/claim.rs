@@ -89,9 +89,13 @@ impl Claim {
     }
 
     /// The node has accepted. This edge uses the placement without waiting for control-api's event.
-    pub(crate) fn confirm(mut self, upstream: &Upstream) {
-        self.pending = false;
+    pub(crate) fn go_live(&self, upstream: &Upstream) {
         upstream.keeper.apply(&Event::StreamLive { placement: self.placement.clone(), owner: None, moved: false });
+    }
+
+    /// From now on, the publisher's session reports why its broadcast ends. Until then, the release tells control-api that it was lost.
+    pub(crate) fn confirm(mut self) {
+        self.pending = false;
     }
 
     /// The node has not accepted.

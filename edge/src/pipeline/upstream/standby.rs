@@ -286,7 +286,8 @@ impl Task {
             claim.release(error).await;
             return Err(error.into());
         }
-        claim.confirm(&self.upstream);
+        claim.go_live(&self.upstream);
+        claim.confirm();
         self.session.standby.store(false, Ordering::Relaxed);
         Ok(())
     }
