@@ -81,7 +81,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<Row>, ListError> {
     }
 }
 
-/// Reads each line by itself. It stops at the first person above the limit.
+/// Parses a list without a header, line by line. It stops once the limit is exceeded.
 fn without_header(text: &str) -> Vec<Row> {
     let mut rows = Vec::new();
     for (line, content) in (1..).zip(text.lines()) {

@@ -77,7 +77,7 @@ pub(super) enum Part {
 }
 
 pub(super) fn part(req: &HttpRequest, len: usize, tag: &str) -> Part {
-    let text = |name: header::HeaderName| req.headers().get(name).and_then(|value| value.to_str().ok());
+    let text = |name| super::request::header_text(req, name);
     if text(header::IF_NONE_MATCH).is_some_and(|line| matches(line, tag)) {
         return Part::Unchanged;
     }

@@ -52,7 +52,7 @@ pub(super) async fn heartbeat(
 pub(super) async fn register(req: HttpRequest, payload: web::Payload, services: web::Data<Services>) -> HttpResult {
     let from = source(&req, &services, "register")?;
     services.hooks.limit("register", RateClass::Heartbeat, from)?;
-    let bearer = req.headers().get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
+    let bearer = request::header_text(&req, header::AUTHORIZATION);
     let bearer = bearer.map(SecretString::from);
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
     services.hooks.beat("register", from, None, bearer, body.into()).await.map(to_response)

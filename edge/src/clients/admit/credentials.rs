@@ -77,7 +77,7 @@ pub(super) const fn fault(error: TokenError) -> ApiError {
 }
 
 impl Admission {
-    /// What the credential says by itself.
+    /// Verifies a request's credential, without checking for revocation.
     pub(super) async fn claimed(&self, role: Role, ask: Ask<'_>) -> Result<Claimed, ApiError> {
         let text = ask.credential.ok_or(ApiError::TokenMissing)?;
         let secrets = self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })?;

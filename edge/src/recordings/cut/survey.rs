@@ -205,7 +205,8 @@ impl<'a> Survey<'a> {
     /// Whether a segment continues the timestamps of the one before it.
     fn joins(&self, index: usize) -> bool {
         let Some(before) = index.checked_sub(1) else { return false };
-        let (Some(previous), Some(own)) = (self.all.get(before), self.all.get(index)) else { return false };
+        let Some(previous) = self.all.get(before) else { return false };
+        let Some(own) = self.all.get(index) else { return false };
         !own.entry.is_discontinuous(&previous.entry)
     }
 
