@@ -37,7 +37,10 @@ test.each([
   [{}, { webrtc: false }, "hls"],
   [{ webrtc_from_viewers: 20 }, {}, "hls"],
   [{ webrtc_from_viewers: 20 }, { isMultiplexed: false }, "still"],
+  [{ hls_needs_copy: true }, {}, "still"],
+  [{ hls_needs_copy: true }, { webrtc: false }, "still"],
   [{ original_codec: "hvc1.1.6.L93.90" }, {}, "still"],
+  [{ original_codec: "hvc1.1.6.L93.90", hls_needs_copy: true }, { decodes: () => true }, "hls"],
   [{ original_codec: "hvc1.1.6.L93.90" }, { decodes: () => true }, "hls"],
 ])("a tile of %o in %o is %s", (media, browser, mode) => {
   const h264 = { video: true, audio: true, webrtc: true, unplayable_video: false, unplayable_audio: false };
