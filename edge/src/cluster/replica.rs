@@ -25,7 +25,7 @@ use proto::{
 use std::{
     collections::HashMap,
     sync::{Arc, PoisonError, RwLock},
-    time::Duration,
+    time::{Duration, Instant},
 };
 use url::Url;
 
@@ -181,9 +181,7 @@ impl Replica {
 
     /// Caches who may play a stream, for use during an outage. `asked_at` is [`Replica::changes`] before the lookup.
     pub fn learn_visibility(&self, stream: &StreamId, access: &StreamAccess, asked_at: u64) {
-        if self.visibility.get(stream).as_ref() != Some(access) {
-            self.visibility.insert(stream.clone(), access.clone());
-        }
+        self.visibility.learn(stream, access, Instant::now());
         if self.changes(stream) != asked_at {
             self.visibility.invalidate(stream);
         }
@@ -191,12 +189,12 @@ impl Replica {
 
     /// The cached access rules of a stream. They are invalidated when it changes.
     pub fn visibility(&self, stream: &StreamId) -> Option<StreamAccess> {
-        self.visibility.get(stream)
+        self.visibility.get(stream, Instant::now())
     }
 
-    /// The stream's known access rules, if `json` is their text, which then need not be parsed.
+    /// The stream's known access rules, if they are recent and `json` is their text, which then need not be parsed.
     pub(crate) fn unchanged_visibility(&self, stream: &StreamId, json: &[u8]) -> Option<StreamAccess> {
-        self.visibility.matching(stream, json)
+        self.visibility.matching(stream, json, Instant::now())
     }
 
     /// Invalidates a stream's cached access rules.

@@ -5,7 +5,10 @@ use proto::{StreamId, access::StreamAccess};
 use std::time::{Duration, Instant};
 
 const STREAMS_MAX: usize = 100_000;
+/// How long rules are used after they were last renewed.
 const TTL: Duration = Duration::from_secs(3_600);
+/// A lookup renews unchanged rules only at this age, so that most lookups need no write lock.
+const RENEWAL_AGE: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 struct Entry {
@@ -15,28 +18,42 @@ struct Entry {
     learned_at: Instant,
 }
 
+impl Entry {
+    fn is_recent(&self, now: Instant) -> bool {
+        now < self.learned_at + RENEWAL_AGE
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Rules(RwLock<foldhash::HashMap<StreamId, Entry>>);
 
 impl Rules {
-    pub(super) fn get(&self, stream: &StreamId) -> Option<StreamAccess> {
-        self.find(stream, |_| true)
+    pub(super) fn get(&self, stream: &StreamId, now: Instant) -> Option<StreamAccess> {
+        self.find(stream, |entry| now < entry.learned_at + TTL)
     }
 
-    /// Only if `json` is their text.
-    pub(super) fn matching(&self, stream: &StreamId, json: &[u8]) -> Option<StreamAccess> {
-        self.find(stream, |entry| entry.json.as_deref() == Some(json))
+    /// Returns the rules if `json` is their text, and they need no renewal.
+    pub(super) fn matching(&self, stream: &StreamId, json: &[u8], now: Instant) -> Option<StreamAccess> {
+        self.find(stream, |entry| entry.is_recent(now) && entry.json.as_deref() == Some(json))
+    }
+
+    /// Stores the result of a lookup. Unchanged rules are renewed too, because an outage may begin at any time.
+    pub(super) fn learn(&self, stream: &StreamId, access: &StreamAccess, now: Instant) {
+        let known = self.find(stream, |entry| entry.is_recent(now));
+        if known.as_ref() != Some(access) {
+            self.insert(stream.clone(), access.clone(), now);
+        }
     }
 
     fn find(&self, stream: &StreamId, is_wanted: impl Fn(&Entry) -> bool) -> Option<StreamAccess> {
         let entries = self.0.read();
         let entry = entries.get(stream)?;
-        (is_wanted(entry) && entry.learned_at.elapsed() < TTL).then(|| entry.access.clone())
+        is_wanted(entry).then(|| entry.access.clone())
     }
 
     /// At the limit, the older half is forgotten.
-    pub(super) fn insert(&self, stream: StreamId, access: StreamAccess) {
-        let entry = Entry { json: serde_json::to_vec(&access).ok(), access, learned_at: Instant::now() };
+    fn insert(&self, stream: StreamId, access: StreamAccess, now: Instant) {
+        let entry = Entry { json: serde_json::to_vec(&access).ok(), access, learned_at: now };
         let mut entries = self.0.write();
         if entries.len() >= STREAMS_MAX {
             let mut times: Vec<_> = entries.values().map(|entry| entry.learned_at).collect();
@@ -64,11 +81,30 @@ mod tests {
     fn only_the_same_text_spares_parsing() {
         let rules = Rules::default();
         let cam = StreamId::parse("cam").unwrap();
-        let matching = |visibility| rules.matching(&cam, &serde_json::to_vec(&access(visibility)).unwrap());
-        rules.insert(cam.clone(), access(Visibility::Public));
+        let now = Instant::now();
+        let matching = |visibility| rules.matching(&cam, &serde_json::to_vec(&access(visibility)).unwrap(), now);
+        rules.learn(&cam, &access(Visibility::Public), now);
         assert_eq!(matching(Visibility::Public), Some(access(Visibility::Public)));
         assert_eq!(matching(Visibility::Private), None);
         rules.invalidate(&cam);
         assert_eq!(matching(Visibility::Public), None);
+    }
+
+    #[test]
+    fn rules_last_an_hour_from_the_start_of_an_outage() {
+        let rules = Rules::default();
+        let cam = StreamId::parse("cam").unwrap();
+        let public = access(Visibility::Public);
+        let json = serde_json::to_vec(&public).unwrap();
+        let start = Instant::now();
+        let minute = |count: u64| start + Duration::from_secs(60 * count);
+        for second in 0..=59 * 60 {
+            let now = start + Duration::from_secs(second);
+            if rules.matching(&cam, &json, now).is_none() {
+                rules.learn(&cam, &public, now);
+            }
+        }
+        assert_eq!(rules.get(&cam, minute(59 + 58)), Some(public));
+        assert_eq!(rules.get(&cam, minute(59 + 60)), None);
     }
 }
