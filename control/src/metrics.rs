@@ -6,7 +6,10 @@ use cluster::{
     nodes::{health::Cause, heartbeat::VersionVerdict},
 };
 use kit::metrics::MetricRegistry;
-use proto::{node::NodeState, srs::hook::Action};
+use proto::{
+    node::{Member, NodeState},
+    srs::hook::Action,
+};
 use std::time::Duration;
 
 /// Upper bounds of the latency histogram, in seconds.
@@ -172,6 +175,7 @@ const DETECT_SECONDS: [f64; 9] = [0.25, 0.5, 1.0, 1.5, 2.0, 3.0, 5.0, 15.0, 30.0
 kit::metrics! {
     pub struct NodeMetrics {
         nodes: IntGaugeVec("keystone_control_nodes", ["state"], "Media nodes by state"),
+        accepting: IntGauge("keystone_control_nodes_accepting", "Media nodes that accept new streams"),
         probes: HistogramVec("keystone_control_node_probe_seconds", ["outcome"],
             "Duration of probes of media nodes, by outcome"; PROBE_SECONDS),
         verdicts: IntCounterVec("keystone_control_node_verdicts_total", ["to", "cause"],
@@ -192,6 +196,12 @@ impl NodeMetrics {
             let count = nodes.iter().filter(|state| **state == one).count();
             self.nodes.with_label_values(&[one.as_str()]).set(gauge(count));
         }
+    }
+
+    /// A suspect node counts, because it gets streams if no node is up.
+    pub fn count_accepting(&self, members: &[Member]) {
+        let accepts = |member: &&Member| matches!(member.state, NodeState::Up | NodeState::Suspect) && !member.draining;
+        self.accepting.set(gauge(members.iter().filter(accepts).count()));
     }
 
     /// How many nodes run a version that is `fine`, has known issues (`warn`), or is rejected (`refuse`).

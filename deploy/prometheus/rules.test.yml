@@ -70,6 +70,21 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning"}
             exp_annotations: {"summary": "A media node is down.", "runbook_url": "https://live.example.com/docs/alerts.html#keystonenodedown"}
+  - name: KeystoneNoNodes while every node is drained
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_nodes{state="up",instance="c0"}'
+        values: '2x20'
+      - series: 'keystone_control_nodes_accepting{instance="c0"}'
+        values: '2 0x20'
+    external_labels: *site
+    alert_rule_test:
+      - alertname: KeystoneNoNodes
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {"severity": "critical"}
+            exp_annotations: {"summary": "No media node accepts streams.", "runbook_url": "https://live.example.com/docs/alerts.html#keystonenonodes"}
+  # Releases before 0.5.0 have no keystone_control_nodes_accepting.
   - name: KeystoneNoNodes
     interval: 15s
     input_series:
@@ -425,6 +440,8 @@ tests:
       - series: 'keystone_control_nodes{state="down"}'
         values: '0x300'
       - series: 'keystone_control_nodes{state="up"}'
+        values: '2x300'
+      - series: 'keystone_control_nodes_accepting'
         values: '2x300'
       - series: 'keystone_control_node_heartbeat_oldest_seconds'
         values: '2x300'

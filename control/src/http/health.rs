@@ -109,8 +109,9 @@ fn read_gauges(ports: &Ports, allow_unknown_srs: bool) {
         let heartbeat_age_ms = info.as_ref().map_or(0, |info| now_ms.saturating_sub(info.seen_at_ms));
         NodeGauges { streams: publishers.get(node).copied().unwrap_or_default(), heartbeat_age_ms }
     });
-    let version = ports.fleet.membership().version;
+    let membership = ports.fleet.membership();
+    ports.metrics.nodes.count_accepting(&membership.members);
     let sessions = ports.sessions.open_by();
     let busiest = ports.sessions.busiest(RANKED);
-    ports.metrics.cluster.set(sessions, busiest, version, &load.collect::<Vec<_>>());
+    ports.metrics.cluster.set(sessions, busiest, membership.version, &load.collect::<Vec<_>>());
 }

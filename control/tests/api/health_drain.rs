@@ -42,8 +42,11 @@ async fn a_cordoned_node_keeps_its_streams_and_accepts_no_new_ones() {
     assert!(!control.parts.ports.fleet.member(&two.id()).unwrap().draining, "nothing changed");
     control.post("/v1/nodes/n2:cordon?force=1", Some(&admin), json!({})).await.is(200);
     wait_for_draining(&scene, &two, true).await;
+    assert_eq!(control.metric("keystone_control_nodes{state=\"up\"}").await, 2.0);
+    assert_eq!(control.metric("keystone_control_nodes_accepting").await, 0.0);
     control.post("/v1/nodes/n1:undrain", Some(&admin), json!({})).await.is(200);
     wait_for_draining(&scene, node, false).await;
+    assert_eq!(control.metric("keystone_control_nodes_accepting").await, 1.0);
     control.post("/v1/nodes/n9:drain", Some(&admin), json!({})).await.is_problem(404, "node-not-found");
     let far = json!({ "deadline_seconds": 604_801 });
     control.post("/v1/nodes/n2:drain", Some(&admin), far).await.is_problem(422, "invalid-value");

@@ -53,7 +53,7 @@ spec:
             runbook_url: "{{ $externalLabels.keystone_url }}/docs/alerts.html#keystonenodedown"
         - alert: KeystoneNoNodes
           expr: >-
-            max(keystone_control_nodes{state="up"}) == 0
+            (max(keystone_control_nodes_accepting) or max(keystone_control_nodes{state="up"})) == 0
           for: 15s
           labels: { severity: critical }
           annotations:
