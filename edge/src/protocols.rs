@@ -1,4 +1,4 @@
-//! Media enters and leaves by these protocols. Each converts to and from frames, and knows nothing of the others.
+//! Media enters and leaves by these protocols. Each converts to and from frames, and only restreams use the others.
 //!
 //! Clients connect to [`rtmp`], [`srt`], [`webrtc`] and `hls`. With `sources` and `outputs`, the edge is the client of another server.
 

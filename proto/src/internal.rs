@@ -187,7 +187,7 @@ pub struct SessionsAnswer {
     pub elsewhere: Vec<SessionId>,
 }
 
-/// Duration of an edge's lease on a recording. Media nodes keep segments for twice as long.
+/// Duration of an edge's lease on a recording.
 pub const RECORDING_LEASE_SECONDS: u64 = 6;
 /// How often an edge polls for work.
 pub const WORK_EVERY_SECONDS: u64 = 2;

@@ -16,7 +16,7 @@ fn rights() -> String {
         "# Who may do what\n\nMade from the route table in `control/src/routes.rs`; a test compares the two.\n\
          `owner`: the owner and [managers](access.md#managers) of the stream in the path, and admins. `node`: the media node in the path, by its secret. `internal`: an\n\
          edge of this cluster. Anyone else gets 401 or 403, or 404 if the existence of the resource is private.\n\n\
-         `GET /v1/streams` and `GET /v1/streams/{stream}` tell everybody of public and unlisted streams, without `live.node` and `live.session`: those\n\
+         `GET /v1/streams` tells everybody of public streams, and `GET /v1/streams/{stream}` also of unlisted ones. `live.node` and `live.session`\n\
          are for managers, by `GET /v1/streams/{stream}` or `?owner=`.\n\n\
          | Method | Path | Who |\n|---|---|---|\n",
     );

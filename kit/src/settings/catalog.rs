@@ -142,7 +142,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_RTMPS_LISTEN"], Described("`0.0.0.0:1936` with a certificate"), "RTMP with TLS; `off`"),
         ] },
         Topic { title: "HLS", reader: ReadBy::Edge, settings: &[
-            Setting(&["EDGE_HLS_CACHE"], Value("256"), "MiB of memory for the HLS windows of all streams, 32 to 65536. Each stream keeps 6 s regardless, and a recorded one 16 s ([limits](hls.md#limits))"),
+            Setting(&["EDGE_HLS_CACHE"], Value("256"), "MiB of memory for the HLS windows and remuxed files of all streams, 32 to 65536. Each stream keeps 6 s regardless, and a recorded one 16 s ([limits](hls.md#limits))"),
             Setting(&["EDGE_HLS_BLOCKED_MAX"], Value("20000"), "HLS requests that may wait for a future part or playlist, up to two per viewer; more get 503 `edge-full`. The last quarter is reserved for addresses with fewer than 16"),
             Setting(&["EDGE_HLS_CDN"], Value("false"), "`true`: anonymous viewers of public and unlisted streams share cacheable playlists, and are not counted ([CDN mode](scaling.md#large-audiences-and-cdns))"),
         ] },

@@ -2,7 +2,7 @@
 
 use proto::fleet::NodeInfo;
 
-/// A node is down after this long without a heartbeat: three intervals of 5 s.
+/// After this long without a heartbeat, three intervals of 5 s, a node gets no checks, and no streams until there is a membership.
 pub const SILENT_MS: u64 = 15_000;
 /// The oldest supported revision of SRS 5.
 const OLDEST_5: u32 = 200;
