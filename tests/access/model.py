@@ -94,6 +94,8 @@ class Recording:
     days_expired: int | None = None
     # Why it is beyond the size limit: "growth", which leaves it no grace period, or a "change".
     crowded_by: str | None = None
+    # A change has made it expire, so it keeps its whole grace period, even if it is within the limit in between.
+    spared: bool = field(default=False, compare=False)
 
     @property
     def expired(self) -> bool:
@@ -317,7 +319,9 @@ class Model:
         for name, stream in self.streams.items():
             beyond = list(self.limited(name))[: -stream.size] if stream.size else []
             for key, recording in self.recordings_of(name).items():
-                recording.crowded_by = recording.crowded_by or ("growth" if stream.has_grown else "change")
+                recording.spared = recording.expired and (recording.spared or recording.crowded_by == "change")
+                cause = "growth" if stream.has_grown and not recording.spared else "change"
+                recording.crowded_by = recording.crowded_by or cause
                 if key not in beyond:
                     recording.crowded_by = None
             stream.has_grown = False

@@ -136,6 +136,20 @@ async fn a_size_limit_erases_at_once_unless_a_change_put_the_recording_beyond_it
 }
 
 #[actix_web::test]
+async fn the_grace_from_a_new_limit_lasts_even_if_the_recording_fits_in_between() {
+    let scene = Scene::start("public").await;
+    let oldest = scene.finished(3).await;
+    let replay = scene.finished(2).await;
+    scene.retain(json!({ "max_bytes": 100 })).await;
+    assert_eq!(scene.fate(oldest).await, "expired");
+    scene.publish_replay(replay).await;
+    assert_eq!(scene.fate(oldest).await, "expired");
+    scene.finished(1).await;
+    assert_eq!(scene.fate(oldest).await, "expired");
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn expiry_waits_for_an_administrator_after_a_restore_or_a_jump_in_time() {
     let scene = Scene::start("public").await;
     let root = scene.control().admin("root").await;
