@@ -32,6 +32,8 @@ test("an address without a login stays whole", () => {
   expect(pasted(url)).toEqual({ url, user: "", password: "" });
 });
 
+const decodesAll = (): boolean => true;
+
 test.each([
   [{}, {}, "webrtc"],
   [{}, { webrtc: false }, "hls"],
@@ -40,8 +42,8 @@ test.each([
   [{ hls_needs_copy: true }, {}, "still"],
   [{ hls_needs_copy: true }, { webrtc: false }, "still"],
   [{ original_codec: "hvc1.1.6.L93.90" }, {}, "still"],
-  [{ original_codec: "hvc1.1.6.L93.90", hls_needs_copy: true }, { decodes: () => true }, "hls"],
-  [{ original_codec: "hvc1.1.6.L93.90" }, { decodes: () => true }, "hls"],
+  [{ original_codec: "hvc1.1.6.L93.90", hls_needs_copy: true }, { decodes: decodesAll }, "hls"],
+  [{ original_codec: "hvc1.1.6.L93.90" }, { decodes: decodesAll }, "hls"],
 ])("a tile of %o in %o is %s", (media, browser, mode) => {
   const h264 = { video: true, audio: true, webrtc: true, unplayable_video: false, unplayable_audio: false };
   expect(tileMode({ ...h264, ...media }, { webrtc: true, isMultiplexed: true, decodes: () => false, ...browser })).toBe(
