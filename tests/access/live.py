@@ -116,6 +116,7 @@ class Live:
         self.camera: asyncio.Server | None = None
         self.was_private = False
         self.private_at = -float("inf")
+        self.ended_at: dict[str, float] = {}
         # By restream or caller.
         self.receivers: dict[object, Receiver] = {}
         self.destinations: dict[str, str] = {}
@@ -156,8 +157,11 @@ class Live:
                 await self.adopt(key, model)
             if self.on_air == name and stream.private:
                 self.private_at = time.monotonic()
+            elif stream.private and name in self.ended_at:
+                self.private_at = max(self.private_at, self.ended_at[name])
             if self.on_air == name and not stream.source:
                 await self.end(name)
+                self.ended_at[name] = time.monotonic()
             for key, recording in recordings.items():
                 if not recording.running and not self.world.recordings[key].finished:
                     await self.finish(key, model)
