@@ -11,6 +11,7 @@ use std::{
     },
     time::Duration,
 };
+use tokio::net::TcpSocket;
 
 /// Maximum number of control-api processes, so that their ports stay below Caddy's.
 pub const CONTROLS_MAX: u16 = 8;
@@ -101,22 +102,40 @@ pub struct Ports {
     postgres: u16,
 }
 
-/// Keeps other clusters off a set of ports, also before they are bound and while a child restarts.
+/// Keeps other clusters and outgoing connections off a set of ports, also before they are bound and while a child restarts.
 #[derive(Debug)]
 pub struct Reservation {
     /// Abstract sockets: like ports, they belong to one network namespace and are released when the process exits.
     _locks: Vec<UnixListener>,
+    /// One for each TCP port. Without it, even a client that waits for the server can draw that port, and connect to itself.
+    _placeholders: Vec<TcpSocket>,
 }
 
 impl Reservation {
-    /// `None` if another cluster has reserved one of the ports. Different shifts can overlap, so each port has its own lock.
+    /// `None` if one of the ports is reserved, or a TCP port is in use. Different shifts can overlap, so each port has its own lock.
     pub fn of(ports: &[Port]) -> Option<Self> {
         let lock = |port: &Port| {
             let name = format!("keystone-port-{:?}-{}", port.transport, port.number);
             UnixListener::bind_addr(&SocketAddr::from_abstract_name(name).ok()?).ok()
         };
-        Some(Self { _locks: ports.iter().map(lock).collect::<Option<_>>()? })
+        let mut locks = Vec::new();
+        let mut placeholders = Vec::new();
+        for port in ports {
+            locks.push(lock(port)?);
+            if port.transport == Transport::Tcp {
+                placeholders.push(placeholder(port.number).ok()?);
+            }
+        }
+        Some(Self { _locks: locks, _placeholders: placeholders })
     }
+}
+
+/// Binds a TCP port without listening. Linux then gives it to no outgoing connection, while a server with `SO_REUSEADDR` can still listen there.
+fn placeholder(port: u16) -> std::io::Result<TcpSocket> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind((Ipv4Addr::LOCALHOST, port).into())?;
+    Ok(socket)
 }
 
 impl Ports {
@@ -371,6 +390,20 @@ mod tests {
         let number = socket.local_addr().unwrap().port();
         let ports = [udp(number, "u"), tcp(number, "t")];
         assert_eq!(first_taken(&ports).map(|p| p.what.as_str()), Some("t"));
+    }
+
+    #[test]
+    fn a_reserved_port_admits_a_server_but_no_client_socket() {
+        // Below the ephemeral range and above all node ports.
+        let address = std::net::SocketAddr::from((Ipv4Addr::LOCALHOST, 30_100));
+        let bind_client = || TcpSocket::new_v4().unwrap().bind(address).map_err(|error| error.kind());
+        let reservation = Reservation::of(&[tcp(address.port(), "x")]).unwrap();
+        assert_eq!(bind_client(), Err(ErrorKind::AddrInUse));
+        assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+        drop(TcpListener::bind(address).unwrap());
+        assert_eq!(bind_client(), Err(ErrorKind::AddrInUse), "also while the server restarts");
+        drop(reservation);
+        assert_eq!(bind_client(), Ok(()));
     }
 
     #[test]
