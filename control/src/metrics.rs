@@ -6,6 +6,7 @@ use cluster::{
     nodes::{health::Cause, heartbeat::VersionVerdict},
 };
 use kit::metrics::MetricRegistry;
+use placement::MemberState;
 use proto::{
     node::{Member, NodeState},
     srs::hook::Action,
@@ -200,7 +201,7 @@ impl NodeMetrics {
 
     /// A suspect node counts, because it gets streams if no node is up.
     pub fn count_accepting(&self, members: &[Member]) {
-        let accepts = |member: &&Member| matches!(member.state, NodeState::Up | NodeState::Suspect) && !member.draining;
+        let accepts = |member: &&Member| MemberState::of(member).accepts_streams();
         self.accepting.set(gauge(members.iter().filter(accepts).count()));
     }
 

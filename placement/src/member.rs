@@ -1,6 +1,9 @@
 //! Media nodes as placement sees them.
 
-use proto::{NodeId, node::NodeLimits as Limits};
+use proto::{
+    NodeId,
+    node::{self, NodeLimits as Limits, NodeState},
+};
 use std::fmt;
 
 pub const WEIGHT_MAX: u8 = 100;
@@ -57,6 +60,24 @@ proto::labels! {
         /// Keeps the streams it has and takes no more.
         Draining = "draining",
         Down = "down",
+    }
+}
+
+impl MemberState {
+    /// The state of a node in the cluster's membership. A drain matters only while the node runs.
+    pub fn of(member: &node::Member) -> Self {
+        match member.state {
+            NodeState::Up | NodeState::Suspect if member.draining => Self::Draining,
+            NodeState::Joining => Self::Joining,
+            NodeState::Up => Self::Up,
+            NodeState::Suspect => Self::Suspect,
+            NodeState::Down => Self::Down,
+        }
+    }
+
+    /// Whether a new stream can be placed on the node, if only as a last resort.
+    pub const fn accepts_streams(self) -> bool {
+        matches!(self, Self::Up | Self::Suspect)
     }
 }
 

@@ -94,7 +94,7 @@ pub fn home(held: &LiveClaim) -> Home {
 fn fit(nodes: &Nodes) -> impl Fn(&ProposedNode) -> bool + use<'_> {
     |at| {
         let state = nodes.ring.member(&at.node).map(|member| member.state);
-        matches!(state, Some(MemberState::Up | MemberState::Suspect)) && nodes.agrees(&at.node, &at.service)
+        state.is_some_and(MemberState::accepts_streams) && nodes.agrees(&at.node, &at.service)
     }
 }
 

@@ -7,7 +7,7 @@ use proto::{
     NodeId, ServiceId, StreamId,
     fleet::NodeInfo,
     internal::ProposedNode,
-    node::{self, Membership, NodeState, SrtPort},
+    node::{self, Membership, SrtPort},
 };
 use std::collections::BTreeMap;
 
@@ -67,20 +67,13 @@ impl Nodes {
 
 /// Converts a member for the ring. Its weight is clamped to 1 to 100.
 pub fn member(member: &node::Member) -> Member {
-    let state = match member.state {
-        NodeState::Up | NodeState::Suspect if member.draining => MemberState::Draining,
-        NodeState::Joining => MemberState::Joining,
-        NodeState::Up => MemberState::Up,
-        NodeState::Suspect => MemberState::Suspect,
-        NodeState::Down => MemberState::Down,
-    };
     let weight = u64::from(member.weight.clamp(1, placement::WEIGHT_MAX));
     Member {
         id: member.id.clone(),
         weight: Weight::new(weight).unwrap_or_default(),
         zone: member.zone.as_deref().map(|zone| Zone(zone.into())),
         region: member.region.clone(),
-        state,
+        state: MemberState::of(member),
         limits: member.limits,
     }
 }
@@ -178,7 +171,7 @@ impl PlacementDecision {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proto::node::{NodeAddresses, NodeLimits};
+    use proto::node::{NodeAddresses, NodeLimits, NodeState};
     use std::sync::Arc;
 
     fn id(text: &str) -> NodeId {
@@ -227,6 +220,14 @@ mod tests {
         assert_eq!(state(last(100_000), 114_999), MemberState::Up);
         assert_eq!(state(last(100_000), 115_000), MemberState::Down);
         assert_eq!(state(last(100_000), 1), MemberState::Up, "a clock that is behind");
+    }
+
+    #[test]
+    fn a_suspect_node_accepts_streams_unless_it_drains() {
+        let states = [NodeState::Joining, NodeState::Up, NodeState::Suspect, NodeState::Down];
+        let accepts = |state, draining| MemberState::of(&of("n1", state, draining, 1)).accepts_streams();
+        assert_eq!(states.map(|state| accepts(state, false)), [false, true, true, false]);
+        assert_eq!(states.map(|state| accepts(state, true)), [false; 4]);
     }
 
     #[test]

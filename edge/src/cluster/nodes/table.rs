@@ -213,7 +213,7 @@ impl NodeTable {
     /// reach it: another edge still might, so choosing the next one could admit two publishers.
     pub fn home(&self, stream: &[u8], last: Option<&NodeId>) -> Option<(NodeId, ServiceId)> {
         let id = match last {
-            Some(id) if matches!(self.cluster_state(id), Some(MemberState::Up | MemberState::Suspect)) => id,
+            Some(id) if self.cluster_state(id).is_some_and(MemberState::accepts_streams) => id,
             _ => {
                 let up = self.first_owner(stream, MemberState::Up);
                 up.or_else(|| self.first_owner(stream, MemberState::Suspect))?

@@ -54,13 +54,7 @@ impl Node {
 
     /// The state the cluster gives it; `None` for a node only `SRS_UPSTREAM` names.
     pub(super) fn member_state(&self) -> Option<MemberState> {
-        self.member.as_ref().map(|member| match member.state {
-            NodeState::Up | NodeState::Suspect if member.draining => MemberState::Draining,
-            NodeState::Joining => MemberState::Joining,
-            NodeState::Up => MemberState::Up,
-            NodeState::Suspect => MemberState::Suspect,
-            NodeState::Down => MemberState::Down,
-        })
+        self.member.as_ref().map(MemberState::of)
     }
 
     /// Its state without this edge's own observations. A node outside the membership counts as up.
