@@ -13,7 +13,7 @@ from callers import ACCOUNTS, EXCERPTS, PUBLISHERS, Caller, callers
 from live import Live
 from model import ROOT, Model, Relation
 from operation import Operation
-from probe import ANYTHING, Got, Probe
+from probe import ANYTHING, Expected, Got, Probe
 from wire import Unexpected
 from world import World
 
@@ -108,6 +108,16 @@ def party(model: Model, probe: Probe, verdict: str) -> str:
     return f"{caller.kind} ({caller.standing(model)})".removesuffix(" ()")
 
 
+def has_just_taken_over(caller: Caller, before: Model, now: Model) -> bool:
+    """Whether the step has made the caller's account the stream's owner, and the caller may watch."""
+    if caller.stream not in before.streams:
+        return False
+    credential = now.credentials.get(caller.name)
+    account = credential.maker if credential else caller.name
+    is_new_owner = before.streams[caller.stream].owner != account == now.streams[caller.stream].owner
+    return is_new_owner and bool(now.live(caller.relations(now)[1], caller.stream))
+
+
 @dataclass
 class Checker:
     world: World
@@ -140,6 +150,9 @@ class Checker:
         for model in (before, then) if time.monotonic() - passed_at < CACHE_SECONDS else (before,):
             if probe.caller.stream in model.streams:
                 forbidden = probe.expect(model).forbidden(forbidden)
+        # A transfer admits the new owner at once, and takes a moment to stop the programme.
+        if probe.output == "HTTP-FLV" and has_just_taken_over(probe.caller, before, self.world.model):
+            forbidden = Expected(may=before.on_air(probe.caller.stream)).forbidden(forbidden)
         return forbidden
 
     async def attempt(self, probe: Probe, before: Model) -> Outcome:

@@ -22,6 +22,12 @@ fn live_sequences_agree_with_the_manual() {
 
 mod all_only {
     #[test]
+    fn a_transfer_takes_a_private_programme_off_the_air() {
+        let steps = super::repository().join("tests/access/transfer.txt");
+        super::run(&["--live", "--replay", steps.to_str().unwrap()]);
+    }
+
+    #[test]
     fn limits_and_the_callback_agree_with_the_manual() {
         let steps = super::repository().join("tests/access/limits.txt");
         super::run(&["--live", "--callback", "--replay", steps.to_str().unwrap()]);
