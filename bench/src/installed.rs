@@ -8,6 +8,7 @@ mod pages;
 
 use crate::{
     cluster::until_live,
+    mediamtx::MediaMtx,
     report::{Report, median_of},
 };
 use anyhow::{Context as _, ensure};
@@ -97,16 +98,34 @@ pub async fn measure(logs: &Path, options: &Options) -> anyhow::Result<Report> {
 struct Broadcast {
     invitation: Invitation,
     programme: Programme,
-    _encoder: Child,
+    _encoders: Vec<Child>,
 }
 
 impl Broadcast {
     async fn start(installation: &Installation, video: &'static str, record: bool) -> anyhow::Result<Self> {
         let invitation = installation.invite(record).await?;
+        Self::publish(installation, invitation, video, None).await
+    }
+
+    /// Both servers get the first keyframe. MediaMTX can time out on an encoder that waits most of a long GOP for the next.
+    async fn beside(installation: &Installation, video: &'static str, peer: &MediaMtx) -> anyhow::Result<Self> {
+        let invitation = installation.invite(false).await?;
+        Self::publish(installation, invitation, video, Some(peer)).await
+    }
+
+    async fn publish(
+        installation: &Installation,
+        invitation: Invitation,
+        video: &'static str,
+        peer: Option<&MediaMtx>,
+    ) -> anyhow::Result<Self> {
         let programme = Programme::start(&installation.root, video).await?;
-        let encoder = programme.publish(&invitation.stream.ingest.rtmp)?;
+        let mut encoders = vec![programme.publish(&invitation.stream.ingest.rtmp)?];
+        if let Some(peer) = peer {
+            encoders.push(programme.publish(&peer.ingest_url(0))?);
+        }
         until_live(&installation.api, &invitation.stream.stream.id).await?;
-        Ok(Self { invitation, programme, _encoder: encoder })
+        Ok(Self { invitation, programme, _encoders: encoders })
     }
 
     /// A refused viewer retries for up to `patience`.

@@ -72,10 +72,9 @@ pub(super) async fn run(logs: &Path, options: &Options) -> anyhow::Result<Report
 
 async fn watch(build: &Build, logs: &Path, peer: &MediaMtx, runs: u16) -> anyhow::Result<Sessions> {
     let mut installation = Installation::start_with(build, logs, "").await?;
-    let broadcast = Broadcast::start(&installation, HLS_VIDEO, false).await?;
+    let broadcast = Broadcast::beside(&installation, HLS_VIDEO, peer).await?;
     let started = Instant::now();
     let programme = &broadcast.programme;
-    let _encoder = programme.publish(&peer.ingest_url(0))?;
     let browser = video_browser(&installation, 2).await?;
     let link = broadcast.invitation.without_webrtc().link();
     let playlist = peer.tls_url(0);

@@ -43,8 +43,7 @@ pub(super) async fn run(installation: &Installation) -> anyhow::Result<Report> {
     for _ in 0..RUNS {
         idle.push(costs(installation, &peer, IDLE).await?);
     }
-    let broadcast = Broadcast::start(installation, VIDEO, false).await?;
-    let _encoder = broadcast.programme.publish(&peer.ingest_url(0))?;
+    let broadcast = Broadcast::beside(installation, VIDEO, &peer).await?;
     sleep(WARM_UP).await;
     for _ in 0..RUNS {
         runs.push(watch(installation, &peer, &browser, &broadcast).await?);
