@@ -6,7 +6,6 @@ mod visit;
 
 use crate::{
     cluster::{pid, until, with_cluster},
-    process,
     report::Report,
 };
 use anyhow::{Context as _, ensure};
@@ -30,6 +29,7 @@ use tokio::{
     time::{Instant, interval, sleep},
 };
 use tokio_util::sync::CancellationToken;
+use trials::scenarios::{Cost, Usage};
 use visit::Edge;
 
 const SHAPE: Shape = Shape { controls: 2, edges: 1, nodes: 1 };
@@ -80,15 +80,11 @@ pub async fn run(most: usize) -> anyhow::Result<Report> {
             let traffic = redis_total(&kv, REDIS_BYTES).await? - traffic;
             let listed = viewers(api).await?;
             ensure!(listed.abs_diff(sessions) * 100 <= sessions, "control-api lists {listed} of {sessions} viewers");
-            let cores = [0, 1, 2]
-                .map(|index| (after[index].cpu_seconds - before[index].cpu_seconds) / SAMPLE_DURATION.as_secs_f64());
+            let costs = [0, 1, 2].map(|index| after[index].since(&before[index]));
+            let cores = costs.each_ref().map(Cost::cores);
             for (index, service) in SERVICES.into_iter().enumerate() {
                 report.add(format!("{sessions}: CPU of {service}"), 100.0 * cores[index], "% of a core");
-                report.add(
-                    format!("{sessions}: memory of {service}"),
-                    after[index].resident_bytes as f64 / f64::from(1 << 20),
-                    "MiB",
-                );
+                report.add(format!("{sessions}: memory of {service}"), costs[index].mib(), "MiB");
                 if let Some(previous) = previous {
                     report.add_wanted(
                         format!("{sessions}: growth of that CPU per session"),
@@ -156,7 +152,7 @@ impl Fleet {
         settings: &[(String, String)],
     ) -> anyhow::Result<()> {
         until("the media node has sent a heartbeat", async || {
-            Ok(api.nodes().await?.items.iter().all(|node| node.info.is_some()))
+            Ok(api.nodes().await?.items.iter().any(|node| node.info.is_some()))
         })
         .await?;
         self.node = api.nodes().await?.items.pop().and_then(|node| node.info.map(|info| (info.id, info.service)));
@@ -297,24 +293,10 @@ struct SimulatedViewer {
     edge: usize,
 }
 
-struct ServiceUsage {
-    cpu_seconds: f64,
-    resident_bytes: u64,
-}
-
 /// The usage of each of the [`SERVICES`].
-fn usage(cluster: &mut Cluster) -> anyhow::Result<[ServiceUsage; 3]> {
-    let postgres = pid(cluster, "postgres")?;
-    let groups = [
-        vec![pid(cluster, "control-0")?, pid(cluster, "control-1")?],
-        vec![pid(cluster, "redis")?],
-        process::children(postgres),
-    ];
-    // A backend of PostgreSQL may end at any time.
-    Ok(groups.map(|pids| ServiceUsage {
-        cpu_seconds: pids.iter().filter_map(|pid| process::cpu_seconds(*pid).ok()).sum(),
-        resident_bytes: pids.iter().filter_map(|pid| process::resident(*pid).ok()).sum(),
-    }))
+fn usage(cluster: &mut Cluster) -> anyhow::Result<[Usage; 3]> {
+    let controls = [pid(cluster, "control-0")?, pid(cluster, "control-1")?];
+    Ok([Usage::of_all(controls)?, Usage::of(pid(cluster, "redis")?)?, Usage::of(pid(cluster, "postgres")?)?])
 }
 
 /// The sum of these counters of `INFO stats`.

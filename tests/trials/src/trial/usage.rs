@@ -36,7 +36,7 @@ impl Usage {
         Self::of_all([root])
     }
 
-    pub(crate) fn of_all(roots: impl IntoIterator<Item = u32>) -> anyhow::Result<Self> {
+    pub fn of_all(roots: impl IntoIterator<Item = u32>) -> anyhow::Result<Self> {
         let mut usage = Self { at: Instant::now(), programs: BTreeMap::new() };
         for root in roots {
             usage.add(&root.to_string()).with_context(|| format!("process {root} has exited"))?;
