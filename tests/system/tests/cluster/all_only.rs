@@ -19,7 +19,7 @@ async fn every_client_with_real_srs() {
 
 #[tokio::test]
 async fn every_client_with_the_built_in_node() {
-    let up = Up::start(Media::Builtin).await;
+    let up = Up::start_at(Media::Builtin, kit::net::own_address()).await;
     third_party(&up, "all", "every_client_with_the_built_in_node").await;
     up.stop().await;
 }
