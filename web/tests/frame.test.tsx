@@ -46,6 +46,19 @@ test("only the parent's commands are accepted", async () => {
 });
 
 test.each([
+  [["https://parent.example:8443", "https://top.example"], "https://parent.example:8443"],
+  [["null", "https://top.example"], "*"],
+  [["file://"], "*"],
+  [undefined, "*"],
+])("with the ancestors %j, messages are addressed to %s", (ancestorOrigins, targetOrigin) => {
+  const postMessage = vi.fn();
+  vi.stubGlobal("parent", { postMessage });
+  vi.stubGlobal("location", Object.assign(new URL(location.href), { ancestorOrigins }));
+  render(<Frame />);
+  expect(postMessage.mock.calls.map(([, origin]) => origin)).toEqual([targetOrigin, targetOrigin]);
+});
+
+test.each([
   ["volume", 2, "invalid-value"],
   ["volume", Number.NaN, "invalid-value"],
   ["muted", "yes", "invalid-value"],

@@ -31,7 +31,15 @@ interface Props {
   refresh: () => unknown;
 }
 
-const post = (type: string, fields?: object): void => parent.postMessage({ type: PREFIX + type, ...fields }, "*");
+/** A message for any origin can reach the page to which the parent is navigating. Not every parent has an origin, or reveals it. */
+function parentOrigin(): string {
+  const origin = location.ancestorOrigins?.[0];
+  return origin?.startsWith("http") ? origin : "*";
+}
+
+function post(type: string, fields?: object): void {
+  parent.postMessage({ type: PREFIX + type, ...fields }, parentOrigin());
+}
 
 const commandOf = ({ source, data }: MessageEvent): string | undefined =>
   source === parent && typeof data?.type === "string" && data.type.startsWith(PREFIX)
