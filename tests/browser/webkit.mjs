@@ -12,6 +12,8 @@ const ABSENCE_S = 14;
 /** In seconds of video: a player that shows this much is playing. */
 const PROGRESS_S = 2;
 const LENGTH_S = 300;
+/** A seek before the first frame deadlocks the page only in some starts. */
+const JUMPS = 20;
 
 /**
  * @typedef {import("./webkit-view.mjs").View} View
@@ -110,6 +112,13 @@ async function continuesFrom(view, left) {
   assert.ok(Math.abs(back - left) < ABSENCE_S / 2, `it left at second ${left}, and continued at ${back}`);
 }
 
+/** @type {(view: View, key: string, way: string) => Promise<void>} */
+async function jump(view, key, way) {
+  await until("a seek bar", () => view.evaluate(() => window.inPlayer(".seek") !== null));
+  await press(view, key);
+  await sees(view, way, (seen) => seen.way === way && seen.flowing === "true");
+}
+
 /** @param {import("./dropout.mjs").Run} run */
 export async function webkit(run) {
   const { browser, base, folder, step } = run;
@@ -135,6 +144,13 @@ export async function webkit(run) {
       assert.ok((await look(view)).paused, "the viewer's own pause outlasts an absence");
       await press(view, "k");
       await continuesFrom(view, left);
+    });
+    await check("jumps", async () => {
+      for (let round = 0; round < JUMPS; round++) {
+        await jump(view, "End", "hls");
+        await jump(view, "j", "recording");
+      }
+      await plays(view, "recording");
     });
     await check("element", async () => {
       await view.setVisibility("hidden");

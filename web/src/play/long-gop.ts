@@ -2,6 +2,7 @@
 import type Hls from "hls.js/light";
 import type { Fragment, HlsConfig, LevelDetails, MediaFragment, Part } from "hls.js/light";
 import { startsWithKeyframe } from "./mp4";
+import { startSeekController } from "./start-seek";
 
 /** Segments searched for a keyframe: over 30 s. */
 const SEARCH_SEGMENTS_MAX = 16;
@@ -24,8 +25,8 @@ function reuseInitSection(next: MediaFragment | null, loaded: Fragment | null | 
 }
 
 /** After a seek, loads every segment from the previous keyframe on. hls.js 1.7 would skip to the next keyframe. */
-export function recordingController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
-  return class extends DefaultConfig.streamController {
+export function recordingController(Library: typeof Hls): HlsConfig["streamController"] {
+  return class extends startSeekController(Library) {
     /** By media sequence number; `undefined` while it is being read. */
     #independent = new Map<number, boolean | undefined>();
 
@@ -66,8 +67,8 @@ export function recordingController({ DefaultConfig }: typeof Hls): HlsConfig["s
  * For live streams, which start at a keyframe by EXT-X-START. With B-frames, the buffer ends slightly before a segment does. hls.js then chooses
  * that segment again: it stops loading parts, or reloads the segment, after which the browser drops video until the next keyframe.
  */
-export function liveController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
-  return class extends DefaultConfig.streamController {
+export function liveController(Library: typeof Hls): HlsConfig["streamController"] {
+  return class extends startSeekController(Library) {
     protected override getNextFragment(position: number, playlist: LevelDetails): MediaFragment | null {
       const next = super.getNextFragment(position, playlist);
       if (!next || next.sn !== this.fragPrevious?.sn) return next;
