@@ -70,6 +70,9 @@ function timeOnScreen(view, { left, top, width, height }) {
 /** @type {(view: View, what: string, accept: (seen: Partial<Seen>) => boolean) => Promise<Seen>} */
 const sees = (view, what, accept) => until(what, () => look(view), accept);
 
+/** @type {(view: View) => Promise<boolean>} */
+const seesSeekBar = (view) => until("a seek bar", () => view.evaluate(() => window.inPlayer(".seek") !== null));
+
 /** @type {(view: View, key: string) => Promise<void>} */
 const press = (view, key) =>
   view.evaluate((key) => void window.inPlayer(".stage").dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true })), key);
@@ -99,7 +102,7 @@ async function leave(view) {
 /** @type {(view: View) => Promise<void>} */
 async function returnsToLive(view) {
   await plays(view, "hls");
-  await until("a seek bar", () => view.evaluate(() => window.inPlayer(".seek") !== null));
+  await seesSeekBar(view);
   const left = await leave(view);
   const back = await plays(view, "hls", left + PROGRESS_S);
   assert.ok((await look(view)).muted, "it stays muted");
@@ -114,7 +117,7 @@ async function continuesFrom(view, left) {
 
 /** @type {(view: View, key: string, way: string) => Promise<void>} */
 async function jump(view, key, way) {
-  await until("a seek bar", () => view.evaluate(() => window.inPlayer(".seek") !== null));
+  await seesSeekBar(view);
   await press(view, key);
   await sees(view, way, (seen) => seen.way === way && seen.flowing === "true");
 }
