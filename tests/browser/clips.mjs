@@ -82,10 +82,11 @@ async function fromTimeline({ base, browser, said, step, shot }, owner, id, star
   const page = await open(browser, said);
   const asked = [];
   page.on("request", (request) => asked.push(new URL(request.url()).pathname));
+  // The key comes before the player can know that there are captions.
+  await page.route(/\.m3u8/, (route) => press(page, "c").then(() => route.continue()), { times: 1 });
   await page.goto(link);
   const first = await shows(page, "recording");
   assert.ok(first >= 4 && first < 7, `the clip starts at ${first} s`);
-  await press(page, "c");
   await shows(page, "recording", (seconds, caption) => caption === `<Caption> for second ${Math.floor(seconds)}`);
   await page.getByRole("heading", { name: TITLE }).waitFor();
   await page.getByText(/^This link expires on/).waitFor();

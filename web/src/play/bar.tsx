@@ -36,7 +36,9 @@ export function Bar(props: Props): JSX.Element {
   const timeline = useTimeline(video.current, playing, paused, shown);
   props.onTimeline?.(timeline);
   const captions = useCaptions(video.current, playing, () => props.choice === "webrtc" && props.onChoose("auto"));
-  useKeys(video, { controls, timeline, theatre, toggleCaptions: captions?.toggle });
+  // Captions are found after the first frame, or when somebody first speaks. Until then, the key can only turn them on.
+  const toggleCaptions = captions?.toggle ?? (() => playing.captions.setWanted(true));
+  useKeys(video, { controls, timeline, theatre, toggleCaptions });
   /** Video is about to play, so an open menu stays open. */
   const expected =
     !["refused", "blocked"].includes(state.state) && ["loading", "reconnecting", "interrupted"].includes(phase);
