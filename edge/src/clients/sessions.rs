@@ -13,6 +13,7 @@ mod session;
 mod traffic;
 mod usage;
 
+pub(crate) use hls::Listed;
 pub use session::{Bounds, Lease, Session};
 pub(crate) use usage::Amount;
 

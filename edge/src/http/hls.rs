@@ -80,10 +80,15 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         video,
         audio,
         captions,
-        // A media element asks for a range of the playlist, which players that run in a page do not.
-        is_chromium: agent.contains("Chrome/") && req.headers().contains_key(header::RANGE),
+        is_chromium: is_chromium(req),
         stops_at_gaps: GAPLESS_AGENTS.iter().any(|name| agent.contains(name)),
     })
+}
+
+/// Whether the request is from Chromium's built-in player. It asks for a range of a playlist, which players that run in a page do not.
+fn is_chromium(req: &HttpRequest) -> bool {
+    req.headers().contains_key(header::RANGE)
+        && request::header_text(req, header::USER_AGENT).is_some_and(|agent| agent.contains("Chrome/"))
 }
 
 fn latency(query: &str) -> Result<Option<Latency>, ApiError> {
@@ -120,7 +125,8 @@ fn number<T: FromStr>(query: &str, name: &str) -> Result<Option<T>, ApiError> {
     }
 }
 
-fn directives(query: &str, compressed: bool) -> Result<Directives, ApiError> {
+fn directives(req: &HttpRequest) -> Result<Directives, ApiError> {
+    let query = req.query_string();
     let msn = number(query, "_HLS_msn")?;
     let part = number(query, "_HLS_part")?;
     let block_until = match (msn, part) {
@@ -133,7 +139,7 @@ fn directives(query: &str, compressed: bool) -> Result<Directives, ApiError> {
         Some(counted) => GapListing::Omitted { counted },
         None => GapListing::Listed,
     };
-    Ok(Directives { block_until, skip, gaps, compressed })
+    Ok(Directives { block_until, skip, gaps, compressed: request::accepts_gzip(req), is_chromium: is_chromium(req) })
 }
 
 const fn cache_control(freshness: Freshness) -> &'static str {
@@ -161,8 +167,7 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
         (Variant::ORIGINAL, "m3u8") => (Variant::ORIGINAL, Layout::short(Container::Ts)),
         (variant, file) => (variant, parse_layout(file).ok_or(ApiError::StreamNotFound)?),
     };
-    let compressed = request::accepts_gzip(&req);
-    let directives = directives(req.query_string(), compressed)?;
+    let directives = directives(&req)?;
     let served = services.hls.media_playlist(&stream, (variant, layout), &ask, directives).await?;
     let ((body, etag), freshness) = served.content;
     let (mut response, sent) = file::answer(&req, body, &etag, PLAYLIST, cache_control(freshness).into());
@@ -172,7 +177,7 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
         headers.insert(PUSH_OFFER, HeaderValue::from_static("1"));
         headers.insert(TIMING_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     }
-    if compressed {
+    if directives.compressed {
         headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
     count_sent(&services, served.viewer, &stream, &ask, sent);

@@ -11,13 +11,14 @@
 //! | [`snapshot`] | how a window is copied to another edge |
 //! | [`access`], [`viewer`], [`sharing`] | authorization and sessions |
 //! | [`choice`], [`demand`] | which variants a player gets, and what it needs of the packager |
-//! | [`playlist`], [`serve`], [`push`], [`blocked`], [`thumbnail`] | responses |
+//! | [`playlist`], [`serve`], [`push`], [`blocked`], [`chromium`], [`thumbnail`] | responses |
 
 mod access;
 mod blocked;
 mod channel;
 mod channels;
 mod choice;
+mod chromium;
 mod demand;
 mod gzip;
 mod packager;

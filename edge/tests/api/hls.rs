@@ -295,6 +295,40 @@ async fn blocked_requests_get_the_next_part_and_are_bounded() {
 }
 
 #[actix_web::test]
+async fn chromiums_own_player_finds_a_new_segment_in_every_reload() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let tags = clip(12, "");
+    let mut publisher = world.publish_rtmp().await;
+    let (first, rest) = split(&tags, 5_000);
+    let (second, rest) = split(rest, 7_000);
+    let (third, rest) = split(rest, 9_000);
+    publisher.send_tags(first).await;
+    let own = world.viewer(0, "").await;
+    let other = world.viewer(0, "").await;
+    let start = world.reload_until(0, &other, |list| list.uris.len() == 2).await.next_sequence();
+    let reload = async || {
+        let request = world.http.get(world.at(0, &own)).header("user-agent", "Chrome/156.0.0.0");
+        let text = request.header("range", "bytes=0-").send().await.unwrap().text().await.unwrap();
+        playlists::check(&text).unwrap().segments.into_iter().rfind(|(_, segment)| segment.uri.is_some()).unwrap().0
+    };
+    let waited = async || world.metric("keystone_edge_hls_requests_total{cache=\"miss\",file=\"playlist\"}").await;
+    for (sequence, tags) in (start..).zip([second, third]) {
+        let earlier = waited().await;
+        let (last, ()) = tokio::join!(reload(), async {
+            until("it waits", || async { waited().await > earlier }).await;
+            publisher.send_tags(tags).await;
+        });
+        assert_eq!(last, sequence);
+    }
+
+    publisher.send_tags(split(rest, 11_000).0).await;
+    world.reload_until(0, &other, |list| list.next_sequence() == start + 3).await;
+    let earlier = waited().await;
+    assert_eq!(reload().await, start + 2);
+    assert_eq!(waited().await, earlier, "a playlist that has grown is sent at once");
+}
+
+#[actix_web::test]
 async fn one_address_cannot_take_all_blocked_requests() {
     let world = World::with_segments(1, &[("EDGE_HLS_BLOCKED_MAX", "40")]).await;
     let list = world.reload_until(0, &world.viewer(0, "").await, |list| list.seconds() > 7.5).await;

@@ -1,6 +1,8 @@
 //! HLS sessions have no connection, so they last while requests arrive, at this edge or any other. Times are [`Sessions::now_ms`].
 
 use super::{Amount, Session, Sessions, add_bytes};
+use media::hls::Variant;
+use parking_lot::Mutex;
 use proto::{SessionId, StreamId, api::UsageKind, internal::EdgeSession, limits::SeatClaim, session::Role};
 use std::{
     net::IpAddr,
@@ -20,6 +22,14 @@ const TIMEOUT_MAX_MS: u64 = 60_000;
 /// How often this edge announces that it serves a session of another edge.
 const ANNOUNCE_INTERVAL_MS: u64 = 3_000;
 
+/// How far a media playlist reaches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Listed {
+    pub(crate) variant: Variant,
+    /// The sequence number after that of its last complete segment.
+    pub(crate) next_sequence: u64,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Polling {
     pub(super) opened_ms: u64,
@@ -32,6 +42,8 @@ pub(crate) struct Polling {
     pub(crate) refreshed_ms: AtomicU64,
     /// control-api has listed the session, so the stream's owner can see and end it.
     pub(crate) was_listed: AtomicBool,
+    /// The latest playlist that this edge has sent, if the player is Chromium's own.
+    pub(crate) listed: Mutex<Option<Listed>>,
     announced_ms: AtomicU64,
     target_ms: AtomicU64,
 }

@@ -11,11 +11,16 @@ use super::{
     access::Right,
     channel::{Channel, ChannelState},
     choice::{Format, NO_COPY},
+    chromium,
     demand::{COPY_IDLE_TIMEOUT, VIEWER_IDLE_TIMEOUT},
     playlist::Playlist,
     sharing::Fetches,
 };
-use crate::{clients::sessions::Session, error::ApiError, pipeline::stream::Held};
+use crate::{
+    clients::sessions::{Listed, Session},
+    error::ApiError,
+    pipeline::stream::Held,
+};
 use bytes::Bytes;
 use media::hls::{Container, Found, GapListing, Layout, Name, Reload, Variant, Window, webvtt};
 use moka::{policy::EvictionPolicy, sync::Cache};
@@ -50,6 +55,8 @@ pub(crate) struct Directives {
     pub(crate) gaps: GapListing,
     /// The client accepts gzip.
     pub(crate) compressed: bool,
+    /// The request is from Chromium's built-in player.
+    pub(crate) is_chromium: bool,
 }
 
 /// Whether shared caches may keep a playlist.
@@ -91,14 +98,22 @@ impl Hls {
         ask: &Ask,
         directives: Directives,
     ) -> Result<Served<(Playlist, Freshness)>, ApiError> {
-        let block_until = if layout.has_parts() { directives.block_until } else { None };
         let (right, viewer) = self.playlist_viewer(stream, ask).await?;
+        let chromium_viewer = viewer.as_deref().filter(|_| directives.is_chromium);
+        let block_until = match chromium_viewer {
+            Some(viewer) => self.chromium_position(stream, (variant, layout), viewer)?,
+            None if layout.has_parts() => directives.block_until,
+            None => None,
+        };
         let Awaited { channel, reached } = self.await_playlist(stream, (variant, layout), right, block_until).await?;
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
         let current = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
                 if window.position().is_none() {
                     return Err(ApiError::StreamNotLive);
+                }
+                if let Some(viewer) = chromium_viewer {
+                    *viewer.polling.listed.lock() = listed(window, (variant, layout));
                 }
                 match playlists.get(window, stream, (variant, layout), directives.skip, directives.gaps) {
                     Some(template) => Ok((template, window.has_ladder())),
@@ -117,6 +132,23 @@ impl Hls {
         let is_private = self.names_viewer(right, &viewer);
         let playlist = template.fill(ask.viewer.as_deref(), is_private, directives.compressed);
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
+    }
+
+    /// The `_HLS_msn` for which a request of Chromium's built-in player waits, if any.
+    fn chromium_position(
+        &self,
+        stream: &StreamId,
+        (variant, layout): (Variant, Layout),
+        viewer: &Session,
+    ) -> Result<Option<(u64, Option<u32>)>, ApiError> {
+        let channel = self.channels.open(stream)?;
+        let Some(current) = channel.read(|state| listed(&state.window, (variant, layout))) else { return Ok(None) };
+        let previous = *viewer.polling.listed.lock();
+        if chromium::awaits_segment(layout, previous, current) {
+            Ok(Some((current.next_sequence, None)))
+        } else {
+            Ok(None)
+        }
     }
 
     /// Authorizes a request for a media playlist. Only one that a CDN may share needs no session.
@@ -289,6 +321,12 @@ impl Hls {
         self.confirm(&channel.stream, right).await?;
         Ok(result)
     }
+}
+
+/// `None` while the variant has no media.
+fn listed(source: &Window, (variant, layout): (Variant, Layout)) -> Option<Listed> {
+    let (next_sequence, _) = source.variant(variant)?.next_position(layout)?;
+    Some(Listed { variant, next_sequence })
 }
 
 const fn target_duration(layout: Layout) -> Duration {
