@@ -2,6 +2,9 @@
 const WIDTH = 32;
 const HEIGHT = 18;
 const POST_INTERVAL_MS = 500;
+const PRELOAD_POLL_INTERVAL_MS = 20;
+/** More than two segments of 2 s. */
+const PRELOADED_S = 5;
 
 const query = new URLSearchParams(location.search);
 const video = document.querySelector("video");
@@ -63,7 +66,7 @@ const libraries = {
     const player = new window.shaka.Player();
     player.addEventListener("error", ({ detail }) => {
       // The part that was hinted before a dropout never comes. Shaka reports that, and then retries by itself.
-      const isLostHint = query.get("dropout") === "true" && /\.p[0-9a-f]{8}-\d+\.m4s/.test(detail.data[0]);
+      const isLostHint = query.get("flag") === "--dropout" && /\.p[0-9a-f]{8}-\d+\.m4s/.test(detail.data[0]);
       if (isLostHint) log.push(JSON.stringify(detail));
       else fail(JSON.stringify(detail));
     });
@@ -77,7 +80,13 @@ const libraries = {
     player.src({ src: url, type: "application/x-mpegURL" });
   },
   async native(url) {
-    video.src = url;
+    const preloads = query.get("flag") === "--preload";
+    Object.assign(video, { autoplay: !preloads, preload: "auto", src: url });
+    if (!preloads) return;
+    while (frames.length === 0 || video.buffered.length === 0 || video.buffered.end(0) < PRELOADED_S) {
+      await new Promise((resolve) => setTimeout(resolve, PRELOAD_POLL_INTERVAL_MS));
+    }
+    await video.play();
   },
 };
 

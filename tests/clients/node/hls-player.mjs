@@ -1,11 +1,12 @@
 /**
  * Plays HLS in a third-party player, for `keystone-trials players`.
  *
- *     node hls-player.mjs PLAYER URL SECONDS FILE [--dropout]
+ *     node hls-player.mjs PLAYER URL SECONDS FILE [--dropout | --preload]
  *
  * SECONDS count from the first moving frame. FILE gets the decoded frames and audio, in the format of `Samples` in
  * tests/trials/src/matrix/browser.rs. After a failure, the last line of standard error is its reason.
  * With --dropout, the first moving frame creates a file like FILE with the extension `started`, upon which the encoder is interrupted.
+ * With --preload, Chromium's own player starts only when it shows a frame and has loaded its first three segments.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -123,7 +124,7 @@ async function servePage(library) {
     response.end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  return new URL(`http://127.0.0.1:${server.address().port}/?${new URLSearchParams({ library, url, dropout: String(dropout) })}`);
+  return new URL(`http://127.0.0.1:${server.address().port}/?${new URLSearchParams({ library, url, flag: flag ?? "" })}`);
 }
 
 /** @param {URL} page */

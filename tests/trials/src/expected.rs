@@ -82,9 +82,22 @@ pub(crate) fn incomplete(name: &str, error: &anyhow::Error) -> Check {
 /// A check that fails today.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExpectedFailure {
-    pub(crate) check: &'static str,
+    check: &'static str,
     /// Part of the failure's message. Any other failure of the check fails the run.
-    pub(crate) reason: &'static str,
+    reason: &'static str,
+    is_intermittent: bool,
+}
+
+impl ExpectedFailure {
+    /// The run fails if the check passes.
+    pub(crate) const fn always(check: &'static str, reason: &'static str) -> Self {
+        Self { check, reason, is_intermittent: false }
+    }
+
+    /// The defect depends on timing that the test cannot control, so the check may also pass.
+    pub(crate) const fn sometimes(check: &'static str, reason: &'static str) -> Self {
+        Self { check, reason, is_intermittent: true }
+    }
 }
 
 /// The checks of a run.
@@ -100,9 +113,10 @@ pub(crate) struct Results {
 impl Results {
     /// Adds a check that was carried out.
     pub(crate) fn add(&mut self, check: &str, violations: &[Violation], known: &[ExpectedFailure], machine: Machine) {
-        let reasons: Vec<_> = known.iter().filter(|known| known.check == check).map(|known| known.reason).collect();
+        let known: Vec<_> = known.iter().filter(|known| known.check == check).collect();
+        let required: Vec<_> = known.iter().filter(|known| !known.is_intermittent).map(|known| known.reason).collect();
         let has_reason = |violation: &Violation, reason: &str| violation.to_string().contains(reason);
-        let is_expected = |violation: &Violation| reasons.iter().any(|reason| has_reason(violation, reason));
+        let is_expected = |violation: &Violation| known.iter().any(|known| has_reason(violation, known.reason));
         for violation in violations {
             let line = format!("{check}: {violation}");
             match (violation, machine) {
@@ -116,10 +130,10 @@ impl Results {
         }
         // Another violation may have hidden the expected one.
         if violations.iter().all(is_expected) {
-            let gone = reasons.iter().filter(|reason| !violations.iter().any(|it| has_reason(it, reason)));
+            let gone = required.iter().filter(|reason| !violations.iter().any(|it| has_reason(it, reason)));
             self.failed.extend(gone.map(|reason| format!("{check}: passes; remove its expected failure \"{reason}\"")));
         }
-        self.passed += usize::from(violations.is_empty() && reasons.is_empty());
+        self.passed += usize::from(violations.is_empty() && required.is_empty());
     }
 
     pub(crate) const fn exit_code(&self) -> u8 {
@@ -157,7 +171,8 @@ mod tests {
     fn lines(check: &str, failures: &[&str]) -> Vec<String> {
         let mut results = Results::default();
         let failures: Vec<_> = failures.iter().map(|failure| Violation::Wrong((*failure).to_owned())).collect();
-        results.add(check, &failures, &[ExpectedFailure { check: "plays", reason: "freezes" }], Machine::Quiet);
+        let known = [ExpectedFailure::always("plays", "freezes"), ExpectedFailure::sometimes("starts", "gives up")];
+        results.add(check, &failures, &known, Machine::Quiet);
         results.lines()
     }
 
@@ -198,6 +213,13 @@ mod tests {
     fn an_expected_failure_that_passes_fails_the_run() {
         let failure = "FAILED plays: passes; remove its expected failure \"freezes\"";
         assert_eq!(lines("plays", &[]), [failure, "# pass 0", "# fail 1"]);
+    }
+
+    #[test]
+    fn an_intermittent_failure_may_pass_and_excuses_no_other_reason() {
+        assert_eq!(lines("starts", &[]), ["# pass 1", "# fail 0"]);
+        assert_eq!(lines("starts", &["it gives up"]), ["expected failure starts: it gives up", "# pass 0", "# fail 0"]);
+        assert_eq!(lines("starts", &["it freezes"]), ["FAILED starts: it freezes", "# pass 0", "# fail 1"]);
     }
 
     #[test]

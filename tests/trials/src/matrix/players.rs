@@ -37,9 +37,33 @@ const STATE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How `hls-player.mjs` reports a player that has neither started nor failed.
 const START_TIMED_OUT: &str = "no video within ";
 const X264_GOP_FRAMES: u32 = 250;
-/// video.js starts at the newest parts, and gives up if ten of them bring no keyframe.
-const KNOWN: [ExpectedFailure; 1] =
-    [ExpectedFailure { check: "x264-live-video-js", reason: "Playback cannot continue" }];
+/// Chromium's own player skips this much if it has loaded all of its segments when playback begins.
+const CHROMIUM_SKIP_SECONDS: u32 = 4;
+const KNOWN: [ExpectedFailure; 4] = [
+    // video.js starts at the newest parts, and gives up if ten of them bring no keyframe.
+    ExpectedFailure::always("x264-live-video-js", "Playback cannot continue"),
+    // It can also drop most of its first GOP, whose parts then count towards those ten, together with the gaps.
+    ExpectedFailure::sometimes("dropout-10s-video-js", "Playback cannot continue"),
+    ExpectedFailure::sometimes("dropout-26s-video-js", "Playback cannot continue"),
+    // The first half of Chromium's skip is within the time to settle, and the second is missed.
+    ExpectedFailure::always("short-gop-live-chromium", "210 of 270 frames"),
+];
+
+/// How a player is started.
+#[derive(Debug, Clone, Copy)]
+struct Start<'a> {
+    url: &'a str,
+    /// For `hls-player.mjs`.
+    flags: &'a [&'a str],
+    /// After the second of the first frame, these are not judged.
+    settle_seconds: u32,
+}
+
+impl<'a> Start<'a> {
+    const fn at(url: &'a str) -> Self {
+        Self { url, flags: &[], settle_seconds: SETTLE_SECONDS }
+    }
+}
 
 /// Runs the command. The exit code is 1 if a player failed or is not installed.
 pub async fn command(args: cli::Players, mut config: Config) -> anyhow::Result<ExitCode> {
@@ -88,15 +112,7 @@ async fn broadcast(
     let live = async {
         tokio::time::sleep(HEAD_START).await;
         for &player in players {
-            let misses_keyframe = input == HlsInput::X264 && player == HlsPlayer::VideoJs;
-            if misses_keyframe {
-                await_x264_keyframe(&programme).await;
-            }
-            play_one(place, player, &url, &format!("{}-live", body.title), in_real_time, results).await;
-            if misses_keyframe {
-                play_one(place, player, &format!("{url}?latency=standard"), "x264-standard", in_real_time, results)
-                    .await;
-            }
+            play_live(place, player, input, &url, &programme, results).await;
         }
     };
     tokio::select! {
@@ -115,9 +131,37 @@ async fn broadcast(
     poll(STATE_TIMEOUT, listed).await.context("the recording lists no captions")?;
     for &player in players {
         let classify = |fault: &Fault| in_recording(player, fault);
-        play_one(place, player, &url, &format!("{}-recorded", body.title), classify, results).await;
+        play_one(place, player, Start::at(&url), &format!("{}-recorded", body.title), classify, results).await;
     }
     Ok(())
+}
+
+/// A player with a known defect is started in the way that shows it, and then once more to judge what works.
+async fn play_live(
+    place: &Place,
+    player: HlsPlayer,
+    input: HlsInput,
+    url: &str,
+    programme: &Programme,
+    results: &mut Results,
+) {
+    let source = format!("{}-live", name(&input));
+    let mut play = async |start, source| play_one(place, player, start, source, in_real_time, results).await;
+    let standard_url = format!("{url}?latency=standard");
+    match (input, player) {
+        (HlsInput::X264, HlsPlayer::VideoJs) => {
+            await_x264_keyframe(programme).await;
+            play(Start::at(url), &source).await;
+            play(Start::at(&standard_url), "x264-standard").await;
+        }
+        (HlsInput::ShortGop, HlsPlayer::Chromium) => {
+            let preloaded = Start { flags: &["--preload"], ..Start::at(url) };
+            play(preloaded, &source).await;
+            let after_skip = Start { settle_seconds: CHROMIUM_SKIP_SECONDS + SETTLE_SECONDS, ..preloaded };
+            play(after_skip, "short-gop-skipped").await;
+        }
+        _ => play(Start::at(url), &source).await,
+    }
 }
 
 /// Load excuses only the frames and audio that a player drops to keep up. FFmpeg drops none.
@@ -141,14 +185,14 @@ async fn await_x264_keyframe(programme: &Programme) {
 async fn play_one(
     place: &Place,
     player: HlsPlayer,
-    url: &str,
+    start: Start<'_>,
     source: &str,
     classify: impl Fn(&Fault) -> Violation,
     results: &mut Results,
 ) {
     let label = format!("{source}-{}", name(&player));
     let judged = if shows_captions(player) { "audio and captions" } else { "audio" };
-    report(&label, judged, Box::pin(play(place, player, url, &label)), classify, results).await;
+    report(&label, judged, Box::pin(play(place, player, start, &label)), classify, results).await;
 }
 
 /// Runs one case. `judged` names what it checks besides the frames.
@@ -170,18 +214,19 @@ async fn report(
     results.add(label, &violations, &KNOWN, interference.finish());
 }
 
-async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyhow::Result<Verdict> {
+async fn play(place: &Place, player: HlsPlayer, start: Start<'_>, label: &str) -> anyhow::Result<Verdict> {
+    let Start { url, flags, settle_seconds } = start;
     // These start with audio or damaged video, up to a GOP before their first keyframe.
     let starts_early = matches!(
         player,
         HlsPlayer::Ffmpeg | HlsPlayer::Playbin | HlsPlayer::Playbin3 | HlsPlayer::Vlc | HlsPlayer::Mpv
     );
-    let seconds = SETTLE_SECONDS + JUDGED_SECONDS + if starts_early { JUDGED_SECONDS } else { 1 };
+    let seconds = settle_seconds + JUDGED_SECONDS + if starts_early { JUDGED_SECONDS } else { 1 };
     let path = place.data.join(label);
-    let playback = capture(place, player, url, label, seconds, &[]).await?;
+    let playback = capture(place, player, url, label, seconds, flags).await?;
     let frame_rate = Clip::CLEAN.frame_rate;
     let start =
-        playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + SETTLE_SECONDS;
+        playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + settle_seconds;
     let mut verdict = judge_window(player, &playback, start..start + JUDGED_SECONDS);
     if shows_captions(player) {
         let shown: captions::Shown = serde_json::from_slice(&std::fs::read(path.with_extension("json"))?)?;

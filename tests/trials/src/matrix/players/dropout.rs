@@ -24,14 +24,19 @@ const START_TIMEOUT: Duration = Duration::from_secs(45);
 const END_MARGIN_SECONDS: u32 = 2;
 
 struct Dropout {
+    /// From the player's first frames to the encoder's end.
+    lead_seconds: u32,
     away_seconds: u32,
     /// From the encoder's start to the judged seconds. It includes the wait for a keyframe.
     recovery_seconds: u32,
 }
 
-const SHORT: Dropout = Dropout { away_seconds: 10, recovery_seconds: 16 };
+const SHORT: Dropout = Dropout { lead_seconds: 0, away_seconds: 10, recovery_seconds: 16 };
 /// More gaps than video.js loads in a row. It waits until they have left the playlist.
-const LONG: Dropout = Dropout { away_seconds: 26, recovery_seconds: 26 };
+const LONG: Dropout = Dropout { lead_seconds: 0, away_seconds: 26, recovery_seconds: 26 };
+/// A dropout within video.js's first GOP is an expected failure, so it gets the same ones later too.
+const LATE_SHORT: Dropout = Dropout { lead_seconds: 4, ..SHORT };
+const LATE_LONG: Dropout = Dropout { lead_seconds: 4, ..LONG };
 
 pub(super) struct Encoder {
     pub(super) programme: Programme,
@@ -47,9 +52,11 @@ pub(super) async fn play_all(
     results: &mut Results,
 ) {
     for &player in players {
-        let dropouts: &[Dropout] = if player == HlsPlayer::VideoJs { &[SHORT, LONG] } else { &[SHORT] };
+        let dropouts: &[Dropout] =
+            if player == HlsPlayer::VideoJs { &[SHORT, LONG, LATE_SHORT, LATE_LONG] } else { &[SHORT] };
         for dropout in dropouts {
-            let label = format!("dropout-{}s-{}", dropout.away_seconds, name(&player));
+            let prefix = if dropout.lead_seconds > 0 { "late-" } else { "" };
+            let label = format!("{prefix}dropout-{}s-{}", dropout.away_seconds, name(&player));
             let case = Box::pin(dropout.play(place, player, url, &label, &mut encoder));
             report(&label, "audio", case, in_real_time, results).await;
         }
@@ -65,7 +72,7 @@ impl Dropout {
         label: &str,
         encoder: &mut Encoder,
     ) -> anyhow::Result<Verdict> {
-        let seconds = self.away_seconds + self.recovery_seconds + JUDGED_SECONDS;
+        let seconds = self.lead_seconds + self.away_seconds + self.recovery_seconds + JUDGED_SECONDS;
         // Each creates this file with its first frames.
         let started =
             place.data.join(label).with_extension(if player == HlsPlayer::Ffmpeg { "index" } else { "started" });
@@ -98,6 +105,7 @@ impl Dropout {
         poll(START_TIMEOUT, async || started.exists().then_some(()))
             .await
             .context(too_slow("the player does not start"))?;
+        tokio::time::sleep(Duration::from_secs(self.lead_seconds.into())).await;
         encoder.process.kill().await?;
         tokio::time::sleep(Duration::from_secs(self.away_seconds.into())).await;
         encoder.process = encoder.programme.publish(&encoder.ingest)?;
