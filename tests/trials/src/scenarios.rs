@@ -62,7 +62,12 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
             let machine = if args.full_load { Machine::Saturated } else { interference.finish() };
             let aborted = |error| vec![incomplete("completes", &error)];
             for Check { name, failure, figure } in checks.ok_or(ClusterError::Cancelled)?.unwrap_or_else(aborted) {
-                results.add(&format!("{scenario}.{name}"), failure.as_slice(), &[], machine);
+                results.add(
+                    &format!("{scenario}.{name}"),
+                    failure.as_slice(),
+                    hosts::broadcast::EXPECTED_FAILURES,
+                    machine,
+                );
                 if let (None, Some(figure)) = (failure, figure) {
                     say::note(&format!("{scenario}.{name}: {figure}"));
                 }

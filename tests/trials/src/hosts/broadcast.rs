@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     cli,
-    expected::{Check, timed},
+    expected::{Check, ExpectedFailure, timed},
     trial::limits::shaping,
 };
 use anyhow::{Context as _, ensure};
@@ -25,6 +25,11 @@ const FAULT_DURATION: Duration = Duration::from_secs(12);
 /// The balancers use a healthy service again within this time.
 const AFTERMATH: Duration = Duration::from_secs(3);
 const USAGE_INTERVAL: Duration = Duration::from_secs(3);
+/// After a frozen edge, Chromium can drop frames of the H.264 copy.
+pub(crate) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
+    ExpectedFailure::sometimes("broadcast.frozen.edge-a: the watch page plays on by WebRTC", "but shows only 96%"),
+    ExpectedFailure::sometimes("broadcast.frozen.edge-b: the watch page plays on by WebRTC", "but shows only 96%"),
+];
 
 pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Check>) -> anyhow::Result<()> {
     let mut config = Config::from_process()?;

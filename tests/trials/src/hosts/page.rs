@@ -269,10 +269,14 @@ pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) ->
     let pages = PROTOCOLS.iter().zip(shown).zip(limits);
     pages
         .map(|((protocol, Shown { longest_freeze, steady_percent, frame_rates, .. }), limit)| {
+            let resumes_in_time = *longest_freeze <= limit;
+            let is_steady = *steady_percent >= STEADY_PERCENT_MIN;
+            // An expected failure names the stutter, and must not excuse a long freeze.
+            let shows = if resumes_in_time && !is_steady { "but shows only" } else { "and shows" };
             let mut figure = format!(
-                "it freezes for {longest_freeze:.2?} of at most {limit:?}, and shows {steady_percent}% of the other frames"
+                "it freezes for {longest_freeze:.2?} of at most {limit:?}, {shows} {steady_percent}% of the other frames"
             );
-            let holds = *longest_freeze <= limit && *steady_percent >= STEADY_PERCENT_MIN;
+            let holds = resumes_in_time && is_steady;
             if !holds {
                 figure = format!("{figure}; in each second: {frame_rates:?}");
             }
