@@ -5,13 +5,15 @@ use super::{
     helpers::{Control, until},
     media::{Node, Scene},
 };
+use control::event_bus::Item;
 use kit::{clock, kv::Cmd};
 use proto::{
     keys,
     node::{Membership, NodeState},
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use std::time::{Duration, Instant};
+use tokio::sync::broadcast;
 
 /// The design target is 3 s. This allows for a machine that runs all tests at once.
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(8);
@@ -26,6 +28,19 @@ async fn know_each_other(controls: &[&Control]) {
         })
         .await;
     }
+}
+
+/// The names of the events that arrive until one is named `last`.
+async fn events_until(events: &mut broadcast::Receiver<Item>, last: &str) -> Vec<Value> {
+    let mut names = Vec::new();
+    until(&format!("{last} is published"), async || {
+        while let Ok(Item::Event(event)) = events.try_recv() {
+            names.push(serde_json::to_value(&event.event).unwrap()["event"].clone());
+        }
+        names.contains(&json!(last)).then_some(())
+    })
+    .await;
+    names
 }
 
 #[actix_web::test]
@@ -119,22 +134,17 @@ async fn a_restarted_node_loses_its_sessions_and_rejoins() {
     let scene = Scene::start("public").await;
     let control = scene.control();
     let node = &scene.node;
-    scene.live("c1").await;
     let mut events = control.parts.jobs.events.listen().unwrap();
+    scene.live("c1").await;
+    // Events pass through Redis, so the publisher's may arrive after the response to its hook.
+    events_until(&mut events, "session_opened").await;
     node.restart("run2");
     // There is no heartbeat, so the probe must detect the restart.
     until("its stream is free", async || scene.placement().await.is_none().then_some(())).await;
     // The new instance needs its own dial-back, which its first heartbeat triggers.
     node.beat(control).await.is(200);
     node.has_joined(control).await;
-    let mut names = Vec::new();
-    until("node_up is published", async || {
-        while let Ok(control::event_bus::Item::Event(event)) = events.try_recv() {
-            names.push(serde_json::to_value(&event.event).unwrap()["event"].clone());
-        }
-        names.contains(&json!("node_up")).then_some(())
-    })
-    .await;
+    let names = events_until(&mut events, "node_up").await;
     assert_eq!(names.first(), Some(&json!("node_down")), "{names:?}");
     scene.stop().await;
 }
