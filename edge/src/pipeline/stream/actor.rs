@@ -16,7 +16,10 @@ use actix::{
 use kit::metrics::IntCounter;
 use proto::{TokenId, fleet::Placement};
 use std::{
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::Ordering::{Relaxed, SeqCst},
+    },
     time::{Duration, Instant},
 };
 use tokio::sync::{mpsc, oneshot};
@@ -241,6 +244,7 @@ impl StreamHandler<Command> for StreamActor {
             Command::Revoked(revoked) => return self.end_revoked(|token| token == revoked),
             Command::Update(update) => {
                 self.update(&update);
+                self.stream.0.pending_updates.fetch_sub(1, SeqCst);
                 if update == (Update::EventBus { healthy: true }) {
                     self.audit(ctx);
                 }

@@ -17,7 +17,10 @@ use parking_lot::{Mutex, RwLock};
 use proto::{SessionId, StreamId, TokenId, fleet::Placement, session::Protocol};
 use std::{
     collections::HashMap,
-    sync::{Arc, atomic::AtomicBool},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
+    },
     time::{Duration, Instant},
 };
 use tokio::{
@@ -46,6 +49,8 @@ pub(super) struct Shared {
     commands: mpsc::Sender<Command>,
     /// The placement and its expiry. A crowd of viewers reads it without sending messages.
     pub(super) snapshot: RwLock<Option<(Seen, Instant)>>,
+    /// How many updates were sent to the actor and are not in the snapshot yet.
+    pub(super) pending_updates: AtomicUsize,
     pub(super) state: watch::Sender<StreamState>,
     pub(super) encoders_changed: watch::Sender<()>,
     pub(super) children: Mutex<Children>,
@@ -91,6 +96,7 @@ impl Stream {
             arbiter,
             commands,
             snapshot: RwLock::default(),
+            pending_updates: AtomicUsize::default(),
             state: watch::Sender::default(),
             encoders_changed: watch::Sender::default(),
             children: Mutex::default(),
@@ -183,13 +189,15 @@ impl Stream {
 
     /// The placement of a live stream; `None` if neither Redis nor control-api can tell. `known` is one that the caller has just read.
     pub(crate) async fn locate(&self, known: Option<Placement>) -> Result<Option<Arc<Placement>>, ApiError> {
+        let is_outdated = self.0.pending_updates.load(SeqCst) > 0;
         let seen = match (self.peek(), known.map(Arc::new)) {
-            (Some(seen), _) => Some(seen),
+            (Some(seen), _) if !is_outdated => Some(seen),
             (None, Some(placement)) => {
                 self.tell(Command::Update(Update::Live(placement.clone())));
                 Some(Seen::Live(placement))
             }
-            (None, None) => self.request(Command::Locate).await?,
+            // The mailbox orders this after the updates, so a viewer finds a publisher that the edge has just accepted.
+            (Some(_), _) | (None, None) => self.request(Command::Locate).await?,
         };
         match seen {
             Some(Seen::Live(placement)) => Ok(Some(placement)),
@@ -235,9 +243,14 @@ impl Stream {
 
     /// Never waits. If the mailbox is full, the snapshot is cleared instead, which makes the actor look the placement up again.
     pub(super) fn tell(&self, command: Command) {
-        if self.0.commands.try_send(command).is_err() {
+        let Ok(slot) = self.0.commands.try_reserve() else {
             *self.0.snapshot.write() = None;
+            return;
+        };
+        if matches!(command, Command::Update(_)) {
+            self.0.pending_updates.fetch_add(1, SeqCst);
         }
+        slot.send(command);
     }
 
     pub(super) async fn request<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, ApiError> {

@@ -207,6 +207,31 @@ async fn full_mailbox_clears_the_snapshot() {
     assert!(matches!(stream.request(Command::Locate).await, Err(ApiError::NodeUnavailable)));
 }
 
+/// Locates the stream while its actor's thread is too busy to apply `update`.
+async fn locate_behind(stream: &Stream, update: Update) -> Result<Option<Arc<proto::fleet::Placement>>, ApiError> {
+    let (started, has_started) = tokio::sync::oneshot::channel();
+    let (release, released) = std::sync::mpsc::channel();
+    stream.spawn(async move || {
+        started.send(()).unwrap();
+        released.recv().unwrap()
+    });
+    has_started.await.unwrap();
+    stream.tell(Command::Update(update));
+    let (located, ()) = tokio::join!(biased; stream.locate(None), async { release.send(()).unwrap() });
+    located
+}
+
+#[actix_web::test]
+async fn a_viewer_sees_the_updates_that_the_actor_has_yet_to_apply() {
+    let World { stream, .. } = World::new(&[]);
+    assert!(matches!(stream.locate(None).await, Err(ApiError::StreamNotLive)));
+    let live = placement("n1", 1);
+    assert_eq!(locate_behind(&stream, Update::Live(live.clone())).await.unwrap(), Some(live.clone()));
+    assert!(stream.locate(None).now_or_never().is_some(), "later viewers read the snapshot again");
+    let after_the_end = locate_behind(&stream, Update::PublisherLeft(live.session)).await;
+    assert!(matches!(after_the_end, Err(ApiError::StreamNotLive)));
+}
+
 #[actix_web::test]
 async fn a_stream_leaves_the_directory_only_when_nobody_else_has_it() {
     let World { streams, stream, .. } = World::new(&[]);
