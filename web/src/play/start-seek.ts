@@ -1,6 +1,7 @@
 /**
  * Delays the seek to the start position while the browser decodes its first frame. hls.js seeks as soon as the first segment is buffered.
  * If that segment begins at time 0, the browser is already decoding it, and a seek at that moment can deadlock a page in WebKitGTK.
+ * Setting the position before the metadata has loaded is no alternative: it fails there with a media error, or deadlocks too.
  */
 import type Hls from "hls.js/light";
 import type { HlsConfig } from "hls.js/light";
