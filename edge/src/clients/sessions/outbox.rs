@@ -74,9 +74,13 @@ impl Sessions {
 
     /// Queues a viewer's departure, once, if control-api knows the viewer and has not ended the session itself.
     pub(crate) fn report_departure(&self, session: &Session) {
-        self.table.lock().usage.settle(session);
-        let Reporting { owned, accepted } = &session.reporting;
-        if owned.swap(false, Relaxed) && accepted.load(Relaxed) && !session.ended.is_cancelled() {
+        // Under the lock, either this or `acknowledge` sees the other's change.
+        let mut table = self.table.lock();
+        table.usage.settle(session);
+        let was_reported = session.is_reported();
+        session.reporting.owned.store(false, Relaxed);
+        drop(table);
+        if was_reported && !session.ended.is_cancelled() {
             // The sample's time ends the view. An HLS viewer left with the last request, not with the timeout.
             let idle_ms = if session.is_hls() { session.polling.idle_ms(self.now_ms()) } else { 0 };
             let traffic = Some(session.traffic.sample(kit::clock::unix_ms().saturating_sub(idle_ms)));
@@ -116,16 +120,26 @@ impl Sessions {
         batch.closed.into_iter().rev().for_each(|ended| outbox.ends.push_front(ended));
     }
 
-    /// Applies control-api's response to a report that had these starts.
+    /// Applies control-api's response to a report that had these starts, and queues the ends of viewers that have left meanwhile.
     pub(crate) fn acknowledge(&self, opened: &[EdgeSession], response: &SessionsAnswer) {
-        let Table { rows, outbox, .. } = &mut *self.table.lock();
-        for session in opened.iter().filter_map(|record| rows.get(&record.id)) {
-            session.reporting.accepted.store(true, Relaxed);
+        let mut table = self.table.lock();
+        let Table { rows, outbox, .. } = &mut *table;
+        let mut departed = Vec::new();
+        for id in opened.iter().map(|record| record.id) {
+            if let Some(session) = rows.get(&id).filter(|session| session.is_owned()) {
+                session.reporting.accepted.store(true, Relaxed);
+            } else if !response.elsewhere.contains(&id) {
+                departed.push(id);
+            }
         }
         for session in response.elsewhere.iter().filter_map(|id| rows.get(id)) {
             session.reporting.owned.store(false, Relaxed);
         }
         outbox.starts.extend(&response.unknown);
+        drop(table);
+        for id in departed {
+            self.report_end(EndedSession { id, reason: EndReason::ClientLeft, traffic: None });
+        }
     }
 }
 

@@ -89,6 +89,18 @@ fn departure_is_reported_once_and_only_after_the_start() {
 }
 
 #[test]
+fn departure_during_the_report_of_the_start_is_reported_after_it() {
+    let sessions = Sessions::default();
+    let viewers = [1, 2, 3].map(|number| hls(&sessions, number, true));
+    let batch = sessions.take_batch();
+    viewers.iter().for_each(|viewer| sessions.report_departure(viewer));
+    sessions.remove(&viewers[0]);
+    sessions.acknowledge(&batch.opened, &SessionsAnswer { elsewhere: vec![id(3)], ..Default::default() });
+    let ends: Vec<_> = sessions.take_batch().closed.iter().map(|ended| (ended.id, ended.reason)).collect();
+    assert_eq!(ends, [(id(1), EndReason::ClientLeft), (id(2), EndReason::ClientLeft)]);
+}
+
+#[test]
 fn unknown_sessions_are_reported_again_unless_another_edge_owns_them() {
     let sessions = Sessions::default();
     let viewers = [1, 2].map(|number| hls(&sessions, number, true));
