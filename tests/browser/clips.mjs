@@ -82,8 +82,14 @@ async function fromTimeline({ base, browser, said, step, shot }, owner, id, star
   const page = await open(browser, said);
   const asked = [];
   page.on("request", (request) => asked.push(new URL(request.url()).pathname));
-  // The key comes before the player can know that there are captions.
-  await page.route(/\.m3u8/, (route) => press(page, "c").then(() => route.continue()), { times: 1 });
+  // The key comes before the player can know that there are captions. The control bar handles it, and is loaded separately.
+  /** @type {(route: import("playwright-core").Route) => Promise<void>} */
+  const pressFirst = async (route) => {
+    await page.locator(".stage .controls").waitFor({ state: "attached" });
+    await press(page, "c");
+    await route.continue();
+  };
+  await page.route(/\.m3u8/, pressFirst, { times: 1 });
   await page.goto(link);
   const first = await shows(page, "recording");
   assert.ok(first >= 4 && first < 7, `the clip starts at ${first} s`);

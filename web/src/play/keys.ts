@@ -1,6 +1,6 @@
 /** The player's keyboard shortcuts. */
 import type { RefObject } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { type Controls, rootOf, supportsPictureInPicture } from "./controls";
 import { SKIP_S, type Timeline } from "./timeline";
 
@@ -49,7 +49,8 @@ function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions
 export function useKeys(video: RefObject<HTMLVideoElement | null>, targets: Targets): void {
   const latest = useRef(targets);
   latest.current = targets;
-  useEffect(() => {
+  // A passive effect runs only after the controls are shown, and would miss a key in between.
+  useLayoutEffect(() => {
     const root = rootOf(video.current);
     const scope = (root instanceof ShadowRoot ? root : window) as Pick<
       Window,
