@@ -6,7 +6,7 @@
 use super::{
     Stream, Streams,
     core::{Lifecycle, Phase, PlacementCache, Seen, Update},
-    handle::Command,
+    handle::{Command, Responder},
 };
 use crate::{clients::sessions::Session, cluster::replica::Replica, pipeline::pace::next_tick};
 use actix::{
@@ -22,7 +22,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
@@ -35,8 +35,6 @@ const VERIFY_INTERVAL: Duration = Duration::from_secs(2);
 /// How often sessions are compared with Redis, in case the event of their end was lost.
 const AUDIT_INTERVAL: Duration = Duration::from_secs(60);
 const AUDIT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// The limit on requests that wait for one lookup.
-const WAITERS_MAX: usize = 4_096;
 
 pub(super) struct StreamActor {
     streams: Arc<Streams>,
@@ -46,7 +44,7 @@ pub(super) struct StreamActor {
     lifecycle: Lifecycle,
     /// Fires when the reconnect window closes.
     window_timer: Option<SpawnHandle>,
-    waiters: Vec<oneshot::Sender<Option<Seen>>>,
+    waiters: Vec<Responder<Option<Seen>>>,
     used_at: Instant,
     looked_up_at: Instant,
     audit_at: Instant,
@@ -139,7 +137,7 @@ impl StreamActor {
 
     fn respond_to_waiters(&mut self) {
         let seen = self.placement.get().map(|(seen, _)| seen);
-        self.waiters.drain(..).for_each(|waiter| drop(waiter.send(seen.clone())));
+        self.waiters.drain(..).for_each(|waiter| waiter.respond(seen.clone()));
     }
 
     /// Serves the waiters from the cache, or starts one lookup for them and the readers of the state.
@@ -251,16 +249,16 @@ impl StreamHandler<Command> for StreamActor {
             }
             Command::StandIn(stand_in) => self.lifecycle.stand_in(self.started.elapsed(), stand_in),
             Command::Refresh => {}
-            Command::Locate(_) if self.waiters.len() >= WAITERS_MAX => {}
-            Command::Locate(response) => self.waiters.push(response),
-            Command::Check(session, response) => {
+            Command::Locate(responder) => self.waiters.push(responder),
+            Command::Check(session, responder) => {
                 self.check(&session);
-                done = Some(response);
+                done = Some(responder);
             }
         }
         self.share_state(ctx);
         self.refresh(ctx);
-        // The caller may have gone.
-        done.map(|response| response.send(()));
+        if let Some(responder) = done {
+            responder.respond(());
+        }
     }
 }

@@ -29,7 +29,11 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-pub(super) const MAILBOX_CAPACITY: usize = 1_024;
+/// The limit on requests that are in the mailbox or wait for a lookup. Further ones wait outside.
+const REQUESTS_MAX: usize = 4_096;
+/// The room that a crowd's requests leave for commands that cannot wait, such as a revocation.
+const EVENTS_RESERVE: usize = 1_024;
+pub(super) const MAILBOX_CAPACITY: usize = REQUESTS_MAX + EVENTS_RESERVE;
 /// Covers a lookup in Redis (0.5 s) and then at control-api (1 s).
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -39,14 +43,28 @@ pub(super) enum Command {
     StandIn(Arc<StandIn>),
     /// The state has a new reader, or a publisher has connected.
     Refresh,
-    Locate(oneshot::Sender<Option<Seen>>),
-    Check(Arc<Session>, oneshot::Sender<()>),
+    Locate(Responder<Option<Seen>>),
+    Check(Arc<Session>, Responder<()>),
+}
+
+/// The actor's side of a request. It counts towards [`REQUESTS_MAX`] even after its caller has given up.
+pub(super) struct Responder<T> {
+    sender: oneshot::Sender<T>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl<T> Responder<T> {
+    pub(super) fn respond(self, response: T) {
+        // The caller may have gone.
+        drop(self.sender.send(response));
+    }
 }
 
 pub(super) struct Shared {
     id: StreamId,
     arbiter: ArbiterHandle,
     commands: mpsc::Sender<Command>,
+    request_permits: Arc<Semaphore>,
     /// The placement and its expiry. A crowd of viewers reads it without sending messages.
     pub(super) snapshot: RwLock<Option<(Seen, Instant)>>,
     /// How many updates were sent to the actor and are not in the snapshot yet.
@@ -95,6 +113,7 @@ impl Stream {
             id,
             arbiter,
             commands,
+            request_permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
             snapshot: RwLock::default(),
             pending_updates: AtomicUsize::default(),
             state: watch::Sender::default(),
@@ -253,10 +272,12 @@ impl Stream {
         slot.send(command);
     }
 
-    pub(super) async fn request<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, ApiError> {
+    pub(super) async fn request<T>(&self, command: impl FnOnce(Responder<T>) -> Command) -> Result<T, ApiError> {
         let (sender, response) = oneshot::channel();
         let request = async {
-            self.0.commands.send(command(sender)).await.ok()?;
+            let permit = self.0.request_permits.clone().acquire_owned().await.ok()?;
+            let responder = Responder { sender, _permit: permit };
+            self.0.commands.send(command(responder)).await.ok()?;
             response.await.ok()
         };
         timeout(REQUEST_TIMEOUT, request).await.ok().flatten().ok_or(ApiError::NodeUnavailable)

@@ -207,8 +207,8 @@ async fn full_mailbox_clears_the_snapshot() {
     assert!(matches!(stream.request(Command::Locate).await, Err(ApiError::NodeUnavailable)));
 }
 
-/// Locates the stream while its actor's thread is too busy to apply `update`.
-async fn locate_behind(stream: &Stream, update: Update) -> Result<Option<Arc<proto::fleet::Placement>>, ApiError> {
+/// Keeps the actor's thread busy until the result is sent to.
+async fn block_actor(stream: &Stream) -> std::sync::mpsc::Sender<()> {
     let (started, has_started) = tokio::sync::oneshot::channel();
     let (release, released) = std::sync::mpsc::channel();
     stream.spawn(async move || {
@@ -216,6 +216,29 @@ async fn locate_behind(stream: &Stream, update: Update) -> Result<Option<Arc<pro
         released.recv().unwrap()
     });
     has_started.await.unwrap();
+    release
+}
+
+#[actix_web::test]
+async fn a_crowd_of_requests_does_not_displace_a_revocation() {
+    let world = World::new(&[]);
+    let jti = TokenId::from_bytes([1; 16]);
+    let viewer = world.viewer(EdgeSession { credential: Credential::Token { jti }, ..record(1, Protocol::Rtmp) }).await;
+    let release = block_actor(&world.stream).await;
+    let requests = (0..2 * handle::MAILBOX_CAPACITY).map(|_| Box::pin(world.stream.request(Command::Locate)));
+    let mut crowd: Vec<_> = requests.collect();
+    for request in &mut crowd {
+        assert!(tokio::task::unconstrained(request).now_or_never().is_none());
+    }
+    world.streams.event(&Event::TokenRevoked { jti, expires_at: u64::MAX });
+    drop(crowd);
+    release.send(()).unwrap();
+    assert_eq!(world.ended(&[viewer]).await, [true]);
+}
+
+/// Locates the stream while its actor's thread is too busy to apply `update`.
+async fn locate_behind(stream: &Stream, update: Update) -> Result<Option<Arc<proto::fleet::Placement>>, ApiError> {
+    let release = block_actor(stream).await;
     stream.tell(Command::Update(update));
     let (located, ()) = tokio::join!(biased; stream.locate(None), async { release.send(()).unwrap() });
     located
