@@ -1,6 +1,7 @@
 """Runs programs and waits for conditions, for every test that is written in Python."""
 
 import os
+import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -13,6 +14,7 @@ WAIT_TIMEOUT = 120
 POLL_INTERVAL = 0.3
 # How much of a failed program's output is shown.
 OUTPUT_CHARACTERS_MAX = 6000
+RESERVATIONS: list[socket.socket] = []
 
 
 def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None, cwd: str | None = None, timeout: float = WAIT_TIMEOUT) -> str:
@@ -33,6 +35,18 @@ def process(folder: Path, *command: str | Path) -> Iterator[Iterable[str]]:
         finally:
             child.terminate()
             child.communicate()
+
+
+def reserve_port() -> int:
+    """A TCP port that is free on every address, and that the kernel gives to no other socket until this script ends.
+
+    Only a server that sets SO_REUSEADDR can listen on it. Until then, it refuses connections.
+    """
+    reservation = socket.socket()
+    reservation.bind(("", 0))
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    RESERVATIONS.append(reservation)
+    return int(reservation.getsockname()[1])
 
 
 def attempts(timeout: float, interval: float) -> Iterator[None]:

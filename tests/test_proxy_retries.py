@@ -4,11 +4,12 @@ import http.client
 import http.server
 import os
 import pathlib
-import socket
 import subprocess
 import tempfile
 import threading
 import unittest
+
+from processes import reserve_port
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent
 BODY = '{"action":"on_publish","param":"?name={env.PATH}"}'
@@ -41,9 +42,8 @@ class Retries(unittest.TestCase):
         for service in services:
             threading.Thread(target=self.enterContext(service).serve_forever, args=[0.01], daemon=True).start()
             self.addCleanup(service.shutdown)
-        with socket.create_server(("127.0.0.1", 0)) as site, socket.create_server(("127.0.0.1", 0)) as hooks:
-            self.site = site.getsockname()[1]
-            self.hooks = hooks.getsockname()[1]
+        self.site = reserve_port()
+        self.hooks = reserve_port()
         text = subprocess.check_output([REPOSITORY / "deploy/systemd/caddyfile.sh"], text=True)
         upstreams = " ".join(f"127.0.0.1:{port}" for port in self.services)
         for example, own in {

@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import re
-import socket
 import subprocess
 import sys
 import tempfile
@@ -17,6 +16,9 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 DEPLOY = pathlib.Path(__file__).resolve().parent.parent
+sys.path.append(str(DEPLOY.parent / "tests"))
+
+from processes import reserve_port  # noqa: E402
 
 
 # How long each stand-in takes to respond, in seconds, and the paths that all of them were asked for.
@@ -54,12 +56,6 @@ def stand_in(name):
     return server.server_address[1]
 
 
-def free_port():
-    with socket.socket() as sock:
-        sock.bind(("127.0.0.1", 0))
-        return sock.getsockname()[1]
-
-
 def ask(port, method, path, headers=None, body=None):
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
     connection.request(method, path, body, headers=headers or {})
@@ -69,7 +65,7 @@ def ask(port, method, path, headers=None, body=None):
 
 def main(second_edge: int | None, check: Callable[[int, int, int], int], caddyfile: str = "Caddyfile.option-a") -> int:
     control, edge, web = stand_in("control"), stand_in("edge"), stand_in("web")
-    front, inner, hooks = (free_port() for _ in range(3))
+    front, inner, hooks = (reserve_port() for _ in range(3))
     text = (DEPLOY / caddyfile).read_text()
     text = text.replace("http://:8880", f"http://:{inner}").replace("http://:8881", f"http://:{hooks}")
     with tempfile.TemporaryDirectory() as folder:
@@ -88,7 +84,7 @@ def main(second_edge: int | None, check: Callable[[int, int, int], int], caddyfi
         with open(pathlib.Path(folder) / "log", "w") as log:
             caddy = subprocess.Popen(["caddy", "run", "--config", file, "--adapter", "caddyfile"], env=env, stdout=log, stderr=log)
             try:
-                wait(inner, caddy)
+                wait(inner, caddy, pathlib.Path(log.name))
                 return check(front, inner, hooks) + check_error_log(front, pathlib.Path(log.name))
             finally:
                 caddy.terminate()
@@ -125,7 +121,7 @@ def check_idle_timeouts(file: pathlib.Path, env: dict[str, str]) -> None:
         sys.exit(f"idle timeouts in ns are {timeouts}; the API and edges need 4 s, session starts and hooks no keep-alive")
 
 
-def wait(port, caddy):
+def wait(port, caddy, log):
     deadline = time.monotonic() + 20
     while time.monotonic() < deadline and caddy.poll() is None:
         try:
@@ -133,7 +129,7 @@ def wait(port, caddy):
                 return
         except OSError:
             time.sleep(0.05)
-    sys.exit("caddy did not start")
+    sys.exit(f"caddy did not start: {log.read_text()}")
 
 
 def previews():
@@ -230,6 +226,6 @@ def slow_services(front: int, _inner: int, _hooks: int) -> int:
 
 
 # In the first run, nothing listens at the second edge's port.
-failed = main(free_port(), questions) + main(stand_in("second"), slow_edges)
+failed = main(reserve_port(), questions) + main(stand_in("second"), slow_edges)
 failed += main(None, slow_services, "helm/keystone/files/Caddyfile")
 sys.exit(1 if failed else 0)

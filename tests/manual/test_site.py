@@ -3,14 +3,18 @@
 import http.client
 import os
 import re
-import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
 from typing import NamedTuple
 
 from pages import REPOSITORY
+
+sys.path.append(str(REPOSITORY / "tests"))
+
+from processes import reserve_port  # noqa: E402
 
 WEB_UI = "the web UI"
 
@@ -19,11 +23,6 @@ class Response(NamedTuple):
     status: int
     location: str
     text: str
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 def replaced(text: str, replacements: dict[str, str]) -> str:
@@ -44,7 +43,7 @@ class Site:
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.port = free_port()
+        cls.port = reserve_port()
         subprocess.run([REPOSITORY / "scripts/docs.sh", "--out", cls.folder], check=True)
         (cls.folder / "index.html").write_text(WEB_UI)
         env = os.environ | {"XDG_DATA_HOME": str(cls.folder), "XDG_CONFIG_HOME": str(cls.folder)}
@@ -109,14 +108,12 @@ class Caddy(Site, unittest.TestCase):
 
     @classmethod
     def configure(cls) -> list[str]:
-        # The services are down: their port is bound, and does not listen.
-        closed = cls.enterClassContext(socket.socket())
-        closed.bind(("127.0.0.1", 0))
-        services = f"127.0.0.1:{closed.getsockname()[1]}"
+        # The services are down.
+        services = f"127.0.0.1:{reserve_port()}"
         text = subprocess.check_output([REPOSITORY / "deploy/systemd/caddyfile.sh"], text=True)
         own = {
             "keystone.example.com {": f"http://:{cls.port} {{\n\tbind 127.0.0.1",
-            ":8881": f":{free_port()}",
+            ":8881": f":{reserve_port()}",
             "10.0.0.4:8081": services,
             "10.0.0.5:8082 10.0.0.6:8082": services,
             "/usr/share/keystone/web": str(cls.folder),
