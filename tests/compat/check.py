@@ -336,6 +336,8 @@ def running(cluster: Cluster, control: Path, edge: Path) -> Iterator[None]:
         cluster.programs = control
         cluster.overrides["KEYSTONE_BIN_DIR"] = folder
         with cluster.up():
+            if PREVIOUS.name in run(control / "keystone", "--version").split():
+                cluster.await_new_node()
             check_version(cluster, "/controls", control / "control-api")
             check_version(cluster, "/edges", edge / "edge-gateway")
             use_profile(cluster, json.loads(cluster.profile.read_text()))

@@ -161,6 +161,9 @@ async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cl
     if !elsewhere.has_postgres() {
         plan.postgres.ensure_database(DATABASE).await?;
     }
+    if !elsewhere.has_redis() {
+        plan.redis.delete_membership().await.map_err(ClusterError::Redis)?;
+    }
     Ok(())
 }
 

@@ -135,6 +135,8 @@ pub enum ClusterError {
         states: String,
         logs: PathBuf,
     },
+    #[error("cannot delete the previous run's media nodes from Redis: {0}")]
+    Redis(String),
     /// The caller cancelled the startup.
     #[error("interrupted during startup")]
     Cancelled,

@@ -7,13 +7,15 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
+    io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
     net::TcpStream,
 };
 use tokio_postgres::{Client, NoTls};
 
 /// Short, because a server on loopback either responds at once or has not started.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+/// More than Redis's one-line replies to `AUTH` and a command.
+const REPLY_BYTES_MAX: u64 = 1_024;
 
 /// A readiness condition.
 #[derive(Clone)]
@@ -76,18 +78,23 @@ pub async fn connect(url: &str) -> Result<Client, tokio_postgres::Error> {
 }
 
 async fn redis(address: SocketAddr, password: &str) -> Result<(), String> {
-    let talk = async {
+    let reply = ask_redis(address, password, "PING").await?;
+    if reply == "+PONG" { Ok(()) } else { Err(format!("it answered {reply:?}")) }
+}
+
+/// Sends an inline command, and returns the first line of its reply.
+pub(crate) async fn ask_redis(address: SocketAddr, password: &str, command: &str) -> Result<String, String> {
+    let exchange = async {
         let mut socket = TcpStream::connect(address).await?;
-        socket.write_all(format!("AUTH {password}\r\nPING\r\n").as_bytes()).await?;
-        let mut answer = [0; 12];
-        socket.read_exact(&mut answer).await?;
-        Ok::<_, std::io::Error>(answer)
+        socket.write_all(format!("AUTH {password}\r\n{command}\r\n").as_bytes()).await?;
+        let mut replies = BufReader::new(socket.take(REPLY_BYTES_MAX)).lines();
+        match replies.next_line().await? {
+            Some(reply) if reply == "+OK" => replies.next_line().await,
+            refusal => Ok::<_, std::io::Error>(refusal),
+        }
     };
-    match talk.await {
-        Ok(answer) if &answer == b"+OK\r\n+PONG\r\n" => Ok(()),
-        Ok(answer) => Err(format!("it answered {:?}", String::from_utf8_lossy(&answer))),
-        Err(error) => Err(error.to_string()),
-    }
+    let reply = exchange.await.map_err(|error| error.to_string())?;
+    reply.ok_or_else(|| "it closed the connection".to_owned())
 }
 
 async fn http(client: reqwest::Client, url: &str) -> Result<bytes::Bytes, String> {

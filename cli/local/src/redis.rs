@@ -3,7 +3,7 @@
 use crate::{
     child::Spec,
     data::{DataError, at, write_private},
-    ready::Ready,
+    ready::{CHECK_TIMEOUT, Ready, ask_redis},
     users::RunAs,
 };
 use std::{
@@ -48,6 +48,14 @@ impl Redis {
 
     pub fn address(&self) -> SocketAddr {
         (Ipv4Addr::LOCALHOST, self.port).into()
+    }
+
+    /// Deletes the previous run's membership. It lists that run's node instances as up, and publishers that are placed on them are refused.
+    pub async fn delete_membership(&self) -> Result<(), String> {
+        let command = format!("DEL {}", proto::keys::MEMBERS);
+        let reply = tokio::time::timeout(CHECK_TIMEOUT, ask_redis(self.address(), &self.password, &command)).await;
+        let reply = reply.map_err(|_| format!("no answer in {CHECK_TIMEOUT:?}"))??;
+        if reply.starts_with(':') { Ok(()) } else { Err(format!("it answered {reply:?}")) }
     }
 }
 

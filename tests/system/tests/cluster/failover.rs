@@ -91,6 +91,22 @@ async fn sessions_survive_a_node_that_restarts_twice_in_a_row() {
     up.stop().await;
 }
 
+#[tokio::test]
+async fn a_restarted_cluster_takes_a_publisher_as_soon_as_it_is_ready() {
+    let media = if has_srs() { Media::Srs } else { Media::Builtin };
+    let shape = Shape { controls: 1, edges: 1, nodes: 1 };
+    let instance = async |up: &Up| up.admin.nodes().await.unwrap().items.remove(0).info.unwrap().service;
+    let up = Up::start_with(media, |options| Options { shape, ..options }).await;
+    let stream = up.stream(Visibility::Public).await.id;
+    let previous = instance(&up).await;
+
+    let up = up.restart().await;
+    assert_ne!(instance(&up).await, previous);
+    let _publisher = up.publish_whip(0, &stream).await;
+    keeps_playing(&up.play_whep(0, &stream).await).await;
+    up.stop().await;
+}
+
 async fn fail_node(signal: Signal) {
     let mut up = Up::start_default(&[]).await;
     let rtmp = up.stream(Visibility::Public).await.id;
