@@ -4,7 +4,12 @@
 
 use super::{Collector, locked, usage::Stat};
 use crate::expected::Machine;
-use std::{collections::HashMap, fs, io, process::ExitCode, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    fs, io,
+    process::ExitCode,
+    time::Duration,
+};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The load is averaged over three intervals, so that a program that starts and ends at once is no overload.
@@ -22,6 +27,12 @@ struct Sample {
     total: u64,
 }
 
+/// What `/proc` says at one moment.
+struct Reading {
+    cpu_line: String,
+    processes: HashMap<u32, Stat>,
+}
+
 /// Samples `/proc` until it is finished. Where that cannot be read, the machine counts as quiet, and lateness fails.
 pub(crate) struct Interference(Collector<Vec<Sample>>);
 
@@ -32,7 +43,10 @@ impl Interference {
 
     fn watch_beside(own_pid: u32) -> Self {
         Self(Collector::start(async move |samples| {
-            while let Ok(Some(sample)) = tokio::task::spawn_blocking(move || read_sample(own_pid)).await {
+            let mut own = HashSet::from([own_pid]);
+            while let Ok(Some(reading)) = tokio::task::spawn_blocking(read_machine).await
+                && let Some(sample) = sample(&reading, &mut own)
+            {
                 locked::<Vec<Sample>>(&samples).push(sample);
                 tokio::time::sleep(SAMPLE_INTERVAL).await;
             }
@@ -55,22 +69,29 @@ pub async fn command() -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn read_sample(own_pid: u32) -> Option<Sample> {
+fn read_machine() -> Option<Reading> {
     let read_process = |entry: fs::DirEntry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
         let stat = Stat::parse(&fs::read_to_string(entry.path().join("stat")).ok()?)?;
         Some((pid, stat))
     };
     let processes = fs::read_dir("/proc").ok()?.flatten().filter_map(read_process).collect();
-    sample(fs::read_to_string("/proc/stat").ok()?.lines().next()?, &processes, own_pid)
+    let cpu_line = fs::read_to_string("/proc/stat").ok()?.lines().next()?.to_owned();
+    Some(Reading { cpu_line, processes })
 }
 
-fn sample(cpu_line: &str, processes: &HashMap<u32, Stat>, own_pid: u32) -> Option<Sample> {
+/// `own` remembers descendants, because a process that loses its parent would otherwise add its whole life to the others' time.
+fn sample(Reading { cpu_line, processes }: &Reading, own: &mut HashSet<u32>) -> Option<Sample> {
+    own.retain(|pid| processes.contains_key(pid));
     let columns: Vec<u64> = cpu_line.split_whitespace().filter_map(|word| word.parse().ok()).collect();
     let mut others = *columns.get(STEAL_COLUMN)?;
     for (pid, stat) in processes {
         let lineage = std::iter::successors(Some(*pid), |pid| Some(processes.get(pid)?.parent));
-        if stat.is_kernel_thread || lineage.take(processes.len()).any(|pid| pid == own_pid) {
+        if lineage.take(processes.len()).any(|pid| own.contains(&pid)) {
+            own.insert(*pid);
+            continue;
+        }
+        if stat.is_kernel_thread {
             continue;
         }
         others += stat.ticks;
@@ -107,8 +128,14 @@ mod tests {
             (6, "6 (ffmpeg) R 5 0 0 0 0 0 0 0 0 0 9000 0 0 0"),
         ];
         let processes = stats.map(|(pid, stat)| (pid, Stat::parse(stat).unwrap())).into();
-        let sample = sample("cpu  50000 0 9000 7000 0 0 0 4000 123 0", &processes, 4);
-        assert_eq!(sample, Some(Sample { others: 4_321, total: 70_000 }));
+        let mut reading = Reading { cpu_line: "cpu  50000 0 9000 7000 0 0 0 4000 123 0".to_owned(), processes };
+        let mut own = HashSet::from([4]);
+        let expected = Some(Sample { others: 4_321, total: 70_000 });
+        assert_eq!(sample(&reading, &mut own), expected);
+
+        reading.processes.remove(&5);
+        reading.processes.get_mut(&6).unwrap().parent = INIT_PID;
+        assert_eq!(sample(&reading, &mut own), expected, "an orphan is still ours");
     }
 
     #[test]
@@ -126,6 +153,6 @@ mod tests {
 
     #[test]
     fn this_machine_can_be_sampled() {
-        assert!(read_sample(std::process::id()).unwrap().total > 0);
+        assert!(sample(&read_machine().unwrap(), &mut HashSet::new()).unwrap().total > 0);
     }
 }
