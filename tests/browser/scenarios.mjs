@@ -1,6 +1,7 @@
 /** What is done in real browsers, each a function of one running cluster. `step` names where it stands, for whoever reads a failure. */
 import { readFileSync } from "node:fs";
 import { createStream, figures, goLive, inTime, newKey, notRefused, open, PASSWORD, plays, register, rises, signIn, revealKeys, stopBroadcast } from "./browser.mjs";
+import { until } from "./element.mjs";
 import { open_pages, operator_pages, own_pages, pictures, violations } from "./pictures.mjs";
 
 /** Fewest frames a second that count as a picture that moves: a loaded two-core machine decodes 30 in good times. */
@@ -69,6 +70,9 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   await plays(visitor);
   const wide = await visitor.evaluate(() => document.documentElement.scrollWidth);
   if (wide > 360) throw new Error(`the page is ${wide} px wide on a phone of 360 px`);
+  // The history must list this view, and a viewer who leaves before the edge's next report has none.
+  const stream = async () => (await visitor.request.get(`${base}/api/v1/streams/${id}`)).json();
+  await until("the visitor is counted", stream, ({ live }) => live.viewers >= 2);
   await visitor.context().close();
 
   step("embedded in another page");
