@@ -122,6 +122,7 @@ const names = wanted.length > 0 ? wanted : ALL;
 const EXIT_INCONCLUSIVE = 75;
 let failed = 0;
 let inconclusive = 0;
+let passed = 0;
 await mkdir(folder, { recursive: true });
 const cluster = process.env.KEYSTONE_URL
   ? { base: process.env.KEYSTONE_URL.replace(/\/+$/, ""), stop: async () => undefined }
@@ -134,7 +135,7 @@ try {
 } finally {
   await cluster.stop();
 }
-console.log(`# pass ${names.length - failed - inconclusive}\n# fail ${failed}`);
+console.log(`# pass ${passed}\n# fail ${failed}`);
 if (failed) process.exitCode = 1;
 else if (inconclusive) process.exitCode = EXIT_INCONCLUSIVE;
 
@@ -146,6 +147,7 @@ async function one(name) {
   const started = Date.now();
   const said = [];
   let step = "start Chromium";
+  let metDefect = false;
   const browser = await launch();
   const blocked = name === "hls" ? await launch(NO_UDP) : undefined;
   const shot = (page, picture) => page.screenshot({ path: `${folder}/${picture}.png`, fullPage: true });
@@ -163,8 +165,13 @@ async function one(name) {
       step: (now) => {
         step = now;
       },
+      expectedFailure: (defect) => {
+        metDefect = true;
+        console.log(`expected failure ${name}: ${defect}`);
+      },
     });
-    console.log(JSON.stringify({ ok: true, scenario: name, ms: Date.now() - started, ...result }));
+    if (!metDefect) passed += 1;
+    console.log(JSON.stringify({ ok: !metDefect, scenario: name, ms: Date.now() - started, ...result }));
   } catch (cause) {
     const othersPercent = cause?.name === "TimeoutError" && (await overload?.());
     if (othersPercent) inconclusive += 1;

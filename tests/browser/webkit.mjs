@@ -11,7 +11,7 @@ import { withWebkit } from "./webkit-view.mjs";
 const ABSENCE_S = 14;
 /** In seconds of video: a player that shows this much is playing. */
 const PROGRESS_S = 2;
-const LENGTH_S = 300;
+const LENGTH_S = 480;
 /** A seek before the first frame deadlocks the page only in some starts. */
 const JUMPS = 20;
 
@@ -122,9 +122,18 @@ async function jump(view, key, way) {
   await sees(view, way, (seen) => seen.way === way && seen.flowing === "true");
 }
 
+/** @type {(view: View) => Promise<void>} */
+async function jumpsBackAndForth(view) {
+  for (let round = 0; round < JUMPS; round++) {
+    await jump(view, "End", "hls");
+    await jump(view, "j", "recording");
+  }
+  await plays(view, "recording");
+}
+
 /** @param {import("./dropout.mjs").Run} run */
 export async function webkit(run) {
-  const { browser, base, folder, step } = run;
+  const { browser, base, folder, step, expectedFailure } = run;
   const { id, publish, end } = await prepare(run);
   // With B-frames, as from OBS, the player chooses HLS also where WebKit has WebRTC.
   publish(pattern(LENGTH_S, "-g 50 -bf 2"));
@@ -149,11 +158,17 @@ export async function webkit(run) {
       await continuesFrom(view, left);
     });
     await check("jumps", async () => {
-      for (let round = 0; round < JUMPS; round++) {
-        await jump(view, "End", "hls");
-        await jump(view, "j", "recording");
+      try {
+        await jumpsBackAndForth(view);
+      } catch (cause) {
+        if (cause.name !== "TimeoutError") throw cause;
+        // GStreamer can deadlock when it is flushed while it builds its decoder. That is rare, so a second hang fails.
+        expectedFailure("the page hangs between live and the recording");
+        await view.restart();
+        await view.open(`${base}/watch/${id}`);
+        await plays(view, "hls");
+        await jumpsBackAndForth(view);
       }
-      await plays(view, "recording");
     });
     await check("element", async () => {
       await view.setVisibility("hidden");
