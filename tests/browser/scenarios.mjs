@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { createStream, figures, goLive, inTime, newKey, notRefused, open, PASSWORD, plays, register, rises, signIn, revealKeys, stopBroadcast } from "./browser.mjs";
 import { until } from "./element.mjs";
 import { open_pages, operator_pages, own_pages, pictures, violations } from "./pictures.mjs";
+import { apiAs } from "./site.mjs";
 
 /** Fewest frames a second that count as a picture that moves: a loaded two-core machine decodes 30 in good times. */
 const LEAST_FPS = 5;
@@ -71,7 +72,7 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   const wide = await visitor.evaluate(() => document.documentElement.scrollWidth);
   if (wide > 360) throw new Error(`the page is ${wide} px wide on a phone of 360 px`);
   // The history must list this view, and a viewer who leaves before the edge's next report has none.
-  const stream = async () => (await visitor.request.get(`${base}/api/v1/streams/${id}`)).json();
+  const stream = () => apiAs(base)("GET", `streams/${id}`);
   await until("the visitor is counted", stream, ({ live }) => live.viewers >= 2);
   await visitor.context().close();
 
