@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Installs, upgrades and rolls back the Helm chart against a real kube-apiserver on loopback. There is no kubelet, so no pod runs."""
 
-import contextlib
 import json
 import os
 import re
 import secrets
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -17,6 +15,7 @@ from pathlib import Path
 
 import yaml
 from manual.pages import blocks, section
+from processes import reserve_port
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 DEPLOY = REPOSITORY / "deploy"
@@ -59,11 +58,6 @@ def run(*command, **options):
     return result.stdout
 
 
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-
-
 def start(work, *command):
     with (work / f"{command[0]}.log").open("w") as log:
         process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], cwd=work, stdout=log, stderr=log)
@@ -90,9 +84,9 @@ def setUpModule():
     for name in [name for name in os.environ if name.startswith(("HELM_", "KUBE"))]:
         del os.environ[name]
     os.environ.update(PATH=":".join(map(str, tools)), HOME=str(work), KUBECONFIG=str(work / "kubeconfig"), NO_PROXY="127.0.0.1")
-    client_port, peer_port, port = free_ports(3)
-    etcd = f"http://127.0.0.1:{client_port}"
-    peer = f"http://127.0.0.1:{peer_port}"
+    port = reserve_port()
+    etcd = f"http://127.0.0.1:{reserve_port()}"
+    peer = f"http://127.0.0.1:{reserve_port()}"
     (work / "tokens").write_text(f"{token},admin,admin,system:masters\n")
     run("openssl", "genrsa", "-out", work / "key.pem")
     servers = [

@@ -4,16 +4,21 @@ import asyncio
 import itertools
 import os
 import signal
-import socket
+import sys
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
 from contextlib import asynccontextmanager, suppress
+from pathlib import Path
 from typing import Any
 
 from frames import GOP, flv_frame, flv_start, marked
 from model import FOREVER, FRAME_MS, Model
 from wire import Unexpected, until
 from world import Stored, World, unix_ms
+
+sys.path.append(str(Path(__file__).resolve().parent.parent))
+
+from processes import reserve_port  # noqa: E402
 
 # Enough for every cut that a step chooses.
 FRAMES_MIN = 12
@@ -131,8 +136,7 @@ class Live:
 
     async def destination(self, restream: str) -> str:
         if restream not in self.destinations:
-            with socket.create_server(("127.0.0.1", 0)) as free:
-                self.destinations[restream] = f"rtmp://127.0.0.1:{free.getsockname()[1]}/live"
+            self.destinations[restream] = f"rtmp://127.0.0.1:{reserve_port()}/live"
             self.receivers[restream] = Receiver(lambda receiver: receiver.listen(f"{self.destinations[restream]}/key"))
         return self.destinations[restream]
 

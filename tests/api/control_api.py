@@ -4,8 +4,8 @@ import contextlib
 import json
 import os
 import secrets
-import socket
 import subprocess
+import sys
 import time
 import urllib.parse
 import urllib.request
@@ -13,6 +13,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
+from processes import reserve_port  # noqa: E402
 
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", Path(__file__).resolve().parents[2] / "target"))
 PROGRAM = str(Path(os.environ.get("KEYSTONE_BIN_DIR", TARGET / "debug")) / "control-api")
@@ -45,11 +49,6 @@ def sql(database_url: str, statements: str) -> None:
     subprocess.run(["psql", "-Xq", "-v", "ON_ERROR_STOP=1", database_url], input=statements, text=True, check=True)
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
-
-
 @contextlib.contextmanager
 def process(command: list[str], env: dict[str, str] | None = None) -> Iterator[None]:
     with subprocess.Popen(command, env=env) as child:
@@ -64,8 +63,8 @@ def running() -> Iterator[ControlApi]:
     server = os.environ["TEST_DATABASE_URL"]
     name = f"check_{secrets.token_hex(6)}"
     database_url = urllib.parse.urlsplit(server)._replace(path=name).geturl()
-    listen = f"127.0.0.1:{free_port()}"
-    api = ControlApi(f"http://{listen}", database_url, free_port(), secrets.token_hex(16))
+    listen = f"127.0.0.1:{reserve_port()}"
+    api = ControlApi(f"http://{listen}", database_url, reserve_port(), secrets.token_hex(16))
     env = {
         "DATABASE_URL": database_url,
         "REDIS_ADDR": f"127.0.0.1:{api.redis_port}",
