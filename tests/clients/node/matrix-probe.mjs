@@ -193,6 +193,7 @@ window.takeSamples = () => {
       limitation: document.querySelector("[data-limitation]")?.dataset.limitation,
       aspect: [...document.querySelectorAll("video")].reduce((_, video) => video.videoWidth / video.videoHeight || 0, 0),
       height: document.querySelector("video")?.videoHeight,
+      unpainted_frames: document.querySelector("video")?.getVideoPlaybackQuality().droppedVideoFrames,
       captions_button: document.querySelector(".stage button[aria-label*=caption i]") !== null,
     },
   });

@@ -4,7 +4,7 @@ use super::{
     clients::{DEFAULT_VIDEO, Lab},
     deployment::{Failure, Mode, Programs},
     network::shell,
-    page::{NEARBY, PROTOCOLS, Pages, play_on, settle_if_open, shown_if_open, wait},
+    page::{NEARBY, PROTOCOLS, Pages, UNPAINTED, play_on, settle_if_open, shown_if_open, wait},
     redundancy::{Redundant, Standby},
 };
 use crate::{
@@ -25,10 +25,12 @@ const FAULT_DURATION: Duration = Duration::from_secs(12);
 /// The balancers use a healthy service again within this time.
 const AFTERMATH: Duration = Duration::from_secs(3);
 const USAGE_INTERVAL: Duration = Duration::from_secs(3);
-/// After a frozen edge, Chromium can drop frames of the H.264 copy.
+/// In a new WebRTC session, Chromium delays video step by step until it matches audio. At some of those delays, frames fall due just as it paints.
 pub(crate) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
-    ExpectedFailure::sometimes("broadcast.frozen.edge-a: the watch page plays on by WebRTC", "but shows only 96%"),
-    ExpectedFailure::sometimes("broadcast.frozen.edge-b: the watch page plays on by WebRTC", "but shows only 96%"),
+    ExpectedFailure::sometimes("broadcast.frozen.edge-a: the watch page plays on by WebRTC", UNPAINTED),
+    ExpectedFailure::sometimes("broadcast.frozen.edge-b: the watch page plays on by WebRTC", UNPAINTED),
+    ExpectedFailure::sometimes("broadcast.killed.edge-a: the watch page plays on by WebRTC", UNPAINTED),
+    ExpectedFailure::sometimes("broadcast.killed.edge-b: the watch page plays on by WebRTC", UNPAINTED),
 ];
 
 pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Check>) -> anyhow::Result<()> {

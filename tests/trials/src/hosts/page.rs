@@ -24,6 +24,12 @@ use tokio::time::sleep;
 pub(super) const NEARBY: Conditions = Conditions { round_trip: Duration::from_millis(20), ..Conditions::PERFECT };
 /// The order of [`Pages`].
 pub(super) const PROTOCOLS: [&str; 2] = ["WebRTC", "HLS"];
+/// A page that shows fewer of the frames outside its freezes stutters.
+const STEADY_PERCENT_MIN: f64 = 97.0;
+/// What docs/cluster.md allows for the frames that Chromium decodes and does not paint.
+const PAINTED_PERCENT_MIN: f64 = 92.0;
+/// How [`play_on`] describes a stutter that those frames explain.
+pub(super) const UNPAINTED: &str = "but Chromium drops decoded frames and shows only";
 
 pub(super) struct Page<'a> {
     tab: Tab<'a>,
@@ -33,10 +39,13 @@ pub(super) struct Page<'a> {
 }
 
 /// What the page showed during some time.
+#[cfg_attr(test, derive(Default))]
 pub(super) struct Shown {
     pub(super) frames_percent: f64,
     /// The same without the two longest freezes, which a fault and its end may cause.
     steady_percent: f64,
+    /// `steady_percent` with the frames that Chromium decoded and did not paint.
+    decoded_percent: f64,
     /// The frames in each second, which tell a third freeze from a lasting stutter.
     frame_rates: Vec<u32>,
     pub(super) restarts: u32,
@@ -67,7 +76,10 @@ impl Shown {
             |edge: &Host| end.player.answer.as_ref().is_some_and(|sdp| sdp.contains(&format!(" {} ", edge.public())));
         let times_ms = playback.frames.iter().map(|frame| frame.at_ms);
         let frozen_ms: f64 = gaps_ms(start.now, times_ms.clone(), end.now).iter().take(2).sum();
-        let percent_in = |ms: f64| (100.0 * 1_000.0 * f64::from(count) / (ms * f64::from(FRAME_RATE))).floor();
+        let steady_ms = end.now - start.now - frozen_ms;
+        let unpainted = end.player.unpainted_frames.saturating_sub(start.player.unpainted_frames);
+        let percent =
+            |frames: u32, ms: f64| (100.0 * 1_000.0 * f64::from(frames) / (ms * f64::from(FRAME_RATE))).floor();
         let frames_in_second = |from_ms: f64| {
             let frames = playback.frames.iter().filter(|frame| (from_ms..from_ms + 1_000.0).contains(&frame.at_ms));
             frames.map(|frame| 1 + frame.uninspected).sum()
@@ -75,8 +87,9 @@ impl Shown {
         let seconds = std::iter::successors(Some(start.now), |ms| Some(ms + 1_000.0)).take_while(|ms| *ms < end.now);
         Ok(Self {
             frame_rates: seconds.map(frames_in_second).collect(),
-            frames_percent: percent_in(end.now - start.now),
-            steady_percent: percent_in(end.now - start.now - frozen_ms),
+            frames_percent: percent(count, end.now - start.now),
+            steady_percent: percent(count, steady_ms),
+            decoded_percent: percent(count + unpainted, steady_ms),
             restarts: end.player.restarts.saturating_sub(start.player.restarts),
             deletions: end.player.deletions.saturating_sub(start.player.deletions),
             longest_freeze: longest_gap(start.now, times_ms, end.now)?,
@@ -265,24 +278,25 @@ pub(super) async fn shown_if_open(
 
 /// Checks each page's longest freeze against its limit, and that it does not stutter the rest of the time.
 pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) -> Vec<Check> {
-    const STEADY_PERCENT_MIN: f64 = 97.0;
     let pages = PROTOCOLS.iter().zip(shown).zip(limits);
-    pages
-        .map(|((protocol, Shown { longest_freeze, steady_percent, frame_rates, .. }), limit)| {
-            let resumes_in_time = *longest_freeze <= limit;
-            let is_steady = *steady_percent >= STEADY_PERCENT_MIN;
-            // An expected failure names the stutter, and must not excuse a long freeze.
-            let shows = if resumes_in_time && !is_steady { "but shows only" } else { "and shows" };
-            let mut figure = format!(
-                "it freezes for {longest_freeze:.2?} of at most {limit:?}, {shows} {steady_percent}% of the other frames"
-            );
-            let holds = resumes_in_time && is_steady;
-            if !holds {
-                figure = format!("{figure}; in each second: {frame_rates:?}");
-            }
-            timed(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
-        })
-        .collect()
+    pages.map(|((protocol, shown), limit)| plays_on(fault, protocol, shown, limit)).collect()
+}
+
+fn plays_on(fault: &str, protocol: &str, shown: &Shown, limit: Duration) -> Check {
+    let Shown { longest_freeze, steady_percent, decoded_percent, frame_rates, .. } = shown;
+    let resumes_in_time = *longest_freeze <= limit;
+    let holds = resumes_in_time && *steady_percent >= STEADY_PERCENT_MIN;
+    // An expected failure matches these words, and must excuse neither a long freeze nor frames that never arrived.
+    let only_paint_fails =
+        resumes_in_time && *decoded_percent >= STEADY_PERCENT_MIN && *steady_percent >= PAINTED_PERCENT_MIN;
+    let shows = if !holds && only_paint_fails { UNPAINTED } else { "and shows" };
+    let mut figure = format!(
+        "it freezes for {longest_freeze:.2?} of at most {limit:?}, {shows} {steady_percent}% of the other frames"
+    );
+    if !holds {
+        figure = format!("{figure}; it decodes {decoded_percent}%, and shows in each second: {frame_rates:?}");
+    }
+    timed(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
 }
 
 #[cfg(test)]
@@ -294,5 +308,19 @@ mod tests {
         let gaps = |end_ms| gaps_ms(0.0, [30.0, 500.0].into_iter(), end_ms);
         assert_eq!(gaps(520.0), [470.0, 30.0, 20.0]);
         assert_eq!(gaps(9_000.0), [8_500.0, 470.0, 30.0]);
+    }
+
+    #[test]
+    fn only_a_slight_stutter_of_decoded_frames_is_attributed_to_chromium() {
+        let failure = |freeze_ms, steady_percent, decoded_percent| {
+            let longest_freeze = Duration::from_millis(freeze_ms);
+            let shown = Shown { longest_freeze, steady_percent, decoded_percent, ..Shown::default() };
+            plays_on("fault", "WebRTC", &shown, Duration::from_secs(1)).failure.map(|failure| failure.to_string())
+        };
+        assert!(failure(500, 97.0, 100.0).is_none());
+        assert!(failure(500, 92.0, 100.0).unwrap().contains(UNPAINTED));
+        assert!(!failure(500, 91.0, 100.0).unwrap().contains(UNPAINTED), "more than the manual allows");
+        assert!(!failure(500, 96.0, 96.0).unwrap().contains(UNPAINTED), "frames that were not decoded");
+        assert!(!failure(1_100, 96.0, 100.0).unwrap().contains(UNPAINTED), "a long freeze");
     }
 }

@@ -161,6 +161,9 @@ pub(crate) struct Player {
     pub(crate) aspect: f64,
     #[serde(default)]
     pub(crate) height: u32,
+    /// How many decoded frames its media element has dropped.
+    #[serde(default)]
+    pub(crate) unpainted_frames: u32,
     /// The SDP answer of its newest connected WebRTC session.
     pub(crate) answer: Option<String>,
     /// Only the studio has one.
