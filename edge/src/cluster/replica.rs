@@ -20,7 +20,7 @@ use proto::{
     fleet::{ControlInfo, FLEET_ALIVE_MS},
     keys::CLOSED_SESSION_TTL_SECONDS,
     secret::{ClusterSecret, Keyring, PublishedSecrets},
-    session::EndReason,
+    session::{EndReason, Session},
 };
 use std::{
     collections::HashMap,
@@ -224,6 +224,17 @@ impl Replica {
         }
         self.closed.insert(session, Some(reason));
         self.sessions.end(&session);
+    }
+
+    /// Ends a session if the cluster's record of it is closed, and keeps the reason.
+    pub(crate) fn learn_session(&self, record: &Session) {
+        if record.closed_at.is_none() {
+            return;
+        }
+        match record.reason {
+            Some(reason) => self.learn_ended(record.id, reason),
+            None => self.learn_closed(record.id),
+        }
     }
 
     /// Clears a session's closed mark, because an edge has reopened it.

@@ -136,6 +136,10 @@ impl<P: Ports> Claims<P> {
     }
 
     pub(super) async fn evict(&self, old: &LiveClaim, evicted: Evicted, owner: UserId, reason: EndReason) -> Eviction {
+        // The kick causes a hook, which would close the session as `client_left`.
+        if reason != EndReason::ClientLeft {
+            self.ports.close_session(old.session, reason).await;
+        }
         // SRS accepts a new publisher for a stream only after the old one has disconnected.
         if evicted.owns_kick {
             self.kicks.kick_now(&old.from).await;

@@ -14,7 +14,7 @@ use actix::{
     WrapFuture as _,
 };
 use kit::metrics::IntCounter;
-use proto::{TokenId, fleet::Placement};
+use proto::{SessionId, TokenId, fleet::Placement, session::EndReason};
 use std::{
     sync::{
         Arc,
@@ -194,23 +194,28 @@ impl StreamActor {
 
     fn end_stranded(&self, update: &Update) {
         let counter = &self.streams.metrics.nodes.sessions_lost;
-        self.end_sessions("node lost", counter, |session| session.is_relayed() && update.strands(&session.record));
+        let is_stranded = |session: &Session| session.is_relayed() && update.strands(&session.record);
+        for id in self.sessions_to_end("node lost", counter, is_stranded) {
+            self.replica().learn_closed(id);
+        }
     }
 
     fn end_revoked(&self, is_revoked: impl Fn(TokenId) -> bool) {
         let counter = &self.streams.metrics.nodes.expelled;
-        self.end_sessions("token revoked", counter, |session| {
-            session.record.credential.token().is_some_and(&is_revoked)
-        });
+        let has_revoked_token = |session: &Session| session.record.credential.token().is_some_and(&is_revoked);
+        for id in self.sessions_to_end("token revoked", counter, has_revoked_token) {
+            self.replica().learn_ended(id, EndReason::Revoked);
+        }
     }
 
-    fn end_sessions(&self, reason: &str, counter: &IntCounter, ends: impl Fn(&Session) -> bool) {
+    /// Selects sessions, and logs and counts their end.
+    fn sessions_to_end(&self, reason: &str, counter: &IntCounter, ends: impl Fn(&Session) -> bool) -> Vec<SessionId> {
         let sessions = self.stream.sessions(ends);
         if !sessions.is_empty() {
             tracing::info!(stream.id = %self.stream.id(), sessions = sessions.len(), reason, "ending sessions");
             counter.inc_by(sessions.len() as u64);
-            sessions.iter().for_each(|session| self.replica().learn_closed(session.id()));
         }
+        sessions.iter().map(|session| session.id()).collect()
     }
 
     /// The stream may have moved while the session was being opened.

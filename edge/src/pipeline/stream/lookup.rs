@@ -55,11 +55,9 @@ impl Lookup {
     pub(super) async fn end_closed(&self, ids: &[SessionId]) -> Result<(), KvError> {
         for ids in ids.chunks(SESSIONS_PER_REQUEST) {
             let replies = self.kv.run(ids.iter().map(|id| Cmd::get(&keys::session(id))).collect()).await?;
-            for (id, reply) in ids.iter().zip(replies) {
-                match reply.json::<Session>()?.filter(|session| session.closed_at.is_some()).map(|it| it.reason) {
-                    Some(Some(reason)) => self.replica.learn_ended(*id, reason),
-                    Some(None) => self.replica.learn_closed(*id),
-                    None => {}
+            for reply in replies {
+                if let Some(session) = reply.json::<Session>()? {
+                    self.replica.learn_session(&session);
                 }
             }
         }

@@ -193,6 +193,8 @@ async fn revocations_end_their_sessions_even_if_the_event_was_missed() {
     assert_eq!(world.ended(&viewers).await, [false, true, false]);
     world.streams.healthy(true);
     assert_eq!(world.ended(&viewers).await, [false, true, true]);
+    let reasons = viewers.each_ref().map(|viewer| world.replica.end_of(&viewer.id()));
+    assert_eq!(reasons, [None, Some(EndReason::Revoked), Some(EndReason::Revoked)]);
 }
 
 #[actix_web::test]

@@ -94,8 +94,10 @@ impl<'a, T: Transport> Push<'a, T> {
     async fn check_session(&self) {
         let cluster = &self.upstream.cluster;
         let id = self.session.id();
-        if cluster.control.session(&id).await.is_ok_and(|known| known.is_none_or(|known| known.closed_at.is_some())) {
-            cluster.replica.learn_closed(id);
+        match cluster.control.session(&id).await {
+            Ok(Some(known)) => cluster.replica.learn_session(&known),
+            Ok(None) => cluster.replica.learn_closed(id),
+            Err(_) => {}
         }
     }
 }

@@ -23,6 +23,13 @@ async fn rtmp_hls_and_http_flv() {
 }
 
 #[tokio::test]
+async fn rtmp_takeover() {
+    let up = Up::start_default(&[SHORT_RECONNECT_WINDOW]).await;
+    rtmp::a_replaced_encoder_learns_why(&up).await;
+    up.stop().await;
+}
+
+#[tokio::test]
 async fn srt_publishers_and_players() {
     let up = Up::start_default(&[]).await;
     let port = up.cluster.plan().ports.edge_srt(0);

@@ -52,6 +52,27 @@ pub(crate) async fn publishes_and_is_kicked(up: &Up) {
     eventually("the stream has ended", async || up.user.stream(&id).await.ok()?.live.is_none().then_some(())).await;
 }
 
+/// Each encoder replaces the previous one: first at the same edge, then at the other.
+pub(crate) async fn a_replaced_encoder_learns_why(up: &Up) {
+    let body = CreateStream { title: "Takeover".to_owned(), ..CreateStream::default() };
+    let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
+    let take_over = |edge: u16| {
+        let port = up.cluster.plan().ports.edge_rtmp(edge);
+        publish(&format!("rtmp://127.0.0.1:{port}/live/{stream_key}?takeover=1"))
+    };
+    let on_air = async || up.user.stream(&stream.id).await.ok()?.live?.session;
+    let mut encoder = take_over(0);
+    let mut session = eventually("the stream is live", on_air).await;
+    for edge in [0, 1] {
+        let replaced = std::mem::replace(&mut encoder, take_over(edge));
+        let output = tokio::time::timeout(PATIENCE, replaced.wait_with_output()).await.unwrap().unwrap();
+        assert!(words(&output).contains("(taken_over)"), "{}", words(&output));
+        let ended = up.admin.value(reqwest::Method::GET, &format!("/v1/sessions/{session}"), None).await.unwrap();
+        assert_eq!(ended["reason"], "taken_over");
+        session = eventually("the next encoder is live", async || on_air().await.filter(|next| *next != session)).await;
+    }
+}
+
 /// An administrator ends the publisher's session; its ffmpeg is gone within a second.
 async fn kicked(up: &Up, session: &str, publisher: &mut Child) {
     let began = Instant::now();
