@@ -60,7 +60,7 @@ WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another t
 LIST = awk -F ':.*\#\# ' '/^[a-z-]+:.*$(1) / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
 help:
 	@$(call LIST,###)
-	@echo "  make test-NAME    Run one stage, or one of its parts:"
+	@echo "  make test-NAME    Run one stage or part; CONTRIBUTING.md describes each:"
 	@$(foreach stage,$(STAGES),printf '    %-9s %s\n' $(stage) "$(PARTS.$(stage))";)
 
 help-all: ### List every command
@@ -150,7 +150,7 @@ test-build:
 test: test-quick ### Run the stage `quick` (TEST_ARGS=whip selects Rust tests)
 
 # The smoke tests are among the system tests.
-test-ci: test-prepare ### Run what CI runs: `quick`, `system` and `long`
+test-ci: test-prepare ### Run CI's tests: `quick`, and the parts `system` and `long`
 	@tests/run.sh "$(filter-out smoke,$(PARTS.quick)) system long"
 
 test-all: test-prepare ### Run every stage, one after the other
