@@ -7,7 +7,7 @@ use super::{
 };
 use cluster::{claims::ports::Leases as _, hooks::ports::HookPorts as _};
 use kit::kv::Cmd;
-use proto::{SessionId, event::Event, keys, session::Role};
+use proto::{SessionId, event::Event, keys, node::NodeState, session::Role};
 use serde_json::{Value, json};
 
 /// The claim of the scene's stream: state, epoch, client.
@@ -233,6 +233,29 @@ async fn an_older_publisher_that_has_left_evicts_nobody() {
     scene.edge.post(scene.control(), "/internal/v1/journal", &json!({ "entries": [older] })).await.is(204);
     assert_eq!(claim(&scene).await, Some(("live".to_owned(), 1, Some("new".to_owned()))));
     assert_eq!(scene.node.kicked(), [""; 0]);
+    scene.stop().await;
+}
+
+/// The node may return between the probe and the replay, after which its recovery finds nothing to disconnect.
+#[actix_web::test]
+async fn a_replay_queues_the_kick_of_a_holder_whose_node_is_down() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let second = Node::second(control).await;
+    let ports = &control.parts.ports;
+    scene.live("old").await;
+    // The pending journal keeps the monitor from ending the node's claims.
+    assert!(ports.lease("journal", std::time::Duration::from_secs(60)).await);
+    let successor = published(&scene, &second, new_session(), 2, "new", kit::clock::unix_ms());
+    ports.append_hook(successor.to_string().as_bytes()).await.unwrap();
+    second.connect("new", scene.stream.as_str(), true, 1);
+    scene.node.die().await;
+    let lost = json!({ "service": scene.node.service(), "met": "refused" });
+    scene.edge.post(control, "/internal/v1/nodes/n1:report", &lost).await.is(204);
+    scene.node.is(control, NodeState::Down).await;
+    scene.edge.post(control, "/internal/v1/journal", &json!({ "entries": [successor] })).await.is(204);
+    assert_eq!(claim(&scene).await, Some(("live".to_owned(), 2, Some("new".to_owned()))));
+    assert_eq!(count(&scene, "SELECT count(*) FROM owed_kicks WHERE client_id = 'old'").await, 1);
     scene.stop().await;
 }
 

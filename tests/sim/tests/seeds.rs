@@ -61,6 +61,11 @@ fn a_takeover_may_complete_after_the_stalled_publisher_has_failed_over() {
 }
 
 #[test]
+fn a_node_that_returns_during_a_replay_keeps_no_second_publisher() {
+    assert_eq!(run_many(193, 1, Broken::Nothing, false).0, []);
+}
+
+#[test]
 fn a_lost_hook_leaves_no_second_publisher() {
     for seed in 0..10 {
         let outcome = run_lost_hook(seed);

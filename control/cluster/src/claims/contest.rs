@@ -247,6 +247,8 @@ impl<P: Ports> Claims<P> {
                 break;
             }
             if self.probe_holder(&holder).await == Holder::Gone {
+                // A node that is down may only be partitioned, and then returns with this publisher.
+                self.kicks.enqueue(std::slice::from_ref(&holder.from), EndReason::Reconciled.as_str()).await?;
                 self.end_all(Which::Client(&holder.from), EndReason::Reconciled).await?;
             } else if stays(holder.since_ms, it.at_ms) {
                 self.ports.count_claims("conflict", 1);
