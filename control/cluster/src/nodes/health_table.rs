@@ -69,7 +69,7 @@ struct Entry {
     shared_ms: u64,
     /// The last hook timestamp read from Redis, on the clock of the control-api that wrote it.
     relayed_ms: Option<u64>,
-    /// When its sessions were last ended.
+    /// When its sessions were last ended, or the delay before that last started.
     ended_ms: u64,
 }
 
@@ -154,6 +154,7 @@ impl HealthTable {
     /// Steps one node's state machine. Returns its outputs, and the milliseconds since its last sign of life.
     pub fn step(&self, node: &NodeId, input: Input, now_ms: u64) -> (Vec<Output>, Option<u64>) {
         let is_isolated = self.is_isolated(now_ms);
+        let is_informed = self.controls.is_informed(now_ms);
         let all_relay = self.controls.all_relay(now_ms);
         let mut nodes = self.nodes.lock();
         let is_up = |(other, entry): &(&NodeId, &Entry)| *other != node && entry.health.state() == NodeState::Up;
@@ -165,6 +166,10 @@ impl HealthTable {
         entry.health.hooks.compare(others_arrive && all_relay, now_ms);
         if is_isolated {
             entry.health.forget_silence(now_ms);
+        }
+        // A node that was down may have recovered unnoticed, so the delay before its sessions are ended starts again.
+        if is_isolated && !is_informed {
+            entry.ended_ms = now_ms;
         }
         let before = entry.alive_ms;
         let alive = match &input {
@@ -375,6 +380,25 @@ mod tests {
         assert_eq!(state_of_silent_node(|_| ProbeOutcome::Silent), NodeState::Suspect);
         let returns = |now_ms| if now_ms < 25_000 { ProbeOutcome::Silent } else { ProbeOutcome::Answered };
         assert_eq!(state_of_silent_node(returns), NodeState::Suspect, "the silence counts from the return");
+    }
+
+    #[test]
+    fn an_isolated_control_postpones_the_end_of_a_node_that_was_down() {
+        let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
+        let node = NodeId::parse("n1").unwrap();
+        let service = ServiceId::parse("run1").unwrap();
+        table.ensure(&node);
+        table.step(&node, Input::Heartbeat(service.clone()), 1_000);
+        table.step(&node, Input::ProberVerdict(NodeState::Down, Some(service.clone())), 2_000);
+        table.set_prober(&node, true, 2_000);
+        let is_ended = |now_ms| {
+            table.step(&node, Input::Report(Witness::Prober, service.clone(), ProbeOutcome::Silent), now_ms);
+            table.begin_end(&node, now_ms).is_some()
+        };
+        assert!(!is_ended(20_000));
+        table.controls.learn(Vec::new(), 24_000);
+        assert!(!is_ended(24_000), "the node may have recovered, and not have been probed since");
+        assert!(is_ended(20_000 + END_AFTER_MS));
     }
 
     /// The changes of the first of two nodes that always answer probes. `heard` says whose heartbeat arrives in which second.
