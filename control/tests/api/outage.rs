@@ -259,6 +259,30 @@ async fn a_replay_queues_the_kick_of_a_holder_whose_node_is_down() {
     scene.stop().await;
 }
 
+/// A control-api that starts during an outage knows no epochs, so its tickets start at 1.
+#[actix_web::test]
+async fn a_failover_is_replayed_although_its_epoch_is_below_the_claims() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let second = Node::second(control).await;
+    scene.live("before").await;
+    assert_eq!(scene.node.hook(control, &scene.node.unpublish(&scene.stream, "before")).await, 0);
+    let session = new_session();
+    let now_ms = kit::clock::unix_ms();
+    let start = published(&scene, &scene.node, session, 1, "c1", now_ms - 1_000);
+    let failover = published(&scene, &second, session, 2, "c2", now_ms);
+    scene.node.connect("c1", scene.stream.as_str(), true, 1);
+    second.connect("c2", scene.stream.as_str(), true, 1);
+    let journal = json!({ "entries": [start, failover] });
+    for _ in 0..2 {
+        scene.edge.post(control, "/internal/v1/journal", &journal).await.is(204);
+        assert_eq!(claim(&scene).await, Some(("live".to_owned(), 3, Some("c2".to_owned()))));
+    }
+    scene.node.has_kicked("c1").await;
+    assert_eq!(second.kicked(), [""; 0]);
+    scene.stop().await;
+}
+
 #[actix_web::test]
 async fn a_failover_that_is_written_after_its_session_ended_is_kicked() {
     let scene = Scene::start("public").await;

@@ -66,6 +66,18 @@ fn a_node_that_returns_during_a_replay_keeps_no_second_publisher() {
 }
 
 #[test]
+fn a_failover_during_an_outage_keeps_its_claim() {
+    for seed in [11_845, 16_954] {
+        assert_eq!(run_many(seed, 1, Broken::Nothing, false).0, []);
+    }
+}
+
+#[test]
+fn a_control_that_was_isolated_does_not_end_a_recovered_node() {
+    assert_eq!(run_many(17_914, 1, Broken::Nothing, false).0, []);
+}
+
+#[test]
 fn a_lost_hook_leaves_no_second_publisher() {
     for seed in 0..10 {
         let outcome = run_lost_hook(seed);

@@ -216,6 +216,13 @@ fn is_known(asked: &ClaimResult, it: &Publish<'_>) -> bool {
     })
 }
 
+/// Whether this is a later connection of the holder's session, although its epoch is not higher. That happens when the
+/// replay of the holder has raised the claim's epoch above those of the session's tickets.
+fn is_outnumbered_failover(holder: &LiveClaim, it: &Publish<'_>) -> bool {
+    let is_later = holder.session == it.session && holder.from != *it.from && holder.since_ms < it.at_ms;
+    is_later && it.epoch <= holder.epoch
+}
+
 /// Maximum attempts before a publisher is left to reconciliation. After an outage, several departed publishers may have
 /// been replayed before it.
 const REPLAY_ATTEMPTS_MAX: usize = 8;
@@ -224,6 +231,7 @@ impl<P: Ports> Claims<P> {
     /// Persists and announces a journaled publisher. Returns false if it was already persisted, has ended, or is
     /// rejected and kicked.
     pub async fn replay(&self, it: &Publish<'_>) -> StoreResult<bool> {
+        let it = &mut it.clone();
         let mut fence = None;
         for _ in 0..REPLAY_ATTEMPTS_MAX {
             let asked = self.ports.store().replay(it, fence).await?;
@@ -233,6 +241,13 @@ impl<P: Ports> Claims<P> {
             }
             if asked.taken.is_some() {
                 return Ok(self.replayed(it, asked).await);
+            }
+            if let Some(holder) = &asked.before
+                && is_outnumbered_failover(holder, it)
+                && matches!(self.ports.client(it.from).await, Ok(Some(_)))
+            {
+                it.epoch = holder.epoch.saturating_add(1);
+                continue;
             }
             if asked.seen {
                 // If its session ended before the store knew of this connection, the connection is still open.
