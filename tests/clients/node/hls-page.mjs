@@ -22,6 +22,7 @@ const log = [];
 /** @type {string | undefined} */
 let failure;
 let presented = Infinity;
+let dropped = 0;
 
 /** @param {unknown} error */
 function fail(error) {
@@ -33,6 +34,14 @@ function noteCaption() {
   const text = cues.map((cue) => cue.getCueAsHTML().textContent).join("\n");
   if (text !== caption) captions.push([performance.timeOrigin + performance.now(), text]);
   caption = text;
+}
+
+/** Tells the frames that the browser decoded and then dropped from those that never reached it. */
+function noteDroppedFrames() {
+  const { droppedVideoFrames } = video.getVideoPlaybackQuality();
+  if (droppedVideoFrames === dropped) return;
+  dropped = droppedVideoFrames;
+  log.push(`${Math.round(performance.now())} ${dropped} frames dropped by ${video.currentTime}`);
 }
 
 /** @type {VideoFrameRequestCallback} */
@@ -103,6 +112,7 @@ video.requestVideoFrameCallback(onFrame);
 libraries[query.get("library")](query.get("url")).catch((error) => fail(error.message));
 for (;;) {
   await new Promise((resolve) => setTimeout(resolve, POST_INTERVAL_MS));
+  noteDroppedFrames();
   const body = JSON.stringify({ frames: frames.splice(0, frames.length - 1), captions: captions.splice(0), log: log.splice(0), failure });
   await fetch("/report", { method: "POST", body });
 }
