@@ -49,15 +49,19 @@ async fn a_whole_broadcast_has_no_holes() {
 async fn a_standby_is_not_reported() {
     let folder = Folder::new();
     let (world, _nodes) = World::with_store(&folder, &[]).await;
-    let _primary = world.publish_rtmp().await;
+    let mut on_air = world.publish_rtmp().await;
     let primary = world.lease_ids(0);
     let checked = || world.truth.recordings(|all| Vec::from_iter(all.checks.keys().copied()));
     // Reports and polls are periodic, so each standby meets another phase of them.
-    for _ in 0..10 {
-        while_sending(&mut backup(&world).await, standby_is(&world, StandbyState::Ready)).await;
-        standby_is(&world, StandbyState::Closed).await;
-    }
-    until("the primary is reported", || async { !checked().is_empty() }).await;
+    let standbys = async {
+        for _ in 0..10 {
+            while_sending(&mut backup(&world).await, standby_is(&world, StandbyState::Ready)).await;
+            standby_is(&world, StandbyState::Closed).await;
+        }
+        until("the primary is reported", || async { !checked().is_empty() }).await;
+    };
+    // The edge would disconnect a silent primary, and the next backup would go on air.
+    while_sending(&mut on_air, standbys).await;
     assert_eq!(checked(), primary);
 }
 
