@@ -91,7 +91,9 @@ impl Tracks {
     /// With B-frames, video is presented later than it is decoded. Audio that begins with that presentation needs silence only if it
     /// `continues` earlier audio.
     pub(super) fn start(&mut self, samples: Vec<Sample>, position: MediaTime, continues: bool) {
-        let earliest = samples.iter().map(|sample| sample.dts).min().unwrap_or_default();
+        // A sample whose timestamp steps back is still queued after the first of its track.
+        let first_of = |kind| samples.iter().find(|sample| sample.format.kind() == kind).map(|sample| sample.dts);
+        let earliest = TrackKind::ALL.into_iter().filter_map(first_of).min().unwrap_or_default();
         self.rebase(earliest, position);
         for sample in samples {
             self.push(sample, position);

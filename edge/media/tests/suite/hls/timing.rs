@@ -82,6 +82,21 @@ fn tracks_that_start_late_lag_pause_or_drift_stay_seamless_and_in_sync() {
 }
 
 #[test]
+fn audio_that_steps_back_at_its_start_is_stored_from_its_first_frame() {
+    let stereo = [0x11, 0x90];
+    // No silence can be inserted in this format.
+    let three_channels = [0x11, 0x98];
+    for config in [three_channels, stereo] {
+        let first = vec![(0, Tag::aac_config(ms(0), &config)), (0, Tag::aac_frame(ms(450), b"00000450"))];
+        let mut rest = audio(0..5_000, 48_000);
+        rest.retain(|(_, tag)| !tag.is_header());
+        let packager = Packager::record(merge([first, rest]));
+        assert_eq!(packager.stored(TrackKind::Audio)[0].stamp, Some(450));
+        assert_eq!(packager.discontinuities(), 0);
+    }
+}
+
+#[test]
 fn audio_that_is_sent_after_its_pause_does_not_freeze_video() {
     let samples = without(audio(0..15_000, 48_000), 4_000..8_000);
     let samples = arriving(samples, |at| if (3_700..4_000).contains(&at) { 8_000 } else { at });
