@@ -215,4 +215,4 @@ sim: ## Run the cluster simulation (SEEDS=10000; replay one seed with FROM=17 SE
 
 SECONDS ?= 60
 fuzz: ## Fuzz the parsers (SECONDS=600 per target, TARGET=sdp_offer)
-	@SECONDS_EACH=$(SECONDS) TARGET=$(TARGET) CARGO=$(CARGO) proto/fuzz/run.sh
+	@SECONDS_EACH=$(SECONDS) TARGET="$(TARGET)" CARGO=$(CARGO) proto/fuzz/run.sh
