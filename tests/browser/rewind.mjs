@@ -1,6 +1,6 @@
 /**
- * The viewer of the scenario `month`: `node rewind.mjs LINK RECENT TIME…`. It watches live, opens a link to each time, and then plays from
- * RECENT, where the playlist grows. Prints its measurements as JSON.
+ * The viewer of the scenario `month`: `node rewind.mjs LINK RECENT TIME…`. It watches live, opens a link to the last time, and seeks to each
+ * time in that page. It then plays from RECENT, where the playlist grows. Prints its measurements as JSON.
  */
 import assert from "node:assert/strict";
 import { launch, open } from "./browser.mjs";
@@ -9,13 +9,17 @@ import { decodes } from "./site.mjs";
 /** The cameras send 10 fps. */
 const LIVE_FRAMES = 30;
 const REWOUND_FRAMES = 80;
+const SEEK_FRAMES = 2;
+/** Single seeks differ by more than the growth that the scenario must detect. */
+const SEEK_ROUNDS = 5;
 const RECORDED_PLAYLIST = /\/(timeline|[0-9a-f]{32})\.m3u8/;
+const RECORDING_PLAYER = ".stage[data-way=recording]";
 
 const [link, recent, ...times] = process.argv.slice(2);
 const browser = await launch(["--ignore-certificate-errors"]);
 const said = [];
 try {
-  console.log(JSON.stringify(await visit(await open(browser, said))));
+  console.log(JSON.stringify(await visit(await open(browser, said, { timezoneId: "UTC" }))));
 } catch (error) {
   console.error([error.message, ...said].join("; ").replaceAll("\n", " "));
   process.exitCode = 1;
@@ -27,41 +31,61 @@ async function isMediaPlaylist(response) {
   return RECORDED_PLAYLIST.test(response.url()) && response.ok() && (await response.text()).includes("#EXTINF");
 }
 
+/** Returns the result of `action`, which must make the page load a playlist from `time`. */
+async function playsFrom(page, time, action) {
+  const response = page.waitForResponse(isMediaPlaylist).then((playlist) => playlist.text());
+  const [result, playlist] = await Promise.all([action(), response]);
+  const first = Date.parse(/PROGRAM-DATE-TIME:(.+)/.exec(playlist)?.[1]);
+  assert.ok(first <= Date.parse(time) && Date.parse(time) - first < 60_000, `${time} plays from ${first}`);
+  return result;
+}
+
+/** Enters a time in the timeline's form, and returns the milliseconds until it plays. */
+async function seek(page, time) {
+  const field = page.getByLabel("Date and time");
+  await field.fill(time.replace(/(:00)?Z$/, ""));
+  await page.evaluate(() => performance.clearMarks());
+  await field.press("Enter");
+  await page.waitForFunction(() => performance.getEntriesByName("playing").length > 0, undefined, { polling: 100 });
+  await decodes(page.locator(RECORDING_PLAYER), SEEK_FRAMES);
+  return page.evaluate(() => performance.measure("seek", "submit", "playing").duration);
+}
+
 async function visit(page) {
   const devtools = await page.context().newCDPSession(page);
-  await page.addInitScript(() => addEventListener("playing", () => performance.mark("playing"), true));
+  await page.addInitScript(() => {
+    for (const event of ["submit", "playing"]) addEventListener(event, () => performance.mark(event), true);
+  });
+  const heap = async () => {
+    await devtools.send("HeapProfiler.collectGarbage");
+    return (await devtools.send("Runtime.getHeapUsage")).usedSize;
+  };
   const play = async (time, frames) => {
     await page.goto(time ? `${link}&t=${time}` : link);
-    await decodes(page.locator(time ? ".stage[data-way=recording]" : ".stage"), frames);
-    await page.waitForFunction(() => performance.getEntriesByName("playing").length > 0);
+    await decodes(page.locator(time ? RECORDING_PLAYER : ".stage"), frames);
     const { entries, now } = await page.evaluate(() => ({
       entries: performance.getEntries().map((entry) => entry.toJSON()),
       now: performance.now(),
     }));
     const playlists = entries.filter(({ name }) => RECORDED_PLAYLIST.test(name));
-    await devtools.send("HeapProfiler.collectGarbage");
     return {
       playlists,
-      seekMs: entries.find(({ name }) => name === "playing").startTime - playlists[0]?.startTime,
       kbps: playlists.reduce((bits, { transferSize }) => bits + 8 * transferSize, 0) / (now - playlists[0]?.startTime),
-      heap: (await devtools.send("Runtime.getHeapUsage")).usedSize,
+      heap: await heap(),
     };
   };
   const live = await play(undefined, LIVE_FRAMES);
-  const seeks = [];
-  for (const time of times) {
-    await page.goto("about:blank");
-    const response = page.waitForResponse(isMediaPlaylist).then((playlist) => playlist.text());
-    const [seek, playlist] = await Promise.all([play(time, 2), response]);
-    const dates = [...playlist.matchAll(/PROGRAM-DATE-TIME:(.+)/g)].map(([, date]) => Date.parse(date));
-    assert.ok(dates[0] <= Date.parse(time) && Date.parse(time) - dates[0] < 60_000, `${time} plays from ${dates[0]}`);
-    seeks.push(seek);
+  const linked = await playsFrom(page, times.at(-1), () => play(times.at(-1), SEEK_FRAMES));
+  const seeksMs = [];
+  for (let round = 0; round < SEEK_ROUNDS; round++) {
+    for (const time of times) seeksMs.push(await playsFrom(page, time, () => seek(page, time)));
   }
+  const heapAfterSeeks = await heap();
   const rewound = await play(recent, REWOUND_FRAMES);
   return {
     live_playlists: live.playlists.length,
     rewound_kbps: rewound.kbps,
-    seek_ms: seeks.map(({ seekMs }) => seekMs).sort((a, b) => a - b)[seeks.length >> 1],
-    heap_mib: Math.max(...[live, rewound, ...seeks].map(({ heap }) => heap)) / 2 ** 20,
+    seek_ms: seeksMs.toSorted((a, b) => a - b)[seeksMs.length >> 1],
+    heap_mib: Math.max(live.heap, linked.heap, heapAfterSeeks, rewound.heap) / 2 ** 20,
   };
 }
