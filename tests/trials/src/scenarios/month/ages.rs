@@ -1,4 +1,4 @@
-//! What a viewer of one camera costs when that has six hours, 30 days and 300 days of history.
+//! What a viewer of one camera costs when that has from an hour to 300 days of history.
 
 use super::{Month, now, rfc3339, unix_ms};
 use crate::{
@@ -10,8 +10,8 @@ use anyhow::Context as _;
 use serde::Deserialize;
 use time::{OffsetDateTime, ext::NumericalDuration as _};
 
-const AGES: [(&str, u32); 3] = [("6-hours", 6), ("30-days", 30 * 24), ("300-days", 300 * 24)];
-/// The times that are looked up, as shares of the history that each age adds. At every age, they lie in five recordings.
+const AGES: [(&str, u32); 4] = [("1-hour", 1), ("6-hours", 6), ("30-days", 30 * 24), ("300-days", 300 * 24)];
+/// The times that are looked up, as shares of the history that each age adds. Of five hours or more, each is in another recording.
 const SEEKS: [f64; 5] = [0.113, 0.317, 0.523, 0.719, 0.929];
 const PLAYLIST_KBPS_MAX: f64 = 50.0;
 pub(super) const GROWTH_MAX: f64 = 1.2;
@@ -30,7 +30,8 @@ impl Month {
     pub(super) async fn compare_ages(&self, checks: &mut Vec<Check>) -> anyhow::Result<()> {
         let stream = &self.streams[0];
         let mut until = self.started;
-        let mut baseline = None;
+        let mut memory_baseline = None;
+        let mut seek_baseline = None;
         let link =
             format!("{ORIGIN}/watch/{stream}?k={}", self.link(stream).await?.code.context("the link has no code")?);
         for (age, hours) in AGES {
@@ -49,14 +50,22 @@ impl Month {
                 rewound_kbps <= PLAYLIST_KBPS_MAX && live_playlists == 0,
                 &figure,
             ));
-            let figures = [("edge-memory", edge_mib, "MiB"), ("page-heap", heap_mib, "MiB"), ("seek", seek_ms, "ms")];
-            for ((name, value, unit), (_, first, _)) in figures.into_iter().zip(*baseline.get_or_insert(figures)) {
-                let ratio = value / first;
-                let judge = if name == "seek" { timed } else { measure };
-                checks.push(judge(
+            let memory = [("edge-memory", edge_mib), ("page-heap", heap_mib)];
+            for ((name, mib), (_, baseline)) in memory.into_iter().zip(*memory_baseline.get_or_insert(memory)) {
+                let ratio = mib / baseline;
+                checks.push(measure(
                     &format!("{age}.{name}"),
                     ratio <= GROWTH_MAX,
-                    &format!("{value:.1} {unit}, {ratio:.2} ×"),
+                    &format!("{mib:.1} MiB, {ratio:.2} ×"),
+                ));
+            }
+            // An hour is one recording, while the seeks of each other age go into five.
+            if hours > 1 {
+                let ratio = seek_ms / *seek_baseline.get_or_insert(seek_ms);
+                checks.push(timed(
+                    &format!("{age}.seek"),
+                    ratio <= GROWTH_MAX,
+                    &format!("{seek_ms:.1} ms, {ratio:.2} ×"),
                 ));
             }
         }
