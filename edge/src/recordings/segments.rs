@@ -147,6 +147,11 @@ impl Segments {
         removed
     }
 
+    /// Rebuilds the tree with full nodes. Adding segments in order leaves each node about half empty.
+    pub(super) fn shrink_to_fit(&mut self) {
+        self.0 = std::mem::take(&mut self.0).into_iter().collect();
+    }
+
     pub(super) fn all(&self) -> impl DoubleEndedIterator<Item = &Entry> + ExactSizeIterator {
         self.0.values()
     }

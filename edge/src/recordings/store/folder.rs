@@ -167,6 +167,7 @@ impl Folder {
         let Some(index) = self.store.get(self.child(INDEX)).await? else { return Ok(None) };
         let mut listing = Listing { index_len: Some(index.len() as u64), ..Listing::default() };
         listing.add(self, &index)?;
+        listing.segments.shrink_to_fit();
         Ok(Some(listing))
     }
 
