@@ -1,5 +1,5 @@
 import type Hls from "hls.js/light";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { liveController, recordingController } from "../src/play/long-gop";
 
 const before = { sn: 4, end: 10.8 };
@@ -55,6 +55,31 @@ test.each([
     fragments: [next],
   });
   expect(chosen.initSegment.url).toBe(used);
+});
+
+test.each([
+  [true, [9]],
+  [false, []],
+])("a seek goes on as soon as its probe answers, if loading is %s", async (isLoading, loaded) => {
+  const fetching = vi.spyOn(globalThis, "fetch").mockResolvedValue(new Response(new ArrayBuffer(0)));
+  onTestFinished(() => fetching.mockRestore());
+  const wanted = { sn: 9, url: "9.m4s", initSegment: { url: "init.mp4" } };
+  const recording = { startSN: 9, fragments: [wanted] };
+  const chosen: number[] = [];
+  class Seeking {
+    getNextFragment(_position: number, _playlist: unknown) {
+      return wanted;
+    }
+    hasInterval = vi.fn(() => isLoading);
+    tick() {
+      chosen.push(this.getNextFragment(18, recording).sn);
+    }
+  }
+  const Controller = recordingController({ DefaultConfig: { streamController: Seeking } } as unknown as typeof Hls);
+  const seeking = new (Controller as unknown as typeof Seeking)();
+  expect(seeking.getNextFragment(18, recording)).toBeNull();
+  await vi.waitFor(() => expect(seeking.hasInterval).toHaveBeenCalled());
+  expect(chosen).toEqual(loaded);
 });
 
 test("parts follow a whole segment without waiting for a keyframe", () => {

@@ -44,7 +44,7 @@ export function recordingController(Library: typeof Hls): HlsConfig["streamContr
       for (const segment of playlist.fragments.slice(Math.max(0, end - SEARCH_SEGMENTS_MAX), end).reverse()) {
         if (segment.cc !== wanted.cc) break;
         const decodable = segment.sn - 1 === previous || this.#probe(segment);
-        // hls.js asks again at its next tick.
+        // hls.js asks again when the probe has answered.
         if (decodable === undefined) return null;
         if (!decodable) continue;
         if (segment !== wanted) this.fragmentTracker.removeFragment(segment);
@@ -56,7 +56,11 @@ export function recordingController(Library: typeof Hls): HlsConfig["streamContr
     #probe({ sn, url }: MediaFragment): boolean | undefined {
       if (!this.#independent.has(sn)) {
         this.#independent.set(sn, undefined);
-        void isIndependent(url).then((independent) => this.#independent.set(sn, independent));
+        void isIndependent(url).then((independent) => {
+          this.#independent.set(sn, independent);
+          // hls.js would wait up to 100 ms for its timer, which runs until loading is stopped.
+          if (this.hasInterval()) this.tick();
+        });
       }
       return this.#independent.get(sn);
     }
