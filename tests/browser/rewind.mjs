@@ -1,6 +1,6 @@
 /**
- * The viewer of the scenario `month`: `node rewind.mjs LINK RECENT TIME…`. It watches live, opens a link to the last time, and seeks to each
- * time in that page. It then plays from RECENT, where the playlist grows. Prints its measurements as JSON.
+ * The viewer of the scenario `month`: `node rewind.mjs LINK RECENT TIME…`. It watches live, seeks to each time in that page, and opens a link
+ * to each. It then plays from RECENT, where the playlist grows. Prints its measurements as JSON.
  */
 import assert from "node:assert/strict";
 import { launch, open } from "./browser.mjs";
@@ -40,6 +40,13 @@ async function playsFrom(page, time, action) {
   return result;
 }
 
+/** The page shows it by itself only after the first rollover, which can happen at any moment. */
+async function showTimeline(page) {
+  await page.getByRole("button", { name: "Timeline", exact: true }).evaluate((button) => {
+    if (button.ariaExpanded === "false") button.click();
+  });
+}
+
 /** Enters a time in the timeline's form, and returns the milliseconds until it plays. */
 async function seek(page, time) {
   const field = page.getByLabel("Date and time");
@@ -75,17 +82,23 @@ async function visit(page) {
     };
   };
   const live = await play(undefined, LIVE_FRAMES);
-  const linked = await playsFrom(page, times.at(-1), () => play(times.at(-1), SEEK_FRAMES));
+  await showTimeline(page);
   const seeksMs = [];
   for (let round = 0; round < SEEK_ROUNDS; round++) {
     for (const time of times) seeksMs.push(await playsFrom(page, time, () => seek(page, time)));
   }
-  const heapAfterSeeks = await heap();
+  const heaps = [live.heap, await heap()];
+  for (const time of times) {
+    const linked = await playsFrom(page, time, () => play(time, SEEK_FRAMES));
+    heaps.push(linked.heap);
+  }
   const rewound = await play(recent, REWOUND_FRAMES);
   return {
     live_playlists: live.playlists.length,
     rewound_kbps: rewound.kbps,
+    // The edge has not read these recordings before. They are too few for a steady median, and noise only adds time.
+    first_seek_ms: Math.min(...seeksMs.slice(0, times.length)),
     seek_ms: seeksMs.toSorted((a, b) => a - b)[seeksMs.length >> 1],
-    heap_mib: Math.max(live.heap, linked.heap, heapAfterSeeks, rewound.heap) / 2 ** 20,
+    heap_mib: Math.max(...heaps, rewound.heap) / 2 ** 20,
   };
 }

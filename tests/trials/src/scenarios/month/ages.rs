@@ -8,10 +8,11 @@ use crate::{
 };
 use anyhow::Context as _;
 use serde::Deserialize;
+use std::ops::Range;
 use time::{OffsetDateTime, ext::NumericalDuration as _};
 
 const AGES: [(&str, u32); 4] = [("1-hour", 1), ("6-hours", 6), ("30-days", 30 * 24), ("300-days", 300 * 24)];
-/// The times that are looked up, as shares of the history that each age adds. Of five hours or more, each is in another recording.
+/// The times that are looked up, as shares of the history that each age adds.
 const SEEKS: [f64; 5] = [0.113, 0.317, 0.523, 0.719, 0.929];
 const PLAYLIST_KBPS_MAX: f64 = 50.0;
 pub(super) const GROWTH_MAX: f64 = 1.2;
@@ -22,8 +23,15 @@ const SAMPLE_INTERVAL: std::time::Duration = std::time::Duration::from_millis(50
 struct Visit {
     live_playlists: u32,
     rewound_kbps: f64,
+    first_seek_ms: f64,
     seek_ms: f64,
     heap_mib: f64,
+}
+
+/// `share` picks one of the hours, and the position in it. Seek time depends on the position within a segment, so that is the same at every age.
+fn seek_target(history: &Range<OffsetDateTime>, share: f64) -> OffsetDateTime {
+    let hour = ((history.end - history.start) * share).whole_hours();
+    history.start + hour.hours() + 1.hours() * share
 }
 
 impl Month {
@@ -37,12 +45,12 @@ impl Month {
         for (age, hours) in AGES {
             let from = self.started - i64::from(hours).hours();
             let history = self.add_history(stream, from..until).await?;
-            let times = SEEKS.map(|share| from + (until - from) * share);
+            let times = SEEKS.map(|share| seek_target(&(from..until), share));
             for time in times {
                 tokio::task::block_in_place(|| history.write_hour(unix_ms(time)))?;
             }
             until = from;
-            let (Visit { live_playlists, rewound_kbps, seek_ms, heap_mib }, edge_mib) =
+            let (Visit { live_playlists, rewound_kbps, first_seek_ms, seek_ms, heap_mib }, edge_mib) =
                 self.visit(&link, &times).await?;
             let figure = format!("{rewound_kbps:.1} kbit/s rewound, {live_playlists} requests live");
             checks.push(measure(
@@ -61,12 +69,12 @@ impl Month {
             }
             // An hour is one recording, while the seeks of each other age go into five.
             if hours > 1 {
-                let ratio = seek_ms / *seek_baseline.get_or_insert(seek_ms);
-                checks.push(timed(
-                    &format!("{age}.seek"),
-                    ratio <= GROWTH_MAX,
-                    &format!("{seek_ms:.1} ms, {ratio:.2} ×"),
-                ));
+                let seeks = [("first-seek", first_seek_ms), ("seek", seek_ms)];
+                for ((name, ms), (_, baseline)) in seeks.into_iter().zip(*seek_baseline.get_or_insert(seeks)) {
+                    let ratio = ms / baseline;
+                    let figure = format!("{ms:.1} ms, {ratio:.2} ×");
+                    checks.push(timed(&format!("{age}.{name}"), ratio <= GROWTH_MAX, &figure));
+                }
             }
         }
         Ok(())
