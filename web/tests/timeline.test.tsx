@@ -1,6 +1,8 @@
+import { QueryClient, QueryClientProvider } from "@tanstack/preact-query";
 import { cleanup, fireEvent, render, screen } from "@testing-library/preact";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { Problem } from "../rtc/src/problem";
+import { useListing } from "../src/pages/timeline/gaps";
 import { DAY, fieldValue, HOUR, ticksIn, timesOf } from "../src/pages/timeline/local-time";
 import { TimeField } from "../src/pages/timeline/time-field";
 import { clockTime } from "../src/play/clock";
@@ -120,4 +122,27 @@ test("hours of playback need a short playlist and one request a minute, and outl
   expect(requests).toBe(181);
   playhead += 60;
   await expect(cursor.advance()).rejects.toMatchObject({ status: 403 });
+});
+
+test("a range is listed only after a seek's head start", async () => {
+  const requests: number[] = [];
+  const fetching = vi.spyOn(globalThis, "fetch").mockImplementation(async () => {
+    requests.push(performance.now());
+    return Response.json({ now: timestamp(DAY), spans: [], gaps: [] });
+  });
+  vi.useFakeTimers();
+  onTestFinished(() => {
+    vi.useRealTimers();
+    fetching.mockRestore();
+  });
+  const notBefore = performance.now() + 300;
+  const Listing = () => <p>{useListing("camera", { from: 0, to: HOUR }, undefined, notBefore).status}</p>;
+  render(
+    <QueryClientProvider client={new QueryClient()}>
+      <Listing />
+    </QueryClientProvider>,
+  );
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(requests).toEqual([notBefore]);
+  expect(screen.getByText("success")).toBeTruthy();
 });

@@ -12,15 +12,18 @@ import "../../styles/timeline.css";
 const REFRESH_INTERVAL_MS = 30_000;
 const GAPS_SHOWN_MAX = 50;
 
-/** Only the current range is kept in memory. */
+/** Only the current range is kept in memory. It is requested no earlier than `notBefore`, a time of `performance.now()`. */
 export function useListing(
   stream: string,
   range: Range,
   token?: string,
+  notBefore = 0,
 ): UseQueryResult<Recorded & Pick<Timeline, "gaps" | "oldest">> {
   return useQuery({
     queryKey: ["timeline", stream, range],
     queryFn: async ({ signal }) => {
+      const waitMs = notBefore - performance.now();
+      if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
       const query = { ...rangeQuery(range), token };
       const listed = await call("GET /v1/streams/{stream}/timeline", { path: { stream }, query, signal });
       return { ...listed, ...recordedOf(listed) };

@@ -40,6 +40,8 @@ const ZOOMS = new Map([
 const DEFAULT_ZOOM = 2 * DAY;
 /** How much of the view may lie in the future. */
 const FUTURE_SHARE = 0.02;
+/** A seek that moves the view gets this head start, because listing the new range would delay its playlists. */
+const SEEK_HEAD_START_MS = 300;
 const DEFAULT_CLIP_S = MINUTE;
 /** The edge's limit. */
 const CLIP_MAX_S = DAY;
@@ -79,7 +81,8 @@ export function TimelinePanel(props: Props): JSX.Element {
   const { replay, play } = seeking;
   const rewound = replay?.origin ? replay.origin + replay.position : replay?.date;
   const [view, setView] = useState(() => firstView(props, rewound));
-  const { data, error, refetch, isPlaceholderData } = useListing(stream.id, view, token);
+  const [listAt, setListAt] = useState(0);
+  const { data, error, refetch, isPlaceholderData } = useListing(stream.id, view, token, listAt);
   const now = data?.now() ?? Date.now() / 1000;
   const playhead = rewound ?? now;
   const length = view.to - view.from;
@@ -94,6 +97,7 @@ export function TimelinePanel(props: Props): JSX.Element {
   const [asked, setAsked] = useState(() => linked().start?.origin);
   const seek = (time: number): void => {
     setAsked(time);
+    setListAt(performance.now() + SEEK_HEAD_START_MS);
     play(time < now - LIVE_ZONE_S ? 0 : undefined, time);
     if (!includes(view, time)) show(time);
   };
