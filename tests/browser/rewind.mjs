@@ -1,6 +1,7 @@
 /**
- * The viewer of the scenario `month`: `node rewind.mjs LINK RECENT TIME…`. It watches live, seeks to each time in that page, and opens a link
- * to each. It then plays from RECENT, where the playlist grows. Prints its measurements as JSON.
+ * The viewer of the scenario `month`: `node rewind.mjs RECENT CAMERA REFERENCE`, where the last two are JSON with a `link` and `times`.
+ * It watches the camera live, and seeks to each time, in turn with a second page that shows the reference. It then opens a link to each time,
+ * and plays from RECENT, where the playlist grows. Prints its measurements as JSON.
  */
 import assert from "node:assert/strict";
 import { launch, open } from "./browser.mjs";
@@ -15,16 +16,30 @@ const SEEK_ROUNDS = 5;
 const RECORDED_PLAYLIST = /\/(timeline|[0-9a-f]{32})\.m3u8/;
 const RECORDING_PLAYER = ".stage[data-way=recording]";
 
-const [link, recent, ...times] = process.argv.slice(2);
+const recent = process.argv[2];
+const { link, times } = JSON.parse(process.argv[3]);
+const reference = JSON.parse(process.argv[4]);
 const browser = await launch(["--ignore-certificate-errors"]);
 const said = [];
 try {
-  console.log(JSON.stringify(await visit(await open(browser, said, { timezoneId: "UTC" }))));
+  console.log(JSON.stringify(await visit(await openPage())));
 } catch (error) {
   console.error([error.message, ...said].join("; ").replaceAll("\n", " "));
   process.exitCode = 1;
 } finally {
   await browser.close();
+}
+
+async function openPage() {
+  const page = await open(browser, said, { timezoneId: "UTC" });
+  await page.addInitScript(() => {
+    for (const event of ["submit", "playing"]) addEventListener(event, () => performance.mark(event), true);
+  });
+  return page;
+}
+
+function median(values) {
+  return values.toSorted((a, b) => a - b)[values.length >> 1];
 }
 
 async function isMediaPlaylist(response) {
@@ -58,11 +73,31 @@ async function seek(page, time) {
   return page.evaluate(() => performance.measure("seek", "submit", "playing").duration);
 }
 
+async function timeSeeks(page) {
+  const referencePage = await openPage();
+  await referencePage.goto(reference.link);
+  await showTimeline(referencePage);
+  await showTimeline(page);
+  const timed = (where, time) => playsFrom(where, time, () => seek(where, time));
+  const seeksMs = [];
+  const referenceMs = [];
+  for (let round = 0; round < SEEK_ROUNDS; round++) {
+    for (const [index, time] of times.entries()) {
+      referenceMs.push(await timed(referencePage, reference.times[index]));
+      seeksMs.push(await timed(page, time));
+    }
+  }
+  await referencePage.close();
+  return {
+    // The edge has not read these recordings before.
+    first_seek_ms: median(seeksMs.slice(0, times.length)),
+    seek_ms: median(seeksMs),
+    reference_seek_ms: median(referenceMs),
+  };
+}
+
 async function visit(page) {
   const devtools = await page.context().newCDPSession(page);
-  await page.addInitScript(() => {
-    for (const event of ["submit", "playing"]) addEventListener(event, () => performance.mark(event), true);
-  });
   const heap = async () => {
     await devtools.send("HeapProfiler.collectGarbage");
     return (await devtools.send("Runtime.getHeapUsage")).usedSize;
@@ -82,11 +117,7 @@ async function visit(page) {
     };
   };
   const live = await play(undefined, LIVE_FRAMES);
-  await showTimeline(page);
-  const seeksMs = [];
-  for (let round = 0; round < SEEK_ROUNDS; round++) {
-    for (const time of times) seeksMs.push(await playsFrom(page, time, () => seek(page, time)));
-  }
+  const seeks = await timeSeeks(page);
   const heaps = [live.heap, await heap()];
   for (const time of times) {
     const linked = await playsFrom(page, time, () => play(time, SEEK_FRAMES));
@@ -96,9 +127,7 @@ async function visit(page) {
   return {
     live_playlists: live.playlists.length,
     rewound_kbps: rewound.kbps,
-    // The edge has not read these recordings before. They are too few for a steady median, and noise only adds time.
-    first_seek_ms: Math.min(...seeksMs.slice(0, times.length)),
-    seek_ms: seeksMs.toSorted((a, b) => a - b)[seeksMs.length >> 1],
+    ...seeks,
     heap_mib: Math.max(...heaps, rewound.heap) / 2 ** 20,
   };
 }

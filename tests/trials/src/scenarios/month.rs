@@ -194,9 +194,18 @@ impl Month {
         Ok(now())
     }
 
-    async fn add_history(&self, stream: &StreamId, time: Range<OffsetDateTime>) -> anyhow::Result<History> {
+    /// The history of the cameras in [`Self::with_history`]. Its oldest hours are due to expire.
+    fn full_history(&self) -> Range<OffsetDateTime> {
+        self.started - RETENTION_DAYS.days() - 3.hours()..self.started
+    }
+
+    fn history(&self, stream: &StreamId, time: &Range<OffsetDateTime>) -> anyhow::Result<History> {
         let hours = (time.end - time.start).whole_hours().try_into()?;
-        let history = History::new(&self.storage.folder, &self.template, stream.as_str(), unix_ms(time.end), hours)?;
+        History::new(&self.storage.folder, &self.template, stream.as_str(), unix_ms(time.end), hours)
+    }
+
+    async fn add_history(&self, stream: &StreamId, time: &Range<OffsetDateTime>) -> anyhow::Result<History> {
+        let history = self.history(stream, time)?;
         self.installation.sql(&history.sql()).await?;
         Ok(history)
     }
@@ -218,7 +227,7 @@ impl Month {
         self.call(Method::PATCH, first, "", Some(json!({ "record": true }))).await?;
         self.template = self.storage.folder.join(format!("{first}/{id}"));
         for stream in self.with_history() {
-            self.add_history(stream, self.started - RETENTION_DAYS.days() - 3.hours()..self.started).await?;
+            self.add_history(stream, &self.full_history()).await?;
             self.call(Method::PUT, stream, "/retention", Some(json!({ "days": RETENTION_DAYS }))).await?;
         }
         let max_bytes = self.storage.sizes(last.as_str()).iter().sum();

@@ -1,13 +1,18 @@
 //! What a viewer of one camera costs when that has from an hour to 300 days of history.
+//!
+//! The machine's speed drifts between two ages by about as much as seek time may grow. Each seek therefore alternates with one in a
+//! reference camera, whose history stays the same, and seek time is taken relative to that.
 
 use super::{Month, now, rfc3339, unix_ms};
 use crate::{
     expected::{Check, measure, timed},
+    history::History,
     matrix::ffmpeg,
     scenarios::installation::ORIGIN,
 };
 use anyhow::Context as _;
-use serde::Deserialize;
+use proto::StreamId;
+use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use time::{OffsetDateTime, ext::NumericalDuration as _};
 
@@ -16,7 +21,16 @@ const AGES: [(&str, u32); 4] = [("1-hour", 1), ("6-hours", 6), ("30-days", 30 * 
 const SEEKS: [f64; 5] = [0.113, 0.317, 0.523, 0.719, 0.929];
 const PLAYLIST_KBPS_MAX: f64 = 50.0;
 pub(super) const GROWTH_MAX: f64 = 1.2;
+/// How much longer a seek may take if the edge must first read the recording's list.
+const UNCACHED_RATIO_MAX: f64 = 1.5;
 const SAMPLE_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
+
+/// A watch page, and the times that are played in it.
+#[derive(Serialize)]
+struct Itinerary {
+    link: String,
+    times: [String; SEEKS.len()],
+}
 
 /// The output of `tests/browser/rewind.mjs`.
 #[derive(Deserialize)]
@@ -25,6 +39,7 @@ struct Visit {
     rewound_kbps: f64,
     first_seek_ms: f64,
     seek_ms: f64,
+    reference_seek_ms: f64,
     heap_mib: f64,
 }
 
@@ -40,18 +55,16 @@ impl Month {
         let mut until = self.started;
         let mut memory_baseline = None;
         let mut seek_baseline = None;
-        let link =
-            format!("{ORIGIN}/watch/{stream}?k={}", self.link(stream).await?.code.context("the link has no code")?);
+        let other = &self.with_history()[0];
+        let range = self.full_history();
+        let reference = self.itinerary(other, &self.history(other, &range)?, &range).await?;
         for (age, hours) in AGES {
-            let from = self.started - i64::from(hours).hours();
-            let history = self.add_history(stream, from..until).await?;
-            let times = SEEKS.map(|share| seek_target(&(from..until), share));
-            for time in times {
-                tokio::task::block_in_place(|| history.write_hour(unix_ms(time)))?;
-            }
-            until = from;
-            let (Visit { live_playlists, rewound_kbps, first_seek_ms, seek_ms, heap_mib }, edge_mib) =
-                self.visit(&link, &times).await?;
+            let added = self.started - i64::from(hours).hours()..until;
+            until = added.start;
+            let history = self.add_history(stream, &added).await?;
+            let itinerary = self.itinerary(stream, &history, &added).await?;
+            let (visit, edge_mib) = self.visit(&itinerary, &reference).await?;
+            let Visit { live_playlists, rewound_kbps, first_seek_ms, seek_ms, reference_seek_ms, heap_mib } = visit;
             let figure = format!("{rewound_kbps:.1} kbit/s rewound, {live_playlists} requests live");
             checks.push(measure(
                 &format!("{age}.playlists"),
@@ -69,23 +82,41 @@ impl Month {
             }
             // An hour is one recording, while the seeks of each other age go into five.
             if hours > 1 {
-                let seeks = [("first-seek", first_seek_ms), ("seek", seek_ms)];
-                for ((name, ms), (_, baseline)) in seeks.into_iter().zip(*seek_baseline.get_or_insert(seeks)) {
-                    let ratio = ms / baseline;
-                    let figure = format!("{ms:.1} ms, {ratio:.2} ×");
-                    checks.push(timed(&format!("{age}.{name}"), ratio <= GROWTH_MAX, &figure));
-                }
+                let relative = seek_ms / reference_seek_ms;
+                let ratio = relative / *seek_baseline.get_or_insert(relative);
+                let figure = format!("{seek_ms:.1} ms beside {reference_seek_ms:.1} ms, {ratio:.2} ×");
+                checks.push(timed(&format!("{age}.seek"), ratio <= GROWTH_MAX, &figure));
+
+                let ratio = first_seek_ms / seek_ms;
+                let figure = format!("{first_seek_ms:.1} ms, {ratio:.2} × a later one");
+                checks.push(timed(&format!("{age}.first-seek"), ratio <= UNCACHED_RATIO_MAX, &figure));
             }
         }
         Ok(())
     }
 
+    /// Picks the times, and writes the files of their recordings.
+    async fn itinerary(
+        &self,
+        stream: &StreamId,
+        history: &History,
+        range: &Range<OffsetDateTime>,
+    ) -> anyhow::Result<Itinerary> {
+        let times = SEEKS.map(|share| seek_target(range, share));
+        for time in times {
+            tokio::task::block_in_place(|| history.write_hour(unix_ms(time)))?;
+        }
+        let code = self.link(stream).await?.code.context("the link has no code")?;
+        Ok(Itinerary { link: format!("{ORIGIN}/watch/{stream}?k={code}"), times: times.map(rfc3339) })
+    }
+
     /// Also returns the edge's peak memory meanwhile.
-    async fn visit(&self, link: &str, times: &[OffsetDateTime]) -> anyhow::Result<(Visit, f64)> {
+    async fn visit(&self, itinerary: &Itinerary, reference: &Itinerary) -> anyhow::Result<(Visit, f64)> {
         let mut node = ffmpeg::program("node", "tests/browser/rewind.mjs");
         node.current_dir(&self.installation.root)
-            .args([link, &rfc3339(now())])
-            .args(times.iter().copied().map(rfc3339));
+            .arg(rfc3339(now()))
+            .arg(serde_json::to_string(itinerary)?)
+            .arg(serde_json::to_string(reference)?);
         let mut output = Box::pin(ffmpeg::run(&mut node));
         let mut peak_mib = 0.0;
         loop {
