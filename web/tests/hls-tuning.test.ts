@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Pacer, waitsNeedlessly } from "../src/play/hls-tuning";
+import { Pacer, PhaseShifter, waitsNeedlessly } from "../src/play/hls-tuning";
 
 const PARTS = { partTarget: 0.25, partHoldBack: 0.75, targetduration: 2 };
 const SEGMENTS = { partTarget: 0, partHoldBack: 0, targetduration: 2 };
@@ -95,4 +95,32 @@ test("a stall is ended once the hold-back is buffered", () => {
     return waitsNeedlessly(video, { partHoldBack: 0.6, partTarget: 0.2, targetduration: 2 });
   };
   expect([waits(2, 10.3), waits(2, 10.7), waits(4, 10.7)]).toEqual([false, true, false]);
+});
+
+/** The samples at which the rate is not 1, given the frames dropped before each. */
+function shifts(drops: number[]) {
+  const phase = new PhaseShifter();
+  let total = 0;
+  return drops.flatMap((dropped, index) => {
+    total += dropped;
+    const rate = phase.sample(index / 10, total);
+    return rate === 1 ? [] : [{ index, rate }];
+  });
+}
+
+test("dropping every third frame slows playback for one sample", () => {
+  expect(shifts([0, 0, 1, 0, 2, 1, 1, 0, 0, 0])).toEqual([{ index: 5, rate: 0.97 }]);
+});
+
+test("a shift that does not help is followed by one of another size", () => {
+  expect(shifts([1, 1, 1, 1, 1, 1, 0, 0]).map(({ rate }) => rate)).toEqual([0.97, 0.95]);
+});
+
+test("hiccups do not shift the phase", () => {
+  expect(shifts([0, 9, 3, 0, 0, 0, 0, 1, 0, 0, 0, 0, 1])).toEqual([]);
+});
+
+test("an overloaded device shifts the phase three times a minute", () => {
+  const minutes = shifts(Array(1200).fill(1)).map(({ index }) => Math.floor(index / 600));
+  expect(minutes).toEqual([0, 0, 0, 1, 1, 1]);
 });

@@ -100,6 +100,40 @@ export class Pacer {
   }
 }
 
+/**
+ * The rates of successive shifts, each for one sample. They differ because the change of rate adds a delay of its own, and the sum may be a
+ * whole frame. Faster ones would use up the buffer of a device that keeps dropping frames.
+ */
+const PHASE_SHIFT_RATES = [0.97, 0.95, 0.93];
+/** No shift helps an overloaded device, so it gets only that many in this time. */
+const PHASE_SHIFTS_PERIOD = 60;
+/** A bad phase drops frames in this many of the recent samples, while a hiccup drops all of its frames at once. */
+const DROPPING_SAMPLES_MIN = 3;
+const RECENT_SAMPLES = 5;
+
+/**
+ * Chromium may paint only as often as the video has frames. If they fall due just as it paints, their rounding to milliseconds in RTMP makes
+ * it drop every third one, until the clocks of audio and display have drifted apart. A slight delay ends that.
+ */
+export class PhaseShifter {
+  #dropped = 0;
+  #recent: boolean[] = [];
+  #shiftTimes: number[] = [];
+
+  /** Takes the element's total of dropped frames. Returns the playback rate until the next sample. */
+  sample(now: number, dropped: number): number {
+    this.#recent = [...this.#recent, dropped > this.#dropped].slice(-RECENT_SAMPLES);
+    this.#dropped = dropped;
+    const isDropping = this.#recent.filter(Boolean).length >= DROPPING_SAMPLES_MIN;
+    this.#shiftTimes = this.#shiftTimes.filter((at) => now - at < PHASE_SHIFTS_PERIOD);
+    const rate = PHASE_SHIFT_RATES[this.#shiftTimes.length];
+    if (!isDropping || rate === undefined) return 1;
+    this.#shiftTimes.push(now);
+    this.#recent = [];
+    return rate;
+  }
+}
+
 export function bufferedAhead({ buffered, currentTime }: HTMLMediaElement): number {
   for (let index = 0; index < buffered.length; index++) {
     if (buffered.start(index) <= currentTime && currentTime < buffered.end(index))
@@ -152,12 +186,13 @@ export function waitsNeedlessly(video: HTMLMediaElement, targets: Targets): bool
 }
 
 /** Keeps playback near the live edge, and at the quality that the link carries, until `hls` is destroyed. */
-export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): boolean => false): void {
+export function holdLatency(hls: Hls, video: HTMLVideoElement, isPushed = (): boolean => false): void {
   measureFastLinks(hls);
   loadLastParts(hls);
   // Whenever the playback rate changes, Safari rebuffers, and WebKitGTK unmutes and then pauses. Both name this vendor.
   const isWebKit = navigator.vendor.startsWith("Apple");
   const pacer = new Pacer(isWebKit);
+  const phase = new PhaseShifter();
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;
   let stallPosition = Number.NEGATIVE_INFINITY;
@@ -185,14 +220,14 @@ export function holdLatency(hls: Hls, video: HTMLMediaElement, isPushed = (): bo
       video.currentTime += RESUME_SKIP;
     }
     const buffered = playing ? bufferedAhead(video) : 0;
-    const { rate, skip } = pacer.sample(
-      performance.now() / 1000,
-      buffered,
-      playlist,
-      isPushed() ? "pushed" : "requested",
-    );
+    const now = performance.now() / 1000;
+    const pace = pacer.sample(now, buffered, playlist, isPushed() ? "pushed" : "requested");
+    const dropped = video.getVideoPlaybackQuality?.().droppedVideoFrames ?? 0;
+    // Catching up shifts the phase anyway.
+    const mayShift = playing && pace.rate === 1 && !isWebKit;
+    const rate = mayShift ? phase.sample(now, dropped) : pace.rate;
     if (video.playbackRate !== rate) video.playbackRate = rate;
-    if (skip > 0) video.currentTime += skip;
+    if (pace.skip > 0) video.currentTime += pace.skip;
   }, SAMPLE_INTERVAL_MS);
   video.addEventListener("waiting", stalled);
   hls.once((hls.constructor as typeof Hls).Events.DESTROYING, () => {
