@@ -46,6 +46,11 @@ async function isMediaPlaylist(response) {
   return RECORDED_PLAYLIST.test(response.url()) && response.ok() && (await response.text()).includes("#EXTINF");
 }
 
+async function playlistRequests(page) {
+  const entries = await page.evaluate(() => performance.getEntries().map((entry) => entry.toJSON()));
+  return entries.filter(({ name }) => RECORDED_PLAYLIST.test(name));
+}
+
 /** Returns the result of `action`, which must make the page load a playlist from `time`. */
 async function playsFrom(page, time, action) {
   const response = page.waitForResponse(isMediaPlaylist).then((playlist) => playlist.text());
@@ -62,15 +67,22 @@ async function showTimeline(page) {
   });
 }
 
-/** Enters a time in the timeline's form, and returns the milliseconds until it plays. */
+/** Enters a time in the timeline's form, and returns the milliseconds until it plays, and until its playlist has arrived. */
 async function seek(page, time) {
   const field = page.getByLabel("Date and time");
   await field.fill(time.replace(/(:00)?Z$/, ""));
-  await page.evaluate(() => performance.clearMarks());
+  await page.evaluate(() => {
+    performance.clearMarks();
+    performance.clearResourceTimings();
+  });
   await field.press("Enter");
   await page.waitForFunction(() => performance.getEntriesByName("playing").length > 0, undefined, { polling: 100 });
   await decodes(page.locator(RECORDING_PLAYER), SEEK_FRAMES);
-  return page.evaluate(() => performance.measure("seek", "submit", "playing").duration);
+  const { startTime, duration } = await page.evaluate(() => performance.measure("seek", "submit", "playing").toJSON());
+  const arrivals = (await playlistRequests(page)).map(({ responseEnd }) => responseEnd - startTime);
+  const playlistMs = arrivals.findLast((ms) => ms > 0 && ms < duration);
+  assert.ok(playlistMs, `${time} plays without a playlist`);
+  return { totalMs: duration, playlistMs };
 }
 
 async function timeSeeks(page) {
@@ -79,20 +91,22 @@ async function timeSeeks(page) {
   await showTimeline(referencePage);
   await showTimeline(page);
   const timed = (where, time) => playsFrom(where, time, () => seek(where, time));
-  const seeksMs = [];
-  const referenceMs = [];
+  const seeks = [];
+  const referenceSeeks = [];
   for (let round = 0; round < SEEK_ROUNDS; round++) {
     for (const [index, time] of times.entries()) {
-      referenceMs.push(await timed(referencePage, reference.times[index]));
-      seeksMs.push(await timed(page, time));
+      referenceSeeks.push(await timed(referencePage, reference.times[index]));
+      seeks.push(await timed(page, time));
     }
   }
   await referencePage.close();
+  // The edge's cache affects only the playlist, so every round contributes to the remainder, which varies most.
+  const uncachedPlaylistMs = median(seeks.slice(0, times.length).map(({ playlistMs }) => playlistMs));
+  const remainderMs = median(seeks.map(({ totalMs, playlistMs }) => totalMs - playlistMs));
   return {
-    // The edge has not read these recordings before.
-    first_seek_ms: median(seeksMs.slice(0, times.length)),
-    seek_ms: median(seeksMs),
-    reference_seek_ms: median(referenceMs),
+    uncached_seek_ms: uncachedPlaylistMs + remainderMs,
+    seek_ms: median(seeks.map(({ totalMs }) => totalMs)),
+    reference_seek_ms: median(referenceSeeks.map(({ totalMs }) => totalMs)),
   };
 }
 
@@ -105,11 +119,8 @@ async function visit(page) {
   const play = async (time, frames) => {
     await page.goto(time ? `${link}&t=${time}` : link);
     await decodes(page.locator(time ? RECORDING_PLAYER : ".stage"), frames);
-    const { entries, now } = await page.evaluate(() => ({
-      entries: performance.getEntries().map((entry) => entry.toJSON()),
-      now: performance.now(),
-    }));
-    const playlists = entries.filter(({ name }) => RECORDED_PLAYLIST.test(name));
+    const playlists = await playlistRequests(page);
+    const now = await page.evaluate(() => performance.now());
     return {
       playlists,
       kbps: playlists.reduce((bits, { transferSize }) => bits + 8 * transferSize, 0) / (now - playlists[0]?.startTime),

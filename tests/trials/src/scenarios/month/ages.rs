@@ -21,8 +21,6 @@ const AGES: [(&str, u32); 4] = [("1-hour", 1), ("6-hours", 6), ("30-days", 30 * 
 const SEEKS: [f64; 5] = [0.113, 0.317, 0.523, 0.719, 0.929];
 const PLAYLIST_KBPS_MAX: f64 = 50.0;
 pub(super) const GROWTH_MAX: f64 = 1.2;
-/// How much longer a seek may take if the edge must first read the recording's list.
-const UNCACHED_RATIO_MAX: f64 = 1.5;
 const SAMPLE_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
 
 /// A watch page, and the times that are played in it.
@@ -37,7 +35,7 @@ struct Itinerary {
 struct Visit {
     live_playlists: u32,
     rewound_kbps: f64,
-    first_seek_ms: f64,
+    uncached_seek_ms: f64,
     seek_ms: f64,
     reference_seek_ms: f64,
     heap_mib: f64,
@@ -64,7 +62,7 @@ impl Month {
             let history = self.add_history(stream, &added).await?;
             let itinerary = self.itinerary(stream, &history, &added).await?;
             let (visit, edge_mib) = self.visit(&itinerary, &reference).await?;
-            let Visit { live_playlists, rewound_kbps, first_seek_ms, seek_ms, reference_seek_ms, heap_mib } = visit;
+            let Visit { live_playlists, rewound_kbps, uncached_seek_ms, seek_ms, reference_seek_ms, heap_mib } = visit;
             let figure = format!("{rewound_kbps:.1} kbit/s rewound, {live_playlists} requests live");
             checks.push(measure(
                 &format!("{age}.playlists"),
@@ -82,14 +80,13 @@ impl Month {
             }
             // An hour is one recording, while the seeks of each other age go into five.
             if hours > 1 {
-                let relative = seek_ms / reference_seek_ms;
-                let ratio = relative / *seek_baseline.get_or_insert(relative);
-                let figure = format!("{seek_ms:.1} ms beside {reference_seek_ms:.1} ms, {ratio:.2} ×");
-                checks.push(timed(&format!("{age}.seek"), ratio <= GROWTH_MAX, &figure));
-
-                let ratio = first_seek_ms / seek_ms;
-                let figure = format!("{first_seek_ms:.1} ms, {ratio:.2} × a later one");
-                checks.push(timed(&format!("{age}.first-seek"), ratio <= UNCACHED_RATIO_MAX, &figure));
+                let seeks = [("seek", seek_ms), ("uncached-seek", uncached_seek_ms)];
+                let baselines = *seek_baseline.get_or_insert(seeks.map(|(_, ms)| ms / reference_seek_ms));
+                for ((name, ms), baseline) in seeks.into_iter().zip(baselines) {
+                    let ratio = ms / reference_seek_ms / baseline;
+                    let figure = format!("{ms:.1} ms beside {reference_seek_ms:.1} ms, {ratio:.2} ×");
+                    checks.push(timed(&format!("{age}.{name}"), ratio <= GROWTH_MAX, &figure));
+                }
             }
         }
         Ok(())
