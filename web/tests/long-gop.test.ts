@@ -87,3 +87,11 @@ test("parts follow a whole segment without waiting for a keyframe", () => {
   expect(controller.getNextPart(partList, open, 13.2)).toBe(1);
   expect(controller.getNextPart(partList, before, 9)).toBe(-1);
 });
+
+test("the oldest segment with parts is loaded whole, unless it is open", () => {
+  const part = (fragment: unknown, index: number) => ({ fragment, index, loaded: false });
+  const complete = { ...open, url: "6.m4s" };
+  expect(controller.getNextPart([part(complete, 0), part(complete, 1)], complete, 13.2)).toBe(-1);
+  expect(controller.getNextPart([part(open, 0)], open, 13.2)).toBe(0);
+  expect(controller.getNextPart([part(previous, 11), part(complete, 0)], complete, 13.2)).toBe(1);
+});

@@ -8,6 +8,8 @@ import { startSeekController } from "./start-seek";
 const SEARCH_SEGMENTS_MAX = 16;
 const PROBE_RANGE = "bytes=0-4095";
 const PROBE_TIMEOUT_MS = 5_000;
+/** The index that makes hls.js load a whole segment. */
+const NO_PART = -1;
 
 /** A segment that cannot be read counts as independent, so that hls.js loads it and handles the error. */
 const isIndependent = (url: string): Promise<boolean> =>
@@ -84,8 +86,18 @@ export function liveController(Library: typeof Hls): HlsConfig["streamController
       return playlist.fragments[next.sn + 1 - playlist.startSN] ?? hint ?? next;
     }
 
-    /** After a whole segment, hls.js waits for an independent part. The next segment's first part continues the GOP just as well. */
+    /**
+     * The oldest parts can leave the playlist while one is loading. hls.js then takes that part for its whole segment, and stalls.
+     * So their segment is loaded whole, if it is complete and has not been begun.
+     */
     override getNextPart(parts: Part[], segment: Fragment, position: number): number {
+      const chosen = this.#nextPart(parts, segment, position);
+      const isComplete = Boolean(segment.url);
+      return chosen === 0 && isComplete ? NO_PART : chosen;
+    }
+
+    /** After a whole segment, hls.js waits for an independent part. The next segment's first part continues the GOP just as well. */
+    #nextPart(parts: Part[], segment: Fragment, position: number): number {
       const chosen = super.getNextPart(parts, segment, position);
       if (chosen >= 0 || segment.sn !== (this.fragPrevious?.sn ?? Number.NaN) + 1) return chosen;
       return parts.findIndex(({ fragment, index, loaded }) => fragment.sn === segment.sn && index === 0 && !loaded);
