@@ -22,12 +22,13 @@ class Stuck {
 const library = { DefaultConfig: { streamController: Stuck } } as unknown as typeof Hls;
 const controller = new (liveController(library) as unknown as typeof Stuck)();
 
-const playlist = (loaded: boolean) => ({
+const playlist = (loaded: boolean, isBegun = true) => ({
   startSN: 4,
   endSN: 5,
   fragments: [before, previous],
   fragmentHint: open,
   partList: [
+    { fragment: previous, index: 10, loaded: isBegun },
     { fragment: previous, index: 11, loaded },
     { fragment: open, index: 0, loaded: false },
   ],
@@ -36,6 +37,10 @@ const playlist = (loaded: boolean) => ({
 test("loading moves on when B-frames leave the buffer just short of a segment's end", () => {
   expect(controller.getNextFragment(13.145, playlist(true))).toBe(open);
   expect(controller.getNextFragment(12.99, playlist(false))).toBe(previous);
+});
+
+test("loading moves on after a segment that came whole while its parts are listed", () => {
+  expect(controller.getNextFragment(13.145, playlist(false, false))).toBe(open);
 });
 
 test.each([
@@ -84,7 +89,7 @@ test.each([
 
 test("parts follow a whole segment without waiting for a keyframe", () => {
   const { partList } = playlist(false);
-  expect(controller.getNextPart(partList, open, 13.2)).toBe(1);
+  expect(controller.getNextPart(partList, open, 13.2)).toBe(2);
   expect(controller.getNextPart(partList, before, 9)).toBe(-1);
 });
 

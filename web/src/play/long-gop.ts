@@ -79,8 +79,9 @@ export function liveController(Library: typeof Hls): HlsConfig["streamController
       const next = super.getNextFragment(position, playlist);
       if (!next || next.sn !== this.fragPrevious?.sn) return next;
       const partsGone = next.sn < (playlist.partList?.[0]?.fragment.sn ?? 0);
-      const lastPart = playlist.partList?.findLast(({ fragment }) => fragment.sn === next.sn);
-      const loaded = partsGone || (next.sn <= playlist.endSN && lastPart?.loaded);
+      const parts = playlist.partList?.filter(({ fragment }) => fragment.sn === next.sn) ?? [];
+      const cameWhole = parts.length > 0 && !parts.some((part) => part.loaded);
+      const loaded = partsGone || (next.sn <= playlist.endSN && (cameWhole || parts.at(-1)?.loaded));
       if (!loaded || next.end - position >= this.config.maxFragLookUpTolerance) return next;
       const hint = this.loadingParts ? playlist.fragmentHint : undefined;
       return playlist.fragments[next.sn + 1 - playlist.startSN] ?? hint ?? next;
