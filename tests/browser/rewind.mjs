@@ -46,17 +46,16 @@ async function isMediaPlaylist(response) {
   return RECORDED_PLAYLIST.test(response.url()) && response.ok() && (await response.text()).includes("#EXTINF");
 }
 
-async function playlistRequests(page) {
-  const entries = await page.evaluate(() => performance.getEntries().map((entry) => entry.toJSON()));
-  return entries.filter(({ name }) => RECORDED_PLAYLIST.test(name));
+function assertStartsAt(playlist, time) {
+  const first = Date.parse(/PROGRAM-DATE-TIME:(.+)/.exec(playlist)?.[1]);
+  assert.ok(first <= Date.parse(time) && Date.parse(time) - first < 60_000, `${time} plays from ${first}`);
 }
 
 /** Returns the result of `action`, which must make the page load a playlist from `time`. */
 async function playsFrom(page, time, action) {
   const response = page.waitForResponse(isMediaPlaylist).then((playlist) => playlist.text());
   const [result, playlist] = await Promise.all([action(), response]);
-  const first = Date.parse(/PROGRAM-DATE-TIME:(.+)/.exec(playlist)?.[1]);
-  assert.ok(first <= Date.parse(time) && Date.parse(time) - first < 60_000, `${time} plays from ${first}`);
+  assertStartsAt(playlist, time);
   return result;
 }
 
@@ -67,22 +66,42 @@ async function showTimeline(page) {
   });
 }
 
-/** Enters a time in the timeline's form, and returns the milliseconds until it plays, and until its playlist has arrived. */
+/** Enters a time in the timeline's form, and returns the milliseconds until it plays. */
 async function seek(page, time) {
   const field = page.getByLabel("Date and time");
   await field.fill(time.replace(/(:00)?Z$/, ""));
-  await page.evaluate(() => {
-    performance.clearMarks();
-    performance.clearResourceTimings();
-  });
+  await page.evaluate(() => performance.clearMarks());
   await field.press("Enter");
   await page.waitForFunction(() => performance.getEntriesByName("playing").length > 0, undefined, { polling: 100 });
   await decodes(page.locator(RECORDING_PLAYER), SEEK_FRAMES);
-  const { startTime, duration } = await page.evaluate(() => performance.measure("seek", "submit", "playing").toJSON());
-  const arrivals = (await playlistRequests(page)).map(({ responseEnd }) => responseEnd - startTime);
-  const playlistMs = arrivals.findLast((ms) => ms > 0 && ms < duration);
-  assert.ok(playlistMs, `${time} plays without a playlist`);
-  return { totalMs: duration, playlistMs };
+  return page.evaluate(() => performance.measure("seek", "submit", "playing").duration);
+}
+
+/**
+ * Returns how many milliseconds longer a playlist takes if the edge has not read its recording before.
+ * Each recording gives one sample, and the page's own work varies too much for so few. So the requests are made beside the page.
+ */
+async function timeUncachedReads(page, positions) {
+  const response = page.waitForResponse(isMediaPlaylist);
+  await seek(page, recent);
+  const url = new URL((await response).url());
+  const read = async (time) => {
+    url.searchParams.set("from", time);
+    const startedAt = performance.now();
+    const playlist = await page.request.get(url.href, { ignoreHTTPSErrors: true });
+    const ms = performance.now() - startedAt;
+    assertStartsAt(await playlist.text(), time);
+    return ms;
+  };
+  // Opens the connection.
+  await read(recent);
+  const delaysMs = [];
+  for (const time of positions) {
+    const uncachedMs = await read(time);
+    const cachedMs = await read(time);
+    delaysMs.push(uncachedMs - cachedMs);
+  }
+  return median(delaysMs);
 }
 
 async function timeSeeks(page) {
@@ -90,23 +109,23 @@ async function timeSeeks(page) {
   await referencePage.goto(reference.link);
   await showTimeline(referencePage);
   await showTimeline(page);
+  // Both cameras must start the rounds in the same state.
+  await timeUncachedReads(referencePage, reference.times);
+  const uncachedDelayMs = await timeUncachedReads(page, times);
   const timed = (where, time) => playsFrom(where, time, () => seek(where, time));
-  const seeks = [];
-  const referenceSeeks = [];
+  const seeksMs = [];
+  const referenceMs = [];
   for (let round = 0; round < SEEK_ROUNDS; round++) {
     for (const [index, time] of times.entries()) {
-      referenceSeeks.push(await timed(referencePage, reference.times[index]));
-      seeks.push(await timed(page, time));
+      referenceMs.push(await timed(referencePage, reference.times[index]));
+      seeksMs.push(await timed(page, time));
     }
   }
   await referencePage.close();
-  // The edge's cache affects only the playlist, so every round contributes to the remainder, which varies most.
-  const uncachedPlaylistMs = median(seeks.slice(0, times.length).map(({ playlistMs }) => playlistMs));
-  const remainderMs = median(seeks.map(({ totalMs, playlistMs }) => totalMs - playlistMs));
   return {
-    uncached_seek_ms: uncachedPlaylistMs + remainderMs,
-    seek_ms: median(seeks.map(({ totalMs }) => totalMs)),
-    reference_seek_ms: median(referenceSeeks.map(({ totalMs }) => totalMs)),
+    uncached_seek_ms: median(seeksMs) + uncachedDelayMs,
+    seek_ms: median(seeksMs),
+    reference_seek_ms: median(referenceMs),
   };
 }
 
@@ -119,8 +138,11 @@ async function visit(page) {
   const play = async (time, frames) => {
     await page.goto(time ? `${link}&t=${time}` : link);
     await decodes(page.locator(time ? RECORDING_PLAYER : ".stage"), frames);
-    const playlists = await playlistRequests(page);
-    const now = await page.evaluate(() => performance.now());
+    const { entries, now } = await page.evaluate(() => ({
+      entries: performance.getEntries().map((entry) => entry.toJSON()),
+      now: performance.now(),
+    }));
+    const playlists = entries.filter(({ name }) => RECORDED_PLAYLIST.test(name));
     return {
       playlists,
       kbps: playlists.reduce((bits, { transferSize }) => bits + 8 * transferSize, 0) / (now - playlists[0]?.startTime),
