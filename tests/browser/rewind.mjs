@@ -101,6 +101,8 @@ async function timeUncachedReads(page, positions) {
     const cachedMs = await read(time);
     delaysMs.push(uncachedMs - cachedMs);
   }
+  // A reload of the growing playlist would be taken for the next seek's.
+  await seek(page, positions[0]);
   return median(delaysMs);
 }
 
