@@ -102,7 +102,7 @@ async function timeUncachedReads(page, positions) {
     delaysMs.push(uncachedMs - cachedMs);
   }
   // A reload of the growing playlist would be taken for the next seek's.
-  await seek(page, positions[0]);
+  await seek(page, positions.at(-1));
   return median(delaysMs);
 }
 
