@@ -2,8 +2,8 @@
 //!
 //! RTMP, FLV and HLS begin it with `?` (and double it when the token came in tcUrl: `?token=X?token=X`); WHIP and WHEP
 //! have no `?` and include `app` and `stream`; SRT has no `?` and sorts its keys. Nothing is percent-decoded. The first
-//! occurrence of a name wins, which is what undoes the doubling; SRS itself lets the last win, which is how a smuggled
-//! `;stream=` would work, so names the gateway alone may set are checked by [`Param::gateway_only`].
+//! occurrence of a name wins, which is what undoes the doubling. SRS lets the last win and also splits at `;` and `,`, so a
+//! client could hide `;dtls=false` in a value. [`Param::gateway_only`] finds such names.
 
 /// Maximum length of `param` in bytes. SRS accepts 70 kB; ours are under 1 KiB.
 pub const PARAM_LEN_MAX: usize = 8 * 1024;
@@ -32,9 +32,9 @@ impl<'a> Param<'a> {
         self.pairs().find(|(n, _)| *n == name).map(|(_, value)| value)
     }
 
-    /// The first name present that only a gateway may set. A hook without a valid ticket that has one is refused.
-    pub fn gateway_only(&self) -> Option<&'static str> {
-        GATEWAY_ONLY.into_iter().find(|name| self.smuggles(name))
+    /// The names present that only a gateway may set.
+    pub fn gateway_only(&self) -> impl Iterator<Item = &'static str> {
+        GATEWAY_ONLY.into_iter().filter(|name| self.smuggles(name))
     }
 
     /// Whether SRS could read `name` out of the text, by its own splitter (`=`, `,`, `&`, `;`).
@@ -61,16 +61,18 @@ mod tests {
 
     #[test]
     fn smuggled_gateway_parameters_are_detected() {
-        assert_eq!(Param::new("app=live&stream=x&ice-ufrag=abcd").gateway_only(), Some("ice-ufrag"));
-        assert_eq!(Param::new("?token=a;dtls=false").gateway_only(), Some("dtls"));
-        assert_eq!(Param::new("?token=abc").gateway_only(), None);
+        let names = |text| Param::new(text).gateway_only().collect::<Vec<_>>();
+        assert_eq!(names("app=live&stream=x&ice-ufrag=abcd"), ["ice-ufrag"]);
+        assert_eq!(names("?token=a;dtls=false"), ["dtls"]);
+        assert_eq!(names("vhost=v&domain=d"), ["vhost", "domain"]);
+        assert!(names("?token=abc").is_empty());
     }
 
     proptest! {
         #[test]
         fn never_panics(text: String, name: String) {
             let param = Param::new(&text);
-            let _ = (param.get(&name), param.gateway_only(), param.pairs().count());
+            let _ = (param.get(&name), param.gateway_only().count(), param.pairs().count());
         }
     }
 }

@@ -49,10 +49,9 @@ pub(super) fn presented<'a>(param: Param<'a>, protocol: Protocol) -> Result<Pres
     if let Some(ticket) = param.get(ticket::PARAM) {
         return Ok(Presented::Ticket(ticket));
     }
-    match param.gateway_only() {
-        None => {}
-        Some("vhost") if protocol == Protocol::Srt => {}
-        Some(_) => return Err(Refusal::GatewayOnly),
+    let is_exempt = |name| name == "vhost" && protocol == Protocol::Srt;
+    if !param.gateway_only().all(is_exempt) {
+        return Err(Refusal::GatewayOnly);
     }
     let value = CREDENTIAL_NAMES.into_iter().find_map(|name| param.get(name)).filter(|value| !value.is_empty());
     Ok(match value {
@@ -188,6 +187,15 @@ mod tests {
             ufrag_hash: if ufrag.is_empty() { [0; 8] } else { ufrag_hash(ufrag) },
             edge: EdgeId::parse("e1").unwrap(),
             credential: None,
+        }
+    }
+
+    #[test]
+    fn the_vhost_of_srt_exempts_no_other_gateway_parameter() {
+        let of = |text| presented(Param::new(text), Protocol::Srt);
+        assert_eq!(of("vhost=v&token=Z"), Ok(Presented::Token("Z")));
+        for text in ["vhost=v&domain=d&token=Z", "vhost=v&callback=c&token=Z", "vhost=v&token=Z;method=m"] {
+            assert_eq!(of(text), Err(Refusal::GatewayOnly), "{text}");
         }
     }
 
