@@ -4,6 +4,9 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { PROGRAM } from "./cluster.mjs";
 
+/** `EX_TEMPFAIL` of sysexits.h. */
+export const EXIT_INCONCLUSIVE = 75;
+
 /**
  * Starts to measure. This process and its descendants do not count.
  * @returns {() => Promise<number | null>} ends it, and gives the percentage of the CPU that others took, if that was an overload

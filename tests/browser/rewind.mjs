@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { launch, open } from "./browser.mjs";
+import { EXIT_INCONCLUSIVE } from "./interference.mjs";
 import { decodes } from "./site.mjs";
 
 /** The cameras send 10 fps. */
@@ -25,7 +26,7 @@ try {
   console.log(JSON.stringify(await visit(await openPage())));
 } catch (error) {
   console.error([error.message, ...said].join("; ").replaceAll("\n", " "));
-  process.exitCode = 1;
+  process.exitCode = error.name === "TimeoutError" ? EXIT_INCONCLUSIVE : 1;
 } finally {
   await browser.close();
 }

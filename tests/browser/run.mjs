@@ -29,7 +29,7 @@ import { company, event, mail } from "./event.mjs";
 import { example } from "./example.mjs";
 import { expiry } from "./expiry.mjs";
 import { https } from "./https.mjs";
-import { watchInterference } from "./interference.mjs";
+import { EXIT_INCONCLUSIVE, watchInterference } from "./interference.mjs";
 import { layout } from "./layout.mjs";
 import { limits } from "./limits.mjs";
 import { newcomer } from "./newcomer.mjs";
@@ -119,7 +119,6 @@ const seconds = Number(process.env.KEYSTONE_E2E_SECONDS ?? 5);
 const wanted = process.argv.slice(2).flatMap((name) => ({ short: SHORT, all: ALL })[name] ?? [name]);
 const names = wanted.length > 0 ? wanted : ALL;
 
-const EXIT_INCONCLUSIVE = 75;
 let failed = 0;
 let inconclusive = 0;
 let passed = 0;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// `EX_TEMPFAIL` of sysexits.h.
-const EXIT_INCONCLUSIVE: u8 = 75;
+pub(crate) const EXIT_INCONCLUSIVE: u8 = 75;
 
 /// How a check did not hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

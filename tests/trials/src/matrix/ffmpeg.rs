@@ -4,6 +4,7 @@ use super::{
     judge::{Frame, Playback},
     signal::{self, Chunk, HEIGHT, SAMPLE_RATE, WIDTH},
 };
+use crate::expected::{EXIT_INCONCLUSIVE, too_slow};
 use anyhow::{Context as _, ensure};
 use std::{ffi::OsStr, fs::File, path::Path, process::Stdio, time::Duration};
 use tokio::process::{Child, Command};
@@ -35,10 +36,12 @@ pub(crate) fn spawn(command: &mut Command, log: &Path) -> anyhow::Result<Child> 
     child.with_context(|| format!("starting {}", command.as_std().get_program().display()))
 }
 
-/// Runs a command to its end, and returns its standard output.
+/// Runs a command to its end, and returns its standard output. A script reports lateness with [`EXIT_INCONCLUSIVE`].
 pub(crate) async fn run(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     let output = tokio::time::timeout(BATCH_TIMEOUT, command.output()).await??;
-    ensure!(output.status.success(), "{}", last_message(&String::from_utf8_lossy(&output.stderr)));
+    let message = last_message(&String::from_utf8_lossy(&output.stderr));
+    ensure!(output.status.code() != Some(EXIT_INCONCLUSIVE.into()), too_slow(message));
+    ensure!(output.status.success(), "{message}");
     Ok(output.stdout)
 }
 

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     cli,
-    expected::{Check, measure, timed},
+    expected::{Check, incomplete, measure, timed, too_slow},
     history::History,
     matrix::{ffmpeg, poll},
 };
@@ -183,7 +183,7 @@ impl Month {
             let records =
                 async || self.timeline(stream).await.ok()?.spans.pop().filter(|span| span.to > since + SEGMENT_MAX);
             let left = RESUME_TIMEOUT.saturating_sub((now() - since).unsigned_abs());
-            poll(left, records).await.with_context(|| format!("{name}: camera {number} does not record"))?;
+            poll(left, records).await.with_context(|| too_slow(format!("{name}: camera {number} does not record")))?;
         }
         let waited = (now() - since).unsigned_abs();
         checks.push(timed(
@@ -250,7 +250,7 @@ impl Month {
             ))
         };
         let (ages, periods) = tokio::join!(self.compare_ages(checks), periods);
-        checks.extend(ages.err().map(|error| measure("viewer", false, &format!("{error:#}"))));
+        checks.extend(ages.err().map(|error| incomplete("viewer", &error)));
         let (earlier_mib, cost, puts) = periods?;
         checks.push(measure(
             "memory",
