@@ -22,7 +22,9 @@ const CLIP_CACHE: &str = ".keystone/bench-clips";
 const FLV_HEADER_BYTES: usize = 13;
 const VIDEO_TAG: u8 = 9;
 /// How an FLV video tag with an H.264 keyframe begins.
-const AVC_KEYFRAME: [u8; 2] = [0x17, 1];
+const AVC_KEYFRAME: [u8; 2] = [0x17, AVC_NALU];
+/// The packet type of a frame, as opposed to a sequence header.
+const AVC_NALU: u8 = 1;
 
 /// The last bytes of a keyframe, as in [`trials::media::Stats::keyframe_tail`].
 pub(crate) type KeyframeTail = [u8; 4];
@@ -205,7 +207,7 @@ impl RtmpViewer {
         let mut longest = Duration::ZERO;
         while started.elapsed() < duration {
             let last = Instant::now();
-            while read_video(&mut self.tags).await?.get(1) != Some(&AVC_KEYFRAME[1]) {}
+            while read_video(&mut self.tags).await?.get(1) != Some(&AVC_NALU) {}
             longest = longest.max(last.elapsed());
         }
         Ok(longest)

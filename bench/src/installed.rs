@@ -1,4 +1,4 @@
-//! Benchmarks of the whole installation, under the conditions of `make scenarios`.
+//! Benchmarks the whole installation of docs/server.md, as `make scenarios` runs it: in a network namespace, behind a link of 1 Gbit/s.
 
 mod hls_cost;
 mod hls_latency;
@@ -26,6 +26,7 @@ use trials::{
     trial::Scratch,
 };
 
+/// The repetitions of the parts that do not take `--runs`.
 const RUNS: usize = 3;
 const PART_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// It is added for each run of a part that takes `--runs`.
@@ -40,7 +41,7 @@ const VIDEO: &str = "-s 640x360 -vf scale=640:360:flags=neighbor,noise=c0s=12:c0
 /// 2.7 Mbit/s with the audio, and OBS's defaults: B-frames, and a keyframe every 250 frames. The picture is small, to leave the CPU to the servers.
 const HLS_VIDEO: &str = "-s 640x360 -vf scale=640:360:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset veryfast \
                          -sc_threshold 0 -b:v 2570k -maxrate 2570k -bufsize 2570k";
-/// It exists only inside the namespaces, and every user can read it.
+/// Holds the TLS certificate of the HLS parts. It exists only inside the namespaces, and every user can read it.
 const CERTIFICATE_DIR: &str = "/run";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -107,7 +108,8 @@ impl Broadcast {
         Self::publish(installation, invitation, video, None).await
     }
 
-    /// Both servers get the first keyframe. MediaMTX can time out on an encoder that waits most of a long GOP for the next.
+    /// Publishes to Keystone and MediaMTX together, so that both get the first keyframe.
+    /// MediaMTX can time out on an encoder that waits most of a long GOP for the next.
     async fn beside(installation: &Installation, video: &'static str, peer: &MediaMtx) -> anyhow::Result<Self> {
         let invitation = installation.invite(false).await?;
         Self::publish(installation, invitation, video, Some(peer)).await

@@ -3,6 +3,8 @@
 //! `http` has the handlers, which take the components that they use (`accounts`, `streams`, `tokens` and others) as arguments. [`app`]
 //! builds the components. Cluster decisions are in the `cluster` crate, which reaches stores and media nodes through [`ports`]. Pure rules
 //! are in `domain`, and all SQL is in `store`. Modules have no circular dependencies.
+//!
+//! `routes` is the table of HTTP routes. `sessions` holds the sessions of publishers and viewers, while logins are in `accounts`.
 
 pub mod access;
 pub mod accounts;

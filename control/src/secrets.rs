@@ -48,6 +48,7 @@ pub enum SecretsError {
 #[derive(Debug)]
 pub struct Secrets {
     pub keyring: Keyring,
+    /// The secret that stream keys are checked with.
     pub stream_key: ClusterSecret,
     pub signer: MediaSigner,
     pub media: MediaKeys,
@@ -189,7 +190,7 @@ fn assemble(rows: &[(Kind, SecretRow, Vec<u8>)]) -> Result<Secrets, SecretsError
         Ok::<_, SecretsError>(ClusterSecret::from_bytes(bytes))
     };
     let cluster = current(Kind::Cluster)?;
-    // A new secret verifies even before it is active, because another process's clock may be ahead.
+    // A new secret verifies even before it is active, because another process may reload first and sign with it.
     let other = of(Kind::Cluster).find(|(_, row, _)| row.id != cluster.1.id);
     let token = current(Kind::TokenKey)?;
     let token_keys: Vec<PublicKey> = of(Kind::TokenKey)

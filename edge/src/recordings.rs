@@ -42,7 +42,7 @@ pub(crate) use lists::PlaylistRequest;
 pub(crate) use metrics::StorageMetrics;
 pub(crate) use mp4::{Clip, Download};
 pub(crate) use name::{PADDED, content_type};
-pub(crate) use playlist::Form;
+pub(crate) use playlist::WholeOrDelta;
 pub(crate) use timeline::{End, Range};
 pub(crate) use variants::{Offer, TrackRequest};
 
@@ -177,7 +177,7 @@ impl Recordings {
         &self,
         of: &Playable,
         request: PlaylistRequest,
-        form: Form,
+        form: WholeOrDelta,
     ) -> Result<Bytes, ApiError> {
         let (reader, listing) = self.open(of).await?;
         self.lists.playlist(&reader.folder, of.id, listing, request, form).await
@@ -187,7 +187,7 @@ impl Recordings {
         &self,
         range: Range,
         request: PlaylistRequest,
-        form: Form,
+        form: WholeOrDelta,
     ) -> Result<Bytes, ApiError> {
         self.lists.range_playlist(range, request, form).await
     }

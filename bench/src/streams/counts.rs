@@ -1,6 +1,7 @@
 //! Counts an edge's wake-ups and allocations, which unlike CPU time hardly depend on the machine or the build.
 //!
 //! A cluster's edge is replaced by one in this process. Everything else here runs on the test's own thread, which is not counted.
+//! The counts cover the whole process, so the test needs one of its own, as nextest gives it.
 #![expect(unsafe_code, reason = "an allocator is an unsafe trait")]
 
 use super::{

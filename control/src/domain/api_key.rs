@@ -11,7 +11,7 @@ pub const SECRET_LEN: usize = 40;
 pub const KEYS_PER_ACCOUNT_MAX: i64 = 20;
 
 /// Validates a new key for an account with this role, and returns its name.
-pub fn name(body: &CreateApiKey, role: UserRole) -> Result<String, Invalid> {
+pub fn validate_new_key(body: &CreateApiKey, role: UserRole) -> Result<String, Invalid> {
     if body.scopes.is_empty() {
         return Err(Invalid { field: "scopes", rule: "must have at least one" });
     }

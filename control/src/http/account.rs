@@ -1,4 +1,4 @@
-//! `/v1/auth/me`, `/v1/auth/password`, `/v1/auth/sign-ins`: self-service account management.
+//! Self-service account management under `/v1/auth`: the profile, deletion, changing and resetting the password, TOTP and sign-ins.
 
 use super::{
     body::Json,

@@ -3,7 +3,7 @@
 use super::{body::Json, caller::User};
 use crate::{
     accounts::Accounts,
-    domain::api_key::{KEYS_PER_ACCOUNT_MAX, PREFIX, SECRET_LEN, name},
+    domain::api_key::{KEYS_PER_ACCOUNT_MAX, PREFIX, SECRET_LEN, validate_new_key},
     error::ApiError,
     store::pg::{Pg, api_keys as store, audit},
 };
@@ -35,7 +35,7 @@ pub async fn list(user: User, pg: Data<Pg>) -> Result<web::Json<Page<ApiKey>>, A
 pub async fn create(user: User, body: Json<CreateApiKey>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
     let by = &user.by;
     let body = &body.value;
-    let name = name(body, user.identity.role)?;
+    let name = validate_new_key(body, user.identity.role)?;
     let key = format!("{PREFIX}{}", kit::random::letters(SECRET_LEN));
     let transaction = pg.begin().await?;
     let hash = sha256_hex(key.as_bytes());

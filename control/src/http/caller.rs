@@ -166,7 +166,8 @@ pub async fn identity(req: &HttpRequest) -> Result<Option<Identity>, ApiError> {
     Ok(Some(Identity { user: claims.sub, role: claims.role, family: claims.family, until: claims.exp, by_key: false }))
 }
 
-/// The local token belongs to no sign-in, so nothing that happens to an account ends it.
+/// `KEYSTONE_LOCAL_TOKEN` is the administrator's credential that `keystone up` creates.
+/// It belongs to no sign-in, so nothing that happens to an account ends it.
 async fn by_local_token(req: &HttpRequest) -> Result<Identity, ApiError> {
     let user = users::local_admin(&**part::<Pg>(req)).await?.ok_or(ApiError::Unauthenticated)?;
     let until = clock::unix() + KEY_SECONDS;

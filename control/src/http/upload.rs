@@ -38,6 +38,7 @@ proto::debug_fields!(Upload { announced });
 pub struct Parsed<T> {
     pub value: T,
     _memory: Permit,
+    /// Limits how many bodies are parsed and stored at once; see [`Limits::turn`].
     _turn: Option<Permit>,
 }
 

@@ -63,6 +63,7 @@ pub struct Segment {
     /// Identifies the segmenter that made it, or the one that this has resumed.
     pub run: u32,
     pub sequence: u64,
+    /// The epoch of the publisher's claim on the stream.
     pub epoch: u64,
     pub init: Arc<cmaf::Init>,
     /// It has another run or initialization section than the segment before it.

@@ -11,7 +11,7 @@ use std::{
 
 /// No frame is held longer, which also bounds the queues of a publisher that is faster than real time.
 const HOLD_MAX: MediaTime = ms(1_000);
-/// The delay covers the latest arrival of this period and the previous one.
+/// The delay covers the greatest lateness in this period and the previous one.
 const PERIOD: MediaTime = ms(1_000);
 /// A delay that is no longer needed shrinks by one part in this many of the time that passes.
 const RECOVERY_DIVISOR: i64 = 4;

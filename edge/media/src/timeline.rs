@@ -25,7 +25,8 @@ const OUTAGE: Duration = Duration::from_millis(500);
 /// How a source delivers its timestamps.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Transport {
-    /// Decode timestamps of one clock. A discontinuity leaves no gap, and the result starts near zero and never decreases within a track.
+    /// Decode timestamps of one clock, as ingest has them for every protocol. A discontinuity leaves no gap, and the result starts near zero
+    /// and never decreases within a track.
     #[default]
     Rtmp,
     /// Stored segments, which have no arrival times. A discontinuity leaves no gap, and timestamps before the first one are unchanged.
@@ -76,7 +77,7 @@ struct Previous {
     duration: Option<MediaTime>,
     arrival: Duration,
     /// The other track has resumed after an outage, and decided for both.
-    follows: bool,
+    must_adopt: bool,
 }
 
 impl Previous {
@@ -108,6 +109,7 @@ enum Choice {
 pub struct Timeline {
     transport: Transport,
     tracks: PerTrack<Option<Previous>>,
+    /// Renditions and languages, which take the offset of the main track of their kind.
     followers: BTreeMap<TrackId, Follower>,
     /// The newest offset of either track.
     offset: Option<MediaTime>,
@@ -226,7 +228,7 @@ impl Timeline {
         if self.with_newest_offset(track, timestamp) >= Some(earliest) {
             return None;
         }
-        self.tracks[track.other()] = Some(Previous { follows: true, ..other });
+        self.tracks[track.other()] = Some(Previous { must_adopt: true, ..other });
         self.end()
     }
 
@@ -264,29 +266,34 @@ impl Timeline {
             && previous.is_silent(now)
             && other.is_silent(now)
         {
-            other.follows = other.generation == previous.generation;
+            other.must_adopt = other.generation == previous.generation;
             tolerance.backward = MediaTime::ZERO;
         }
         let kept = self.peek(track, timestamp);
         let adopted = self.with_newest_offset(track, timestamp);
         let newest = self.newest().unwrap_or(previous.mapped);
         let distance = |time: MediaTime| (time - newest).abs();
-        if previous.follows && adopted.is_some_and(|adopted| distance(adopted) <= PAUSE) {
+        // The other track has resumed first, and its offset fits this frame too.
+        if previous.must_adopt && adopted.is_some_and(|adopted| distance(adopted) <= PAUSE) {
             return Choice::Adopt;
         }
+        // This is the track's next frame.
         let step = kept - previous.unclamped;
         if (MediaTime::ZERO..=tolerance.frame).contains(&step) {
             return Choice::Keep;
         }
+        // The other track has crossed a discontinuity, and this one crosses it now.
         let rewound = previous.unclamped - kept > tolerance.backward;
         let crossed = adopted.is_some_and(|adopted| rewound || distance(adopted) < distance(kept));
         if self.jumps > previous.generation && crossed {
             return Choice::Adopt;
         }
+        // The step is jitter, or a gap that the other track or the time of arrival explains.
         let expected = newest.max(previous.mapped + previous.elapsed(now));
         if !rewound && kept <= expected + tolerance.gap {
             return Choice::Keep;
         }
+        // This track is the first to cross a discontinuity. It continues after its last frame, or after the newest one if it has paused.
         let paused = previous.elapsed(now) >= PAUSE || newest - previous.mapped >= PAUSE;
         let base = if paused { newest } else { previous.mapped };
         Choice::Rebase(base + previous.duration())
@@ -342,7 +349,7 @@ impl Timeline {
         let mapped = if self.transport == Transport::Rtmp { unclamped.max(earliest) } else { unclamped };
         let offset = unclamped - timestamp;
         self.tracks[track] =
-            Some(Previous { offset, generation, unclamped, mapped, duration, arrival: now, follows: false });
+            Some(Previous { offset, generation, unclamped, mapped, duration, arrival: now, must_adopt: false });
         mapped
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     clients::sessions::Amount,
     error::ApiError,
     protocols::hls,
-    recordings::{Clip, Download, Form, Offer, PADDED, Playable, PlaylistRequest, Recordings, content_type},
+    recordings::{Clip, Download, Offer, PADDED, Playable, PlaylistRequest, Recordings, WholeOrDelta, content_type},
 };
 use ::media::{
     format::cmaf::Selection,
@@ -106,7 +106,7 @@ fn cache_control(playable: &Playable) -> String {
 async fn playlist_response(
     req: &HttpRequest,
     offer: Offer,
-    render: impl AsyncFnOnce(PlaylistRequest, Form) -> Result<Bytes, ApiError>,
+    render: impl AsyncFnOnce(PlaylistRequest, WholeOrDelta) -> Result<Bytes, ApiError>,
 ) -> HttpResult {
     let gzip = request::accepts_gzip(req);
     let skips = matches!(request::value(req.query_string(), "_HLS_skip").as_deref(), Some("YES" | "v2"));
@@ -115,7 +115,7 @@ async fn playlist_response(
         Offer::Multivariant(text) => text.into(),
         Offer::Media { variant, container, is_padded } => {
             let request = PlaylistRequest { container: Some(container), viewer: None, variant, is_padded, gzip };
-            let form = if skips { Form::Delta } else { Form::Whole };
+            let form = if skips { WholeOrDelta::Delta } else { WholeOrDelta::Whole };
             render(request, form).await?
         }
     };

@@ -2,7 +2,7 @@
 
 use super::{
     name::{PADDED, SegmentName},
-    playlist::{self, Form, Location, Options},
+    playlist::{self, Location, Options, WholeOrDelta},
     segments::Entry,
     store::{Folder, Listing},
     timeline::Range,
@@ -18,7 +18,7 @@ use std::{
 };
 use tokio::sync::Semaphore;
 
-/// The segments of all cached lists: ten days of recordings.
+/// The segments that each cache of lists holds: ten days of recordings.
 const SEGMENTS_MAX: u32 = 432_000;
 const PLAYLIST_BYTES_MAX: u64 = 32 * 1024 * 1024;
 const CONCURRENT_RENDERS: usize = 2;
@@ -33,6 +33,7 @@ pub(crate) struct PlaylistRequest {
     /// The viewer value that segments need.
     pub(crate) viewer: Option<String>,
     pub(crate) variant: Variant,
+    /// Whether its segments are requested with [padding](super::padding).
     pub(crate) is_padded: bool,
     pub(crate) gzip: bool,
 }
@@ -51,7 +52,7 @@ struct PlaylistKey {
     /// These tell the cuts of a recording apart.
     first: Option<SegmentName>,
     last: Option<SegmentName>,
-    form: Form,
+    form: WholeOrDelta,
     folder: String,
     duration_ms: u64,
     complete: bool,
@@ -84,7 +85,7 @@ pub(super) struct Lists {
 
 impl Default for Lists {
     fn default() -> Self {
-        // A recording of 0.3 can be longer than the whole cache, and must not be read again for every request.
+        // A recording made by version 0.3 can be longer than the whole cache, and must not be read again for every request.
         let count = |_: &String, list: &Arc<Listing>| {
             let len = list.segments.all().len() + list.cues.bytes / size_of::<Entry>();
             u32::try_from(len + 1).unwrap_or(u32::MAX).min(SEGMENTS_MAX / 4 * 3)
@@ -146,7 +147,7 @@ impl Lists {
         id: RecordingId,
         listing: Arc<Listing>,
         request: PlaylistRequest,
-        form: Form,
+        form: WholeOrDelta,
     ) -> Result<Bytes, ApiError> {
         let first = listing.segments.all().next().map(|entry| entry.name);
         let key = PlaylistKey {
@@ -167,7 +168,7 @@ impl Lists {
         &self,
         range: Range,
         request: PlaylistRequest,
-        form: Form,
+        form: WholeOrDelta,
     ) -> Result<Bytes, ApiError> {
         let locations = range.recordings.iter().map(|(first, of)| request.location(*first, of.id, of.value.as_deref()));
         self.render(range.listing, locations.collect(), request, form).await
@@ -178,7 +179,7 @@ impl Lists {
         listing: Arc<Listing>,
         locations: Vec<Location>,
         request: PlaylistRequest,
-        form: Form,
+        form: WholeOrDelta,
     ) -> Result<Bytes, ApiError> {
         let permit = self.renders.clone().acquire_owned().await;
         let render = move || {

@@ -26,7 +26,7 @@ pub(super) struct Location {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
-pub(crate) enum Form {
+pub(crate) enum WholeOrDelta {
     #[default]
     Whole,
     /// A Playlist Delta Update, if the playlist is still growing.
@@ -43,7 +43,7 @@ pub(super) struct Options<'a> {
     pub(super) complete: bool,
     /// For a time range. Each replaces `prefix` and `suffix`.
     pub(super) locations: &'a [Location],
-    pub(super) form: Form,
+    pub(super) form: WholeOrDelta,
     /// For the markers.
     pub(super) cues: Option<&'a Cues>,
 }
@@ -54,7 +54,7 @@ fn header(segments: &Segments, Options { container, complete, form, .. }: Option
     let has_fmp4 = segments.all().any(|entry| entry.name.fmp4.is_some());
     let target = (longest.saturating_add(500) / 1_000).max(if has_fmp4 { TARGET_SECONDS } else { TS_TARGET_SECONDS });
     let skip_seconds = DELTA_TARGETS * target;
-    let is_delta = form == Form::Delta && !complete;
+    let is_delta = form == WholeOrDelta::Delta && !complete;
     let boundary_ms = if is_delta { segments.duration_ms().saturating_sub(skip_seconds * 1_000) } else { 0 };
     let skipped =
         segments.timeline().take_while(|(position, entry)| position + entry.duration_ms < boundary_ms).count();
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn a_delta_update_does_not_grow_with_the_recording() {
-        let options = Options { container: Some(Container::Fmp4), form: Form::Delta, ..Options::default() };
+        let options = Options { container: Some(Container::Fmp4), form: WholeOrDelta::Delta, ..Options::default() };
         let text = render(&(0..21_600).map(|number| fmp4(1, number)).collect(), options);
         assert!(text.contains("VERSION:9\n") && text.contains("SKIPPED-SEGMENTS=21584\n#EXT-X-MAP"), "{text}");
         assert_eq!(text.matches("#EXTINF").count(), 16);

@@ -1,4 +1,7 @@
-/** Races new sessions against one that has fallen silent, so that a dead edge costs little time and an outage costs no more than its duration. */
+/**
+ * Races new sessions against a viewer's session that has fallen silent, so that a dead edge costs little time and an outage costs no more
+ * than its duration.
+ */
 import { Problem } from "./problem.js";
 
 /** How long a replacement may take to deliver media, from the silence and from its answer. */
@@ -39,15 +42,15 @@ export class Rescue {
     if (this.#requests >= REQUESTS_MAX) return;
     this.#requests++;
     const onAnswer = (): void =>
-      this.#respond(Math.max(this.#startedAt + RESCUE_TIMEOUT_MS, performance.now() + ANSWER_GRACE_MS));
+      this.#onServerResponse(Math.max(this.#startedAt + RESCUE_TIMEOUT_MS, performance.now() + ANSWER_GRACE_MS));
     this.attempt(this.#cancelled.signal, onAnswer).catch((problem: unknown) => {
       this.#requests--;
       // What the token function throws, a failed `fetch` for example, is no response either.
-      if (problem instanceof Problem && problem.code !== "network") this.#respond(0);
+      if (problem instanceof Problem && problem.code !== "network") this.#onServerResponse(0);
     });
   }
 
-  #respond(deadline: number): void {
+  #onServerResponse(deadline: number): void {
     clearTimeout(this.#timer);
     this.#deadline = Math.min(this.#deadline, deadline);
   }

@@ -1,6 +1,6 @@
 /**
- * Shows channel CC1 of the CEA-608 captions in the video. They are decoded at the playhead: the decoder of hls.js resets at every LL-HLS part, and
- * emits a caption only once it has ended, which is too late with a second of buffer.
+ * Shows channel CC1 of the CEA-608 captions in the video, for HLS and WebRTC. They are decoded as they fall due: the decoder of hls.js resets
+ * at every LL-HLS part, and emits a caption only once it has ended, which is too late with a second of buffer.
  */
 import { type CaptionScreen, Cta608Parser } from "@svta/cml-608";
 import { CC1, removeCaptions, showCaption } from "./caption-tracks";
@@ -77,7 +77,10 @@ export class CaptionDecoder {
   }
 }
 
-/** Shows what the returned decoder gets, until `signal` is aborted. `clock` is the playhead in seconds. */
+/**
+ * Shows what the returned decoder gets, until `signal` is aborted.
+ * `clock` is on the timeline of the samples: the playhead in seconds for HLS, and a counter for WebRTC.
+ */
 export function showClosedCaptions(video: HTMLVideoElement, clock: () => number, signal: AbortSignal): CaptionDecoder {
   const decoder = new CaptionDecoder();
   const update = (): void => {

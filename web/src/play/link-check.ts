@@ -4,7 +4,7 @@ import type { Playing } from "./use-player";
 
 /**
  * Exchanges the link once more when the edge refuses its token. That renews an expired token, or tells the viewer that the link is invalid.
- * Returns the action for "Try again".
+ * `forget` drops the cached token, and returns whether there is a link to exchange. Returns the action for "Try again".
  */
 export function useLinkCheck(
   { state, flowing }: Playing,

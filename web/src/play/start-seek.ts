@@ -14,6 +14,7 @@ function isDecodingFirstFrame(media: HTMLMediaElement): boolean {
   return readyState < media.HAVE_CURRENT_DATA && buffered.length > 0 && buffered.start(0) <= START_GAP_MAX_S;
 }
 
+/** Returns the base class of the stream controllers in `long-gop.ts`. */
 export function startSeekController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
   return class extends DefaultConfig.streamController {
     protected override seekToStartPos(): void {

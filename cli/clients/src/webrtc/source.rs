@@ -1,5 +1,6 @@
-//! A moving test pattern with audio, from two `ffmpeg` children (one pipe each).
+//! A publisher's frames: a live test picture with audio, a looped clip, or encoded bytes.
 //!
+//! The test picture comes from two `ffmpeg` children, with one pipe each.
 //! The children run in real time (`-re`); each frame is given a timestamp by its number, not by its arrival, and is
 //! paced by it, so that a burst from a pipe never becomes a burst on the network. They end when their pipe closes, thus
 //! also when this process is killed.

@@ -24,7 +24,7 @@ pub async fn list(db: &impl Db, of: UserId) -> StoreResult<Vec<ApiKey>> {
     db.run(&sql, &[&of]).await?.all(info)
 }
 
-/// Adds a key. `None` if the account already has `max`.
+/// Adds a key. `None` if the account already has `max`. `db` must be a transaction, which holds the lock.
 pub async fn insert(
     db: &impl Db,
     of: UserId,

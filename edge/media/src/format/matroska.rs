@@ -1,4 +1,6 @@
-//! Writes one track as live Matroska (RFC 9559). FFmpeg reads every codec from it, which is not true of FLV or MPEG-TS.
+//! Writes one track as live Matroska (RFC 9559), for the transcoder. FFmpeg reads more codecs from it than from FLV or MPEG-TS.
+//!
+//! The Flash codecs have no Matroska ID, and reach the transcoder as FLV.
 
 use crate::TrackKind;
 

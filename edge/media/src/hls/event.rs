@@ -61,11 +61,14 @@ pub enum Event {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Header {
     pub(super) run: u32,
+    /// The epoch of the publisher's claim on the stream.
     pub(super) epoch: u64,
+    /// The same for the playlist's first segment.
     pub(super) first_epoch: u64,
     pub(super) sequence: u64,
     /// Counts the segment's own discontinuity.
     pub(super) discontinuity_sequence: u64,
+    /// The sequence number of the first segment with this initialization section.
     pub(super) init_number: u64,
     /// The run in the name of the initialization section. A segmenter that resumes another keeps it.
     pub(super) init_run: u32,

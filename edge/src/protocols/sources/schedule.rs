@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    recordings::{Form, Playable, PlaylistRequest, Recordings},
+    recordings::{Playable, PlaylistRequest, Recordings, WholeOrDelta},
 };
 use media::{
     format::cmaf::Init,
@@ -164,7 +164,7 @@ impl ScheduleReader<'_> {
             is_padded: false,
             gzip: false,
         };
-        let text = readable(Box::pin(self.recordings.playlist(of, request, Form::Whole)).await)?;
+        let text = readable(Box::pin(self.recordings.playlist(of, request, WholeOrDelta::Whole)).await)?;
         self.playback.set_readable(of.id, text.is_some());
         let Some(text) = text else { return Ok(Vec::new()) };
         let Some(Playlist::Media(playlist)) = Playlist::parse(&text) else {

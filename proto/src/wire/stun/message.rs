@@ -119,7 +119,7 @@ impl<'a> Message<'a> {
         transaction(self.bytes).unwrap_or_default()
     }
 
-    /// Its attributes, in order.
+    /// Its attributes, in order. These include the unsigned ones after MESSAGE-INTEGRITY.
     pub fn attributes(&self) -> Attributes<'a> {
         Attributes::new(self.bytes.get(HEADER_BYTES..).unwrap_or_default())
     }

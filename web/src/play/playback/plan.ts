@@ -8,9 +8,9 @@ import type { Source, State } from "./state";
 
 export interface Plan {
   way: Source;
-  /** A session may be opened. */
+  /** The page knows enough to create a session. */
   ready: boolean;
-  /** It must not ask the edge yet. */
+  /** The session exists, but its attempts end as "not live" without a request to the edge. */
   deferred: boolean;
   audioOnly: boolean;
   /** HLS plays the encoder's video although it is not H.264. */
@@ -61,6 +61,7 @@ function prefersHls(state: State): boolean {
   const media = mediaOf(state);
   if (state.hlsFailed || state.page.stream?.real_time) return false;
   if (media?.original_codec) return decodesOriginal(state);
+  // WebRTC would need a converted copy, which a small audience does not justify.
   return Boolean(media?.webrtc_from_viewers) && !state.broadcast.deservesCopy;
 }
 
@@ -73,6 +74,6 @@ export const lacksTracks = ({ page }: State): boolean => Boolean(page.stream?.li
 /** The status of a new broadcast is about to name its tracks. */
 export const expectsTracks = (state: State): boolean => lacksTracks(state) && !state.elapsed.includes("inspection");
 
-/** Video from an encoder stays covered until it is known to be free of B-frames. */
+/** Video from an encoder stays hidden until it is known to be free of B-frames. */
 export const isInspecting = (state: State): boolean =>
   expectsTracks(state) && wayOf(state) === "webrtc" && state.page.stream?.live?.protocol !== "webrtc";

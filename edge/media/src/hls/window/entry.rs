@@ -50,7 +50,7 @@ impl Entry {
         self.parts.first().map_or(0, |part| part.number)
     }
 
-    /// Whether it is the first segment of a run of the playlist's first publisher.
+    /// Whether it is the first segment with its initialization section, and comes from the playlist's first publisher.
     pub(in crate::hls) const fn starts_broadcast(&self) -> bool {
         self.header.init_number == self.header.sequence && self.header.epoch == self.header.first_epoch
     }
