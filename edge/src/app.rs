@@ -106,6 +106,11 @@ impl App {
         if config.auth == AuthMode::Open {
             tracing::warn!("EDGE_AUTH=open: anyone can publish and play any stream at this edge");
         }
+        for (upstream, entry) in config.upstreams.iter().zip(1_usize..) {
+            for port in upstream.invalid_ports() {
+                tracing::warn!(entry, port, "SRS_UPSTREAM: this is neither a port nor host:port, so it is not used");
+            }
+        }
         let (services, background) = Background::wire(Arc::new(config)).await?;
         let Services { config, broker, gateway, .. } = &**services;
         congestion::report(config);

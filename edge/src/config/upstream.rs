@@ -1,7 +1,7 @@
 //! The grammar of `SRS_UPSTREAM`: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=],…`.
 
 use super::UPSTREAMS_MAX;
-use proto::NodeId;
+use proto::{NodeId, node::parse_endpoint};
 use std::collections::BTreeMap;
 use url::Url;
 
@@ -26,7 +26,29 @@ pub struct Upstream {
     pub endpoints: BTreeMap<&'static str, String>,
 }
 
-/// Reads the whole list. Positions in what is said of mistakes count from 1; values are not repeated.
+impl Upstream {
+    /// The `host:port` of one of its other ports. `None` if the setting has an invalid value for it.
+    pub fn address(&self, name: &str, default_port: u16) -> Option<String> {
+        match self.endpoints.get(name) {
+            Some(value) => self.resolve(value),
+            None => self.resolve(&default_port.to_string()),
+        }
+    }
+
+    /// The ports whose values are invalid. Released versions start with them, so they are no error.
+    pub fn invalid_ports(&self) -> impl Iterator<Item = &'static str> {
+        self.endpoints.iter().filter(|(_, value)| self.resolve(value).is_none()).map(|(name, _)| *name)
+    }
+
+    /// A port alone belongs to the host of the API.
+    fn resolve(&self, value: &str) -> Option<String> {
+        let is_port = value.bytes().all(|byte| byte.is_ascii_digit());
+        let address = if is_port { format!("{}:{value}", self.api.host_str()?) } else { value.to_owned() };
+        parse_endpoint(&address).is_some().then_some(address)
+    }
+}
+
+/// Reads the whole list. An error names the entry, counted from 1, and never its value.
 pub(super) fn parse_list(text: &str) -> Result<Vec<Upstream>, String> {
     let parts: Vec<&str> = text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
     if parts.is_empty() {
@@ -105,6 +127,17 @@ mod tests {
         let list =
             parse_list("http://10.0.0.5:1985?srt=10080&srt_encrypted=1,http://10.0.0.6:1985?srt_encrypted=0").unwrap();
         assert!(list[0].srt_encrypted && !list[1].srt_encrypted);
+    }
+
+    #[test]
+    fn an_invalid_port_has_no_address_and_is_named() {
+        let list = parse_list("http://a:1985?rtmp=19x5&srt=70000&http=b:81,http://c:1985?rtmp=1936").unwrap();
+        assert_eq!(list[0].invalid_ports().collect::<Vec<_>>(), ["rtmp", "srt"]);
+        assert_eq!(list[0].address("rtmp", 1935), None);
+        assert_eq!(list[0].address("http", 8080).unwrap(), "b:81");
+        assert_eq!(list[0].address("rtc", 8000).unwrap(), "a:8000");
+        assert_eq!(list[1].invalid_ports().count(), 0);
+        assert_eq!(list[1].address("rtmp", 1935).unwrap(), "c:1936");
     }
 
     #[test]

@@ -157,22 +157,12 @@ impl Node {
 
 /// The addresses from `SRS_UPSTREAM`. Omitted ones use the API's host and SRS's default ports.
 fn addresses(upstream: &Upstream) -> NodeAddresses {
-    let one = |name: &str, port: u16| {
-        let host = upstream.api.host_str()?;
-        let configured = upstream.endpoints.get(name).map(String::as_str);
-        let text = match configured {
-            Some(text) if text.bytes().all(|b| b.is_ascii_digit()) => format!("{host}:{text}"),
-            Some(text) => text.to_owned(),
-            None => format!("{host}:{port}"),
-        };
-        parse_endpoint(&text).is_some().then_some(text)
-    };
     NodeAddresses {
         api: upstream.api.authority().to_owned(),
-        http: one("http", 8080),
-        rtmp: one("rtmp", 1935),
-        srt: one("srt", 10080),
-        rtc: one("rtc", 8000),
+        http: upstream.address("http", 8080),
+        rtmp: upstream.address("rtmp", 1935),
+        srt: upstream.address("srt", 10080),
+        rtc: upstream.address("rtc", 8000),
         srt_encrypted: upstream.srt_encrypted,
     }
 }
