@@ -210,6 +210,7 @@ impl Oidc {
         let flow = Flow::new(redirect, String::new());
         match self.client.redeem(&provider.metadata, &flow.grant("keystone-doctor")).await {
             Ok(_) => Ok(()),
+            // The provider refuses the made-up code. A refused secret is `ProviderError::Credentials` instead.
             Err(ProviderError::Status { status, code, .. })
                 if !code.is_empty() || matches!(status.as_u16(), 400 | 403) =>
             {

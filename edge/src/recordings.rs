@@ -88,7 +88,7 @@ pub(crate) enum Growth {
 pub(crate) struct Playable {
     pub(crate) stream: StreamId,
     pub(crate) id: RecordingId,
-    /// The viewer value that its files need.
+    /// The viewer value: the credential in its files' URLs. `None` if anybody may fetch them, so that caches may share them.
     pub(crate) value: Option<String>,
     /// The client gets only this part, as if it were the whole.
     pub(crate) limits: Limits,

@@ -1,4 +1,4 @@
-//! Streams and who may see them.
+//! A stream's settings that are enums: its visibility, its latency, and which video is recorded.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,11 +7,12 @@ crate::labels! {
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize, utoipa::ToSchema)]
     #[serde(rename_all = "snake_case")]
     pub enum Visibility {
-        /// Anybody plays it; listed while live.
+        /// Anybody plays it; listed while live or scheduled.
         Public = "public",
         /// Anybody who knows its id plays it; never listed.
         Unlisted = "unlisted",
-        /// Only its owner and holders of a play token. An unknown visibility is treated as private.
+        /// Only its managers, its audience and holders of a token; see [`crate::access::decide`].
+        /// An unknown visibility is treated as private.
         #[default]
         Private = "private",
     }

@@ -55,6 +55,7 @@ impl Core {
 
     /// The number of live streams, and the viewer counts of the `most` busiest, in descending order. Takes one pass over the streams.
     pub fn busiest(&self, most: usize) -> BusiestStreams {
+        // A stream is live if one of its open sessions is not a viewer's.
         let live = self.table.shared.streams.iter().filter(|(_, _, heads)| heads.open > heads.viewers);
         let mut viewers: Vec<u32> = live.map(|(_, _, heads)| heads.viewers).collect();
         let count = viewers.len();

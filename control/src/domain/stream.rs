@@ -103,7 +103,7 @@ impl Facts {
 }
 
 /// Whether the caller is this owner or an administrator.
-pub fn may(owner: Option<UserId>, caller: (UserId, UserRole)) -> bool {
+pub fn is_owner_or_admin(owner: Option<UserId>, caller: (UserId, UserRole)) -> bool {
     match caller.1 {
         UserRole::Admin => true,
         UserRole::User => owner == Some(caller.0),
@@ -159,10 +159,10 @@ mod tests {
     fn strangers_see_nothing() {
         let owner = UserId::from_bytes([1; 16]);
         let other = UserId::from_bytes([2; 16]);
-        assert!(may(Some(owner), (owner, UserRole::User)));
-        assert!(!may(Some(owner), (other, UserRole::User)));
-        assert!(!may(None, (other, UserRole::User)), "an unknown owner is nobody");
-        assert!(may(None, (other, UserRole::Admin)));
+        assert!(is_owner_or_admin(Some(owner), (owner, UserRole::User)));
+        assert!(!is_owner_or_admin(Some(owner), (other, UserRole::User)));
+        assert!(!is_owner_or_admin(None, (other, UserRole::User)), "an unknown owner is nobody");
+        assert!(is_owner_or_admin(None, (other, UserRole::Admin)));
     }
 
     #[test]

@@ -9,7 +9,7 @@
 
 use super::{caller::User, query::Query};
 use crate::{
-    domain::stream::may,
+    domain::stream::is_owner_or_admin,
     error::ApiError,
     event_bus::{BusEvent, EventBus, Item, Permit},
     metrics::Metrics,
@@ -158,7 +158,7 @@ impl Listener {
             | Event::SessionOpened { owner, .. }
             | Event::SessionClosed { owner, .. }
             | Event::StreamChanged { owner, .. } => {
-                may(*owner, self.who) || stream.is_some_and(|id| self.managed.contains(id))
+                is_owner_or_admin(*owner, self.who) || stream.is_some_and(|id| self.managed.contains(id))
             }
         }
     }

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     domain::{
-        stream::may,
+        stream::is_owner_or_admin,
         usage::{Grouping, Selection, days},
     },
     error::ApiError,
@@ -85,7 +85,7 @@ async fn read(pg: &Pg, user: &User, query: UsageQuery, default_limit: i64) -> Re
             UserId::parse(id).map_err(|_| Invalid { field: "account", rule: "must be me, all or an account's id" })?,
         ),
     };
-    if !may(account, (user.by.user, user.identity.role)) {
+    if !is_owner_or_admin(account, (user.by.user, user.identity.role)) {
         return Err(ApiError::Forbidden);
     }
     let days = days(from.as_deref(), to.as_deref(), crate::clock::now().date())?;

@@ -8,7 +8,7 @@ use super::{
     query::Query,
 };
 use crate::{
-    domain::stream::may,
+    domain::stream::is_owner_or_admin,
     error::ApiError,
     store::pg::{Pg, webhooks as store},
     webhooks::Webhooks,
@@ -27,7 +27,7 @@ use uuid::Uuid;
 /// The id and owner of the webhook in the path. To those who may not manage it, it does not exist.
 async fn managed(user: &User, pg: &Pg, path: &str) -> Result<(Uuid, Option<UserId>), ApiError> {
     let id = Uuid::parse_str(path).map_err(|_| ApiError::WebhookNotFound)?;
-    let owner = store::owner(pg, id).await?.filter(|owner| may(*owner, user.identity.who()));
+    let owner = store::owner(pg, id).await?.filter(|owner| is_owner_or_admin(*owner, user.identity.who()));
     Ok((id, owner.ok_or(ApiError::WebhookNotFound)?))
 }
 
@@ -51,7 +51,7 @@ pub async fn list(user: User, query: Query<ListQuery>, pg: Data<Pg>) -> Result<w
                 if user.identity.is_admin() { store::Scope::AccountAndInstallation } else { store::Scope::Account };
             store::list(&**pg, user.by.user, scope).await?
         }
-        Some(owner) if may(Some(owner), user.identity.who()) => {
+        Some(owner) if is_owner_or_admin(Some(owner), user.identity.who()) => {
             store::list(&**pg, owner, store::Scope::Account).await?
         }
         Some(_) => return Err(ApiError::Forbidden),

@@ -39,7 +39,7 @@ const LOGIN_ALL: Rule = Rule { name: "login_all", burst: 2_000, every_ms: 100 };
 const TYPO_CREDIT: Rule = Rule { name: "login_credit", burst: 1, every_ms: 86_400_000 };
 /// A sign-in counts as failed until it succeeds, so this must be well below the burst of [`LOGIN_BY_ADDRESS`].
 const CONCURRENT_SIGN_INS_MAX: usize = 4;
-const SIGN_IN_QUEUE_TIMEOUT: Duration = Duration::from_secs(8);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(8);
 /// See [`Limits::queue`].
 const CONCURRENT_ARRIVALS_MAX: usize = 6;
 const ENTRIES_MAX: u64 = 10_000;
@@ -70,11 +70,7 @@ fn has_failed<T>(result: &Result<T, ApiError>) -> bool {
 impl Limits {
     /// A crowd that arrives together waits here instead of for database connections, which hooks and publishers need too.
     pub async fn queue(&self) -> Result<SemaphorePermit<'_>, ApiError> {
-        timeout(SIGN_IN_QUEUE_TIMEOUT, self.attempts.arrivals.acquire())
-            .await
-            .ok()
-            .and_then(Result::ok)
-            .ok_or(ApiError::Busy)
+        timeout(QUEUE_TIMEOUT, self.attempts.arrivals.acquire()).await.ok().and_then(Result::ok).ok_or(ApiError::Busy)
     }
 
     /// Runs `check` unless the address is over one of the limits.
@@ -125,7 +121,7 @@ impl Limits {
     ) -> Result<T, ApiError> {
         let new_queue = || Arc::new(Semaphore::new(CONCURRENT_SIGN_INS_MAX));
         let queue = self.attempts.sign_in_queues.get_with(subnet(address), new_queue);
-        let Ok(Ok(_turn)) = timeout(SIGN_IN_QUEUE_TIMEOUT, queue.acquire()).await else { return Err(ApiError::Busy) };
+        let Ok(Ok(_turn)) = timeout(QUEUE_TIMEOUT, queue.acquire()).await else { return Err(ApiError::Busy) };
         self.take_at(LOGIN_BY_ADDRESS, address).await?;
         self.take_at(LOGIN_ALL, address).await?;
         let result = check.await;

@@ -73,12 +73,14 @@ impl Target {
         let playback = services.hls.playback(&self.stream, &self.ask).await?;
         let mut is_rewinding = false;
         let admit = async {
-            let (value, access) = playback.admit(self.id, Duration::ZERO).await?;
-            let mut playable = Playable::new(self.stream.clone(), self.id, value, access);
+            let no_delay = Duration::ZERO;
+            let (viewer_value, access) = playback.admit(self.id, no_delay).await?;
+            let mut playable = Playable::new(self.stream.clone(), self.id, viewer_value, access);
             is_rewinding = rewind::admit(req, &playback, &self.recordings, content, [&mut playable]).await?;
             Ok::<_, ApiError>(playable)
         };
         let playable = admit.await;
+        // A request that gets no media must not use up a single-use token.
         if playable.is_err() || req.method() == Method::HEAD {
             playback.release().await;
         }
@@ -154,6 +156,7 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     let unpadded = stored.strip_prefix(PADDED);
     let is_padded = unpadded.is_some();
     let stored = unpadded.unwrap_or(stored);
+    // A piece is a segment that a cut has shortened.
     let is_piece = Box::pin(recordings.check_limits(&playable, stored)).await?;
     let body = if is_padded {
         Box::pin(recordings.padded_file(&playable, variant, stored)).await?
@@ -173,6 +176,7 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
         && variant.tracks.has_video()
         && let Some(duration) = Box::pin(recordings.duration(&playable, stored)).await
     {
+        // Each further copy that is fetched with this URL takes another seat.
         if let Some(playback) = rewinding {
             playback.seat_sharer(req.query_string(), name, sent, len as u64).await?;
         }

@@ -99,7 +99,7 @@ pub fn check_srt_response(answer: &[u8], socket: u32) -> Result<(), String> {
     if fits { Ok(()) } else { Err("the service on this port does not speak SRT".to_owned()) }
 }
 
-/// A STUN binding request with an unknown username.
+/// A STUN binding request with an unknown username. SRS does not respond to it, so it only detects a closed port or another service.
 pub fn stun_hello(transaction: &[u8; 12]) -> Vec<u8> {
     let mut hello = vec![0, 1, 0, 20];
     hello.extend(STUN_COOKIE.to_be_bytes());

@@ -14,6 +14,7 @@ import { position } from "../../ui/time";
 export interface Cut {
   from_ms: number;
   to_ms: number;
+  /** False if the edge has moved a bound inwards, so that frames would be missing. */
   exact: boolean;
 }
 

@@ -19,7 +19,8 @@ const AHEAD_MAX_MS: u64 = 500;
 pub(super) struct WallClock {
     now: i64,
     transit: Option<i64>,
-    started_at: i64,
+    /// When it began to settle. 0 if it need not.
+    settling_since: i64,
     dropout_at: Option<i64>,
     interval_start: i64,
     /// The least transit in the previous interval and in this one.
@@ -33,7 +34,7 @@ impl WallClock {
     pub(super) fn after_replay(unix_ms: u64, newest: MediaTime) -> Self {
         let mut clock = Self::default();
         clock.observe(unix_ms, newest);
-        Self { started_at: 0, replayed_until: Some(newest), ..clock }
+        Self { settling_since: 0, replayed_until: Some(newest), ..clock }
     }
 
     pub(super) fn observe(&mut self, unix_ms: u64, timestamp: MediaTime) {
@@ -46,7 +47,7 @@ impl WallClock {
         if previous.is_none_or(|previous| transit - previous >= DROPOUT_MS) {
             // A source that always sends in bursts would never settle.
             if previous.is_none() || self.dropout_at.replace(self.now).is_none_or(|at| self.now - at >= INTERVAL_MS) {
-                self.started_at = self.now;
+                self.settling_since = self.now;
             }
             self.interval_start = self.now;
             self.least = [transit; 2];
@@ -58,7 +59,7 @@ impl WallClock {
     }
 
     pub(super) const fn is_settled(&self) -> bool {
-        (self.now - self.started_at).abs() >= SETTLE_MS
+        (self.now - self.settling_since).abs() >= SETTLE_MS
     }
 
     pub(super) const fn now(&self) -> u64 {

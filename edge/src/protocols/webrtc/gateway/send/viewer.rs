@@ -108,6 +108,7 @@ impl ViewerSender {
     }
 
     /// Audio has the first claim on the pace, and is exempt from the quantum. It is written last, so that it can end the video frame's message.
+    /// Returns whether the budget has run out.
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, share: Share, link: &mut Link<'_>) -> bool {
         self.pace.refill(now, feed.top_rate());
         let is_withheld = self.not_before.is_some_and(|earliest| now < earliest);
