@@ -147,7 +147,7 @@ test-setup:
 test-build:
 	@$(STAGE) "build" scripts/build.sh $(BUILD) --bins --tests --exclude bench --exclude sim
 
-test: test-quick ### Run the stage `quick` (TEST_ARGS=whip selects Rust tests)
+test: test-quick ### Run the quick tests (TEST_ARGS=whip selects Rust tests)
 
 # The smoke tests are among the system tests.
 test-ci: test-prepare ### Run CI's tests: `quick`, and the parts `system` and `long`
