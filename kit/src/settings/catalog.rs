@@ -53,7 +53,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["CONTROL_API_CORS_ORIGINS"], Described("none"), "comma list of origins"),
         ] },
         Topic { title: "HTTP and discovery", reader: ReadBy::Edge, settings: &[
-            Setting(&["SRS_UPSTREAM"], Described("the nodes enrolled at control-api"), "static list of media nodes, in addition to the enrolled ones; its addresses, weights and zones take precedence: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=][,…]`; without `id` the edge reads it from the node; `weight` 1 to 100"),
+            Setting(&["SRS_UPSTREAM"], Described("the nodes enrolled at control-api"), "static list of media nodes, in addition to the enrolled ones; its addresses, weights and zones take precedence: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=][,…]`; without `id` the edge reads it from the node; `weight` 1 to 100; an invalid port is logged and not used"),
             Setting(&["CONTROL_API_URL"], Described("found in Redis"), "comma list of control-api addresses"),
             Setting(&["EDGE_LISTEN"], Value("0.0.0.0:8082"), "HTTP"),
             Setting(&["EDGE_ADVERTISE_URL"], Described("from the listen address"), "where control-api and the other edges reach this process; not a load balancer"),
