@@ -177,9 +177,10 @@ async fn a_recovered_node_does_not_reclaim_its_streams() {
     assert_eq!(state, NodeState::Joining, "they are not gone yet");
     node.keep_kicked(false);
     node.is(control, NodeState::Up).await;
-    let mut kicked = node.kicked();
-    kicked.sort();
-    assert_eq!(kicked, ["c1", "v1"], "SRS crashes if a client is ended twice");
+    // The reconciler may have listed a client just before it left, and then kicks it in vain.
+    let mut closed = node.closed();
+    closed.sort();
+    assert_eq!(closed, ["c1", "v1"], "SRS crashes if a client is ended twice");
     assert_eq!(scene.placement().await.unwrap().node, two.id());
     assert!(two.kicked().is_empty());
     scene.stop().await;

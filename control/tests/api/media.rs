@@ -26,6 +26,7 @@ struct Inside {
     service: String,
     clients: BTreeMap<String, Value>,
     kicked: Vec<String>,
+    closed: Vec<String>,
     unresponsive: bool,
     keep_kicked: bool,
 }
@@ -91,6 +92,9 @@ async fn kick(data: web::Data<Shared>, path: web::Path<String>) -> HttpResponse 
     let mut inside = data.lock().unwrap();
     inside.kicked.push(path.clone());
     let known = inside.clients.contains_key(&*path);
+    if known {
+        inside.closed.push(path.clone());
+    }
     if !inside.keep_kicked {
         inside.clients.remove(&*path);
     }
@@ -201,6 +205,11 @@ impl Node {
     /// The clients that were kicked so far.
     pub(crate) fn kicked(&self) -> Vec<String> {
         self.inside.lock().unwrap().kicked.clone()
+    }
+
+    /// The same, without the kicks of clients that had already gone. SRS only responds to those with "not found".
+    pub(crate) fn closed(&self) -> Vec<String> {
+        self.inside.lock().unwrap().closed.clone()
     }
 
     /// Waits until `client` was kicked.

@@ -62,7 +62,7 @@ async fn an_unknown_viewer_on_another_node_than_its_stream_is_kicked() {
     until("the viewer is kicked", async || {
         control.parts.ports.kv.one(Cmd::del(&keys::lease("reconcile:n2"))).await.unwrap();
         control.parts.jobs.reconciler.compare_all().await.unwrap();
-        (second.kicked() == ["stranded"]).then_some(())
+        (second.closed() == ["stranded"]).then_some(())
     })
     .await;
     scene.stop().await;
