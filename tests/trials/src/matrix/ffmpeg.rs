@@ -6,7 +6,13 @@ use super::{
 };
 use crate::expected::{EXIT_INCONCLUSIVE, too_slow};
 use anyhow::{Context as _, ensure};
-use std::{ffi::OsStr, fs::File, path::Path, process::Stdio, time::Duration};
+use std::{
+    ffi::OsStr,
+    fs::File,
+    path::Path,
+    process::{ExitStatus, Stdio},
+    time::Duration,
+};
 use tokio::process::{Child, Command};
 
 /// Enough to encode the longest clip.
@@ -36,13 +42,19 @@ pub(crate) fn spawn(command: &mut Command, log: &Path) -> anyhow::Result<Child> 
     child.with_context(|| format!("starting {}", command.as_std().get_program().display()))
 }
 
-/// Runs a command to its end, and returns its standard output. A script reports lateness with [`EXIT_INCONCLUSIVE`].
+/// Runs a command to its end, and returns its standard output.
 pub(crate) async fn run(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     let output = tokio::time::timeout(BATCH_TIMEOUT, command.output()).await??;
-    let message = last_message(&String::from_utf8_lossy(&output.stderr));
-    ensure!(output.status.code() != Some(EXIT_INCONCLUSIVE.into()), too_slow(message));
-    ensure!(output.status.success(), "{message}");
+    ensure_success(output.status, &output.stderr)?;
     Ok(output.stdout)
+}
+
+/// Fails with the last message of `log` unless the program succeeded. A script reports lateness with [`EXIT_INCONCLUSIVE`].
+pub(super) fn ensure_success(status: ExitStatus, log: &[u8]) -> anyhow::Result<()> {
+    let message = last_message(&String::from_utf8_lossy(log));
+    ensure!(status.code() != Some(EXIT_INCONCLUSIVE.into()), too_slow(message));
+    ensure!(status.success(), "{message}");
+    Ok(())
 }
 
 /// The last line of a log, without URLs, which may contain a stream key.
@@ -98,6 +110,7 @@ fn parse(index: &str, mut video: &[u8], mut audio: &[u8]) -> Option<Playback> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::expected::TooSlow;
 
     #[test]
     fn the_index_gives_each_packet_its_time() {
@@ -106,6 +119,16 @@ mod tests {
         assert_eq!((playback.frames[0].at_ms, playback.frames[0].number), (33.0, Some(7)));
         assert_eq!((playback.audio[0].at_ms, &playback.audio[0].samples[..]), (100.0, &[[1, -1]][..]));
         assert!(parse(index, &[], &[]).is_none());
+    }
+
+    #[tokio::test]
+    async fn only_the_inconclusive_exit_status_means_lateness() {
+        let exit = async |status: u8| run(program("sh", "-c").arg(format!("echo no video >&2; exit {status}"))).await;
+        let late = exit(EXIT_INCONCLUSIVE).await.unwrap_err();
+        assert!(late.is::<TooSlow>());
+        assert_eq!(late.to_string(), "no video");
+        assert!(!exit(1).await.unwrap_err().is::<TooSlow>());
+        assert!(exit(0).await.is_ok());
     }
 
     #[test]

@@ -15,10 +15,10 @@ use super::{
 };
 use crate::{
     cli::{self, HlsInput, HlsPlayer},
-    expected::{ExpectedFailure, Results, Violation, too_slow},
+    expected::{ExpectedFailure, Results, Violation},
     trial::{self, Interference, Place},
 };
-use anyhow::{Context as _, bail, ensure};
+use anyhow::Context as _;
 use clap::ValueEnum;
 use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
 use proto::{api::CreateStream, stream::Visibility};
@@ -34,8 +34,6 @@ const JUDGED_SECONDS: u32 = 9;
 /// The most frames by which a browser's counter runs ahead of what it draws.
 const COUNTER_LEAD_MAX: u32 = 2;
 const STATE_TIMEOUT: Duration = Duration::from_secs(30);
-/// How `hls-player.mjs` reports a player that has neither started nor failed.
-const START_TIMED_OUT: &str = "no video within ";
 const X264_GOP_FRAMES: u32 = 250;
 /// Chromium's own player skips this much if it has loaded all of its segments when playback begins.
 const CHROMIUM_SKIP_SECONDS: u32 = 4;
@@ -258,11 +256,7 @@ async fn capture(
         command.arg(script).args([&name(&player), url, &seconds.to_string()]).arg(&samples).args(flags);
         // It ends by itself within its own timeout, and has children to stop first.
         let status = ffmpeg::spawn(command.kill_on_drop(false), &log)?.wait().await?;
-        if !status.success() {
-            let message = ffmpeg::last_message(&String::from_utf8_lossy(&std::fs::read(log)?));
-            ensure!(!message.starts_with(START_TIMED_OUT), too_slow(message));
-            bail!("{message}");
-        }
+        ffmpeg::ensure_success(status, &std::fs::read(log)?)?;
         serde_json::from_slice::<Samples>(&std::fs::read(samples)?)?.append_to(&mut playback)?;
     }
     programme::unroll(&mut playback.frames);
