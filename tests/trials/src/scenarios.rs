@@ -28,7 +28,7 @@ pub use whep::Viewer;
 
 use crate::{
     cli::{self, Scenario},
-    expected::{Check, Machine, Results, incomplete},
+    expected::{Check, Machine, Results, incomplete, too_slow},
     hosts,
     trial::{self, Interference},
 };
@@ -40,14 +40,19 @@ use std::{
     process::{ExitCode, Stdio},
     time::Duration,
 };
+use tokio::time::timeout;
 
+/// A scenario that takes longer is late. It stops, and reports the checks that it has made.
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+/// Its process hangs if it has not reported this much later.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs the command.
 pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<ExitCode> {
     if let Some(logs) = &args.inside {
         let mut checks = Vec::new();
-        if let Err(error) = Box::pin(play(&args, logs, &mut checks)).await {
+        let played = timeout(SCENARIO_TIMEOUT, Box::pin(play(&args, logs, &mut checks))).await;
+        if let Err(error) = played.context(too_slow("it timed out")).flatten() {
             checks.push(incomplete("completes", &error));
         }
         say::out(&serde_json::to_string(&checks)?);
@@ -86,7 +91,7 @@ async fn isolated(logs: &Path) -> anyhow::Result<Vec<Check>> {
         }
     };
     let child = command.stdout(Stdio::piped()).spawn()?;
-    let output = tokio::time::timeout(SCENARIO_TIMEOUT, child.wait_with_output()).await.context("it timed out")??;
+    let output = timeout(SCENARIO_TIMEOUT + REPORT_TIMEOUT, child.wait_with_output()).await.context("it hangs")??;
     ensure!(output.status.success(), "it ended with {}", output.status);
     Ok(serde_json::from_slice(&output.stdout)?)
 }
