@@ -64,7 +64,7 @@ async function until(what, holds, timeoutMs = START_TIMEOUT_MS) {
   const deadline = Date.now() + timeoutMs;
   while (!holds()) {
     if (failure) throw new Error(failure);
-    if (Date.now() > deadline) throw new DOMException(`no ${what} within ${timeoutMs} ms`, "TimeoutError");
+    if (Date.now() > deadline) throw new Error(`no ${what} within ${timeoutMs} ms`, { cause: what });
     await sleep(POLL_INTERVAL_MS);
   }
 }
@@ -253,4 +253,4 @@ for (const child of children.reverse()) {
 rmSync(home, { recursive: true, force: true, maxRetries: 5 });
 if (!error) process.exit(0);
 console.error(error.message);
-process.exit(error.name === "TimeoutError" ? EXIT_INCONCLUSIVE : 1);
+process.exit(error.cause === "video" ? EXIT_INCONCLUSIVE : 1);
