@@ -286,6 +286,7 @@ pub async fn route(
     let present = pg.of_stream(&stream).await?.ok_or(ApiError::StreamNotFound)?;
     let placement = present.live.map(|held| held.placement());
     let home = placement.as_ref().map(|placement| placement.node.clone());
+    let publisher_edge = placement.as_ref().and_then(|placement| placement.edge.clone());
     let over_srt = placement.as_ref().is_some_and(|placement| placement.protocol == Protocol::Srt);
     let mut answer = placed(stream, placement, clock::unix_ms());
     if !explain {
@@ -302,6 +303,9 @@ pub async fn route(
     if let Some(home) = &home {
         without(&mut decided.loads, home);
     }
+    // Edges matter only among regions or zones, so that other clusters can explain without Redis.
+    let has_locations = decided.nodes.ring.members().iter().any(|node| node.region.is_some() || node.zone.is_some());
+    let edges = if has_locations && home.is_some() { super::edges::running(&kv).await? } else { Vec::new() };
     let received = nodes.all().into_iter();
     let known = Known {
         nodes: &decided.nodes,
@@ -309,11 +313,12 @@ pub async fn route(
         loads: &decided.loads,
         received_ms: &received.filter_map(|(node, info)| Some((node, info?.seen_at_ms))).collect(),
         srt: port,
+        edge: edges.iter().find(|edge| Some(&edge.id) == publisher_edge.as_ref()),
         now_ms: clock::unix_ms(),
     };
     explained(&mut answer, &known);
     if let Some(region) = home.and_then(|home| decided.nodes.ring.member(&home)?.region.clone()) {
-        answer.relays = cluster::claims::explain::relays(&answer.stream, &region, &super::edges::running(&kv).await?);
+        answer.relays = cluster::claims::explain::relays(&answer.stream, &region, &edges);
     }
     Ok(web::Json(answer))
 }

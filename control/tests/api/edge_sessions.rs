@@ -31,10 +31,14 @@ pub(crate) async fn report_sessions(scene: &Scene, what: Value) -> SessionsAnswe
 
 /// Writes the heartbeat that an edge sends every 3 s.
 pub(crate) async fn write_heartbeat(scene: &Scene) {
+    write_heartbeat_from(scene, None, None).await;
+}
+
+pub(crate) async fn write_heartbeat_from(scene: &Scene, region: Option<&str>, zone: Option<&str>) {
     let info = EdgeInfo {
-        region: None,
+        region: region.map(str::to_owned),
         region_port: None,
-        zone: None,
+        zone: zone.map(str::to_owned),
         pulls_sources: true,
         drain_deadline_ms: None,
         segments_waiting: 0,

@@ -2,6 +2,7 @@
 
 use super::{
     claims_placing::{LATER, member},
+    edge_sessions::write_heartbeat_from,
     media::{Node, Scene},
 };
 use proto::{
@@ -92,6 +93,32 @@ async fn the_explanation_matches_the_actual_reservation() {
         body["nodes"] = order.iter().map(|node| json!({ "node": node.name, "service": node.service() })).collect();
         let got = scene.edge.post(control, "/internal/v1/claims", &body).await.is(200).body;
         assert_eq!(got["node"], json!(choice));
+    }
+    drop(held);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_live_stream_is_explained_from_its_edges_region_and_zone() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let one = &scene.node;
+    let two = Node::second(control).await;
+    let held = control.parts.ports.health.hold().await;
+    let located = |node, region: &str, zone: &str| Member {
+        region: Some(region.into()),
+        zone: Some(zone.into()),
+        ..member(node, NodeState::Up)
+    };
+    let members = vec![located(one, "eu", "a"), located(&two, "us", "b")];
+    assert!(control.parts.ports.fleet.learn(Membership { version: LATER, members }));
+    scene.live("c1").await;
+    for (region, zone, near) in
+        [(Some("eu"), None, one), (Some("us"), None, &two), (None, Some("a"), one), (None, Some("b"), &two)]
+    {
+        write_heartbeat_from(&scene, region, zone).await;
+        let route: Route = control.get(&scene.path("/route?explain=1"), Some(&scene.owner)).await.is(200).read();
+        assert_eq!(route.choice, Some(near.id()), "an edge in {region:?}, {zone:?}");
     }
     drop(held);
     scene.stop().await;

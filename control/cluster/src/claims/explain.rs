@@ -1,11 +1,13 @@
-//! Explains a stream's placement for the API.
+//! Explains a stream's placement to its owner, in `GET /v1/streams/{stream}/route?explain=1`.
+//!
+//! The handler collects what is [`Known`]. [`explained`] then repeats the placement decision without reserving anything.
 
 use super::placement::Nodes;
-use placement::{Judged, Load, MemberState, Policy, Verdict, explain};
+use placement::{Judged, Load, MemberState, Policy, Verdict, Zone, explain};
 use proto::{
     NodeId, StreamId,
     api::{Route, RouteNode, RoutePlacement, RouteVerdict},
-    fleet::Placement,
+    fleet::{EdgeInfo, Placement},
     node::{Membership, NodeLimits, NodeState, SrtPort},
 };
 use std::collections::BTreeMap;
@@ -15,12 +17,14 @@ pub struct Known<'a> {
     pub nodes: &'a Nodes,
     /// The membership, for what the ring leaves out: whether a node that is down also drains.
     pub membership: &'a Membership,
-    /// Each node's load, excluding this stream.
+    /// Each node's load. Its count of streams excludes this one; its clients and bandwidth do not.
     pub loads: &'a BTreeMap<NodeId, Load>,
     /// Unix milliseconds of each node's last heartbeat.
     pub received_ms: &'a BTreeMap<NodeId, u64>,
     /// The kind of port that the stream's publisher needs, when it came over SRT.
     pub srt: Option<SrtPort>,
+    /// The edge of the stream's publisher. Nodes in its region and zone are preferred.
+    pub edge: Option<&'a EdgeInfo>,
     pub now_ms: u64,
 }
 
@@ -48,7 +52,7 @@ pub fn placed(stream: StreamId, placement: Option<Placement>, now_ms: u64) -> Ro
     }
 }
 
-/// Subtracts a live stream from its home's load, so that a decision does not count it twice.
+/// Subtracts a live stream from its home's count of streams, so that a decision does not count it twice.
 pub fn without(loads: &mut BTreeMap<NodeId, Load>, home: &NodeId) {
     if let Some(load) = loads.get_mut(home) {
         load.streams = load.streams.saturating_sub(1);
@@ -58,7 +62,9 @@ pub fn without(loads: &mut BTreeMap<NodeId, Load>, home: &NodeId) {
 /// Adds the decision that would be made now, with a verdict per node.
 pub fn explained(route: &mut Route, known: &Known<'_>) {
     let unfit = known.nodes.unfit(known.srt);
-    let policy = Policy { unfit: &unfit, ..Policy::default() };
+    let region = known.edge.and_then(|edge| edge.region.as_deref());
+    let zone = known.edge.and_then(|edge| edge.zone.as_deref()).map(|name| Zone(name.into()));
+    let policy = Policy { zone: zone.as_ref(), region, unfit: &unfit, ..Policy::default() };
     let judged = explain(&known.nodes.ring, known.loads, route.stream.as_str().as_bytes(), &policy);
     let home = route.placement.as_ref().map(|placement| placement.node.clone());
     route.nodes = judged.iter().enumerate().filter_map(|(at, one)| node(at, one, home.as_ref(), known)).collect();
@@ -71,7 +77,7 @@ pub fn explained(route: &mut Route, known: &Known<'_>) {
 }
 
 /// The relays of a stream in each region but that of its node.
-pub fn relays(stream: &StreamId, home: &str, edges: &[proto::fleet::EdgeInfo]) -> Vec<proto::api::RouteRelay> {
+pub fn relays(stream: &StreamId, home: &str, edges: &[EdgeInfo]) -> Vec<proto::api::RouteRelay> {
     let mut regions = BTreeMap::<_, Vec<_>>::new();
     for edge in edges.iter().filter(|edge| edge.state == proto::fleet::EdgeState::Ready) {
         edge.region
@@ -176,7 +182,8 @@ mod tests {
     fn route(membership: &Membership, loads: &BTreeMap<NodeId, Load>, live_on: Option<&str>) -> Route {
         let nodes = Nodes::of(membership).unwrap();
         let received_ms = BTreeMap::from([(id("a"), 400)]);
-        let known = Known { nodes: &nodes, membership, loads, received_ms: &received_ms, srt: None, now_ms: 1_000 };
+        let known =
+            Known { nodes: &nodes, membership, loads, received_ms: &received_ms, srt: None, edge: None, now_ms: 1_000 };
         let stream = StreamId::parse("cam").unwrap();
         let placement = live_on.map(|node| Placement {
             stream: stream.clone(),
