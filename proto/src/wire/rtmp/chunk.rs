@@ -8,7 +8,7 @@
 
 mod decode;
 
-pub use decode::{Decoder, Head, Parsed};
+pub use decode::Decoder;
 
 use super::{
     BEGUN_LEN_MAX, CHUNK_SIZE_FIRST, CHUNK_SIZE_MAX, CHUNK_SIZE_MIN, CHUNK_STREAMS_MAX, MESSAGE_LEN_MAX, be24,

@@ -1,18 +1,16 @@
 //! Parses chunk headers, and keeps the state that compressed headers refer to.
+//!
+//! [`super::RtmpReader`] does all of its parsing here. Other code only hands a [`Decoder`] from one reader to the next.
 
 use super::{BEGUN_LEN_MAX, CHUNK_STREAMS_MAX, ChunkError, EXTENDED_FROM, Header, MESSAGE_LEN_MAX, check_chunk_size};
 use crate::wire::rtmp::{Bytes, CHUNK_SIZE_FIRST, Short};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Head {
+pub(super) struct Head {
     /// The message it belongs to.
     pub header: Header,
-    /// The header type, from 0 (all fields) to 3 (none).
-    pub form: u8,
     /// Length of the chunk header.
     pub len: usize,
-    /// It has an extended timestamp.
-    pub extended: bool,
     /// Bytes of payload that follow.
     pub payload: u32,
     pub first: bool,
@@ -22,7 +20,7 @@ pub struct Head {
 
 /// A header that is parsed but not consumed yet; see [`Decoder::peek`].
 #[derive(Debug, Clone, Copy)]
-pub struct Parsed {
+pub(super) struct Parsed {
     pub head: Head,
     lane: Lane,
 }
@@ -97,7 +95,7 @@ impl Decoder {
 
     /// Parses the header at the start of `input`; `None` if it is incomplete. The decoder is unchanged until
     /// [`Decoder::take`]. Errors are fatal to the connection.
-    pub fn peek(&self, input: &[u8]) -> Result<Option<Parsed>, ChunkError> {
+    pub(super) fn peek(&self, input: &[u8]) -> Result<Option<Parsed>, ChunkError> {
         let mut bytes = Bytes::new(input);
         let Ok((form, csid)) = basic(&mut bytes) else { return Ok(None) };
         let known = self.lanes.iter().find(|lane| lane.header.csid == csid);
@@ -108,10 +106,8 @@ impl Decoder {
         if lane.begun > 0 && form == 0 {
             return Err(ChunkError::Interrupted { csid });
         }
-        let before = bytes.left();
         let previous = lane.header;
         let Ok(mut lane) = fields(&mut bytes, form, lane) else { return Ok(None) };
-        let extended = before.saturating_sub(bytes.left()) > fields_len(form);
         if lane.begun > 0 {
             // As in SRS and ffmpeg, a type 1 or 2 header may continue a message.
             if (lane.header.len, lane.header.kind) != (previous.len, previous.kind) {
@@ -131,11 +127,11 @@ impl Decoder {
         }
         lane.begun = if last { 0 } else { lane.begun.saturating_add(payload) };
         let len = input.len().saturating_sub(bytes.left());
-        Ok(Some(Parsed { head: Head { header: lane.header, form, len, extended, payload, first, last }, lane }))
+        Ok(Some(Parsed { head: Head { header: lane.header, len, payload, first, last }, lane }))
     }
 
     /// Consumes the header that [`Decoder::peek`] has just returned.
-    pub fn take(&mut self, parsed: &Parsed) {
+    pub(super) fn take(&mut self, parsed: &Parsed) {
         let head = &parsed.head;
         if head.first && !head.last {
             self.begun = self.begun.saturating_add(head.header.len);
@@ -170,16 +166,6 @@ fn basic(bytes: &mut Bytes<'_>) -> Result<(u8, u32), Short> {
         small => u32::from(small),
     };
     Ok((byte >> 6, csid))
-}
-
-/// Length of a message header of this type, without an extended timestamp.
-const fn fields_len(form: u8) -> usize {
-    match form {
-        0 => 11,
-        1 => 7,
-        2 => 3,
-        _ => 0,
-    }
 }
 
 /// Parses the rest of the header.
