@@ -32,7 +32,8 @@ pub(super) fn problem_recipients(env: &mut Env) -> Vec<String> {
     recipients.unwrap_or_default()
 }
 
-/// Links in mail need `site_url`, because the `Host` header of a password reset request is untrusted.
+/// `site_url` is `SITE_URL`, or else `EDGE_BASE_URL`. Links in mail need it,
+/// because the `Host` header of a password reset request is untrusted.
 pub(super) fn read(env: &mut Env, site_name: &str, site_url: Option<&Url>) -> Option<Mailer> {
     env.text("SMTP_URL")?;
     let trust = env.read("SMTP_CA_FILE", |path| PrivateTrust::read(path.as_ref()));

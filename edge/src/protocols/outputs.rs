@@ -32,10 +32,11 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 const OUTPUTS_MAX: u64 = 200;
-/// Between two tries, at first and at most.
-const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
-/// An output that lasted is tried again at once.
-const LASTED: Duration = Duration::from_secs(60);
+/// The pause before a retry starts from this value. Each failure doubles it, unless the stream awaits its publisher.
+const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
+/// An attempt that lasted longer than this resets the pause.
+const STABLE_AFTER: Duration = Duration::from_secs(60);
 /// How often a connected output checks its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the other side may take to hear of the end.
@@ -215,13 +216,13 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>,
 
 /// Sends one output, again and again, until it is no more this edge's.
 async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
-    let mut pause = AGAIN.0;
+    let mut pause = RETRY_PAUSE_MIN;
     loop {
         let item = work.borrow_and_update().clone();
         let began = Instant::now();
         let error = match send(&shared, &item, &mut work).await {
             Ok(true) => {
-                pause = AGAIN.0;
+                pause = RETRY_PAUSE_MIN;
                 continue;
             }
             Ok(false) => return,
@@ -232,10 +233,10 @@ async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
         shared.report(item.id, OutputState::Failed, 0, Some(error.to_string()));
         // Platforms close idle connections, which must not delay the output when the encoder returns.
         let factor = if shared.awaits_publisher(&item) { 1 } else { 2 };
-        pause = if began.elapsed() > LASTED { AGAIN.0 } else { (pause * factor).min(AGAIN.1) };
+        pause = if began.elapsed() > STABLE_AFTER { RETRY_PAUSE_MIN } else { (pause * factor).min(RETRY_PAUSE_MAX) };
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
-            changed = work.changed() => if changed.is_ok() { pause = AGAIN.0 } else { return },
+            changed = work.changed() => if changed.is_ok() { pause = RETRY_PAUSE_MIN } else { return },
         }
     }
 }

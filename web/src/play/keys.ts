@@ -16,7 +16,7 @@ interface Targets {
   toggleCaptions: Action;
 }
 
-/** Letters work on the whole page, except on other sites. Keys that would scroll it need the focus in the player. */
+/** Letters and Space work on the whole page, except on other sites. Arrows, Home and End need the focus in the player. */
 function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions }: Targets): Record<string, Action> {
   const inside = focus.closest(".stage") !== null;
   if (focus.closest(inside ? "select" : "input, select, textarea, [contenteditable]")) return {};

@@ -1,4 +1,6 @@
-//! Enrolled media nodes.
+//! The SQL for enrolled media nodes and their cordons.
+//!
+//! `monitor::enrolment` and `monitor::drain` call it when an administrator adds, changes, drains or removes a node.
 
 use super::{Db, Param, Row, StoreResult, column};
 use cluster::nodes::enrolment::{Enrolment, NodeSecrets};

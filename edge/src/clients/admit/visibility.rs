@@ -15,6 +15,7 @@ use std::time::Duration;
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(150);
 
 impl Admission {
+    /// The stream's current visibility periods, which HLS caches. The lookup also refreshes what this edge remembers.
     pub(crate) async fn gate(&self, stream: &StreamId) -> Result<Gate, ApiError> {
         if self.mode == AuthMode::Open {
             return Ok(Gate::Known(Periods::always(Visibility::Public)));

@@ -1,4 +1,5 @@
-//! Both ends of a connection until media flows: [`Server`] towards clients, [`Client`] towards a media node.
+//! Both ends of a connection until media flows: [`Server`] towards clients, [`Client`] towards a media node,
+//! a restream's target or a source.
 //!
 //! Bytes in, bytes and one event out. Authorisation is up to the caller: the server pauses at a client's request until
 //! it gets the decision.

@@ -1,4 +1,7 @@
-/** The gaps of a stream's timeline with their reasons, which only its managers get. */
+/**
+ * Loads a range of a stream's timeline, for the timeline panel and the retention page, and lists its gaps.
+ * Only the stream's managers get the reasons for the gaps.
+ */
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { call } from "../../api/keystone";
@@ -12,7 +15,10 @@ import "../../styles/timeline.css";
 const REFRESH_INTERVAL_MS = 30_000;
 const GAPS_SHOWN_MAX = 50;
 
-/** Only the current range is kept in memory. It is requested no earlier than `notBefore`, a time of `performance.now()`. */
+/**
+ * Only the current range is kept in memory. It is requested no earlier than `notBefore`, a time of `performance.now()`,
+ * so that the playlists of a seek load first.
+ */
 export function useListing(
   stream: string,
   range: Range,
