@@ -85,7 +85,7 @@ kit::problems! {
         IfMatchMissing = PRECONDITION_REQUIRED "if-match-missing" "If-Match needed",
         #[error("If-Match does not name this session's ETag")]
         IfMatchMismatch = PRECONDITION_FAILED "if-match-mismatch" "Another ICE session",
-        #[error("send Authorization: Bearer with a token or stream key")]
+        #[error("send Authorization: Bearer with a token or stream key, or put it in the URL as ?token=")]
         TokenMissing = UNAUTHORIZED "token-missing" "Token needed",
         #[error("{0}")]
         TokenInvalid(Fault) = UNAUTHORIZED "token-invalid" "Invalid token",
