@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn the_reference_page_is_generated_from_the_command_line() {
-        let note = "\n\nEvery command that calls the API takes the options of [`keystone nodes`](#keystone-nodes). It uses the cluster of `keystone login` or `keystone up`,\nunless `KEYSTONE_API` has a cluster's URL and `KEYSTONE_TOKEN` an [API key](api.md).\n\nScripts should use `--json`. Tables gain columns only at the end, but cells can be empty or contain spaces. `nodes show` adds every field, such as\n`info.version`, when its output is not a terminal.\n\n## ";
+        let note = "\n\nEvery command that calls the API takes the options of [`keystone nodes`](#keystone-nodes). It uses the cluster of `keystone login` or `keystone up`,\nunless `KEYSTONE_API` has a cluster's URL and `KEYSTONE_TOKEN` an [API key](api.md). After `keystone up --data DIR`, pass the same `--data`.\n\nScripts should use `--json`. Tables gain columns only at the end, but cells can be empty or contain spaces. `nodes show` adds every field, such as\n`info.version`, when its output is not a terminal.\n\n## ";
         let page = section(&Cli::command(), "keystone").replacen("\n\n## ", note, 1).trim_end().to_owned() + "\n";
         if std::env::var_os("UPDATE_DOCS").is_some() {
             std::fs::write(PAGE, &page).unwrap();
