@@ -39,7 +39,7 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
 const STABLE_AFTER: Duration = Duration::from_secs(60);
 /// How often a connected output checks its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the other side may take to hear of the end.
+/// How long an output that ends waits for the RTMP server to hang up, or for SRT to deliver its last packets.
 const END_WITHIN: Duration = Duration::from_secs(1);
 
 /// An outage of control-api or PostgreSQL lets every edge's leases expire. Afterwards, an edge takes no outputs for this long, so
@@ -190,7 +190,7 @@ async fn release(cluster: &Cluster, workers: Workers<Uuid, OutputWork, ()>) {
     }
 }
 
-/// Returns whether the leases were renewed.
+/// Reports to control-api, and runs the outputs that it assigns. Returns whether the leases were renewed.
 async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>, takes_more: bool) -> bool {
     let held = u64::try_from(workers.len()).unwrap_or(u64::MAX);
     let reports = std::mem::take(&mut *shared.reports.lock().unwrap_or_else(PoisonError::into_inner));
@@ -214,7 +214,7 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>,
     renewed
 }
 
-/// Sends one output, again and again, until it is no more this edge's.
+/// Sends one output and reconnects after failures, until it is no longer assigned to this edge.
 async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
     let mut pause = RETRY_PAUSE_MIN;
     loop {
@@ -241,7 +241,7 @@ async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
     }
 }
 
-/// Sends a stream until its output changes; false when there is none any more.
+/// Sends a stream until its output changes (`true`) or is no longer assigned to this edge (`false`).
 async fn send(shared: &Shared, item: &OutputWork, work: &mut watch::Receiver<OutputWork>) -> Result<bool, OutputError> {
     shared.report(item.id, OutputState::Connecting, 0, None);
     if item.url.starts_with("srt:") {

@@ -24,9 +24,9 @@ use std::time::Duration;
 const CONNECTIONS_MAX: ConnectionLimits = ConnectionLimits { open: 20_000, pending: 4_000 };
 /// The limits on the connections of one address, which may be a venue behind a NAT.
 const PER_ADDRESS_MAX: ConnectionLimits = ConnectionLimits { open: 5_000, pending: 50 };
-/// It includes TLS and the PROXY header.
+/// The time for the PROXY header and TLS together. The RTMP handshake then gets the same time again.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// From the handshake, or the end of a stream, until the next command.
+/// From the handshake, or the end of a stream, until the client has sent `publish` or `play`.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// The limit on what an encoder pipelines before it is accepted.
 const EARLY_BYTES_MAX: usize = 16 * 1024;

@@ -43,7 +43,7 @@ pub(crate) use sender::Sender;
 // The submodules import these through `super`.
 use crate::net::libsrt::{self, POLL_INTERVAL};
 
-/// Callers of one edge at most, each with a socket of its own towards libsrt.
+/// The limit on callers of one edge. Each has a socket of its own towards libsrt.
 pub const CALLERS_MAX: usize = 8_192;
-/// Callers of one address at most: an audience behind one router.
+/// The limit on callers from one address, which may be an audience behind one router.
 pub const CALLERS_PER_ADDRESS_MAX: usize = 1_024;

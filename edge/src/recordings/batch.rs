@@ -1,6 +1,7 @@
 //! A batch is what one edge captured of a recording without interruption. Its upload outlives the lease, and resumes after a restart.
 //!
-//! A healthy folder gets segments straight from memory. They are spooled only if it does not take them in time.
+//! If the store is a healthy folder rather than a bucket, it gets segments straight from memory. They are then spooled
+//! only if it does not take them in time.
 
 use super::{
     Recordings,

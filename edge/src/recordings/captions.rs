@@ -98,7 +98,7 @@ impl Recordings {
         Ok(all)
     }
 
-    /// The captions during `span`, on a clock on which that starts with the segment `first`.
+    /// The captions during `span`, timed on its clock. The segment `first` begins at `span.start`.
     async fn captions(
         &self,
         of: &Playable,

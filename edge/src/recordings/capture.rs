@@ -183,7 +183,7 @@ impl Capture {
             }
         }
         if work.task != RecordingTask::Record && self.deadline.is_none() {
-            // A quota and a full disk give no time. Only an edge that was recording knows that it is now.
+            // A stop for a quota or a full disk comes without a time. Only an edge that was recording may assume now.
             let now_ms = kit::clock::unix_ms();
             let reported = work.details.as_ref().and_then(|details| details.stopped_ms);
             let noticed = self.subscription.as_ref().map(|_| now_ms);

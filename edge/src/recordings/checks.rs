@@ -131,7 +131,7 @@ impl Check {
             }
             Some(_) | None => None,
         };
-        // A twin has skipped its overlap on standby, where a source never is.
+        // A twin has skipped its overlap while on standby. A source that moves here goes on air without that phase.
         let is_moved_source =
             session.redundancy.continues.get().is_some() && session.redundancy.stand_in_epoch.get().is_none();
         session.probe.with(|inspector, now| {
@@ -198,7 +198,8 @@ impl Check {
     }
 }
 
-/// Returns whether the hole is new. In a full list it replaces one that is `saved`, or else extends the last.
+/// Returns whether the hole is new. A full list first drops all that are `saved`. If it is still full, the last hole
+/// is extended instead.
 fn add_hole(holes: &mut Vec<MediaHole>, saved: &[MediaHole], hole: MediaHole) -> bool {
     if let Some(known) = holes.iter_mut().find(|known| (known.video, known.from_ms) == (hole.video, hole.from_ms)) {
         known.until_ms = known.until_ms.max(hole.until_ms);

@@ -40,7 +40,7 @@ const LOOKBACK_SEGMENTS_MAX: usize = 25;
 const BUDGET_TIMEOUT: Duration = Duration::from_secs(4);
 const BUDGET_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const JOB_TIMEOUT: Duration = Duration::from_secs(30);
-/// A segment must take less time to convert than to play, in thousandths of a core.
+/// The highest cost of a preferred job, in millicores. A segment must take less time to convert than to play.
 const PREFERRED_COST_MAX: u32 = 700;
 
 #[derive(Debug)]

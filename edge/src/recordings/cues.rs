@@ -30,7 +30,7 @@ fn line(name: SegmentName, cues: &[TimedCue]) -> String {
     if records.is_empty() { String::new() } else { format!("{COMMENT}{name}:{}\n", BASE64URL_NOPAD.encode(&records)) }
 }
 
-/// It may have more segments than are played, so it is read only by segment.
+/// The cues of a recording, by segment. It may include segments that are not played, so look cues up only by segment.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Cues {
     by_segment: HashMap<SegmentName, Arc<[TimedCue]>>,

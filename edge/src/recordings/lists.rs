@@ -77,7 +77,7 @@ pub(super) struct Lists {
     current: Cache<String, Arc<Listing>>,
     /// Outlives `current`, so that only the parts that have changed are read again.
     growing: Cache<String, Arc<Listing>>,
-    /// By folder, limits, and the length and completeness of the whole.
+    /// By folder, limits, whether frames can be encoded again, and the length and completeness of the whole.
     cuts: Cache<String, Arc<Listing>>,
     playlists: Cache<PlaylistKey, Bytes>,
     renders: Arc<Semaphore>,

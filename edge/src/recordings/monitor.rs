@@ -30,8 +30,9 @@ pub(super) struct Health {
     store_problem: Option<StorageProblem>,
     /// Batches whose last upload failed. The probe can succeed while they do.
     failing_uploads: usize,
-    /// `None` while the folder cannot be written, and for a bucket.
+    /// `None` while the spool cannot be written.
     spool_disk: Option<Disk>,
+    /// `None` while a folder store cannot be written, and for a bucket.
     store_disk: Option<Disk>,
 }
 
@@ -166,7 +167,8 @@ impl Monitor {
     }
 }
 
-/// A full disk needs a tenth more than its reserve, so that recordings do not stop again right after they resume.
+/// A disk that was full stays so until it has a tenth more free space than its reserve. Otherwise recordings would stop
+/// again right after they resume.
 fn measure(folder: &Path, min_free_bytes: Option<u64>, was_full: bool) -> io::Result<Disk> {
     access(folder, Access::WRITE_OK)?;
     let stats = statvfs(folder)?;

@@ -116,7 +116,7 @@ impl Downloads {
         }
     }
 
-    /// Checks that the store has every file of the clip.
+    /// Takes a download slot, checks that the store has every file of the clip, and lays out its [`Movie`] if possible.
     pub(super) async fn prepare(
         &self,
         mut reader: RecordingReader,

@@ -41,7 +41,7 @@ pub(super) struct Options<'a> {
     /// What a viewer gets. `None` writes a playlist for the store, which [`parse`] reads back.
     pub(super) container: Option<Container>,
     pub(super) complete: bool,
-    /// For a time range. Each replaces `prefix` and `suffix`.
+    /// One per recording in a viewer's playlist. Each replaces `prefix` and `suffix` from its first segment on.
     pub(super) locations: &'a [Location],
     pub(super) form: WholeOrDelta,
     /// For the markers.

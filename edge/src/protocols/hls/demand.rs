@@ -14,7 +14,7 @@ pub(super) const VIEWER_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) const RENEWAL_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// When it expires. Only its start is signalled.
+/// A demand that lapses unless it is renewed. It holds the expiry time, and wakes watchers only when the demand begins.
 #[derive(Debug, Default)]
 pub(super) struct PlayerDemand(watch::Sender<Option<Instant>>);
 

@@ -17,7 +17,7 @@ use std::{
 const PLACEHOLDER: &str = "\u{1}";
 const PLAYLIST_PLACEHOLDER: &str = "\u{2}";
 
-/// Clients can name any caption language.
+/// The most playlists cached per state of a window. The limit is needed because clients can name any caption language.
 const CACHED_MAX: usize = 512;
 
 const LAYOUTS: usize = 8;

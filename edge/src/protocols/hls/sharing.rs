@@ -32,7 +32,7 @@ impl Fetches {
         session.transport.get()?.downcast_ref()
     }
 
-    /// Returns all bytes that were sent of this file.
+    /// Counts `bytes` as sent of `file`, and returns the file's total so far.
     pub(super) fn add(&self, file: &str, bytes: u64) -> u64 {
         let mut files = self.0.lock();
         if let Some(fetched) = files.iter_mut().find(|fetched| fetched.file == file) {

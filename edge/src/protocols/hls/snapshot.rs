@@ -13,7 +13,7 @@ use std::{
 };
 use tokio::time::sleep;
 
-/// No event has this length.
+/// Starts a reference. An event starts with its length, which is never this large.
 const REFERENCE_PREFIX: &[u8] = &[0xff; 4];
 
 /// Names the content of a complete segment.

@@ -1,7 +1,7 @@
 //! Thumbnails: a recent keyframe, decoded by an ffmpeg child.
 //!
-//! One a stream in 10 s, two at once, and only while somebody asks. The child reads at most 4 MiB from a pipe, knows one demuxer, and is killed when it
-//! takes too long.
+//! They are made only on request, and a live stream's is cached for 10 s. At most two children run at once. Each reads
+//! at most 4 MiB from a pipe, may use only one demuxer, and is killed when it takes too long.
 
 use super::{Ask, Hls, etag, peers::StatusQuery, serve::START_TIMEOUT};
 use crate::{
@@ -56,7 +56,7 @@ impl Thumbnails {
             tokio::time::timeout(TURN_WITHIN, self.room.acquire()).await.map_err(busy)?.map_err(io::Error::other)?;
         let mut command = command(&self.ffmpeg, container)?;
         let input = &input[..input.len().min(INPUT_MAX)];
-        // Dropped before its end it is killed.
+        // The timeout drops the future, which kills the child.
         let slow = |_| io::Error::other("ffmpeg took too long and was killed");
         let body = tokio::time::timeout(CUT_WITHIN, command.output(input, OUTPUT_MAX)).await.map_err(slow)??;
         Ok(Jpeg { etag: etag(&body), body })
@@ -117,7 +117,7 @@ impl Hls {
         channel.wait_for(START_TIMEOUT, |state| state.view(from_ms, |window, _| keyframe(window))).await?
     }
 
-    /// A picture of a live stream, at most 10 s old.
+    /// A picture of a live stream's recent keyframe, made at most [`KEPT_FOR`] ago.
     pub(crate) async fn thumbnail(self: &Arc<Self>, stream: &StreamId, ask: &Ask) -> Result<Arc<Jpeg>, ApiError> {
         let right = match self.may_watch(stream, ask).await {
             Ok(right) => right,

@@ -32,7 +32,7 @@ use url::Url;
 
 const RTMP_PORT: u16 = 1935;
 const RTMPS_PORT: u16 = 443;
-/// What platforms know encoders by.
+/// The `flashVer` of the `connect` command, by which platforms recognize an encoder.
 const ENCODER: &str = "FMLE/3.0 (compatible; Keystone)";
 /// How long the server may take to accept the stream.
 const ACCEPT_WITHIN: Duration = Duration::from_secs(10);
@@ -61,7 +61,7 @@ impl Target {
             "rtmps" => true,
             _ => return None,
         };
-        // An address of IPv6 stands in brackets.
+        // A URL has an IPv6 address in brackets.
         let host = url.host_str()?.trim_matches(['[', ']']).to_owned();
         let port = url.port().unwrap_or(if tls { RTMPS_PORT } else { RTMP_PORT });
         let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
@@ -70,7 +70,7 @@ impl Target {
     }
 }
 
-/// Sends a stream until its output changes; false when there is none any more.
+/// Sends a stream until its output changes (`true`) or is no longer assigned to this edge (`false`).
 pub(super) async fn send(
     shared: &Shared,
     item: &OutputWork,
@@ -117,7 +117,7 @@ pub(super) async fn send(
             changed = work.changed() => {
                 peer.add(|out| Client::push_end_of(stream, Role::Publish, &item.stream_key, out));
                 let closed = async { while !matches!(peer.next().await, Event::Closed | Event::Stalled | Event::Broken(_)) {} };
-                // One that does not hang up has heard it all the same.
+                // A server that keeps the connection open has still received the unpublish.
                 drop(tokio::time::timeout(END_WITHIN, closed).await);
                 return Ok(changed.is_ok());
             }
@@ -150,7 +150,7 @@ fn check_status(message: &Message, key: &str) -> Result<(), OutputError> {
     }
 }
 
-/// Has a server take a stream under this key.
+/// Connects to the server, and waits until it accepts a publish under this stream key.
 async fn open(url: &str, key: &str, outbound: &Outbound) -> Result<Accepted, OutputError> {
     let Target { host, port, tls, app, tc_url } = Target::parse(url).ok_or(OutputError::Address)?;
     let socket = outbound.connect(&host, port, tls).await?;

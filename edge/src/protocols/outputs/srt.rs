@@ -14,7 +14,7 @@ use url::Url;
 /// libsrt gives up after 3 s.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Sends a stream until its output changes; false when there is none any more.
+/// Sends a stream until its output changes (`true`) or is no longer assigned to this edge (`false`).
 pub(super) async fn send(
     shared: &Shared,
     item: &OutputWork,

@@ -44,7 +44,7 @@ pub(super) struct Accepted {
     pub(super) stream: TcpStream,
     pub(super) permit: Permit,
     pub(super) peer: IpAddr,
-    /// The peer may say whose connection it is.
+    /// The peer is a trusted proxy, whose PROXY header names the client.
     pub(super) proxy: bool,
     pub(super) tls: Option<TlsAcceptor>,
 }
@@ -116,7 +116,7 @@ const fn description(how: Ended, reason: Option<EndReason>) -> Option<&'static s
     }
 }
 
-/// One stream after the other, as long as the client begins another.
+/// Serves the streams of one connection in turn, for as long as the client begins another.
 async fn streams(
     broker: &Arc<Broker>,
     socket: Socket,

@@ -22,7 +22,7 @@ use tokio::{
 use tokio_rustls::TlsAcceptor;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// How long accepting rests after the operating system refused it, usually for want of file descriptors.
+/// The pause after `accept` has failed, usually for lack of file descriptors.
 const REST: Duration = Duration::from_millis(100);
 
 /// Where RTMP is listened for.
@@ -86,7 +86,7 @@ impl Rtmp {
             let permit = match permits.acquire((!proxy).then_some(peer)) {
                 Ok(permit) => permit,
                 Err(full) => {
-                    // Nothing can be said before a handshake, and a handshake is what there is no room for.
+                    // The client gets no status, because that needs a handshake, for which there is no room.
                     broker.cluster.metrics.rtmp.refused(Refused::of(full));
                     continue;
                 }
@@ -112,7 +112,7 @@ async fn accept(listener: Option<&TcpListener>) -> std::io::Result<(tokio::net::
 
 /// Connections that may wait for a thread to take them.
 const WAITING_MAX: usize = 256;
-/// How long connections get to say their last words when the edge ends.
+/// How long connections get to send their final status when the edge stops.
 const ENDS_WITHIN: Duration = Duration::from_secs(2);
 
 /// A few threads, each with a runtime of its own.
@@ -131,7 +131,7 @@ impl Threads {
         for _ in 0..count.max(1) {
             let (inbox, given) = mpsc::channel(WAITING_MAX);
             let stop = stop.clone();
-            // The runtime's own pool of threads for what blocks: this one blocks until the end.
+            // Each occupies a thread of Tokio's blocking pool until shutdown.
             ends.push(tokio::task::spawn_blocking(move || run(given, &stop)));
             inboxes.push(inbox);
         }

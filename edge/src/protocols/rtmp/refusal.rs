@@ -3,7 +3,7 @@
 use crate::error::ApiError;
 use proto::session::Role;
 
-/// A connection that cannot go on before it was granted anything.
+/// The status code for a client that is too slow, or breaks the protocol, before its request is complete.
 pub(super) const REJECTED: &str = "NetConnection.Connect.Rejected";
 
 /// What a client is told, and what it can do about it.

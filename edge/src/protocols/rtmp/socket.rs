@@ -15,7 +15,7 @@ use tokio::{
 };
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 
-/// What bytes come and go through.
+/// A client's TCP connection, with or without TLS.
 #[derive(Debug)]
 pub(super) enum Socket {
     Plain(BatchedStream),
@@ -23,7 +23,7 @@ pub(super) enum Socket {
 }
 
 impl Socket {
-    /// Shakes hands over TLS, or leaves the connection as it is.
+    /// Performs the TLS handshake if there is an acceptor.
     pub(super) async fn of(stream: TcpStream, tls: Option<&TlsAcceptor>) -> io::Result<Self> {
         match tls {
             None => Ok(Self::Plain(stream.into())),
@@ -87,13 +87,15 @@ impl AsyncWrite for Socket {
     }
 }
 
-/// How long last words may take to go, and how long the client gets to hang up after them.
+/// The total time for sending the final messages and for the client to hang up.
 const LAST_WORDS_WITHIN: Duration = Duration::from_secs(1);
 /// Most bytes that are read and discarded then.
 const DISCARDED_MAX: usize = 1024 * 1024;
 
-/// Sends what is left to say and closes. Bytes that the client has sent meanwhile are read first: a socket that is closed over unread bytes
-/// resets the connection, and the client loses the words.
+/// Sends the final messages in `words`, and closes the connection.
+///
+/// It first reads what the client has sent meanwhile: closing a socket with unread bytes resets the connection, and the
+/// client would lose the messages.
 pub(super) async fn close(mut socket: Socket, words: &[u8]) {
     let last = async {
         socket.write_all(words).await?;

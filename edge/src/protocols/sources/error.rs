@@ -25,7 +25,7 @@ pub(super) enum Error {
         "The {0} denied access (status 403). Check that the user may view it, and that the address has not expired."
     )]
     Forbidden(&'static str),
-    /// What it did, and what it was asked.
+    /// A failed RTSP request: how the camera reacted, and what it was asked to do.
     #[error("The camera {0} when it was asked {1}.")]
     Request(String, &'static str),
     #[error("The camera lists neither video nor audio at this path.")]

@@ -21,11 +21,11 @@ use url::Url;
 
 /// A server may start its own source first.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(18);
-/// ID3 tags before the media can have a cover.
+/// The limit on ID3 tags before the media, which can include cover art.
 const TAGS_LEN_MAX: usize = 1 << 20;
 /// JPEG has no timestamps, so images are timed by their arrival, but no closer than this.
 const IMAGE_INTERVAL_MIN: MediaTime = MediaTime::from_millis(15);
-/// A response that takes this long for more data has none waiting.
+/// If a read of the body takes this long, no data was buffered.
 const EMPTY_AFTER: Duration = Duration::from_millis(2);
 /// A larger batch may have filled the receive window. The response is then read as it arrives, for [`PROMPT_DURATION`].
 const BATCH_LEN_MAX: usize = 48 << 10;

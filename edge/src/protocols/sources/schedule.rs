@@ -22,7 +22,8 @@ use pull::hls::Playlist;
 use std::{cell::RefCell, collections::VecDeque};
 use tokio::sync::mpsc;
 
-/// Playback that is further behind the clock skips ahead. Segments are read up to three ahead of their time.
+/// Playback that is further behind the clock skips ahead. The lag is measured when a segment is read, which is
+/// normally before its time.
 const LAG_MAX_MS: u64 = 5_000;
 /// After this many unreadable segments in a row, the rest of their recording is skipped.
 const MISSES_MAX: usize = 3;

@@ -55,7 +55,7 @@ impl TransportStream {
         Ok(items)
     }
 
-    /// The frames that were waiting for their end. What follows is another stream.
+    /// Flushes the frames that the demuxer still holds, and resets it for another stream.
     pub(super) fn finish(&mut self) -> Vec<Item> {
         let mut demuxed = Vec::new();
         std::mem::take(self).demuxer.finish(&mut demuxed);

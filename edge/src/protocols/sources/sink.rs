@@ -41,7 +41,8 @@ impl Item {
     }
 }
 
-/// Readers apply it to their input too, because what they discard never reaches the sink.
+/// Fails a source that exceeds [`BYTES_PER_SECOND_MAX`]. Readers apply it to their input too, because what they discard
+/// never reaches the sink.
 #[derive(Default)]
 pub(super) struct RateLimit {
     since: Option<Instant>,

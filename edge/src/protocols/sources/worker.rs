@@ -45,7 +45,7 @@ const START_TIMEOUT: Duration = MEDIA_TIMEOUT.saturating_mul(2);
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the previous edge stays on air after the keyframe, so that all earlier frames have left it.
 const OVERLAP: Duration = Duration::from_millis(300);
-/// Its pacer holds MPEG-TS for up to a second.
+/// The same for protocols other than RTSP. The previous edge's pacer holds MPEG-TS for up to a second.
 const PACED_OVERLAP: Duration = Duration::from_millis(1_200);
 
 pub(super) async fn run(sources: Arc<Sources>, work: watch::Receiver<SourceWork>) {
@@ -140,7 +140,7 @@ impl Worker {
         }
     }
 
-    /// Returns how the session should end, once the source is another or no longer this edge's.
+    /// Waits until the source's settings change or it is no longer this edge's, and returns how the session should end.
     ///
     /// Setting the same source again ends a wait, but does not interrupt a `running` attempt.
     async fn until_changed(&self, item: &SourceWork, running: Option<&Playback>) -> Ended {

@@ -1,6 +1,7 @@
 //! Relays one caller's datagrams to its backend and back, as the caller's state machine decides.
 //!
 //! One thread owns the caller. That thread's loop and the caller's task both advance the machine.
+//! In names here, "node" stands for either backend: libsrt on loopback, or a media node.
 
 use super::{
     drops::DropReason,
@@ -62,9 +63,9 @@ pub(super) struct Caller {
     pub(super) events: RefCell<Vec<Output>>,
     /// Told when there are events.
     pub(super) wake: Notify,
-    /// The node's machine has said that nothing listens there.
+    /// A send to the backend failed with "connection refused": nothing listens at its port.
     pub(super) gone: Cell<bool>,
-    /// The node's socket id under which the caller is known besides its own.
+    /// The backend's socket id. After the handshake, it is the caller's second key in `Callers`.
     pub(super) server: Cell<Option<u32>>,
     /// The cookie of the newest probe, and who waits for it to return.
     probe: RefCell<Option<(u32, oneshot::Sender<()>)>>,
@@ -134,7 +135,7 @@ impl Caller {
         }
     }
 
-    /// Steps the machine with something that is no datagram.
+    /// Advances the state machine with an input other than a datagram.
     pub(super) fn step(&self, shard: &Shard, input: Input<'_>) {
         let mut outputs = shard.outputs.take();
         self.session.borrow_mut().handle(shard.now(), input, &mut outputs);
@@ -142,7 +143,7 @@ impl Caller {
         shard.outputs.replace(outputs);
     }
 
-    /// Passes a train on, as far as the machine lets its datagrams through. Datagrams that go on together are sent together.
+    /// Forwards those datagrams of a train that the state machine lets through. Consecutive ones are sent together.
     pub(super) fn pass(&self, shard: &Shard, side: Side, train: Train<'_>) {
         let now = shard.now();
         let mut outputs = shard.outputs.take();

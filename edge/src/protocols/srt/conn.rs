@@ -38,11 +38,11 @@ use std::{
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-/// How long a node's name may take to become an address.
+/// How long the DNS lookup of a node may take.
 const RESOLVE_WITHIN: Duration = Duration::from_millis(500);
 /// Calls to the kernel before the thread's other tasks get their turn.
 const ROUNDS: usize = 4;
-/// SRT's own reasons of a node that are the caller's doing: a wrong passphrase, and one too many or too few.
+/// A node's reject reasons that are the caller's fault: a wrong passphrase, or a passphrase on only one side.
 const OF_PASSPHRASES: [u32; 2] = [reject::BAD_SECRET, reject::UNSECURE];
 
 /// Serves one caller to its end.
@@ -96,9 +96,9 @@ struct Conn<'a> {
     grant: Option<Grant>,
     /// Set during the handshake with libsrt.
     invitation: Option<(Invitation, Admitted)>,
-    /// Set while the session ends at this edge.
+    /// Set while this edge, rather than a node, terminates the connection. It tells the session why the caller is gone.
     disconnect: Option<oneshot::Sender<Ended>>,
-    /// Cancelled when the session is over by events.
+    /// Cancelled when the session has ended, for example by a kick. The caller is then disconnected.
     ended: Option<CancellationToken>,
     stopping: bool,
 }
@@ -167,7 +167,7 @@ impl Conn<'_> {
         }
     }
 
-    /// Acts on what the machine told; true when it is done.
+    /// Acts on an event of the state machine. Returns true when the machine is done.
     async fn event(&mut self, event: Output) -> bool {
         match event {
             Output::Opened => self.opened().await,
@@ -303,7 +303,7 @@ impl Conn<'_> {
     }
 
     async fn opened(&mut self) {
-        // Over again already: its end, which is the next event, gives the grant back.
+        // The connection has already ended. The next event reports that, and releases the grant.
         let Some(server) = self.caller.server_socket() else { return };
         if !self.callers.alias(self.caller, server) {
             return self.step(Input::End);
@@ -351,7 +351,7 @@ impl Conn<'_> {
         self.invitation = None;
     }
 
-    /// True if there was one.
+    /// Drops the lease of a relayed caller. Returns whether there was one.
     fn lease_over(&mut self) -> bool {
         let _main = self.shard.shared.main.enter();
         self.ended = None;

@@ -118,10 +118,10 @@ fn bind(at: SocketAddr, count: usize) -> io::Result<(Vec<UdpSocket>, SocketAddr)
 
 /// Calls to the kernel before the thread's other tasks get their turn.
 const ROUNDS: usize = 4;
-/// Handshakes of unknown callers that one address may have answered: a second in the long run, and at once.
+/// How many handshakes of unknown callers each thread answers for one address: per second, and in a burst.
 const ANSWERS_PER_SECOND: u64 = 200;
 const ANSWERS_BURST: u64 = 400;
-/// Counters of that; addresses that fall together share one.
+/// The number of counters for that limit. Addresses whose hashes collide share one.
 const COUNTERS: usize = 8_192;
 /// The oldest handshake that carries a stream id.
 const VERSION_MIN: u32 = 5;
@@ -194,7 +194,7 @@ impl Dispatcher {
                     room.trains(count).for_each(|train| self.arrive(train));
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return true,
-                // Somebody could not be reached earlier: the kernel tells, and nothing is to be done.
+                // The kernel reports that an earlier datagram could not be delivered, which needs no action.
                 Err(_) => {}
             }
         }
@@ -220,7 +220,7 @@ impl Dispatcher {
         }
     }
 
-    /// A datagram of nobody who is known here. Nothing is remembered before a cookie came back.
+    /// Handles a datagram that belongs to no known caller. A caller gets state only once it has returned a cookie.
     fn stranger(self: &Rc<Self>, train: Train<'_>, datagram: &[u8]) {
         if !Packet::read(datagram).is_ok_and(Packet::is_handshake) {
             let garbage = datagram.len() < proto::wire::srt::HEADER_BYTES;
@@ -254,7 +254,7 @@ impl Dispatcher {
         });
     }
 
-    /// A caller that receives at its address asks for a stream.
+    /// Starts the task of a caller whose conclusion has a valid cookie, which proves its address, or rejects it.
     fn caller(self: &Rc<Self>, train: Train<'_>, datagram: &[u8], conclusion: &Handshake<'_>) {
         let (request, encrypted) = match asked(conclusion) {
             Ok(asked) => asked,
@@ -311,7 +311,7 @@ fn named(datagram: &[u8]) -> Option<u32> {
     }
 }
 
-/// What a conclusion asks for and whether it is encrypted, or the reason why that is nothing.
+/// What a conclusion asks for and whether it is encrypted, or else the reject reason.
 fn asked(conclusion: &Handshake<'_>) -> Result<(StreamRequest, bool), u32> {
     if conclusion.version < VERSION_MIN {
         return Err(reject::VERSION);

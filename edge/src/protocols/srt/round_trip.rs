@@ -10,8 +10,9 @@ use tokio::time::{Instant, timeout};
 
 /// A publisher's latency is at least this many round trips, so that a packet can be retransmitted several times.
 const LATENCY_ROUND_TRIPS: u32 = 8;
-/// libsrt's default, and the most that the edge asks for.
+/// libsrt's default.
 pub(super) const LATENCY_MIN: Duration = Duration::from_millis(120);
+/// The most that the edge asks for.
 const LATENCY_MAX: Duration = Duration::from_secs(1);
 
 const PROBES_MAX: u32 = 4;

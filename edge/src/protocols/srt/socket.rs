@@ -36,10 +36,10 @@ pub(super) struct Train<'a> {
     pub(super) stride: usize,
 }
 
-/// What wakes a receiver: on a connected socket the other machine's refusal is an error and nothing to read.
+/// What wakes a reader. On a connected socket, an ICMP "port unreachable" is reported as an error, not as readability.
 const READ_INTEREST: Interest = Interest::READABLE.add(Interest::ERROR);
 
-/// Room for one call.
+/// The buffers for one receive call.
 pub(super) struct Room {
     bytes: Vec<u8>,
     metas: [RecvMeta; BATCH],
@@ -68,7 +68,7 @@ impl Room {
         }
     }
 
-    /// What the last call brought.
+    /// The trains in the first `count` buffers, where `count` is the result of [`Socket::recv`].
     pub(super) fn trains(&self, count: usize) -> impl Iterator<Item = Train<'_>> {
         let filled = self.bytes.chunks(BUFFER_BYTES).zip(&self.metas).take(count);
         filled.filter_map(|(bytes, meta)| {
@@ -108,10 +108,10 @@ impl Socket {
         self.io.ready(READ_INTEREST).await.map(drop)
     }
 
-    /// Receives what is there. `Err(WouldBlock)`: nothing is.
+    /// Receives without waiting, and returns how many buffers it filled. Fails with `WouldBlock` if there is nothing.
     pub(super) fn recv(&self, room: &mut Room) -> io::Result<usize> {
         match self.recv_if(Interest::READABLE, room) {
-            // The runtime looks at one kind of readiness a call.
+            // `try_io` checks only one kind of readiness per call.
             Err(error) if error.kind() == ErrorKind::WouldBlock => self.recv_if(Interest::ERROR, room),
             done => done,
         }
@@ -124,7 +124,8 @@ impl Socket {
             let mut slices: [IoSliceMut<'_>; BATCH] =
                 std::array::from_fn(|_| IoSliceMut::new(buffers.next().unwrap_or_default()));
             got = self.state.recv((&self.io).into(), &mut slices, &mut room.metas)?;
-            // Fewer than fit: the queue is empty. Saying so here saves the call that would find out; what arrives from now on wakes anew.
+            // A partial batch means that the queue is empty. `WouldBlock` clears the readiness without another system
+            // call, and the next datagram sets it again.
             if got < BATCH { Err(ErrorKind::WouldBlock.into()) } else { Ok(()) }
         });
         match outcome {

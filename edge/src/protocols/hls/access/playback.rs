@@ -78,7 +78,7 @@ impl Playback<'_> {
         Ok((value, access))
     }
 
-    /// Returns the single-use token that the request took, if any.
+    /// Gives back the single-use token that the request took, if any, so that it can be used again.
     pub(crate) async fn release(&self) {
         self.hls.release(&self.pass).await;
     }

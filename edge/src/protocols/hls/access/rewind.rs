@@ -43,7 +43,7 @@ fn handler_query(query: &str) -> String {
 impl Playback<'_> {
     /// Whether a limit or the callback applies to this client while a recording runs.
     pub(crate) fn is_restricted(&self) -> bool {
-        // Only control-api dates playback values: those of managers' downloads and of clip links.
+        // Only control-api sets `minted_at` in playback values: those of managers' downloads and of clip links.
         let is_exempt = matches!(&self.pass, Pass::Value(value) if is_playback(value) && value.minted_at != 0)
             || self.pass.token().is_some_and(|token| token.is_preview());
         !is_exempt && (self.claim().token_limit.is_some() || self.hls.admission.needs_sessions(self.stream))

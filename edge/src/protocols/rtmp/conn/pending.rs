@@ -33,8 +33,9 @@ const FILL_LEN: usize = 2048;
 /// What became of a request.
 pub(super) enum Granted {
     Open(Stream),
+    /// The client hung up while it waited.
     Gone,
-    /// It may not, or nobody can serve it.
+    /// The client is not allowed, or the stream cannot be served.
     Refused(ApiError),
 }
 
@@ -49,7 +50,7 @@ pub(super) struct PendingClient {
     socket: Socket,
     /// Bytes that were read and not used.
     read: Vec<u8>,
-    /// How long it gets for its next request.
+    /// The time for the RTMP handshake, if that is still to come. The request itself always gets [`COMMAND_TIMEOUT`].
     within: Duration,
 }
 
@@ -75,7 +76,9 @@ impl PendingClient {
         Ok(peer)
     }
 
-    /// Hears what the client wants; [`ServerProgress::More`] if it hangs up instead. An error is why it is not heard to the end, and in words.
+    /// Reads up to the client's `publish` or `play`. Returns [`ServerProgress::More`] if it hangs up instead.
+    ///
+    /// An error has the reason for the metrics, and a description for the client.
     pub(super) async fn hear(&mut self, server: &mut Server) -> Result<ServerProgress, (Refused, String)> {
         let slow = |_| (Refused::Slow, "publish or play was awaited and did not come in time".to_owned());
         let wrong = |error: SessionError| (Refused::Protocol, error.to_string());
@@ -89,7 +92,7 @@ impl PendingClient {
         timeout(COMMAND_TIMEOUT, self.hear_until(server, |_| false)).await.map_err(slow)?.map_err(wrong)
     }
 
-    /// Hears until there is a request, `enough` is true, or the client has hung up.
+    /// Reads and responds until there is a request, `enough` is true, or the client has hung up.
     async fn hear_until(
         &mut self,
         server: &mut Server,
@@ -115,7 +118,7 @@ impl PendingClient {
         }
     }
 
-    /// Reads some more; `false` if there is nobody. A client that is waited for costs little.
+    /// Reads more bytes; `false` if the connection has ended. The buffer grows in small steps, to keep waiting cheap.
     async fn fill(&mut self) -> bool {
         if self.read.capacity() - self.read.len() < FILL_LEN {
             self.read.reserve_exact(FILL_LEN);
@@ -123,7 +126,7 @@ impl PendingClient {
         matches!(self.socket.read_buf(&mut self.read).await, Ok(count) if count > 0)
     }
 
-    /// Has the request granted, and opened at a node. The client may send a little meanwhile, and may go.
+    /// Asks the broker to admit the request, and opens its stream. Meanwhile the client may send a little, or hang up.
     pub(super) async fn grant(&mut self, broker: &Arc<Broker>, server: &Server, ask: &Ask, client: IpAddr) -> Granted {
         let role = ask.role;
         let stream = ask.identity.stream.clone();
@@ -136,7 +139,7 @@ impl PendingClient {
             query: ask.identity.query(),
             ..wanted
         };
-        // In a box: it is large, and every stream would carry it along.
+        // This future is large. Unboxed, it would take up memory for as long as the connection lasts.
         let opening = Box::pin(async {
             let grant = broker.grant(wanted).await?;
             match role {
@@ -156,7 +159,7 @@ impl PendingClient {
         }
     }
 
-    /// Resolves when the client hangs up, as far as that can be seen behind what it may send early.
+    /// Resolves when the client hangs up. Once [`EARLY_BYTES_MAX`] are buffered, it stops reading and never resolves.
     async fn gone(&mut self) {
         while self.read.len() < EARLY_BYTES_MAX {
             if !self.fill().await {

@@ -20,7 +20,7 @@ const IDLE_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const IDLE_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 const ATTEMPTS_MAX: u32 = 3;
-/// After this many failures in a row, a playlist is given up.
+/// A playlist is given up after this many failed reloads, or unavailable segments, in a row.
 const RELOADS_MAX: u32 = 8;
 const SKIPPED_MAX: u32 = 3;
 

@@ -74,7 +74,8 @@ impl<'a> Loader<'a> {
         Err(Error::Protocol("HLS"))
     }
 
-    /// The frames that were waiting for their end. After a restart, the same URLs may have another key and header.
+    /// Flushes the frames that the MPEG-TS demuxer still holds. Also forgets the key and the initialization section,
+    /// because after a discontinuity their URLs may have other content.
     pub(super) fn finish(&mut self) -> Vec<Item> {
         self.key = None;
         self.header = None;

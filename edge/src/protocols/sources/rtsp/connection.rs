@@ -18,7 +18,7 @@ use url::Url;
 
 const PORT: u16 = 554;
 const TLS_PORT: u16 = 322;
-/// A recorder or proxy first connects to its own source.
+/// This is long because a recorder or proxy first connects to its own source.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 /// A batch fits one read.

@@ -23,7 +23,8 @@ const BURST_MAX: usize = 32;
 pub(super) struct Ports {
     /// For RTP and RTCP.
     sockets: [UdpSocket; 2],
-    /// Empty for multicast. Their ports are not checked, because cameras use others than they announce.
+    /// The hosts whose packets are accepted. Empty for multicast, which accepts any.
+    /// Their ports are not checked, because cameras use others than they announce.
     senders: Vec<IpAddr>,
     camera: Option<[SocketAddr; 2]>,
     ssrc: u32,

@@ -332,7 +332,8 @@ pub(super) struct Terms {
 pub(super) struct Negotiated {
     /// This side is the DTLS client.
     pub(super) active: bool,
-    /// As a client, it retransmits its last flight early too. FFmpeg stops sending if a copy of that arrives after its handshake.
+    /// Whether this side, as the client, retransmits its last flight early too. It is off for FFmpeg, which stops
+    /// sending if a copy arrives after its handshake, and for media nodes.
     pub(super) repeats_last_flight: bool,
     /// The peer's.
     pub(super) fingerprints: Vec<String>,

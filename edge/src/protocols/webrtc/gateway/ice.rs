@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 /// Until the node's first response, the interval of ICE checks doubles from this (RFC 8489, section 6.2.1). A slow node responds to every
 /// check, and SRS can crash if a session is deleted while its DTLS handshake follows 20 such responses.
 const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
-/// SRS times a session out after 30 s.
+/// The interval of checks once connected. SRS times a session out after 30 s.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CONSENT_TIMEOUT: Duration = Duration::from_secs(4);
 /// RFC 8445's priority of a host's only candidate.

@@ -73,7 +73,7 @@ pub(super) struct Intake {
     /// The offset from the sender's NTP clock to ours.
     shift: Option<u64>,
     receivers: PerTrack<Receiver>,
-    /// Takes a publisher's VP8, and its simulcast layers other than the one that the node gets.
+    /// Takes the top layer of a publisher's VP8, or its H.264 simulcast layers other than the one that the node gets.
     side: Option<mpsc::Sender<SidePacket>>,
     /// The SSRCs from which `side` wants a keyframe.
     side_requests: Vec<u32>,

@@ -1,4 +1,5 @@
-//! A mailbox is a thread's queue. Commands and packets keep their order, but only packets are dropped under overload.
+//! A mailbox is a thread's queue. All messages keep their order. Under overload, only droppable ones, such as packets,
+//! are lost.
 
 use std::{
     sync::{

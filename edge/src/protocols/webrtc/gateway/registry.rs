@@ -223,7 +223,7 @@ impl Registry {
         self.inboxes.get().map_or(1, Vec::len)
     }
 
-    /// Never waits. Under overload, packets are dropped and counted; other commands never are.
+    /// Never waits. Under overload, datagrams, frames, rendition updates and keyframe requests are dropped and counted.
     pub(super) fn tell(&self, thread: usize, command: Command) {
         let Some(inbox) = self.inboxes.get().and_then(|all| all.get(thread)) else { return };
         if !inbox.commands.send(command) {

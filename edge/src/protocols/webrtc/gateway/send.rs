@@ -72,7 +72,8 @@ pub(super) enum Sender {
 }
 
 impl Sender {
-    /// Sends new packets as far as pacing allows. Returns whether some are left. A viewer's stay in the queue until that is flushed.
+    /// Sends new packets as far as pacing allows, and returns whether more may be waiting.
+    /// A viewer's packets stay in the [`SendQueue`] until it is flushed.
     #[inline]
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, share: Share, link: &mut Link<'_>) -> bool {
         match self {

@@ -2,7 +2,7 @@
 //!
 //! The kernel assigns datagrams to threads by the client's address. Those of another thread's connection are forwarded to it.
 //! Each turn reads one batch from every ready socket, so that a flood on one does not delay the others. Sending a packet takes no
-//! allocation and no lock.
+//! allocation and no lock, except for RTX, TCP and a full socket.
 
 mod clients;
 mod fanout;

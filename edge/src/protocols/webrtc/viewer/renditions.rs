@@ -45,7 +45,9 @@ impl<'a> RenditionFeed<'a> {
         }
     }
 
-    /// The subscription starts the copy. A viewer who got the original meanwhile would step back to the copy's first frame.
+    /// Waits until it is known whether viewers get the H.264 copy, for at most [`STATUS_TIMEOUT`].
+    ///
+    /// The subscription starts the copy. A viewer who got the original meanwhile would step back to its first frame.
     pub(super) async fn until_status(&self) {
         timeout_at(self.opened_at + STATUS_TIMEOUT, self.awaits_status.cancelled()).await.ok();
     }

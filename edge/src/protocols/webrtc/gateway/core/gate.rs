@@ -40,10 +40,11 @@ proto::labels! {
         Ufrag = "ufrag",
         /// Its signature is missing or wrong, or it is replayed RTCP.
         Integrity = "integrity",
+        /// Its session, connection or feed has ended.
         Over = "over",
         /// Its session belongs to another edge, and is being looked up.
         Unknown = "unknown",
-        /// Too many sessions, or too many checks for sessions that this edge does not know.
+        /// Too many known addresses or TCP connections, or too many checks for sessions that this edge does not know.
         Full = "full",
         /// An authentic RTP packet that was received before.
         Duplicate = "duplicate",

@@ -33,8 +33,9 @@ struct NodeTrack {
     /// The stream's number of the next packet; `None` before the start.
     next: Option<u64>,
     sequences: SequenceMap,
-    /// It has packets to start with, and its first sender report has been sent.
+    /// It has packets to start with.
     is_ready: bool,
+    /// Its first sender report has been sent.
     is_reported: bool,
 }
 

@@ -41,7 +41,7 @@ pub(super) struct Client {
     pub(super) upload: Option<Box<NodeLink>>,
     /// The session outlives this connection, because the client may be connected to another edge.
     pub(super) is_abandoned: bool,
-    /// Its `close_notify`, once the DTLS state has been dropped.
+    /// The `close_notify` to send when the connection closes. It is set once the DTLS state has been dropped.
     pub(super) close_alert: Option<Box<[u8]>>,
     /// After a DTLS alert, the connection closes at this time unless something authentic arrives.
     pub(super) closing_until: Option<Mono>,
@@ -74,7 +74,7 @@ pub(super) struct Peer {
     /// Where its datagrams go; `None` until that is known.
     pub(super) destination: Option<Destination>,
     pub(super) keys: Option<Box<(Encryptor, Decryptor)>>,
-    /// A publisher's upload, or an upload's publisher: one ends with the other.
+    /// A publisher's upload, or an upload's publisher. The upload closes with its publisher, but not the reverse.
     pub(super) partner: Option<u64>,
     /// When consent to send media expires. Kept here because every pass over a stream's viewers reads it.
     pub(super) consent_ends: Mono,

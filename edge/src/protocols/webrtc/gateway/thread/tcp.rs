@@ -177,7 +177,7 @@ impl Thread {
             tracing::debug!(%error, "cannot deregister a TCP connection");
         }
         match connection.owner {
-            // Another thread's client changes its path when this one falls silent.
+            // A client that another thread owns is not told. It changes its path when this one falls silent.
             Some(owner) => {
                 if let Some(peer) = self.peers.get_mut(&owner.number)
                     && let End::Client(client) = &mut peer.end
@@ -192,7 +192,7 @@ impl Thread {
         self.registry.metrics.tcp.dec();
     }
 
-    /// Closes the connections that have sent no valid check in time, or whose session has ended.
+    /// Closes the connections that have sent no valid check in time, or whose client this thread owned and has closed.
     pub(super) fn sweep_connections(&mut self, now: Mono) {
         while let Some(number) = self.tcp.unverified.front().copied()
             && !self.is_unverified(number)
