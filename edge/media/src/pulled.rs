@@ -14,7 +14,7 @@ const LATENESS_MAX: MediaTime = ms(500);
 /// Derives decode timestamps from presentation timestamps, which are all that RTP has.
 #[derive(Debug, Default)]
 pub struct DecodeTimes {
-    /// The presentation timestamps that are no decode timestamp yet. It grows to the depth of the reordering.
+    /// The presentation timestamps not yet used as decode timestamps. It grows to the depth of the reordering.
     pending: BinaryHeap<Reverse<MediaTime>>,
     previous: Option<MediaTime>,
 }

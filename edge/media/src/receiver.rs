@@ -68,9 +68,11 @@ pub struct Receiver {
     dropped: Dropped,
 }
 
-/// A camera that moves to another edge keeps its node and this connection, and starts again at its newest keyframe. Version 0.4 sends no stamp that says so.
+/// Whether `frame` repeats the buffer's newest keyframe.
 ///
-/// A still image has no certain overlap, and nobody sees it repeat.
+/// A camera that moves to another edge keeps its node and this connection, and starts again at that keyframe.
+/// Version 0.4 sends no stamp that says so. A still image does not count: its overlap is uncertain, and nobody sees
+/// it repeat.
 fn repeats_keyframe(frame: &Frame, buffer: &Buffer) -> bool {
     let mut video = buffer.frames_from(0).rev().filter(|known| known.track == TrackId::VIDEO).map(Frame::data);
     video.next() != video.next()

@@ -47,7 +47,7 @@ const PENALTY_MAX: Duration = Duration::from_secs(300);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Choice {
     pub name: Rendition,
-    /// It is the video that comes from the media node.
+    /// It is the publisher's main video itself, and not a converted copy or another rendition.
     pub original: bool,
     /// Bytes per second.
     pub rate: u64,

@@ -67,7 +67,7 @@ impl VideoFormat {
 #[derive(Debug, Clone)]
 pub struct Format {
     pub video: Option<VideoFormat>,
-    /// An `AudioSpecificConfig`, or the configuration of another codec.
+    /// The `AudioSpecificConfig` of AAC. It is empty for another codec, and `None` without audio.
     audio: Option<Bytes>,
 }
 
@@ -105,7 +105,8 @@ pub struct Slate {
 }
 
 impl Slate {
-    /// `video` is what ffmpeg made with [`VideoFormat::arguments`]. `None` if the format has video and that has none.
+    /// `video` is what ffmpeg made with [`VideoFormat::arguments`].
+    /// `None` if the format has video, but `video` does not start with a keyframe.
     pub fn new(format: &Format, video: Vec<Frame>) -> Option<Self> {
         let silence = format.audio.iter().flat_map(|own| [&own[..], &PLAIN_AAC]).find_map(|config| {
             let parsed = AudioConfig::from_aac(config)?;

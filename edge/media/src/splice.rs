@@ -340,7 +340,7 @@ impl<P: Payload + Clone> Splicer<P> {
     }
 }
 
-/// Video without audio keeps its frame rate.
+/// The distance between the buffer's last frame and appended content. Video without audio keeps its frame rate.
 fn gap<P: Payload>(buffer: &Buffer<P>) -> MediaTime {
     let mut video = buffer.frames_from(0).rev().filter(|frame| frame.track == TrackId::VIDEO);
     match (buffer.newest(TrackKind::Audio), video.next(), video.next()) {

@@ -2,7 +2,8 @@
 
 use std::str::FromStr;
 
-/// Trimmed lines that are not empty. None contains a control character, so they can be quoted in a request.
+/// Trimmed lines that are not empty. None contains a control character other than a tab, so they can be quoted in a
+/// request.
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| letter.is_control() && letter != '\t').map(str::trim).filter(|line| !line.is_empty())
 }

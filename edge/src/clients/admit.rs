@@ -3,7 +3,7 @@
 //! | | publish | play |
 //! |---|---|---|
 //! | stream key | check, then its hash in Redis, else control-api | never |
-//! | token | signature, scope, then its `jti` in Redis every time | the same, asked for private streams only |
+//! | token | signature, scope, then its `jti` in Redis every time | the same; a public stream ignores a bad one |
 //! | token of another issuer | signature, scope | the same |
 //! | nothing | never | public and unlisted streams |
 //!
@@ -223,7 +223,8 @@ impl Admission {
         }
     }
 
-    /// Tells control-api, which never sees the tokens of other issuers. Playback does not depend on it.
+    /// Stores a token's viewer ID in Redis for control-api, which never sees the tokens of other issuers. Playback does
+    /// not depend on it.
     async fn share_viewer_id(&self, claims: &MediaClaims) {
         let Some(viewer_id) = &claims.viewer_id else { return };
         let ttl = Duration::from_secs(keys::VIEWER_ID_TTL_SECONDS);
@@ -232,7 +233,8 @@ impl Admission {
         }
     }
 
-    /// Checks a token against the revocations heard of, then against its `jti` as Redis gave it; `None` when Redis is unavailable.
+    /// Checks a token against the revocations heard of, then against `reply`, which is what Redis has under its `jti`.
+    /// `reply` is `None` when Redis is unavailable.
     async fn check_token(&self, claims: &MediaClaims, reply: Option<&Reply>) -> Result<(), ApiError> {
         // This always comes first, because a Redis that has lost recent writes has revoked tokens again.
         if self.replica.revoked(&claims.jti) {

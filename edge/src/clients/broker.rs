@@ -47,7 +47,7 @@ pub struct SessionRequest {
     pub backup: bool,
     /// `defer=1`: a WHIP publisher goes live with its first media instead of its offer.
     pub defer: bool,
-    /// The publisher's own previous session.
+    /// The previous session of the same publisher or viewer, which this one replaces.
     pub replaces: Option<SessionId>,
     /// The kind of SRT port that the node of a relayed publisher must have.
     pub srt: Option<SrtPort>,

@@ -17,6 +17,7 @@ pub(super) fn is_undecided(inspector: &Inspector, now: Duration) -> bool {
         && inspector.video_profile().is_some_and(|profile| !profile.webrtc_safe)
 }
 
+/// The number of viewers from which the copy for WebRTC is worth its cost.
 /// `None` if some browsers cannot play the original by HLS.
 pub(super) fn webrtc_from_viewers(inspector: &Inspector) -> Option<u32> {
     let suits_hls = inspector.gop.has_regular_keyframes() && super::unusual_format(inspector).is_none();

@@ -16,7 +16,7 @@ const MARKER_LIFETIME_MS: u64 = 3_600_000;
 pub(super) struct Indexed {
     pub(super) timed: TimedCue,
     pub(super) unix_ms: u64,
-    /// That of its segment.
+    /// The `received_ms` in the header of its segment.
     pub(super) received_ms: u64,
 }
 

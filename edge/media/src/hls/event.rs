@@ -47,13 +47,13 @@ pub enum Event {
     Withdraw,
     /// The stream's setting, which new players get.
     Latency(Latency),
-    /// What the encoder has announced.
+    /// The bitrate that the encoder has announced.
     Bitrate { kbps: u32 },
     /// Playlists grow by gaps while no media arrives, until they have had this many. Gaps take sequence numbers in playlists only.
     Gaps { total: u64 },
     /// The width and height of the H.264 copy, if a request would start one.
     CopyOffer(Option<(u32, u32)>),
-    /// In a snapshot, because parts have only the cues that have not expired.
+    /// The window's whole cue index. A snapshot has it, because its parts lack the cues of expired segments.
     Cues(CueIndex),
 }
 

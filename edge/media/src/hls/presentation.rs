@@ -48,7 +48,10 @@ impl<'a> Presentation<'a> {
         Self { inits, audio, size: size.map(|(width, height)| (width.into(), height.into())) }
     }
 
-    /// Audio that was asked for is muxed with the video, and is the main track if there is no such. Otherwise several tracks form a group.
+    /// The tracks to serve for an `audio` parameter.
+    ///
+    /// A requested track is muxed with the video, and the main track stands in if it does not exist. Without a request
+    /// for one track, several audio tracks form a group.
     pub fn select(&self, audio: Option<AudioRequest>) -> Selection {
         if self.audio.keys().all(|index| *index == 0) {
             return Selection::Stored;

@@ -1,4 +1,4 @@
-//! What a media playlist has of a stream.
+//! A [`Variant`] says which rendition and which tracks of a stream a media playlist and its files contain.
 
 use crate::format::cmaf::Selection;
 use proto::{CaptionLanguage, api::Rendition};

@@ -32,7 +32,7 @@ pub(crate) struct GopMeter {
     newest: u64,
     /// Its distance from the frame before it.
     step: u64,
-    /// Both since the last keyframe.
+    /// This and `intra_frames` count since the last keyframe.
     recovery_points: u32,
     intra_frames: u32,
     last_intra_frame: Option<u64>,

@@ -1,4 +1,4 @@
-//! Packetizes a stream that arrives as whole frames, by RTMP, for [`Stream::append`](super::Stream::append).
+//! Packetizes a stream that the edge has as whole frames, for [`Stream::append`](super::Stream::append).
 
 use super::{Packets, retimer::Retimer};
 use crate::{

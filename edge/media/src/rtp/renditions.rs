@@ -1,4 +1,4 @@
-//! Buffers the renditions of a stream's video as RTP, beside the original that comes from the media node.
+//! Buffers the renditions of a stream's video as RTP, beside the original, which is in the stream's main [`Stream`].
 //!
 //! It measures the bitrate of each. Those that have video now are the [`Choice`]s between which a viewer can switch.
 

@@ -211,7 +211,8 @@ fn take_amr_frame(data: &mut &[u8], entry: u8, lengths: &[usize]) -> Option<Vec<
     Some([&[entry & 0x7C], speech].concat())
 }
 
-/// Removes an ADTS header, if there is one. No raw frame starts with its bits, because they would end it.
+/// The frame without its ADTS header, or `None` if it has none. A raw frame cannot start like one, because those bits
+/// are its end marker.
 fn without_adts(frame: &[u8]) -> Option<&[u8]> {
     let [0xFF, flags @ 0xF0..=0xF9, ..] = frame else { return None };
     let has_crc = flags & 1 == 0;

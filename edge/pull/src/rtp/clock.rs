@@ -167,7 +167,8 @@ impl Clock {
         }
     }
 
-    /// The wall clock can step between two tracks' reports, so all but a small first error must be seen twice.
+    /// Aligns a track to the first by their sender reports. The wall clock can step between the two reports, so all but
+    /// a small first error must be seen twice.
     fn align(&mut self, now: Duration, index: usize) -> Option<()> {
         let [first, track] = self.tracks.get_disjoint_mut([0, index]).ok()?;
         let own_report = track.own_report?;
@@ -204,7 +205,10 @@ impl Clock {
         Some(())
     }
 
-    /// A slow network or a fast server affects all tracks, but a wrong clock only one. A corrected track is no measure for the others.
+    /// The clock rate that a track should change to, if any.
+    ///
+    /// A slow network or a fast server affects all tracks, but a wrong clock only one. So a track is compared with
+    /// another that keeps its announced rate. A corrected track does not serve for that.
     fn better_rate(&self, index: usize) -> Option<u32> {
         let track = self.tracks.get(index)?;
         if track.is_rate_proven || track.keeps_announced_rate() {

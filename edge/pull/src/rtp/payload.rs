@@ -51,7 +51,8 @@ impl Payload {
         Self::video(format).or_else(|| Self::samples(format)).or_else(|| Self::audio(format))
     }
 
-    /// Audio that is passed on only so that stream health can name it.
+    /// A format that cannot be depacketized. Audio is passed on only so that stream health can name it. Of video, only
+    /// the name is used, in the error.
     pub(super) fn other(format: &Format) -> Self {
         let name =
             OTHERS.iter().find(|(start, _)| format.name.starts_with(start)).map_or("an unknown codec", |known| known.1);

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 /// A broadcast starts with a keyframe, unless the camera sends none for this long.
 const KEYFRAME_TIMEOUT: Duration = Duration::from_secs(10);
-/// A frame above the limit is dropped. After this much without a frame, the pull ends.
+/// A frame above the limit is dropped. The pull ends when its first track has had this many bytes without a frame.
 const UNUSED_LEN_MAX: usize = 3 * FRAME_LEN_MAX;
 /// After this many packets in a row, another payload type replaces that of the SDP.
 const FOREIGN_PACKETS_MAX: usize = 16;
@@ -51,7 +51,7 @@ fn candidates(description: &Description, kind: TrackKind) -> Vec<&Media> {
     if has_regular {
         all.retain(|media| !media.is_send_only);
     }
-    // What needs no conversion comes first.
+    // The order of the SDP stays, except that MJPEG follows the other codecs, and what cannot be pulled comes last.
     all.sort_by_key(|media| match usable_codec(media) {
         Some(codec) => u8::from(codec == Codec::Mjpeg),
         None => 2,
@@ -59,7 +59,8 @@ fn candidates(description: &Description, kind: TrackKind) -> Vec<&Media> {
     all
 }
 
-/// Whether to pull audio besides the main track. Without a language, it is the same in another codec, or a loudspeaker.
+/// Whether to pull audio besides the main track: it needs a language, or must be AAC. Any other track is taken for
+/// the same audio in another codec, or for a loudspeaker.
 fn is_further_audio(media: &Media) -> bool {
     let Some(codec) = usable_codec(media) else { return false };
     media.language.is_some() || codec == Codec::Aac

@@ -1,4 +1,7 @@
-//! Limits how many requests an address may make. Redis counts them for all edges, and each edge counts in memory while Redis is unavailable.
+//! Limits how many requests an address may make.
+//!
+//! Redis counts the strict limit for all edges, and each edge counts it in memory while Redis is unavailable. The
+//! generous limit for viewers is always counted in memory.
 
 use crate::{config::RateLimit, error::ApiError};
 use kit::{

@@ -146,7 +146,7 @@ impl Seat {
         Some(Self { session, owner, client: hash(&name), limits })
     }
 
-    /// The script's fourth argument is the time in `ahead_ms`.
+    /// The script's fourth argument is the Unix time, in milliseconds, that lies `ahead_ms` from now.
     fn command(&self, script: &'static str, ahead_ms: u64) -> Cmd {
         let now_ms = kit::clock::unix_ms();
         let command = Cmd::new("EVAL")

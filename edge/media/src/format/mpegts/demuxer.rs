@@ -80,7 +80,7 @@ struct ElementaryStream {
     unit: Option<Unit>,
     /// The video frame before `unit`, until its end is found. PES packets need not start with a frame.
     held: Option<Unit>,
-    /// That has happened, so the end of a PES packet says nothing.
+    /// A PES packet has started in the middle of a frame, so the end of one no longer implies the end of a frame.
     is_unaligned: bool,
     /// The buffer of an earlier unit, so that the next need not grow packet by packet.
     spare: Vec<u8>,
@@ -110,7 +110,7 @@ impl Demuxer {
         self.tables.has_other_tracks
     }
 
-    /// The selected tracks that may need no conversion.
+    /// For each kind, whether a main track is selected whose codec may pass without conversion. Ingest expects these.
     pub fn tracks(&self) -> PerTrack<bool> {
         PerTrack::from_fn(|kind| {
             let Some(entry) = self.tables.tracks.get(&TrackId::main(kind)) else { return false };

@@ -75,7 +75,8 @@ impl Packetizer {
     }
 }
 
-/// Spreads a track's frames over more packets. A packet without payload would not advance the counter.
+/// Spreads a track's frames over more packets, to reach a multiple of 16. Empty packets would not do, because only a
+/// packet with payload advances the continuity counter.
 fn pad(mut track: Vec<&mut Layout<'_>>) {
     let packets: usize = track.iter().map(|layout| layout.packets).sum();
     let mut missing = packets.next_multiple_of(COUNTER_PERIOD) - packets;

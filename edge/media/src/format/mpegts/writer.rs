@@ -83,7 +83,7 @@ pub(super) const fn pid_field(pid: u16) -> [u8; 2] {
     (0xe000 | pid).to_be_bytes()
 }
 
-/// A table section after its pointer field.
+/// A pointer field of zero, followed by a table section with its header and CRC.
 pub(super) fn section(table_id: u8, version: u8, body: &[u8]) -> Vec<u8> {
     let section_len = u8::try_from(body.len() + 9).unwrap_or(u8::MAX);
     let section = [&[table_id, 0xb0, section_len, 0, 1, 0xc1 | version << 1, 0, 0], body].concat();

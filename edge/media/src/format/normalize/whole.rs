@@ -7,7 +7,7 @@ use bytes::Bytes;
 #[derive(Debug)]
 pub(super) struct Whole {
     codec: &'static WholeFrames,
-    /// That of the last keyframe or complete sequence header.
+    /// The configuration from the last keyframe or complete sequence header.
     config: Option<Bytes>,
     maker: FrameMaker,
 }

@@ -23,7 +23,7 @@ const LEAD_MAX: MediaTime = ms(500);
 struct Queued {
     cue: Cue,
     pts: MediaTime,
-    /// That of its frame.
+    /// The decode time of the frame that it is attached to.
     dts: MediaTime,
 }
 
@@ -55,7 +55,8 @@ impl Cues {
         }
     }
 
-    /// Their frame is in the window already. A twin has its own IDs for the encoder's cues.
+    /// Drops the cues that wait for a frame, because that frame is in the window already. They cannot be recognized as
+    /// repeats, since a twin gives the encoder's cues its own IDs.
     pub(super) fn skip(&mut self) {
         self.arrived.clear();
     }

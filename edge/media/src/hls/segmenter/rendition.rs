@@ -21,7 +21,8 @@ use crate::{
 use proto::api::Rendition;
 use std::{collections::VecDeque, sync::Arc};
 
-/// More than the leading frames of an open GOP last.
+/// A frame whose decode time moves further than this stands in for missing ones. The leading frames of an open GOP
+/// last less than this.
 const MOVE_MAX: MediaTime = ms(500);
 const QUEUE_FRAMES_MAX: usize = 1_024;
 

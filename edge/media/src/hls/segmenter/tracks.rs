@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// Video has paused when the stream advances this far without it.
 pub(super) const FRAME_DURATION_MAX: MediaTime = ms(2_200);
 const FRAME_DURATION_DEFAULT: MediaTime = ms(33);
-/// The same for audio, which FFmpeg sends in batches of up to 700 ms in MPEG-TS.
+/// Audio has paused when the stream advances this far without it. FFmpeg sends batches of up to 700 ms in MPEG-TS.
 const AUDIO_TIMEOUT: MediaTime = ms(1_000);
 /// A muxer sends the last batch before a pause only when audio resumes. This much of it takes the place of silence, instead of delaying video.
 const LATE_BATCH_MAX: MediaTime = ms(750);
@@ -289,7 +289,7 @@ impl Tracks {
         }
     }
 
-    /// Audio never ends while there is video: silence continues it.
+    /// Whether video is running or still queued. Audio needs no such test: while there is video, silence continues it.
     pub(super) fn has_video(&self) -> bool {
         self.video.is_some() || !self.queues.video.is_empty()
     }

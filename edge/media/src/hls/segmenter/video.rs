@@ -34,10 +34,11 @@ pub(super) struct VideoSampler {
     sets: ParameterSets,
     /// The same with length prefixes.
     joined_sets: Bytes,
-    /// `sets` has changed since the last frame, and since the last keyframe.
+    /// `sets` has changed since the last frame.
     unsent: bool,
+    /// `sets` has changed since the last keyframe, so `format` may be out of date.
     undescribed: bool,
-    /// So has the sequence header.
+    /// The sequence header has changed since the last keyframe.
     has_new_record: bool,
     /// `None` until the first keyframe.
     format: Option<Arc<Format>>,

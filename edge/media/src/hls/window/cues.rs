@@ -23,7 +23,8 @@ impl Window {
         DateRanges::new(self.index.cues.iter().map(|indexed| (indexed.unix_ms, &indexed.timed.cue)), from_ms)
     }
 
-    /// The captions for the parts with these numbers. Playlists without parts name MPEG-TS segments.
+    /// The `WebVTT` file for the parts with these numbers. `container` is MPEG-TS for any playlist without parts, whose
+    /// captions are cut only at the end of the segment.
     ///
     /// A caption is cut at the end of each part, because the next may replace it. Players that load a segment after its parts get the same pieces.
     pub(super) fn subtitles(&self, language: CaptionLanguage, container: Container, parts: &[u64]) -> Found {

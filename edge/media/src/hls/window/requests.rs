@@ -174,7 +174,9 @@ impl Window {
         Found::Assemble(Assembly { fragments, init, container, tracks })
     }
 
-    /// A successor does not take over the hinted name: a cache may hold a part that its predecessor served under it.
+    /// Whether a missing file may appear soon, so that its request should wait.
+    ///
+    /// A new packager does not take over the hinted name: a cache may hold a part that its predecessor served under it.
     fn expects(&self, name: &Name) -> bool {
         let Some(newest) = self.newest() else { return true };
         let Some((sequence, _)) = self.position() else { return true };
