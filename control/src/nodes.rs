@@ -28,6 +28,7 @@ pub struct Nodes {
     changed: Notify,
 }
 
+/// A node that needs its dial-back checks.
 #[derive(Debug)]
 pub struct Due {
     pub info: NodeInfo,
@@ -193,7 +194,7 @@ impl Nodes {
         last.map(|(at, info)| Due { info, at }).filter(is_due).collect()
     }
 
-    /// Waits until a new node needs its dial-back checks.
+    /// Waits until a new or restarted node needs its dial-back checks.
     pub async fn wait_due(&self) {
         self.checks.due.notified().await;
     }

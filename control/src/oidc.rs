@@ -187,7 +187,10 @@ impl Oidc {
         Ok(())
     }
 
-    /// A new key may have an old one's name. Reloading needs no rate limit of its own, because the token came from the provider.
+    /// Verifies a JWT, and reloads the provider's keys if its key is unknown or its signature is wrong: a new key may
+    /// reuse an old one's id.
+    ///
+    /// Reloading needs no rate limit of its own, because the token came from the provider.
     async fn signed_claims(&self, what: &'static str, token: &str) -> Result<Claims, OidcError> {
         let mut claims = self.client.provider().await?.keys.signed_claims(token);
         if matches!(claims, Err(SignatureError::UnknownKey | SignatureError::Wrong)) {
@@ -196,7 +199,9 @@ impl Oidc {
         claims.map_err(|error| OidcError::Signature(what, error))
     }
 
-    /// Checks what needs no user. Most providers look at the client's secret before they refuse an unknown code.
+    /// Tests the SSO settings without a user's sign-in, for diagnostics.
+    ///
+    /// A made-up code tests the client secret, because most providers check that before they refuse an unknown code.
     pub async fn check(&self, redirect: String) -> Result<(), OidcError> {
         let provider = self.client.reload().await?;
         if provider.keys.is_empty() {
@@ -221,7 +226,7 @@ impl Oidc {
     }
 }
 
-/// Many providers refuse `select_account`, so it is only for those without `login`.
+/// Many providers refuse `select_account`, so it is only for Google and others that do not support `login`.
 fn prompt(metadata: &Metadata) -> &'static str {
     let offers = |name: &str| metadata.prompt_values_supported.iter().flatten().any(|value| value == name);
     if metadata.issuer == sso::GOOGLE || offers("select_account") && !offers("login") {

@@ -1,4 +1,6 @@
-//! Queues invitations and reset links in the transaction that makes them, and sends them and notices. Every control-api with `SMTP_URL` sends.
+//! The mail queue. Invitations and reset links are queued in the transaction that creates them.
+//!
+//! Every control-api with `SMTP_URL` sends them, along with queued notices.
 
 use crate::{
     domain::account::ResetCode,

@@ -57,7 +57,7 @@ pub struct Ports {
     pub id: ControlId,
     pub pg: Pg,
     pub kv: Kv,
-    /// Redis, for writes that may be delayed.
+    /// Redis, for writes that may be skipped while it is unavailable.
     pub cache: Arc<Cache>,
     pub srs: Srs,
     pub nodes: Arc<Nodes>,

@@ -22,7 +22,7 @@ use proto::{
     node::NodeState,
 };
 
-/// For each kind of fault.
+/// The most streams or accounts that are listed for each kind of problem.
 const STREAMS_MAX: i64 = 5_000;
 
 /// The faults of edges, control-apis and their links. They are known without PostgreSQL.

@@ -1,4 +1,5 @@
-//! Gathers the facts for [`cluster::scaling`], and exports its result.
+//! Gathers the input for [`cluster::scaling`], which computes how many edges each region needs, and exports the result
+//! as metrics. Also estimates whether a stream's expected audience fits.
 
 use crate::{
     domain::calendar::DEFAULT_MINUTES,
@@ -56,7 +57,9 @@ fn watching(ports: &Ports, stream: &StreamId) -> u64 {
     ports.sessions.viewers(&[stream]).iter().sum()
 }
 
-/// Every control-api runs it on the shared plan, because each sees other waiting pages. While a store is unavailable, the metrics keep their values.
+/// Updates the scaling plan in Redis, and its metrics. While a store is unavailable, the metrics keep their values.
+///
+/// Every control-api runs it, because each sees a different share of the pages that wait for a stream to start.
 pub async fn update(ports: &Ports, settings: &Settings) -> Result<(), ApiError> {
     let now = clock::unix();
     let mut crowds = HashMap::<StreamId, Crowd>::new();

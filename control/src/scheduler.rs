@@ -1,4 +1,5 @@
-//! Applies the decisions of [`cluster::scheduler`] to the leases in PostgreSQL.
+//! Assigns jobs, such as restreams and sources, to edges: applies the decisions of [`cluster::scheduler`] to the leases
+//! in PostgreSQL.
 
 use crate::{
     ports::Ports,

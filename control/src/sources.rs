@@ -1,4 +1,6 @@
-//! Sources: their settings, whose addresses are sealed, and the edges' work.
+//! Sources: cameras and other addresses that edges pull, and programmes of recordings that they play.
+//!
+//! Stores their settings, with the addresses sealed, and assigns them to edges.
 
 mod import;
 mod programme;
@@ -239,7 +241,8 @@ impl Sources {
         Ok(programme::review(&self.ports.pg, stream, settings).await?.schedule.map(SourceInput::Recordings))
     }
 
-    /// Viewers behind a CDN have no sessions, but their edges' traffic shows them.
+    /// Keeps on-demand sources running while they are watched. Viewers behind a CDN have no sessions, but their edges'
+    /// traffic shows them.
     async fn extend_demand(&self, held: &[(StreamId, SourceMode)]) -> Result<(), ApiError> {
         let streams: Vec<_> =
             held.iter().filter(|(_, mode)| *mode == SourceMode::OnDemand).map(|(stream, _)| stream).collect();

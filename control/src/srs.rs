@@ -31,7 +31,7 @@ impl Srs {
         Ok(Self(client))
     }
 
-    /// The underlying client, for requests between control-apis. It uses no pooling, proxy or redirects.
+    /// The underlying client, for requests to edges and other control-apis. It uses no pooling, proxy or redirects.
     pub const fn http(&self) -> &reqwest::Client {
         &self.0
     }

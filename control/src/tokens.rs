@@ -48,7 +48,8 @@ pub struct Tokens {
 }
 
 impl Tokens {
-    /// Issues a token. If Redis is unavailable, it is still stored, and becomes valid once Redis is refilled.
+    /// Issues a token. If Redis is unavailable, it is still stored, and hooks check it in PostgreSQL. A single-use
+    /// token works only once Redis is refilled.
     pub async fn issue(&self, of: &Stream, body: &CreateToken, by: &Actor) -> Result<IssuedToken, ApiError> {
         let stream = &of.id;
         let now = clock::unix();

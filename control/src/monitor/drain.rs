@@ -1,4 +1,4 @@
-//! Node drains: reports the remaining sessions, and ends them in batches after the deadline.
+//! Cordons and drains media nodes. A drain reports the remaining sessions, and ends them in batches after its deadline.
 
 use super::enrolment::Enrolments;
 use crate::{

@@ -40,6 +40,7 @@ pub struct Presence {
 }
 
 impl Presence {
+    /// Announces this control-api in Redis, and passes what the others have written there to the monitor.
     pub async fn run_once(&self) -> Result<(), Failure> {
         let now_ms = clock::unix_ms();
         let info = ControlInfo {

@@ -66,7 +66,8 @@ pub(super) struct Metadata {
 pub(super) struct Provider {
     pub metadata: Metadata,
     pub keys: IssuerKeys,
-    /// By the `Date` of its metadata. A cache makes that look old, so only a positive value means something.
+    /// How far the provider's clock is ahead, by the `Date` header of its metadata. A cached response looks old, so
+    /// only a positive value is meaningful.
     pub clock_ahead_seconds: i64,
     read_at: Instant,
 }
@@ -224,7 +225,7 @@ impl Client {
     pub(super) async fn userinfo(&self, url: &str, tokens: &Tokens) -> Result<Userinfo, ProviderError> {
         let token = tokens.access_token.as_ref().ok_or_else(|| invalid(USERINFO, "there is no access token"))?;
         let body = fetch(USERINFO, self.http.get(url).bearer_auth(token)).await?.body;
-        // Providers label it in many ways, but every JWT starts with an encoded brace.
+        // Providers use many content types here, but every JWT starts with a base64url-encoded brace.
         if body.starts_with("ey") || body.starts_with("ew") {
             return Ok(Userinfo::Signed(body));
         }

@@ -67,7 +67,8 @@ impl Ports {
         self.secrets.get().map_err(|_| Refusal::Unavailable)
     }
 
-    /// Whether Redis still has our data. An empty Redis would report every token as unknown.
+    /// False if Redis has lost data or missed changes. It could then report a valid token as missing, or a revoked one
+    /// as valid.
     async fn is_filled(&self) -> bool {
         !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(reply) if reply.text() != Some(WHOLE))
     }

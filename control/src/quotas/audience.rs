@@ -32,7 +32,8 @@ impl AccountQuotas {
                 notices::queue(&transaction, &notice, &[account.email], None).await?;
             }
             transaction.commit().await?;
-            // Writing the new value would reveal the streams of a disabled account. Without one, edges ask control-api.
+            // The cached stream is deleted instead of rewritten, which would reveal the streams of a disabled account.
+            // Edges then ask control-api.
             for facts in streams::of_owner(&self.pg, account.id).await? {
                 self.cache.stream_hidden(&facts).await;
             }

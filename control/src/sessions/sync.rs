@@ -32,7 +32,7 @@ const BURST: usize = 256;
 const PUBLISH_BATCH: usize = 64;
 /// Batches of ended sessions awaiting announcement. A batch can hold all sessions of a lost node.
 const ENDED_QUEUE: usize = 1_024;
-/// Each kind of rejected message is logged at most once per interval.
+/// At most one rejected message is logged per interval.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 struct Task<'a> {

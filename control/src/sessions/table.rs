@@ -98,7 +98,7 @@ impl SessionTable {
         self.compare.store(true, Ordering::Relaxed);
     }
 
-    /// Whether that was requested since the last call.
+    /// Whether `compare_all` was called since the last call.
     pub fn take_compare_all(&self) -> bool {
         self.compare.swap(false, Ordering::Relaxed)
     }

@@ -1,4 +1,4 @@
-//! Which recordings a programme may play, and which part of each.
+//! Which recordings a programme (a source that plays recordings as a live stream) may play, and which part of each.
 
 use crate::{
     error::ApiError,
@@ -25,7 +25,8 @@ impl Candidate {
         self.subject.decide(who, Action::Rerun(programme))
     }
 
-    /// Consent covers what would need it in public, so that the programme's stream may change its visibility.
+    /// Whether playing it on a public stream needs consent. Consent is stored for all such recordings, so that the
+    /// programme's stream may change its visibility later.
     fn takes_consent(&self) -> bool {
         self.rerun(Programme { visibility: Visibility::Public, ..self.programme }) == Err(Deny::NeedsConsent)
     }
@@ -67,7 +68,7 @@ pub(super) struct Review {
     pub(super) private_recordings: Vec<RecordingId>,
 }
 
-/// Asks the rule about each recording, and removes those that it denies for good.
+/// Checks each recording against the access rules, and permanently removes the denied ones from the programme.
 pub(super) async fn review(db: &impl Db, stream: &StreamId, settings: &Settings) -> StoreResult<Review> {
     let mut found = store::candidates(db, stream, &settings.recordings, settings.made_by).await?;
     let manages = |account| Who::signed_in(account).relation() >= Some(Relation::Manager);

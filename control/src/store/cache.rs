@@ -87,14 +87,16 @@ impl Cache {
         self.write_required("stream", vec![stream(facts), event(&change)]).await;
     }
 
-    /// The stream's owner is disabled: to edges it does not exist.
+    /// Deletes the cached stream, so that edges ask control-api. If its owner is disabled, they learn that it does not
+    /// exist.
     pub async fn stream_hidden(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
         self.write_required("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
     }
 
-    /// A recording was deleted, published or made private, so edges must ask again who may play it.
+    /// Something about a stream's recordings changed, such as their visibility, clips or captions, so edges must ask
+    /// again who may play what.
     pub async fn recording_changed(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };

@@ -74,7 +74,8 @@ const LOCK: i64 = 0x6b73_6d69;
 /// A run fails at this many deadlocks.
 const DEADLOCKS_MAX: usize = 20;
 
-/// Applies pending migrations. Concurrent runs are serialised, so several processes may start at once.
+/// Applies pending migrations, and returns their number. Concurrent runs are serialised, so several processes may start
+/// at once.
 pub async fn migrate(direct_url: &SecretString) -> anyhow::Result<usize> {
     let mut client = pg::direct(direct_url).await.map_err(anyhow::Error::msg)?;
     // A session lock, which is released however the session ends. A direct connection has exactly one session.

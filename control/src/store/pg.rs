@@ -81,13 +81,14 @@ use tokio_postgres::error::{DbError, SqlState};
 
 /// The pool counts as exhausted after this wait for a connection.
 const POOL_TIMEOUT: Duration = Duration::from_secs(2);
-/// The timeout for statements that SRS waits for. After it, PostgreSQL counts as unavailable, whether stopped or unreachable.
+/// The timeout of [`Pg::urgent`]. After it, PostgreSQL counts as unavailable, whether stopped or unreachable.
 const URGENT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Limit of statistics and searches: below the request timeout, so that the client learns the cause.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(8);
 /// Limit of every other statement. A change may outlast its request.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
-/// Nobody's request waits for a command, and an upgrade runs `migrate` just when its new processes load the database.
+/// Long, because no request waits for a CLI command, and an upgrade runs `migrate` just when its new processes put load
+/// on the database.
 const COMMAND_CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Attempts after a deadlock or serialization failure. Locks are always taken in the same order, so one should be enough.
 const TRIES_MAX: usize = 3;
@@ -255,7 +256,8 @@ impl Pg {
         Ok(rows)
     }
 
-    /// Runs a statement that SRS waits for.
+    /// Runs a statement that must fail fast, such as one that SRS waits for. Retries after a deadlock or serialization
+    /// failure.
     pub(super) async fn urgent(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<QueryResult> {
         let connection = self.connection().await?;
         for _ in 1..=TRIES_MAX {

@@ -31,7 +31,7 @@ use time::OffsetDateTime;
 use tokio::sync::OnceCell;
 use waiting::Waiting;
 
-/// In milliseconds.
+/// Each stream's budget of PostgreSQL reads. `every` is in milliseconds.
 pub const READS: Rate = Rate { every: 1_000, burst: 10 };
 const STREAMS_MAX: u64 = 20_000;
 const TOKENS_MAX: u64 = 200_000;
@@ -86,7 +86,7 @@ impl Snapshot {
         (self.id().clone(), self.status.stream.details.updated_at, user)
     }
 
-    /// The timeline of the default range, which only the first caller passes on.
+    /// The timeline of the default range, read on first use. Later callers share that result, whatever their `range`.
     pub async fn recent_timeline(&self, pg: &Pg, relation: Relation, range: &Range<u64>) -> StoreResult<&Excerpt> {
         self.timelines[view(relation)].get(timeline::excerpt(pg, self.id(), relation, range)).await
     }

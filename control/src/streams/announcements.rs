@@ -17,7 +17,7 @@ use proto::{
 use serde_json::json;
 
 const RECIPIENTS_MAX: u64 = 20_000;
-/// Of one kind.
+/// Counted separately for each kind of announcement.
 const DAILY_PER_STREAM_MAX: u64 = 3;
 const DAILY_PER_SENDER_MAX: u64 = 20;
 

@@ -176,7 +176,7 @@ impl Streams {
         self.disconnect(withdrawn).await.map(|()| stream)
     }
 
-    /// An event stream reads its account's streams when it opens.
+    /// Ends the account's open event streams (`/v1/events`), because they read its list of streams only when they open.
     async fn restart_events(&self, user: UserId) {
         self.cache.write("account", vec![cache::account_changed(user)]).await;
     }

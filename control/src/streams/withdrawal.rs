@@ -30,7 +30,10 @@ pub struct Withdrawn {
 }
 
 impl Streams {
-    /// Call it after a change of the account, in the same transaction. Its own streams are suspended with it instead.
+    /// Withdraws the credentials that an account may no longer give for other owners' streams. Its own streams are
+    /// suspended with it instead.
+    ///
+    /// Call it after a change of the account, in the same transaction.
     pub async fn withdraw_all(&self, db: &impl Db, user: UserId, withdrawn: &mut Withdrawn) -> Result<(), ApiError> {
         for stream in people::lock_touched(db, user).await? {
             let issuer = access::account_of(db, &stream, user).await?.issuer();

@@ -128,7 +128,7 @@ pub(super) fn account(row: &Row) -> StoreResult<Account> {
     )
 }
 
-/// A recording as the rule sees it.
+/// The facts about a recording that [`proto::access::decide`] needs.
 #[derive(Debug, Clone, Copy)]
 pub struct Subject {
     pub periods: Periods,

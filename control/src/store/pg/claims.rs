@@ -44,7 +44,8 @@ macro_rules! eviction {
     };
 }
 
-/// The end of such a statement.
+/// The end of a statement that starts with `wanted!`. It returns the claim as it was before, and always exactly one
+/// row.
 macro_rules! before {
     () => {
         concat!(
@@ -299,7 +300,8 @@ pub async fn give_up(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64)
     Ok(pg.urgent(sql, &[stream, &session, &epoch, &(epoch == UNKNOWN_EPOCH)]).await?.changed > 0)
 }
 
-/// Records why a broadcast ends whose node confirmed the reservation after its edge had given up. That edge has no session to report.
+/// Sets a broadcast's end reason to `connection_lost`, for a node that confirmed the reservation after its edge had
+/// given up. That edge has no session whose end it could report.
 pub async fn mark_lost(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64) -> StoreResult<()> {
     let sql = "UPDATE broadcasts SET reason = 'connection_lost' WHERE session_id = $2 AND (reason IS NULL OR reason = 'reconciled')
                AND EXISTS (SELECT 1 FROM claims WHERE stream_id = $1 AND epoch = $3)";

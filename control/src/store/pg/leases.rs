@@ -14,8 +14,9 @@ const FREE_MAX: i64 = 1_000;
 pub struct Kind {
     table: &'static str,
     lease_seconds: u64,
-    /// The rows of this kind, and those of them that should run now.
+    /// The condition for rows of this kind.
     scope: &'static str,
+    /// The condition for those that should run now.
     wanted: &'static str,
     /// The columns `zone` and `avoid` of a [`Job`], and `since` for its age. `c` is the stream's live claim.
     facts: &'static str,
@@ -61,7 +62,7 @@ pub const RECORDINGS: Kind = Kind {
     able: "e IN (SELECT edge FROM recording_edges WHERE problem IS NULL)",
 };
 
-/// A kind of their own, so that they never delay a recording.
+/// Deletions of recordings are scheduled separately, so that they never delay a recording.
 pub const DELETIONS: Kind = Kind {
     scope: "s.deleted_at IS NOT NULL",
     facts: "NULL AS zone, NULL AS avoid, s.deleted_at AS since",
@@ -69,7 +70,8 @@ pub const DELETIONS: Kind = Kind {
 };
 
 impl Kind {
-    /// Whether there is any such job. PostgreSQL replans every statement, and this one takes far less time to plan than the others.
+    /// Whether there is any such job. Behind a pooler, PostgreSQL replans every statement, and this one takes far less
+    /// time to plan than the others.
     pub async fn exists(&self, db: &impl Db) -> StoreResult<bool> {
         let Self { table, scope, .. } = self;
         db.run(&format!("SELECT EXISTS (SELECT FROM {table} s WHERE {scope})"), &[])

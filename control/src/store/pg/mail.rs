@@ -52,7 +52,7 @@ pub async fn insert(db: &impl Db, message: &Queued, code_hash: &str, is_leased: 
         .map(drop)
 }
 
-/// Leases the next due message. Someone is waiting for a reset link, so those pass a long list of invitations.
+/// Leases the next due message. Invitations and announcements go last, because someone may be waiting for a reset link.
 pub async fn take(db: &impl Db) -> StoreResult<Option<Queued>> {
     let sql = format!(
         "WITH taken AS (UPDATE mail_queue SET due_at = now() + $1 * interval '1 second'
@@ -72,7 +72,7 @@ pub async fn delete(db: &impl Db, id: Uuid) -> StoreResult<()> {
     db.run(sql, &[&id]).await.map(drop)
 }
 
-/// Keeps only the reason.
+/// Marks a message as failed for good: erases its code or recipient, and stores the reason.
 pub async fn give_up(db: &impl Db, id: Uuid, error: &str) -> StoreResult<()> {
     db.run("UPDATE mail_queue SET code = NULL, recipient = NULL, error = $2 WHERE id = $1", &[&id, &error])
         .await
@@ -85,7 +85,7 @@ pub enum Delay {
     Message,
     /// All due messages, because the server is unavailable.
     All,
-    /// The same for the longest wait, because repeating a wrong password could lock its account.
+    /// All due messages, by the longest wait, because retrying a wrong SMTP password could lock that account.
     AllForLong,
 }
 

@@ -6,7 +6,8 @@ use proto::{NodeId, internal::NodeFailure};
 /// Failures this close together count as successive.
 const WINDOW_SECONDS: i64 = 300;
 
-/// $1 stream, $2 node, $3 service, $4 session, $5 the window. An older control-api cannot read this event type, so it needs a subscriber.
+/// $1 stream, $2 node, $3 service, $4 session, $5 the window in seconds. The event is written only if a webhook
+/// subscribes to it, because an older control-api cannot read its type.
 const RECORD: &str = "
 WITH expired AS (
     DELETE FROM node_failures WHERE stream_id = $1 AND at <= now() - $5 * interval '1 second' AND (node, service) <> ($2, $3)

@@ -14,7 +14,7 @@ use proto::{
 };
 use uuid::Uuid;
 
-/// Who tells which audience what.
+/// The stream, sender and kind of an announcement.
 #[derive(Debug, Clone, Copy)]
 pub struct Occasion<'a> {
     pub stream: &'a StreamId,
@@ -22,7 +22,8 @@ pub struct Occasion<'a> {
     pub kind: AnnouncementKind,
 }
 
-/// A notice without an occasion is about problems, and passes waiting invitations.
+/// Queues a notice for each recipient. One without an occasion (a problem or a traffic warning) is sent ahead of queued
+/// invitations and announcements.
 pub async fn queue(db: &impl Db, notice: &Notice, to: &[String], occasion: Option<Occasion<'_>>) -> StoreResult<()> {
     let sql = "WITH notice AS (INSERT INTO notices (id, subject, body, calendar, recipients, stream_id, kind)
                                VALUES ($1, $2, $3, $4, cardinality($5), $6, $7))
@@ -56,7 +57,8 @@ pub async fn audience(db: &impl Db, stream: &StreamId, accounts_max: u64) -> Sto
     Ok(addresses)
 }
 
-/// The seconds until fewer than so many announcements of this stream and kind, and of this sender, lie within a day. `None` if they do now.
+/// The seconds until the daily limits allow another announcement, or `None` if they do now. `per_stream` counts those
+/// of this stream and kind, and `per_sender` all of this sender.
 pub async fn wait_seconds(
     db: &impl Db,
     occasion: Occasion<'_>,

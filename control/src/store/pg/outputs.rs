@@ -39,7 +39,8 @@ pub async fn list(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<Output>> {
     db.run(&sql, &[stream]).await?.all(output)
 }
 
-/// Adds an output. `None` if the stream already has `max`. Concurrent requests can both take the last slot.
+/// Adds an output. `None` if the stream already has `max`. The caller's lock on the stream serializes concurrent
+/// requests.
 pub async fn insert(
     db: &impl Db,
     (id, stream): (Uuid, &StreamId),
@@ -111,7 +112,7 @@ pub struct Leased {
     pub latency_ms: Option<u32>,
 }
 
-/// Each with its [`proto::internal::OutputWork::not_before_ms`].
+/// The outputs that an edge holds and may restream now, each with its [`proto::internal::OutputWork::not_before_ms`].
 pub async fn of_edge(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<(Leased, u64)>> {
     let sql = concat!(
         "SELECT o.*, o.stream_id AS stream, ",

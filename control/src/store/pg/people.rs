@@ -5,7 +5,7 @@ use proto::{StreamId, UserId, api::Person};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// A list of streams and accounts.
+/// One kind of per-stream list of accounts, such as managers or blocked viewers.
 #[derive(Debug, Clone, Copy)]
 pub struct List {
     /// Where accounts are added and removed.

@@ -28,7 +28,7 @@ pub async fn put(db: &impl Db, of: Of<'_>, kind: &str, bytes: &[u8]) -> StoreRes
     db.run(sql, &[&user, &stream, &kind, &bytes]).await?.one(|row| column(row, "id"))
 }
 
-/// The picture's bytes; 0 if there is none.
+/// The picture's size in bytes; 0 if there is none.
 pub async fn size(db: &impl Db, of: Of<'_>) -> StoreResult<u64> {
     let (user, stream) = of.columns();
     let sql =

@@ -7,7 +7,7 @@ use serde_json::json;
 
 /// A recording may lack an edge for this long, as in a failover or a drain.
 const HANDOVER_SECONDS: u64 = 20;
-/// A broadcast that has run on one encoder for this long is meant to.
+/// A lost standby stops being a problem after this long: the broadcast is then assumed to need only one encoder.
 const STANDBY_MISSED_HOURS: u64 = 24;
 /// A problem is reported once it has lasted this long.
 const REPORT_AFTER_SECONDS: u64 = 30;
@@ -15,7 +15,7 @@ const REPORT_AFTER_SECONDS: u64 = 30;
 const FORGET_AFTER_SECONDS: u64 = 15;
 /// A reported one has ended after this time, so that a camera that comes and goes is one problem.
 const ENDED_AFTER_SECONDS: u64 = 60;
-/// The forecast wavers around its threshold for longer.
+/// Longer for `disk_filling`, because the forecast fluctuates around its threshold.
 const DISK_ENDED_AFTER_SECONDS: u64 = 3_600;
 
 pub async fn unrecorded(db: &impl Db, rows_max: i64) -> StoreResult<Vec<Unrecorded>> {

@@ -97,7 +97,8 @@ pub async fn make_private(db: &impl Db, recording: RecordingId) -> StoreResult<(
     close(db, recording).await
 }
 
-/// If it or a recording of its reruns is a replay, that is withdrawn, and its age starts anew.
+/// Makes a recording private. If it or a recording of its reruns is a replay, that is withdrawn, and its retention
+/// period starts anew.
 async fn close(db: &impl Db, recording: RecordingId) -> StoreResult<()> {
     let sql = concat!(
         "WITH RECURSIVE closed (id) AS (SELECT $1 UNION SELECT copy FROM recording_copies JOIN closed ON original = closed.id)

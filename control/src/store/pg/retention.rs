@@ -38,7 +38,8 @@ pub async fn expire(pg: &Pg, Table(table, dated_by): Table, days: u32) -> StoreR
     delete_in_batches(pg, table, &format!("{dated_by} < now() - make_interval(days => $1)"), &[&days]).await
 }
 
-/// Reconnects are deleted with their broadcast, but a camera's never ends.
+/// Limits the stored reconnects of each stream. They are otherwise deleted with their broadcast, but a camera's
+/// broadcast never ends.
 pub async fn trim_reconnects(pg: &Pg) -> StoreResult<()> {
     let condition = "id IN (SELECT id FROM (
         SELECT id, row_number() OVER (PARTITION BY stream_id ORDER BY resumed_at DESC) AS place FROM reconnects) ranked WHERE place > $1)";

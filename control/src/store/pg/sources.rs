@@ -125,7 +125,7 @@ pub async fn lock(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Setting
     db.run("SELECT * FROM sources WHERE stream_id = $1 FOR UPDATE", &[stream]).await?.first(settings)
 }
 
-/// Its edge keeps it, unless the zone changes.
+/// Creates or replaces a stream's source. Its edge keeps the lease, unless the zone changes.
 pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Settings) -> StoreResult<()> {
     let sql = "INSERT INTO sources (id, stream_id, credential, server, address, recordings, start_at, repeats, mode, backup, zone, consented, withdrawn, made_by)
                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)
@@ -285,7 +285,8 @@ pub struct Leased {
     pub replaces: Option<SessionId>,
 }
 
-/// Includes those that it is handing over, until the next edge is on air or has failed.
+/// The sources that an edge should pull, including those that it is handing over, until the next edge is on air or has
+/// failed.
 pub async fn of_edge(db: &impl Db, edge: &EdgeId, is_draining: bool) -> StoreResult<Vec<Leased>> {
     let sql = format!(
         "SELECT s.*, s.stream_id AS stream, s.edge IS DISTINCT FROM $1 AS leaving,
@@ -312,7 +313,7 @@ fn summaries() -> String {
     )
 }
 
-/// An account's sources, by stream id.
+/// The sources of the streams that an account owns or has agreed to manage, ordered by stream id.
 pub async fn list(db: &impl Db, owner: UserId, after: Option<StreamId>, limit: i64) -> StoreResult<Vec<SourceSummary>> {
     let sql = format!(
         "SELECT * FROM {} WHERE stream IN ({OWN_STREAMS}) AND stream > coalesce($2, '') ORDER BY stream LIMIT $3",

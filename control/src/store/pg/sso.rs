@@ -36,7 +36,8 @@ pub async fn claims(db: &impl Db, id: UserId) -> StoreResult<Option<String>> {
     db.run(sql, &[&id]).await?.first(|row| column(row, "sso_claims"))
 }
 
-/// What an audience asks for, and the provider has not told about an account.
+/// What a stream's audience is defined by, but the SSO provider has not supplied for an account: its groups, or a
+/// verified email.
 #[derive(Debug)]
 pub struct Missing {
     pub groups: bool,

@@ -47,7 +47,7 @@ pub async fn find(db: &impl Db, handle: &str) -> StoreResult<Option<(UserId, Str
     })
 }
 
-/// An owner's public streams that are live or scheduled, the next to start first.
+/// An owner's public streams: first the live ones, latest start first, then the scheduled ones, soonest first.
 pub async fn present(db: &impl Db, owner: UserId, rows_max: i64) -> StoreResult<Vec<StreamRow>> {
     let sql = format!(
         "{SELECT} WHERE s.owner_id = $1 AND s.visibility = 'public' AND s.deleted_at IS NULL

@@ -65,7 +65,7 @@ pub async fn count_valid(db: &impl Db, stream: &StreamId) -> StoreResult<i64> {
     db.run(sql, &[stream]).await?.one(|row| column(row, "n"))
 }
 
-/// What an account's own token gives now. `None` if that is not even the stream's page.
+/// The relation that an account's own token grants now. `None` if it does not even allow seeing the stream.
 fn own_relation(row: &Row, taken_as: Relation) -> StoreResult<Option<Relation>> {
     let who = Who { credential: CredentialKind::Own(taken_as), issuer: access::account(row)?.issuer() };
     let periods = access::periods(row)?;
@@ -122,7 +122,8 @@ async fn revoke_where(db: &impl Db, condition: &str, params: &[&dyn Param]) -> S
     db.run(&sql, params).await?.all(|row| Ok((column(row, "stream_id")?, token(row)?)))
 }
 
-/// Revokes accounts' own tokens that give nothing any more, or whose id tells edges more than they give. `None` selects all streams or accounts.
+/// Revokes accounts' own tokens that no longer grant access, or whose id encodes a higher relation than the account now
+/// has (edges trust the id). `None` selects all streams or accounts.
 pub async fn revoke_lapsed(db: &impl Db, stream: Option<&StreamId>, user: Option<UserId>) -> StoreResult<Revoked> {
     let sql = concat!(
         "SELECT t.id, s.deleted_at IS NOT NULL AS is_deleted, ",

@@ -1,4 +1,4 @@
-//! The usage ledger.
+//! The usage ledger: each stream's daily time, traffic and storage, for usage reports and the monthly traffic quota.
 
 use super::{Db, Pg, StoreResult};
 use crate::domain::usage::{Grouping, Selection};

@@ -211,7 +211,7 @@ pub async fn update(db: &impl Db, id: UserId, change: &UpdateUser) -> StoreResul
     db.run(&sql, &[&id, &change.role, &change.disabled, &change.watch_only]).await?.first(user)
 }
 
-/// Makes an account an admin with a new password, and enables it.
+/// Makes an account an admin with a new password, enables it, and removes its two-factor authentication and SSO link.
 pub async fn promote(db: &impl Db, email: &Email, password_hash: &str) -> StoreResult<Option<User>> {
     let sql = format!(
         "UPDATE users SET role = 'admin', password_hash = $2, disabled_at = NULL, totp = NULL, company_subject = NULL

@@ -33,7 +33,7 @@ pub enum Viewing {
         #[serde(with = "time::serde::rfc3339")]
         at: OffsetDateTime,
         token: Option<TokenId>,
-        /// That of another issuer's token.
+        /// The viewer id of another issuer's token, which is not stored in PostgreSQL.
         viewer_id: Option<String>,
     },
     Ended(Ended),

@@ -13,10 +13,14 @@ macro_rules! ended {
     };
 }
 
-/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 edge, $7 protocol, $8 address, $9 credential kind, $10 credential, $11
-/// broadcast, $12 minimum epoch, $13 unix milliseconds of the hook, $14 epoch of a live holder to evict, $15 the ticket had expired. That
-/// broadcast, or one of the same session that ran at the time, shows that the hook was already stored. A live publisher of the same session
-/// under a lower epoch has moved since. $16 is the reconnect window in milliseconds.
+/// Stores a publish that was admitted while PostgreSQL was unavailable.
+///
+/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 edge, $7 protocol, $8 address, $9 credential kind, $10
+/// credential, $11 broadcast, $12 minimum epoch, $13 unix milliseconds of the hook, $14 epoch of a live holder to
+/// evict, $15 the ticket had expired, $16 the reconnect window in milliseconds.
+///
+/// The hook was already stored if broadcast $11 exists, or if one of the same session ran at the time. The latter does
+/// not apply if the session is live under a lower epoch, because its publisher has then moved.
 pub(super) const REPLAY: &str = concat!(
     wanted!(),
     ", before AS (
@@ -98,9 +102,11 @@ WITH old AS (
     ended!()
 );
 
-/// $1 reason, $2 its session may not publish again, $3 stream, $4 session, $5 node, $6 service, $7 client, $8 credential kind, $9
-/// credential, $10 the instance to exclude, $11 queue kicks, $12 the reconnect window in milliseconds. NULL matches anything; with a client
-/// only live claims end. The callers give at least one condition.
+/// Frees the matching claims, and ends their broadcasts.
+///
+/// $1 reason, $2 its session may not publish again, $3 stream, $4 session, $5 node, $6 service, $7 client, $8
+/// credential kind, $9 credential, $10 the instance to exclude, $11 queue kicks, $12 the reconnect window in
+/// milliseconds. NULL matches anything; with a client only live claims end. The callers give at least one condition.
 pub(super) const END: &str = concat!(
     "
 WITH old AS (

@@ -1,4 +1,5 @@
-//! What publishers' edges find when they compare a publisher with its segments.
+//! Checks of recordings for lost media. A publisher's edge compares the frames it received with the segments made from
+//! them, and reports the holes.
 
 use crate::store::pg::{Db, StoreResult};
 use proto::{EdgeId, internal::PublisherCheck};

@@ -1,6 +1,7 @@
 //! Hides the recordings that are beyond their limits, brings them back, and erases them after their grace period.
 //!
-//! Version 0.4 knows no grace. So an expired recording is also a kept draft with an empty trim, which 0.4 neither plays nor erases.
+//! Version 0.4 has no grace period. So an expired recording is also stored as a kept draft with an empty trim,
+//! which 0.4 neither plays nor erases.
 
 use crate::{
     domain::expiry::{Check, Clocks},

@@ -79,7 +79,8 @@ pub async fn room_bytes(db: &impl Db) -> StoreResult<Option<u64>> {
     db.run(sql, &[&REPORT_TIMEOUT_SECONDS]).await?.one(|row| column(row, "room"))
 }
 
-/// Expired recordings count as room, because they make way.
+/// The forecast for a folder store. Expired recordings count as free space, because they are erased early when it runs
+/// short.
 pub async fn disk(db: &Pg, default_days: Option<NonZeroU32>) -> StoreResult<Option<DiskForecast>> {
     let Some(room) = room_bytes(db).await? else { return Ok(None) };
     let room = expiry::by_owner(db).await?.iter().fold(room, |room, expired| room.saturating_add(expired.bytes));
