@@ -4,7 +4,7 @@ use media::MediaTime;
 
 /// The largest change of speed. It shifts the pitch by 5 cents.
 pub(crate) const STRETCH_MAX: f64 = 0.003;
-/// An error counts only as far as every frame has had it for this long.
+/// Of an error up to [`JITTER_MAX`], only the part that persists for this long is corrected.
 const WINDOW: MediaTime = MediaTime::from_millis(500);
 /// Stretching removes an error in about this many seconds.
 const STRETCH_SECONDS: f64 = 4.0;

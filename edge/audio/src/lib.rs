@@ -55,8 +55,9 @@ pub struct OpusConverter {
     encoder: Encoder,
     /// The encoder's delay.
     lookahead: MediaTime,
-    /// Resampled audio that does not fill a packet yet, and the time of its first sample.
+    /// Resampled audio that does not fill a packet yet.
     pending: Vec<f32>,
+    /// The time of the first sample in `pending`.
     position: Option<MediaTime>,
 }
 

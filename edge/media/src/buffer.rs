@@ -156,7 +156,7 @@ impl<P: Payload> Buffer<P> {
         self.current_from
     }
 
-    /// Moves the time back, for frames that are later than the publisher's.
+    /// Dates the following frames earlier, because the cluster received them `delay` ago.
     pub fn backdate(&mut self, delay: std::time::Duration) {
         let delay_ms = delay.as_millis().try_into().unwrap_or(u64::MAX);
         self.now_ms = self.now_ms.saturating_sub(delay_ms);

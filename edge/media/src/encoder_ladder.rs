@@ -39,7 +39,8 @@ impl EncoderLadder {
         self.measure(&Frame::new(track, Default::default(), keyframe, ""));
     }
 
-    /// Gives the video frame of a further track its rendition. `None` if that track is none.
+    /// Labels a frame of a further video track with its rendition. `None` if the track has no rendition, as when it is
+    /// not smaller than the main one.
     pub fn label(&mut self, frame: Frame) -> Option<Frame> {
         self.measure(&frame);
         let rung = self.rungs.get_mut(&frame.track).filter(|rung| rung.name.is_some())?;

@@ -9,7 +9,8 @@ use super::{
 };
 use crate::codec::{audio::AudioConfig, mp3};
 
-/// Damage can look like other channels. Only more such frames in a row than this are the encoder's setting.
+/// A damaged frame can seem to have the wrong channels. Only a run of more mismatches than this is blamed on the
+/// encoder's settings.
 const MISMATCHES_MAX: u32 = 25;
 
 /// What becomes of an AAC frame.
@@ -18,6 +19,7 @@ pub enum Verdict {
     Pass,
     /// No decoder accepts it. With a silent frame to take its place, if the format has one.
     Damaged(Option<Vec<u8>>),
+    /// The mismatch is lasting, so it is not mere damage.
     Refuse,
 }
 

@@ -1,4 +1,5 @@
-//! Stores audio beside a file's own tracks, in `uuid` boxes at the top level. Readers that do not know them, such as 0.3, see an ordinary file.
+//! Stores audio beside a file's own tracks, in `uuid` boxes at the top level. Readers that do not know them, such as
+//! Keystone 0.3, see an ordinary file.
 //!
 //! A box holds the index of an audio track, followed by one of these:
 //!

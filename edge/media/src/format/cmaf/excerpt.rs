@@ -1,4 +1,5 @@
-//! Writes a part of one or more segments as a segment of its own. Times are media timestamps, rounded to milliseconds.
+//! Cuts a time range out of one or more segments, and writes it as a segment of its own. Times are media timestamps,
+//! rounded to milliseconds.
 
 use super::{Error, Init, Sample, cues, embed, embedded_audio, fragment, read, with_cues};
 use crate::{

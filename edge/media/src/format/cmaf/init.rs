@@ -22,7 +22,8 @@ pub struct Init {
 }
 
 impl Init {
-    /// Both tracks count in audio samples. With two timescales, hls.js shifts its timeline at every part that lacks a track.
+    /// Both tracks use the audio sample rate as their timescale. With two timescales, hls.js shifts its timeline at
+    /// every part that lacks a track.
     pub(crate) fn new<'a>(
         formats: PerTrack<Option<&Format>>,
         further_audio: impl IntoIterator<Item = (u8, &'a Format)>,

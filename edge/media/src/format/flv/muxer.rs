@@ -103,10 +103,11 @@ impl Muxer {
         Self { origin: Some(MediaTime::ZERO), ..Self::default() }
     }
 
-    /// Writes a frame, or returns false if it precedes the receiver's start.
+    /// Writes a frame. Returns false if it is not of a main track, has a codec that is not written to FLV, or precedes
+    /// the receiver's start.
     ///
-    /// That applies to audio that arrives after video with a later timestamp, and to video before the first sequence header or keyframe, which makes
-    /// players reject the stream.
+    /// The last applies to audio that arrives after video with a later timestamp, and to video before the first
+    /// sequence header or keyframe, which makes players reject the stream.
     pub fn push(&mut self, frame: &Frame, out: &mut impl Extend<Tag<Body>>) -> bool {
         if !frame.track.is_main() {
             return false;
