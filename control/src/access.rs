@@ -13,9 +13,10 @@ use proto::{
     access::{Account, Action, Who},
 };
 
-/// Locks a stream until the transaction ends, and checks the actor's right then. Also returns the actor's facts.
+/// Locks a stream until the transaction ends, and then checks that the actor may perform `action` on it. Also returns
+/// the actor's [`Account`].
 ///
-/// Changes of one stream take turns, so a manager who was removed while their request was arriving makes none.
+/// The lock serializes changes to a stream, so a manager who was removed while their request was in flight is refused.
 pub async fn authorize(
     db: &impl Db,
     id: &StreamId,

@@ -50,7 +50,8 @@ use std::{net::IpAddr, sync::Arc};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// How many successors are followed when tabs refresh concurrently. Tabs do not explain more than this within ten seconds.
+/// How many tokens one refresh follows along the chain of successors. Concurrent tabs would not cause more rotations
+/// than this within ten seconds.
 const REPEATS_MAX: usize = 4;
 
 /// The client that presents a credential.

@@ -1,4 +1,5 @@
-//! HLS and WebRTC viewer sessions, which only edges know. Edge reports open, confirm and close them.
+//! Handles edges' session reports. They open, confirm and close the sessions of viewers that only an edge knows, and
+//! also end those of publishers.
 
 use crate::{
     ports::Ports,

@@ -65,7 +65,7 @@ proto::labels! {
         /// The owner and managers of the stream in the path, and admins.
         Owner = "owner",
         Admin = "admin",
-        /// The media node in the path, authenticated by its secret.
+        /// A media node, authenticated by its secret in the path or as a bearer token.
         Node = "node",
         /// An edge of this cluster, with a bearer token derived from the cluster secret.
         Internal = "internal",

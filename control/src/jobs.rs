@@ -103,6 +103,7 @@ impl Jobs {
 
 type Turn = for<'a> fn(&'a Jobs) -> BoxFuture<'a, Result<(), Failure>>;
 
+/// Spawns all periodic jobs and background loops of this process.
 pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     let turns = Turns::default();
     let mut every = |ms: u64, name: &'static str, turn: Turn| {
@@ -293,7 +294,8 @@ async fn enforce_quotas(jobs: &Jobs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Runs for the whole rotation: a control-api that was not restarted yet still writes old seals.
+/// Re-encrypts stored secrets under the current `JWT_SECRET`. It runs for the whole rotation, because a control-api
+/// that was not restarted yet still writes old seals.
 async fn renew_seals(ports: &Ports) -> Result<(), Failure> {
     if ports.secrets.sealer.is_rotating() {
         let found = reseal::scan(&ports.pg, &ports.secrets.sealer, reseal::Mode::Renew).await?;

@@ -1,4 +1,5 @@
-//! Rate limits, counted in Redis for the whole cluster; in this process while Redis is unavailable.
+//! Rate limits, counted in Redis for the whole cluster, or in this process while Redis is unavailable. Reads and the
+//! limits on large bodies are always counted in this process.
 
 mod attempts;
 mod uploads;
@@ -36,7 +37,9 @@ pub struct Rule {
 
 /// Failed sign-ins from one address: 20, then 20 a minute.
 pub const LOGIN_BY_ADDRESS: Rule = Rule { name: "login", burst: 20, every_ms: 3_000 };
-/// Password attempts per account and address, or per sign-in when changing the password: 10, then 2 a minute. A success resets it.
+/// Password attempts per account and address, or per sign-in when a user confirms their password: 10, then 2 a minute.
+///
+/// A success resets it. A separate counter per account limits the attempts to turn off two-factor authentication.
 pub const LOGIN_BY_ACCOUNT: Rule = Rule { name: "login_account", burst: 10, every_ms: 30_000 };
 /// Sign-in attempts per account from all addresses that it has not used recently: 1,000, then 10 a minute.
 pub const LOGIN_FROM_NEW_ADDRESSES: Rule = Rule { name: "login_new_addresses", burst: 1_000, every_ms: 6_000 };

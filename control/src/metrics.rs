@@ -300,7 +300,7 @@ impl GossipMetrics {
         self.changes.with_label_values(&[what, if here { "this_node" } else { "other_node" }]).inc();
     }
 
-    /// Counts missed messages by cause: `backlog`, `reconnect` or `unsent`.
+    /// Counts missed messages by cause (`backlog`, `reconnect` or `unsent`), or a step of their repair.
     pub fn gap(&self, what: &'static str) {
         self.gaps.with_label_values(&[what]).inc();
     }

@@ -317,7 +317,8 @@ impl<P: MonitorPorts> Monitor<P> {
     }
 }
 
-/// Publishers that own no claim, and players of streams whose publisher is not here.
+/// Publishers that own no claim, and players of streams whose publisher is not here. Clients newer than
+/// [`SETTLED_SECONDS`] are skipped.
 fn orphaned(clients: &[Client], held: &[LiveClaim], service: &ServiceId) -> Vec<ClientId> {
     let here = || held.iter().filter(|held| held.from.service == *service);
     let owners: HashSet<&str> = here().map(|held| held.from.client.as_str()).collect();

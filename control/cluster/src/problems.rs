@@ -1,4 +1,4 @@
-//! The faults that the entries of edges and control-apis show.
+//! Derives the cluster problems shown to operators from the entries that edges and control-apis renew in Redis.
 
 use proto::{
     api::ClusterProblem,
@@ -35,7 +35,7 @@ pub fn silent_controls(controls: &[ControlInfo], now_ms: u64) -> Vec<(&ControlIn
     silent.collect()
 }
 
-/// `service` has measured the loss on its links to `targets`.
+/// One problem for each of the `targets` to which `service` has measured high packet loss.
 pub fn packet_loss(service: &str, targets: &[String]) -> impl Iterator<Item = ClusterProblem> {
     let links = targets.iter().map(move |target| format!("{service} and {target}"));
     links.map(|link| ClusterProblem::new("packet_loss", &link, format!("many packets are lost between {link}")))
@@ -46,7 +46,7 @@ fn wrong_clock_detail(service: &str, correction_ms: i64) -> String {
     format!("the clock of {service} is {} s {direction}", correction_ms.unsigned_abs().saturating_add(500) / 1_000)
 }
 
-/// `edges` includes the entries that are no longer renewed.
+/// The problems that edges report, and the edges that were lost. `edges` includes entries that are no longer renewed.
 pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
     let mut found = Vec::new();
     let mut add = |code: &str, subject: &str, detail| found.push(ClusterProblem::new(code, subject, detail));

@@ -4,7 +4,7 @@ use proto::fleet::EdgeLoad;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Edges are added above this utilization, and removed only if the others stay below the second.
+/// Edges are added above this utilization, and removed only if the remaining ones stay below [`UTILIZATION_DOWN`].
 const UTILIZATION_UP: f64 = 0.9;
 const UTILIZATION_DOWN: f64 = 0.85;
 /// Demand must have been lower for this long before edges are removed.
@@ -64,7 +64,8 @@ pub struct Crowd {
     pub expected: u64,
 }
 
-/// The viewers who are still to come. Anybody can open pages, so those count only up to a cap.
+/// The viewers who are still to come: the expected and the waiting ones. Anybody can open a page, so waiting viewers
+/// beyond the expected count only up to a cap.
 pub fn arrivals(crowds: &[Crowd], settings: &Settings) -> u64 {
     let expected: u64 = crowds.iter().map(|crowd| crowd.expected.saturating_sub(crowd.watching)).sum();
     let unexpected: u64 =

@@ -135,7 +135,7 @@ impl Core {
         }
     }
 
-    /// Removes origins without entries, and silent peers.
+    /// Removes origins without entries, silent peers, and expired losses of runs.
     pub(crate) fn forget(&mut self, now: Now) {
         if now.mono_ms.saturating_sub(self.tidied_ms) < TIDY_MS {
             return;

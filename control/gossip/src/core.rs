@@ -42,7 +42,8 @@ pub enum Output {
         reason: EndReason,
         /// The change is local, not replicated.
         here: bool,
-        /// This node was the session's origin, so it has the full record, and may have to announce the end.
+        /// This node closed the session itself or was its origin, so it has the full record, and may have to announce
+        /// the end.
         ours: bool,
     },
     /// Reconcile the table with these media nodes soon, because it may have stale or missing sessions.
@@ -188,7 +189,8 @@ impl Core {
         std::mem::take(&mut self.out)
     }
 
-    /// Whether the initial synchronization has finished: a peer's table was copied, or no peer responds.
+    /// Whether the initial synchronization has finished: a peer's table was copied, no peer responds, or
+    /// [`JOIN_MAX_MS`] has passed.
     pub const fn ready(&self) -> bool {
         self.ready
     }

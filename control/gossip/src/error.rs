@@ -1,4 +1,4 @@
-//! Why a message is refused. A refused message changes nothing.
+//! Why a message is refused. A refused message applies none of its changes.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {

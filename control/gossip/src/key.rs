@@ -10,7 +10,7 @@ pub enum Run {
         /// Changes each time the node starts.
         service: ServiceId,
     },
-    /// An edge, for sessions that only edges know: viewers by HLS and WebRTC.
+    /// An edge, for the viewers that it serves itself, and that no media node knows.
     Edge(EdgeId),
 }
 
@@ -37,7 +37,7 @@ impl Key {
         Self { run: Run::Node { node, service }, client }
     }
 
-    /// The key of a session: viewers by HLS and WebRTC are known to their edge only, all others to their node.
+    /// The key of a session: under its edge if it [is edge-only](Session::is_edge_only), otherwise under its node.
     pub fn of(session: &Session) -> Self {
         if session.is_edge_only()
             && let Some(edge) = &session.edge

@@ -34,7 +34,7 @@ pub const BEACON_ASKED_MS: u64 = 100;
 pub const GAP_WAIT_MS: u64 = 50;
 /// The timeout for a repair response, after which another peer is asked.
 pub const RESPONSE_TIMEOUT_MS: u64 = 1_000;
-/// How long an unresponsive peer is the last choice for repairs.
+/// How long a peer is not asked for repairs after it failed to respond, or responded with nothing new.
 pub const AVOID_MS: u64 = 3_000;
 /// A peer is dead after this much silence: seven beacons.
 pub const DEAD_MS: u64 = 15_000;

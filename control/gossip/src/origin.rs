@@ -25,6 +25,7 @@ pub(crate) struct Have {
     pub(crate) upto: u64,
     /// The highest number; above `upto` when some in between are missing.
     pub(crate) top: u64,
+    /// How many changes were received in total.
     pub(crate) held: u64,
     /// A hash of the ranges beyond the first gap, or 0 without a gap. It distinguishes different sets of the same size.
     pub(crate) mark: u32,

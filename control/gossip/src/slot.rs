@@ -31,7 +31,7 @@ impl Stamp {
 /// An entry's generation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Age {
-    /// How many times its instance was lost before.
+    /// How many times its run was lost before.
     pub(crate) era: u16,
     /// How often the same connection was reopened.
     pub(crate) turn: u16,
@@ -141,6 +141,7 @@ pub(crate) struct Shared {
     pub(crate) edges: Names<EdgeId>,
 }
 
+/// The head of a stream's or a run's list of open sessions, and how many of them there are in all and as viewers.
 #[derive(Debug)]
 pub(crate) struct Heads {
     pub(crate) first: u32,
@@ -154,7 +155,7 @@ impl Default for Heads {
     }
 }
 
-/// An instance, its open sessions, and how many times it was lost.
+/// The open sessions of a run (a node's instance or an edge), and how many times it was lost.
 #[derive(Debug)]
 pub(crate) struct RunState {
     pub(crate) heads: Heads,

@@ -3,7 +3,7 @@
 use crate::error::Error;
 use hashbrown::HashMap;
 
-/// The maximum number of names in a message: three per entry, and at most 2,000 entries.
+/// The maximum number of distinct names in a message. An entry adds at most five.
 const NAMES_MAX: usize = 8_192;
 
 #[derive(Debug, Clone)]

@@ -122,7 +122,8 @@ impl Accounts {
     }
 }
 
-/// Gives an account the new address that the provider has verified. Either way, the old one no longer opens anything.
+/// Gives an account the new address that the provider has verified, unless another account has it. Either way, the old
+/// address no longer grants access.
 async fn follow_email(
     transaction: &Transaction,
     user: &mut User,
@@ -141,7 +142,8 @@ async fn follow_email(
     Ok(resets::forget(transaction, user.id).await?)
 }
 
-/// Claims are personal data, so they are stored only for those who can look at their own.
+/// Records an SSO sign-in. Its claims are personal data, so they are stored only for administrators, who can view their
+/// own.
 async fn note_sign_in(transaction: &Transaction, user: &User, who: &Identity) -> Result<(), ApiError> {
     if who.groups_overage {
         tracing::warn!(user = %user.id, "groups overage: the user has too many groups for the SSO provider to send, so they match no audience");

@@ -52,7 +52,8 @@ pub(super) fn read(env: &mut Env, site_name: &str, site_url: Option<&Url>) -> Op
     Some(Mailer::new(server?, from?, site_name, site_url))
 }
 
-/// Whatever precedes `<` is the name, so it needs no quotation marks. Docker's env files keep those around a whole value.
+/// Parses `SMTP_FROM`. Whatever precedes `<` is the name, so it needs no quotation marks. Quotation marks around the
+/// whole value are removed, because Docker's env files keep them.
 fn sender(raw: &str) -> Option<Mailbox> {
     let raw = unquoted(raw.trim());
     let Some((name, rest)) = raw.rsplit_once('<') else { return Some(Mailbox::new(None, address(raw)?)) };

@@ -88,7 +88,7 @@ fn color(raw: &str) -> Result<String, String> {
     }
 }
 
-/// The page's content security policy allows no other frames.
+/// Accepts an HTTPS URL or a same-origin path. The page's content security policy allows no other frames.
 fn panel(raw: &str) -> Result<String, String> {
     let own = raw.starts_with('/') && !raw.starts_with("//");
     if own || Url::parse(raw).is_ok_and(|url| url.scheme() == "https") {

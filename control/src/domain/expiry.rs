@@ -1,4 +1,4 @@
-//! When retention must not trust the database or the clocks.
+//! Decides when the expiry of recordings is paused, because the database or the clocks cannot be trusted.
 
 use proto::api::{ExpiryPause, ExpiryPauseReason};
 use time::{Duration, OffsetDateTime};
@@ -51,7 +51,7 @@ impl Check {
         self.pause.filter(|pause| pause.since.is_some_and(|since| now - since < grace))
     }
 
-    /// Whether a check with this outcome is to be stored. A wrong clock leaves no trace.
+    /// Whether a check with this outcome is to be stored. Nothing is stored while the clocks disagree.
     pub fn needs_saving(&self, pause: Option<ExpiryPause>, clocks: Clocks) -> bool {
         let is_stale = self.checked_at.is_none_or(|checked_at| (clocks.database - checked_at).abs() > SAVE_INTERVAL);
         clocks.agree() && (is_stale || pause != self.pause)

@@ -7,7 +7,7 @@ use super::{
 use proto::api::{AnnouncementKind, ClusterProblem, Stream};
 use time::{OffsetDateTime, UtcOffset};
 
-/// In each section of a message.
+/// The most problems that one section of a message lists.
 const PROBLEMS_NAMED_MAX: usize = 50;
 
 /// A message in plain text.

@@ -90,7 +90,7 @@ fn server(text: &str) -> Result<Url, Invalid> {
         let names_stream = !url.path().trim_matches('/').is_empty();
         let names_server = match url.scheme() {
             "rtmp" | "rtmps" => names_stream,
-            // Its stream id and its passphrase are secret.
+            // The URL is not secret, so it must not carry the stream id or the passphrase.
             "srt" => !names_stream && url.port().is_some() && url.query().is_none(),
             _ => false,
         };

@@ -1,4 +1,4 @@
-//! Lists of people: a table with a header, rows without one, or recipients copied from a mail program.
+//! Parses a list of people to invite: a table with a header, rows without one, or recipients from a mail program.
 
 use super::{
     account::{Email, display_name},
@@ -31,7 +31,7 @@ const FULL_NAME: &[&str] = &["displayname", "fullname", "anzeigename"];
 const FIRST_NAME: &[&str] = &["firstname", "givenname", "vorname", "prénom", "voornaam"];
 const LAST_NAME: &[&str] =
     &["lastname", "surname", "familyname", "nachname", "apellidos", "apellido", "cognome", "sobrenome", "achternaam"];
-/// These have whichever part of the name has no column of its own.
+/// Ambiguous headings. Such a column holds whichever part of the name has no column of its own.
 const NAME: &[&str] = &["name", "nom", "nombre", "nome", "naam"];
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -95,7 +95,7 @@ fn without_header(text: &str) -> Vec<Row> {
     rows
 }
 
-/// Google Workspace appends `[Required]`.
+/// Normalizes a heading to lower-case letters and digits. It ends at `[`, since Google Workspace appends `[Required]`.
 fn keyword(heading: &str) -> String {
     heading.chars().take_while(|c| *c != '[').filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }

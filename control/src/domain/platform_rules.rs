@@ -1,8 +1,9 @@
-//! What streaming platforms require of a restream, after the configuration issues of YouTube's Live Streaming API.
+//! What streaming platforms require of a restream, modelled on the configuration issues of YouTube's Live
+//! Streaming API.
 
 use proto::api::{HealthWarning, Output, OutputState, Severity, StreamHealth};
 
-/// The rules that a running RTMP output breaks. SRT receivers have no common rules.
+/// The rules that an RTMP output breaks, unless it is off. SRT receivers have no common rules.
 pub fn warnings(output: &Output, health: &StreamHealth) -> Vec<HealthWarning> {
     if output.state == OutputState::Off || !output.url.starts_with("rtmp") {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Describes the faults of streams and of the recording store.
+//! Describes the problems of streams, of accounts' monthly traffic, and of the recording store.
 
 use super::quota::{TRAFFIC_WARNING_PERCENT, Traffic};
 use proto::{

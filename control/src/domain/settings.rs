@@ -1,4 +1,5 @@
-//! The settings of a stream. A new one needs a column, a field of that name in the API's bodies, and a check here if it has limits.
+//! Validates the settings of a stream. A new setting needs a column, a field of that name in the API's bodies, and a
+//! check here if it has limits.
 
 use super::{account::Email, metadata, quota, stream, text};
 use cluster::Invalid;

@@ -120,7 +120,7 @@ fn split_login(text: &str) -> (Option<&str>, &str) {
     }
 }
 
-/// Decoded first, as a URL prescribes, and then as it was typed.
+/// The user names and passwords to try: first percent-decoded, as a URL prescribes, and then as they were typed.
 fn logins(login: &str) -> Vec<(String, String)> {
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let decode = |text| percent_decode_str(text).decode_utf8().ok().map(String::from);

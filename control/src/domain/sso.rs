@@ -59,7 +59,7 @@ pub struct Identity {
     pub groups: Vec<String>,
     /// The provider left the groups out, because they are too many.
     pub groups_overage: bool,
-    /// Userinfo gave no answer for now, and might have had a better address. The account keeps the one that it has.
+    /// The userinfo endpoint was unavailable, and might have had a better address. The account keeps its current one.
     pub is_email_provisional: bool,
     /// What an administrator sees of their own sign-in.
     pub claims: Claims,

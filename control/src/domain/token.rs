@@ -13,13 +13,13 @@ pub const TOKENS_PER_STREAM_MAX: i64 = 10_000;
 
 /// The length of a share link's code: 16 base-36 characters, or 82 bits.
 pub const CODE_LEN: usize = 16;
-/// The lifetime of a token obtained from a share link, in seconds. It covers a whole event, because HLS players send it with every playlist
-/// request.
+/// The lifetime of a token obtained from a share link or by a signed-in viewer, in seconds. It covers a whole event,
+/// because HLS players send it with every playlist request.
 pub const OPENED_SECONDS: u64 = 4 * 3600;
 
 /// How long an invitation lasts after the event's start, in seconds.
 const INVITATION_SECONDS: u64 = 366 * 24 * 3600;
-/// The `viewer_id` of a signed-in viewer is this and the account's id.
+/// The `viewer_id` of a signed-in viewer is this prefix, followed by the account's id.
 pub const ACCOUNT_PREFIX: &str = "user:";
 
 pub fn account_of(viewer_id: &str) -> Option<UserId> {

@@ -1,4 +1,4 @@
-//! Which part of the usage ledger is asked for.
+//! The selection of a usage report: its days, account, stream and grouping.
 
 use cluster::Invalid;
 use proto::{StreamId, UserId};

@@ -1,11 +1,12 @@
-//! `/v1/streams/{stream}/announcements`.
+//! `/v1/streams/{stream}/announcements`: mail to a stream's audience, with an invitation or the news of a replay.
 
 use super::{body::Json, caller::Owner};
 use crate::{config::Config, error::ApiError, mail::Mailer, streams::Streams};
 use actix_web::web::{self, Data};
 use proto::api::{Announce, Announcements};
 
-/// With open registration, any stranger could otherwise write to every account, or to any address.
+/// The mailer, if the caller may use it. With open registration only administrators may, because any stranger could
+/// otherwise write to every account, or to any address.
 fn mailer<'a>(owner: &Owner, config: &'a Config) -> Result<&'a Mailer, ApiError> {
     let mailer = config.mail.as_ref().ok_or(ApiError::MailOff)?;
     if config.registration_open && !owner.is_admin { Err(ApiError::MailRestricted) } else { Ok(mailer) }

@@ -177,7 +177,8 @@ pub async fn me(user: SignedIn, pg: Data<Pg>) -> Result<web::Json<User>, ApiErro
     users::get(&**pg, user.by.user).await?.map(web::Json).ok_or(ApiError::Unauthenticated)
 }
 
-/// Names and values. Other sites of a company's domain set cookies too, and a malformed one must not hide ours.
+/// The request's cookies as names and values. Other sites of a company's domain set cookies too, and a malformed one
+/// must not hide ours.
 pub(super) fn cookies(req: &HttpRequest) -> impl DoubleEndedIterator<Item = (&str, &str)> {
     let pairs = req.headers().get_all(header::COOKIE).flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     pairs.filter_map(|pair| str::from_utf8(pair).ok()?.trim().split_once('='))

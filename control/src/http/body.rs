@@ -6,7 +6,7 @@ use futures_util::{StreamExt as _, future::LocalBoxFuture};
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
-/// The maximum size of a JSON body. Our largest, a reservation with 64 nodes, is 6 KiB.
+/// The maximum size of a [`Json`] or [`MaybeJson`] body. For scale, a reservation with 64 nodes is 6 KiB.
 pub const BODY_BYTES_MAX: usize = 16 * 1024;
 pub const BODY_SECONDS_MAX: u64 = 10;
 

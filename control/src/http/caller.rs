@@ -113,16 +113,16 @@ pub struct AccessClaims {
     pub exp: u64,
 }
 
-/// The lifetime of an event stream opened with an API key, in seconds.
+/// The lifetime of an event stream opened with an API key or the local token, in seconds.
 const KEY_SECONDS: u64 = 24 * 3600;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Identity {
     pub user: UserId,
     pub role: UserRole,
-    /// The database id of the sign-in or API key.
+    /// The database id of the sign-in or API key; nil for the local token.
     pub family: uuid::Uuid,
-    /// When the access token expires, in Unix seconds.
+    /// When the access token expires, in Unix seconds. With `by_key`, it is `KEY_SECONDS` from now.
     pub until: u64,
     /// Authenticated by an API key or the local token, so the account has just been read from the database.
     pub by_key: bool,
@@ -257,7 +257,7 @@ pub struct Owner {
 }
 
 impl Owner {
-    /// Refuses a manager, before any other error can show.
+    /// Refuses a manager, for actions that only the owner or an admin may take. Call it before anything else can fail.
     pub fn check_owner(&self) -> Result<(), ApiError> {
         let who = Who::with(self.stream.relation(Some(self.identity.who())));
         Ok(self.stream.decide(who, Action::Own).map(drop)?)

@@ -1,4 +1,4 @@
-//! `/v1/streams/{stream}/capacity`.
+//! `/v1/streams/{stream}/capacity`: whether the cluster can carry a stream's expected audience.
 
 use super::caller::Owner;
 use crate::{config::Config, error::ApiError, ports::Ports, scaling};

@@ -58,7 +58,8 @@ pub async fn drain(
     Ok(web::Json(EdgeInfo { state: EdgeState::Draining, drain_deadline_ms: Some(deadline_ms), ..edge }))
 }
 
-/// An edge that was just asked to drain still reports itself as ready.
+/// Whether any of the edges is ready and has no drain request. One that was just asked to drain still reports itself
+/// as ready.
 async fn any_stays(kv: &Kv, edges: &[EdgeInfo]) -> Result<bool, ApiError> {
     for edge in edges.iter().filter(|edge| edge.state == EdgeState::Ready) {
         if kv.json::<u64>(&keys::edge_drain(&edge.id)).await?.is_none() {

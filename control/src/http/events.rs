@@ -46,7 +46,7 @@ struct Listener {
     events: Receiver<Item>,
     who: (UserId, UserRole),
     only: Option<StreamId>,
-    /// The streams that the account owned or managed when this began.
+    /// The streams that the account owned or managed when the event stream was opened.
     managed: HashSet<StreamId>,
     comments: Interval,
     until: Instant,

@@ -1,4 +1,4 @@
-//! Forwards subscriptions, HLS elections and cues between two edges that cannot reach each other.
+//! Forwards subscriptions, HLS elections, cues and health checks between two edges that cannot reach each other.
 
 use super::{body::Json, caller::Edge};
 use crate::{error::ApiError, ports::Ports};
@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 const FORWARDS_MAX: usize = 256;
 /// For the response, and for each of its chunks. An idle subscription has keepalives.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
-/// Replaces the client's short default. The edge then subscribes again.
+/// Replaces the HTTP client's short default. When it expires, the edge subscribes again.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
 const GET_PREFIXES: [&str; 3] = ["/internal/v1/subscriptions/", "/internal/v1/hls/", "/healthz"];
 const CUE_PREFIX: &str = "/internal/v1/cues/";
@@ -46,7 +46,7 @@ pub async fn forward(
         None | Some(_) => return Err(ApiError::bad_request("`path` cannot be forwarded")),
     };
     let request = request.bearer_auth(ticket).timeout(TOTAL_TIMEOUT);
-    // An edge that has failed is no error of this service.
+    // A failed edge is not this service's error, so the response is not a 5xx.
     let Ok(Ok(response)) = timeout(response_timeout, request.send()).await else { return Err(ApiError::EdgeNotFound) };
 
     let mut forwarded =

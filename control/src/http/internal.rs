@@ -140,7 +140,7 @@ pub async fn session(
 /// The maximum request size: three lists of [`SESSIONS_BATCH_MAX`]. An opened session takes under 600 bytes, and a closed one under 300.
 const SESSIONS_BYTES_MAX: usize = 256 * 1024;
 
-/// Responds with 200 and the outcomes of the reported sessions. Idempotent.
+/// Takes an edge's report of its opened, closed and live sessions. Responds with 200 and their outcomes. Idempotent.
 pub async fn tell(
     edge: Edge,
     upload: Upload,
@@ -160,7 +160,9 @@ pub async fn tell(
 /// The maximum request size: [`BATCH_MAX`] hooks of under 4 KiB each.
 const JOURNAL_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Responds with 204 once every entry is stored or discarded as obsolete. Idempotent. The edge must retry if PostgreSQL is unavailable.
+/// Replays entries of an edge's journal. Responds with 204 once every entry is stored or discarded as obsolete.
+///
+/// Idempotent. The edge must retry if PostgreSQL is unavailable.
 pub async fn hand_in(edge: Edge, upload: Upload, hooks: Data<Hooks<Ports>>) -> Result<HttpResponse, ApiError> {
     let report = upload.report::<JournalRequest>(&edge, JOURNAL_BYTES_MAX).await?;
     let asked = report.value;
@@ -183,7 +185,8 @@ fn enrolled(health: &HealthTable, text: &str) -> Result<NodeId, ApiError> {
     known.then_some(node).ok_or(ApiError::NodeNotFound)
 }
 
-/// `POST /internal/v1/nodes/{node}:report`: an edge reports what it observed at a node. 204.
+/// `POST /internal/v1/nodes/{node}:report`: an edge reports what it observed at a node, or another control-api
+/// forwards a report to the node's prober. 204.
 pub async fn report(
     edge: Edge,
     path: web::Path<String>,

@@ -72,7 +72,7 @@ fn found(location: &str, cookies: Vec<Cookie<'_>>) -> HttpResponse {
     response.insert_header((header::LOCATION, location)).insert_header((header::CACHE_CONTROL, "no-store")).finish()
 }
 
-/// The web UI checks that this is a local path.
+/// Encodes the return path as a URL fragment. The web UI checks that it is a local path.
 fn fragment(to: &str) -> String {
     url::form_urlencoded::byte_serialize(to.as_bytes()).collect::<String>().replace("%2F", "/")
 }
@@ -95,7 +95,7 @@ fn removal(req: &HttpRequest, config: &Config, name: &str) -> Cookie<'static> {
     cookie
 }
 
-/// Makes the provider ask who is there at this browser's next sign-in.
+/// Makes the provider prompt for an account at this browser's next sign-in, instead of reusing its session.
 pub(super) fn signed_out_cookie(req: &HttpRequest, config: &Config) -> Cookie<'static> {
     sso_cookie(req, config, SIGNED_OUT, "1", SIGNED_OUT_TTL)
 }

@@ -30,7 +30,7 @@ pub struct StoredResponse {
 }
 
 impl StoredResponse {
-    /// 201 with a body; `location` relative to the request.
+    /// 201 with a body. `location` is the new resource's absolute path, or a path relative to the request's URL.
     pub fn created(body: &impl Serialize, location: Option<String>) -> Result<Self, ApiError> {
         Self::new(StatusCode::CREATED, body, location)
     }

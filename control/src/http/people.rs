@@ -119,7 +119,7 @@ pub async fn transfer(
         (status = 404, description = "stream-not-found")))]
 pub async fn blocked(owner: Owner, query: Query<PageQuery>, pg: Data<Pg>) -> Result<web::Json<Page<Person>>, ApiError> {
     let mut page = listed(BLOCKED, &owner, &query, &pg).await?;
-    // Any account can be blocked by its id, which is public.
+    // Emails are withheld, because any account can be blocked by its id, which is public.
     page.items.iter_mut().for_each(|person| person.email = None);
     Ok(web::Json(page))
 }

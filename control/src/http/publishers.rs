@@ -60,7 +60,8 @@ pub async fn standby(
     Ok(web::Json(claims.standby(&body.value).await?))
 }
 
-/// `POST /internal/v1/publishers:node-failed`: 204. Names a publisher that successive failures have in common.
+/// `POST /internal/v1/publishers:node-failed`: records that a publisher's node failed, and logs a warning if several
+/// nodes failed in succession while carrying it. 204.
 pub async fn node_failed(_: Edge, body: Json<NodeFailure>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
     let nodes = node_failures::record(&**pg, &body.value).await?;
     let NodeFailure { stream, session, .. } = &body.value;

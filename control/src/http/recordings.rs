@@ -160,7 +160,10 @@ pub async fn download(
     Ok(redirect(location))
 }
 
-/// The credential of a download URL. A play token would also open the live stream, and lose against the API key that clients send along after a redirect.
+/// The credential of a download URL.
+///
+/// It is not a play token, which would also open the live stream, and would be overridden by the API key that clients
+/// send along after a redirect.
 async fn download_query(
     owner: &Owner,
     id: RecordingId,

@@ -1,4 +1,4 @@
-//! Forgotten passwords.
+//! Requesting a link for a forgotten password, and checking the code of a reset link or an invitation.
 
 use super::{body::Json, caller::Anyone};
 use crate::{

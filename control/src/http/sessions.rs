@@ -120,7 +120,10 @@ pub async fn of_stream(
     listed(&sessions, (&pg, &kv), filter, PageQuery { cursor: query.cursor, limit: query.limit }).await
 }
 
-/// A session's own `owner` is out of date after a transfer. An administrator also sees the sessions of a stream that is gone.
+/// Whether the caller may manage the stream.
+///
+/// This asks PostgreSQL, because a session's own `owner` is out of date after a transfer. An administrator also sees
+/// the sessions of a stream that is gone.
 pub(super) async fn manages(user: &User, pg: &Pg, stream: &StreamId) -> Result<bool, ApiError> {
     let mut account = Account { is_administrator: user.identity.is_admin(), ..Account::default() };
     if !account.is_administrator {

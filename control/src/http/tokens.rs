@@ -1,4 +1,5 @@
-//! `/v1/streams/{stream}/tokens`: issue, list, revoke, and open by a share link's code.
+//! `/v1/streams/{stream}/tokens`: issue, list and revoke tokens, and obtain one by a share link's code or as a
+//! signed-in member of the audience.
 
 use super::{
     body::Json,

@@ -56,7 +56,7 @@ impl FromRequest for Upload {
 }
 
 impl Upload {
-    /// Reads an account's file of at most `limit` bytes, and parses it on a thread of its own.
+    /// Reads an account's file of at most `limit` bytes, and parses it on the blocking thread pool.
     pub async fn file<T: Send + 'static>(
         self,
         account: UserId,

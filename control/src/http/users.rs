@@ -189,7 +189,7 @@ pub async fn unlink_sso(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// The maximum length of `?target=`, in bytes.
+/// The maximum length of the audit log's `?target=` and `?q=`, in bytes.
 const TARGET_LEN_MAX: usize = 128;
 
 /// `?actor=&target=&cursor=&limit=`.

@@ -46,7 +46,7 @@ pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Sn
         && relation == Relation::Public
         && stream.has_audience()
     {
-        // Only where the answer cannot refuse the caller may it be a recent one.
+        // A cached relation may be stale, so it is used only if the caller may see the stream either way.
         let may_be_recent = is_shared && stream.decide(Who::PUBLIC, Action::See).is_ok();
         relation = match snapshots.recent_member(&snapshot, identity.user).filter(|_| may_be_recent) {
             Some(relation) => relation,

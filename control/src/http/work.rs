@@ -1,4 +1,5 @@
-//! `/internal/v1/work`: the exchange in which an edge gets all its work.
+//! `/internal/v1/work`: one exchange in which an edge reports on all its work and gets more. Its parts are sources,
+//! outputs, recordings, usage and transcoding.
 
 use super::{
     body,

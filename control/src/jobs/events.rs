@@ -1,4 +1,6 @@
-//! Subscribes to `ks:events` once per process, and forwards each event to all open event streams.
+//! Subscribes once per process to the Redis channels of events, enrolments and account changes.
+//!
+//! Events are forwarded to the open event streams, and update this process's cached state.
 
 use super::Jobs;
 use crate::event_bus::Item;

@@ -1,4 +1,4 @@
-//! Stops, resumes and expires recordings.
+//! Stops, resumes and expires recordings, and updates the metrics on expiry and on the disk's remaining days.
 
 use super::Jobs;
 use crate::store::pg::{

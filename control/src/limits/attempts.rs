@@ -68,7 +68,9 @@ fn has_failed<T>(result: &Result<T, ApiError>) -> bool {
 }
 
 impl Limits {
-    /// A crowd that arrives together waits here instead of for database connections, which hooks and publishers need too.
+    /// Waits for a permit to do the database work of an arriving viewer or an SSO sign-in.
+    ///
+    /// A crowd that arrives together waits here, not for database connections, which hooks and publishers need too.
     pub async fn queue(&self) -> Result<SemaphorePermit<'_>, ApiError> {
         timeout(QUEUE_TIMEOUT, self.attempts.arrivals.acquire()).await.ok().and_then(Result::ok).ok_or(ApiError::Busy)
     }
@@ -89,7 +91,9 @@ impl Limits {
         result
     }
 
-    /// Like [`Self::attempt`], but colleagues with last month's link do not lock out a link that is in use.
+    /// Like [`Self::attempt`], but a link that was valid when last opened is exempt from the limit on failures.
+    ///
+    /// So people at one address who try an expired link do not lock out a valid one.
     pub async fn attempt_link<T>(
         &self,
         stream: &StreamId,

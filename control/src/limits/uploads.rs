@@ -11,7 +11,7 @@ use tokio::{
 };
 
 const MIB: usize = 1024 * 1024;
-/// Pictures, captions and camera lists.
+/// Pictures, captions, and lists of cameras or people.
 const ACCOUNT_BYTES_MAX: Share = Share { all: 64 * MIB, each: 4 * MIB };
 /// The reports of edges.
 const REPORT_BYTES_MAX: Share = Share { all: 32 * MIB, each: 8 * MIB };
@@ -23,7 +23,8 @@ const TURNS_MAX: Share = Share { all: 2, each: 1 };
 const WAITING_MAX: Share = Share { all: 64, each: proto::api::CAPTION_LANGUAGES_MAX };
 /// What the smallest body counts as, which limits their number.
 const CHARGE_BYTES_MIN: usize = 16 * 1024;
-/// For memory, and again for a turn. Both together leave time for the work within [`crate::routes::ANSWER_MAX`].
+/// How long a request waits for memory, and again for a turn. Both together leave time for the work within
+/// [`crate::routes::ANSWER_MAX`].
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(3);
 const SENDERS_MAX: u64 = 10_000;
 /// Far longer than any request holds a permit.

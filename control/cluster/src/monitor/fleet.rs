@@ -61,7 +61,7 @@ impl Fleet {
     }
 }
 
-/// Maximum attempts after write conflicts. The write is tried again a second later.
+/// Maximum attempts of one write that keeps conflicting. After that, the monitor's next turn starts another write.
 const WRITE_ATTEMPTS_MAX: usize = 8;
 
 impl<P: MonitorPorts> Monitor<P> {

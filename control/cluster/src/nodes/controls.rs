@@ -68,7 +68,8 @@ impl Controls {
         self.state.lock().own_url.clone()
     }
 
-    /// Whether every other one renews its entry, or has a successor at its address. One that does not may be taking heartbeats that it cannot relay.
+    /// Whether every other control-api renews its entry, or has a successor at its address. One that does neither may
+    /// be receiving heartbeats that it cannot relay.
     pub fn all_relay(&self, now_ms: u64) -> bool {
         let state = self.state.lock();
         let is_alive = |other: &&Peer| now_ms.saturating_sub(other.received_ms) < ALIVE_MS;
@@ -89,7 +90,7 @@ impl Controls {
         u64::try_from(self.state.lock().others.len()).unwrap_or(u64::MAX).saturating_add(1)
     }
 
-    /// Those that are alive, in the order in which they would probe a node, with their URLs; `None` is this process.
+    /// The live control-apis, ranked as probers of a node, with their URLs. This process has `None` for its URL.
     pub fn order(&self, node: &NodeId, now_ms: u64) -> Vec<(ControlId, Option<String>)> {
         let state = self.state.lock();
         let alive = state.others.iter().filter(|(_, o)| !o.missed && now_ms.saturating_sub(o.received_ms) < ALIVE_MS);

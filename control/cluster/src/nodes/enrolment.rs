@@ -121,7 +121,7 @@ fn is_public(text: &str) -> bool {
     text.parse::<IpAddr>().is_ok() || parse_endpoint(text).is_some()
 }
 
-/// Postgres keeps them as signed numbers.
+/// Validates a node's limits. They must fit the signed integers in which PostgreSQL stores them.
 fn limits(limits: &NodeLimits) -> Result<(), Invalid> {
     let small = |max: Option<u32>| max.is_none_or(|max| max > 0 && i32::try_from(max).is_ok());
     let rule = "must be 1 to 2147483647, or absent for no limit";

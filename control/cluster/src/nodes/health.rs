@@ -18,10 +18,11 @@ use proto::{
 };
 use std::collections::{BTreeMap, VecDeque};
 
+/// How long a witness's report counts.
 pub const REPORT_MS: u64 = 5_000;
 /// A hook, heartbeat or successful report this recent prevents marking the node as down for silence.
 pub const VETO_MS: u64 = 3_000;
-/// After this long without any report, only the probes decide.
+/// After this long without a sign of life or another witness's report, our own failed probes mark the node as down.
 pub const ALONE_MS: u64 = 15_000;
 /// For this long after a successful probe, a failure report only triggers another probe. So a partitioned edge cannot
 /// make a node suspect.

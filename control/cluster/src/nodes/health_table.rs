@@ -18,7 +18,7 @@ use tokio::sync::Notify;
 
 /// Probe interval for a healthy node: at most one probe per second across the cluster.
 const PROBE_INTERVAL_MS: u64 = 1_000;
-/// Probe interval for a node that is suspect or joining.
+/// Probe interval for a node whose state may be about to change: see [`Health::needs_fast_probes`].
 const FAST_PROBE_INTERVAL_MS: u64 = 250;
 /// How long edges have to move their publishers off a failed node. Remaining sessions are then ended, and again at this
 /// interval to catch late ones.

@@ -135,7 +135,8 @@ pub fn fits(node: &Enrolment, beat: &Heartbeat, allowed: impl Fn(IpAddr) -> bool
     Ok(())
 }
 
-/// A port bound to all addresses may be mapped to any other; only a numeric address can be compared with one that is bound.
+/// Whether a reported endpoint can be the `enrolled` one. A port bound to all addresses may be mapped to any other, and
+/// an enrolled host name cannot be compared with a bound address, so both pass.
 fn may_be((bound, port): (Option<IpAddr>, u16), enrolled: &str) -> bool {
     let Some((host, enrolled_port)) = parse_endpoint(enrolled) else { return false };
     match (bound, host.parse::<IpAddr>()) {

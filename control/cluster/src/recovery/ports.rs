@@ -1,4 +1,4 @@
-//! The external dependencies of [`super::reconcile`], in addition to those of the claims.
+//! The external dependencies of [`super::Reconciler`], in addition to those of the claims.
 
 use crate::{
     Failure,
@@ -9,6 +9,7 @@ use gossip::OnNode;
 use proto::{ClientId, NodeId, ServiceId, SessionId, StreamId, fleet::Placement};
 use std::{collections::HashMap, future::Future};
 
+/// The state of Redis's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Contents {
     Complete,

@@ -117,7 +117,7 @@ const PLACEMENTS_LEASE: Duration = Duration::from_millis(4_500);
 const GRACE_MS: u64 = 5_000;
 
 impl<P: ReconcilePorts> Reconciler<P> {
-    /// Loads each stream's last node, and removes placements without a claim.
+    /// Loads each live stream's node into memory for the degraded mode, and removes placements without a claim.
     pub async fn compare_placements(&self) -> Result<(), Failure> {
         let degraded = &self.claims.degraded;
         let before = degraded.homes().live();

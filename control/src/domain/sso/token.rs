@@ -54,7 +54,7 @@ impl Expected<'_> {
         if string(claims, "nonce") == Some(nonce) { Ok(()) } else { Err(FailedCheck::Nonce) }
     }
 
-    /// Not every provider names issuer and audience there.
+    /// Checks issuer and audience only if they are present, because not every provider includes them in userinfo.
     pub fn check_signed_userinfo(self, claims: &Claims) -> Result<(), FailedCheck> {
         claims.get("iss").map_or(Ok(()), |issuer| self.check_issuer(issuer))?;
         claims.get("aud").map_or(Ok(()), |audience| self.check_audience(audience))

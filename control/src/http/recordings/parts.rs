@@ -1,4 +1,4 @@
-//! `/v1/streams/{stream}/recordings/{recording}/parts`.
+//! `/v1/streams/{stream}/recordings/{recording}/parts`: the recordings that make up one event or replay.
 
 use super::{recording_in_path, shown};
 use crate::{

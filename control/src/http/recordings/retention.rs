@@ -1,4 +1,4 @@
-//! `/v1/streams/{stream}/retention`, and undoing or resuming what it does.
+//! `/v1/streams/{stream}/retention`, restoring an expired recording, and resuming a paused expiry.
 
 use super::{recording_in_path, shown};
 use crate::{

@@ -1,4 +1,4 @@
-//! `/v1/streams/{stream}/timeline`.
+//! `/v1/streams/{stream}/timeline`: which times of a stream are recorded, and downloads of a time range.
 
 use super::{download_query, redirect};
 use crate::{

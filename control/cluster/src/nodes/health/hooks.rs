@@ -1,4 +1,5 @@
-//! Whether a node's hooks arrive. Its heartbeats take the same path, so they show that while it has no clients.
+//! Detects a node whose hooks do not reach control-api. Heartbeats take the same path, so they stand in for hooks while
+//! the node has no clients.
 
 /// More than SRS's default heartbeat interval of 9.9 s.
 const HOOKS_TIMEOUT_MS: u64 = 12_000;
@@ -9,7 +10,7 @@ const ARRIVING_WITHIN_MS: u64 = 7_000;
 pub(in crate::nodes) struct Hooks {
     /// When the last hook or heartbeat arrived.
     pub(super) heard_ms: u64,
-    /// Since when another node's have been arriving without a break.
+    /// Since when other nodes' hooks have been arriving without a break.
     others_since: Option<u64>,
 }
 

@@ -28,7 +28,7 @@ pub enum Input {
     Checked(bool),
     /// Whether orphaned clients remain on it.
     Stale(bool),
-    /// The verdict of its prober, which is another control-api.
+    /// Its state and instance in the membership. Ignored while this control-api is its prober.
     ProberVerdict(NodeState, Option<ServiceId>),
     /// This control-api is partitioned, so its failed probes prove nothing. Silence is timed again once it reconnects.
     Disconnected,

@@ -62,7 +62,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         Ok(())
     }
 
-    /// A stream that exists and has no publisher. If it is live on another node, the viewer would wait here forever, and is kicked instead.
+    /// Returns the viewer's stream if it exists and has no publisher. If it is live on another node, the viewer would
+    /// wait here forever, and is kicked instead.
     async fn watched_or_kick(
         &self,
         instance: Instance<'_>,
