@@ -37,7 +37,7 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     rolldownOptions: {
       input: ["index.html", "embed.html"],
-      // Without advice on a slow machine's builds.
+      // Turns off the warning about build times, which a slow machine would trigger.
       checks: { bundlerTimings: false },
       output: {
         codeSplitting: {

@@ -45,7 +45,7 @@ export function App(): JSX.Element {
   const path = usePath();
   const route = parse(path);
   const onAir = useOnAir();
-  // An audience opens no event streams. The watch page opens one for the stream's owner.
+  // Viewers open no event streams. The watch page opens one for users who manage the stream.
   const who = useWho();
   const listens =
     who.phase === "in" &&

@@ -1,3 +1,4 @@
+/** The web app's entry point. The iframe player has its own, `embed.tsx`. */
 import { QueryClientProvider } from "@tanstack/preact-query";
 import { render } from "preact";
 import { client } from "./api/keystone";
@@ -16,7 +17,7 @@ apply(theme());
 // On failure the page keeps its current name and color.
 void loadSite().catch(() => undefined);
 void client.start(new URLSearchParams(location.search).get("from") === "company");
-// The player loads beside the texts, which saves viewers a round trip. Its page reports a failure.
+// The watch page loads in parallel with the texts, which saves a round trip. A failure is reported when it renders.
 if (location.pathname.startsWith("/watch/")) loadWatch().catch(() => undefined);
 void speak(preferred()).then(() =>
   render(

@@ -13,7 +13,7 @@ const TRICKLE_MS = 100;
 const ANSWER_MS = 10_000;
 
 export interface Opened {
-  /** The session's own URL: the right to end it. */
+  /** The session's own URL. Whoever knows it can end the session. */
   url: string | undefined;
   /** How long the POST took, which tells how far away the server is. */
   postMs: number;
@@ -23,7 +23,7 @@ export interface Opened {
   close(stalledMs?: number): Promise<void>;
 }
 
-/** Hears the id of a session that the server has opened, before any media flows; what it throws ends the session. */
+/** Called with the ID of a session that the server has opened, before any media flows. Throwing ends the session. */
 export type Allow = (session: string) => Promise<void>;
 
 export interface OpenOptions {
@@ -90,7 +90,7 @@ export async function open(
   return { url: session, postMs, silenceTimeoutMs: Number(answer.headers.get("x-keystone-silence-timeout")), close };
 }
 
-/** Answers the function to call whenever there may be something new to tell. */
+/** Sends the candidates in `found` by PATCH, in batches. Returns the function to call on each `icecandidate` event. */
 function trickler(
   pc: RTCPeerConnection,
   session: string,
@@ -129,7 +129,10 @@ function trickler(
   };
 }
 
-/** Ends the session, also when the page is being closed. One that is gone already is ended, and of one that cannot be reached the media server hears by silence. */
+/**
+ * Ends the session, even while the page is closing. Errors are ignored: either the session is already gone, or the
+ * server will time it out.
+ */
 async function end(session: string, auth: Record<string, string>, stalledMs?: number): Promise<void> {
   const url = new URL(session);
   if (stalledMs !== undefined) url.searchParams.set("stalled_ms", String(Math.round(stalledMs)));

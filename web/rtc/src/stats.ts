@@ -11,7 +11,7 @@ export interface Reading {
   height: number;
   /** Round trip to the node, ms; absent until measured. */
   rtt?: number;
-  /** Frames and samples wait this long for their turn, s, and so many did. */
+  /** The total time that video frames have spent in the jitter buffer, and the number of those frames. */
   waited?: { seconds: number; count: number };
   /** The sum of the playout delays that the browser aimed at for those frames, s; absent where it does not tell. */
   targetSeconds?: number;
@@ -26,7 +26,7 @@ export interface Reading {
 export interface Rates extends Reading {
   kbps: number;
   fps: number;
-  /** How far behind the publisher's camera, ms, as far as this end can tell; absent until measured. */
+  /** The estimated delay from the edge to playout, ms; absent until measured. */
   latency?: number;
   /** A viewer's connection is too slow for the video, so frames are left out. */
   slow?: true;
@@ -76,7 +76,7 @@ export function rates(now: Reading, before: Reading | undefined): Rates {
   };
 }
 
-/** Half the way there and back, and the wait in the buffer: what this end sees of the delay. The publisher's half is not in it. */
+/** Half the round-trip time plus the mean jitter buffer delay. The publisher's side of the path is not included. */
 function latency(now: Reading, before: Reading): number | undefined {
   const count = (now.waited?.count ?? 0) - (before.waited?.count ?? 0);
   if (count <= 0 || now.rtt === undefined) return undefined;
@@ -84,7 +84,7 @@ function latency(now: Reading, before: Reading): number | undefined {
   return Math.max(0, Math.round(buffered * 1000 + now.rtt / 2));
 }
 
-/** Reads once a second until the answer is called. */
+/** Reports the rates of `pc` once a second, until the returned function is called. */
 export function follow(
   pc: RTCPeerConnection,
   direction: "inbound-rtp" | "outbound-rtp",

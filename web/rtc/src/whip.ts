@@ -11,11 +11,11 @@ export interface Sending {
   stop(): Promise<void>;
 }
 
-/** Whose place is taken. */
+/** Which existing publisher the new session may displace. */
 export interface Claim {
-  /** That of whoever publishes now. */
+  /** Displaces whoever is publishing now. */
   takeover: boolean;
-  /** That of this page's own session before, by its URL. */
+  /** The URL of this page's previous session, which the new one replaces. */
   replaces: string | undefined;
   allow: Allow | undefined;
 }
@@ -63,7 +63,7 @@ export async function send(
     const replace = async (next: MediaStream): Promise<void> => {
       for (const { sender, receiver } of pc.getTransceivers()) {
         const track = tracks(next).find((each) => each?.kind === receiver.track.kind) ?? null;
-        // A session that is over takes nothing; the one after it begins with what is on then.
+        // This fails if the session has ended. The next session starts with the current tracks anyway.
         await sender.replaceTrack(track).catch(() => undefined);
         if (pc.signalingState !== "closed") await applyContentHint(sender);
       }
@@ -91,8 +91,8 @@ export async function applyContentHint(sender: RTCRtpSender): Promise<void> {
 }
 
 /**
- * What is sent where a source has no sound. Viewers agree with the server once on what they get: whoever came while there was no sound at all would
- * hear none of a microphone that is turned on later.
+ * A silent track for a source without audio. Viewers negotiate their tracks only once, so one who joined a stream
+ * without an audio track would not hear a microphone that is turned on later.
  */
 class Silence {
   #context: AudioContext | undefined;

@@ -60,7 +60,7 @@ export class EventParser {
 /** Exponential reconnect backoff, with jitter so that clients do not all hit a restarted server at once. */
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 30_000;
-/** control-api sends a comment every 15 s; a connection that is silent for longer is dead. */
+/** control-api sends a comment every 15 s; a connection that is silent for this long is considered dead. */
 const SILENT_MS = 40_000;
 
 export interface Listening {

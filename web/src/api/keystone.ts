@@ -72,8 +72,10 @@ const TOKEN_SECONDS = 120;
 const HLS_TOKEN_SECONDS = 4 * 3600;
 
 /**
- * A short-lived token for one of the user's streams; for HLS it lasts hours. A `preview` does not count as a viewer,
- * and ends when its token expires.
+ * A short-lived, single-use token for one of the user's streams.
+ *
+ * With `often`, as for HLS, it is reusable and lasts hours. A `preview` token also lasts hours; its session does not
+ * count as a viewer, and ends when the token expires.
  */
 export async function tokenFor(
   stream: string,

@@ -100,8 +100,10 @@ export const needsAudience = (problem: unknown): boolean =>
   problem instanceof Problem && ["sign-in-needed", "not-in-audience"].includes(problem.code);
 
 /**
- * Reads something of a stream. A mere viewer does so anonymously, because renewing a sign-in costs the database a transaction.
- * If that is refused, the stream's audience may have changed, so the account is tried.
+ * Reads a stream or one of its resources.
+ *
+ * Once the stream is cached, a user who does not manage it reads without the access token, because renewing a sign-in
+ * costs a database transaction. If that is refused, the stream's audience may have changed, so the account is tried.
  */
 export async function asViewer<T>(
   stream: string,

@@ -17,7 +17,7 @@ export const ingest = (stream: string) =>
     queryFn: ({ signal }) => call("GET /v1/streams/{stream}/ingest", { path: { stream }, signal }),
   });
 
-/** Of the encoder that is on air: another session starts with no figures. */
+/** The health of the live encoder. The key includes its session, so that a new one does not show the old figures. */
 export const health = ({ id, live }: Stream) =>
   queryOptions({
     queryKey: ["health", id, live?.session],

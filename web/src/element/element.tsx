@@ -1,4 +1,4 @@
-/** `<keystone-player>`: the interface of `<video>` over the watch page's player (docs/player.md). */
+/** `<keystone-player>`: a custom element that gives the watch page's player the API of `<video>` (docs/player.md). */
 import { render } from "preact";
 import type { KeystonePlayerElement, PlayerElementError, PlayerElementState } from "../../rtc/src/element";
 import { storedVolume } from "../play/controls";
@@ -17,7 +17,7 @@ const SOURCE_ATTRIBUTES = ["stream", "recording", "server"];
 const OTHER_ATTRIBUTES = ["token", "poster", "audio", "autoplay", "controls", "muted"];
 const SETTERS = [...SOURCE_ATTRIBUTES, ...OTHER_ATTRIBUTES, "volume", "currentTime", "playbackRate"];
 
-/** Lets a server import this module. */
+/** Lets server-side rendering import this module, although it has no `HTMLElement`. */
 const Base = globalThis.HTMLElement ?? Object;
 
 const NO_TEXTS: PlayerElementError = { code: "player", message: "the player's texts could not be loaded" };

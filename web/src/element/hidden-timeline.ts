@@ -2,7 +2,7 @@ import { isPaused } from "../play/pause";
 import { type Timeline, useTimeline } from "../play/timeline";
 import type { Playing } from "../play/use-player";
 
-/** Keeps the timeline in place of the control bar, for pages with controls of their own. */
+/** Tracks the timeline while the control bar is hidden, so that a page with its own controls can still seek. */
 export function HiddenTimeline(props: {
   video: HTMLVideoElement | null;
   playing: Playing;

@@ -43,7 +43,7 @@ export class Tokens {
   }
 }
 
-/** A failure counts as one of the network, so the player retries with backoff. */
+/** A failure is reported as a network error, so the player retries with backoff. */
 async function requestToken(callback: TokenCallback): Promise<unknown> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise((_, reject) => {

@@ -1,4 +1,4 @@
-/** Says why no recording expires, and lets an administrator end that. */
+/** Explains why the expiry of recordings is paused, and lets an administrator resume it. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, isAdmin } from "../api/keystone";

@@ -34,7 +34,7 @@ function useCurrentLink(route: Route, user: User): string | undefined {
 export function OwnLinks({ route, user }: { route: Route; user: User }): JSX.Element {
   const current = useCurrentLink(route, user);
   const mayAdd = useMaySetSources();
-  // A large audience must not cause a request each.
+  // Viewers skip this query, which a large audience would otherwise send once per member.
   const isViewer = user.watch_only || route.page === "watch" || route.page === "recording";
   const { data } = useInfiniteQuery({ ...ownSources, enabled: !mayAdd && !isViewer, refetchInterval: false });
   const hasCameras = data?.pages.some(({ items }) => items.some(({ server }) => server));

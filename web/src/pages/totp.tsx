@@ -46,7 +46,7 @@ export function TwoFactor({ user }: { user: User }): JSX.Element {
   );
 }
 
-/** Turns it on with a new secret, or off without one. */
+/** The dialog that turns two-factor authentication on with the secret in `made`, or off if there is none. */
 function Turn({ made, onClose }: { made: NewTotp | undefined; onClose: () => void }): JSX.Element {
   const text = studio.totp;
   const { busy, problem, run } = useWork();

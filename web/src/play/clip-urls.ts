@@ -1,4 +1,4 @@
-/** A clip link's URLs carry its credential and interval. These keep both. */
+/** Derives a clip's playlist, caption and thumbnail URLs from its link's, keeping the credential and interval. */
 import type { OpenedClip } from "../api/schema";
 
 export type ClipUrls = Pick<OpenedClip, "hls" | "picture" | "from" | "to">;

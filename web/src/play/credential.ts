@@ -6,8 +6,10 @@ import { startToken } from "./given";
 import type { Way } from "./use-player";
 
 /**
- * The link's token, or the audience's, or a new one for a manager. Managers get one even for a public stream, so that they stay when it becomes
- * private. Administrators get one only if they need it, because it is audited.
+ * Gets a viewer's play token: the link's, or the audience's, or a new one for a manager.
+ *
+ * Managers get one even for a public stream, so that they keep watching when it becomes private. Administrators get
+ * one only if they need it, because it is audited.
  */
 export async function credential(
   id: string,

@@ -5,6 +5,7 @@ import { pause } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
 import { dateOf, offsetOf, SlidingPlaylist } from "./sliding-playlist";
 
+/** The timeline's playlist is requested in pieces of this length. */
 export const PIECE_S = 60;
 /** The next piece is requested when less than this is listed ahead of the playhead. */
 const AHEAD_MIN_S = 30;

@@ -39,7 +39,7 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
   const [{ stream, readAt, needsSignIn }, setStatus] = useState<Status>({ readAt: 0 });
   const setStream = (stream: Stream) => setStatus({ stream, readAt: Date.now() });
   const [running, setRunning] = useState<string>();
-  // By path, the token that got 404. It has expired or was revoked, so polling waits for another.
+  // For each path, the token that got a 404. It has expired or was revoked, so polling waits for another token.
   const refused = useRef(new Map<string, string | undefined>()).current;
   const read = async <T,>(path: string, use: (body: T) => void) => {
     const token = await statusToken().catch(() => undefined);

@@ -31,7 +31,10 @@ interface Props {
   refresh: () => unknown;
 }
 
-/** A message for any origin can reach the page to which the parent is navigating. Not every parent has an origin, or reveals it. */
+/**
+ * The target origin for `postMessage`. `*` is only the fallback for a parent that has no origin or hides it, because
+ * such a message can also reach the page to which the parent is navigating.
+ */
 function parentOrigin(): string {
   const origin = location.ancestorOrigins?.[0];
   return origin?.startsWith("http") ? origin : "*";

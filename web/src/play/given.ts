@@ -20,7 +20,7 @@ let replacement: string | undefined;
 const code = (): string | null => (replacement ? null : new URLSearchParams(location.search).get("k"));
 const token = (): string | null => new URLSearchParams(location.hash.slice(1)).get("token");
 
-/** `undefined` also for a code, whose tokens are renewed here. */
+/** The token from the parent window or from `#token=`. `undefined` for a `?k=` link, which `givenToken` exchanges. */
 export const currentToken = (): string | undefined => replacement ?? token() ?? undefined;
 
 export function replaceToken(next: string): void {

@@ -25,7 +25,7 @@ export function hedgedLoader(Base: HlsConfig["loader"], blockMs: () => number, p
 
 class HedgedLoader implements Request {
   context: LoaderContext | null = null;
-  /** Those of the original request, until a repeat wins. hls.js keeps this object. */
+  /** The statistics of the original request, until a repeat wins. hls.js keeps this object. */
   readonly stats: LoaderStats;
   readonly #original: Request;
   #requests: Request[] = [];

@@ -39,14 +39,17 @@ export class Hedging {
     return late + (blockMs && Math.max(blockMs, usual(this.#samples.blocking)));
   }
 
-  /** Whether such a request may be repeated again. If so, the budget is charged. */
+  /** Whether a request that has been repeated `repeats` times may be sent again. If so, the budget is charged. */
   take(repeats: number): boolean {
     if (!this.enabled || repeats >= REPEATS_MAX || this.#budget < 1) return false;
     this.#budget--;
     return true;
   }
 
-  /** Each repeat has a URL of its own. Caches would queue it behind the hung request, and a hashing balancer would choose the same edge. */
+  /**
+   * The `lane` query parameter, which gives each repeat a URL of its own. With the same URL, caches would queue it
+   * behind the hung request, and a hashing balancer would choose the same edge.
+   */
   lane(now: number, repeats: number): number {
     return ((now < this.#preferred.until ? this.#preferred.lane : 0) + repeats) % (REPEATS_MAX + 1);
   }

@@ -14,7 +14,7 @@ const SEI_UUID = "6b657973-746f-6e65-2e63-7565732e7631";
 /** A shorter jump forward counts as playback, because hls.js seeks over holes in the buffer. */
 const SEEK_MIN_S = 1;
 const TIMESTAMP_PRECISION_S = 0.001;
-/** Later cues wait for the next `timeupdate`. */
+/** A cue that is due within this time gets a timer. Later ones wait for the next `timeupdate`. */
 const TIMER_MAX_S = 0.5;
 const TIMER_MIN_S = 0.01;
 /** Frame callbacks also stop for a video that is not rendered, so cues wait for a frame only this long. */
@@ -69,7 +69,7 @@ export function frameClock(video: HTMLVideoElement, onFrame: () => void, signal:
 
 type Add = (cue: Cue | undefined, time: number) => void;
 
-/** Follows one session, which is native without `hls`. Returns a function that stops. */
+/** Reports the cues of one session; without `hls`, of native playback. Returns a function that stops it. */
 export function followCues(video: HTMLVideoElement, hls: Hls | undefined, source: "live" | "recording"): () => void {
   const stopped = new AbortController();
   const { signal } = stopped;

@@ -2,9 +2,15 @@
 import { withConnection } from "./connections";
 import { type Position, type Transfer, type Update, UpdateReader } from "./hls-push-wire";
 
-/** The edge ends a response after twice this time, and expects the next request. One that ends sooner has failed. */
+/**
+ * A response that ends within this time has failed. The edge ends a healthy one after twice this time, and expects the
+ * next request.
+ */
 export const HEALTHY_DURATION_MS = 10_000;
-/** With more parts waiting than these and those of the first update, hls.js is paused or loads whole segments. */
+/**
+ * The response is closed when more parts than this, plus the backlog of the first update, are waiting for hls.js. It
+ * is then paused or loading whole segments.
+ */
 const UNCLAIMED_PARTS_MAX = 16;
 /** How many recent parts show whether the response keeps up, and the share of their duration that receiving them may take. */
 const JUDGED_PARTS_MIN = 3;

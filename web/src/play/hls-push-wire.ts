@@ -28,7 +28,7 @@ export class Transfer {
 export interface Update {
   /** The position that follows its parts. */
   next: Position;
-  /** It is gzipped. */
+  /** The gzipped playlist. */
   playlist: Uint8Array<ArrayBuffer>;
   /** By file name. */
   parts: Map<string, Transfer>;

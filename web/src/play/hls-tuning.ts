@@ -32,7 +32,7 @@ const CATCH_UP_RATE = 1.1;
 /** Unused buffer above which playback speeds up, and above which it skips ahead. */
 const CATCH_UP_THRESHOLD = 0.2;
 const SKIP_THRESHOLD = 1.5;
-/** The same where the rate must not change, and just after joining, when the viewer is not yet following the content. */
+/** The skip threshold where the rate must not change, and just after joining, when a skip does not yet disturb. */
 const LOW_SKIP_THRESHOLD = 0.6;
 const JOIN_PERIOD = 6;
 /** The distance of a seek that only ends a stall. */

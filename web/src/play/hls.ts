@@ -10,7 +10,7 @@ import { type Selection, Variants } from "./variants";
 
 /** hls.js retries by itself. After a fatal error, the session restarts with this initial delay. */
 const RESTART_DELAY_S = 1;
-/** A longer freeze restarts the session. A late segment arrives sooner. */
+/** A longer freeze restarts the session. This is long enough for a segment that is merely late. */
 const FREEZE_TIMEOUT_MS = 12_000;
 const STALL_INTERVAL_MS = 200;
 const STALL_TIMEOUT_MS = 500;
@@ -123,7 +123,7 @@ export function asWhep(problem: Problem): Problem {
 
 /**
  * Throws the server's error, which hls.js does not report. It uses HEAD, because each GET counts as a new viewer.
- * Returns the URL to play. That names this player, unless a CDN shares the playlist.
+ * Returns the URL to play, which includes `PLAYER_ID` unless a CDN shares the playlist.
  */
 async function checkPlaylist(shared: string): Promise<string> {
   const own = `${shared}${shared.includes("?") ? "&" : "?"}${PLAYER_ID}`;

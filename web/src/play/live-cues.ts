@@ -60,7 +60,7 @@ export function startLiveCues(video: HTMLVideoElement): (due: DueCue[]) => void 
 /** Since when a new session may have missed cues. */
 export const cuesMissedSince = (video: HTMLVideoElement): number | undefined => elements.get(video)?.activeAt;
 
-/** A recording takes over the element. */
+/** Clears the live captions and forgets past cues. Call this when a recording takes over the element. */
 export const stopLiveCues = (video: HTMLVideoElement): void => elements.get(video)?.stop();
 
 /** Handles the cues and CEA-608 captions of WebRTC sessions until `signal` is aborted. */

@@ -1,4 +1,4 @@
-/** When a player reads its stream's status. Every request is multiplied by the audience. */
+/** Decides how often a player polls its stream's status. Every request is multiplied by the size of the audience. */
 import { useEffect, useRef } from "preact/hooks";
 import type { StreamStatus } from "./status";
 

@@ -1,4 +1,4 @@
-/** What a stream's timeline has between two dates. Times are Unix seconds. */
+/** Loads the recorded spans of a stream's timeline, and finds the gaps between them. Times are Unix seconds. */
 import { networkProblem, problemOf } from "../../rtc/src/problem";
 import type { Timeline } from "../api/schema";
 import { API_BASE, onServer } from "../config";
@@ -72,7 +72,10 @@ export function gapsIn(spans: readonly Range[], range: Range): Range[] {
   return gaps;
 }
 
-/** Where a recording starts (`origin`), and where the recordings start that it continues. `undefined` until it has media. */
+/**
+ * The start of `recording` (`origin`), and of the run of recordings that leads up to it with breaks of at most
+ * `gapMax` (`start`). `undefined` until it has media.
+ */
 export function seriesOf(
   { spans }: Recorded,
   recording: string | undefined,

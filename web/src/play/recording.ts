@@ -76,7 +76,7 @@ export class RecordingPlayer implements Player {
   #cursor: Cursor | undefined;
   #hls: Hls | undefined;
   #renewAt = 0;
-  /** A new session would reset it. */
+  /** The playback rate, kept here because a new session resets the element's. */
   #rate = 1;
   /** The browser has failed to decode the video, such as H.264 without IDR frames. */
   #undecodable = false;
@@ -292,7 +292,7 @@ export class RecordingPlayer implements Player {
       video.currentTime = position < 0 ? Math.max(0, seekableEnd(video) + position) : position;
     };
     video.addEventListener("loadeddata", seek, { once: true, signal });
-    // Before the player sees the end, which it would take for that of the timeline.
+    // Loads the next range before the player sees `ended`, which it would take for the end of the timeline.
     const next = () => this.#cursor && video.currentTime - position > RETRY_INTERVAL_S && this.#restart();
     video.addEventListener("ended", next, { signal });
     return nativeFeed(video, url, () => this.#fail());

@@ -1,4 +1,7 @@
-/** The player's remote control, independent of its transport: commands, state and token renewal. */
+/**
+ * Lets an embedding page control the player: commands, state and token renewal. The iframe's `postMessage` interface
+ * (`frame-messages.ts`) uses all three, and `<keystone-player>` the last two.
+ */
 import { isPaused, setPaused } from "./pause";
 import type { Phase } from "./status";
 import type { Playing } from "./use-player";
@@ -11,7 +14,7 @@ const RENEWAL_INTERVAL_MIN_MS = 2_000;
 /** Timers overflow beyond this. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/** Refusals in a row that ask for a token. More would loop with a page whose tokens are all refused. */
+/** How many refusals in a row make the player ask for a new token. Without a limit, bad tokens would cause a loop. */
 export const TOKEN_REQUESTS_MAX = 3;
 
 export interface Target {

@@ -77,7 +77,7 @@ export function useSession(
       throw new Problem(409, "stream-not-live", "the stream has not started");
     return token(protocol);
   };
-  // It loads while the stream's status does. A session reports a failure.
+  // Preloads the WebRTC player while the stream's status loads. A failure is reported when a session starts.
   useEffect(() => void loadWebrtc().catch(() => undefined), []);
   useEffect(() => {
     const element = video.current;
@@ -167,7 +167,10 @@ export function useSession(
   return { state, stalled, seek, rates: current.current?.way === way ? rates : undefined };
 }
 
-/** Grows when a stalled session has outlived its broadcast. Left open, it would count as a viewer and as watch time. */
+/**
+ * A counter that grows when a stalled session has outlived its broadcast, so that the session is replaced. Left open,
+ * it would count as a viewer and as watch time.
+ */
 function useEndCount(stream: StreamStatus | undefined, stalled: boolean): number {
   const [count, setCount] = useState(0);
   const protocol = useRef(stream?.live?.protocol);

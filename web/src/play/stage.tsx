@@ -15,7 +15,7 @@ const Schedule = lazy(() => import("./schedule").then((module) => module.Schedul
 
 /** Two taps within this time are a double tap. */
 const DOUBLE_TAP_INTERVAL_MS = 300;
-/** In pixels. Between sessions the element is empty, or has a tiny black frame, and the player keeps its shape. */
+/** Shorter video, in pixels, does not reshape the player: between sessions there is none, or a tiny black frame. */
 const VIDEO_HEIGHT_MIN = 16;
 const NO_COPY = "conversion-unavailable";
 

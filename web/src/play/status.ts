@@ -14,7 +14,10 @@ export type Phase = "loading" | "starting" | "reconnecting" | "interrupted" | "o
 export type Limitation =
   "awaitingVideo" | "audioOnly" | "unplayableVideo" | "unplayableAudio" | "choppy" | "slowConnection";
 
-/** `connection_lost` is reported only after the reconnect window. After other reasons, a new broadcast often follows within seconds. */
+/**
+ * The reasons for which the player shows "ended" at once. `connection_lost` is reported only after the reconnect
+ * window. After other reasons, a new broadcast often follows within seconds.
+ */
 const FINAL_ENDS: readonly EndReason[] = ["client_left", "kicked", "revoked", "connection_lost", "invalid_media"];
 const NEGOTIATION_ERRORS = ["sdp-unsupported", "sdp-malformed", "bad-answer"];
 

@@ -57,7 +57,7 @@ export interface Wanted {
   token: (way: Way) => Promise<string | undefined>;
   /** `undefined` while it loads, and if it cannot be read. */
   stream: StreamStatus | undefined;
-  /** When `stream` was read, by `Date.now()`. While it is recent, a waiting player leaves the edge alone. */
+  /** When `stream` was read, by `Date.now()`. While a recent status says offline, the player does not retry. */
   readAt?: number;
   /** Reads `stream` again. */
   refresh: () => unknown;

@@ -2,7 +2,10 @@
 import type Hls from "hls.js/light";
 import type { Rendition, RenditionInfo } from "../api/schema";
 
-/** Longer than the stream's status takes to drop the renditions of a failed transcoder. Doubles with each reload. */
+/**
+ * How long an offered rendition may be missing before a new session starts. This is longer than the stream's status
+ * takes to drop the renditions of a failed transcoder. Doubles with each reload.
+ */
 const RELOAD_DELAY_MS = 15_000;
 
 export interface Selection {
@@ -26,8 +29,8 @@ function working({ levels }: Session, offered: Selection["offered"]): (Rendition
 }
 
 /**
- * hls.js reads the multivariant playlist once, and leaves a variant that fails for good. A rendition that starts or returns later therefore needs
- * a new session.
+ * hls.js reads the multivariant playlist once, and never returns to a variant that has failed. A rendition that
+ * starts or returns later therefore needs a new session.
  */
 export class Variants {
   #delay = RELOAD_DELAY_MS;

@@ -7,7 +7,7 @@ import { Countdown, Since, Streamer, StreamLamp, watchPath } from "./parts";
 import { Cover, Picture } from "./picture";
 import { day } from "./time";
 
-/** Cards for live or scheduled streams. A streamer's own page omits the streamer's name. */
+/** Cards for live streams, scheduled streams and replays. A streamer's own page omits the streamer's name. */
 export function Cards({ streams, named = true }: { streams: Stream[]; named?: boolean }): JSX.Element {
   return (
     <ul class="cards">
@@ -45,7 +45,7 @@ export function Cards({ streams, named = true }: { streams: Stream[]; named?: bo
   );
 }
 
-/** A thumbnail does not join the audience, or a manager's player would go on to use that token. */
+/** Requests its own token instead of calling `join`, whose cached token a manager's player would go on to use. */
 function PrivatePicture({ stream }: { stream: Stream }): JSX.Element {
   const { data: token } = useQuery({
     queryKey: ["play-token", stream.id, "card"],

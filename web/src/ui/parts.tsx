@@ -55,7 +55,7 @@ export function Empty({
   );
 }
 
-// In its own file, so that embedded players do not load this one.
+// In its own file, so that embedded players can start without loading this one.
 export { Waiting } from "./waiting";
 
 /** A live or offline indicator. */

@@ -1,4 +1,4 @@
-/** The list of a stream's recordings, for viewers. */
+/** The watch page's list of recordings, and the play token, duration and thumbnail that other pages use too. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -31,7 +31,7 @@ interface PlayToken {
 
 /**
  * The token for a stream's recordings; most need none. `whole`: a manager gets one that also plays what viewers cannot.
- * Administrators get none otherwise, because it is audited.
+ * Otherwise administrators get one only if they need it, because it is audited.
  */
 export function usePlayToken(stream: string, whole = false): PlayToken {
   const who = useWho();

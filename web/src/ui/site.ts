@@ -1,4 +1,4 @@
-/** The installation's name and branding, from control-api. Cached, so that the next visit starts with them. */
+/** The installation's name, branding, features and defaults, from control-api. Cached for the next visit. */
 import { call } from "../api/keystone";
 import type { Site } from "../api/schema";
 import { browserStore } from "./storage";

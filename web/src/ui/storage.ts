@@ -1,4 +1,7 @@
-/** Browsers can deny storage, as in sandboxed frames or with cookies blocked, and it can be full. Then nothing is remembered. */
+/**
+ * `localStorage` and `sessionStorage` that never throw. Browsers can deny storage, as in sandboxed frames or with
+ * cookies blocked, and it can be full. Then nothing is remembered.
+ */
 
 export type Store = Pick<Storage, "getItem" | "setItem" | "removeItem">;
 

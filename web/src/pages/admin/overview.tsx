@@ -1,4 +1,4 @@
-/** An overview of the media nodes, below what needs an administrator. */
+/** `/admin`: the problems that need an administrator, then an overview of the media nodes. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { lastDay, nodes as nodesQuery, totals as totalsQuery } from "../../api/admin-queries";

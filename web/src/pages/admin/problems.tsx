@@ -13,7 +13,7 @@ import "../../styles/problems.css";
 const REFRESH_INTERVAL_MS = 10_000;
 /** Until the reader asks for all. */
 const SHOWN_MAX = 8;
-/** Nothing is lost yet. */
+/** Codes that are shown as warnings rather than errors, because nothing is lost yet. */
 const WARNINGS = ["standby_lost", "disk_filling", "expiry_paused", "clock_wrong", "traffic_low"];
 
 export const problemsQuery = queryOptions({

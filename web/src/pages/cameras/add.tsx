@@ -81,7 +81,7 @@ function RecordingFields(): JSX.Element {
   );
 }
 
-/** The choice beside browser and encoder. */
+/** The "Add camera" button among a stream's ways to go live, next to the browser and the encoder. */
 export function CameraChoice({ stream }: { stream: string }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   return (

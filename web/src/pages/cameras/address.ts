@@ -8,7 +8,10 @@ export interface Address {
 
 const MASK = "•••";
 const PARAMETER = /([?&_](?:password|passphrase|pass|pwd)=)([^&]+)/i;
-/** A password may contain any character, so the host is the first that looks like one. A port before a path is no password. */
+/**
+ * A password may contain any character, even `@`, so it ends at the first `@` that is followed by a plausible host.
+ * In `host:554/path`, the port is not taken for a password.
+ */
 const LOGINS = [String.raw`[\w-]+\.[\w.-]+|\[[\da-f:.]+\]`, String.raw`[\w-]+`].map(
   (host) => new RegExp(String.raw`^(?!srt)(\w+://)([^:/?[]*):(?!\d+[/?])(.*?)@((?:${host})(?::\d+)?(?:[/?].*)?)$`, "i"),
 );

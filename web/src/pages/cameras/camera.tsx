@@ -123,7 +123,7 @@ function NoTimeline({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** An empty history of a broadcast would offer the studio. */
+/** A camera's broadcasts. It has its own empty state, because the usual one suggests going live from the browser. */
 export function CameraHistory({ stream }: { stream: Stream }): JSX.Element {
   const { data } = useInfiniteQuery(broadcasts(stream.id));
   return data?.pages[0]?.items.length === 0 ? (

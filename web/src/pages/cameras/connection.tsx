@@ -42,7 +42,7 @@ export function useConnection(): Connection {
   return { address, setAddress, body, result: tested?.url === url ? tested.result : undefined, test, work };
 }
 
-/** `stored` is the server of an address that stays if none is entered. */
+/** `stored` names the server of the saved address, which is kept if the field is left empty. */
 export function AddressFields({
   connection: { address, setAddress },
   stored,

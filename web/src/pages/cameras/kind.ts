@@ -1,4 +1,4 @@
-/** Which streams the pages present as cameras, and who is offered to add one. */
+/** Which streams the pages present as cameras, and who may add one. */
 import { useWho } from "../../api/keystone";
 import type { Source, Stream } from "../../api/schema";
 import { useSite } from "../../ui/site";

@@ -1,4 +1,4 @@
-/** Whether each camera is connected and records, and the retention of many at once. */
+/** `/cameras/list`: shows whether each camera is connected and recording, and changes the retention of many at once. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";

@@ -10,7 +10,10 @@ const EXAMPLE = "192.168.1.0/24";
 export const refusedHost = (error: string): string | undefined =>
   /(\S+) is in a private network; SOURCE_NETWORKS/.exec(error)?.[1]?.toLowerCase();
 
-/** A LAN address gives its neighbours too, where the other cameras are. A name gives nothing, because only the edge resolves it. */
+/**
+ * The network to allow for `host`. A private IPv4 address gives its whole /24, where the other cameras probably are.
+ * A host name gives `undefined`, because only the edge can resolve it.
+ */
 export function networkOf(host: string): string | undefined {
   if (host.includes(":")) return `${host.replace(/[[\]]/g, "")}/128`;
   if (!/^\d+(\.\d+){3}$/.test(host)) return undefined;

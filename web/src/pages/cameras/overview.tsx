@@ -26,7 +26,7 @@ export interface Entry {
 export interface Overview {
   query: Pages<Stream>;
   sourcesError: unknown;
-  /** Cameras can be told from other streams. Until then there are no entries. */
+  /** Whether enough has loaded to tell cameras from other streams. Until then there are no entries. */
   isLoaded: boolean;
   all: Entry[];
   /** Those that match the filter, which is in the page's address. */

@@ -24,8 +24,9 @@ const SIZE_KEY = "keystone.wall";
 const RENEW_INTERVAL_MS = 3 * 3_600_000;
 /** Nobody may be there to retry after a refusal or a network failure. */
 const RETRY_INTERVAL_MS = 30_000;
-/** How long a tile whose handshake timed out avoids WebRTC. While other tiles play by it, the cause was load and not a firewall. */
+/** How long a tile avoids WebRTC after its handshake has timed out. */
 const BLOCKED_INTERVAL_MS = 600_000;
+/** The same while other tiles play by WebRTC, which shows that the cause was load and not a firewall. */
 const BUSY_INTERVAL_MS = 1_000;
 
 /** Called with 1 when a tile starts to play by WebRTC, and with -1 when it stops. */

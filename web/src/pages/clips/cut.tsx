@@ -1,4 +1,4 @@
-/** What viewers really get of a trim or clip. The edge cuts inwards where it cannot encode. */
+/** Shows the actual bounds of a trim or clip. An edge that cannot re-encode at a bound moves it inwards. */
 import type { JSX } from "preact";
 import { Problem } from "../../../rtc/src/problem";
 import { previewToken } from "../../api/recordings";

@@ -26,7 +26,10 @@ export function datedSegments(playlist: string, start: number): DatedSegment[] {
   return segments;
 }
 
-/** Ends with the recording at the latest, so that a clip never reaches into the next one. `undefined` if it starts later. */
+/**
+ * Converts a range of positions to Unix times. The end is clamped to the recording's, so that a clip never reaches
+ * into the next one. `undefined` if the range starts after the recording's end.
+ */
 export function datesOf(segments: DatedSegment[], { from, to }: Range): Range | undefined {
   const first = segments.find(({ position, duration }) => from < position + duration);
   const last = segments.findLast(({ position }) => position < to);

@@ -21,7 +21,7 @@ const clips = (stream: string) =>
 
 interface Props {
   stream: string;
-  /** It is a section of a page, not of a dialog. */
+  /** Renders as a section of a page rather than of a dialog. */
   panel?: boolean;
   onRevoked?: (id: string) => void;
 }

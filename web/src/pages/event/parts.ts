@@ -1,4 +1,4 @@
-/** An event's recordings as one. Positions are in milliseconds, and leave out the breaks. */
+/** Treats an event's recordings as one continuous video. Positions are in milliseconds, and leave out the breaks. */
 import { queryOptions } from "@tanstack/preact-query";
 import { call } from "../../api/keystone";
 import { asViewer, SOON_MS } from "../../api/queries";

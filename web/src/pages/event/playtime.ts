@@ -25,7 +25,7 @@ export class Playtime {
     this.#previous = sample;
     const { at, position, rate, replay } = sample;
     if (previous?.position === undefined || position === undefined || position <= previous.position) return;
-    // The clock limits a seek forward. The position limits a stall, or a computer that was asleep.
+    // Counts the lesser of elapsed time and progress, so that a seek forward, a stall or system sleep adds nothing.
     const end = Math.min(at, previous.at + (1000 * (position - previous.position)) / rate + TOLERANCE_MS);
     const last = this.#periods.at(-1);
     if (last?.replay === replay && previous.at - last.end <= TOLERANCE_MS) last.end = end;

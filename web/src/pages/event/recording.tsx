@@ -28,7 +28,10 @@ interface Props {
   playhead: () => number;
 }
 
-/** Whoever opens a running event or its replay from the start gets all of it. A link to a position stays with its recording. */
+/**
+ * Redirects a user who opens a running event or its replay from the start to the whole event, not just this recording.
+ * A link to a position is not redirected.
+ */
 function useEventStart(stream: Stream | undefined, recording: Recording, me: string): void {
   const query = new URLSearchParams(location.search);
   const isFromStart = stream !== undefined && !query.has("t") && !query.has("rewind");

@@ -126,7 +126,7 @@ interface TrimProps {
   ends: Ends;
   onChange: (ends: Ends) => void;
   playhead: () => number;
-  /** While the cut is checked, because the answer is for these ends. */
+  /** Set while the cut is being checked, because the result is valid only for the current `ends`. */
   disabled: boolean;
 }
 

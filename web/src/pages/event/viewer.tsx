@@ -31,7 +31,7 @@ function whyExcluded(problem: unknown, email: string): string {
   return missing === "email" ? text.unverified(email) : text.excludedWhy(email);
 }
 
-/** Leads through the sign-in and back to this page. */
+/** Asks a visitor to sign in and return to this page, or tells a signed-in user why they are not in the audience. */
 export function Gate({ problem }: { problem: unknown }): JSX.Element {
   const who = useWho();
   const { company_login } = useSite();

@@ -4,7 +4,7 @@
 export const LAYOUTS = ["camera", "screen", "corner"] as const;
 export type Layout = (typeof LAYOUTS)[number];
 
-/** A source can be on although the layout does not show it, so that switching back asks for nothing. */
+/** A source can be on although the layout does not show it, so that switching back needs no browser prompt. */
 export interface Scene {
   layout: Layout;
   cameraOn: boolean;

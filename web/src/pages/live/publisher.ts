@@ -69,7 +69,7 @@ export class Publisher {
   /** Generation counters, so that a cancelled start or capture cannot go live later. */
   #turn = 0;
   #opening = 0;
-  /** Of the camera when it was opened. An ended track may report nothing. */
+  /** The camera's settings when it was opened. An ended track may report nothing. */
   #camera: MediaTrackSettings = {};
   #recovery: Recovery | undefined;
 
@@ -147,7 +147,7 @@ export class Publisher {
     }
     const mine = ++this.#turn;
     let wasLive = false;
-    /** This page's sessions, from the one that was live last. */
+    /** The IDs of this page's sessions, starting with the last one that went live. */
     let own: string[] = [];
     let interrupted: string | undefined;
     this.#show({ problem: undefined, rates: undefined });

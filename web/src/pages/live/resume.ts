@@ -8,7 +8,7 @@ import { Problem } from "../../../rtc/src/problem";
 import { call } from "../../api/keystone";
 import { studio } from "../../text/studio";
 
-/** More broadcasts than the reconnects after one interruption create. */
+/** How many recent broadcasts to check: more than the reconnects after one interruption can create. */
 const BROADCASTS = 20;
 
 const ended = (how: string) => new Problem(403, "ended-on-purpose", how);

@@ -81,7 +81,7 @@ function Dropout({ since, until }: Reconnecting): JSX.Element {
   );
 }
 
-/** A player keeps an on-demand source running and restarts it, so an open page must not have one by itself. */
+/** A player keeps an on-demand source running and restarts it, so the preview starts only after a click. */
 function PreviewOnRequest({ stream }: { stream: Stream }): JSX.Element {
   const [requested, setRequested] = useState(false);
   return requested ? <Preview stream={stream} /> : <PreviewOffer onAccept={() => setRequested(true)} />;

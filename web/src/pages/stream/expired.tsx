@@ -13,7 +13,7 @@ import { useWork } from "../../ui/work";
 import { changed } from "./changed";
 import { retentionOf } from "./retention";
 
-/** A camera always has some, which must not push the other recordings far down. */
+/** Small, because a camera always has expired recordings, which must not push the others far down the page. */
 const PAGE_SIZE = 5;
 
 export function useExpired(stream: string) {

@@ -6,7 +6,7 @@ import { useSite } from "../../ui/site";
 import { local } from "../../ui/time";
 import { AccessFields, accessOf } from "./access";
 
-/** The id of the settings' form. The playback fields name it, because they stand outside of its element. */
+/** The ID of the settings form. The playback fields are outside the `<form>`, so their `form` attribute names it. */
 export const SETTINGS_FORM = "stream-settings";
 
 /** The fields of a new stream. */

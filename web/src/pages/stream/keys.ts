@@ -6,7 +6,7 @@ import { useStore } from "../../ui/store";
 const keys = new Map<string, { key: string | undefined; id: string | undefined }>();
 const listeners = new Set<() => void>();
 
-/** `undefined`: the key that was shown is revoked. The main key has no `id`. */
+/** Remembers a new key for display, or forgets a revoked one if `key` is `undefined`. Omit `id` for the main key. */
 export function keepKey(stream: string, key: string | undefined, id?: string): void {
   keys.set(stream, { key, id });
   for (const listener of listeners) listener();

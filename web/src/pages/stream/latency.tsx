@@ -1,4 +1,4 @@
-/** How far behind a stream's HLS viewers are. */
+/** The setting for a stream's HLS latency. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Latency, Stream, UpdateStream } from "../../api/schema";

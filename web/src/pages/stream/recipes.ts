@@ -166,7 +166,10 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
 /** In characters. A long title would make the QR code too dense to scan. */
 const APP_NAME_MAX = 40;
 
-/** The free app comes first, and SRT, which copes better with mobile networks. SRT is left out where the app could not connect with it. */
+/**
+ * Moblin, which is free, comes before Larix. SRT, which copes better with mobile networks, comes before RTMP, and is
+ * left out where the app could not connect with it.
+ */
 function appLinks(ingest: Ingest, title: string, key: string, passphrase: string | undefined): AppLink[] {
   const name = [...title].slice(0, APP_NAME_MAX).join("");
   const rtmp = `${ingest.rtmp_server}/${key}`;

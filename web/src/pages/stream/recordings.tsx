@@ -184,7 +184,7 @@ function AccessActions({ stream, recording, onAsk }: Omit<RowProps, "token">): J
   );
 }
 
-/** On a private stream, closing a recording matters only for when the stream is opened. */
+/** On a private stream, making a recording private has no effect until the stream itself stops being private. */
 function visibilityChange({ visibility }: Stream, recording: Recording): { verb: string; means: string } {
   const text = studio.recordings;
   if (recording.private) return { verb: text.publish, means: text.publishMeans(common.visibility[visibility].label) };

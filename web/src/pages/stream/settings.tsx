@@ -60,7 +60,7 @@ function useSections({ stream, source }: Props): Record<string, string | false> 
 }
 
 function Index({ sections }: { sections: Record<string, string | false> }): JSX.Element {
-  // The browser looks for the section of a link before this page has loaded.
+  // The browser tries to scroll to the URL's fragment before the sections are rendered.
   useEffect(() => {
     document.getElementById(location.hash.slice(1))?.scrollIntoView();
   }, []);

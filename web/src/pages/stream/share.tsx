@@ -1,4 +1,4 @@
-/** Share links of a private stream: expiring, revocable play tokens. */
+/** A stream's watch link and, for a private stream, its share links: expiring, revocable play tokens. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -18,7 +18,7 @@ import { useWork } from "../../ui/work";
 import { Addresses } from "./addresses";
 import { VIEWERS_MAX } from "./viewer-counts";
 
-/** Stands for a lifetime that control-api counts from the event. */
+/** A placeholder in `LIFETIMES` for an invitation link, whose lifetime control-api counts from the event. */
 const INVITATION = 0;
 /** Lifetimes of a link, in seconds. */
 const LIFETIMES = [3_600, 86_400, 604_800, 2_592_000, INVITATION];

@@ -176,7 +176,7 @@ function needsConsent({ visibility, audience }: Stream, recording: Recording): b
 function RecordingPicker({ stream, consented, selected, onChange }: PickerProps): JSX.Element {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : "";
-  // The API lists another account's recordings only by stream, so an administrator is offered this stream's.
+  // The API lists another account's recordings only by stream, so anyone but the owner is offered this stream's.
   const query = useInfiniteQuery(stream.owner === me ? ownRecordings : recordingsOf(stream.id, me));
   const [saved] = useState(selected);
   const ready = query.data?.pages.flatMap(({ items }) => items).filter(({ state }) => state === "ready") ?? [];

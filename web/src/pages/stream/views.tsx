@@ -41,7 +41,7 @@ const SORTS: Sorts<View, keyof typeof COLUMNS> = {
   stalled: ({ stalled_ms }) => stalled_ms ?? 0,
 };
 
-/** A view is listed shortly after its end, so an empty list this soon was not deleted. */
+/** A view is listed shortly after its end, so within this time an empty list means "not yet", not "deleted". */
 const LISTED_WITHIN_MS = 5 * 60_000;
 
 export function Views({ broadcast }: { broadcast: Broadcast }): JSX.Element {

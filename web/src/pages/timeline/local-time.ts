@@ -7,7 +7,7 @@ export const DAY = 86_400;
 /** Every zone's offset is a multiple of this. */
 const OFFSET_STEP = 15 * MINUTE;
 
-/** The time that UTC would have if it showed the same as the viewer's clock. */
+/** Shifts a time by the viewer's UTC offset, so that its UTC fields read as the local time. */
 const wallClock = (time: number): number => time - new Date(time * 1000).getTimezoneOffset() * MINUTE;
 
 /** The value of a `datetime-local` input. */

@@ -16,7 +16,7 @@ const KEYBOARD_STEPS = 120;
 
 interface Props {
   view: Range;
-  /** Between two labels. */
+  /** The time between two labels, in seconds. */
   step: number;
   recorded: Range[];
   selection: Range | undefined;

@@ -1,3 +1,4 @@
+/** Loads the captions of a recording, or of all recordings of an event, for the transcript and the caption files. */
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/preact-query";
 import type { Recording } from "../../api/schema";
 import { type CaptionList, getCaptions } from "../../play/recorded-captions";
@@ -8,7 +9,7 @@ import { lengthOf, type Parts } from "../event/parts";
 /** While the recording grows. */
 const POLL_INTERVAL_MS = 30_000;
 
-/** One token for all of them. */
+/** One play token for all of an event's recordings. */
 export const usePartsToken = (parts: Parts): ReturnType<typeof usePlayToken> =>
   usePlayToken(
     parts[0].stream,
@@ -29,7 +30,7 @@ async function getJoined(parts: Parts, token: string | undefined, wanted?: strin
   return { languages: [...languages.values()], language, captions };
 }
 
-/** Without `language`, returns the first. The captions of `later` recordings follow without a break. */
+/** Without `language`, loads the first language. The captions of `later` recordings follow without a break. */
 export function useCaptionList(
   recording: Recording,
   language?: string,

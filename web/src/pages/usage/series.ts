@@ -17,7 +17,7 @@ export const MEASURES: Measure[] = [
   { name: "transcoding", unit: "seconds", kinds: ["transcoding"] },
 ];
 
-/** The days of the month that lies so many before the current one, in UTC. */
+/** The UTC dates (`YYYY-MM-DD`) of the month that is `monthsAgo` before the current one. */
 export function daysOf(monthsAgo: number, now = new Date()): string[] {
   const date = (month: number, day: number) => new Date(Date.UTC(now.getUTCFullYear(), month, day));
   const month = now.getUTCMonth() - monthsAgo;

@@ -93,7 +93,7 @@ function onTimeout(state: State, timer: Timer): State {
   return { ...state, elapsed: [...state.elapsed, timer], hlsFailed: state.hlsFailed || timer === "hlsStart" };
 }
 
-/** A few viewers play by HLS, so that they do not start a transcoder. */
+/** Decides whether the broadcast deserves a transcoded copy for WebRTC. Until then, "Automatic" plays it by HLS. */
 function followBroadcast(known: Broadcast, live: Live, media: Live["media"]): Broadcast {
   const broadcast: Broadcast = known.since === live.since ? known : { since: live.since };
   const threshold = media?.webrtc_from_viewers;

@@ -43,7 +43,7 @@ export type Timer = "status" | "inspection" | "join" | "hlsStart" | "comeback" |
 
 export interface Broadcast {
   since?: string;
-  /** The last epoch whose video needed no copy. */
+  /** The last epoch whose video needed no transcoded copy for WebRTC. */
   directEpoch?: number;
   /** It is worth a transcoder, for the rest of the broadcast. */
   deservesCopy?: boolean;
