@@ -53,7 +53,7 @@ impl Cluster {
         self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })
     }
 
-    /// Whether a stream's node is in another region, and an edge can send its frames in place of that.
+    /// Whether a stream's node is in another region, and its frames can be fetched from another edge instead.
     pub(crate) fn is_relayed(&self, at: &proto::fleet::Placement) -> bool {
         self.nodes.far_region(&at.node).is_some_and(|region| {
             self.peers.reaches_publisher(at)

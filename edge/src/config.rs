@@ -92,7 +92,9 @@ pub struct Config {
     pub redis: kit::kv::RedisConfig,
     /// `CONTROL_API_URL`: comma list of control-api origins; default: the ones alive in Redis.
     pub controls: Vec<Url>,
-    /// `SRS_UPSTREAM`: media nodes besides, and above, the ones that control-api has enrolled; at most [`UPSTREAMS_MAX`], default none.
+    /// `SRS_UPSTREAM`: media nodes in addition to the enrolled ones; at most [`UPSTREAMS_MAX`], default none.
+    ///
+    /// For a node that is also enrolled, this overrides the address, weight, zone and region.
     pub upstreams: Vec<Upstream>,
     /// `EDGE_ZONE`: nodes of this zone are preferred for new streams; default: all alike.
     pub zone: Option<String>,
@@ -117,7 +119,7 @@ pub struct Config {
     pub ffmpeg: Ffmpeg,
     pub transcode: TranscodeSettings,
     pub recordings: Option<RecordingsConfig>,
-    /// `OUTPUT_NETWORKS`: private networks that streams may be sent to as to other platforms; default none.
+    /// `OUTPUT_NETWORKS`: private networks that restreams may be sent to; default none.
     pub output_networks: Networks,
     /// `SOURCE_NETWORKS`: private networks that sources may be pulled from; default none.
     pub source_networks: Networks,
@@ -233,7 +235,7 @@ impl FromStr for Congestion {
     }
 }
 
-/// An address put into answers, with a port if it is not the listener's.
+/// An address put into SDP answers, with a port if it is not the listener's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PublicAddr {
     pub ip: std::net::IpAddr,
@@ -314,8 +316,7 @@ impl Config {
         }
     }
 
-    /// Reads the settings out of `env`.
-    /// Every mistake is told at once, without values.
+    /// Reads the settings from `env`. The error lists every invalid setting at once, without its value.
     pub fn read(mut env: Env) -> Result<Self, EnvError> {
         let env_mut = &mut env;
         let http = env_mut.read("EDGE_LISTEN", |text| address(text, HTTP_PORT));

@@ -8,15 +8,16 @@ use actix_web::{
 };
 use kit::problem::Problem;
 
-/// Seconds after which to try again when a stream was not live, or a node, Redis or control-api unavailable; and when an edge was about to end.
+/// `Retry-After` for temporary failures in general, such as an offline stream, a full edge or an unavailable node.
 const RETRY_SECONDS: u64 = 2;
+/// `Retry-After` from a draining edge.
 const LEAVING_RETRY_SECONDS: u64 = 1;
 const CUE_RETRY_SECONDS: u64 = 1;
 const FULL_RETRY_SECONDS: u64 = 5;
 /// Seconds after which to try again when a publisher holds the stream and control-api did not say.
 pub const BUSY_RETRY_SECONDS: u64 = 3;
 
-/// Why a credential is not good.
+/// Why a credential is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// Not a token or key of this cluster, or one whose signature or check is wrong.
@@ -27,7 +28,7 @@ pub enum Fault {
     /// It was revoked, or rotated away.
     #[error("the token or stream key was revoked")]
     Revoked,
-    /// It was good for one admission, which was taken.
+    /// It is a single-use token, and has been used.
     #[error("the token was good for one use and has been used")]
     Used,
 }

@@ -1,6 +1,7 @@
 //! The HTTP server: every route in one table, and what every answer carries (CORS, edge and request ids, a count).
 //!
-//! Handlers read a request, make one call to [`Services`], and answer. Signalling paths stand twice, with and without `/rtc`, for proxies that strip it.
+//! Handlers read a request, make one call to [`Services`], and answer. Signalling paths exist twice, with and without
+//! `/rtc`, for proxies that strip it.
 
 mod control;
 mod cues;
@@ -79,7 +80,7 @@ pub(crate) struct Services {
     pub(crate) gateway: Arc<Gateway>,
 }
 
-/// The names of the routes that clients and media nodes depend on, by their usual method.
+/// The names of the routes that clients and media nodes depend on, by their usual method. Their metrics start at 0.
 pub(crate) const MONITORED_ROUTES: [(&str, &str); 4] = [
     ("POST", "whip whep srs-whip srs-whep srs-whip-play srs-publish srs-play hook heartbeat register"),
     ("PATCH", "session"),
@@ -107,7 +108,7 @@ fn configure(services: web::Data<Services>, listener: Listener) -> impl FnOnce(&
     }
 }
 
-/// The name of a route is its word in metrics and logs.
+/// Registers a listener's routes. A route's name is its label in metrics and logs.
 fn table(config: &mut ServiceConfig, listener: Listener) {
     // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
     for folder in FOLDERS {
@@ -182,7 +183,8 @@ fn signalling_routes(config: &mut ServiceConfig) {
     let session = takes(resource("/sessions/{handle}").name("session"), "GET, HEAD, PATCH, DELETE, OPTIONS", &[PATCH]);
     let session = session.route(web::patch().to(signalling::patch)).route(web::delete().to(signalling::delete));
     config.service(read(session, signalling::session));
-    // SRS's own forms answer with and without a slash at the end; SRS itself redirects the second by a 302 that turns a POST into a GET.
+    // SRS's own paths work with and without a trailing slash. SRS itself redirects the latter with a 302, which turns a
+    // POST into a GET.
     let srs =
         |path: &str, name| takes(resource([path.to_owned(), format!("{path}/")]).name(name), "POST, OPTIONS", ACCEPTS);
     config.service(srs("/whip", "srs-whip").route(post(Role::Publish, signalling::srs_post)));
@@ -232,7 +234,7 @@ where
     resource.route(web::get().to(handler.clone())).route(web::head().to(handler))
 }
 
-/// Tells anybody by `OPTIONS` which methods and bodies a path takes, and refuses other methods with the same.
+/// Answers `OPTIONS` with the methods and body types that a path takes, and any unrouted method with a 405.
 fn takes(resource: Resource, allow: &'static str, bodies: &'static [(&'static str, &'static str)]) -> Resource {
     let options = move || async move {
         let mut answer = HttpResponse::Ok();

@@ -39,7 +39,8 @@ proto::labels! {
         GiveBack = "give_back",
         /// A viewer limit was not checked.
         Seat = "seat",
-        /// A session was taken to run because its node still has the same run, or its end was not reported to other edges at once.
+        /// A session could not be looked up and was presumed to be running, or its end was not reported to other edges
+        /// at once.
         Session = "session",
         /// A publisher was let in without a claim, because no control-api was there.
         Provisional = "provisional",
@@ -143,7 +144,8 @@ impl Metrics {
         }
     }
 
-    /// One HTTP request was answered. `route` is the pattern, never the path; `method` is upper case, `other` for unusual ones.
+    /// One HTTP request was answered. `route` is the route's name, never the path; `method` is upper case, `other` for
+    /// unusual ones.
     pub fn http_answered(&self, route: &str, method: &str, status: u16, seconds: f64) {
         self.answered.fetch_add(1, Ordering::Relaxed);
         self.edge.requests.with_label_values(&[route, method, &status.to_string()]).inc();
@@ -268,7 +270,7 @@ kit::metrics! {
 }
 
 proto::labels! {
-    /// Why a connection got no stream.
+    /// Why an RTMP or HTTPS connection, or an RTMP request, was refused.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Refused {
         Full = "full",
@@ -326,7 +328,7 @@ kit::metrics! {
     }
 }
 
-/// Counts one thing for as long as it is there.
+/// Adds one to a gauge until it is dropped.
 #[must_use = "dropped, it is over"]
 #[derive(Debug)]
 pub struct Counted(IntGauge);

@@ -1,4 +1,6 @@
-//! Media enters and leaves by these protocols. Each converts to and from frames, and only restreams use the others.
+//! Media enters and leaves by these protocols. Each converts to and from frames.
+//!
+//! They do not depend on each other, except that restreams (`outputs`) use parts of `rtmp` and `srt`.
 //!
 //! Clients connect to [`rtmp`], [`srt`], [`webrtc`] and `hls`. With `sources` and `outputs`, the edge is the client of another server.
 

@@ -1,7 +1,7 @@
-//! Calls control-api's internal API for claims, keys, visibility, routes and sessions.
+//! The edge's client for control-api's internal API: claims, keys, routes, sessions, reports and assigned work.
 //!
-//! Any control-api can serve a request. After a refused connection, a timeout or a 503, the next one is tried. The one
-//! that responded last is tried first.
+//! Any control-api can serve a request. After a failed connection, a timeout, a 5xx, 408 or 429, or an unreadable
+//! response, the next one is tried. The one that responded last is tried first.
 
 mod forward;
 mod recordings;
@@ -49,9 +49,9 @@ const LOOKUP_TRY_MAX: Duration = Duration::from_millis(500);
 const RESERVE_MAX: Duration = Duration::from_millis(2_800);
 /// Timeout for storing a batch of journal entries.
 const JOURNAL_MAX: Duration = Duration::from_secs(5);
-/// Timeout for reporting a batch of sessions.
+/// Timeout for reporting a batch of sessions, usage or health.
 const SESSIONS_MAX: Duration = Duration::from_secs(5);
-/// Assigning recordings takes several statements.
+/// Timeout of the work exchange and of the slower lookups. Assigning recordings takes several SQL statements.
 const RECORDINGS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum response size, in bytes.
 const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -105,7 +105,7 @@ pub struct Control {
     /// An attempt has failed since the last check of [`Self::is_unreachable`] that succeeded.
     has_failed: Arc<AtomicBool>,
     started: tokio::time::Instant,
-    /// The exchange that parts can still join.
+    /// The next work exchange, to which the loops can still add their requests.
     batch: Arc<parking_lot::Mutex<Arc<work::Batch>>>,
 }
 
@@ -240,7 +240,7 @@ impl Control {
         futures_util::future::join_all(probes).await.contains(&true)
     }
 
-    /// Asks only after a failed request, so that it costs nothing in a healthy cluster.
+    /// Whether no control-api responds. Probes only after a failed request, so it costs nothing in a healthy cluster.
     pub(crate) async fn is_unreachable(&self) -> bool {
         let is_unreachable = self.has_failed.load(Ordering::Relaxed) && !self.answers().await;
         self.has_failed.store(is_unreachable, Ordering::Relaxed);

@@ -1,5 +1,7 @@
-//! A draining edge takes no new sessions, passes its work to other edges, and stops once it has no sessions and its spool is uploaded, or at
-//! a deadline.
+//! A draining edge takes no new sessions, passes its work to other edges, and stops once it has no sessions and its
+//! spool is uploaded, or at a deadline.
+//!
+//! If no other edge is ready, it does not wait for its sessions to end.
 
 use crate::{
     cluster::{Cluster, peers::Peer},

@@ -114,7 +114,7 @@ impl Peer {
 #[derive(Debug)]
 pub(crate) struct Peers {
     edge: EdgeId,
-    /// With the address that was bound.
+    /// This edge's region, with the address that its listener has actually bound.
     pub(crate) region: Option<Region>,
     kv: Kv,
     replica: Replica,
@@ -188,7 +188,8 @@ impl Peers {
         }
     }
 
-    /// The peers that follow this edge by id, those of its region first, and the suspects.
+    /// The peers to probe: the next [`NEIGHBOURS`] after this edge by id, those of its region first, and any other
+    /// that has failed to respond or reaches a dependency that this edge has lost.
     pub(crate) fn probed(&self) -> Vec<Peer> {
         let mut peers = self.filter(|_| true);
         peers.sort_by_key(|peer| (self.is_far(peer), peer.id < self.edge));

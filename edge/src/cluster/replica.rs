@@ -242,7 +242,7 @@ impl Replica {
         self.closed.invalidate(session);
     }
 
-    /// Another edge has reported a viewer, which may have been presumed lost.
+    /// Clears the closed mark of a viewer that was only presumed lost, because an edge has reported it again.
     pub(crate) fn learn_found(&self, session: &SessionId) {
         if self.end_of(session).is_some_and(is_presumed) {
             self.learn_opened(session);

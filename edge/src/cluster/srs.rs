@@ -180,7 +180,7 @@ impl SrsClient {
     }
 }
 
-/// The HTTP client for all requests to media nodes.
+/// Builds the HTTP client for requests to media nodes and other edges. It never reuses a connection.
 pub(crate) fn http_client() -> reqwest::Result<reqwest::Client> {
     reqwest::Client::builder()
         .pool_max_idle_per_host(0)

@@ -1,4 +1,4 @@
-//! Whose tokens admit publishers and viewers besides this cluster's own.
+//! `TOKEN_ISSUERS`: external issuers whose tokens admit publishers and viewers, besides this cluster's own tokens.
 
 use kit::net::is_trustworthy;
 use serde::Deserialize;
@@ -27,14 +27,14 @@ fn stream() -> String {
 }
 
 pub(super) fn read(text: &str) -> Result<Vec<TokenIssuer>, String> {
-    // What serde says of a mistake may have the value in it.
+    // Serde's error message is dropped, because it may quote the value.
     let all: Vec<TokenIssuer> = serde_json::from_str(text).map_err(|_| {
         r#"must be a JSON list like [{"issuer":"https://login.example.com","jwks_url":"https://login.example.com/keys","audience":"live"}]"#
     })?;
     if all.len() > ISSUERS_MAX {
         return Err(format!("has more than {ISSUERS_MAX} issuers"));
     }
-    // Whoever changes keys on their way here signs tokens for every stream.
+    // An attacker who could replace the keys in transit could sign tokens for every stream.
     if !all.iter().all(|issuer| Url::parse(&issuer.jwks_url).is_ok_and(|url| is_trustworthy(&url))) {
         return Err("needs https:// in each `jwks_url`".to_owned());
     }

@@ -8,7 +8,7 @@ pub enum RateLimit {
     /// As many as it likes.
     Off,
     On {
-        /// A second, in the long run; at least 1.
+        /// The sustained rate; at least 1.
         per_second: u32,
         /// At once; at least 1.
         burst: u32,

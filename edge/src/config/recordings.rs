@@ -5,7 +5,7 @@ use object_store::ObjectStoreScheme;
 use std::{fmt, path::PathBuf};
 use url::Url;
 
-/// What the settings of the stores begin with: `AWS_ACCESS_KEY_ID`, `AWS_ENDPOINT_URL` and others, as their makers name them.
+/// Prefixes of the object stores' own variables, such as `AWS_ACCESS_KEY_ID` and `AWS_ENDPOINT_URL`.
 const OPTIONS: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 
 #[derive(Clone, PartialEq, Eq)]

@@ -17,7 +17,7 @@ pub struct Upstream {
     pub id: Option<NodeId>,
     /// Share of streams against other nodes, 1 to [`WEIGHT_MAX`]; default 1.
     pub weight: u32,
-    /// A name for where it stands.
+    /// Its zone. An edge with the same `EDGE_ZONE` prefers it for new streams.
     pub zone: Option<String>,
     pub region: Option<String>,
     /// `srt_encrypted=1`: its SRT port has a passphrase.
@@ -35,7 +35,7 @@ impl Upstream {
         }
     }
 
-    /// The ports whose values are invalid. Released versions start with them, so they are no error.
+    /// The ports whose values are invalid. Released versions accept such values, so they must not prevent startup.
     pub fn invalid_ports(&self) -> impl Iterator<Item = &'static str> {
         self.endpoints.iter().filter(|(_, value)| self.resolve(value).is_none()).map(|(name, _)| *name)
     }

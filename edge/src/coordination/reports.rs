@@ -24,7 +24,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 use tokio_util::sync::CancellationToken;
 
-/// Between two signs of life; an entry counts as alive for 10 s.
+/// How often this edge rewrites its entry in Redis. An entry counts as alive for 10 s.
 const SIGN_EVERY: Duration = Duration::from_secs(3);
 /// Entries this old are of edges that ended without signing off, and are removed.
 const FORGOTTEN_AFTER_MS: u64 = 3_600_000;

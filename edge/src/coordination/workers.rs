@@ -23,8 +23,10 @@ impl<K: Eq + Hash, T: PartialEq, O: Send + 'static> Workers<K, T, O> {
         self.running.len()
     }
 
-    /// Takes the whole list of what there is to do. What is new is started, a task whose item changed is told, and one whose item is gone sees its channel
-    /// closed.
+    /// Reconciles the tasks with the complete list of work.
+    ///
+    /// An item without a running task gets one. A task whose item changed is notified, and one whose item is gone sees
+    /// its channel closed.
     pub(crate) fn adopt<F>(
         &mut self,
         items: impl IntoIterator<Item = (K, T)>,

@@ -22,7 +22,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
 
-/// The publisher's session follows. The body is the cue, sealed because it may cross regions.
+/// Where other edges post a cue; the publisher's session id is appended.
+///
+/// The body is the cue, sealed because it may cross regions.
 pub(super) const PEER_PATH: &str = "/internal/v1/cues";
 const DATA_LEN_MAX: usize = 1_024;
 /// JSON's escapes take up to six bytes for one.
@@ -130,7 +132,7 @@ async fn accept(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> HttpRe
     Ok(HttpResponse::Ok().json(json!({ "id": id.to_string() })))
 }
 
-/// A WHIP publisher may have connected to another edge than the one in its placement.
+/// Sends the cue to the placement's edge, and then to all others for a WHIP publisher, which may have connected to any.
 async fn forward(cluster: &Cluster, at: &Placement, cue: &Cue) -> HttpResult {
     let is_named = |peer: &Peer| Some(&peer.id) == at.edge.as_ref();
     let is_other = |peer: &Peer| !is_named(peer) && peer.has_route() && at.protocol == Protocol::Webrtc;

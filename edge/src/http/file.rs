@@ -93,7 +93,7 @@ fn matches(line: &str, tag: &str) -> bool {
     line.split(',').map(str::trim).any(|one| one == "*" || one.strip_prefix("W/").unwrap_or(one) == tag)
 }
 
-/// One range of bytes. Several, another unit, or what does not read, may be answered with the whole (RFC 9110 section 14.2).
+/// Parses a `Range` header. Several ranges, another unit or invalid syntax get the whole file (RFC 9110 section 14.2).
 fn range(line: &str, len: usize) -> Part {
     let Some(spec) = line.trim().strip_prefix("bytes=").map(str::trim) else { return Part::Whole };
     let Some((first, last)) = spec.split_once('-') else { return Part::Whole };
@@ -115,7 +115,7 @@ fn range(line: &str, len: usize) -> Part {
     }
 }
 
-/// A refusal where a file is asked for: a stream that is not live has none, and players give up on 404 in ways that 409 does not give them.
+/// The error of a request for a file. A stream that is not live gets a 404, which players handle better than a 409.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub(super) struct Refused(#[from] ApiError);
@@ -131,7 +131,7 @@ impl ResponseError for Refused {
     }
 }
 
-/// Bytes of a piece: few calls to the kernel for a segment, and a buffer that a CPU's cache holds.
+/// The chunk size of a body: large enough that a segment takes few system calls, and small enough for a CPU's cache.
 const PIECE_BYTES: usize = 64 * 1024;
 
 /// What is left to send.

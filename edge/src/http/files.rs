@@ -1,4 +1,6 @@
-//! Routes the files of live streams by their suffix. They are most of all requests, and the router's patterns are regular expressions.
+//! Routes the files of live streams by their suffix.
+//!
+//! They make up most requests, so they bypass the router's patterns, which are regular expressions.
 
 use super::{FOLDERS, Services, file::Refused, hls, media};
 use crate::error::ApiError;

@@ -28,10 +28,10 @@ pub(super) async fn live() -> HttpResponse {
     HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).content_type("text/plain").body("ok\n")
 }
 
-/// 200 when every dependency can be used, else 503; each is named, and nobody is asked just now.
+/// 200 when every dependency is usable, else 503. The body lists their last known states; none is contacted.
 ///
-/// `?only=edge,secrets` judges by these alone and names the others all the same: an orchestrator that took every edge out of its balancer
-/// because Redis is unavailable would end what goes on without it.
+/// With `?only=edge,secrets`, only these decide the status, and the others are still listed. An orchestrator that took
+/// every edge out of its balancer because Redis is unavailable would interrupt streams that continue without Redis.
 pub(super) async fn ready(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let known = readiness(&services);
     let only = req.query_string().split('&').find_map(|pair| pair.strip_prefix("only="));

@@ -32,11 +32,11 @@ pub(super) const PLAYLIST: &str = "application/vnd.apple.mpegurl";
 const FLV: &str = "video/x-flv";
 /// Pieces of FLV that wait for the client.
 const PIECES_MAX: usize = 4;
-/// How long media may take to come.
+/// How long an HTTP-FLV request waits for its first media.
 const FIRST_WITHIN: Duration = Duration::from_secs(4);
 /// Some proxies notice that a viewer has left only when they write to it, so an idle FLV response gets a tag this often.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a client may take nothing before it is cut.
+/// How long a client may read nothing before it is disconnected.
 const SLOW_MAX: Duration = Duration::from_secs(8);
 
 /// The stream of `{stream}.{extension}`, the last part of a path.

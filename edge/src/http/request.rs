@@ -240,8 +240,9 @@ pub(super) struct SrsQuery<'a> {
 }
 
 impl<'a> SrsQuery<'a> {
-    /// Reads the text behind `?`. Values are not percent-decoded, as SRS does not. One with `;`, `,`, or a part that is not `name=value` is refused: SRS's
-    /// reader loses step at each of them.
+    /// Reads the text behind `?`. Like SRS, it does not percent-decode values.
+    ///
+    /// A query with `;`, `,`, or a part that is not `name=value` is refused, because SRS's parser misreads those.
     pub(super) fn parse(text: &'a str) -> Result<Self, ApiError> {
         let ambiguous = || ApiError::BadRequest(AMBIGUOUS.to_owned());
         if text.len() > QUERY_LEN_MAX {
@@ -275,7 +276,8 @@ impl<'a> SrsQuery<'a> {
     }
 }
 
-/// The first value of `name` in an ordinary query, percent-decoded; `None` when absent, empty, or when the query is over [`QUERY_LEN_MAX`].
+/// The first non-empty value of `name` in an ordinary query, percent-decoded; `None` if there is none, or if the query
+/// is over [`QUERY_LEN_MAX`].
 pub(super) fn value(text: &str, name: &str) -> Option<String> {
     if text.len() > QUERY_LEN_MAX {
         return None;

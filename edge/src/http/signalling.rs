@@ -1,7 +1,9 @@
 //! Serves WHIP (RFC 9725), WHEP (draft-ietf-wish-whep-04), their session URLs, and both of SRS's own forms of them.
 //!
-//! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer, `?takeover=1` ends an own publisher that is still there,
-//! `?backup=1` marks a backup encoder, `?rendition=` pins a viewer to one rendition, and `?audio=` chooses its audio track.
+//! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer,
+//! `?takeover=1` replaces a current publisher with the same credential or owner, `?backup=1` marks a backup encoder,
+//! `?defer=1` makes a publisher go live with its first media, `?rendition=` pins a viewer to one rendition, and
+//! `?audio=` chooses its audio track.
 //!
 //! `/rtc/v1/whip/?app=live&stream=…`, `/rtc/v1/whep/?…`, `/rtc/v1/whip-play/?…`: the same as clients written for SRS speak it. Of the query only `app`,
 //! `stream` and `token` mean something; what SRS would let a client set beside them (ICE credentials, candidates, encryption, vhost, codec, JSONP) is
@@ -233,7 +235,7 @@ pub(super) async fn srs_call(
 
 async fn srs_json(req: &HttpRequest, body: web::Payload, services: &Services, role: Role) -> Result<Opened, ApiError> {
     let body = request::body(req, body, BODY_BYTES_MAX).await?;
-    // The parser's own words would repeat what the client sent.
+    // The parser's error message is dropped, because it would echo what the client sent.
     let Ok(SrsBody { sdp, streamurl }) = serde_json::from_slice(&body) else {
         return Err(ApiError::BadRequest("an object with the texts `sdp` and `streamurl` is expected".to_owned()));
     };
@@ -291,7 +293,9 @@ async fn limit(name: &'static str, req: &HttpRequest, handle: &str, services: &S
     services.broker.admission.limit_viewer(name, client, Allowance::generous_if(is_viewer)).await
 }
 
-/// Trickled candidates: 204 without a tag, and nothing else happens, since nodes are ICE-lite. Preconditions are looked at last (RFC 9110 section 13.2.1).
+/// Validates trickled candidates and discards them, since nodes are ICE-lite: 204 without an `ETag`.
+///
+/// Preconditions are checked last (RFC 9110 section 13.2.1).
 pub(super) async fn patch(
     req: HttpRequest,
     path: web::Path<String>,

@@ -1,4 +1,4 @@
-//! Defines the metrics of stream health, buffer memory, and frames dropped on the RTMP and FLV paths.
+//! Defines the metrics of stream health, the edge's load, buffer memory, dropped frames and cues.
 
 proto::labels! {
     /// Why a frame or other media message was not forwarded.

@@ -60,7 +60,7 @@ pub(crate) async fn proxied(stream: &mut TcpStream) -> io::Result<Option<IpAddr>
                 return Ok(header.client.map(|client| client.ip().to_canonical()));
             }
             Front::More if count == 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-            // A peek is ready again at once while bytes lie there, so the rest is waited for with a clock.
+            // `peek` returns at once while any bytes are buffered, so the rest of the header is polled for.
             Front::More => tokio::time::sleep(Duration::from_millis(5)).await,
         }
     }

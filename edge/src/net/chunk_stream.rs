@@ -1,4 +1,4 @@
-//! One connection after its handshake: whole messages in, bytes out, both at once in one task.
+//! An RTMP connection after its handshake. [`Peer`] reads whole messages and sends queued bytes, both in one task.
 
 mod outgoing;
 
@@ -25,14 +25,14 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-/// Bytes that are read at a time of a side that sends media, and of one that does not.
+/// The read size for a peer that sends media, and for one that sends only commands.
 pub(crate) const MEDIA_READ_LEN: usize = 64 * 1024;
 pub(crate) const COMMANDS_READ_LEN: usize = 2 * 1024;
-/// How long a peer may take none of the bytes it asked for.
+/// How long a peer may accept none of the bytes that are queued for it.
 const STALLED_MAX: Duration = Duration::from_secs(10);
 /// Bytes that may wait to be sent before more are added; the last message may be longer.
 const WAITING_MAX: usize = 256 * 1024;
-/// Bytes after which they are counted: counters are shared by all threads.
+/// Traffic is added to the metrics in steps of this many bytes, because all threads share the counters.
 const COUNT_EVERY: u64 = 1024 * 1024;
 
 thread_local! {
@@ -44,7 +44,7 @@ thread_local! {
 #[derive(Debug)]
 pub(crate) enum Event {
     Message(Message),
-    /// There is room again, or it sent what was dealt with here.
+    /// The send queue has room again, or a protocol control message was handled internally.
     Progress,
     Closed,
     /// It has not taken a byte for too long.
@@ -75,7 +75,7 @@ pub(crate) struct Peer<S> {
     unflushed: bool,
     /// Since when nothing of `out` has gone.
     waits_since: Instant,
-    /// When something came last, be it the answer to a ping.
+    /// When anything was last received, even the answer to a ping.
     pub(crate) received_at: Instant,
     /// Bytes that passed and are not counted yet.
     received: u64,
@@ -185,7 +185,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
         }
     }
 
-    /// What belongs to one connection is dealt with here.
+    /// Handles protocol control messages and pings, and passes any other message to the caller.
     fn own(&mut self, message: Message) -> Event {
         match message.header.kind {
             kind::WINDOW => match message::number(&message.payload) {

@@ -51,7 +51,7 @@ pub(crate) fn shown(code: &str, key: &str) -> String {
     code.chars().filter(|c| !c.is_control()).take(CODE_LEN_MAX).collect()
 }
 
-/// What fills a handshake. Nothing rests on it; the specification wants it hard to guess.
+/// The random bytes of a handshake. No security depends on them, but the specification wants them hard to guess.
 pub(crate) fn noise() -> [u8; NOISE_LEN] {
     kit::random::bytes()
 }

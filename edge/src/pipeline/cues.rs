@@ -56,7 +56,7 @@ pub(crate) struct Horizon {
     stream: StreamId,
     /// Data threads have none.
     runtime: Handle,
-    /// Starts with the first question.
+    /// The task that keeps the stream's rights cached. It starts at the first use.
     refresh: OnceLock<AbortOnDropHandle<()>>,
 }
 

@@ -47,6 +47,7 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 const POLICY_TIMEOUT: Duration = Duration::from_secs(3);
 const UNDECIDED_BYTES_MAX: usize = 16 * 1024 * 1024;
 
+/// The processing stages of one publisher. Demuxed items enter by [`Self::push`], and frames leave by [`Self::take`].
 pub(crate) struct Ingest {
     pub(crate) session: Arc<Session>,
     metrics: MediaMetrics,

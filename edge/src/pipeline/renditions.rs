@@ -41,7 +41,7 @@ use tokio_util::sync::CancellationToken;
 const UPDATE_INTERVAL: Duration = Duration::from_millis(100);
 /// A publisher's first frames are inspected as they arrive. Later ones are inspected in batches, which saves a wakeup per frame.
 const STARTUP_DURATION: Duration = Duration::from_secs(5);
-/// That of a stream without viewers or a ladder.
+/// The interval of those batches for a stream without viewers or a ladder.
 const UNWATCHED_INTERVAL: Duration = Duration::from_secs(1);
 /// A ladder starts this far back, so that it covers a new stream's first segment.
 const LADDER_LOOKBACK: MediaTime = MediaTime::from_millis(1_500);

@@ -9,7 +9,7 @@
 //! | `srt::OwnFeeds`, `srt::FeedCopy` | buffer the original transport stream | SRT publishers and viewers |
 //! | `hls::Channel` | packages HLS, or follows the edge that does | the publisher, HLS viewers and recordings |
 //! | `renditions::Renditions` | runs the ladder and the H.264 copy | the publisher and the packager |
-//! | `transcode::Policy` | holds the ladder and quota from control-api | transcoding jobs |
+//! | `transcode::Policy` | holds the ladder, quota and other settings from control-api | publishers, HLS and jobs |
 //!
 //! An actor starts with the first admitted request and stops when the stream has been unused for a while. Frames never cross its mailbox.
 

@@ -1,4 +1,4 @@
-//! Subscriptions are the one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version={version}`.
+//! Subscriptions are how one edge gets a stream's media from another: `GET {PATH}/{stream}/{track}?version={version}`.
 //!
 //! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
 //! byte stream in the [`PeerTrack`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
@@ -34,7 +34,9 @@ use tokio_util::codec::{Decoder as _, LengthDelimitedCodec};
 
 pub(crate) const PATH: &str = "/internal/v1/subscriptions";
 pub(crate) const BACKLOG_HEADER: &str = "x-keystone-snapshot-length";
-/// In place of the backlog's length: the first chunk has that, as 8 bytes in network order. A response that ends before it is a refusal.
+/// A backlog length which means that the real one follows in the first chunk, as 8 bytes in network order.
+///
+/// A response that ends before that chunk is a refusal.
 const BACKLOG_DEFERRED: usize = 0xffff_ffff;
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest wait for the response, and for its next bytes.

@@ -5,7 +5,7 @@
 //! | [`transcoder`], [`process`], [`remote`] | run a job within the budget of this edge or another |
 //! | [`ledger`] | this edge's budget |
 //! | [`policy`] | each stream's ladder, owner and quota, from control-api |
-//! | [`converter`] | converts a track at ingest |
+//! | [`converter`] | converts a track at ingest, or the audio for WHEP viewers |
 
 mod converter;
 mod ledger;

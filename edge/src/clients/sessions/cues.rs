@@ -13,7 +13,7 @@ pub(crate) const POSTS_PER_SECOND: u64 = 5;
 /// More than can wait for one frame.
 const TAKEN_MAX: usize = 32;
 
-/// A session has one from its first cue on.
+/// The cues posted to one publisher. It is created when the first is posted.
 pub(crate) struct Inbox {
     /// For [`media::cue::Embedder::unit`].
     pub(crate) not_before_ms: Box<dyn Fn() -> u64 + Send + Sync>,

@@ -102,7 +102,8 @@ impl Sessions {
         Some(session)
     }
 
-    /// Counts an anonymous response for a viewer at the client's address, round robin, or else for the stream alone.
+    /// Counts the bytes of a response that names no session. They go to the stream's viewers at the client's address
+    /// in turn, or to the stream alone if there is none.
     pub(crate) fn credit(&self, stream: &StreamId, client: IpAddr, bytes: u64) {
         let table = &mut *self.table.lock();
         let ids = table.by_address.get_mut(&(stream.clone(), client));

@@ -111,7 +111,7 @@ impl Session {
         self.role == Role::Publish
     }
 
-    /// A running viewer. One by WebRTC counts once it has connected to this edge.
+    /// Whether this is a viewer that has not ended. A WebRTC viewer counts once it has connected to this edge.
     pub(crate) fn is_watching(&self) -> bool {
         !self.is_publisher()
             && !self.ended.is_cancelled()

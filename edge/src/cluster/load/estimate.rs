@@ -58,7 +58,7 @@ impl Estimate {
         }
     }
 
-    /// Counts a new viewer if it fits within `limit`. A viewer always fits on an edge that has none.
+    /// Counts a new viewer if it fits within `limit`. The first viewer is exempt from the bandwidth limit.
     pub(super) fn admit(&mut self, limit: Usage) -> bool {
         let measured = self.measured();
         let recent = self.admitted.iter().sum::<u32>();

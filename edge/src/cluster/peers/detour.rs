@@ -1,5 +1,6 @@
-//! A request that another edge does not answer is repeated through control-api, which reaches every edge. Two edges that are cut from each
-//! other thus keep one HLS packager, and still share derived tracks.
+//! A request that another edge does not answer is repeated through control-api, which reaches every edge.
+//!
+//! Two edges that cannot reach each other thus keep one HLS packager, and still share derived tracks.
 
 use super::{Peer, Peers, is_from};
 use proto::{EdgeId, internal::ForwardRequest};
@@ -70,7 +71,8 @@ impl Peers {
         Ok(self.post(peer, path).body(body).send().await?)
     }
 
-    /// `None` unless the peer itself responds. Another region has its own [`crate::pipeline::subscription::link`].
+    /// Sends a GET request through control-api. `None` unless the peer itself responds, and always for a peer in
+    /// another region, which has its own [`crate::pipeline::subscription::link`].
     pub(super) async fn detour(&self, peer: &Peer, path: &str, query: Option<String>) -> Option<Response> {
         if self.is_far(peer) {
             return None;

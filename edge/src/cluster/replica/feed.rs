@@ -28,7 +28,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How often the small data sets are reloaded: secrets, control-apis and revocations.
+/// How often the small data sets are reloaded: secrets, control-apis, the node membership and revocations.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
 /// Placements are reloaded once in this many refreshes, which is every minute.
 const FULL_REFRESH_TICKS: u32 = 20;

@@ -77,7 +77,7 @@ pub struct Facts<'a> {
     /// The last known placement of the hook's stream.
     pub placement: Option<&'a Placement>,
     pub bound: &'a Bound,
-    /// A control-api has accepted this secret from this node, or this edge admitted the client.
+    /// A control-api has accepted this secret from this node, or the client has an entry in this edge's journal.
     pub trusted: bool,
     /// Unix milliseconds.
     pub now_ms: u64,
@@ -228,6 +228,7 @@ impl Held {
     }
 }
 
+/// Which client of a node uses which session, so that end hooks find their session and tickets cannot be replayed.
 #[derive(Debug, Default)]
 pub struct Bound {
     by_client: HashMap<Client, Held>,

@@ -1,7 +1,7 @@
 //! Reports the health of publishers to control-api and in metrics (docs/encoders.md).
 //!
-//! Publishers are assessed every second. A report is sent at once if its media or warnings have changed, and otherwise
-//! with the next refresh.
+//! Publishers are assessed every second. A report is sent at once if its media, transcoding or warnings have changed,
+//! and otherwise with the next refresh.
 
 use crate::{
     clients::sessions::{Session, Sessions},

@@ -1,4 +1,4 @@
-//! Writes to Redis what each session carries and how that arrives, as far as it has changed.
+//! Writes each session's byte counts, bitrate and connection quality to Redis, if they have changed.
 
 use super::{ticks, usage::Reporter};
 use crate::{cluster::Cluster, protocols::webrtc::gateway::WebrtcMetrics};
@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 /// An edge that is killed loses at most this much of its usage.
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
-/// The viewers' samples are written one interval less often for each this many of them.
+/// For every this many sessions at the edge, the time between two writes of a viewer grows by one interval.
 const VIEWERS_PER_INTERVAL: usize = 1_000;
 const INTERVALS_MAX: u64 = VIEWER_INTERVAL_MAX_MS / 1_000 / COUNT_INTERVAL.as_secs();
 /// A viewer is written at every interval up to this age, so that it has a bitrate soon.
@@ -25,7 +25,9 @@ const COMMANDS_MAX: usize = 200;
 
 type Samples = HashMap<SessionId, Sample>;
 
-/// Each count is also reported to the usage ledger. Runs until `stop`, and then reports the rest and removes this edge's samples.
+/// Samples all sessions every [`COUNT_INTERVAL`], and reports their usage to the ledger.
+///
+/// Runs until `stop`, and then reports the remaining usage and removes this edge's samples.
 pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop: CancellationToken) {
     let mut usage = Reporter::new(&cluster);
     let forever = async {
@@ -66,7 +68,7 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop:
     }
 }
 
-/// What could not be written is a change the next time too.
+/// Writes the samples that differ from `last`. A failure leaves `last` unchanged, so the next round retries them.
 async fn write(
     cluster: &Cluster,
     last: &mut Samples,

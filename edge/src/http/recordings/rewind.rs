@@ -21,7 +21,9 @@ pub(super) enum Content {
     Description,
 }
 
-/// Admits the client to those of the recordings that are running, and names it in their values. Returns whether any needed that.
+/// Applies the stream's viewer limits and callback if any of the recordings is running, and returns whether it did.
+///
+/// Unless segments are shared, running and just finished recordings get a viewer value (`?v=`) that names the client.
 pub(super) async fn admit<'a>(
     req: &HttpRequest,
     playback: &Playback<'_>,

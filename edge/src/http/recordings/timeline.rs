@@ -22,7 +22,7 @@ use proto::{
 use time::{OffsetDateTime, macros::format_description};
 
 const HOUR_MS: u64 = 3_600_000;
-/// The day on which daylight saving time ends.
+/// The longest range: the length of the day on which daylight saving time ends.
 const HOURS_MAX: u64 = 25;
 /// Short, because the rights to the recording at a time can change.
 const PICTURE_CACHE_CONTROL: &str = "private, max-age=300";

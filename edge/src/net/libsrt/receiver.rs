@@ -21,15 +21,16 @@ pub(crate) struct Receiver {
     ticks: Ticks,
     polls: Interval,
     data: Vec<u8>,
-    /// Its totals. It does not know whether it is encrypted.
+    /// The connection's totals. Whether it is encrypted is not filled in here.
     pub(crate) connection: SrtConnection,
     measured_at: Instant,
     urgency: Option<Urgency>,
     urgent_until: Instant,
 }
 
-/// libsrt skips a lost packet only after all before it have been read, so each would delay the stream by a batch. Its buffer must also hold the
-/// batch besides the latency.
+/// Whether the connection can be read in batches: it loses nothing, and libsrt's buffer holds a batch plus the latency.
+///
+/// libsrt skips a lost packet only after all before it have been read, so each loss would delay the stream by a batch.
 fn allows_batches(stats: &Stats, period: Duration, latency: Duration) -> bool {
     let held = u128::from(stats.received) * (latency + BATCH_INTERVAL).as_millis() / period.as_millis().max(1);
     stats.lost == 0 && stats.dropped == 0 && held <= HELD_PACKETS_MAX

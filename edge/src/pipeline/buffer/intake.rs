@@ -110,7 +110,7 @@ impl Intake {
         if self.is_splicing() { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL }
     }
 
-    /// Whether sources are joined by this frame's track.
+    /// Whether this frame is of the track on which sources are spliced: the video, or the audio if there is none.
     pub(crate) fn is_leading(&self, frame: &Frame) -> bool {
         frame.track == if self.buffer.read(Buffer::has_video) { TrackId::VIDEO } else { TrackId::AUDIO }
     }

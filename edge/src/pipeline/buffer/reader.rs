@@ -19,9 +19,11 @@ use std::{
 const BATCH_LEN: usize = 64 * 1024;
 /// The longest wait for a second track.
 const TRACKS_TIMEOUT: Duration = Duration::from_secs(3);
-/// Audio has started after this much video.
+/// After this much video without audio, the stream is taken to have none.
 const AUDIO_PROBE: MediaTime = MediaTime::from_millis(1_000);
-/// Video has started after this much audio. A WebRTC publisher's video reaches RTMP with the next keyframe, which SRS requests every 2 s.
+/// After this much audio without video, the stream is taken to have none.
+///
+/// A WebRTC publisher's video reaches RTMP with the next keyframe, which SRS requests every 2 s.
 const VIDEO_PROBE: MediaTime = MediaTime::from_millis(3_000);
 
 /// How much of a publisher's overlap with its predecessor has been read.
@@ -75,7 +77,7 @@ impl BufferReader {
         self.with_cues().hold(publisher, packaged_until)
     }
 
-    /// Keeps this publisher's frames so far from the next packager.
+    /// Marks this publisher's buffered frames as packaged, so that the next packager skips them.
     pub(crate) fn mark_packaged(&self, publisher: SessionId) {
         let mut contents = self.buffer.contents.write();
         if contents.publisher() == Some(publisher) {

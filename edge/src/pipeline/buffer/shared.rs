@@ -1,4 +1,6 @@
-//! Shares a buffer between its writers and readers on any thread, and knows whose each frame is. No lock is held during I/O.
+//! Shares a buffer between its writers and readers on any thread, and tracks which publisher each frame came from.
+//!
+//! No lock is held during I/O.
 
 use media::{Budget, Buffer, Frame, MediaTime};
 use parking_lot::RwLock;

@@ -25,7 +25,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// A backup encoder has taken over by then.
+/// The wait before a slate starts, which gives a backup encoder time to take over.
 const START_DELAY: Duration = Duration::from_millis(500);
 const WRITE_INTERVAL: Duration = Duration::from_millis(20);
 /// The slate also covers this much of the time before it was ready, so that players with a buffer do not stall.

@@ -18,7 +18,7 @@ use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::{sync::watch, time::sleep_until};
 use tokio_util::sync::CancellationToken;
 
-/// How much of what a failed edge or node had may not have reached the other edges.
+/// The most media that a failed edge or node may have received without passing it on to the other edges.
 const IN_FLIGHT_MAX: MediaTime = MediaTime::from_millis(700);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -161,7 +161,9 @@ impl StreamBuffer {
         *self.undelivered_from.lock() = position;
     }
 
-    /// Makes a reader for an edge that can name no keyframe of this publisher start before a recent takeover or change of node. The newest keyframe may be too late.
+    /// Moves `reader` to a keyframe before a recent takeover or change of node, because the newest may be too late.
+    ///
+    /// It is for another edge that cannot name a keyframe of this publisher to resume from.
     pub(crate) fn seek_undelivered(&self, reader: &mut BufferReader) {
         let position = *self.undelivered_from.lock();
         if let Some(position) = position {

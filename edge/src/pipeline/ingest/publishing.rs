@@ -40,12 +40,12 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// The node cannot time a silent publisher out, because it keeps getting pings.
+/// How long a publisher may send nothing. The node cannot time it out, because it keeps getting this edge's pings.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A node that a stand-in reaches late gets at most this much of the past, besides the rest of a GOP.
 const REPLAY_MAX: MediaTime = MediaTime::from_millis(2_000);
 
-/// A node has forwarded a keyframe that was this old when the node was last alive.
+/// A failover replays from this long before the old node's last acknowledgement. That node has forwarded older media.
 const FORWARDING_DELAY_MAX: MediaTime = MediaTime::from_millis(1_000);
 /// A publisher that goes on air has full pace for this long. By then the edges whose viewers were waiting for it have asked for that.
 const STARTUP_DURATION: Duration = Duration::from_secs(3);
@@ -114,7 +114,7 @@ impl Publishing {
         self.lease.session.id()
     }
 
-    /// What the encoder's media must pass.
+    /// Creates the [`Ingest`] that the encoder's media must pass through.
     pub(crate) fn ingest(&self, upstream: &Upstream) -> Ingest {
         Ingest::new(
             self.stream.clone(),

@@ -187,7 +187,8 @@ impl Stream {
         Membership { stream: self.clone(), session: session.clone() }
     }
 
-    /// Ends a session if the stream has left its node meanwhile. When this returns, the actor has also applied all earlier updates.
+    /// Ends a relayed SRT session if the stream has left its node meanwhile. When this returns, the actor has also
+    /// applied all earlier updates.
     pub(crate) async fn check(&self, session: &Arc<Session>) -> Result<(), ApiError> {
         self.request(|done| Command::Check(session.clone(), done)).await
     }

@@ -46,7 +46,7 @@ struct Request {
     key: String,
 }
 
-/// The JSON of a [`Request`] is a list, because a stream id has at most 512 bytes.
+/// The JSON of a [`Request`] is a list, because it must fit in the 512 bytes of SRT's stream id.
 #[derive(Serialize, Deserialize)]
 struct RequestFields(StreamId, String, Query, u64, String);
 

@@ -4,7 +4,7 @@ use crate::pipeline::pace::Pace;
 use proto::SessionId;
 use serde::{Deserialize, Serialize};
 
-/// The sequence numbers of the HLS segments that a subscriber has, without `end`.
+/// The sequence numbers of the HLS segments that a subscriber has. `end` is exclusive.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct KnownSegments {
     pub(crate) start: u64,

@@ -1,4 +1,6 @@
-//! Keeps the ladder, quota and latency setting of this edge's streams current. While control-api is unavailable, the last response stays.
+//! Keeps the ladder, quota, video mode and latency setting of this edge's streams current.
+//!
+//! While control-api is unavailable, the last response stays.
 
 use super::Transcoder;
 use crate::pipeline::stream::{Child, Held, Stream};

@@ -186,12 +186,12 @@ impl Transcoder {
         self.ledger.jobs().into_iter().take(LISTED_JOBS_MAX).collect()
     }
 
-    /// Whether any edge transcodes video.
+    /// Whether this edge, or a ready one that is not in another region, transcodes video.
     pub(crate) fn is_available(&self) -> bool {
         self.capacity().is_some() || !self.peers_with_room(0).is_empty()
     }
 
-    /// Whether any edge is meant to transcode video, even if this one's encoder fails now.
+    /// Like [`Self::is_available`], but also true if this edge is meant to transcode video and its encoder fails now.
     pub(crate) fn is_configured(&self) -> bool {
         self.disabled.is_none() || self.is_available()
     }

@@ -158,7 +158,8 @@ impl Prober {
         }
     }
 
-    /// A node that responds after all was only slow. Its remaining streams stay, and the next node gets longer, so that streams do not bounce.
+    /// A node that responds after all was only slow. Its remaining streams stay, and later probes wait longer, so that
+    /// streams do not bounce.
     async fn check_false_alarm(self: Arc<Self>, address: NodeAddress, instance: Instance, sent: Instant) {
         let response = self.srs.versions(&address.api, Liveness::PROBE_TIMEOUT).await;
         if response.is_ok_and(|versions| versions.head.service == instance.service.as_str()) {

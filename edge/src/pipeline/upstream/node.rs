@@ -48,8 +48,9 @@ use tokio::{
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a node may take to accept the connection.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
-/// How long a player waits for media that tells that it was let in: SRS says that it plays before it asks its hook, and hangs up when that says
-/// no. A stream that is live sends at once.
+/// How long a pull waits for its first media, which proves that it was admitted. A live stream sends at once.
+///
+/// SRS confirms playback before it asks its hook, and hangs up if the hook refuses.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 /// SRS flushes a player's queue only when its timestamps have advanced by `mw_latency`, or when the player sends a message. After a backward jump it
 /// would send nothing, and at the end of a broadcast it would keep the last frames. So an idle pull sends a message this often.
@@ -59,7 +60,7 @@ const SEGMENT_SIZE_MAX: u32 = 8_960;
 /// How long a WHIP answer waits for [`Target::enable_gop_cache`].
 const CACHE_VISIT_TIMEOUT: Duration = Duration::from_millis(300);
 const VISIT_TRANSACTION: f64 = 9.0;
-/// The address that clients are said to have used: it names no virtual host, which could be one without hooks, and holds no credential.
+/// The `tcUrl` sent to nodes. It names no virtual host, which could be one without hooks, and holds no credential.
 const TC_URL: &str = "rtmp://__defaultVhost__/live";
 
 /// What a node is asked for.
@@ -68,13 +69,13 @@ pub(crate) struct Request<'a> {
     pub(crate) role: Role,
     pub(crate) stream: &'a StreamId,
     pub(crate) ticket: &'a str,
-    /// What the client said of itself.
+    /// The `connect` command to send. Its `app` and `tc_url` are replaced.
     pub(crate) client: Connect,
     /// By when it must have answered.
     pub(crate) deadline: Instant,
 }
 
-/// A stream that a node has accepted, and what it said of it already.
+/// An RTMP connection whose push or pull a node has accepted.
 #[derive(Debug)]
 pub(crate) struct Opened {
     pub(crate) peer: Peer<TcpStream>,

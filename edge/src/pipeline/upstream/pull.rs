@@ -17,6 +17,8 @@ use std::{collections::BTreeSet, time::Duration};
 use tokio::{sync::watch, time::timeout};
 use tokio_util::sync::CancellationToken;
 
+/// The wait before a pull falls back to the publisher's edge.
+///
 /// A stream whose node has failed for all edges has moved by then, which spares its viewers a second splice.
 const FALLBACK_DELAY: Duration = Duration::from_millis(500);
 /// A node's proxy sends hooks to a frozen edge for up to this long, and the node then waits 6 s for each.

@@ -33,9 +33,11 @@ use tokio::{
 /// Edges post a [`StandIn`] here.
 pub(crate) const STAND_IN_PATH: &str = "/internal/v1/stand-ins";
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
-/// Pulls leave the node in this time, and so miss the replay that it gets.
+/// The wait between announcing a stand-in and claiming the stream. Pulls leave the node in this time, and so miss the
+/// replay that it gets.
 const ANNOUNCE_DELAY: Duration = Duration::from_millis(150);
-/// A takeover then asks a second control-api too, because the first may have failed with the publisher's edge.
+/// After this long, a takeover also asks a second control-api, because the first may have failed together with the
+/// publisher's edge.
 const HEDGE_DELAY: Duration = Duration::from_millis(200);
 
 type Announcement = watch::Sender<Option<Arc<StandIn>>>;
@@ -167,7 +169,8 @@ impl Task {
         Some(Observation { publisher: at.session, failure: monitor.failure(), common: monitor.last_common() })
     }
 
-    /// A twin always stands in, and a separate backup for a failed edge, which may also delay the node's hooks.
+    /// Starts to supply the stream without a node. A twin always does so. A separate backup does only if the
+    /// publisher's edge has failed, which may also delay the node's hooks.
     async fn stand_in(&self, transport: &mut impl Transport) -> Option<Arc<StandIn>> {
         let Observation { publisher: replaces, failure, common } = self.observe()?;
         let state = self.stream.state().borrow().clone();

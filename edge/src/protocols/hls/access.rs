@@ -166,7 +166,7 @@ impl Hls {
         }
     }
 
-    /// Returns the single-use token that a request took, if any.
+    /// Gives back the single-use token that a request took, if any, so that it can be used again.
     pub(super) async fn release(&self, pass: &Pass) {
         if let Pass::Admitted(session, admitted) = pass
             && let Some(token) = admitted.taken

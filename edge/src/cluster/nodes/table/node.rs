@@ -31,7 +31,7 @@ pub(super) struct Node {
     pub(super) service: Option<ServiceId>,
     /// Its latest membership entry; `None` if it is only in `SRS_UPSTREAM`.
     pub(super) member: Option<ClusterMember>,
-    /// It is in `SRS_UPSTREAM`, which overrides the membership's address, weight and zone.
+    /// It is in `SRS_UPSTREAM`, which overrides the membership's address, weight, zone and region.
     pub(super) fixed: bool,
     pub(super) own: Own,
     pub(super) silences: u32,

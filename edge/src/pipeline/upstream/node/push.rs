@@ -1,4 +1,4 @@
-//! Pushes by RTMP.
+//! The [`Transport`] of an RTMP push. It only sends commands to the publisher's task, which owns the socket.
 
 use crate::{
     cluster::srs::SrsError,

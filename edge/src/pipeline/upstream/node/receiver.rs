@@ -21,7 +21,9 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-/// A relay then sends its subscribers to its deputy. A publisher that has only just connected must not cause that.
+/// A relay that cannot subscribe for this long sends its own subscribers to its deputy.
+///
+/// The delay keeps a publisher that has only just connected from causing that.
 const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a node may take to catch up with the edge of a stand-in.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(8);
