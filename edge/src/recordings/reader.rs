@@ -125,7 +125,7 @@ impl RecordingReader {
         self.cached(file, None, self.stored(file)).await
     }
 
-    /// A segment or a piece, for a reader that would only flush the cache.
+    /// A segment or a piece. Segments bypass the cache, so that a caller that reads each once does not evict others.
     pub(super) async fn segment(&self, name: SegmentName) -> Result<Bytes, ApiError> {
         if name.is_piece() { self.piece(name).await } else { self.stored(FileName::Segment(name)).await }
     }

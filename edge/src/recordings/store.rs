@@ -37,7 +37,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Listing or deleting a recording takes many requests.
 const BULK_TIMEOUT: Duration = Duration::from_secs(60);
-/// For listing a recording to complete or delete it. One of 0.3 can have millions of segments.
+/// For listing a recording to complete or delete it. One made by version 0.3 can have millions of segments.
 const INVENTORY_TIMEOUT: Duration = Duration::from_secs(1_800);
 const REMOVED_AT_ONCE: usize = 2_000;
 /// A hung file system keeps a thread per operation, and the spool needs threads too.
@@ -110,7 +110,7 @@ impl Store {
         Folder { store: self.clone(), path: Path::from_iter([stream.to_string(), id.to_string()]) }
     }
 
-    /// Reads the marker, and creates it in a new store.
+    /// Returns the SHA-256 hash of the marker, in hex. Creates the marker if the store has none.
     pub(super) async fn marker(&self) -> StoreResult<String> {
         let path = Path::from_iter([OWN_FOLDER, "marker"]);
         let mut marker = self.get(path.clone()).await?;

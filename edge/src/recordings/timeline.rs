@@ -61,7 +61,7 @@ impl Pages {
         self.current.try_get_with_by_ref(&request, Box::pin(read)).await.map_err(Arc::unwrap_or_clone)
     }
 
-    /// When a recording started that has media from `from_ms` on.
+    /// The start time of the recording `of`, looked up in the stream's timeline from `from_ms` on.
     pub(super) async fn started_ms(&self, control: &Control, of: &Playable, from_ms: u64) -> Result<u64, ApiError> {
         let mut page_ms = first_page_ms(from_ms);
         for _ in 0..PAGES_MAX {
@@ -147,7 +147,10 @@ impl Search {
 }
 
 impl Recordings {
-    /// `admit` gets each recording with its distance from `from_ms`, and returns `None` for one that the client may not play.
+    /// Collects a stream's recorded media from `from_ms` to `end`, across its recordings.
+    ///
+    /// `admit` gets each recording with its distance from `from_ms` (zero with [`End::After`]), and returns `None` for
+    /// one that the client may not play.
     pub(crate) async fn range(
         &self,
         control: &Control,

@@ -10,7 +10,9 @@ use std::{
 };
 
 impl Folder {
-    /// Stores the segments, and appends `continuation` to its playlist, which must exist. After an error, that may end within a line.
+    /// Stores the segments, and appends `continuation` to its playlist, which must exist.
+    ///
+    /// After an error, the playlist may end in the middle of a line.
     pub(crate) async fn append(&self, segments: Vec<(Entry, Bytes)>, continuation: &Part) -> StoreResult<()> {
         let (root, limit) = self.store.local.as_ref().ok_or(io::Error::from(io::ErrorKind::Unsupported))?;
         let directory = root.join(self.path.as_ref());

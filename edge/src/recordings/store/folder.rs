@@ -201,7 +201,9 @@ impl Folder {
         Ok(inventory)
     }
 
-    /// Merges the parts into the index. After a rollover, it takes the date of the cut and the next recording.
+    /// Merges the partial playlists into the index.
+    ///
+    /// If the recording ended in a rollover, `rollover` has the cut's Unix time in milliseconds and the next recording.
     pub(crate) async fn complete(&self, rollover: Option<(u64, Self)>) -> StoreResult<Completed> {
         let mut listing = Listing::default();
         self.read_parts(&mut listing).await?;
@@ -236,7 +238,7 @@ impl Folder {
         Ok(Completed { duration_ms: segments.duration_ms(), bytes: stored.media_bytes, gaps, dates_ms })
     }
 
-    /// Waits briefly if the recording has none yet.
+    /// Polls for about 15 s if the recording has no segment yet.
     async fn first_segment(&self) -> StoreResult<Option<Entry>> {
         for _ in 0..FIRST_SEGMENT_ATTEMPTS {
             if let Some(first) = self.read(Listing::default()).await?.segments.all().next() {
