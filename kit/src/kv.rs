@@ -41,7 +41,8 @@ pub enum PubSubMessage {
         channel: String,
         payload: bytes::Bytes,
     },
-    /// The connection was restored. Messages may have been lost, so reload the state that they update.
+    /// The connection was restored, or its reader fell behind. Messages may have been lost, so reload the state that
+    /// they update.
     Reconnected,
 }
 

@@ -81,7 +81,7 @@ impl LossyLinks {
         drop(self.subscribe().wait_for(|names| names.contains(name)).await);
     }
 
-    /// Never returns.
+    /// Probes `targets` in rounds and keeps the set of lossy links current. Never returns.
     pub async fn monitor(&self, targets: impl Fn() -> Vec<Target>) {
         for round in 0.. {
             let before = self.0.borrow().clone();

@@ -127,7 +127,7 @@ impl MetricRegistry {
         Ok(made)
     }
 
-    /// Registers the standard `process_*` metrics, and the version as `{prefix}_build_info`.
+    /// Registers the standard `process_*` metrics, the truncation counter, and the version as `{prefix}_build_info`.
     ///
     /// # Panics
     /// As [`MetricRegistry::add`].
@@ -157,7 +157,8 @@ impl MetricRegistry {
         out
     }
 
-    /// Compares the metrics that start with `prefix` with their rows in `page` (docs/metrics.md). Fails with a diff.
+    /// Checks that `page` (docs/metrics.md) has all of [`Self::rows`], and no other row whose name starts with
+    /// `prefix`. Fails with a diff.
     pub fn compare(&self, page: &str, prefix: &str) -> Result<(), String> {
         let start = format!("| `{prefix}");
         let lines: Vec<String> = self.rows().iter().map(Row::line).collect();

@@ -28,7 +28,7 @@ use tracing::{
 use tracing_subscriber::{Layer, layer::Context, registry::LookupSpan};
 use url::Url;
 
-/// Maximum number of queued spans. Further ones are dropped, and their count is logged.
+/// Maximum number of queued spans. Further ones are dropped and counted.
 const QUEUE: usize = 4_096;
 const BATCH: usize = 512;
 /// How long a batch may take to fill.

@@ -5,7 +5,9 @@ use rustix::process::{DumpableBehavior, Resource, Rlimit, getrlimit, set_dumpabl
 /// Linux's default for `fs.nr_open`.
 const FILES_MAX: u64 = 1_048_576;
 
-/// Raises the soft limit on open files to the hard one. Docker and systemd start with 1,024, and every connection takes one.
+/// Raises the soft limit on open files to the hard one, up to `FILES_MAX`.
+///
+/// Docker and systemd start with 1,024, and every connection takes one.
 pub fn raise_file_limit() {
     let maximum = getrlimit(Resource::Nofile).maximum;
     let current = Some(maximum.unwrap_or(FILES_MAX).min(FILES_MAX));

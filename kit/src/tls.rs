@@ -20,7 +20,7 @@ pub fn install_provider() {
     }
 }
 
-/// A client configuration that verifies names and chains against `ca_file`, or against the machine's roots when there is none.
+/// A client configuration that verifies names and chains against the [`roots`] for `ca_file`.
 pub fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
     let roots = roots(ca_file)?;
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());

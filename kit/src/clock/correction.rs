@@ -55,7 +55,10 @@ async fn read(kv: &Kv, witnesses: &str) -> Result<Clocks, KvError> {
     })
 }
 
-/// `witnesses` is the key of the other service's registrations. While Redis cannot tell the time, the last correction stays.
+/// Compares the host's clock with that of Redis, and updates the correction.
+///
+/// `witnesses` is the Redis key of the other service's registrations: edges pass control-api's, and control-api the
+/// edges'. While Redis cannot tell the time, the last correction stays.
 pub async fn check(kv: &Kv, witnesses: &str) {
     let Ok(clocks) = read(kv, witnesses).await else { return };
     let correction_ms = clocks.correction_ms(correction_ms());

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cmd {
-    /// `GET`.
+    /// For example `GET`.
     pub name: &'static str,
     pub args: Vec<Bytes>,
 }
@@ -126,7 +126,7 @@ impl Reply {
         }
     }
 
-    /// The elements. Nil counts as an empty one.
+    /// The elements. Nil counts as an empty list.
     pub fn list(self) -> Result<Vec<Reply>, KvError> {
         match self {
             Self::List(items) => Ok(items),

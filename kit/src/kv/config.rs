@@ -117,7 +117,9 @@ impl RedisConfig {
         Some(Self { margin: std::time::Duration::ZERO, topology, nodes, tls: plain == "rediss", client })
     }
 
-    /// None with TLS, because Redis then logs a warning for each connection without a TLS handshake.
+    /// The servers to probe for packet loss.
+    ///
+    /// Empty with TLS, because Redis then logs a warning for each connection without a TLS handshake.
     pub fn loss_targets(&self) -> Vec<Target> {
         let target =
             |node: &Server| Target { name: format!("Redis at {node}"), host: node.host.to_string(), port: node.port };

@@ -1,4 +1,4 @@
-//! A server's certificate, which follows its files.
+//! Reloads a server's certificate and key from their files, so that a renewal needs no restart.
 
 use parking_lot::Mutex;
 use rustls::{
