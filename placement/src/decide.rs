@@ -1,4 +1,4 @@
-//! One stream, one node, and why.
+//! Chooses the media node for a new stream, and gives the reason for each node that is passed over.
 //!
 //! The bound is that of consistent hashing with bounded loads (Mirrokni, Thorup, Zadimoghaddam, 2016): no node gets a stream that lifts
 //! it above 1.25 times its weighted mean, rounded up. Mean and weights are taken over the nodes that can take the stream at all, the new
@@ -12,7 +12,7 @@ use crate::{
 use proto::NodeId;
 use std::{collections::BTreeMap, fmt};
 
-/// How far above its mean a node may go, in per cent of the mean.
+/// The highest load that a node may reach, in per cent of its weighted mean.
 pub const BOUND_PERCENT: u32 = 125;
 
 /// What a decision considers besides the ring.
@@ -20,9 +20,9 @@ pub const BOUND_PERCENT: u32 = 125;
 pub struct Policy<'a> {
     /// Bound in per cent of a node's weighted mean. Less than 100 counts as 100, below which there would not be room for all.
     pub bound_percent: u32,
-    /// Nodes of this zone first, others only if none of it can take the stream.
+    /// The preferred zone. Other nodes are considered only if none in this zone can take the stream.
     pub zone: Option<&'a Zone>,
-    /// Then nodes of this region. A zone counts only within it.
+    /// The preferred region, which comes next. The zone is preferred only within this region.
     pub region: Option<&'a str>,
     /// Nodes that have just failed and are not to be tried again.
     pub exclude: &'a [NodeId],
@@ -49,7 +49,7 @@ pub enum Reason {
         used: u64,
         limit: u64,
     },
-    /// It stands in another zone than the one preferred.
+    /// It is outside the preferred zone.
     OtherZone,
     OtherRegion,
     /// One more stream would lift it above its bound.
@@ -89,13 +89,13 @@ pub enum Refusal {
     /// No node is up.
     #[error("no media node is up")]
     NoneUp,
-    /// Nodes are up, and full.
+    /// Of the nodes that are up, at least one is full, and the rest are excluded or unfit.
     #[error("all available media nodes are full")]
     AllFull,
     /// Nodes are up, and none can take what is to be published.
     #[error("no available media node supports this publisher")]
     AllUnfit,
-    /// Nodes are up, and all were tried.
+    /// Of the nodes that are up, at least one was already tried, and the rest are unfit.
     #[error("all available media nodes were already tried")]
     AllTried,
 }
@@ -106,7 +106,7 @@ pub struct Decision {
     pub candidates: Vec<NodeId>,
     /// The nodes that come before the choice in the ring's order, all nodes if there is no choice.
     pub passed_over: Vec<PassedOver>,
-    /// The choice's bound in streams.
+    /// The choice's bound in [`Load::units`].
     pub bound: Option<u64>,
     /// The nodes whose streams and weights make the mean: those that can take the stream at all. Empty if there is no choice.
     pub among: Vec<NodeId>,
@@ -132,11 +132,11 @@ pub enum Verdict {
 pub struct Judged {
     pub node: NodeId,
     pub verdict: Verdict,
-    /// Streams it may have; only for a node that the choice was made among.
+    /// Its bound in [`Load::units`]. Only the nodes in [`Decision::among`] have one.
     pub bound: Option<u64>,
 }
 
-/// A decision under way: the nodes in the key's order, and those of them that it is made among.
+/// The state of one decision: the nodes in the key's order, and the tier from which the node is chosen.
 struct View<'a> {
     order: Vec<&'a Member>,
     loads: &'a BTreeMap<NodeId, Load>,
@@ -144,10 +144,10 @@ struct View<'a> {
     among: Option<Among>,
 }
 
-/// The first of the tiers that has an open node.
+/// The first tier that has an open node: one that is not excluded, unfit or full.
 struct Among {
     tier: fn(&Member, &Policy<'_>) -> bool,
-    /// Streams of its open nodes together, the new one included.
+    /// The total [`Load::units`] of its open nodes, plus one for the new stream.
     streams: u64,
     weights: u64,
 }
@@ -186,7 +186,7 @@ impl<'a> View<'a> {
         tier(member, self.policy) && closed(member, &self.load(member), self.policy).is_none()
     }
 
-    /// A node's bound, if the choice is made among others with it, and what keeps it from taking the stream.
+    /// Returns the node's bound, if it is an open node of the chosen tier, and why it cannot take the stream, if so.
     fn judge(&self, member: &Member) -> (Option<u64>, Option<Reason>) {
         let load = self.load(member);
         let Some(among) = &self.among else {
@@ -207,10 +207,11 @@ impl<'a> View<'a> {
 
 /// Chooses the node for a stream, and says why.
 ///
-/// It is, of the nodes that are up, not excluded, not full and in the preferred zone, the first in the ring's order that stays under its
-/// bound. If there are no such nodes, then of those in other zones of the region; then of those in other regions; then of the suspect ones.
+/// It takes the first node in the ring's order that stays within its bound, among those that are up, in the preferred
+/// zone, and not excluded, unfit or full. If there are none, it tries the region's other zones, then other regions,
+/// then the suspect nodes.
 ///
-/// `loads` are the streams each node has been given, by claims; a node that is missing there has none.
+/// `loads` has the claimed streams, the clients and the bandwidth of each node. A missing node counts as idle.
 pub fn decide(ring: &Ring, loads: &BTreeMap<NodeId, Load>, key: &[u8], policy: &Policy<'_>) -> Decision {
     let view = View::new(ring, loads, key, policy);
     let mut decision =
@@ -237,7 +238,7 @@ pub fn decide(ring: &Ring, loads: &BTreeMap<NodeId, Load>, key: &[u8], policy: &
     decision
 }
 
-/// The same decision as [`decide()`], told of every node in the ring's order, those behind the choice too.
+/// The same decision as [`decide()`], with a verdict for every node in the ring's order, also those after the choice.
 pub fn explain(ring: &Ring, loads: &BTreeMap<NodeId, Load>, key: &[u8], policy: &Policy<'_>) -> Vec<Judged> {
     let view = View::new(ring, loads, key, policy);
     let mut chosen = false;
@@ -262,7 +263,7 @@ fn in_zone(member: &Member, policy: &Policy<'_>) -> bool {
     policy.zone.is_none_or(|zone| member.zone.as_ref() == Some(zone))
 }
 
-/// What keeps a node in a fit state from taking any stream.
+/// Why a node cannot take the stream, whatever its state: it is excluded, unfit or full.
 fn closed(member: &Member, load: &Load, policy: &Policy<'_>) -> Option<Reason> {
     if policy.exclude.contains(&member.id) {
         return Some(Reason::Excluded);
@@ -273,7 +274,7 @@ fn closed(member: &Member, load: &Load, policy: &Policy<'_>) -> Option<Reason> {
     load.exhausts(&member.limits).map(|(resource, used, limit)| Reason::Full { resource, used, limit })
 }
 
-/// What is against a node besides zone and bound.
+/// Why a node cannot take the stream, apart from its zone, region and bound.
 fn against(member: &Member, load: &Load, policy: &Policy<'_>) -> Option<Reason> {
     match member.state {
         MemberState::Up => closed(member, load, policy),

@@ -2,10 +2,10 @@
 //!
 //! Pure: same members, same answer, in every process and every release (`tests/suite/ring_golden.rs` holds the owners of known keys).
 //! [`Ring`] orders the nodes for a key; [`decide()`] walks that order and takes the first node that is up, has room and stays under the
-//! bound, telling for each node it passes over what was against it.
+//! bound. It gives a reason for each node that it passes over.
 //!
-//! A node that is down stays on the ring and is passed over: its streams find their next owner, nobody else's stream moves, and they
-//! come home when it is back.
+//! A node that is down stays on the ring and is passed over. Its streams map to their next owner until it is back, and
+//! no other stream changes its owner.
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing, clippy::arithmetic_side_effects))]
 

@@ -19,7 +19,7 @@ pub struct WeightError {
 }
 
 impl Weight {
-    /// The weight of a node that nobody gave one.
+    /// The default weight.
     pub const ONE: Self = Self(1);
 
     pub fn new(weight: u64) -> Result<Self, WeightError> {
@@ -38,7 +38,7 @@ impl Default for Weight {
     }
 }
 
-/// Where a node stands: any name the operator gives, compared as it is.
+/// A node's location: any name that the operator gives, compared exactly.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Zone(pub Box<str>);
 
@@ -55,7 +55,7 @@ proto::labels! {
         #[default]
         Joining = "joining",
         Up = "up",
-        /// One witness misses it; takes a stream only if no node is up.
+        /// It has stopped responding, but is not declared down yet. It takes a stream only if no node that is up can.
         Suspect = "suspect",
         /// Keeps the streams it has and takes no more.
         Draining = "draining",
@@ -118,7 +118,7 @@ proto::labels! {
     }
 }
 
-/// Connections to a node that are no pulls, such as those to its API.
+/// The allowance for connections that neither publish nor pull, such as those to a node's API.
 const OTHER_CLIENTS: u32 = 16;
 
 impl Load {
