@@ -63,7 +63,7 @@ pub enum Event {
     /// The membership changed: read [`crate::keys::MEMBERS`] again unless its
     /// [version](crate::node::Membership::version) is known.
     MembersChanged { version: u64 },
-    /// A node sent its first heartbeat, or the first one after it was silent.
+    /// A node went from `joining` to `up`: it is new, or is back after a failure or restart.
     NodeUp { node: NodeId },
     /// A node restarted or stopped responding. All sessions of its old instance are lost.
     NodeDown { node: NodeId },

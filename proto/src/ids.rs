@@ -177,7 +177,7 @@ random_id!(
     TokenId,
     "token id"
 );
-/// The prefix of third-party tokens' ids. Our own ids are random.
+/// The prefix of third-party tokens' ids. Our own ids are random, or have one of the prefixes below.
 const FOREIGN: [u8; 8] = [0; 8];
 /// The prefix of preview tokens' ids. The id is the only part of a token that every session record and HLS URL carries.
 const PREVIEW: [u8; 7] = *b"preview";
@@ -207,7 +207,8 @@ impl TokenId {
         Self::prefixed(&PREVIEW, random)
     }
 
-    /// The id of a token that an edge refuses while it cannot find out whether the stream is in rehearsal.
+    /// The id of an invitation. An edge refuses live media to a guest's token while it cannot find out whether the
+    /// stream is in rehearsal.
     pub fn guest(random: [u8; RANDOM_ID_BYTES]) -> Self {
         Self::prefixed(&GUEST, random)
     }

@@ -133,7 +133,7 @@ pub const EDGE_LEASE_SECONDS: u64 = 15;
 /// How often an edge reports all its sessions again.
 pub const SESSIONS_ALIVE_SECONDS: u64 = 30;
 
-/// `POST /internal/v1/sessions`: sessions that only the calling edge knows (HLS). They last as long as its lease. The
+/// `POST /internal/v1/sessions`: viewer sessions that only the calling edge knows. They last as long as its lease. The
 /// response is a [`SessionsAnswer`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionsRequest {
@@ -189,9 +189,9 @@ pub struct SessionsAnswer {
 
 /// Duration of an edge's lease on a recording.
 pub const RECORDING_LEASE_SECONDS: u64 = 6;
-/// How often an edge polls for work.
+/// How often an edge polls for recordings and outputs.
 pub const WORK_EVERY_SECONDS: u64 = 2;
-/// Maximum length of each list in a [`RecordingsRequest`].
+/// Maximum length of each list in a [`RecordingsRequest`] or an [`OutputsRequest`].
 pub const WORK_ENTRIES_MAX: usize = 256;
 
 /// `POST /internal/v1/outputs`: acquires and renews leases on outputs, which last as long as those on recordings. The

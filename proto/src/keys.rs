@@ -34,7 +34,7 @@ pub const EVENTS: &str = "ks:events";
 pub const EVENTS_NUMBER: &str = "ks:events-number";
 /// Channel of viewers joining and leaving. Only control-apis subscribe.
 pub const VIEWER_EVENTS: &str = "ks:viewer-events";
-/// Counts those. It has the hash slot of [`EVENTS_NUMBER`].
+/// The number of messages sent on [`VIEWER_EVENTS`]. It has the hash slot of [`EVENTS_NUMBER`].
 pub const VIEWER_EVENTS_NUMBER: &str = "{ks:events-number}:viewers";
 /// [`crate::node::Membership`] JSON; no expiry. Updated by compare-and-swap on its version.
 pub const MEMBERS: &str = "ks:members";
@@ -130,7 +130,7 @@ pub fn node_watch(node: &NodeId) -> String {
     format!("ks:watch:{node}")
 }
 
-/// Marks a node whose silence was reported already, until its next heartbeat.
+/// Nothing sets or reads this key. It is only deleted, when its node is removed.
 pub fn node_down(node: &NodeId) -> String {
     format!("ks:node-down:{node}")
 }

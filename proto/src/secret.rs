@@ -20,7 +20,7 @@ pub enum Purpose {
     /// Sealed WHIP/WHEP session handles.
     Handle,
     IcePassword,
-    /// Bearer tokens that edges send to control-api.
+    /// Bearer tokens for `/internal/v1`, between edges and control-apis in both directions, and among control-apis.
     Internal,
     SrtCookie,
     /// Messages between control-apis.

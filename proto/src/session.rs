@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use time::OffsetDateTime;
 
-/// The credential that admitted a publisher. Publishers with the same one may take over from each other.
+/// The credential that admitted a publisher or viewer. Publishers with the same one may take over from each other.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "by", rename_all = "snake_case")]
 pub enum Credential {
@@ -13,7 +13,7 @@ pub enum Credential {
     StreamKey { hash: String },
     /// A token, by its id.
     Token { jti: TokenId },
-    /// None was required: the edge runs with `EDGE_AUTH=open`.
+    /// None was required: the edge runs with `EDGE_AUTH=open`, or the stream is open to viewers without a token.
     Open,
 }
 
@@ -150,7 +150,7 @@ pub struct Known {
     pub session: Session,
     #[serde(default)]
     pub owner: Option<UserId>,
-    /// The credential that admitted it, if reported. Edges do not report a viewer's.
+    /// The credential that admitted it, if known.
     #[serde(default)]
     pub credential: Option<Credential>,
 }

@@ -24,7 +24,7 @@ static BASE32_LOWER: LazyLock<Encoding> = LazyLock::new(|| {
     spec.encoding().unwrap_or(BASE32_NOPAD)
 });
 
-/// A well-formed stream key. Its checksum may still be wrong, and it may have been rotated.
+/// A well-formed stream key with a correct checksum. It may still have been rotated or revoked.
 #[derive(Clone, PartialEq, Eq)]
 pub struct StreamKey {
     text: Box<str>,

@@ -49,7 +49,7 @@ pub struct Ticket {
     pub pull: bool,
     /// The client's protocol.
     pub protocol: Protocol,
-    /// Unix seconds after which the first hook is refused.
+    /// Unix seconds from which the first hook is refused.
     pub expires_at: u64,
     /// The epoch of the claim it was made under; for viewers the epoch of the placement that was followed.
     pub epoch: u64,
@@ -187,7 +187,7 @@ impl Ticket {
 }
 
 /// Writes the client address and the edge: address tag u8 (0, 4, 6), 0, 4 or 16 bytes, edge length u8, edge. Viewer
-/// values end like tickets.
+/// values use the same layout.
 pub(crate) fn put_origin(out: &mut Vec<u8>, client: Option<IpAddr>, edge: &EdgeId) {
     match client {
         None => out.push(0),

@@ -58,7 +58,7 @@ pub struct PublicKey {
     pub x: String,
 }
 
-/// Maximum token lifetime.
+/// Maximum token lifetime. Invitations and clip links have their own, longer limits.
 pub const TTL_MAX_SECONDS: u64 = 30 * 24 * 3600;
 /// Default token lifetime.
 pub const TTL_DEFAULT_SECONDS: u64 = 3600;

@@ -87,8 +87,8 @@ impl Sample {
         Some(Self { received, sent, kbps, at_ms, quality, rendition: parts.next().and_then(Rendition::parse) })
     }
 
-    /// Adds another edge's sample of the same session. Bitrates count only if fresh at `now_ms`. Where both have a
-    /// quality value, the newer one wins.
+    /// Adds another edge's sample of the same session. Its bitrate counts only if it is fresh at `now_ms`. Where both
+    /// have a quality value, the newer one wins.
     pub fn and(self, other: Self, now_ms: u64) -> Self {
         let kbps = if now_ms.saturating_sub(other.at_ms) <= FRESH_MS { other.kbps } else { 0 };
         let (newer, older) = if self.at_ms > other.at_ms { (self, other) } else { (other, self) };

@@ -26,7 +26,8 @@ pub const VIEWER_LEN_MAX: usize = 176;
 pub const LIFE_SECONDS: u64 = 24 * 3_600;
 
 const VERSION: u8 = 1;
-/// A playback has no session. In place of a session id, its viewer value has so many bytes of the recording's id, and then the mark.
+/// Playing a recording opens no session. In place of a session id, the viewer value has this many bytes of the
+/// recording's id, followed by [`PLAYBACK_MARK`].
 pub const PLAYBACK_PREFIX_LEN: usize = 8;
 pub const PLAYBACK_MARK: &[u8; 8] = b"playback";
 

@@ -45,7 +45,7 @@ pub struct Programme {
 pub struct Allow {
     pub interval: Interval,
     pub trim: Option<Trim>,
-    /// When the decision ends without any change.
+    /// When the permission expires, even if none of the facts change. Only clip links have one.
     pub until_ms: Option<u64>,
 }
 
@@ -70,6 +70,7 @@ pub enum Deny {
 
 pub type Decision = Result<Allow, Deny>;
 
+/// Decides whether `who` may perform `action` on a stream or recording, and which part of its media is allowed.
 pub fn decide(who: Who, what: What<'_>, action: Action, now_ms: u64) -> Decision {
     let (What::Stream(periods) | What::Recording(periods, _)) = what;
     let is_administrator = who.relation() == Some(Relation::Administrator);

@@ -94,7 +94,8 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// `01/02/2026` is refused for its short year, since countries disagree on which number is the month.
+    /// Only dates with dots may start with the day. `01/02/2026` is read as the year `01` and refused later, which is
+    /// intended: countries disagree on which number is the month.
     fn read_date(&mut self, word: &'a str) -> Option<()> {
         let [year, month, day] = match *word.split(['-', '/', '.']).collect::<Vec<_>>() {
             [day, month, year] if word.contains('.') && year.len() == 4 => [year, month, day],

@@ -35,7 +35,7 @@ pub struct RecorderStatus {
     /// It is about to exit, and takes the recordings of the streams in `checks` from any other edge, which may be exiting too.
     #[serde(default)]
     pub rescuing: bool,
-    /// The random text that identifies its store, once read.
+    /// The SHA-256 of the marker that identifies its store, once read.
     pub marker: Option<String>,
     pub problem: Option<StorageProblem>,
     pub segments_waiting: u64,

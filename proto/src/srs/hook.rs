@@ -130,7 +130,7 @@ impl Hook {
     }
 
     /// Infers the protocol: WebRTC has no tcUrl (or `webrtc:`), SRT `srt:`, HLS the extension and an `http:` tcUrl, FLV
-    /// an `rtmp:` tcUrl whose host is a vhost name and no `on_connect` before it.
+    /// an `on_play` whose `rtmp:` tcUrl has the default vhost as its host. Anything else is RTMP.
     pub fn protocol(&self) -> Protocol {
         if self.tc_url.is_empty() || self.tc_url.starts_with("webrtc:") {
             Protocol::Webrtc

@@ -1,8 +1,8 @@
 //! RTMP: handshake, chunks, AMF0, the commands before media flows, and media classification.
 //!
 //! Nothing here owns a socket or a clock. [`session::Server`] talks to a client until it names its stream,
-//! [`session::Client`] talks to a media node until it has accepted that stream; then a [`chunk::RtmpReader`] gives whole
-//! messages.
+//! [`session::Client`] talks to a media node or another server until that has accepted the stream; then a
+//! [`chunk::RtmpReader`] gives whole messages.
 //!
 //! Source: Adobe's RTMP specification 1.0 (2012-12-21); what clients and SRS really send: docs/rtmp.md.
 

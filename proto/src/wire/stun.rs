@@ -1,9 +1,9 @@
 //! STUN as ICE uses it (RFC 8489, RFC 8445): binding requests and responses, short-term credentials, fingerprint.
 //!
 //! SRS reads no more of a request than its USERNAME and checks nothing (proto/src/srs/README.md), so the edge must. A message is
-//! parsed in place; nothing is copied or allocated. Only FINGERPRINT may follow MESSAGE-INTEGRITY: RFC 8489 section
-//! 14.5 says to ignore unsigned attributes, but SRS reads them. Every length is checked against the input, and no input
-//! makes this module panic.
+//! parsed in place; nothing is copied or allocated. Unsigned attributes after MESSAGE-INTEGRITY are ignored (RFC 8489
+//! section 14.5), but a USERNAME there is rejected, because SRS would read it. Every length is checked against the
+//! input, and no input makes this module panic.
 
 mod message;
 
@@ -33,7 +33,7 @@ pub enum StunError {
     /// Fewer bytes than a header, or more than [`MESSAGE_BYTES_MAX`].
     #[error("{got} bytes are no STUN message")]
     Size { got: usize },
-    /// The first two bits or the cookie are another protocol's, or RFC 3489's.
+    /// The first byte or the cookie is another protocol's, or RFC 3489's.
     #[error("the header is not STUN's")]
     Header,
     /// The header's length is not that of the datagram, or no multiple of four.
@@ -95,7 +95,7 @@ pub struct Attribute<'a> {
     pub value: &'a [u8],
 }
 
-/// The attributes of a message, in order. Ends early with `Err(())` where one is cut short.
+/// The attributes of a message, in order. The iteration ends at one that is cut short.
 #[derive(Debug, Clone)]
 pub struct Attributes<'a> {
     rest: &'a [u8],

@@ -105,7 +105,9 @@ fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
     })
 }
 
-/// Like [`lines`], but in `SubRip` a blank line ends a caption only before another one. A damaged one counts, so that it is reported.
+/// Like [`lines`], but in `SubRip` a blank line ends a caption only if another caption follows.
+///
+/// A caption with damaged times counts too, so that it is reported.
 fn blocks(text: &str, is_webvtt: bool) -> impl Iterator<Item = Line<'_>> {
     let mut lines = lines(text).peekable();
     let mut follows_timing = false;

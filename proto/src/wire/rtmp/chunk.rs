@@ -224,7 +224,8 @@ impl Message {
 pub struct RtmpReader {
     decoder: Decoder,
     begun: Vec<Message>,
-    /// The chunk whose payload is being read: its chunk stream, the bytes still to come, and whether it ends the message.
+    /// The chunk whose payload is being read: its message's header, the bytes still to come, and whether it ends the
+    /// message.
     inside: Option<(Header, u32, bool)>,
 }
 
@@ -246,7 +247,9 @@ impl RtmpReader {
         between.then_some(self.decoder)
     }
 
-    /// Reads until a message is whole; returns the bytes used and the message. Chunk size and abort are applied here, and returned as well.
+    /// Reads until a message is whole; returns the bytes used and the message.
+    ///
+    /// Set Chunk Size and Abort messages take effect here, and are returned as well.
     pub fn next(&mut self, input: &[u8]) -> Result<(usize, Option<Message>), ChunkError> {
         self.next_unless(input, |_| false)
     }

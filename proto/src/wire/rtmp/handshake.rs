@@ -27,6 +27,7 @@ pub enum HandshakeError {
     Version { got: u8 },
 }
 
+/// The server's side of the handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Accept {
     /// Waiting for C0 and C1.

@@ -121,7 +121,9 @@ fn param<'a>(query: &'a str, name: &str) -> Option<&'a str> {
     pairs.filter(|(known, value)| *known == name && !value.is_empty()).map(|(_, value)| pasted::trim(value)).next()
 }
 
-/// A field of the encoder's settings. With a literal `=` it was not encoded as a whole, and its escapes belong to parameter values.
+/// Percent-decodes and trims a field of the encoder's settings.
+///
+/// A field with a literal `=` is only trimmed: it was not encoded as a whole, so its escapes belong to its parameters.
 fn clean(text: &str) -> String {
     let decoded = if text.contains('=') { text.to_owned() } else { pasted::percent_decode(text) };
     pasted::trim(&decoded).to_owned()

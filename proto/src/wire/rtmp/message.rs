@@ -39,7 +39,7 @@ pub const CONTROL_CSID: u32 = 2;
 pub const COMMAND_CSID: u32 = 3;
 /// The chunk stream of stream status notifications.
 pub const STATUS_CSID: u32 = 5;
-/// Longest command, in bytes: a `connect` with everything has under 2 KiB, with a token 4.
+/// Longest command, in bytes: a `connect` with all properties has under 2 KiB, or under 4 KiB with a token.
 pub const COMMAND_LEN_MAX: u32 = 16 * 1024;
 /// Longest data message of a publisher, in bytes: `onMetaData` of encoders has under 2 KiB.
 pub const DATA_LEN_MAX: u32 = 64 * 1024;

@@ -16,7 +16,7 @@ use super::{amf0::AmfError, chunk::ChunkError, handshake::HandshakeError, identi
 
 /// The message stream that `createStream` gives, here and at SRS: there is one on a connection.
 pub const STREAM: u32 = 1;
-/// Chunk size of what the edge sends until media flows; SRS's own.
+/// The chunk size that the edge announces, and then uses for commands and media. It is the same as SRS's.
 pub const CHUNK_SIZE: u32 = 60_000;
 /// Maximum number of messages before media flows.
 pub const MESSAGES_MAX: u32 = 100;

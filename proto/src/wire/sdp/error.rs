@@ -76,7 +76,7 @@ pub enum SdpError {
     /// A DTLS role other than active, passive or actpass, or not the same in all sections.
     #[error("section {section} has an a=setup that cannot be answered")]
     Setup { section: usize },
-    /// No codec that SRS serves.
+    /// No codec that the edge supports.
     #[error("section {section} does not offer {wanted}")]
     Codec { section: usize, wanted: &'static str },
     /// Two tracks of a kind in a publisher's offer.

@@ -106,7 +106,7 @@ impl Offer {
         self.media().any(|(_, section)| section.is_video())
     }
 
-    /// The sections that go to SRS, with their index in the offer.
+    /// The audio and video sections, with their index in the offer.
     pub(super) fn media(&self) -> impl Iterator<Item = (usize, &Section)> {
         media_sections(&self.text, &self.fates)
     }
@@ -115,11 +115,11 @@ impl Offer {
 /// How a section is handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// Audio or video: goes to SRS.
+    /// Audio or video. The answer accepts it.
     Media,
-    /// A data channel. SRS would close the connection, so it is not forwarded, and the answer rejects it.
+    /// A data channel. The answer rejects it.
     Data,
-    /// Disabled by the client. It is not forwarded to SRS, and the answer rejects it.
+    /// Disabled by the client. The answer rejects it.
     Off,
 }
 

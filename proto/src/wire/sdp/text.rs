@@ -6,8 +6,7 @@ use super::{
     error::SdpError,
 };
 
-/// Line types of the session part and of a section (RFC 8866 section 9). Anything else is refused: SRS reads some letters of its own
-/// (`y=`), and not safely.
+/// Line types of the session part and of a section (RFC 8866 section 9). Anything else is refused.
 const SESSION_LETTERS: &str = "vosiuepcbtrzka";
 const SECTION_LETTERS: &str = "icbka";
 

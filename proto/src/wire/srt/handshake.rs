@@ -315,7 +315,7 @@ pub(super) fn delayed(handshake: &[u8], by: std::time::Duration) -> Vec<u8> {
     out
 }
 
-/// Rewrites a caller's conclusion for a node, replacing only the cookie and the stream id.
+/// Rewrites a caller's conclusion for a node, replacing the cookie and the stream id, and setting `HAS_CONFIG`.
 pub fn conclude(request: &Handshake<'_>, cookie: u32, stream_id: &str) -> Result<Vec<u8>, HandshakeError> {
     if stream_id.len() > STREAM_ID_LEN_MAX {
         return Err(HandshakeError::StreamIdLong { got: stream_id.len() });

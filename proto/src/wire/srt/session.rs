@@ -86,6 +86,7 @@ pub enum Output {
         why: Ended,
         to_node: Option<Vec<u8>>,
     },
+    /// The time to decide or to linger is over, so the session can be dropped.
     Done,
 }
 

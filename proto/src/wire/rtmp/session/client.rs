@@ -1,4 +1,4 @@
-//! The client side, towards a media node: handshake, connect, then publish or play with a ticket.
+//! The client side, towards a media node, a restream's target or a source: handshake, connect, then publish or play.
 
 use super::{Acks, CHUNK_SIZE, Connect, MESSAGES_MAX, STREAM, SessionError};
 use crate::{
@@ -23,13 +23,13 @@ const FC_PUBLISH: f64 = 3.0;
 const CREATE: f64 = 4.0;
 const BEGIN: f64 = 5.0;
 
-/// The request to send to a node.
+/// The request to send to the server.
 #[derive(Clone)]
 pub struct Plan {
     pub role: Role,
-    /// The stream name followed by the ticket. Every command uses the same.
+    /// The stream name, followed by the ticket if the server is a media node. Every command uses the same.
     pub name: String,
-    /// The client's `connect` properties, with a URL that has no virtual host or credential.
+    /// The `connect` properties. For a media node, their URL has no virtual host or credential.
     pub connect: Connect,
 }
 
@@ -59,7 +59,7 @@ enum Stage {
     Started,
 }
 
-/// One connection to a node.
+/// One connection to a server, until it accepts or rejects the request.
 #[derive(Debug)]
 pub struct Client {
     plan: Plan,
@@ -240,7 +240,7 @@ impl Client {
         let name = Value::Text(self.plan.name.clone());
         let command = match self.plan.role {
             Role::Publish => Command::new("publish", BEGIN, vec![Value::Null, name, Value::Text("live".to_owned())]),
-            // -2: the live stream, or else a recording.
+            // A start of -2, which is sent in milliseconds: the live stream, or else a recording.
             Role::Play => Command::new("play", BEGIN, vec![Value::Null, name, Value::Number(-2000.0)]),
         };
         // After `play`, SRS reads only one message every 350 ms.

@@ -12,7 +12,7 @@ use crate::{
     },
 };
 
-/// Longer `connect` strings are truncated to this many bytes. They are only informational.
+/// `flashVer`, `pageUrl` and `swfUrl` are truncated to this many characters. They are only informational.
 const TEXT_KEPT_MAX: usize = 1024;
 
 /// The properties of a client's `connect` command.
