@@ -1,4 +1,5 @@
 /** Trickle fragments, `application/trickle-ice-sdpfrag` (RFC 8840). */
+
 export interface Local {
   /** The local description. */
   sdp: string;
@@ -8,7 +9,7 @@ export interface Local {
   complete: boolean;
 }
 
-/** Everything is bundled, so only the first section of the bundle is told of (RFC 9725 4.3.2). */
+/** Everything is bundled, so the fragment has only the first media section (RFC 9725 4.3.2). */
 export function fragment({ sdp, candidates, complete }: Local): string {
   const lines = sdp.split(/\r?\n/);
   const from = lines.findIndex((line) => line.startsWith("m="));

@@ -1,3 +1,4 @@
+/** The entry point of `keystone-rtc`: `play` (WHEP), `publish` (WHIP), and their types. */
 export type { Cue } from "./cue.js";
 export type { PublisherState } from "./keeper.js";
 export { type Player, type PlayerState, type PlayOptions, play, type Token } from "./player.js";

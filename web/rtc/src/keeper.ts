@@ -1,13 +1,13 @@
 /**
- * Keeps a stream published: when its edge or the way there is lost, publishes again by itself, wherever the cluster puts it then.
- * It never takes the stream from anybody: one that is published by somebody else by now is left to them.
+ * Keeps a stream published: when the edge or the network fails, it publishes again, wherever the cluster then puts it.
+ * A reconnect never takes over: if somebody else has started to publish the stream meanwhile, they keep it.
  */
 import { whenDraining } from "./handover.js";
 import { type Link, whenGone } from "./link.js";
 import { pause } from "./player.js";
 import { Problem } from "./problem.js";
 
-/** A connection that is `disconnected` for this long is given up; it may come back by itself before, ms. */
+/** A connection that is `disconnected` for this long is given up. Until then, it may recover by itself. */
 const BROKEN_MS = 1_500;
 /** A session that has not connected by then is blocked by the network. */
 const CONNECT_TIMEOUT_MS = 7_000;
@@ -16,13 +16,13 @@ const TRIES_MAX = 10;
 /** For this long after a loss, an unreachable server is retried without backoff, so that the broadcast resumes as soon as the network does. */
 const FAST_RETRY_PERIOD_MS = 30_000;
 const FAST_RETRY_INTERVAL_S = 1;
-/** Timers that were late by this much stood still: the tab or the device slept. Browsers slow those of hidden pages down to one a minute, ms. */
+/** A longer gap between timers means that the tab or device slept. Hidden pages may get only one timer a minute. */
 const ASLEEP_MS = 90_000;
-/** A connection that did not outlive the sleep is noticed within this time, ms. */
+/** A connection that broke during the sleep is noticed within this time after waking. */
 const WAKING_MS = 60_000;
 const PULSE_MS = 5_000;
 
-/** What one session needs to offer; {@link import("./whip.js").Sending} does. */
+/** What the keeper needs of a session. {@link import("./whip.js").Sending} implements it. */
 export interface Kept {
   pc: Link & Pick<RTCPeerConnection, "connectionState" | "addEventListener">;
   url?: string | undefined;

@@ -36,7 +36,7 @@ export function whenGone(
     stop();
     gone();
   };
-  // Audio and video share one.
+  // Audio and video share one transport.
   const transport = pc.getTransceivers()[0]?.receiver.transport;
   const changed = (): void => {
     if (transport?.state !== "closed") return;
@@ -66,7 +66,7 @@ function received(report: Iterable<object>): { bytes: number; packets: number; m
       now = Number(row.timestamp ?? performance.now());
     }
     if (row.type === "inbound-rtp") packets += Number(row.packetsReceived ?? 0);
-    // What came, or that the other end reports of what it got.
+    // Media has started once a packet has arrived or, for a publisher, once the edge has reported on ours.
     media ||= row.type === "remote-inbound-rtp" || packets > 0;
   }
   return { bytes, packets, media, now };

@@ -9,15 +9,18 @@ import type { OpenOptions } from "./signal.js";
 import { follow, type Rates } from "./stats.js";
 import { type Tap, type Watching, watch } from "./whep.js";
 
-/** All viewers of an edge that dies notice it together: each comes back within this time, ms. */
+/** Each retry waits a random extra time up to this, because all viewers of a failed edge notice it together. */
 const SPREAD_MS = 300;
-/** A session that was answered but over which nothing came within this time is cut off by something in between, ms. */
+/** A session that got its answer but has not connected within this time is taken to be blocked by the network. */
 const CONNECT_MS = 7_000;
 /** ICE takes at most this many times as long as the POST, also through TURN over TLS. */
 const ICE_ROUND_TRIPS_MAX = 8;
-/** So many of them in a row before a player that once played gives up: its node may have gone just after answering. */
+/**
+ * A player that has connected before gives up after this many sessions in a row that never connect. One is not enough,
+ * because its edge may have failed just after answering.
+ */
 const UNCONNECTED_MAX = 3;
-/** Longest pause between two tries, s. */
+/** The limit of the backoff after a failure, in seconds. Waiting for a stream to start has its own, `LONGEST_WAIT`. */
 const LONGEST_PAUSE = 15;
 
 /** A stream key, a token, or a function that returns one. It is called for every session, because a token may be good for one only. */
@@ -67,10 +70,10 @@ export interface Player {
   wake(): void;
 }
 
-/** Longest time between two looks at whether a stream has started, s. */
+/** The longest time between two checks of whether a stream has started, in seconds. */
 const LONGEST_WAIT = 30;
 
-/** Whether asking again can help, and after how many seconds. `tries` counts failures in a row. */
+/** The seconds to wait before a retry, or `undefined` if a retry cannot help. `tries` counts failures in a row. */
 export function pause(problem: Problem, tries: number): number | undefined {
   // Thousands may wait for a start: they ask less and less often, and not all at once.
   if (problem.code === "stream-not-live")
