@@ -24,9 +24,9 @@ use std::{process::ExitCode, time::Duration};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-/// Between two lines.
+/// The interval between status lines.
 const LINE_EVERY: Duration = Duration::from_secs(1);
-/// Of so many lines one is printed where it can't replace the last.
+/// Where a status line cannot overwrite the previous one, only one in this many is printed.
 const LINES_APART: u64 = 10;
 /// Long enough to watch the others take over from a process that was killed.
 const RESTART_DELAY: Duration = Duration::from_secs(10);
@@ -106,7 +106,9 @@ fn summary(lines: &[Line]) -> String {
     format!("{playing} of {} test streams play: {frames} frames in {time} s, {kbps} kbit/s", lines.len())
 }
 
-/// Each second: a JSON line a stream, or one line for all that replaces the last; every 10 s where that can't be. Never returns.
+/// Each second, prints a JSON line per stream or one summary, and reopens ended sessions. Never returns.
+///
+/// The summary overwrites the previous one. Where that is not possible, it is printed every 10 s.
 async fn lines(json: bool, stage: &mut Stage) {
     let mut ticks = interval(LINE_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -1,4 +1,4 @@
-//! What `keystone-dev demo` prints: one line a second, as a table for people or as JSON for programs.
+//! A stream's statistics in `keystone-dev demo`: a row of the final table, or with `--json` also a line each second.
 
 use clients::webrtc::Stats;
 use serde::Serialize;
@@ -21,7 +21,8 @@ impl Received {
     }
 }
 
-/// One line. Counters grow from the begin of the demo; `kbps` is of the time since the line before, in the last line of the whole.
+/// One stream's statistics. Counters are cumulative; `kbps` covers the time since the previous line, or the whole run
+/// if `total` is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Line {
     /// Seconds since the publisher was accepted.
@@ -44,7 +45,7 @@ pub struct Line {
     /// Payload bytes of both.
     pub bytes: u64,
     pub kbps: u64,
-    /// Only in the last line, where it is true.
+    /// Whether this is the stream's final line. Omitted if false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub total: bool,
 }

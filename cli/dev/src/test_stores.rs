@@ -76,7 +76,7 @@ fn free_port() -> std::io::Result<u16> {
     Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port())
 }
 
-/// A folder that the stores' users may pass, gone when dropped.
+/// A temporary directory that PostgreSQL's system user can traverse. It is removed on drop.
 struct TempDir(PathBuf);
 
 impl TempDir {

@@ -10,7 +10,7 @@
 //! - video codecs other than H.264;
 //! - WHEP of an RTMP publisher, which edges serve themselves, simulcast, TURN, ICE-TCP, trickle ICE and ICE restart;
 //! - the JSON API `/rtc/v1/publish/` and `/play/`, more candidates (`eip`), virtual hosts other than the default;
-//! - one publish per RTMP connection; a refused WHIP never carries media here, at SRS it can.
+//! - a second publish on one RTMP connection, and media from a refused WHIP publisher, which SRS can let through.
 //!
 //! One task owns all WebRTC sessions and one UDP socket, so it serves tens of viewers, not thousands.
 

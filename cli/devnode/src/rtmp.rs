@@ -37,7 +37,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(20);
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Stopping the node closes connections without hooks, as in SRS.
+/// Accepts RTMP connections. Stopping the node closes them without hooks, as in SRS.
 pub(crate) async fn serve(node: Node, listener: TcpListener) {
     accept(listener, CONNECTIONS_MAX, |stream, peer| connection(Arc::clone(&node), stream, peer)).await;
 }

@@ -109,7 +109,7 @@ async fn delete(node: &Node, query: &Query) -> HandlerResult {
     }
 }
 
-/// The gateway's credentials, else random ones; also random when the pair is in use already, as at SRS.
+/// The gateway's ICE credentials, else random ones. As in SRS, a ufrag is replaced if its pair is already in use.
 fn credentials(node: &Node, query: &Query, remote_ufrag: &str) -> Result<IceCreds, Hangup> {
     let ufrag = query.get("ice-ufrag");
     let pass = query.get("ice-pwd");

@@ -1,4 +1,5 @@
-//! These commands manage a running cluster. They call control-api as an administrator, through [`client::ApiClient`].
+//! The commands that manage a running cluster. They call control-api through [`client::ApiClient`], as the signed-in
+//! account, which must be an administrator only for some of them.
 //!
 //! The cluster may be older or newer than this tool, so `--json` prints a response with all its fields, known or not.
 

@@ -103,7 +103,7 @@ impl Api {
         Self { bearer: Some(token.to_owned()), ..self.clone() }
     }
 
-    /// The access token, for a request whose body is not JSON.
+    /// The access token, for tests that make their own requests.
     pub fn bearer(&self) -> Option<&str> {
         self.bearer.as_deref()
     }

@@ -31,6 +31,8 @@ impl Cluster {
     /// Starts everything, and returns when the stores and services are ready, the API responds through Caddy, and every
     /// media node has reported to control-api.
     ///
+    /// A public cluster does not wait for every node, and `Scope::Deps` starts only the stores and the nodes.
+    ///
     /// Call it on a task or thread that lives as long as the cluster (see [`Supervisor::start`]). `cancel` stops
     /// whatever has been started.
     ///

@@ -100,9 +100,10 @@ pub struct Config {
     pub srs_bin: Option<PathBuf>,
     /// `KEYSTONE_BIN_DIR`: where our other programs are; default: beside the running program.
     pub bin_dir: Option<PathBuf>,
-    /// `KEYSTONE_API`: base of control-api's REST interface, before `/v1`, for the operator's commands; default: what `up` left.
+    /// `KEYSTONE_API`: the cluster's address or the base of its API, for the operator's commands; default: that of
+    /// `keystone login` or `keystone up`.
     pub api: Option<String>,
-    /// `KEYSTONE_TOKEN`: an administrator's access token, for the operator's commands.
+    /// `KEYSTONE_TOKEN`: an access token or API key, for the operator's commands.
     pub token: Option<String>,
     /// `KEYSTONE_PROFILE`: which sign-in of `keystone login` the operator's commands use.
     pub profile: Option<String>,

@@ -1,7 +1,7 @@
-//! A cluster's data directory, `.keystone/` by default. One process at a time can lock it.
+//! A cluster's data directory; `paths::default_data_dir` chooses the default. One process at a time can lock it.
 //!
-//! It contains `lock` (with the pid), `version`, `secrets.json`, `admin.json`, `pg/`, `redis/`, `node-*/`, `caddy/` and
-//! `log/`. The files of `make setup` (`venv/`, `bin/`) are left alone.
+//! Its entries include `lock` (with the pid), `version`, `secrets.json`, `admin.json`, `pg/`, `redis/`, `node-*/`,
+//! `caddy/` and `log/`. The files of `make setup` (`venv/`, `bin/`) are left alone.
 
 use crate::{
     template::TemplateError,

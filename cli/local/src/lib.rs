@@ -1,4 +1,5 @@
-//! A whole cluster on one machine, from real parts, for development, demonstration and tests.
+//! A whole cluster on one machine, from real parts: for development, demonstration and tests, and with
+//! `keystone up --public` for production.
 //!
 //! [`cluster::Cluster::start`] is the one entry that `keystone up`, the demo, trials and whole-system tests share.
 

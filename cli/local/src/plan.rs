@@ -39,7 +39,7 @@ pub enum Scope {
 pub enum PortBase {
     /// The default ports plus this offset.
     Shift(u16),
-    /// The first offset whose ports are all free.
+    /// The first offset above 0 whose ports are all free.
     Free,
     /// The defaults, even if they are in use: the plan describes a cluster that something else has started.
     AsIs,
@@ -63,7 +63,7 @@ pub struct Options {
     pub rate_limits: bool,
     /// Whether PostgreSQL syncs to disk. Tests turn it off, which saves seconds at each start and stop.
     pub durable: bool,
-    /// The SRT passphrase of the media nodes. Without one, they accept unencrypted callers.
+    /// The SRT passphrase of the media nodes. Without one, their SRT ports stay closed.
     pub srt_passphrase: Option<String>,
     /// Whether SRS converts RTMP to WebRTC and packages HLS, as with the `srs.conf` of 0.2. Edges before 0.3 need that.
     pub nodes_convert: bool,
@@ -360,7 +360,7 @@ fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortE
     }
 }
 
-/// The user of the stores, for what is printed.
+/// The system users that PostgreSQL and Redis run as, unless that is the current one. For the table of `up`.
 pub fn store_users(plan: &Plan) -> Vec<String> {
     [&plan.postgres.user, &plan.redis.user]
         .into_iter()

@@ -60,8 +60,8 @@ pub enum PortError {
         "port {port} ({what}) is taken: stop the process that uses it (`ss -lnp sport = :{port}`), or run with another --port-base, for example --port-base {other}"
     )]
     Taken {
-        /// The port and its transport.
         port: u16,
+        /// What the cluster needs it for.
         what: String,
         /// An offset that is currently free.
         other: u16,
@@ -201,7 +201,7 @@ impl Ports {
         19850 + self.shift + k
     }
 
-    /// HLS and HTTP-FLV of node `k`.
+    /// HTTP-FLV of node `k`, and its HLS with `Options::nodes_convert`.
     pub fn node_http(self, k: u16) -> u16 {
         18080 + self.shift + k
     }
@@ -272,7 +272,7 @@ impl Ports {
         tcp(self.https(), "Caddy for HTTPS")
     }
 
-    /// All ports of a whole cluster.
+    /// The ports of a whole cluster, without the optional ones: HTTPS, RTMPS and those of `--observe`.
     pub fn of_all(self, shape: Shape) -> Vec<Port> {
         let mut all = vec![tcp(self.caddy(), "Caddy"), tcp(self.hooks(), "Caddy for hooks")];
         all.extend((0..shape.controls).map(|i| tcp(self.control(i), format!("control-{i}"))));
@@ -310,7 +310,7 @@ pub fn first_taken(ports: &[Port]) -> Option<&Port> {
     ports.iter().find(|port| !port.is_free())
 }
 
-/// The lowest unreserved offset, in steps of `step`, whose ports are all free.
+/// Reserves the lowest offset whose ports are all free. It tries multiples of `step`, but not 0.
 pub fn free_shift(step: u16, ports_of: impl Fn(Ports) -> Vec<Port>) -> Result<(Ports, Reservation), PortError> {
     (1..=SHIFT_MAX / step.max(1))
         .map(|n| Ports { shift: n * step, postgres: POSTGRES })

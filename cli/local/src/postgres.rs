@@ -42,7 +42,7 @@ pub enum PostgresError {
     Version { dir: PathBuf, found: String, here: String },
     #[error("PostgreSQL: {0}")]
     Sql(#[from] tokio_postgres::Error),
-    /// `initdb` failed.
+    /// `initdb` or a step of an upgrade failed.
     #[error(transparent)]
     Child(#[from] ChildError),
     /// A file system error.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 pub(crate) const OUTGOING: [&str; 3] = ["HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"];
 /// Caddy reaches the services from here.
 const CADDY: &str = "127.0.0.1,::1";
-/// A proxy would take these for its own.
+/// Added to `NO_PROXY`, because a proxy would connect to its own machine for these addresses.
 const NEVER_PROXIED: &str = "localhost,127.0.0.0/8,::1";
 
 /// The name in [`OUTGOING`] that `name` spells. Both letter cases are customary.

@@ -14,7 +14,7 @@ pub struct Public {
     pub certificate: Option<Certificate>,
     /// The address in WebRTC answers; without one, this machine's own.
     pub address: Option<String>,
-    /// The operator's service settings, which override the defaults.
+    /// Those of the operator's service settings that `Config::services` has. They show which stores are external.
     pub settings: BTreeMap<String, String>,
 }
 

@@ -9,7 +9,7 @@ use crate::{
     tools::{GET_KEYSTONE, GET_SRS, MediaChoice},
 };
 
-/// One line per address, then how to end it.
+/// One line per address, then the folder of the logs. A public cluster gets only the address of its web UI.
 pub fn table(cluster: &Cluster) -> Vec<String> {
     let plan = cluster.plan();
     if plan.options.public.is_some() {

@@ -21,7 +21,7 @@ use std::{
 
 /// The name of control-api's database.
 pub const DATABASE: &str = "keystone";
-/// The file in a cluster's folder that `keystone doctor` reads its settings from.
+/// The file in a cluster's folder with the services' settings at the last start, for `doctor`, `backup` and `restore`.
 pub const DOCTOR_FILE: &str = "doctor.env";
 /// Migrations of an empty database, and making the first administrator (argon2id on a slow machine).
 const ONE_OFF_TIMEOUT: Duration = Duration::from_secs(120);

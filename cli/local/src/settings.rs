@@ -59,7 +59,7 @@ pub type Vars = BTreeMap<String, String>;
 /// The kind of cluster that the settings are for.
 #[derive(Debug, Clone, Copy)]
 pub struct Target {
-    /// With `--public`, nothing is overridden.
+    /// With `--public`, no setting is ignored as conflicting with the cluster's own.
     pub public: bool,
     pub edges: u16,
 }

@@ -147,7 +147,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Restarts a child that has exited, and waits until it is ready.
+    /// Restarts a child with a fresh log, and waits until it is ready. One that still runs is killed first.
     pub async fn start_again(&mut self, name: &str) -> Result<(), ChildError> {
         let report = self.report.clone();
         let child = self.find(name)?;
@@ -165,7 +165,8 @@ impl Supervisor {
         killed
     }
 
-    /// Ends the children whose names start with `prefix` at once, and returns the names of those that had to be killed.
+    /// Gracefully stops the children whose names start with `prefix`, concurrently. Returns the names of those that had
+    /// to be killed.
     pub async fn stop_some(&mut self, prefix: &str) -> Vec<String> {
         stop_together(self.groups.iter_mut().flatten().filter(|child| child.spec.name.starts_with(prefix))).await
     }

@@ -60,7 +60,8 @@ pub struct PlayOptions {
 proto::debug_fields!(PublishOptions { source });
 proto::debug_fields!(PlayOptions { local_ip });
 
-/// A running session. Dropping it ends the media but does not DELETE: call [`SessionHandle::stop`].
+/// A running session. Dropping the handle leaves it running: call [`SessionHandle::stop`] or
+/// [`SessionHandle::abandon`].
 pub struct SessionHandle {
     endpoint: Endpoint,
     answer: Answer,
@@ -216,7 +217,7 @@ async fn resolve(url: &Url) -> Result<SocketAddr, MediaError> {
     remote.ok_or_else(|| MediaError::Url(url.to_string()))
 }
 
-/// A socket on loopback reaches no other address, so that is the last choice.
+/// A local address that reaches one of `remotes`. Loopback is the last choice, since it reaches no other address.
 fn route_to_any(remotes: &[SocketAddr]) -> Result<IpAddr, MediaError> {
     let local = remotes.iter().filter_map(|remote| route(*remote).ok()).min_by_key(IpAddr::is_loopback);
     local.ok_or_else(|| MediaError::Answer(format!("no route to any of its UDP candidates {remotes:?}")))

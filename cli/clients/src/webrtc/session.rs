@@ -175,7 +175,7 @@ impl Session {
         if is_playing && deadline > now { deadline.max(now + VIEWER_TIMER_INTERVAL) } else { deadline }
     }
 
-    /// Waits for the next event, and updates the counters.
+    /// Waits for the next event. A light viewer's RTP packets are counted here and do not end the wait.
     async fn wait(&mut self, deadline: Instant, buffer: &mut [u8], cancel: &CancellationToken) -> Wake {
         let mut stopped = pin!(cancel.cancelled());
         let mut timer = pin!(tokio::time::sleep_until(deadline.into()));

@@ -10,7 +10,7 @@ pub enum ConnectionState {
     Connecting,
     /// Media may flow both ways.
     Connected,
-    /// `stop` was called and the session is deleted.
+    /// `stop` was called, whether or not its DELETE succeeded.
     Stopped,
     /// The peer closed, ICE consent expired, or the source ended.
     Lost,

@@ -20,7 +20,7 @@ pub(super) struct Encoder {
     args: Vec<String>,
     child: Option<Child>,
     since: Instant,
-    /// Whether its end was reported; tries that fail at once are one end.
+    /// Whether its exit was reported. Restarts that fail within [`BRIEF`] are not reported again.
     reported: bool,
 }
 

@@ -24,9 +24,9 @@ use tokio::time::{Instant, sleep};
 
 /// From the publisher's 201 to the first answer to a viewer: its ICE, DTLS and first keyframe.
 const VIEWABLE_WITHIN: Duration = Duration::from_secs(20);
-/// A session by which nothing comes for so long is given up, as players and encoders do.
+/// A session that receives nothing for this long is given up, as players and encoders do.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// Between two tries to watch or publish.
+/// The delay between the first attempts to watch the main stream.
 const TRY_EVERY: Duration = Duration::from_millis(500);
 
 /// The time over which a line's bit rate is averaged.
@@ -78,7 +78,7 @@ impl Stage {
     }
 }
 
-/// A session, and since when nothing has come by it.
+/// A session, with its progress counter and the time when that last changed.
 struct Held {
     session: SessionHandle,
     seen: u64,
@@ -90,7 +90,7 @@ impl Held {
         Self { session, seen: 0, since: Instant::now() }
     }
 
-    /// Whether it is to be opened again; `seen` counts what shows that it is well.
+    /// Whether the session has ended or stalled. `seen` selects the counter that grows while it is healthy.
     fn is_over(&mut self, seen: impl Fn(Stats) -> u64) -> bool {
         let stats = self.session.stats();
         if seen(stats) != self.seen {
@@ -100,7 +100,7 @@ impl Held {
         stats.state.ended() || self.since.elapsed() > PATIENCE
     }
 
-    /// Says goodbye without waiting for the answer, as a page that closes; gives what had come.
+    /// Stops the session without waiting for the DELETE, like a page that closes, and returns its counters.
     fn leave(self) -> Stats {
         let stats = self.session.stats();
         tokio::spawn(async move { drop(self.session.stop().await) });
@@ -220,7 +220,7 @@ impl Show {
         }
     }
 
-    /// Opens again what has ended, as a player and an encoder would; one try a line.
+    /// Reopens a publisher or viewer that has ended, as an encoder or a player would. Makes one attempt per call.
     async fn keep_going(&mut self) {
         match &mut self.publisher {
             Publisher::Encoder(encoder) => encoder.keep_going(),
@@ -250,7 +250,7 @@ impl Show {
         }
     }
 
-    /// A refusal that says when to come again is no news, nor is the one before once more.
+    /// Returns the session, or prints the error, unless it has a `Retry-After` or repeats the previous one.
     fn opened(&mut self, result: Result<SessionHandle, MediaError>) -> Option<SessionHandle> {
         let trouble = match &result {
             Ok(_) | Err(MediaError::Refused { retry_after: Some(_), .. }) => None,
@@ -268,7 +268,7 @@ impl Show {
         self.viewer = Some(Held::new(viewer));
     }
 
-    /// What is so now. An API that does not answer shows as a stream that is not live.
+    /// The current state and counters. An API that does not answer shows as a stream that is not live.
     pub(super) async fn line(&self, period: Period) -> Line {
         let live = self.api.stream(&self.stream).await.ok().and_then(|stream| stream.live);
         let mut received = self.before;
@@ -303,7 +303,7 @@ impl Show {
         missing.map(|(what, ..)| format!("{what} of {}", self.stream)).collect()
     }
 
-    /// Leaves as good clients do, and removes the stream.
+    /// Stops the viewer and the publisher. The stream is kept for the next run.
     async fn close(self) {
         let publisher = match self.publisher {
             Publisher::Whip { session, .. } => session,

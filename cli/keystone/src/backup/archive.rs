@@ -1,4 +1,7 @@
-//! The backup file: an uncompressed ZIP archive with `manifest.json`, `database.dump` (the custom format of `pg_dump`) and, optionally, the spool and the store.
+//! The backup file: an uncompressed ZIP archive.
+//!
+//! It holds `manifest.json`, `database.dump` (the custom format of `pg_dump`) unless the database is external, and
+//! optionally the spool and the store of the recordings.
 
 use super::{
     layout::{SPOOL, STORE, existing},

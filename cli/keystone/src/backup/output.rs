@@ -15,7 +15,8 @@ use std::{
 };
 use tempfile::{NamedTempFile, TempPath};
 
-/// Recordings keep growing until the backup is moved away. They get the reserve again for that, up to this much.
+/// Recordings keep growing until the backup is moved away, so a backup that includes them leaves a second reserve of
+/// free space, of at most this size.
 const HEADROOM_BYTES_MAX: u64 = 1 << 30;
 /// An upper estimate of a file's ZIP headers, which hold its name twice.
 const ENTRY_OVERHEAD_BYTES: u64 = 512;

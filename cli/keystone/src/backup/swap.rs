@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// No stream id contains a dot.
+/// The subfolder in which new files are staged. It cannot collide with a stream's folder: no stream id has a dot.
 pub(super) const STAGING: &str = ".restoring";
 pub(super) const PREVIOUS_PREFIX: &str = "before-restore-";
 

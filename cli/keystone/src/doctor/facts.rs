@@ -13,7 +13,7 @@ pub type ProbeResult<T> = Result<T, String>;
 pub struct Facts {
     /// The services' settings, by name. An empty value counts as unset.
     pub settings: BTreeMap<String, String>,
-    /// The settings were read on this machine, so it is taken to be inside the cluster's private network.
+    /// The settings here name PostgreSQL or Redis, so this machine is taken to be inside the cluster's private network.
     pub on_server: bool,
     /// The base of the API that `doctor` is signed in to.
     pub api: Option<String>,
@@ -111,7 +111,7 @@ pub struct Node {
     pub failed: Vec<(String, String)>,
     /// An operator has stopped it from taking new streams.
     pub cordoned: bool,
-    /// Addresses that its heartbeat or enrolment names.
+    /// The addresses at which clients can reach it directly, as the operator gave them.
     pub addresses: Vec<String>,
     /// Its SRT port has a passphrase.
     pub srt_encrypted: bool,
@@ -136,7 +136,7 @@ pub struct Service {
     pub answers: Vec<(&'static str, ProbeResult<u16>)>,
     /// False for an edge that serves the HLS of SRS. `None` if control-api is too old to report it.
     pub packages_hls: Option<bool>,
-    /// Of an edge's UDP sockets.
+    /// The receive buffer size of an edge's UDP sockets.
     pub receive_buffer_bytes: Option<u64>,
     /// IDs of the edges that this edge cannot reach.
     pub unreachable_edges: Vec<String>,

@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 /// The timeout per store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Redis's state, and how far its clock is ahead in milliseconds.
+/// PostgreSQL's state, and how far its clock is ahead in milliseconds.
 pub(super) async fn postgres(url: &str) -> (ProbeResult<Postgres>, Option<i64>) {
     match tokio::time::timeout(STORE_TIMEOUT, ask_postgres(url)).await {
         Ok(Ok((store, ahead))) => (Ok(store), Some(ahead)),

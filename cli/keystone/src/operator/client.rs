@@ -49,7 +49,7 @@ pub enum ClientError {
     CodeNeeded,
     #[error("you are signed out{}: run `keystone login URL`", base.as_ref().map(|base| format!(" of {base}")).unwrap_or_default())]
     SignedOut { base: Option<String> },
-    /// One of the two variables is missing.
+    /// `KEYSTONE_TOKEN` is set without `KEYSTONE_API`.
     #[error(
         "KEYSTONE_TOKEN is set and KEYSTONE_API is not: set it to the cluster's address, such as https://media.example"
     )]

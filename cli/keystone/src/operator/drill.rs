@@ -22,7 +22,8 @@ use serde_json::json;
 use std::{process::ExitCode, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// Deleting a stream erases its history, so `--watch` accumulates none. The play token from `POST /v1/drills` lasts an hour longer.
+/// `--watch` replaces its stream at this age. Deleting a stream erases its history, so none accumulates. The play token
+/// from `POST /v1/drills` lasts an hour longer.
 const STREAM_LIFETIME: Duration = Duration::from_hours(24);
 /// The shell's code for SIGINT.
 const INTERRUPTED: u8 = 130;

@@ -1,4 +1,4 @@
-//! Lists that are imported from a file.
+//! Reads the file for `keystone users import` and `keystone streams import`, and reports its invalid rows.
 
 use super::view::View;
 use anyhow::Context as _;

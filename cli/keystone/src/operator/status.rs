@@ -31,7 +31,7 @@ type Part = Result<Vec<Value>, ClientError>;
 pub(crate) struct Snapshot {
     /// `None` if control-api is too old for them, or did not respond.
     totals: Option<ClusterTotals>,
-    /// The server's list of problems. `None` from version 0.4, and without the right to read it.
+    /// The server's list of problems. `None` if control-api is too old to have it, or the caller may not read it.
     listed: Result<Option<Vec<ClusterProblem>>, ClientError>,
     /// By stream id, as far as the caller may read them.
     titles: BTreeMap<String, String>,
@@ -49,7 +49,7 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// Whether every part answered.
+    /// Whether the nodes, edges, controls and sessions were all listed. This decides the exit code.
     pub(crate) fn whole(&self) -> bool {
         [&self.nodes, &self.edges, &self.controls, &self.sessions].iter().all(|part| part.is_ok())
     }

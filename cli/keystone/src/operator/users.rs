@@ -45,7 +45,7 @@ fn table(users: &[Value], now_ms: u64) -> Result<Table, ClientError> {
     Ok(table)
 }
 
-/// The account with an email.
+/// The id of the account with this email.
 pub(super) async fn find(client: &mut ApiClient, email: &str) -> Result<String, ClientError> {
     let asked: String = url::form_urlencoded::byte_serialize(email.as_bytes()).collect();
     let found: Page<User> = typed(&client.get(&format!("/v1/users?email={asked}")).await?)?;
@@ -143,7 +143,8 @@ pub(crate) async fn import(
     Ok(CommandOutput::lines(table.lines(), report).with_note(note))
 }
 
-/// A server that is reached directly, and has no public address set, knows only its own port.
+/// The link for setting a password. The web UI's origin replaces a loopback link from the server, which knows only its
+/// own port if it is reached directly and has no public address set.
 fn link(client: &ApiClient, theirs: Option<&str>, code: &str) -> String {
     let is_public = |url: &str| {
         url::Url::parse(url).is_ok_and(|url| !matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]")))

@@ -1,4 +1,5 @@
-//! What edges need for HLS, WHEP, transcoding and encrypted SRT: each other, ffmpeg, spare cores and the passphrase.
+//! Checks of the edges: that they reach each other, and have current versions, ffmpeg, a working encoder, spare
+//! transcoding cores, the SRT passphrase and large enough UDP buffers.
 
 use super::{Finding, fail, ok, skipped, warn};
 use crate::doctor::facts::{Facts, Service};

@@ -5,7 +5,7 @@ use crate::doctor::facts::{Diagnostics, Facts};
 
 /// A webhook event that waits longer has failed several attempts.
 const WEBHOOK_DELAY_WARN_SECONDS: u64 = 900;
-/// Each quota's API field and setting.
+/// The API field and setting of each quota that open registration calls for. Viewers and traffic are not checked.
 const QUOTAS: [(&str, &str); 5] = [
     ("stored_bytes", "QUOTA_STORAGE_GB"),
     ("live_streams", "QUOTA_LIVE_STREAMS"),

@@ -1,4 +1,4 @@
-//! The parts of the cluster: media nodes, control-api, edges.
+//! Checks the health and versions of the media nodes, control-api and the edges, and warns of `EDGE_AUTH=open`.
 
 use super::{Finding, fail, ok, skipped, warn};
 use crate::doctor::facts::{Facts, Node, Service};

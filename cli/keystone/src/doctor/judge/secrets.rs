@@ -43,7 +43,7 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     }
 }
 
-/// Name and value of every secret among the settings.
+/// The name and value of each secret that is checked: those for tokens, edges, nodes, PostgreSQL and Redis.
 fn secrets(facts: &Facts) -> Vec<(String, String)> {
     let named = ["JWT_SECRET", "JWT_SECRET_PREVIOUS", "EDGE_SECRET", "EDGE_SECRET_PREVIOUS", "REDIS_PASSWORD"];
     let mut all: Vec<(String, String)> = named

@@ -66,7 +66,7 @@ pub(super) struct Viewer {
 }
 
 impl Viewer {
-    /// Fails only if no edge answers. A viewer that gets no media has an [error](Self::error).
+    /// Fails only if the WHEP offer gets no usable answer. A viewer that gets no media has an [error](Self::error).
     pub(super) async fn webrtc(url: &str, token: &str, started: Instant) -> anyhow::Result<Self> {
         let (sender, received) = watch::channel(Received::default());
         let frames = sender.clone();
