@@ -54,7 +54,7 @@ pub enum Provisional {
     /// The publisher is accepted on that node, with this epoch.
     Granted {
         at: ProposedNode,
-        /// The last known epoch plus one.
+        /// The last known epoch plus one, or unchanged if the session already holds the stream.
         epoch: u64,
     },
     Busy {
@@ -189,7 +189,8 @@ impl Homes {
                     let retry_after = until_ms.saturating_sub(now_ms).div_ceil(1000).max(1);
                     return Provisional::Busy { retry_after };
                 }
-                // A dead instance has no live publisher. Others are not replaced, because a kick cannot be persisted.
+                // An instance that is not `fit`, such as a dead one, is presumed to have no live publisher. Others are
+                // not replaced, because a kick cannot be persisted.
                 Hold::Live { .. } if !fit(&ProposedNode { node: home.node.clone(), service: home.service.clone() }) => {
                 }
                 Hold::Live { .. } => return Provisional::Busy { retry_after: RETRY_AFTER_SECONDS },

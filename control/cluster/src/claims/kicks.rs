@@ -45,6 +45,7 @@ impl<P: Ports> Kicks<P> {
         Ok(())
     }
 
+    /// Counts kicks that have been queued or remembered, and wakes the worker.
     pub fn pending(&self, count: usize) {
         for _ in 0..count {
             self.ports.count_kick("queued");
@@ -147,7 +148,7 @@ impl<P: Ports> Kicks<P> {
         Some(ConnectionId { node: node.clone(), service: service.clone(), client })
     }
 
-    /// Kicks it, and waits until its node has released the stream name.
+    /// Kicks a client from [`Self::find_leftover`], and waits until its node has released the stream name.
     pub async fn kick_leftover(&self, client: &ConnectionId) -> Result<(), StoreError> {
         tracing::info!(node = %client.node, client = %client.client, "kicking a publisher left over from a dropped request");
         self.enqueue(std::slice::from_ref(client), "unanswered").await?;

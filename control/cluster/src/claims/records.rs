@@ -34,6 +34,7 @@ pub struct Fence {
     pub reason: EndReason,
 }
 
+/// Selects the claims to end.
 #[derive(Debug, Clone, Copy)]
 pub enum Which<'a> {
     /// This connection's claim, on this stream if the hook named one. The connection may republish.

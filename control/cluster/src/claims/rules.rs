@@ -73,7 +73,7 @@ impl ClaimAttempt {
     }
 }
 
-/// The decision on an [`ClaimAttempt`].
+/// The decision on a [`ClaimAttempt`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     /// The claim is granted under this epoch.

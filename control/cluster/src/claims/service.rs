@@ -26,6 +26,8 @@ const NODES_TRIED_MAX: usize = 4;
 /// Maximum retries of a confirmation while the claim changes concurrently.
 const CONFIRM_TRIES: usize = 3;
 
+/// Gives each stream to at most one publisher: it reserves streams for edges, and confirms, takes and ends claims for
+/// the media nodes' hooks.
 #[derive(Debug)]
 pub struct Claims<P> {
     pub(super) ports: P,
