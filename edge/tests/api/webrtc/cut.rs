@@ -1,6 +1,6 @@
 //! A client's connection ends when its session does.
 
-use super::{client::Client, connections, dropped, published};
+use super::{client::Client, connections, dropped, published, rtp};
 use crate::helpers::{Opened, World, until};
 use proto::{
     SessionId, StreamId,
@@ -61,5 +61,24 @@ async fn a_lost_node_ends_nobody() {
     for client in [publisher, viewer] {
         client.check(2, true).await;
         client.answered(2).await;
+    }
+}
+
+#[actix_web::test]
+async fn every_thread_forgets_the_addresses_of_an_ended_session() {
+    let (world, opened) = published().await;
+    // The kernel spreads them over the threads, and only one thread owns the session.
+    let mut clients = Vec::new();
+    for _ in 0..24 {
+        clients.push(connected(&opened).await.0);
+    }
+    assert_eq!(world.request(Method::DELETE, &opened.url).send().await.unwrap().status(), 200);
+    for client in &clients {
+        let unknown = dropped(&world, "unknown_source").await;
+        until("its address is unknown", || async {
+            client.send(&rtp(1, 100)).await;
+            dropped(&world, "unknown_source").await > unknown
+        })
+        .await;
     }
 }

@@ -125,3 +125,22 @@ async fn a_connection_ends_with_its_session() {
     is_closed(&mut stream).await;
     none_left(&world).await;
 }
+
+#[actix_web::test]
+async fn connections_at_other_threads_end_with_the_session() {
+    let (world, opened) = published().await;
+    let client = Client::of(&opened).await;
+    // The kernel spreads them over the threads, and only one thread owns the session.
+    let mut streams = Vec::new();
+    for number in 1..=24 {
+        let mut stream = TcpStream::connect(client.to).await.unwrap();
+        stream.write_all(&frame(&client.check_bytes(number, false))).await.unwrap();
+        read_frame(&mut stream).await;
+        streams.push(stream);
+    }
+    assert_eq!(world.request(reqwest::Method::DELETE, &opened.url).send().await.unwrap().status(), 200);
+    for stream in &mut streams {
+        is_closed(stream).await;
+    }
+    none_left(&world).await;
+}

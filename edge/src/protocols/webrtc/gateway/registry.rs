@@ -31,7 +31,7 @@ use proto::{
     wire::{sdp::Format, stun::IntegrityKey},
 };
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     sync::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -154,6 +154,8 @@ pub(super) struct Registry {
     started: Instant,
     /// When each expected client must have connected.
     deadlines: Mutex<Vec<(Arc<Session>, Mono)>>,
+    /// The clients' open connections, for threads that forward to one that they do not own.
+    held: Mutex<HashSet<Owner>>,
     /// When the lookup of each unknown session started.
     lookups: Mutex<HashMap<SessionId, Mono>>,
     /// See [`UNKNOWN_CHECKS`].
@@ -180,6 +182,7 @@ impl Registry {
         Self {
             started: Instant::now(),
             deadlines: Mutex::default(),
+            held: Mutex::default(),
             lookups: Mutex::default(),
             unknown_free_at: Mutex::default(),
             passwords: Mutex::default(),
@@ -318,8 +321,19 @@ impl Registry {
         let Slot::Expected(expected) = std::mem::replace(&mut *slot, Slot::Held(owner, key)) else {
             return Err(Drop::Over);
         };
+        self.held.lock().insert(owner);
         self.report(&session, Milestone::FirstCheck);
         Ok(Found::New(expected, owner))
+    }
+
+    /// Whether a client's connection is still open.
+    pub(super) fn is_held(&self, owner: Owner) -> bool {
+        self.held.lock().contains(&owner)
+    }
+
+    /// Records that a client's connection has closed. Other threads drop its paths at their next sweep.
+    pub(super) fn release(&self, owner: Owner) {
+        self.held.lock().remove(&owner);
     }
 
     /// Another edge may have answered the offer. This starts an adoption, which the client's next check finds.

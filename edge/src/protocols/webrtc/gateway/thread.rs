@@ -334,9 +334,8 @@ impl Thread {
         };
         let due: Vec<u64> = self.peers.iter().filter(|(_, peer)| over(peer)).map(|(number, _)| *number).collect();
         due.into_iter().for_each(|number| self.close(number));
-        let here = self.number;
-        let peers = &self.peers;
-        self.gate.keep(|_, owner| owner.thread != here || peers.contains_key(&owner.number));
+        // The registry is asked only about other threads' connections, because that takes a lock.
+        self.gate.keep(|_, owner| self.peers.contains_key(&owner.number) || self.registry.is_held(*owner));
         self.leave_unwatched(now);
         for feed in self.feeds.values_mut() {
             feed.stream.evict();
@@ -360,6 +359,7 @@ impl Thread {
         }
         match peer.end {
             End::Client(mut client) => {
+                self.registry.release(owner);
                 if peer.keys.is_some() && client.paths.silent_for(now) < IDLE {
                     client.lease.end_reason = EndReason::ClientLeft;
                 }

@@ -192,7 +192,7 @@ impl Thread {
         self.registry.metrics.tcp.dec();
     }
 
-    /// Closes the connections that have sent no valid check in time, or whose client this thread owned and has closed.
+    /// Closes the connections that have sent no valid check in time, or whose client has been closed.
     pub(super) fn sweep_connections(&mut self, now: Mono) {
         while let Some(number) = self.tcp.unverified.front().copied()
             && !self.is_unverified(number)
@@ -200,7 +200,7 @@ impl Thread {
             self.tcp.unverified.pop_front();
         }
         let due = self.tcp.all.values().filter(|connection| match connection.owner {
-            Some(owner) => owner.thread == self.number && !self.peers.contains_key(&owner.number),
+            Some(owner) => !self.registry.is_held(owner),
             None => now >= connection.until,
         });
         let due: Vec<u64> = due.map(|connection| connection.number).collect();
