@@ -4,7 +4,6 @@ use cluster::claims::ports::NodeError;
 use proto::{
     ClientId, NodeId, ServiceId,
     node::ProbeOutcome,
-    srs::PULL_ADDRESS,
     srs::api::{CODE_CLIENT_NOT_FOUND, Client, Clients, Head, PAGE_COUNT, Streams, Versions},
 };
 use serde::de::DeserializeOwned;
@@ -67,9 +66,7 @@ impl Srs {
         let url = format!("{api}/api/v1/clients/?count={PAGE_COUNT}");
         let clients: Clients = read(self.0.get(url)).await?;
         check_instance(&clients.head, service)?;
-        // A pull is marked by its address (WebRTC) or page URL (RTMP). For publishers, both come from the client.
-        let is_pull = |client: &Client| !client.publish && client.ip == PULL_ADDRESS || client.page_url == PULL_ADDRESS;
-        Ok(clients.clients.into_iter().filter(|client| !is_pull(client)).collect())
+        Ok(clients.clients.into_iter().filter(|client| !client.is_pull()).collect())
     }
 
     /// One client; `None` when SRS does not know it.

@@ -11,3 +11,8 @@ pub const REGISTER_PATH: &str = "/api/v1/srs/register";
 pub const PULL_ADDRESS: &str = "keystone-pull";
 /// Where SRS reports its id, instance and version.
 pub const VERSIONS_PATH: &str = "/api/v1/versions";
+
+/// An edge marks its pull by the address (WebRTC) or the page URL (RTMP). Other clients can forge both.
+fn has_pull_mark(ip: &str, page_url: &str) -> bool {
+    ip == PULL_ADDRESS || page_url == PULL_ADDRESS
+}

@@ -52,6 +52,7 @@ impl Hooks {
             param: unless(close, &subject.param),
             tc_url: unless(close, &subject.tc_url),
             stream_url: unless(&[Action::OnConnect, Action::OnClose], &subject.url),
+            page_url: unless(close, &subject.page_url),
         }
     }
 

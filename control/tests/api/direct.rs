@@ -5,7 +5,8 @@ use super::{
     helpers::Session,
     media::{Node, Scene},
 };
-use proto::session::Role;
+use cluster::claims::ports::NodeApi as _;
+use proto::{session::Role, srs::PULL_ADDRESS};
 use serde_json::{Value, json};
 
 async fn token(scene: &Scene, who: &Session, body: Value) -> (String, String) {
@@ -160,5 +161,28 @@ async fn a_play_ticket_binds_its_first_client() {
     let elsewhere = scene.edge.ticket(control, &scene.stream, new_session(), &two, 1, Role::Play);
     let body = two.body("on_play", "srt", "v4", scene.stream.as_str(), &elsewhere.param());
     assert_eq!(two.hook(control, &body).await, 409, "the stream is on another node");
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn no_client_can_pose_as_an_edges_pull() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let node = &scene.node;
+    scene.live("c1").await;
+    for field in ["pageUrl", "ip"] {
+        let mut hook = node.body("on_play", "rtmp", "v1", scene.stream.as_str(), "");
+        hook[field] = PULL_ADDRESS.into();
+        assert_eq!(node.hook(control, &hook).await, 403, "a viewer with that {field}");
+
+        node.connect("c1", scene.stream.as_str(), true, 1);
+        node.set("c1", field, PULL_ADDRESS);
+        node.connect("pull", scene.stream.as_str(), false, 1);
+        node.set("pull", field, PULL_ADDRESS);
+        let listed = control.parts.ports.clients(&node.id(), &node.service()).await.unwrap();
+        let ids: Vec<&str> = listed.iter().map(|client| client.id.as_str()).collect();
+        assert_eq!(ids, ["c1"], "a publisher with that {field}");
+    }
+    assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     scene.stop().await;
 }

@@ -198,6 +198,11 @@ impl Node {
         self.inside.lock().unwrap().clients.insert(client.into(), entry);
     }
 
+    /// Changes a field of a client's entry in the API.
+    pub(crate) fn set(&self, client: &str, field: &str, value: &str) {
+        self.inside.lock().unwrap().clients.get_mut(client).unwrap()[field] = value.into();
+    }
+
     pub(crate) fn disconnect(&self, client: &str) {
         self.inside.lock().unwrap().clients.remove(client);
     }

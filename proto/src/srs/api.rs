@@ -115,3 +115,10 @@ pub struct Client {
     #[serde(default)]
     pub recv_bytes: u64,
 }
+
+impl Client {
+    /// Whether it is an edge's pull. A publisher never is, whatever it reports about itself.
+    pub fn is_pull(&self) -> bool {
+        !self.publish && super::has_pull_mark(&self.ip, &self.page_url)
+    }
+}

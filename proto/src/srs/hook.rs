@@ -71,6 +71,9 @@ pub struct Hook {
     /// `/app/stream` without extension, with the vhost in front unless it is the default one.
     #[serde(default)]
     pub stream_url: String,
+    /// The page URL that the client reports: RTMP's `pageUrl`, or HTTP's `Referer`.
+    #[serde(default, rename = "pageUrl", skip_serializing_if = "String::is_empty")]
+    pub page_url: String,
 }
 
 crate::debug_fields!(Hook { action, client_id, server_id, service_id, app, stream });
@@ -117,6 +120,11 @@ impl Hook {
             None if self.stream_url.is_empty() => Ok(stream),
             Some(_) | None => Err(HookError::Alias),
         }
+    }
+
+    /// Whether the node will list this viewer as an edge's pull.
+    pub fn has_pull_mark(&self) -> bool {
+        super::has_pull_mark(&self.ip, &self.page_url)
     }
 
     /// The query string after the stream name.

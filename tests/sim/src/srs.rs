@@ -70,6 +70,7 @@ fn hook_of(action: Action, from: &ConnectionId, stream: &StreamId, param: &str) 
         // Edges push by WebRTC, whose refused sessions remain. Clients that connect directly use SRT.
         tc_url: if is_direct(param) { "srt://node/live".to_owned() } else { String::new() },
         stream_url: String::new(),
+        page_url: String::new(),
     }
 }
 

@@ -80,6 +80,10 @@ impl<P: HookPorts> Hooks<P> {
         stream: &StreamId,
         token: Option<&str>,
     ) -> Result<(), Refusal> {
+        // It would be missing from the node's client list, so its session would end while it keeps playing.
+        if hook.has_pull_mark() {
+            return Err(Refusal::GatewayOnly);
+        }
         let facts = self.facts(from, stream, None).await?;
         at_home(&facts.placement, from)?;
         let session = self.session(hook, from, stream, None, facts.placement.epoch);
