@@ -90,11 +90,11 @@ pub fn home(held: &LiveClaim) -> Home {
     }
 }
 
-/// Whether the last membership has this instance of the node as up or suspect, and not draining.
-fn fit(nodes: &Nodes) -> impl Fn(&ProposedNode) -> bool + use<'_> {
-    |at| {
-        let state = nodes.ring.member(&at.node).map(|member| member.state);
-        state.is_some_and(MemberState::accepts_streams) && nodes.agrees(&at.node, &at.service)
+/// The state of an instance in the last membership. One that was removed or has restarted is down.
+fn state_of(nodes: &Nodes) -> impl Fn(&ProposedNode) -> MemberState + use<'_> {
+    |at| match nodes.ring.member(&at.node) {
+        Some(member) if nodes.agrees(&at.node, &at.service) => member.state,
+        Some(_) | None => MemberState::Down,
     }
 }
 
@@ -116,7 +116,7 @@ impl<P: Ports> Claims<P> {
         let ask =
             ClaimAttempt { session: *session, credential: credential.clone(), takeover: *takeover, replaces: None };
         let ring = ring_home(&nodes, stream);
-        match self.degraded.homes().reserve(stream, &ask, ring.as_ref(), fit(&nodes), self.ports.unix_ms()) {
+        match self.degraded.homes().reserve(stream, &ask, ring.as_ref(), state_of(&nodes), self.ports.unix_ms()) {
             Provisional::Granted { at, epoch } => {
                 self.ports.count_claims("provisional", 1);
                 Ok(GrantedClaim { epoch, node: at.node, service: at.service })
@@ -156,7 +156,8 @@ impl<P: Ports> Claims<P> {
         let session = session_of(arrival.from, at_ms);
         let ask = ClaimAttempt { session, credential: credential.clone(), takeover: false, replaces: None };
         let ring = ring_home(&nodes, arrival.stream);
-        let taken = self.degraded.homes().direct(arrival.stream, &ask, arrival.from, ring.as_ref(), fit(&nodes), at_ms);
+        let taken =
+            self.degraded.homes().direct(arrival.stream, &ask, arrival.from, ring.as_ref(), state_of(&nodes), at_ms);
         let (session, epoch) = taken.map_err(|refusal| match refusal {
             Refusal::NotReserved => PublishError::Busy,
             Refusal::OtherClient | Refusal::Elsewhere => PublishError::Ticket(refusal),

@@ -7,6 +7,7 @@
 
 use super::rules::{ClaimAttempt, RETRY_AFTER_SECONDS, Refusal};
 use crate::{connection::ConnectionId, sessions::session_id};
+use placement::MemberState;
 use proto::{
     BroadcastId, NodeId, ServiceId, SessionId, StreamId, UserId,
     internal::{Credential, ProposedNode, RESERVATION_SECONDS},
@@ -150,15 +151,15 @@ impl Homes {
         live.map(|(stream, (home, _))| (stream.clone(), home.epoch)).collect()
     }
 
-    /// The node for a publisher: its last home if that instance is still `fit`, or else the ring's choice.
+    /// The node for a publisher: its last home if that instance accepts streams, or else the ring's choice.
     fn at(
         &self,
         stream: &StreamId,
         ring: Option<&ProposedNode>,
-        fit: &impl Fn(&ProposedNode) -> bool,
+        state_of: &impl Fn(&ProposedNode) -> MemberState,
     ) -> Option<ProposedNode> {
         let last = self.get(stream).map(|home| ProposedNode { node: home.node.clone(), service: home.service.clone() });
-        last.filter(fit).or_else(|| ring.cloned())
+        last.filter(|at| state_of(at).accepts_streams()).or_else(|| ring.cloned())
     }
 
     fn epoch(&self, stream: &StreamId) -> u64 {
@@ -171,32 +172,27 @@ impl Homes {
         stream: &StreamId,
         ask: &ClaimAttempt,
         ring: Option<&ProposedNode>,
-        fit: impl Fn(&ProposedNode) -> bool,
+        state_of: impl Fn(&ProposedNode) -> MemberState,
         now_ms: u64,
     ) -> Provisional {
         if let Some(home) = self.get(stream) {
-            let granted = || Provisional::Granted {
-                at: ProposedNode { node: home.node.clone(), service: home.service.clone() },
-                epoch: home.epoch,
-            };
+            let instance = ProposedNode { node: home.node.clone(), service: home.service.clone() };
             match &home.hold {
                 Hold::Free { .. } => {}
                 Hold::Reserved { session, .. } | Hold::Live { session, .. } if *session == ask.session => {
-                    return granted();
+                    return Provisional::Granted { at: instance, epoch: home.epoch };
                 }
                 Hold::Reserved { until_ms, .. } if *until_ms <= now_ms => {}
                 Hold::Reserved { until_ms, .. } => {
                     let retry_after = until_ms.saturating_sub(now_ms).div_ceil(1000).max(1);
                     return Provisional::Busy { retry_after };
                 }
-                // An instance that is not `fit`, such as a dead one, is presumed to have no live publisher. Others are
-                // not replaced, because a kick cannot be persisted.
-                Hold::Live { .. } if !fit(&ProposedNode { node: home.node.clone(), service: home.service.clone() }) => {
-                }
+                // A dead instance has no live publisher. Others are not replaced, because a kick cannot be persisted.
+                Hold::Live { .. } if matches!(state_of(&instance), MemberState::Down | MemberState::Joining) => {}
                 Hold::Live { .. } => return Provisional::Busy { retry_after: RETRY_AFTER_SECONDS },
             }
         }
-        let Some(at) = self.at(stream, ring, &fit) else { return Provisional::Nowhere };
+        let Some(at) = self.at(stream, ring, &state_of) else { return Provisional::Nowhere };
         let epoch = self.epoch(stream).saturating_add(1);
         let until_ms = now_ms.saturating_add(RESERVATION_SECONDS.saturating_mul(1000));
         let home = Home {
@@ -252,7 +248,7 @@ impl Homes {
         ask: &ClaimAttempt,
         from: &ConnectionId,
         ring: Option<&ProposedNode>,
-        fit: impl Fn(&ProposedNode) -> bool,
+        state_of: impl Fn(&ProposedNode) -> MemberState,
         now_ms: u64,
     ) -> Result<(SessionId, u64), Refusal> {
         if let Some(Home { hold: Hold::Live { session, from: holder }, epoch, .. }) = self.get(stream)
@@ -260,10 +256,10 @@ impl Homes {
         {
             return Ok((*session, *epoch));
         }
-        if self.at(stream, ring, &fit).is_none_or(|at| at.node != from.node || at.service != from.service) {
+        if self.at(stream, ring, &state_of).is_none_or(|at| at.node != from.node || at.service != from.service) {
             return Err(Refusal::Elsewhere);
         }
-        match self.reserve(stream, ask, ring, fit, now_ms) {
+        match self.reserve(stream, ask, ring, state_of, now_ms) {
             Provisional::Granted { epoch, .. } => {
                 self.take(stream, ask.session, from, epoch, Some(ask.credential.clone()));
                 Ok((ask.session, epoch))

@@ -6,6 +6,10 @@ fn at(node: &str) -> ProposedNode {
     ProposedNode { node: NodeId::parse(node).unwrap(), service: ServiceId::parse("run1").unwrap() }
 }
 
+fn only_n1_is(state: MemberState) -> impl Fn(&ProposedNode) -> MemberState {
+    move |node| if *node == at("n1") { state } else { MemberState::Up }
+}
+
 fn owner(node: &str, client: &str) -> ConnectionId {
     ConnectionId { node: at(node).node, service: at(node).service, client: ClientId::parse(client).unwrap() }
 }
@@ -37,15 +41,18 @@ fn a_stream_goes_to_its_last_home_or_else_to_the_rings_choice() {
     homes.learn(&cam(), live("n1", "c1", 7));
     homes.ended(&cam(), 7);
     let ring = at("n2");
-    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&ring), |_| true, 0), granted("n1", 8));
-    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&ring), |_| true, 0), granted("n1", 8), "asked twice");
-    let busy = homes.reserve(&cam(), &ask(2), Some(&ring), |_| true, 0);
+    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&ring), |_| MemberState::Up, 0), granted("n1", 8));
+    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&ring), |_| MemberState::Up, 0), granted("n1", 8), "asked twice");
+    let busy = homes.reserve(&cam(), &ask(2), Some(&ring), |_| MemberState::Up, 0);
     assert_eq!(busy, Provisional::Busy { retry_after: RESERVATION_SECONDS });
     let later = RESERVATION_SECONDS * 1000;
-    assert_eq!(homes.reserve(&cam(), &ask(2), Some(&ring), |node| *node != at("n1"), later), granted("n2", 9));
+    assert_eq!(homes.reserve(&cam(), &ask(2), Some(&ring), only_n1_is(MemberState::Down), later), granted("n2", 9));
     let other = StreamId::parse("other").unwrap();
-    assert_eq!(homes.reserve(&other, &ask(1), Some(&ring), |_| true, 0), granted("n2", 1));
-    assert_eq!(homes.reserve(&StreamId::parse("third").unwrap(), &ask(1), None, |_| true, 0), Provisional::Nowhere);
+    assert_eq!(homes.reserve(&other, &ask(1), Some(&ring), |_| MemberState::Up, 0), granted("n2", 1));
+    assert_eq!(
+        homes.reserve(&StreamId::parse("third").unwrap(), &ask(1), None, |_| MemberState::Up, 0),
+        Provisional::Nowhere
+    );
 }
 
 #[test]
@@ -53,9 +60,11 @@ fn a_live_publisher_is_replaced_only_if_its_instance_is_dead() {
     let mut homes = Homes::default();
     homes.learn(&cam(), live("n1", "c1", 7));
     let ring = at("n2");
-    let refused = homes.reserve(&cam(), &ask(1), Some(&ring), |_| true, 0);
-    assert_eq!(refused, Provisional::Busy { retry_after: RETRY_AFTER_SECONDS });
-    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&ring), |node| *node != at("n1"), 0), granted("n2", 8));
+    for state in [MemberState::Up, MemberState::Suspect, MemberState::Draining] {
+        let refused = homes.reserve(&cam(), &ask(1), Some(&ring), only_n1_is(state), 0);
+        assert_eq!(refused, Provisional::Busy { retry_after: RETRY_AFTER_SECONDS }, "{state:?}");
+    }
+    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&ring), only_n1_is(MemberState::Down), 0), granted("n2", 8));
 }
 
 #[test]
@@ -71,7 +80,7 @@ fn only_the_holder_can_move_under_the_next_epoch() {
 #[test]
 fn a_failover_keeps_its_epoch_where_only_the_reservation_is_known() {
     let mut homes = Homes::default();
-    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&at("n1")), |_| true, 0), granted("n1", 1));
+    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&at("n1")), |_| MemberState::Up, 0), granted("n1", 1));
     assert_eq!(homes.confirm(&cam(), session(1), 2, &owner("n2", "c2"), false).map(|(epoch, _)| epoch), Ok(2));
 }
 
@@ -101,7 +110,7 @@ fn direct_publishers_are_accepted_only_at_home() {
     homes.ended(&cam(), 7);
     let ring = at("n2");
     let mut direct = |node: &str, client: &str, number| {
-        homes.direct(&cam(), &ask(number), &owner(node, client), Some(&ring), |_| true, 0)
+        homes.direct(&cam(), &ask(number), &owner(node, client), Some(&ring), |_| MemberState::Up, 0)
     };
     assert_eq!(direct("n2", "c2", 1), Err(Refusal::Elsewhere));
     assert_eq!(direct("n1", "c2", 1), Ok((session(1), 8)));
@@ -153,9 +162,9 @@ proptest! {
         for (step, who, number) in steps {
             let from = owner(if who == 1 { "n1" } else { "n2" }, &format!("c{who}"));
             match step {
-                0 => { homes.reserve(&cam(), &ask(who), Some(&at("n1")), |_| number != 0, number * 9_000); }
+                0 => { homes.reserve(&cam(), &ask(who), Some(&at("n1")), |_| if number == 0 { MemberState::Down } else { MemberState::Up }, number * 9_000); }
                 1 => { homes.confirm(&cam(), session(who), epoch + number % 3, &from, number == 5).ok(); }
-                2 => { homes.direct(&cam(), &ask(who), &from, Some(&at("n1")), |_| true, number * 9_000).ok(); }
+                2 => { homes.direct(&cam(), &ask(who), &from, Some(&at("n1")), |_| MemberState::Up, number * 9_000).ok(); }
                 3 => { homes.end(&from, (number % 2 == 0).then(cam).as_ref()); }
                 4 => homes.ended(&cam(), number),
                 _ => homes.reconciled(Vec::new(), &homes.live()),
