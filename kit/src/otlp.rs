@@ -13,7 +13,10 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use serde_json::{Value, json};
 use std::{
     fmt,
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 use tokio::{
@@ -28,7 +31,7 @@ use tracing::{
 use tracing_subscriber::{Layer, layer::Context, registry::LookupSpan};
 use url::Url;
 
-/// Maximum number of queued spans. Further ones are dropped and counted.
+/// Maximum number of queued spans. Further ones are dropped, and their count is logged once the queue has emptied.
 const QUEUE: usize = 4_096;
 const BATCH: usize = 512;
 /// How long a batch may take to fill.
@@ -110,7 +113,7 @@ pub struct Spans {
     to: mpsc::Sender<Message>,
     begins: bool,
     share: f64,
-    dropped: AtomicU64,
+    dropped: Arc<AtomicU64>,
 }
 
 proto::debug_fields!(Spans { begins });
@@ -125,8 +128,9 @@ pub fn start(otlp: &Otlp) -> Result<(Spans, Flush), String> {
         .build()
         .map_err(|error| error.to_string())?;
     let (to, spans) = mpsc::channel(QUEUE);
-    tokio::spawn(send(spans, client, url, otlp.service));
-    Ok((Spans { to: to.clone(), begins: otlp.begins, share: otlp.share, dropped: AtomicU64::new(0) }, Flush(to)))
+    let dropped = Arc::<AtomicU64>::default();
+    tokio::spawn(send(spans, dropped.clone(), client, url, otlp.service));
+    Ok((Spans { to: to.clone(), begins: otlp.begins, share: otlp.share, dropped }, Flush(to)))
 }
 
 /// The state of an open span.
@@ -236,16 +240,13 @@ where
     }
 }
 
-impl Drop for Spans {
-    fn drop(&mut self) {
-        let dropped = self.dropped.load(Ordering::Relaxed);
-        if dropped > 0 {
-            tracing::warn!(dropped, "spans were not exported: the collector is too slow");
-        }
-    }
-}
-
-async fn send(mut spans: mpsc::Receiver<Message>, client: reqwest::Client, url: Url, service: &'static str) {
+async fn send(
+    mut spans: mpsc::Receiver<Message>,
+    dropped: Arc<AtomicU64>,
+    client: reqwest::Client,
+    url: Url,
+    service: &'static str,
+) {
     let mut reached = true;
     let mut ended = None;
     while ended.is_none() {
@@ -273,6 +274,12 @@ async fn send(mut spans: mpsc::Receiver<Message>, client: reqwest::Client, url: 
             }
             reached = sent.is_ok();
         }
+        if spans.is_empty() {
+            let dropped = dropped.swap(0, Ordering::Relaxed);
+            if dropped > 0 {
+                tracing::warn!(dropped, "spans were not exported: the collector is too slow");
+            }
+        }
     }
     if let Some(done) = ended {
         // The receiver may have timed out.
@@ -283,14 +290,14 @@ async fn send(mut spans: mpsc::Receiver<Message>, client: reqwest::Client, url: 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::{Arc, Mutex};
+    use std::sync::Mutex;
     use tracing_subscriber::layer::SubscriberExt as _;
 
     const ID: [u8; 16] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
 
     fn layer(begins: bool) -> (Spans, mpsc::Receiver<Message>) {
         let (to, spans) = mpsc::channel(16);
-        (Spans { to, begins, share: 1.0, dropped: AtomicU64::new(0) }, spans)
+        (Spans { to, begins, share: 1.0, dropped: Arc::default() }, spans)
     }
 
     fn taken(spans: &mut mpsc::Receiver<Message>) -> Vec<Value> {
@@ -341,6 +348,37 @@ mod tests {
         assert!((200..300).contains(&traced), "{traced}");
         assert!(sampled(SessionId::from_bytes([255; 16]), 1.0) && !sampled(SessionId::from_bytes([0; 16]), 0.0));
         assert!(share("1.5").is_err() && share("NaN").is_err() && headers("a").is_err() && headers("a=b%0Ac").is_err());
+    }
+
+    #[actix_web::test]
+    async fn dropped_spans_are_logged_while_the_process_runs() {
+        let collector = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let endpoint = format!("http://{}", collector.local_addr().unwrap());
+        drop(collector);
+        let mut env = Env::new([("OTEL_EXPORTER_OTLP_ENDPOINT".to_owned(), endpoint)]);
+        let (spans, flush) = start(&Otlp::read(&mut env, "edge-gateway", true).unwrap()).unwrap();
+        let log = Arc::new(Log::default());
+        let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(log.clone());
+        let _subscribed = tracing::subscriber::set_default(tracing_subscriber::registry().with(spans).with(lines));
+        for _ in 0..QUEUE + 7 {
+            tracing::info_span!("request", session.id = %SessionId::from_bytes(ID)).in_scope(|| ());
+        }
+        flush.finish().await;
+        let text = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
+        assert!(text.contains("too slow dropped=7"), "{text}");
+    }
+
+    #[derive(Default)]
+    struct Log(Mutex<Vec<u8>>);
+
+    impl std::io::Write for &Log {
+        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+            self.0.lock().unwrap().write(bytes)
+        }
+
+        fn flush(&mut self) -> std::io::Result<()> {
+            Ok(())
+        }
     }
 
     #[actix_web::test]
