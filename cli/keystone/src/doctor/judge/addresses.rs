@@ -3,7 +3,7 @@
 
 use super::{Finding, NO_SETTINGS, Verdict, fail, finding, ok, skipped, warn};
 use crate::doctor::facts::Facts;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use url::{Host, Url};
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
@@ -208,10 +208,10 @@ fn candidate(facts: &Facts) -> Finding {
         };
     };
     for one in listed.split(',').map(str::trim) {
-        let bare = one
-            .rsplit_once(':')
-            .map_or(one, |(host, port)| if port.parse::<u16>().is_ok() && !host.contains(':') { host } else { one });
-        let ip: Option<IpAddr> = bare.trim_matches(['[', ']']).parse().ok();
+        let ip = match one.parse::<SocketAddr>() {
+            Ok(address) => Some(address.ip()),
+            Err(_) => one.trim_matches(['[', ']']).parse().ok(),
+        };
         match ip {
             None => {
                 return fail(

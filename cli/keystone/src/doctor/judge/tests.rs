@@ -257,6 +257,15 @@ fn edge_and_node_findings_name_their_cause() {
 }
 
 #[test]
+fn a_candidate_may_be_any_address_with_or_without_a_port() {
+    let mut facts = well();
+    set(&mut facts, "WEBRTC_PUBLIC_ADDR", "203.0.113.7, 203.0.113.8:9000, 2001:db8::1, [2001:db8::2]:9000");
+    assert_eq!(finding_of(&facts, "candidate").verdict, Verdict::Ok);
+    set(&mut facts, "WEBRTC_PUBLIC_ADDR", "[::1]:9000");
+    assert_eq!(finding_of(&facts, "candidate").verdict, Verdict::Fail);
+}
+
+#[test]
 fn a_check_that_could_not_run_never_passes() {
     let findings = judge(&Facts::default());
     assert!(findings.iter().all(|finding| finding.verdict == Verdict::Skipped), "{findings:#?}");
