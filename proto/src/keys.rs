@@ -130,11 +130,6 @@ pub fn node_watch(node: &NodeId) -> String {
     format!("ks:watch:{node}")
 }
 
-/// Nothing sets or reads this key. It is only deleted, when its node is removed.
-pub fn node_down(node: &NodeId) -> String {
-    format!("ks:node-down:{node}")
-}
-
 /// State of one rate limit for one address.
 pub fn limit_by_address(name: &str, address: IpAddr) -> String {
     format!("ks:limit:{name}:{address}")

@@ -156,11 +156,7 @@ impl Enrolments {
         self.changed().await?;
         self.claims.end_all(Which::Node(id, None), EndReason::NodeLost).await?;
         self.ports.sessions.close_node(id, None);
-        let forget = vec![
-            Cmd::on("HDEL", keys::NODES).arg(id.as_str()),
-            Cmd::hdel(keys::NODE_REJECTIONS, id.as_str()),
-            Cmd::del(&keys::node_down(id)),
-        ];
+        let forget = vec![Cmd::on("HDEL", keys::NODES).arg(id.as_str()), Cmd::hdel(keys::NODE_REJECTIONS, id.as_str())];
         self.ports.cache.write("node", forget).await;
         Ok(())
     }
