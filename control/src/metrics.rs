@@ -228,7 +228,7 @@ kit::metrics! {
         placed: IntGaugeVec("keystone_control_node_streams", ["of"],
             "Live streams per node: the maximum (`fullest`), the minimum among nodes that take streams (`emptiest`), and the mean in thousandths (`mean_milli`)."),
         heartbeat: Gauge("keystone_control_node_heartbeat_oldest_seconds",
-            "Age of the last heartbeat of the node that has been silent longest, excluding nodes that are down."),
+            "Age of the last heartbeat of the node that has been silent longest, excluding nodes that are down or joining."),
         membership: IntGauge("keystone_control_membership_version",
             "Version of the membership that this process holds."),
     }

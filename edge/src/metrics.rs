@@ -324,7 +324,7 @@ kit::metrics! {
         bytes: IntCounterVec("keystone_edge_rtmp_bytes_total", ["direction"],
             "Bytes of RTMP streams, `received` from clients and `sent` to them; counted each MiB and at the end."),
         skips: IntCounter("keystone_edge_rtmp_skips_total",
-            "Times that a player was so far behind that it went on at the newest keyframe."),
+            "Times that a player, or another reader of a stream's buffer, was so far behind that it went on at the newest keyframe."),
     }
 }
 

@@ -231,7 +231,7 @@ impl TokenId {
 }
 
 random_id!(
-    /// One publish from start to end, kept as history.
+    /// One broadcast from start to end, including its reconnects, kept as history.
     BroadcastId,
     "broadcast id"
 );

@@ -12,7 +12,7 @@ crate::labels! {
         Joining = "joining",
         /// Accepts streams.
         Up = "up",
-        /// One witness cannot reach it. It accepts streams only if no node is up.
+        /// One witness cannot reach it. It accepts streams only if no node that is up can.
         Suspect = "suspect",
         /// Failed. All its sessions are lost.
         Down = "down",

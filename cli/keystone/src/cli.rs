@@ -289,7 +289,7 @@ pub struct AddNode {
     /// Address of the HTTP API. Without it, the node's heartbeat provides the addresses.
     #[arg(long, value_name = "HOST:PORT")]
     pub api: Option<String>,
-    /// Address of the HTTP server (HLS).
+    /// Address of the HTTP server (HTTP-FLV).
     #[arg(long, value_name = "HOST:PORT")]
     pub http: Option<String>,
     /// Address for RTMP.

@@ -71,7 +71,7 @@ pub async fn list(
 
 /// Export a stream's attendance as CSV
 ///
-/// Beyond 50,000 rows, the response has `X-Keystone-Truncated: true` and a `Link` to the rest.
+/// `from` and `to` limit it to what was watched between them. Beyond 50,000 rows, the response has `X-Keystone-Truncated: true` and a `Link` to the rest.
 #[utoipa::path(get, path = "/v1/streams/{stream}/attendance.csv", tag = "attendance", security(("bearer" = [])),
     params(ExportQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = String, content_type = "text/csv"), (status = 404, description = "stream-not-found")))]

@@ -61,11 +61,11 @@ pub async fn all_broadcasts(
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct Span {
-    /// Points at or after this time. Default: the latest 8640.
+    /// The start of the range.
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
     pub from: Option<OffsetDateTime>,
-    /// Points before this time.
+    /// The end of the range, exclusive.
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
     pub to: Option<OffsetDateTime>,
@@ -73,7 +73,7 @@ pub struct Span {
 
 /// Get a stream's history
 ///
-/// Viewers and bitrates, oldest first, with a point for every 10 seconds in which it was live.
+/// Viewers and bitrates, oldest first, with a point for every 10 seconds in which it was live. Without `from`, it has the latest 8640 points.
 #[utoipa::path(get, path = "/v1/streams/{stream}/history", tag = "history", security(("bearer" = [])),
     params(Span, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Sample>), (status = 404, description = "stream-not-found")))]

@@ -244,7 +244,7 @@ pub async fn ingest(
 
 /// Get a stream's playback URLs
 ///
-/// Another account's private stream gets 404.
+/// Whoever may not see a private stream gets 404, or 403 if it has an audience.
 #[utoipa::path(get, path = "/v1/streams/{stream}/playback", tag = "streams", params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Playback), (status = 404, description = "stream-not-found")))]
 pub async fn playback(anyone: Anyone, req: HttpRequest, config: Data<Config>) -> Result<web::Json<Playback>, ApiError> {

@@ -142,7 +142,7 @@ pub(super) fn user_in_path(path: &str) -> Result<UserId, ApiError> {
 
 /// Update an account
 ///
-/// Changes its role, or disables or enables it. Omitted fields are unchanged.
+/// Changes its role or `watch_only`, disables or enables it, or transfers its streams. Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/users/{user}", tag = "users", request_body = UpdateUser, security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 200, body = User), (status = 404, description = "user-not-found"), (status = 409, description = "own-account")))]

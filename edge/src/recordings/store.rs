@@ -136,7 +136,7 @@ impl Store {
         self.remove(vec![path]).await.map_err(|error| (StorageProblem::DeleteDenied, error))
     }
 
-    /// All recordings that have a folder.
+    /// All recordings that have a folder, for `check-recordings`.
     pub(super) async fn recordings(&self) -> StoreResult<BTreeSet<(StreamId, RecordingId)>> {
         let mut recordings = BTreeSet::new();
         for parent in self.subfolders(Path::default()).await? {

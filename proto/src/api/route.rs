@@ -29,7 +29,7 @@ pub struct Route {
     /// The membership version used for this decision; 0 if the responding control-api used its own observations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<u64>,
-    /// How far a node's load may exceed its weighted mean, as a percentage of that mean.
+    /// The highest load that a node may reach, as a percentage of its weighted mean.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound_percent: Option<u32>,
     /// All nodes, in this stream's order on the hash ring.

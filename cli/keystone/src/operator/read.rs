@@ -50,7 +50,7 @@ pub(crate) fn span(ms: u64) -> String {
     }
 }
 
-/// A number of bytes, such as `12 MB`, rounded as in the web UI.
+/// A number of bytes, such as `12 MB`.
 pub(crate) fn size(bytes: u64) -> String {
     match bytes {
         0..999_500 => format!("{} kB", rounded(bytes, 1_000)),

@@ -1,4 +1,6 @@
 //! Packetizes a stream that the edge has as whole frames, for [`Stream::append`](super::Stream::append).
+//!
+//! WHEP viewers get every stream this way, except that of a WHIP publisher in their own region.
 
 use super::{Packets, retimer::Retimer};
 use crate::{

@@ -27,7 +27,7 @@ pub enum Standing {
     /// Redis does not know it, because it was never reported or has expired there.
     Unknown,
     /// Redis is unavailable.
-    Unasked,
+    RedisUnavailable,
 }
 
 /// The error for a viewer who needs a public stream, while its visibility is unknown.
@@ -181,7 +181,7 @@ impl Admission {
         }
         let Some(reply) = session else {
             self.metrics.degraded(Degraded::Session);
-            return Ok(Standing::Unasked);
+            return Ok(Standing::RedisUnavailable);
         };
         let known: Option<Known> = reply.json().ok().flatten();
         let Some(known) = known else { return Ok(Standing::Unknown) };

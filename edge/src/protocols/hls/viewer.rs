@@ -1,8 +1,10 @@
 //! Keeps the sessions of HLS viewers.
 //!
 //! The multivariant playlist opens a session, and later requests name it by a signed viewer value that any edge can
-//! verify. An edge checks that the session is still open when it first sees the value, after a change to the stream, and
-//! at intervals. One edge owns the session and reports it to control-api; others only serve it.
+//! verify. An edge checks in Redis that the session is still open when it first sees the value, after a change to the
+//! stream, and at intervals.
+//!
+//! One edge owns the session and reports it to control-api; others only serve it.
 
 use super::{
     Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE,
@@ -33,7 +35,7 @@ use std::{
     time::Duration,
 };
 
-/// How long after its start a session may still be unknown to control-api.
+/// How long after its start a session may still be missing from Redis, where control-api records it.
 const REPORT_TIMEOUT_SECONDS: u64 = 15;
 
 /// Whether this edge is responsible for a session that it serves.
@@ -124,7 +126,7 @@ impl Hls {
         tokio::spawn(async move {
             match admission.standing(&stream, &value).await {
                 Ok(Standing::Open) => session.polling.was_listed.store(true, Ordering::Relaxed),
-                Ok(Standing::Unasked) => {}
+                Ok(Standing::RedisUnavailable) => {}
                 Ok(Standing::Unknown) if is_accounted_for(&session) => {}
                 Ok(Standing::Unknown | Standing::Ended(_)) | Err(_) => return,
             }
@@ -142,7 +144,7 @@ impl Hls {
     ) -> Result<Arc<Session>, ApiError> {
         let standing = self.admission.standing(stream, value).await?;
         let now = kit::clock::unix();
-        // Any other session that control-api does not know is reported by this edge, or ends with its token.
+        // Any other session that Redis does not have is reported by this edge, or ends with its token.
         let may_be_unknown = now.saturating_sub(value.minted_at) < REPORT_TIMEOUT_SECONDS
             || value.token.is_some_and(|token| token.is_preview())
             || known.as_deref().is_some_and(is_accounted_for);
@@ -151,7 +153,7 @@ impl Hls {
                 self.cluster.replica.learn_ended(value.session, reason);
                 return Err(ApiError::SessionNotFound);
             }
-            Standing::Open | Standing::Unasked => Ownership::Foreign,
+            Standing::Open | Standing::RedisUnavailable => Ownership::Foreign,
             Standing::Unknown if may_be_unknown => Ownership::Foreign,
             // The edge that owned it has failed.
             Standing::Ended(EndReason::NodeLost) => Ownership::Owned,

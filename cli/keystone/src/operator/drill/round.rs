@@ -38,7 +38,7 @@ const RETURN_DELAY: Duration = Duration::from_secs(2);
 /// For a change to appear in the API.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// Each batch has as many viewers as there are edges. A random load balancer misses an edge in all of them less than once in 160,000 rounds.
+/// Each batch has as many viewers as there are edges. A random load balancer misses a given edge in all of them less than once in 160,000 rounds.
 const VIEWER_BATCHES_MAX: usize = 12;
 /// A load balancer may send the second feed to the edge of the first.
 const TAKEOVERS_MAX: usize = 3;

@@ -29,7 +29,7 @@ enum Error {
     Timeout,
 }
 
-/// Runs until the feed's video has started, with or without the cached GOP.
+/// Runs until the feed's video has started, with or without the cached GOP, or until an error or the timeout.
 pub(super) async fn run(webrtc: Webrtc, stream: StreamId, node: Instance, feed: FeedId) {
     let started = CancellationToken::new();
     let result = tokio::select! {
@@ -40,6 +40,7 @@ pub(super) async fn run(webrtc: Webrtc, stream: StreamId, node: Instance, feed: 
     };
     if let Err(error) = result {
         tracing::debug!(stream.id = %stream, %error, "WebRTC viewers start at the next keyframe");
+        // An empty offer frees the previous one.
         webrtc.gateway.offer_cached_gop(feed, Vec::new(), started);
     }
 }
