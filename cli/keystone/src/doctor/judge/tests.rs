@@ -44,7 +44,7 @@ fn well() -> Facts {
         ("EDGE_BASE_URL", "https://media.example".to_owned()),
         ("RTMP_BASE_URL", "rtmp://media.example:1935".to_owned()),
         ("CONTROL_API_CORS_ORIGINS", "https://media.example".to_owned()),
-        ("WEBRTC_PUBLIC_ADDR", "203.0.113.7".to_owned()),
+        ("WEBRTC_PUBLIC_ADDR", "203.0.113.7, 203.0.113.8:9000, 2001:db8::1, [2001:db8::2]:9000".to_owned()),
     ];
     let node = Node {
         id: "srs-0".to_owned(),
@@ -132,7 +132,7 @@ fn set(facts: &mut Facts, name: &str, value: &str) {
 
 #[test]
 fn each_fault_is_found_by_its_check_with_a_remedy() {
-    let cases: [(&str, Verdict, Damage); 36] = [
+    let cases: [(&str, Verdict, Damage); 37] = [
         ("congestion", Verdict::Warn, |f| f.congestion = Some(Ok("cubic".to_owned()))),
         ("quotas", Verdict::Warn, |f| report(f).registration_open = true),
         ("seals", Verdict::Warn, |f| report(f).seals.stale = 3),
@@ -177,6 +177,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         ("paths", Verdict::Fail, |f| f.paths[0].got = Ok(502)),
         ("hooks", Verdict::Fail, |f| f.srs_confs[0].1.heartbeat = Some("http://control-api:8081/x".to_owned())),
         ("candidate", Verdict::Fail, |f| set(f, "WEBRTC_PUBLIC_ADDR", "127.0.0.1")),
+        ("candidate", Verdict::Fail, |f| set(f, "WEBRTC_PUBLIC_ADDR", "[::1]:9000")),
         ("ports", Verdict::Fail, |f| f.ports[0].got = Ok(false)),
         ("nodes", Verdict::Fail, |f| node(f).silent_ms = Some(60_000)),
         ("services", Verdict::Fail, |f| f.services.as_mut().unwrap().as_mut().unwrap()[2].answers[1].1 = Ok(503)),
@@ -254,15 +255,6 @@ fn edge_and_node_findings_name_their_cause() {
         let found = finding_of(&facts, check);
         assert!(found.verdict == verdict && found.reason.contains(reason), "{found:?}");
     }
-}
-
-#[test]
-fn a_candidate_may_be_any_address_with_or_without_a_port() {
-    let mut facts = well();
-    set(&mut facts, "WEBRTC_PUBLIC_ADDR", "203.0.113.7, 203.0.113.8:9000, 2001:db8::1, [2001:db8::2]:9000");
-    assert_eq!(finding_of(&facts, "candidate").verdict, Verdict::Ok);
-    set(&mut facts, "WEBRTC_PUBLIC_ADDR", "[::1]:9000");
-    assert_eq!(finding_of(&facts, "candidate").verdict, Verdict::Fail);
 }
 
 #[test]
