@@ -135,7 +135,7 @@ async fn only_viewers_of_a_relayed_publisher_are_relayed() {
     let _publisher = srt.open(&srt.publish("cam")).await;
     let viewer = srt.open("#!::r=live/cam,m=request").await;
     let seen = srt.nodes[0].seen();
-    assert!(seen.conclusions[1].2.starts_with("#!::r=live/cam,m=request,kst="));
+    assert!(seen.viewer_stream_id().starts_with("#!::r=live/cam,m=request,kst="));
     assert_eq!(seen.callers().len(), 2, "each caller has a socket of its own towards the node");
     srt.nodes[0].send(b"seen").await;
     assert_eq!(viewer.media().await, b"seen");
@@ -183,18 +183,17 @@ async fn a_caller_that_fails_the_handshake_takes_nothing_over() {
 
 #[actix_web::test]
 async fn an_event_ends_both_sides_at_once() {
-    let srt = Srt::start().await;
+    // The edge repeats the publisher's conclusion, as it does when a node is slow.
+    let srt = Srt::with(&[(Behave::Lose(1), true)]).await;
     let publisher = srt.open(&srt.publish("cam")).await;
     let viewer = srt.open("live/cam").await;
     let seen = srt.nodes[0].seen();
-    let session = |index: usize| {
-        let text = seen.conclusions[index].2.rsplit('=').next().unwrap().to_owned();
-        let node = &srt.world.node().node;
-        let service = &srt.world.node().run();
-        Ticket::open(&text, srt.world.truth.keyring(), Scope { node, service, stream: &cam() }).unwrap().session
-    };
+    let ticket = seen.viewer_stream_id().rsplit('=').next().unwrap();
+    let node = &srt.world.node().node;
+    let service = &srt.world.node().run();
+    let id = Ticket::open(ticket, srt.world.truth.keyring(), Scope { node, service, stream: &cam() }).unwrap().session;
     let reason = EndReason::Kicked;
-    srt.world.truth.tell(&Event::SessionClosed { id: session(1), stream: cam(), owner: None, reason });
+    srt.world.truth.tell(&Event::SessionClosed { id, stream: cam(), owner: None, reason });
     assert!(viewer.is_ended().await, "the viewer within a second");
     until("the node is told too", || async { srt.nodes[0].seen().shutdowns == 1 }).await;
     viewer.send(b"still here").await;

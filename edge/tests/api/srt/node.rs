@@ -29,6 +29,11 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
+    /// The first viewer's stream id. Its position among the conclusions varies, because they can be repeated.
+    pub(crate) fn viewer_stream_id(&self) -> &str {
+        self.conclusions.iter().map(|(_, _, text, _)| text).find(|text| text.contains("m=request")).unwrap()
+    }
+
     /// Addresses that a conclusion came from.
     pub(crate) fn callers(&self) -> std::collections::BTreeSet<SocketAddr> {
         self.conclusions.iter().map(|(from, ..)| *from).collect()
