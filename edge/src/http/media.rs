@@ -81,7 +81,9 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
         return Err(ApiError::MediaLate.into());
     }
     let (give, take) = mpsc::channel(PIECES_MAX);
-    tokio::spawn(pump(lease, watched, give));
+    // The response has no end of its own, so a stopping server would wait its whole timeout for it.
+    let drain_over = services.cluster.drain.over.clone();
+    tokio::spawn(drain_over.run_until_cancelled_owned(pump(lease, watched, give)));
     Ok(answer.streaming(ReceiverStream::new(take).map(Ok::<_, Infallible>)))
 }
 

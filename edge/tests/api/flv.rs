@@ -191,3 +191,13 @@ async fn a_viewer_that_does_not_read_is_cut_and_holds_nobody_up() {
     }
     assert!(begun.elapsed() > Duration::from_secs(4), "not before it had its time");
 }
+
+#[actix_web::test]
+async fn an_edge_that_stops_ends_its_responses_instead_of_waiting_for_them() {
+    let (world, _node) = live().await;
+    let mut response = world.get(0, "/live/cam.flv").await;
+    let mut file = read(&mut response, 500).await;
+    world.stop(0);
+    file.extend(response.bytes().await.expect("the body ends before the server's timeout cuts it"));
+    assert!(ends_with_a_whole_tag(&file));
+}
