@@ -3,7 +3,7 @@
 //! The test picture comes from two `ffmpeg` children, with one pipe each.
 //! The children run in real time (`-re`); each frame is given a timestamp by its number, not by its arrival, and is
 //! paced by it, so that a burst from a pipe never becomes a burst on the network. They end when their pipe closes, thus
-//! also when this process is killed.
+//! also when this process is killed. Both tracks start together, although one child may take much longer to start.
 
 use super::{clip::Clip, h264::AccessUnits, ogg::OggPackets, signal::MediaError};
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use std::{process::Stdio, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncRead, AsyncReadExt},
     process::{Child, Command},
-    sync::{OnceCell, mpsc},
+    sync::{Barrier, OnceCell, mpsc},
     time::Instant,
 };
 
@@ -112,7 +112,7 @@ impl Source {
                 let audio = ogg_opus.clone();
                 let fps = *fps;
                 let task = tokio::spawn(async move {
-                    tokio::join!(pump_video(Some(&video[..]), fps, &tx), pump_audio(Some(&audio[..]), &tx));
+                    tokio::join!(pump_video(Some(&video[..]), fps, None, &tx), pump_audio(Some(&audio[..]), None, &tx));
                 });
                 return Ok(Running { frames, tasks: vec![task] });
             }
@@ -129,13 +129,15 @@ impl Source {
         let video_out = video.stdout.take();
         let audio_out = audio.stdout.take();
         let audio_tx = tx.clone();
+        let video_start = Arc::new(Barrier::new(2));
+        let audio_start = video_start.clone();
         let tasks = vec![
             tokio::spawn(async move {
-                let why = pump_video(video_out, fps, &tx).await;
+                let why = pump_video(video_out, fps, Some(&video_start), &tx).await;
                 end(video, why, "video", &tx).await;
             }),
             tokio::spawn(async move {
-                let why = pump_audio(audio_out, &audio_tx).await;
+                let why = pump_audio(audio_out, Some(&audio_start), &audio_tx).await;
                 end(audio, why, "audio", &audio_tx).await;
             }),
         ];
@@ -143,23 +145,32 @@ impl Source {
     }
 }
 
-async fn pump_video(pipe: Option<impl AsyncRead + Unpin>, fps: u32, tx: &mpsc::Sender<Frame>) -> String {
+async fn pump_video(
+    pipe: Option<impl AsyncRead + Unpin>,
+    fps: u32,
+    together: Option<&Barrier>,
+    tx: &mpsc::Sender<Frame>,
+) -> String {
     let mut units = AccessUnits::default();
     let cut = move |data: &[u8]| {
         units.push(data);
         std::iter::from_fn(|| units.next_unit().transpose()).collect()
     };
     let clock = (VIDEO_HZ / u64::from(fps.clamp(1, 60)), VIDEO_HZ);
-    pump(pipe, cut, |ticks, data| Frame::Video { ticks, data }, clock, tx).await
+    pump(pipe, cut, |ticks, data| Frame::Video { ticks, data }, clock, together, tx).await
 }
 
-async fn pump_audio(pipe: Option<impl AsyncRead + Unpin>, tx: &mpsc::Sender<Frame>) -> String {
+async fn pump_audio(
+    pipe: Option<impl AsyncRead + Unpin>,
+    together: Option<&Barrier>,
+    tx: &mpsc::Sender<Frame>,
+) -> String {
     let mut packets = OggPackets::default();
     let cut = move |data: &[u8]| {
         packets.push(data);
         std::iter::from_fn(|| packets.next_packet().transpose()).filter(|packet| !is_header(packet)).collect()
     };
-    pump(pipe, cut, |ticks, data| Frame::Audio { ticks, data }, (OPUS_TICKS, 48_000), tx).await
+    pump(pipe, cut, |ticks, data| Frame::Audio { ticks, data }, (OPUS_TICKS, 48_000), together, tx).await
 }
 
 impl TestPicture {
@@ -202,11 +213,14 @@ fn is_header(packet: &Result<Bytes, &'static str>) -> bool {
 }
 
 /// Reads and paces frames until the pipe ends, and returns the reason. `clock` is ticks per frame and per second.
+///
+/// The first frame waits at `together` for that of the other track.
 async fn pump(
     pipe: Option<impl AsyncRead + Unpin>,
     mut cut: impl FnMut(&[u8]) -> Result<Vec<Bytes>, &'static str>,
     frame: fn(u64, Arc<[u8]>) -> Frame,
     clock: (u64, u64),
+    mut together: Option<&Barrier>,
     tx: &mpsc::Sender<Frame>,
 ) -> String {
     let Some(mut pipe) = pipe else { return "has no pipe".to_owned() };
@@ -224,6 +238,9 @@ async fn pump(
             Err(why) => return why.to_owned(),
         };
         for data in frames {
+            if let Some(barrier) = together.take() {
+                barrier.wait().await;
+            }
             let ticks = number.saturating_mul(clock.0);
             let begin = *start.get_or_insert_with(Instant::now);
             let due = begin + Duration::from_micros(ticks.saturating_mul(1_000_000) / clock.1);
@@ -279,4 +296,34 @@ async fn fonts() -> Result<bool, MediaError> {
         Ok(status.success())
     };
     FONTS.get_or_try_init(ask).await.copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::AsyncWriteExt as _;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_early_track_waits_for_the_late_one() {
+        const LATE: Duration = Duration::from_millis(700);
+        let (tx, mut frames) = mpsc::channel(QUEUE_FRAMES);
+        let (mut writer, late_pipe) = tokio::io::duplex(16);
+        let together = Barrier::new(2);
+        let whole = |data: &[u8]| Ok(vec![Bytes::copy_from_slice(data)]);
+        let frame = |ticks, data| Frame::Audio { ticks, data };
+        let began = Instant::now();
+        let early = pump(Some(&b"early"[..]), whole, frame, (1, 1), Some(&together), &tx);
+        let late = pump(Some(late_pipe), whole, frame, (1, 1), Some(&together), &tx);
+        let write = async move {
+            tokio::time::sleep(LATE).await;
+            writer.write_all(b"late").await.unwrap();
+        };
+        let first_frame = async {
+            frames.recv().await.unwrap();
+            began.elapsed()
+        };
+        let (.., waited) = tokio::join!(early, late, write, first_frame);
+        assert!(waited >= LATE, "{waited:?}");
+        assert!(frames.try_recv().is_ok(), "the other track has started too");
+    }
 }
