@@ -3,7 +3,7 @@
 use super::srs_conf::HookLines;
 use proto::api::{ClientConnection, ClusterProblem, Integrations};
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::SocketAddr};
 
 /// A query's result, or its error message.
 pub type ProbeResult<T> = Result<T, String>;
@@ -47,6 +47,14 @@ pub struct Facts {
     pub congestion: Option<ProbeResult<String>>,
     /// Unix seconds at which all this was gathered.
     pub now: i64,
+}
+
+/// Splits an entry of `WEBRTC_PUBLIC_ADDR` into its address, without brackets, and its port if it has one.
+pub(super) fn split_candidate(entry: &str) -> (String, Option<u16>) {
+    match entry.parse::<SocketAddr>() {
+        Ok(address) => (address.ip().to_string(), Some(address.port())),
+        Err(_) => (entry.trim_matches(['[', ']']).to_owned(), None),
+    }
 }
 
 impl Facts {

@@ -236,10 +236,8 @@ fn candidates(facts: &Facts) -> Vec<(String, u16)> {
         .split(',')
         .map(str::trim)
         .filter(|one| !one.is_empty())
-        .map(|one| {
-            let whole = one.parse::<std::net::SocketAddr>().map(|at| (at.ip().to_string(), at.port()));
-            whole.unwrap_or_else(|_| (one.trim_matches(['[', ']']).to_owned(), listen))
-        })
+        .map(super::facts::split_candidate)
+        .map(|(host, port)| (host, port.unwrap_or(listen)))
         .collect()
 }
 

@@ -2,8 +2,8 @@
 //! reachable, and private ports are closed.
 
 use super::{Finding, NO_SETTINGS, Verdict, fail, finding, ok, skipped, warn};
-use crate::doctor::facts::Facts;
-use std::net::{IpAddr, SocketAddr};
+use crate::doctor::facts::{Facts, split_candidate};
+use std::net::IpAddr;
 use url::{Host, Url};
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
@@ -208,10 +208,8 @@ fn candidate(facts: &Facts) -> Finding {
         };
     };
     for one in listed.split(',').map(str::trim) {
-        let ip = match one.parse::<SocketAddr>() {
-            Ok(address) => Some(address.ip()),
-            Err(_) => one.trim_matches(['[', ']']).parse().ok(),
-        };
+        let (host, _) = split_candidate(one);
+        let ip: Option<IpAddr> = host.parse().ok();
         match ip {
             None => {
                 return fail(
