@@ -177,7 +177,7 @@ impl Thread {
             tracing::debug!(%error, "cannot deregister a TCP connection");
         }
         match connection.owner {
-            // A client that another thread owns is not told. It changes its path when this one falls silent.
+            // A client that another thread owns is not notified. It changes its path when this one falls silent.
             Some(owner) => {
                 if let Some(peer) = self.peers.get_mut(&owner.number)
                     && let End::Client(client) = &mut peer.end
@@ -200,7 +200,7 @@ impl Thread {
             self.tcp.unverified.pop_front();
         }
         let due = self.tcp.all.values().filter(|connection| match connection.owner {
-            Some(owner) => !self.registry.is_held(owner),
+            Some(owner) => !self.peers.contains_key(&owner.number) && !self.registry.is_held(owner),
             None => now >= connection.until,
         });
         let due: Vec<u64> = due.map(|connection| connection.number).collect();
