@@ -352,9 +352,7 @@ mod tests {
 
     #[actix_web::test]
     async fn dropped_spans_are_logged_while_the_process_runs() {
-        let collector = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let endpoint = format!("http://{}", collector.local_addr().unwrap());
-        drop(collector);
+        let endpoint = format!("http://{}", crate::testing::free_address());
         let mut env = Env::new([("OTEL_EXPORTER_OTLP_ENDPOINT".to_owned(), endpoint)]);
         let (spans, flush) = start(&Otlp::read(&mut env, "edge-gateway", true).unwrap()).unwrap();
         let log = Arc::new(Log::default());
