@@ -5,7 +5,7 @@ use crate::{config::Config, error::ApiError, mail::Mailer, streams::Streams};
 use actix_web::web::{self, Data};
 use proto::api::{Announce, Announcements};
 
-/// The mailer, if the caller may use it. With open registration only administrators may, because any stranger could
+/// The mailer, if the caller may use it. With open registration only administrators may, because anyone could
 /// otherwise write to every account, or to any address.
 fn mailer<'a>(owner: &Owner, config: &'a Config) -> Result<&'a Mailer, ApiError> {
     let mailer = config.mail.as_ref().ok_or(ApiError::MailOff)?;

@@ -89,7 +89,7 @@ fn audience(session: &Session, is_reported: bool) -> Audience<'_> {
     }
 }
 
-/// Announces a new session, and queues the start of a viewer's view. All edges are told if it `is_reopened`, because
+/// Announces a new session, and queues the start of a viewer's view. All edges are notified if it `is_reopened`, because
 /// they may remember its end.
 pub(super) async fn opened(kv: &Kv, known: &Known, is_reopened: bool) -> Result<(), KvError> {
     let session = &known.session;

@@ -233,7 +233,7 @@ impl Admission {
         }
     }
 
-    /// Checks a token against the revocations heard of, then against `reply`, which is what Redis has under its `jti`.
+    /// Checks a token against the known revocations, then against `reply`, which is what Redis has under its `jti`.
     /// `reply` is `None` when Redis is unavailable.
     async fn check_token(&self, claims: &MediaClaims, reply: Option<&Reply>) -> Result<(), ApiError> {
         // This always comes first, because a Redis that has lost recent writes has revoked tokens again.

@@ -1,7 +1,7 @@
 //! Hooks that were accepted while the database was unavailable. They are queued in Redis, or in memory if that is
 //! unavailable too, and replayed later.
 //!
-//! [`Hooks::replay`] also takes the hooks that an edge decided by itself and submits later.
+//! [`Hooks::replay`] also takes the hooks that an edge authorized locally and submits later.
 //!
 //! Replay is idempotent, because session and broadcast ids are derived from the hook. If two publishers of one stream
 //! conflict, the older wins and the other is kicked.
