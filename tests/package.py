@@ -18,7 +18,7 @@ RELEASES = REPOSITORY / "tests/compat/tests"
 COMMANDS = ["control-api", "edge-gateway", "keystone", "keystone-devnode"]
 SERVICES = ["keystone-control", "keystone-edge"]
 OPERATOR_FILES = ["etc/keystone/control.env", "etc/keystone/edge.env", "var/lib/keystone/recordings/segment.m4s"]
-VERSION = "0.5.0"
+VERSION = "0.6.0"
 PREVIOUS_VERSION = "0.4.0"
 OPENSTACK_VERSION = "2:22.0.2-0+deb12u1"
 # The files that Debian 12's package has in directories named after it.

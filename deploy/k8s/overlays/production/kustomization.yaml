@@ -19,8 +19,8 @@ configMapGenerator:
       - WEBRTC_PUBLIC_ADDR=203.0.113.7
 # Replace the tags by what the release names: digest: sha256:…
 images:
-  - { name: keystone-app, newName: registry.example.com/keystone/app, newTag: 0.5.0 }
-  - { name: keystone-web, newName: registry.example.com/keystone/web, newTag: 0.5.0 }
+  - { name: keystone-app, newName: registry.example.com/keystone/app, newTag: 0.6.0 }
+  - { name: keystone-web, newName: registry.example.com/keystone/web, newTag: 0.6.0 }
 patches:
   - target: { kind: Ingress, name: keystone }
     patch: |

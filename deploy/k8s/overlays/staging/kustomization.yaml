@@ -18,8 +18,8 @@ configMapGenerator:
       - SRT_BASE_URL=srt://media.staging.keystone.example.com:10080
       - WEBRTC_PUBLIC_ADDR=203.0.113.7
 images:
-  - { name: keystone-app, newName: registry.example.com/keystone/app, newTag: 0.5.0 }
-  - { name: keystone-web, newName: registry.example.com/keystone/web, newTag: 0.5.0 }
+  - { name: keystone-app, newName: registry.example.com/keystone/app, newTag: 0.6.0 }
+  - { name: keystone-web, newName: registry.example.com/keystone/web, newTag: 0.6.0 }
 replicas:
   - { name: srs, count: 1 }
   - { name: web, count: 1 }
