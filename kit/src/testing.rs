@@ -17,6 +17,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Another test may take a free port before Redis binds it, so several are tried.
 const PORT_ATTEMPTS: u32 = 8;
 
+/// The rights that docs/vms.md gives Keystone's user.
+pub const REDIS_ACL: &str = "~ks:* &ks:* +@all -@dangerous +info";
+
 /// A `redis-server` on a free loopback port, without password or persistence. It is killed on drop.
 ///
 /// Pub/sub ignores database numbers, so each test needs its own server (about 10 ms and 5 MiB). Start it on the test's
@@ -26,6 +29,8 @@ pub struct TestRedis {
     child: Option<Child>,
     port: u16,
     dir: PathBuf,
+    /// The rights of a client without credentials.
+    acl: &'static str,
 }
 
 impl TestRedis {
@@ -34,11 +39,21 @@ impl TestRedis {
     /// # Panics
     /// When there is no `redis-server`, or it does not answer within 20 s.
     pub fn start() -> Self {
+        Self::with_acl("~* &* +@all")
+    }
+
+    /// Starts a server whose clients have only the rights of [`REDIS_ACL`]. Dropping it fails the test if it has denied anything,
+    /// because many writes are best effort, and their failure would go unnoticed.
+    pub fn restricted() -> Self {
+        Self::with_acl(REDIS_ACL)
+    }
+
+    fn with_acl(acl: &'static str) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(0);
         let unique = format!("keystone-redis-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let dir = std::env::temp_dir().join(unique);
         std::fs::create_dir_all(&dir).expect("the temporary folder is writable");
-        let mut redis = Self { child: None, port: 0, dir };
+        let mut redis = Self { child: None, port: 0, dir, acl };
         for _ in 0..PORT_ATTEMPTS {
             redis.port = free_port();
             redis.child = Some(redis.spawn());
@@ -58,6 +73,22 @@ impl TestRedis {
     /// `redis://127.0.0.1:port`, as `REDIS_URL` takes it.
     pub fn url(&self) -> String {
         format!("redis://{}", self.addr())
+    }
+
+    /// Runs a command with all rights, and returns the reply in Redis's protocol.
+    ///
+    /// # Panics
+    /// When the server does not answer, or answers with an error.
+    pub fn administer(&self, command: &str) -> String {
+        let exchange = || -> std::io::Result<String> {
+            let mut socket = TcpStream::connect(self.addr())?;
+            socket.set_read_timeout(Some(STARTUP_TIMEOUT))?;
+            socket.write_all(format!("AUTH admin admin\r\n{command}\r\nQUIT\r\n").as_bytes())?;
+            std::io::read_to_string(socket)
+        };
+        let replies = exchange().expect("Redis answers");
+        let reply = replies.strip_prefix("+OK\r\n").and_then(|rest| rest.strip_suffix("+OK\r\n"));
+        reply.filter(|reply| !reply.starts_with('-')).unwrap_or_else(|| panic!("{command}: {replies}")).to_owned()
     }
 
     /// Kills the server and loses its data, like a crash. [`TestRedis::revive`] reuses the port.
@@ -80,8 +111,13 @@ impl TestRedis {
 
     fn spawn(&self) -> Child {
         let log = std::fs::File::create(self.dir.join("log")).expect("the folder is ours");
+        let users = self.dir.join("users.acl");
+        let rules = format!("user default on nopass {}\nuser admin on >admin ~* &* +@all\n", self.acl);
+        std::fs::write(&users, rules).expect("the folder is ours");
         Command::new("setpriv")
             .args(["--pdeathsig", "KILL", "redis-server", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no"])
+            .arg("--aclfile")
+            .arg(users)
             .args(["--port", &self.port.to_string()])
             .arg("--dir")
             .arg(&self.dir)
@@ -111,8 +147,13 @@ impl TestRedis {
 
 impl Drop for TestRedis {
     fn drop(&mut self) {
+        let is_checked = self.acl == REDIS_ACL && self.child.is_some() && !std::thread::panicking();
+        let denied = is_checked.then(|| self.administer("ACL LOG"));
         self.kill();
         drop(std::fs::remove_dir_all(&self.dir));
+        if let Some(denied) = denied {
+            assert_eq!(denied, "*0\r\n", "the manual's ACL has denied a key, channel or command");
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Every Redis key and channel, made here and nowhere else, under the prefix `ks:`.
+//! Every Redis key and channel, made here and nowhere else. Each starts with `ks:`, because the manual's ACL permits no other.
 //!
 //! One command touches one key, so Redis Cluster works; where a script touches two, they share a hash tag (`{..}`).
 
@@ -35,7 +35,7 @@ pub const EVENTS_NUMBER: &str = "ks:events-number";
 /// Channel of viewers joining and leaving. Only control-apis subscribe.
 pub const VIEWER_EVENTS: &str = "ks:viewer-events";
 /// The number of messages sent on [`VIEWER_EVENTS`]. It has the hash slot of [`EVENTS_NUMBER`].
-pub const VIEWER_EVENTS_NUMBER: &str = "{ks:events-number}:viewers";
+pub const VIEWER_EVENTS_NUMBER: &str = "ks:viewers-number:{ks:events-number}";
 /// [`crate::node::Membership`] JSON; no expiry. Updated by compare-and-swap on its version.
 pub const MEMBERS: &str = "ks:members";
 /// Channel that tells control-apis to reload the `nodes` table. The message's content has no meaning.

@@ -95,7 +95,7 @@ impl Test {
     /// The same with more settings.
     pub(crate) async fn start_with(more: &[(&str, &str)]) -> Self {
         kit::tls::install_provider();
-        let redis = TestRedis::start();
+        let redis = TestRedis::restricted();
         let database = Database::clone_template().await;
         let control = Control::start(&database.url, &redis.url(), more).await;
         Self { control, redis, database }

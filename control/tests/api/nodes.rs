@@ -128,7 +128,7 @@ async fn a_flushed_redis_is_refilled() {
     })
     .await;
 
-    control.parts.ports.kv.one(Cmd::new("FLUSHALL")).await.unwrap();
+    scene.test.redis.administer("FLUSHALL");
     until("Redis is refilled", async || {
         let filled = control.parts.ports.kv.one(Cmd::get(keys::FILLED)).await.unwrap();
         filled.text().map(|_| ())

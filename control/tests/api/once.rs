@@ -29,9 +29,9 @@ async fn a_repeated_request_gets_the_same_response_from_any_control_api() {
     for bad in ["", &"k".repeat(129)] {
         post(&other, &ann, "/v1/streams", bad, &body).await.is_problem(400, "bad-request");
     }
-    let stored =
-        test.control.parts.ports.kv.one(kit::kv::Cmd::new("KEYS").arg("ks:idem:*")).await.unwrap().texts().unwrap();
-    let stored = test.control.parts.ports.kv.one(kit::kv::Cmd::get(&stored[0])).await.unwrap();
+    let listed = test.redis.administer("KEYS ks:idem:*");
+    let key = listed.lines().find(|line| line.starts_with("ks:")).unwrap();
+    let stored = test.control.parts.ports.kv.one(kit::kv::Cmd::get(key)).await.unwrap();
     assert!(!stored.bytes().unwrap().windows(3).any(|w| w == b"sk_"), "Redis holds a stream key in plain text");
     other.stop().await;
     test.stop().await;

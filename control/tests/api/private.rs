@@ -86,7 +86,7 @@ async fn anonymous_viewers_are_kicked_without_redis_which_is_updated_later() {
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     show(&scene.node, &scene, &["v1"]);
     // Redis restores this snapshot when it restarts.
-    scene.control().parts.ports.kv.one(kit::kv::Cmd::new("SAVE")).await.unwrap();
+    scene.test.redis.administer("SAVE");
     scene.test.redis.kill();
     until("the Redis outage is detected", async || (!scene.control().parts.ports.kv.connected()).then_some(())).await;
     make_private(&scene).await;

@@ -103,7 +103,7 @@ async fn a_redis_rollback_restores_no_revoked_or_spent_credential() {
         (whole.load(std::sync::atomic::Ordering::Relaxed) > issued_ms).then_some(())
     })
     .await;
-    control.parts.ports.kv.one(Cmd::new("SAVE")).await.unwrap();
+    scene.test.redis.administer("SAVE");
 
     let play = async |scene: &Scene, client, token: &IssuedToken| {
         scene.play("rtmp", client, &format!("?token={}", token.token)).await

@@ -131,6 +131,6 @@ async fn publisher_whose_end_was_missed_is_disconnected_when_events_resume() {
     let mut session: serde_json::Value = serde_json::from_str(&stored[stored.find('{').unwrap()..]).unwrap();
     session["closed_at"] = "2026-11-24T00:00:01Z".into();
     world.truth.redis(&["SET", &key, &session.to_string()]);
-    world.truth.redis(&["CLIENT", "KILL", "TYPE", "pubsub"]);
+    world.redis.administer("CLIENT KILL TYPE pubsub");
     until("it is disconnected", || async { world.lease_ids(0).is_empty() }).await;
 }

@@ -157,7 +157,7 @@ impl World {
     }
 
     async fn bare(nodes: usize, settings: &[(&str, &str)]) -> Self {
-        let redis = TestRedis::start();
+        let redis = TestRedis::restricted();
         let keyring = Keyring { current: ClusterSecret::from_bytes(kit::random::bytes()), previous: None };
         let key_secret = ClusterSecret::from_bytes(kit::random::bytes());
         let (signer, public) = media_keys();
