@@ -1,6 +1,6 @@
 //! Self-service for accounts: name, email, password, sign-ins, deletion and password reset codes.
 
-use super::Accounts;
+use super::{Accounts, takeover};
 use crate::{
     domain::account::{Email, ResetCode, check_display_name, check_password, is_last_admin},
     error::ApiError,
@@ -9,10 +9,11 @@ use crate::{
         StoreError,
         audit::{self, Actor},
         refresh::{self, Ended},
-        refusal, resets, streams,
+        refusal, resets, streams, tokens,
         users::{self, OwnChange},
     },
     streams::{delete, withdrawal::Withdrawn},
+    tokens::announce_revoked,
 };
 use cluster::Invalid;
 use proto::{
@@ -130,7 +131,8 @@ impl Accounts {
         users::password_hash(&self.pg, user).await?.ok_or(ApiError::Unauthenticated)
     }
 
-    /// Sets the password of the account that a code is for, and ends all its sign-ins.
+    /// Sets the password of the account that a code is for. Its sign-ins, API keys and own play tokens end, because
+    /// whoever had the old password may have made them.
     pub async fn reset_password(&self, body: ResetPassword, ip: IpAddr) -> Result<(), ApiError> {
         check_password(&body.password)?;
         let code = ResetCode::parse(&body.code).ok_or(ApiError::ResetInvalid)?;
@@ -149,8 +151,10 @@ impl Accounts {
         if !resets::take(&transaction, &code).await? {
             return Err(ApiError::ResetInvalid);
         }
-        refresh::end_all(&transaction, user, None, Ended::Password).await?;
-        self.commit_own(transaction, "user.reset_password", &Actor { user, ip }).await
+        takeover::revoke_credentials(&transaction, user).await?;
+        let revoked = tokens::revoke_own(&transaction, user).await?;
+        self.commit_own(transaction, "user.reset_password", &Actor { user, ip }).await?;
+        Ok(announce_revoked(&self.cache, &self.claims, revoked).await?)
     }
 
     pub async fn end_sign_in(&self, id: Uuid, by: &Actor) -> Result<(), ApiError> {

@@ -1,6 +1,9 @@
 //! API keys: programs that act as an account, within scopes.
 
-use super::helpers::{Control, Test, TestResponse, send, until};
+use super::{
+    accounts::{OTHER, code_for},
+    helpers::{Control, PASSWORD, Test, TestResponse, send, until},
+};
 use futures_util::StreamExt as _;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -89,5 +92,33 @@ async fn event_streams_end_with_their_key_and_keys_with_their_account() {
         (answer.status == StatusCode::UNAUTHORIZED).then_some(())
     })
     .await;
+    test.stop().await;
+}
+
+#[actix_web::test]
+async fn a_password_reset_revokes_keys_and_own_tokens_but_a_change_does_not() {
+    let test = Test::start().await;
+    let control = &test.control;
+    let root = control.admin("root").await;
+    for (name, is_self_service) in [("ann", false), ("bob", true)] {
+        let user = control.user(name).await;
+        let path = format!("/v1/streams/{}", control.stream(&user, "private").await.stream.id);
+        let body = json!({ "name": "Archive", "scopes": ["streams:read"] });
+        let made = control.post("/v1/auth/api-keys", Some(&user), body).await.is(201).body;
+        let with_key = async || by(control, made["key"].as_str().unwrap(), Method::GET, &path, Value::Null).await;
+        let own = control.post(&format!("{path}/tokens:join"), Some(&user), json!({})).await.body;
+        let token_path = format!("{path}?token={}", own["token"].as_str().unwrap());
+
+        let change = json!({ "current_password": PASSWORD, "password": OTHER });
+        control.post("/v1/auth/password", Some(&user), change).await.is(204);
+        with_key().await.is(200);
+        control.get(&token_path, None).await.is(200);
+
+        let reset = json!({ "code": code_for(control, &root, &user).await, "password": PASSWORD });
+        test.database.run(&format!("UPDATE password_resets SET self_service = {is_self_service}")).await;
+        control.post("/v1/auth/password:reset", None, reset).await.is(204);
+        with_key().await.is_problem(401, "unauthenticated");
+        control.get(&token_path, None).await.is(404);
+    }
     test.stop().await;
 }

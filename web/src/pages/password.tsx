@@ -122,6 +122,7 @@ export function ResetPassword(): JSX.Element {
           {account && (
             <>
               <p>{recoveryTexts.choose(account.display_name)}</p>
+              {!account.invited && <p>{recoveryTexts.revokes}</p>}
               <label>
                 {studio.email}
                 <input type="email" name="username" value={account.email} autocomplete="username" readOnly />

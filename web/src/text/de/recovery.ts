@@ -6,6 +6,7 @@ export const recovery: typeof english = {
   send: "Link senden",
   sent: "Falls es zu dieser E-Mail ein Konto mit Passwort gibt, ist ein Link unterwegs. Er läuft in einem Tag ab.",
   choose: (name) => `Hallo ${name}. Wähle ein Passwort, um dich anzumelden.`,
+  revokes: "Dadurch wirst du überall abgemeldet, und deine API-Schlüssel werden widerrufen.",
   welcome: "Einladung annehmen",
   trust: "Er kann sie beim Anbieter bestätigen oder OIDC_TRUST_EMAIL setzen.",
   newLink: "Neuen Link anfordern",
