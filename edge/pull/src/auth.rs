@@ -46,9 +46,19 @@ impl Authenticator {
         Self { login, scheme: None, is_proven: false }
     }
 
-    /// Starts with basic authentication, because some web servers never send a challenge.
+    /// Starts with basic authentication, which reveals the password, so it is only for encrypted connections.
     pub const fn preemptive(login: Option<Login>) -> Self {
         Self { login, scheme: Some(Scheme::Basic), is_proven: false }
+    }
+
+    /// Whether requests are signed.
+    pub const fn has_scheme(&self) -> bool {
+        self.scheme.is_some()
+    }
+
+    /// Takes a 403, with which some web servers ask for a login. Returns whether the request should be repeated.
+    pub fn forbidden(&mut self) -> bool {
+        !self.has_scheme() && self.challenge(std::iter::empty()).is_ok()
     }
 
     /// A response had a status other than 401.

@@ -18,6 +18,8 @@ pub enum OriginQuirk {
     /// TLS 1.3 with a self-signed certificate.
     Tls,
     Basic,
+    /// Requests without it get 403.
+    BasicWithoutChallenge,
     Digest,
     /// The first response sets one that all later requests need.
     Cookie,
@@ -56,6 +58,7 @@ struct HttpOriginState {
     multivariant: String,
     quirks: Vec<OriginQuirk>,
     requests: Mutex<Vec<Request>>,
+    refused: Mutex<Vec<Request>>,
 }
 
 /// Serves [`Files`] to one client, on the loopback interface. Playlists are live, but those with the query `vod`.
@@ -69,8 +72,13 @@ impl Origin {
     /// `multivariant` has the lines of `index.m3u8` after the first.
     pub async fn start(files: Arc<Files>, multivariant: &str, quirks: &[OriginQuirk]) -> anyhow::Result<Self> {
         let multivariant = format!("#EXTM3U\n{multivariant}\n");
-        let state =
-            Arc::new(HttpOriginState { files, multivariant, quirks: quirks.to_vec(), requests: Mutex::default() });
+        let state = Arc::new(HttpOriginState {
+            files,
+            multivariant,
+            quirks: quirks.to_vec(),
+            requests: Mutex::default(),
+            refused: Mutex::default(),
+        });
         let tls = quirks.contains(&OriginQuirk::Tls).then(Certificate::new).transpose()?;
         let shared = state.clone();
         let serve = move |socket, _| shared.clone().serve(socket);
@@ -87,6 +95,11 @@ impl Origin {
 
     pub fn requests(&self) -> Vec<Request> {
         self.state.requests.lock().clone()
+    }
+
+    /// The requests that were refused or redirected, which [`Self::requests`] omits.
+    pub fn refused(&self) -> Vec<Request> {
+        self.state.refused.lock().clone()
     }
 }
 
@@ -105,6 +118,7 @@ impl HttpOriginState {
     fn refusal(&self, request: &Request) -> Option<String> {
         self.quirks.iter().find_map(|quirk| match (quirk, &request.uri) {
             (OriginQuirk::Basic, _) if !request.has_basic(PASSWORD) => Some("401 Unauthorized".to_owned()),
+            (OriginQuirk::BasicWithoutChallenge, _) if !request.has_basic(PASSWORD) => Some("403 Forbidden".to_owned()),
             (OriginQuirk::Digest, _) if !request.has_digest(PASSWORD, "n") => Some(format!(
                 "401 Unauthorized\r\nWWW-Authenticate: Digest realm=\"{REALM}\", nonce=\"n\", qop=\"auth\""
             )),
@@ -124,7 +138,10 @@ impl HttpOriginState {
     async fn serve(self: Arc<Self>, mut socket: Box<dyn Socket>) -> anyhow::Result<()> {
         let Input::Request(request) = server::read(&mut socket, &mut Vec::new()).await? else { return Ok(()) };
         let (head, body) = match self.refusal(&request) {
-            Some(head) => (head, Vec::new()),
+            Some(head) => {
+                self.refused.lock().push(request);
+                (head, Vec::new())
+            }
             None => self.response(&request).await?,
         };
         socket.write_all(format!("HTTP/1.1 {head}\r\nConnection: close\r\n\r\n").as_bytes()).await?;

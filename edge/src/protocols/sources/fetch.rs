@@ -79,13 +79,10 @@ impl<'a> Fetcher<'a> {
             .http1_allow_obsolete_multiline_headers_in_responses(true)
             .http1_allow_spaces_after_header_name_in_responses(true);
         let client = client.build().map_err(|error| connect_error(&source, error))?;
-        Ok(Self {
-            outbound,
-            client,
-            source,
-            auth: Authenticator::preemptive(login.cloned()).into(),
-            cookies: Mutex::default(),
-        })
+        let login = login.cloned();
+        let auth =
+            if source.scheme() == "https" { Authenticator::preemptive(login) } else { Authenticator::new(login) };
+        Ok(Self { outbound, client, source, auth: auth.into(), cookies: Mutex::default() })
     }
 
     /// Whether a request gets the login. Only the source's own origin does, also after an upgrade to HTTPS.
@@ -104,8 +101,13 @@ impl<'a> Fetcher<'a> {
         let mut redirects = 0;
         let mut challenges = 0;
         loop {
+            let was_signed = self.auth.lock().has_scheme();
             let response = timeout(idle_timeout, self.send(&url, range)).await.map_err(|_| Error::Timeout)??;
             let status = response.status().as_u16();
+            // A concurrent request has learnt the scheme meanwhile, so this refusal says nothing about the password.
+            if matches!(status, 401 | 403) && !was_signed && self.auth.lock().has_scheme() {
+                continue;
+            }
             if status != 401 && self.gets_login(&url) {
                 self.auth.lock().accepted();
             }
@@ -139,6 +141,7 @@ impl<'a> Fetcher<'a> {
                         "a link to another server that needs a password; use that server's address",
                     ));
                 }
+                403 if self.gets_login(&url) && self.auth.lock().forbidden() => {}
                 403 => return Err(Error::Forbidden("server")),
                 404 => return Err(Error::NotFound("server")),
                 _ => return Err(Error::Refused("server", format!("status {status}"))),

@@ -112,6 +112,27 @@ async fn the_first_bytes_choose_the_demuxer() {
 }
 
 #[tokio::test]
+async fn plain_http_gets_the_password_itself_only_after_asking_for_it() {
+    let files = Files::encode().await.unwrap();
+    for (quirks, schemes) in [
+        (&[][..], &[""][..]),
+        (&[Digest], &["", "Digest"]),
+        (&[Basic], &["", "Basic"]),
+        (&[BasicWithoutChallenge], &["", "Basic"]),
+    ] {
+        let origin = Origin::start(files.clone(), "", quirks).await.unwrap();
+        let pulled = pull(&format!("http://{USER}:{PASSWORD}@{}/flv", origin.address()), None, ALL).await;
+        assert_eq!(pulled.track(TrackId::VIDEO).len(), 60, "{quirks:?}: {}", pulled.message());
+        let requests = [origin.refused(), origin.requests()].concat();
+        let sent = requests.iter().map(|request| request.header("Authorization").split(' ').next().unwrap());
+        assert_eq!(Vec::from_iter(sent), schemes, "{quirks:?}");
+    }
+    let origin = Origin::start(files, "", &[BasicWithoutChallenge]).await.unwrap();
+    let pulled = pull(&format!("http://{USER}:wrong@{}/flv", origin.address()), None, ALL).await;
+    assert_eq!(origin.refused().len(), 2, "a wrong password is sent once: {}", pulled.message());
+}
+
+#[tokio::test]
 async fn keys_and_redirects_pass_the_guard_and_get_no_login() {
     let files = Files::encode().await.unwrap();
     let other = Origin::start(files.clone(), "", &[]).await.unwrap();
