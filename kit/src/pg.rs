@@ -4,6 +4,7 @@ use crate::{telemetry::chain, tls};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use secrecy::{ExposeSecret as _, SecretString};
 use std::{
+    net::IpAddr,
     path::PathBuf,
     str::FromStr as _,
     sync::atomic::{AtomicUsize, Ordering},
@@ -44,7 +45,14 @@ impl Connector {
     pub fn new(url: &SecretString) -> Result<Self, String> {
         let (config, tls) = read_url(url)?;
         let count = config.get_hosts().len();
-        let hosts = if count == 1 { vec![config] } else { (0..count).map(|index| candidate(&config, index)).collect() };
+        let mut hosts =
+            if count == 1 { vec![config] } else { (0..count).map(|index| candidate(&config, index)).collect() };
+        // The driver's default, `prefer`, would send everything in the clear to a server that offers no TLS.
+        if !url.expose_secret().contains("sslmode") {
+            for host in hosts.iter_mut().filter(|host| !is_local(host)) {
+                host.ssl_mode(SslMode::Require);
+            }
+        }
         Ok(Self { hosts, preferred: AtomicUsize::new(0), tls })
     }
 
@@ -90,6 +98,15 @@ impl Connector {
     }
 }
 
+/// Whether connections stay on this machine.
+fn is_local(config: &Config) -> bool {
+    let is_loopback = |host: &Host| match host {
+        Host::Tcp(name) => name == "localhost" || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()),
+        Host::Unix(_) => true,
+    };
+    config.get_hosts().iter().all(is_loopback) && config.get_hostaddrs().iter().all(IpAddr::is_loopback)
+}
+
 /// The settings for one of several hosts. tokio-postgres cannot remove hosts from a [`Config`].
 fn candidate(all: &Config, index: usize) -> Config {
     let mut one = Config::new();
@@ -132,9 +149,12 @@ pub async fn direct(url: &SecretString) -> Result<Client, String> {
     Ok(client)
 }
 
-/// The error with its remedy, if the server's certificate was rejected.
+/// The error with its remedy, if the server has no certificate or it was rejected.
 pub fn certificate_advice(error: &(dyn std::error::Error + 'static)) -> Option<String> {
     let cause = chain(error);
+    if cause.contains("server does not support TLS") {
+        return Some(format!("{cause}; turn on TLS at the server, or set sslmode=disable on a private network"));
+    }
     let remedy = if cause.contains("not valid for name") {
         "connect by a name in the certificate, or set sslmode=verify-ca with sslrootcert=FILE"
     } else {
@@ -240,6 +260,39 @@ mod tests {
         };
         let single = |host| read_url(&url(host, "&target_session_attrs=read-write")).unwrap().0;
         assert_eq!(Connector::new(&url("a:1,[::1]:2,c", "")).unwrap().hosts, ["a:1", "[::1]:2", "c"].map(single));
+    }
+
+    #[test]
+    fn a_host_on_another_machine_needs_tls_unless_the_url_names_a_mode() {
+        use SslMode::{Disable, Prefer, Require};
+        for (url, expected) in [
+            ("postgres://u@db.example.com/d", &[Require][..]),
+            ("postgres://u@10.0.0.5,postgres,[fd00::1]/d?application_name=x", &[Require; 3]),
+            ("postgres://u@localhost,127.0.0.2,[::1],%2Frun,db/d", &[Prefer, Prefer, Prefer, Prefer, Require]),
+            ("host=localhost hostaddr=10.0.0.5", &[Require]),
+            ("host=db sslmode=disable", &[Disable]),
+            ("postgres://u@db/d?sslmode=prefer", &[Prefer]),
+        ] {
+            let hosts = Connector::new(&url.into()).unwrap().hosts;
+            assert_eq!(Vec::from_iter(hosts.iter().map(Config::get_ssl_mode)), expected, "{url}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_remote_server_without_tls_gets_no_login_and_the_error_has_the_remedy() {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("host=db hostaddr=127.0.0.1 port={} user=u", listener.local_addr().unwrap().port()).into();
+        let decline_tls = async {
+            let mut socket = listener.accept().await.unwrap().0;
+            socket.read_u64().await.unwrap();
+            socket.write_all(b"N").await.unwrap();
+            socket.read(&mut [0; 64]).await.unwrap()
+        };
+        let (connected, received) = tokio::join!(direct(&url), decline_tls);
+        assert_eq!(received, 0);
+        let error = connected.unwrap_err();
+        assert!(error.contains("sslmode=disable"), "{error}");
     }
 
     #[test]

@@ -194,7 +194,8 @@ impl Deployment {
         let mut spec = redis.spec(self.spec("redis", &redis.program, "", ""));
         spec.args.extend(["--bind".into(), Host::Stores.private().to_string().into()]);
         self.run(Host::Stores, Spec { ready: Ready::Redis { address, password: password.clone() }, ..spec }).await?;
-        Ok((postgres.url("postgres").replace("127.0.0.1", &ip.to_string()), format!("redis://:{password}@{address}")))
+        let database_url = postgres.url("postgres").replace("127.0.0.1", &ip.to_string()) + "?sslmode=disable";
+        Ok((database_url, format!("redis://:{password}@{address}")))
     }
 
     async fn start_control(&mut self, database_url: &str, redis_url: &str) -> anyhow::Result<()> {
