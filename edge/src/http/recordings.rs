@@ -4,6 +4,7 @@
 
 pub(super) mod captions;
 pub(super) mod cut;
+mod guard;
 pub(super) mod metering;
 mod rewind;
 pub(super) mod timeline;
@@ -28,7 +29,8 @@ use actix_web::{
 };
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
-use proto::{RecordingId, StreamId, api::UsageKind};
+use guard::Guard;
+use proto::{RecordingId, StreamId, TokenId, api::UsageKind};
 use rewind::Content;
 use std::{sync::Arc, time::Duration};
 use tracks::{media_uri, track_request};
@@ -49,6 +51,7 @@ struct Target {
 
 struct Admitted<'a> {
     playable: Playable,
+    token: Option<TokenId>,
     /// Present if the recording is running, and a limit or the callback applies.
     rewinding: Option<hls::Playback<'a>>,
 }
@@ -84,7 +87,7 @@ impl Target {
         if playable.is_err() || req.method() == Method::HEAD {
             playback.release().await;
         }
-        Ok(Admitted { playable: playable?, rewinding: is_rewinding.then_some(playback) })
+        Ok(Admitted { playable: playable?, token: playback.token(), rewinding: is_rewinding.then_some(playback) })
     }
 }
 
@@ -146,7 +149,7 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
 pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let target = Target::of(&req, &services)?;
     let recordings = &target.recordings;
-    let Admitted { playable, rewinding } = target.admit(&req, &services, Content::Segment).await?;
+    let Admitted { playable, rewinding, .. } = target.admit(&req, &services, Content::Segment).await?;
     let name = request::last(&req);
     let (variant, stored) = Variant::split(name);
     if let Selection::Captions(language) = variant.tracks {
@@ -200,14 +203,15 @@ pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 /// `{recording}.mp4?from={seconds}&to={seconds}`: a download of what there is now.
 pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let clip = clip(&req)?;
-    let (recordings, playable) = admit(&req, &services, Content::Media).await?;
+    let target = Target::of(&req, &services)?;
+    let Admitted { playable, token, .. } = target.admit(&req, &services, Content::Media).await?;
     let name = format!("{}-{}{}.mp4", playable.stream, playable.id, name_suffix(clip));
     let client = request::client(&req, &services)?;
-    let download = recordings.download(&playable, clip, client).await?;
-    send_download(&req, download, &name).await
+    let download = target.recordings.download(&playable, clip, client).await?;
+    send_download(&req, download, &name, Guard::new(services.clone(), token, vec![playable])).await
 }
 
-async fn send_download(req: &HttpRequest, download: Download<'_>, name: &str) -> HttpResult {
+async fn send_download(req: &HttpRequest, download: Download<'_>, name: &str, guard: Guard) -> HttpResult {
     let is_head = req.method() == Method::HEAD;
     let disposition = (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""));
     let no_ranges = (header::ACCEPT_RANGES, "none");
@@ -215,7 +219,7 @@ async fn send_download(req: &HttpRequest, download: Download<'_>, name: &str) ->
         let body = if is_head { stream::empty().boxed() } else { download.send(None).await? };
         let mut response = HttpResponse::Ok();
         response.content_type(MP4).insert_header((header::CACHE_CONTROL, "no-store"));
-        return Ok(response.insert_header(disposition).insert_header(no_ranges).streaming(body));
+        return Ok(response.insert_header(disposition).insert_header(no_ranges).streaming(guard.watch(body)));
     };
     // Every new segment moves all offsets, and players do not check that their ranges are of the same file.
     let is_growing = download.is_growing();
@@ -227,7 +231,7 @@ async fn send_download(req: &HttpRequest, download: Download<'_>, name: &str) ->
     }
     let size = range.len() as u64;
     let body = if is_head { stream::empty().boxed() } else { download.send(Some(range)).await? };
-    Ok(response.insert_header(disposition).body(SizedStream::new(size, body)))
+    Ok(response.insert_header(disposition).body(SizedStream::new(size, guard.watch(body))))
 }
 
 /// The range of a clip, such as `-1m30s-2m00s`, so that the clips of one recording get different file names.

@@ -83,6 +83,11 @@ fn next_page_ms(page: &Page) -> Option<u64> {
     Some(page.get(TIMELINE_PAGE_LEN - 1)?.stopped_ms? + 1)
 }
 
+fn overlaps(entry: &TimelineEntry, from_ms: u64, end: End) -> bool {
+    let starts_later = matches!(end, End::At(to_ms) if entry.started_ms >= to_ms);
+    !starts_later && entry.stopped_ms.is_none_or(|stopped_ms| stopped_ms > from_ms)
+}
+
 /// The media of a time range.
 pub(crate) struct Range {
     pub(super) reader: RecordingReader,
@@ -92,6 +97,8 @@ pub(crate) struct Range {
     pub(super) clip: Clip,
     /// The cuts of the recordings that have limits, in order.
     cuts: Vec<Arc<Cut>>,
+    /// A finished recording in the range that the client may play, and of which the store has no segment.
+    missing: Option<RecordingId>,
 }
 
 impl Range {
@@ -116,6 +123,7 @@ struct Search {
     visited: Vec<(Playable, Arc<Listing>)>,
     /// The last visited recording, if it may get more segments.
     growing: Option<TimelineEntry>,
+    missing: Option<RecordingId>,
 }
 
 impl Search {
@@ -159,7 +167,8 @@ impl Recordings {
         end: End,
         admit: impl AsyncFn(RecordingId, Duration) -> Result<Option<Playable>, ApiError>,
     ) -> Result<Range, ApiError> {
-        let mut search = Search { picker: Picker::new(from_ms, end), visited: Vec::new(), growing: None };
+        let mut search =
+            Search { picker: Picker::new(from_ms, end), visited: Vec::new(), growing: None, missing: None };
         let mut page_ms = first_page_ms(from_ms);
         let mut is_in_hole = false;
         for _ in 0..PAGES_MAX {
@@ -177,7 +186,9 @@ impl Recordings {
                 is_in_hole = false;
                 let Some(playable) = admit(entry.id, Duration::from_millis(distance_ms)).await? else { continue };
                 let listing = self.listing_of(entry, &playable).await?;
-                is_in_hole = listing.is_none() && entry.until_ms.is_some();
+                is_in_hole =
+                    listing.is_none() && overlaps(entry, from_ms, end) && self.has_no_files(stream, entry).await;
+                search.missing = search.missing.or(is_in_hole.then_some(entry.id));
                 if !search.visit(*entry, playable, listing.as_ref()) {
                     return self.join(search, end);
                 }
@@ -188,6 +199,14 @@ impl Recordings {
             }
         }
         Err(ApiError::RangeTooLong { limit: (PAGES_MAX * TIMELINE_PAGE_LEN) as u64, unit: "recordings" })
+    }
+
+    /// Fails if the store lacks a recording of the range. A player can skip it, but a download would look complete.
+    pub(crate) fn check_whole(&self, range: &Range) -> Result<(), ApiError> {
+        let Some(recording) = range.missing else { return Ok(()) };
+        tracing::warn!(%recording, "a range cannot be downloaded, because the store lacks one of its recordings");
+        self.storage_metrics.downloads.with_label_values(&["failed"]).inc();
+        Err(ApiError::DownloadFailed { reason: "a recording in this range is missing from the store" })
     }
 
     /// Whether the recording is finished, and the store has no segment of it.
@@ -209,7 +228,7 @@ impl Recordings {
         }
     }
 
-    fn join(&self, Search { picker, visited, growing }: Search, end: End) -> Result<Range, ApiError> {
+    fn join(&self, Search { picker, visited, growing, missing }: Search, end: End) -> Result<Range, ApiError> {
         let (is_complete, is_empty) = match end {
             End::At(_) => (picker.is_full || growing.is_none(), picker.media_ms == 0),
             End::After(_) => (!picker.is_full && growing.is_none(), picker.media_ms == 0 && growing.is_none()),
@@ -232,6 +251,6 @@ impl Recordings {
         cuts.iter().for_each(|cut| reader.pieces.allow(Some(cut)));
         let segments = picker.picked.iter().map(|picked| picked.entry).collect();
         let listing = Arc::new(Listing::of(segments, cues.into(), is_complete));
-        Ok(Range { reader, listing, recordings, clip: picker.clip(), cuts })
+        Ok(Range { reader, listing, recordings, clip: picker.clip(), cuts, missing })
     }
 }

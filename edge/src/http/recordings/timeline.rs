@@ -4,7 +4,7 @@
 //! the client may not play are left out.
 
 use super::{
-    Content, HttpResult,
+    Content, Guard, HttpResult,
     captions::{language, respond_json},
     cut, media_uri, playlist_response, position_ms, rewind, send_download, track_request,
 };
@@ -15,7 +15,7 @@ use crate::{
 };
 use actix_web::{HttpRequest, http::Method, web};
 use proto::{
-    StreamId,
+    StreamId, TokenId,
     access::Interval,
     api::{TIMELINE_GAP_MS, timestamp},
 };
@@ -35,10 +35,11 @@ async fn open<'a>(
     from_ms: u64,
     end: End,
 ) -> Result<(&'a Recordings, Range), ApiError> {
-    open_within(req, services, content, from_ms, end, None).await
+    let (recordings, range, _) = open_within(req, services, content, from_ms, end, None).await?;
+    Ok((recordings, range))
 }
 
-/// With an `interval`, every recording is cut as for a clip link.
+/// With an `interval`, every recording is cut as for a clip link. Also returns the token that admitted the client.
 async fn open_within<'a>(
     req: &HttpRequest,
     services: &'a Services,
@@ -46,7 +47,7 @@ async fn open_within<'a>(
     from_ms: u64,
     end: End,
     interval: Option<Interval>,
-) -> Result<(&'a Recordings, Range), ApiError> {
+) -> Result<(&'a Recordings, Range, Option<TokenId>), ApiError> {
     let recordings = services.recordings.as_deref().ok_or(ApiError::RangeEmpty)?;
     let stream = StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::RangeEmpty)?;
     let ask = media::ask(req, services)?;
@@ -71,7 +72,7 @@ async fn open_within<'a>(
     if range.is_err() || req.method() == Method::HEAD {
         playback.release().await;
     }
-    Ok((recordings, range?))
+    Ok((recordings, range?, playback.token()))
 }
 
 /// `timeline.m3u8?from={time}&to={time}`, or `&limit={seconds}` in place of `to`.
@@ -106,11 +107,15 @@ pub(crate) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 pub(crate) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let from = time(&req, "from")?;
     let to = time(&req, "to")?;
-    let (recordings, range) = open(&req, &services, Content::Media, unix_ms(from), end_at(unix_ms(from), to)?).await?;
+    let end = end_at(unix_ms(from), to)?;
+    let (recordings, mut range, token) = open_within(&req, &services, Content::Media, unix_ms(from), end, None).await?;
+    recordings.check_whole(&range)?;
+    let guard = Guard::new(services.clone(), token, range.playables().map(|playable| playable.clone()).collect());
     let [from, to] = [from, to]
         .map(|time| time.format(format_description!("[year][month][day]T[hour][minute][second]Z")).unwrap_or_default());
     let name = format!("{}-{from}-{to}.mp4", req.match_info().query("stream"));
-    send_download(&req, recordings.range_download(range, request::client(&req, &services)?).await?, &name).await
+    let download = recordings.range_download(range, request::client(&req, &services)?).await?;
+    send_download(&req, download, &name, guard).await
 }
 
 /// `timeline/captions.json?from={time}&to={time}&language={tag}`.
@@ -127,7 +132,7 @@ pub(crate) async fn preview(req: HttpRequest, services: web::Data<Services>) -> 
     let from_ms = unix_ms(time(&req, "from")?);
     let to = time(&req, "to")?;
     let interval = Interval { from_ms, to_ms: Some(unix_ms(to)) };
-    let (_, range) =
+    let (_, range, _) =
         open_within(&req, &services, Content::Description, from_ms, end_at(from_ms, to)?, Some(interval)).await?;
     Ok(cut::respond(&range.preview()?))
 }

@@ -1,14 +1,17 @@
 //! Every media URL with every credential, after every change of state, with warm caches.
 
 use super::{
-    Folder,
+    Folder, ID,
     clips::{encode, has_ffmpeg},
 };
 use crate::{
     helpers::{WITHIN, World, header, live, refused, until},
     hls::List,
 };
-use proto::{RecordingId, SessionId, TokenId, event::Event, keys, session::Role, stream::Visibility, viewer::Viewer};
+use proto::{
+    RecordingId, SessionId, TokenId, api::Trim, event::Event, internal::TimelineEntry, keys, session::Role,
+    stream::Visibility, viewer::Viewer,
+};
 use reqwest::Method;
 
 const TOKEN: TokenId = TokenId::from_bytes([0x44; 16]);
@@ -219,6 +222,62 @@ async fn a_begun_playback_outlasts_its_token_but_not_a_revocation() {
     world.truth.recordings(|all| all.rows.get_mut(&id).unwrap().token_revoked = true);
     announce_change(&world).await;
     refused(world.get(0, &segment).await, 401, "token-invalid").await;
+}
+
+#[actix_web::test]
+async fn a_begun_download_ends_with_its_right_and_outlasts_an_outage() {
+    let folder = Folder::new();
+    // Noise makes the file larger than the sockets' buffers.
+    let tags = live::clip(4, "-an -vf scale=640:480,noise=alls=100:allf=t -preset ultrafast -qp 1");
+    let world = World::recorded(&folder, &[("EDGE_RATE_LIMIT", "off")], &[&tags]).await;
+    let row = world.truth.recordings(|all| {
+        all.timeline.push(TimelineEntry {
+            id: ID,
+            started_ms: kit::clock::unix_ms(),
+            stopped_ms: None,
+            until_ms: None,
+        });
+        all.rows[&ID]
+    });
+    let [from, to] = [-1, 1].map(|hours| time::OffsetDateTime::now_utc() + time::Duration::hours(hours));
+    let [from, to] = [from, to].map(|at| at.format(&time::format_description::well_known::Rfc3339).unwrap());
+    let token = world.token_with("cam", Role::Play, |claims| claims.jti = TOKEN);
+    // Downloads of the recording and of its timeline, which wait for the client to read them.
+    let begin = async |query: &str| {
+        world.truth.add_stream("cam", Visibility::Public);
+        world.truth.recordings(|all| all.rows.insert(ID, row));
+        announce_change(&world).await;
+        let single = world.get(0, &format!("/live/cam/{ID}.mp4?{query}")).await;
+        let range = world.get(0, &format!("/live/cam/timeline.mp4?from={from}&to={to}&{query}")).await;
+        [single, range].map(|response| response.error_for_status().unwrap())
+    };
+    let finish =
+        async |[single, range]: [reqwest::Response; 2]| [single.bytes().await.is_ok(), range.bytes().await.is_ok()];
+    let with_token = format!("token={token}");
+
+    let downloads = begin("").await;
+    world.truth.set_unavailable(true);
+    announce_change(&world).await;
+    assert_eq!(finish(downloads).await, [true; 2]);
+    world.truth.set_unavailable(false);
+
+    let downloads = begin("").await;
+    world.truth.recordings(|all| all.rows.get_mut(&ID).unwrap().trim = Some(Trim { from_ms: 0, to_ms: Some(1_000) }));
+    announce_change(&world).await;
+    assert_eq!(finish(downloads).await, [false; 2]);
+
+    for (query, change, completes) in [
+        ("", Change::StreamPrivate, false),
+        ("", Change::RecordingPrivate, false),
+        (&with_token, Change::RecordingPrivate, true),
+        (&with_token, Change::StreamDeletedOrOwnerDisabled, false),
+        (&with_token, Change::RecordingDeleted, false),
+        (&with_token, Change::StreamPrivateAndTokenRevoked, false),
+    ] {
+        let downloads = begin(query).await;
+        apply(&world, ID, change).await;
+        assert_eq!(finish(downloads).await, [completes; 2], "{change:?}");
+    }
 }
 
 #[actix_web::test]

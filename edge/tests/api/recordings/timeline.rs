@@ -149,6 +149,24 @@ async fn consecutive_recordings_without_files_cost_one_access_request() {
 }
 
 #[actix_web::test]
+async fn a_download_fails_if_the_store_lacks_a_recording_that_it_should_have() {
+    let folder = Folder::new();
+    let (world, frames, ids) = three_recordings(&folder, RecordingAccess { private: true, ..Default::default() }).await;
+    fs::remove_dir_all(folder.0.join(format!("cam/{}", ids[1]))).unwrap();
+    let token = world.token("cam", Role::Play);
+    refused(world.get(0, &format!("/live/cam/timeline.mp4?{WHOLE}&token={token}")).await, 500, "download-failed").await;
+    let others = [&frames[..40], &frames[80..]].concat();
+    assert_eq!(world.frames(&format!("timeline.m3u8?{WHOLE}&token={token}")).await, others);
+    assert_eq!(world.frames(&format!("timeline.mp4?{WHOLE}")).await, others, "it is private");
+    for (range, expected) in [
+        ("from=2025-10-26T00:00Z&to=2025-10-26T00:59:58Z", &frames[..40]),
+        ("from=2025-10-26T01:00:02Z&to=2025-10-26T02:00Z", &frames[80..]),
+    ] {
+        assert_eq!(world.frames(&format!("timeline.mp4?{range}&token={token}")).await, expected, "{range}");
+    }
+}
+
+#[actix_web::test]
 async fn what_is_trimmed_off_is_served_nowhere() {
     let folder = Folder::new();
     let trim = Some(Trim { from_ms: 2_000, to_ms: None });

@@ -7,11 +7,14 @@ use crate::{
     protocols::hls::{Ask, Hls, RECHECK_INTERVAL},
 };
 use proto::{
-    EdgeId, RecordingId, StreamId,
+    EdgeId, RecordingId, StreamId, TokenId,
     internal::{ALL_RECORDINGS, CLIP_RECORDINGS, RecordingAccess, RecordingAccessRequest},
     viewer::{Viewer, playback_id},
 };
-use std::time::{Duration, Instant};
+use std::{
+    net::IpAddr,
+    time::{Duration, Instant},
+};
 
 /// A playback may outlast its token by the recording's duration plus this allowance for pauses, up to the maximum.
 const PAUSE_ALLOWANCE_SECONDS: u64 = 15 * 60;
@@ -60,22 +63,19 @@ impl Playback<'_> {
         recording: RecordingId,
         delay: Duration,
     ) -> Result<(Option<String>, RecordingAccess), ApiError> {
-        let access = self.access(recording).await?;
-        if !access.exists {
-            return Err(ApiError::RecordingNotFound);
-        }
-        if access.token_revoked {
-            return Err(ApiError::TokenInvalid(Fault::Revoked));
-        }
-        if access.private && self.pass.token().is_none() && !self.hls.admission.is_open() {
-            return Err(ApiError::TokenMissing);
-        }
+        let limited = (!self.is_counted).then_some(self.ask.client);
+        let access = self.hls.recording_access(self.stream, recording, self.token(), limited).await?;
+        self.hls.check_access(&access, self.token())?;
         let value = match &self.pass {
             Pass::Admitted(_, admitted) if self.pass.token().is_some() => Some(self.mint(recording, admitted, delay)?),
             Pass::Value(value) => check_value(value, recording, &access).map(|()| self.ask.viewer.clone())?,
             Pass::Admitted(..) | Pass::Anonymous => None,
         };
         Ok((value, access))
+    }
+
+    pub(crate) fn token(&self) -> Option<TokenId> {
+        self.pass.token()
     }
 
     /// Gives back the single-use token that the request took, if any, so that it can be used again.
@@ -97,24 +97,56 @@ impl Playback<'_> {
         };
         Ok(value.seal(&self.hls.cluster.secrets()?.keyring.current, self.stream))
     }
+}
 
-    async fn access(&self, recording: RecordingId) -> Result<RecordingAccess, ApiError> {
-        let Hls { cluster, lookups, admission, .. } = self.hls;
-        let request = RecordingAccessRequest {
-            stream: self.stream.clone(),
-            recording,
-            token: self.pass.token(),
-            applies_interval: true,
-        };
-        let changes = cluster.replica.changes(self.stream);
+impl Hls {
+    /// Checks that a client which was admitted to a recording still has its right, whether or not its token has expired.
+    /// `None` if no store can tell.
+    pub(crate) async fn confirm_recording(
+        &self,
+        stream: &StreamId,
+        recording: RecordingId,
+        token: Option<TokenId>,
+    ) -> Result<Option<RecordingAccess>, ApiError> {
+        match self.check_stream(stream, token, Media::Recordings, None).await {
+            Ok(_) | Err(ApiError::Unavailable { .. }) => {}
+            Err(refusal) => return Err(refusal),
+        }
+        let Ok(access) = self.recording_access(stream, recording, token, None).await else { return Ok(None) };
+        self.check_access(&access, token).map(|()| Some(access))
+    }
+
+    fn check_access(&self, access: &RecordingAccess, token: Option<TokenId>) -> Result<(), ApiError> {
+        if !access.exists {
+            return Err(ApiError::RecordingNotFound);
+        }
+        if access.token_revoked {
+            return Err(ApiError::TokenInvalid(Fault::Revoked));
+        }
+        if access.private && token.is_none() && !self.admission.is_open() {
+            return Err(ApiError::TokenMissing);
+        }
+        Ok(())
+    }
+
+    /// A lookup counts against the rate limit of `limited`.
+    async fn recording_access(
+        &self,
+        stream: &StreamId,
+        recording: RecordingId,
+        token: Option<TokenId>,
+        limited: Option<IpAddr>,
+    ) -> Result<RecordingAccess, ApiError> {
+        let Self { cluster, lookups, admission, .. } = self;
+        let request = RecordingAccessRequest { stream: stream.clone(), recording, token, applies_interval: true };
+        let changes = cluster.replica.changes(stream);
         let cached = lookups.recordings.get(&request).filter(|(_, at, _)| *at == changes);
-        match cached {
-            Some((access, _, checked)) if checked.elapsed() < RECHECK_INTERVAL => return Ok(access),
-            None if !self.is_counted => {
-                let allowance = Allowance::generous_if(request.token.is_some());
-                admission.limit_viewer(RATE_LIMIT, self.ask.client, allowance).await?
+        match (cached, limited) {
+            (Some((access, _, checked)), _) if checked.elapsed() < RECHECK_INTERVAL => return Ok(access),
+            (None, Some(client)) => {
+                admission.limit_viewer(RATE_LIMIT, client, Allowance::generous_if(token.is_some())).await?
             }
-            Some(_) | None => {}
+            (Some(_), _) | (None, None) => {}
         }
         let access = match (cluster.control.recording_access(&request).await, cached) {
             (Ok(access), _) | (Err(_), Some((access, ..))) => access,
