@@ -334,7 +334,7 @@ services:
 
   srs-0:
     <<: *common
-    image: ${SRS_IMAGE:-ossrs/srs:v5.0-r3}
+    image: ${SRS_IMAGE:-ossrs/srs:v7.0-r0}
     user: "10003:10003"
     command: &srs
       - bash
@@ -374,7 +374,7 @@ services:
 
   srs-1:
     <<: *common
-    image: ${SRS_IMAGE:-ossrs/srs:v5.0-r3}
+    image: ${SRS_IMAGE:-ossrs/srs:v7.0-r0}
     user: "10003:10003"
     command: *srs
     environment:
@@ -406,7 +406,7 @@ services:
 
   srs-2:
     <<: *common
-    image: ${SRS_IMAGE:-ossrs/srs:v5.0-r3}
+    image: ${SRS_IMAGE:-ossrs/srs:v7.0-r0}
     user: "10003:10003"
     command: *srs
     environment:

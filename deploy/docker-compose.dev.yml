@@ -30,7 +30,7 @@ services:
 
   # On the host's network: hooks go to 127.0.0.1, where control-api runs, and WebRTC needs its real address.
   node-0: &node
-    image: ossrs/srs:v5.0-r3
+    image: ossrs/srs:v7.0-r0
     network_mode: host
     working_dir: /node
     command: ["/usr/local/srs/objs/srs", "-c", "srs.conf"]

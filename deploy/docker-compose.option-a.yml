@@ -283,7 +283,7 @@ services:
 
   srs:
     <<: *common
-    image: ${SRS_IMAGE:-ossrs/srs:v5.0-r3}
+    image: ${SRS_IMAGE:-ossrs/srs:v7.0-r0}
     user: "10003:10003"
     command:
       - bash

@@ -18,7 +18,7 @@ SERVERS: dict[str, dict[str, object]] = {
     "postgres:16-alpine": {"Entrypoint": ["postgres.sh"], "Env": [f"PATH={PATH}", "PGDATA=/var/lib/postgresql/data"], "StopSignal": "SIGINT"},
     "redis:7-alpine": {"WorkingDir": "/data"},
     "caddy:2-alpine": {"Cmd": "caddy run --config /etc/caddy/Caddyfile --adapter caddyfile".split(), "WorkingDir": "/srv"},
-    "ossrs/srs:v5.0-r3": {"WorkingDir": "/usr/local/srs"},
+    "ossrs/srs:v7.0-r0": {"WorkingDir": "/usr/local/srs"},
     "nginxinc/nginx-unprivileged:1.29-alpine": {"Cmd": ["nginx", "-g", "daemon off;"], "User": "101", "StopSignal": "SIGQUIT"},
     "pause:stand-in": {"Entrypoint": ["sleep", "infinity"], "User": "65535"},
 }

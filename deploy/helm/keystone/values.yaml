@@ -36,7 +36,7 @@ images:
   # Without a tag or digest, the first two get the chart's version.
   app: keystone-app
   web: keystone-web
-  srs: ossrs/srs:v5.0-r3
+  srs: ossrs/srs:v7.0-r0
   caddy: caddy:2-alpine
   # Only for media.nodeAddress: ExternalIP.
   curl: curlimages/curl:8.16.0

@@ -54,7 +54,7 @@ spec:
                 labelSelector: { matchLabels: { app.kubernetes.io/name: srs } }
       containers:
         - name: srs
-          image: ossrs/srs:v5.0-r3
+          image: ossrs/srs:v7.0-r0
           # Each pod mounts only its own secret. SRS reads the hook URLs from variables.
           command: ["/bin/bash", "-c"]
           args:
