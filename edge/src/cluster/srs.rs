@@ -1,6 +1,6 @@
 //! Client of a media node's HTTP API: opens and ends WebRTC sessions, and requests its version.
 //!
-//! SRS signals most failures by closing the connection (proto/src/srs/README.md). The caller interprets that, because it knows what
+//! SRS does not say why most requests fail (proto/src/srs/README.md). The caller interprets that, because it knows what
 //! was already validated. No client query, header or path reaches this module: every URL is built from parsed values.
 //! Each request has its own connection, because two sessions on one connection share a client id in SRS.
 
@@ -54,11 +54,12 @@ pub enum SrsError {
     /// Connect timeout, or no route. Nothing was opened.
     #[error("the node cannot be reached")]
     Unreachable,
-    /// It closed the connection without a response, which is how SRS rejects a request.
-    #[error("the node hung up")]
+    /// It rejected the request without a reason. SRS 5 closes the connection. SRS 7 responds with 401 if the hook refused or was
+    /// unreachable, and otherwise with 500.
+    #[error("the node rejected the request")]
     HungUp,
-    /// It closed the connection, and the cause is known: no control-api is available for its hook.
-    #[error("the node hung up, and no control-api answers its hooks")]
+    /// It rejected the request, and the cause is known: no control-api is available for its hook.
+    #[error("the node rejected the request, and no control-api answers its hooks")]
     NoHook,
     /// Response timeout. A session may have been opened, which SRS will time out.
     #[error("the node did not answer in time")]
@@ -66,7 +67,7 @@ pub enum SrsError {
     /// The stream is already published (409, SRS 7.0.121 and later).
     #[error("the node says the stream is busy")]
     Busy,
-    /// Its hook refused (401, 403).
+    /// It refused an RTMP or SRT client with a status.
     #[error("the node's hook refused")]
     Refused,
     /// It rejected the offer (400).
@@ -151,7 +152,7 @@ impl SrsClient {
         match response.status() {
             StatusCode::CREATED => {}
             StatusCode::CONFLICT => return Err(SrsError::Busy),
-            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => return Err(SrsError::Refused),
+            status if is_rejection(status) => return Err(SrsError::HungUp),
             StatusCode::BAD_REQUEST => return Err(SrsError::Offer),
             _ => return Err(SrsError::BadAnswer("status is not 201")),
         }
@@ -166,6 +167,9 @@ impl SrsClient {
         let url = delete_url(api, stream, session);
         let request = self.http.delete(url).header(header::CONNECTION, "close");
         let response = request.timeout(DELETE_TIMEOUT).send().await.map_err(|e| classify(&e))?;
+        if is_rejection(response.status()) {
+            return Err(SrsError::HungUp);
+        }
         require_success(&response)
     }
 
@@ -192,6 +196,11 @@ pub(crate) fn http_client() -> reqwest::Result<reqwest::Client> {
         .connect_timeout(CONNECT_TIMEOUT)
         .tcp_nodelay(true)
         .build()
+}
+
+/// See [`SrsError::HungUp`].
+fn is_rejection(status: StatusCode) -> bool {
+    matches!(status, StatusCode::UNAUTHORIZED | StatusCode::INTERNAL_SERVER_ERROR)
 }
 
 fn require_success(response: &reqwest::Response) -> Result<(), SrsError> {

@@ -33,7 +33,7 @@ async fn late_srs_codes_are_understood() {
         (400, "5012: RtcSdpDecode", 422),
         (400, "5018: RtcSdpNegotiate", 422),
         (409, "1028: StreamBusy", 409),
-        (401, "4041: SystemAuth", 403),
+        (401, "4041: SystemAuth", 502),
         (500, "1000: Whatever", 502),
     ] {
         let world = World::start().await;
@@ -132,17 +132,19 @@ async fn another_node_takes_it_when_the_first_is_gone() {
     assert_eq!(world.node().held().len(), streams.len(), "whatever the ring says, the living node has them");
 }
 
-/// SRS does that when its hook was lost, and holds the name for a while.
+/// SRS 5 hangs up when its hook was lost, and SRS 7 responds with 401.
 #[actix_web::test]
-async fn another_node_takes_it_when_the_first_hangs_up() {
+async fn another_node_takes_it_when_the_first_rejects_it() {
     let world = World::with(2, &[]).await;
-    let first = world.publish().await;
+    let mut publisher = world.publish().await;
     let home = world.nodes.iter().position(|node| !node.held().is_empty()).unwrap();
-    assert_eq!(world.request(Method::DELETE, &first.url).send().await.unwrap().status(), 200);
-    until("the claim is released", || async { !world.truth.claimed(&cam()) }).await;
-    world.nodes[home].behave(vec![Behave::Close]);
-    world.publish().await;
-    assert_eq!([home, 1 - home].map(|at| world.nodes[at].held().len()), [0, 1]);
+    for rejection in [Behave::Close, Behave::Text(401, "4041: SystemAuth"), Behave::Text(500, "5022: RtcNoSession")] {
+        assert_eq!(world.request(Method::DELETE, &publisher.url).send().await.unwrap().status(), 200);
+        until("the claim is released", || async { !world.truth.claimed(&cam()) }).await;
+        world.nodes[home].behave(vec![rejection.clone()]);
+        publisher = world.publish().await;
+        assert_eq!([home, 1 - home].map(|at| world.nodes[at].held().len()), [0, 1], "{rejection:?}");
+    }
 }
 
 #[actix_web::test]
