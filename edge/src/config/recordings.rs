@@ -1,12 +1,11 @@
 //! Where recordings are stored.
 
+mod options;
+
 use kit::env::Env;
 use object_store::ObjectStoreScheme;
 use std::{fmt, path::PathBuf};
 use url::Url;
-
-/// Prefixes of the object stores' own variables, such as `AWS_ACCESS_KEY_ID` and `AWS_ENDPOINT_URL`.
-const OPTIONS: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct RecordingsConfig {
@@ -34,7 +33,8 @@ pub(super) fn read(env: &mut Env) -> Option<RecordingsConfig> {
     let spool = env.text("RECORDINGS_SPOOL").unwrap_or_else(|| "/tmp/keystone-recordings".to_owned()).into();
     let megabytes = |text: &str| text.parse::<u32>().map_err(|_| "must be a number of megabytes, like 1024".to_owned());
     let min_free_bytes = env.read("RECORDINGS_MIN_FREE_MB", megabytes).map(|megabytes| u64::from(megabytes) << 20);
-    Some(RecordingsConfig { url, spool, min_free_bytes, options: env.starting_with(&OPTIONS) })
+    let options = options::read(env, &url);
+    Some(RecordingsConfig { url, spool, min_free_bytes, options })
 }
 
 fn url(text: &str) -> Result<Url, String> {
@@ -64,10 +64,9 @@ mod tests {
     fn a_store_has_its_credentials_and_shows_none() {
         assert_eq!(of(&[]), Ok(None));
         assert_eq!(of(&[("RECORDINGS_URL", "off")]), Ok(None));
-        let config = of(&[("RECORDINGS_URL", "s3://b/p"), ("AWS_SECRET_ACCESS_KEY", "hunter2"), ("PATH", "/bin")])
-            .unwrap()
-            .unwrap();
-        assert_eq!(config.options, [("AWS_SECRET_ACCESS_KEY".to_owned(), "hunter2".to_owned())]);
+        let key = [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "hunter2")];
+        let config = of(&[("RECORDINGS_URL", "s3://b/p"), key[0], key[1], ("PATH", "/bin")]).unwrap().unwrap();
+        assert_eq!(config.options, key.map(|(name, value)| (name.to_owned(), value.to_owned())));
         assert!(!format!("{config:?}").contains("hunter2"));
     }
 
