@@ -52,15 +52,16 @@ pub async fn exchange(
     if !deleted.is_empty() {
         store::forget(pg, &deleted).await?;
     }
-    let same_store = reports::marker(pg, status.marker.as_deref()).await? == status.marker;
+    let marker = reports::marker(pg, status.marker.as_deref()).await?;
+    let same_store = marker == status.marker;
     let wrong_store = !same_store && status.marker.is_some();
     if status.leaving {
         leases::release(pg, &edge).await?;
-        return Ok(RecordingsResponse { work: Vec::new(), discard, wrong_store, checks_saved });
+        return Ok(RecordingsResponse { work: Vec::new(), discard, marker, wrong_store, checks_saved });
     }
     let (room, capacity, deletions) = if wrong_store {
         status.problem = Some(StorageProblem::StoreNotShared);
-        (0, 0, 0)
+        (0, if status.awaits_mount { status.capacity } else { 0 }, 0)
     } else {
         // An edge that cannot read the marker can still spool. It must not report files as deleted in what may be another store.
         let deletions = if same_store { status.delete_room } else { 0 };
@@ -79,7 +80,7 @@ pub async fn exchange(
     }
     let mut work = if is_recording || is_deleting { leases::of_edge(pg, &edge).await? } else { Vec::new() };
     store::series::add_bounds(pg, periods, &mut work).await?;
-    Ok(RecordingsResponse { work, discard, wrong_store, checks_saved })
+    Ok(RecordingsResponse { work, discard, marker, wrong_store, checks_saved })
 }
 
 /// `POST /internal/v1/recordings:access`.

@@ -5,7 +5,7 @@
 
 use super::{
     Recordings,
-    backoff::Backoff,
+    backoff::{Backoff, attempt},
     segments::Entry,
     spans::Spans,
     spool::{self, BatchKey, Directory, blocking},
@@ -132,8 +132,8 @@ impl Batch {
     /// Spools what the folder does not take in time, until capturing has ended and no segment is only in memory.
     async fn spool_overdue(&self, shared: &Recordings, folder: &Folder) {
         let mut changes = self.state.subscribe();
-        let mut backoff = Backoff::default();
         while let Some(Queued { entry, since, media: Some(media) }) = self.next_unspooled().await {
+            let mut backoff = Backoff::default();
             let is_stored = |state: &BatchState| state.oldest_unspooled().is_none_or(|oldest| oldest.entry != entry);
             let mut delay = UNSPOOLED_TIMEOUT.saturating_sub(since.elapsed());
             while timeout(delay, changes.wait_for(is_stored)).await.is_err() {
@@ -142,7 +142,7 @@ impl Batch {
                         self.set_spooled(&entry).await;
                         break;
                     }
-                    Err(error) => delay = backoff.failed(&shared.metrics, folder, &error),
+                    Err(error) => delay = backoff.failed(shared, folder, &error),
                 }
             }
         }
@@ -245,18 +245,13 @@ impl Batch {
     pub(super) async fn upload(self: Arc<Self>, shared: Arc<Recordings>) {
         let folder = shared.store.recording(&self.key.stream, self.key.recording);
         let mut uploader = None;
-        let mut backoff = Backoff::default();
         let drain = async {
-            let mut failing = None;
+            let mut backoff = Backoff::default();
             while let Some(entries) = self.next_entries().await {
-                match self.upload_entries(&shared, &folder, &mut uploader, &entries).await {
-                    Ok(()) => {
-                        backoff = Backoff::default();
-                        failing = None;
-                    }
+                match attempt(self.upload_entries(&shared, &folder, &mut uploader, &entries)).await {
+                    Ok(()) => backoff = Backoff::default(),
                     Err(error) => {
-                        failing.get_or_insert_with(|| shared.monitor.upload_failed());
-                        let delay = backoff.failed(&shared.metrics, &folder, &error);
+                        let delay = backoff.failed(&shared, &folder, &error);
                         tokio::time::sleep(delay).await;
                     }
                 }

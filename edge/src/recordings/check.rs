@@ -13,6 +13,8 @@ use proto::{EdgeId, keys};
 /// Returns one line per difference.
 pub async fn check_recordings(config: &Config) -> anyhow::Result<Vec<String>> {
     let store = Store::open(config.recordings.as_ref().context("RECORDINGS_URL is not set")?)?;
+    let marker = store.marker().await.context("cannot read the store")?;
+    store.expect(Some(marker.context("the store has no marker; is it mounted?")?));
     let control = connect(config).await?;
     // A row exists before its files do, so reading the store first does not take a new recording for an orphan.
     let mut orphans = store.recordings().await.context("cannot list the store")?;

@@ -1,15 +1,17 @@
 //! Checks that the spool and the store work and have room.
 
-use super::{spool::blocking, store::Store};
+use super::{
+    spool::blocking,
+    store::{Identity, Store},
+};
 use crate::config::RecordingsConfig;
 use proto::api::StorageProblem;
 use rustix::fs::{Access, access, statvfs};
-use std::{
-    io,
-    path::{Path, PathBuf},
-    time::Duration,
+use std::{io, path::Path, time::Duration};
+use tokio::{
+    sync::{Notify, watch},
+    time::sleep,
 };
-use tokio::{sync::watch, time::sleep};
 
 const DISK_INTERVAL: Duration = Duration::from_secs(1);
 /// A probe makes four requests, which a bucket bills.
@@ -26,10 +28,13 @@ struct Disk {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Health {
     pub(super) marker: Option<String>,
+    /// The store has been usable since this edge started.
+    pub(super) had_store: bool,
     probed: bool,
     store_problem: Option<StorageProblem>,
-    /// Batches whose last upload failed. The probe can succeed while they do.
-    failing_uploads: usize,
+    /// Tasks whose last attempt failed. The probe can succeed while they do.
+    failing_tasks: usize,
+    failing_deletions: usize,
     /// `None` while the spool cannot be written.
     spool_disk: Option<Disk>,
     /// `None` while a folder store cannot be written, and for a bucket.
@@ -46,7 +51,12 @@ impl Health {
     }
 
     pub(super) fn store_room_bytes(&self) -> Option<u64> {
-        self.store_disk.map(|disk| disk.free_bytes.saturating_sub(disk.reserve_bytes))
+        self.store_disk.filter(|_| self.had_store).map(|disk| disk.free_bytes.saturating_sub(disk.reserve_bytes))
+    }
+
+    /// Its folder has no marker, and control-api has yet to say whether that makes it the wrong one.
+    pub(super) const fn is_unidentified(&self) -> bool {
+        self.probed && self.marker.is_none() && self.store_problem.is_none()
     }
 
     /// The most serious problem.
@@ -55,10 +65,10 @@ impl Health {
             Some(StorageProblem::SpoolUnwritable)
         } else if self.disks().any(|disk| disk.full) {
             Some(StorageProblem::DiskFull)
-        } else if self.failing_uploads > 0 {
+        } else if self.failing_tasks > 0 {
             Some(StorageProblem::StoreUnavailable)
         } else {
-            self.store_problem
+            self.store_problem.or((self.failing_deletions > 0).then_some(StorageProblem::DeleteDenied))
         }
     }
 }
@@ -69,12 +79,15 @@ pub(super) struct Monitor {
     health: watch::Sender<Health>,
 }
 
-/// Marks the store as unavailable until it is dropped.
-pub(super) struct FailingUpload<'a>(&'a Monitor);
+/// A problem of the store until it is dropped.
+pub(super) struct Failing<'a> {
+    monitor: &'a Monitor,
+    count: fn(&mut Health) -> &mut usize,
+}
 
-impl Drop for FailingUpload<'_> {
+impl Drop for Failing<'_> {
     fn drop(&mut self) {
-        self.0.health.send_modify(|health| health.failing_uploads -= 1);
+        self.monitor.health.send_modify(|health| *(self.count)(health) -= 1);
     }
 }
 
@@ -87,9 +100,17 @@ impl Monitor {
         self.health.borrow().clone()
     }
 
-    pub(super) fn upload_failed(&self) -> FailingUpload<'_> {
-        self.health.send_modify(|health| health.failing_uploads += 1);
-        FailingUpload(self)
+    pub(super) fn task_failed(&self) -> Failing<'_> {
+        self.failing(|health| &mut health.failing_tasks)
+    }
+
+    pub(super) fn deletion_failed(&self) -> Failing<'_> {
+        self.failing(|health| &mut health.failing_deletions)
+    }
+
+    fn failing(&self, count: fn(&mut Health) -> &mut usize) -> Failing<'_> {
+        self.health.send_modify(|health| *count(health) += 1);
+        Failing { monitor: self, count }
     }
 
     /// Whether the store is a folder without any known problem.
@@ -108,20 +129,25 @@ impl Monitor {
     }
 
     /// Never returns. The checks are independent, because a network file system can hang.
-    pub(super) async fn run(&self, store: &Store) {
+    ///
+    /// It notifies `report_due` when the edge sees another marker.
+    pub(super) async fn run(&self, store: &Store, report_due: &Notify) {
         let store_disk = async {
             if let Some(folder) = store.folder() {
-                self.watch_disk(folder, |_| Ok(()), |health| &mut health.store_disk).await;
+                // The disk below a bare mount point must neither stop recordings nor have expired ones erased.
+                let store = store.clone();
+                self.watch_disk(folder, move |_| store.check_mount(), |health| &mut health.store_disk).await;
             }
         };
-        let spool_disk = self.watch_disk(&self.config.spool, std::fs::create_dir_all, |health| &mut health.spool_disk);
-        tokio::join!(self.watch_store(store), store_disk, spool_disk);
+        let create = |path: &Path| std::fs::create_dir_all(path);
+        let spool_disk = self.watch_disk(&self.config.spool, create, |health| &mut health.spool_disk);
+        tokio::join!(self.watch_store(store, report_due), store_disk, spool_disk);
     }
 
     async fn watch_disk(
         &self,
         folder: &Path,
-        prepare: fn(PathBuf) -> io::Result<()>,
+        prepare: impl Fn(&Path) -> io::Result<()> + Clone + Send + 'static,
         field: fn(&mut Health) -> &mut Option<Disk>,
     ) {
         let mut failing = false;
@@ -129,8 +155,8 @@ impl Monitor {
         loop {
             let path = folder.to_owned();
             let min_free_bytes = self.config.min_free_bytes;
-            let disk =
-                blocking(move || prepare(path.clone()).and_then(|()| measure(&path, min_free_bytes, was_full))).await;
+            let prepare = prepare.clone();
+            let disk = blocking(move || prepare(&path).and_then(|()| measure(&path, min_free_bytes, was_full))).await;
             was_full = disk.as_ref().is_ok_and(|disk| disk.full);
             let was_failing = failing;
             failing = disk.is_err();
@@ -142,13 +168,24 @@ impl Monitor {
         }
     }
 
-    async fn watch_store(&self, store: &Store) {
+    async fn watch_store(&self, store: &Store, report_due: &Notify) {
         loop {
-            let result = match store.marker().await {
-                Ok(marker) => {
-                    self.health.send_modify(|health| health.marker = Some(marker));
-                    store.probe().await
+            let identity = store.identify().await;
+            let seen = identity.as_ref().ok().cloned();
+            if let Some(Identity { marker, is_usable }) = &seen {
+                let was_known = self.health().marker == *marker;
+                self.health.send_modify(|health| {
+                    health.marker.clone_from(marker);
+                    health.had_store |= is_usable;
+                });
+                if !was_known {
+                    report_due.notify_one();
                 }
+            }
+            let result = match identity {
+                Ok(Identity { is_usable: true, .. }) => store.probe().await,
+                // Control-api compares the markers, and names that problem.
+                Ok(Identity { is_usable: false, .. }) => Ok(()),
                 Err(error) => Err((StorageProblem::StoreUnavailable, error)),
             };
             let problem = result.as_ref().err().map(|(problem, _)| *problem);
@@ -162,8 +199,18 @@ impl Monitor {
                 health.probed = true;
             });
             let unavailable = problem == Some(StorageProblem::StoreUnavailable);
-            sleep(if unavailable { PROBE_RETRY_INTERVAL } else { PROBE_INTERVAL }).await;
+            tokio::select! {
+                () = sleep(if unavailable { PROBE_RETRY_INTERVAL } else { PROBE_INTERVAL }) => {}
+                () = folder_changed(store, seen), if store.folder().is_some() => {}
+            }
         }
+    }
+}
+
+/// Returns when a folder is mounted, unmounted or adopted.
+async fn folder_changed(store: &Store, seen: Option<Identity>) {
+    while store.identify().await.ok() == seen {
+        tokio::time::timeout(DISK_INTERVAL, store.expectation_changed()).await.ok();
     }
 }
 

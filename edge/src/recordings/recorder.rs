@@ -2,7 +2,7 @@
 
 use super::{
     Recordings,
-    backoff::Backoff,
+    backoff::{Backoff, attempt},
     batch::Batch,
     capture::Capture,
     store::{Completed, Folder},
@@ -44,22 +44,24 @@ pub(super) async fn run(
     };
     loop {
         let work = lease.borrow_and_update().clone();
+        backoff.is_deleting = work.task == RecordingTask::Delete;
         let is_last = closing.is_cancelled();
         if let Some(capture) = &mut capture {
-            match poll(capture, &work).await {
+            match attempt(poll(capture, &work)).await {
                 Ok(()) if work.task == RecordingTask::Record => backoff = Backoff::default(),
                 Ok(()) => {}
                 // The live window keeps segments only briefly, so capturing does not slow down.
-                Err(error) => _ = backoff.failed(&shared.metrics, &folder, &error),
+                Err(error) => _ = backoff.failed(&shared, &folder, &error),
             }
         }
         if is_last {
             return None;
         }
-        let retry_delay = match closing.run_until_cancelled(conclude(&shared, &folder, &work, capture.as_ref())).await {
+        let conclusion = attempt(conclude(&shared, &folder, &work, capture.as_ref()));
+        let retry_delay = match closing.run_until_cancelled(conclusion).await {
             Some(Ok(Some(outcome))) => return Some(outcome),
             Some(Ok(None)) | None => None,
-            Some(Err(error)) => Some(backoff.failed(&shared.metrics, &folder, &error)),
+            Some(Err(error)) => Some(backoff.failed(&shared, &folder, &error)),
         };
         tokio::select! {
             biased;

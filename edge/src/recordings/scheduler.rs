@@ -27,7 +27,7 @@ use std::{
 };
 use tokio::{
     sync::{broadcast, watch},
-    task::JoinSet,
+    task::{JoinError, JoinSet},
     time::timeout,
 };
 use tokio_util::sync::CancellationToken;
@@ -51,6 +51,13 @@ enum Intent {
     Rescue,
     /// It gives up its leases.
     Leave,
+}
+
+/// Recorders and uploads retry their steps after a panic. One that has died anyway takes the scheduler with it.
+fn escalate(error: JoinError) {
+    if let Ok(panic) = error.try_into_panic() {
+        std::panic::resume_unwind(panic);
+    }
 }
 
 pub(super) struct Scheduler {
@@ -93,7 +100,8 @@ impl Scheduler {
     pub(super) async fn run(mut self, on_air: broadcast::Receiver<StreamId>, stop: CancellationToken) {
         let shared = self.shared.clone();
         let checks = self.checks.clone();
-        let all = async { tokio::join!(shared.monitor.run(&shared.store), checks.run(on_air), self.work()) };
+        let monitor = shared.monitor.run(&shared.store, &shared.report_due);
+        let all = async { tokio::join!(monitor, checks.run(on_air), self.work()) };
         stop.run_until_cancelled(all).await;
         checks.poll(PollKind::Last);
         self.sync_briefly(Intent::Rescue).await;
@@ -134,10 +142,10 @@ impl Scheduler {
                 biased;
                 done = self.recorders.next() => match done {
                     Ok(outcome) => self.outcomes.extend(outcome),
-                    Err(error) => tracing::error!(%error, "a recorder failed"),
+                    Err(error) => escalate(error),
                 },
                 Some(done) = self.uploads.join_next() => if let Err(error) = done {
-                    tracing::error!(%error, "an upload failed");
+                    escalate(error);
                 },
                 () = self.shared.report_due.notified(), if !self.cluster.drain.handover.is_cancelled() => {
                     self.sync(Intent::Work).await;
@@ -178,7 +186,7 @@ impl Scheduler {
         let recordings = self.recorders.len().saturating_sub(self.deletions);
         let excess_batches = self.batches.len().saturating_sub(BATCHES_MAX);
         let busy = recordings.max(excess_batches);
-        let unable = leaving || health.problem() == Some(StorageProblem::SpoolUnwritable);
+        let unable = leaving || health.is_unidentified() || health.problem() == Some(StorageProblem::SpoolUnwritable);
         RecorderStatus {
             capacity: if unable { 0 } else { RECORDINGS_MAX.saturating_sub(busy) as u64 },
             delete_room: DELETIONS_MAX.saturating_sub(self.deletions) as u64,
@@ -188,6 +196,7 @@ impl Scheduler {
             segments_waiting: self.batches.iter().map(|batch| batch.waiting() as u64).sum(),
             free_bytes: health.free_bytes(),
             store_room_bytes: health.store_room_bytes(),
+            awaits_mount: health.had_store && self.shared.store.folder().is_some(),
             marker: health.marker,
             batches: self.batches.iter().take(WORK_ENTRIES_MAX).map(|batch| batch.report()).collect(),
             checks: self.checks.reports(),
@@ -219,7 +228,7 @@ impl Scheduler {
         let checks = status.checks.clone();
         let spans = status.spans.clone();
         let response = self.cluster.control.recordings(&self.request(status, intent)).await;
-        let RecordingsResponse { work, discard, wrong_store, checks_saved } = match response {
+        let RecordingsResponse { work, discard, marker, wrong_store, checks_saved } = match response {
             Ok(response) => response,
             Err(error) => {
                 // If another edge has taken over meanwhile, both save the same segments.
@@ -227,10 +236,11 @@ impl Scheduler {
                 return false;
             }
         };
+        self.shared.store.expect(marker);
         let was_wrong_store = std::mem::replace(&mut self.wrong_store, wrong_store);
         if wrong_store && !was_wrong_store {
             tracing::error!(
-                "RECORDINGS_URL is not the cluster's store, so this edge takes no recordings. Mount the store or correct the setting. \
+                "RECORDINGS_URL is not the cluster's store, so this edge saves nothing there. Mount the store or correct the setting. \
                  If the store was replaced on purpose, run `keystone recordings adopt-store {}`",
                 self.cluster.edge
             );

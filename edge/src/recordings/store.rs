@@ -9,6 +9,7 @@
 
 mod append;
 mod folder;
+mod mount;
 mod part;
 mod tail;
 
@@ -19,19 +20,19 @@ pub(super) use tail::{UNLISTED_MAX, is_in_tail};
 use super::{name::content_type, version::NewerVersion};
 use crate::{config::RecordingsConfig, error::ApiError};
 use bytes::Bytes;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{StreamExt as _, TryFutureExt as _, TryStreamExt as _, stream};
+use mount::{Mount, Unmarked};
 use object_store::{
     Attribute, Attributes, ObjectMeta, ObjectStore, ObjectStoreExt as _, ObjectStoreScheme, PutMode, PutOptions,
     local::LocalFileSystem, parse_url_opts, path::Path, prefix::PrefixStore,
 };
-use proto::{RecordingId, StreamId, api::StorageProblem};
+use proto::{RecordingId, StreamId, api::StorageProblem, secret::sha256_hex};
 use std::{
     collections::{BTreeSet, HashMap},
     io,
     sync::Arc,
     time::Duration,
 };
-use tokio::sync::Semaphore;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -40,10 +41,9 @@ const BULK_TIMEOUT: Duration = Duration::from_secs(60);
 /// For listing a recording to complete or delete it. One made by version 0.3 can have millions of segments.
 const INVENTORY_TIMEOUT: Duration = Duration::from_secs(1_800);
 const REMOVED_AT_ONCE: usize = 2_000;
-/// A hung file system keeps a thread per operation, and the spool needs threads too.
-const FOLDER_OPERATIONS_MAX: usize = 64;
 /// No stream id contains a dot.
 const OWN_FOLDER: &str = ".keystone";
+const MARKER: &str = "marker";
 const MARKER_LEN: usize = 24;
 
 /// Why the store did not do something. Its text may go into logs: it names no credential.
@@ -53,7 +53,7 @@ pub(crate) enum StoreError {
     Timeout(Duration),
     #[error(transparent)]
     Failed(#[from] object_store::Error),
-    #[error("cannot write to the folder: {0}")]
+    #[error("cannot use the folder: {0}")]
     Folder(#[from] io::Error),
     #[error("cannot read {0}: {1}")]
     Newer(Path, NewerVersion),
@@ -79,11 +79,24 @@ fn found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> 
     }
 }
 
+async fn read(objects: &dyn ObjectStore, path: &Path) -> object_store::Result<Option<Bytes>> {
+    found(async { objects.get(path).await?.bytes().await }.await)
+}
+
 #[derive(Debug, Clone)]
 pub(crate) struct Store {
     objects: Arc<dyn ObjectStore>,
-    /// The path of a folder store, and its limit of concurrent operations.
-    local: Option<(Arc<std::path::Path>, Arc<Semaphore>)>,
+    /// `None` for a bucket.
+    local: Option<Arc<Mount>>,
+}
+
+/// Which store an edge sees.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Identity {
+    /// The SHA-256 hash of its marker, in hex.
+    pub(super) marker: Option<String>,
+    /// It is a bucket, or a folder that control-api has named as the cluster's store.
+    pub(super) is_usable: bool,
 }
 
 impl Store {
@@ -94,7 +107,8 @@ impl Store {
             let folder = config.url.to_file_path().map_err(|()| io::Error::other("the URL names no folder"))?;
             std::fs::create_dir_all(&folder)?;
             let objects = LocalFileSystem::new_with_prefix(&folder)?.with_automatic_cleanup(true).with_fsync(true);
-            let local = Some((folder.into(), Arc::new(Semaphore::new(FOLDER_OPERATIONS_MAX))));
+            // `LocalFileSystem` resolves links once, and the marker must be read where it writes.
+            let local = Some(Arc::new(Mount::new(std::fs::canonicalize(folder)?)));
             return Ok(Self { objects: Arc::new(objects), local });
         }
         let options = config.options.iter().map(|(name, value)| (name.to_ascii_lowercase(), value));
@@ -103,28 +117,70 @@ impl Store {
     }
 
     pub(super) fn folder(&self) -> Option<&std::path::Path> {
-        self.local.as_ref().map(|(folder, _)| &**folder)
+        self.local.as_ref().map(|mount| mount.root.as_path())
+    }
+
+    /// From now on, a folder without this marker refuses every operation. `None` if the cluster has no store yet.
+    pub(super) fn expect(&self, marker: Option<String>) {
+        if let Some(mount) = &self.local {
+            mount.expect(marker);
+        }
+    }
+
+    /// Never returns for a bucket.
+    pub(super) async fn expectation_changed(&self) {
+        match &self.local {
+            Some(mount) => mount.expectation_changed().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Fails for a folder that is not the cluster's store. It blocks.
+    pub(super) fn check_mount(&self) -> io::Result<()> {
+        self.local.as_ref().map_or(Ok(()), |mount| mount.check())
     }
 
     pub(super) fn recording(&self, stream: &StreamId, id: RecordingId) -> Folder {
         Folder { store: self.clone(), path: Path::from_iter([stream.to_string(), id.to_string()]) }
     }
 
-    /// Returns the SHA-256 hash of the marker, in hex. Creates the marker if the store has none.
-    pub(super) async fn marker(&self) -> StoreResult<String> {
-        let path = Path::from_iter([OWN_FOLDER, "marker"]);
-        let mut marker = self.get(path.clone()).await?;
-        // Another edge may create it first, and some stores have no conditional writes.
-        for mode in [PutMode::Create, PutMode::Overwrite] {
-            if marker.is_none() {
-                let last_attempt = mode == PutMode::Overwrite;
-                match self.put(path.clone(), kit::random::letters(MARKER_LEN).into(), mode).await {
-                    Err(error) if last_attempt => return Err(error),
-                    Ok(()) | Err(_) => marker = self.get(path.clone()).await?,
-                }
-            }
+    /// The SHA-256 hash of the marker, in hex.
+    pub(super) async fn marker(&self) -> StoreResult<Option<String>> {
+        let objects = self.objects.clone();
+        let read = async move { Ok(read(&*objects, &Path::from_iter([OWN_FOLDER, MARKER])).await?) };
+        Ok(self.call_unchecked(READ_TIMEOUT, read).await?.map(|marker| sha256_hex(&marker)))
+    }
+
+    /// Reads the marker. A bucket without one gets one, and so does a folder that is to become the cluster's store.
+    pub(super) async fn identify(&self) -> StoreResult<Identity> {
+        let mut marker = self.marker().await?;
+        if marker.is_none() {
+            let new = || Unmarked::Mark(kit::random::letters(MARKER_LEN));
+            marker = match self.local.as_ref().map_or_else(new, |mount| mount.unmarked()) {
+                Unmarked::Wait => None,
+                Unmarked::Propose(hash) => Some(hash),
+                Unmarked::Mark(text) => self.mark(text.into()).await?,
+            };
         }
-        Ok(proto::secret::sha256_hex(&marker.unwrap_or_default()))
+        let is_usable = self.local.as_ref().is_none_or(|mount| marker.as_ref().is_some_and(|hash| mount.accepts(hash)));
+        Ok(Identity { marker, is_usable })
+    }
+
+    /// Another edge may write its marker first, and some stores have no conditional writes.
+    async fn mark(&self, text: Bytes) -> StoreResult<Option<String>> {
+        let write = |mode: PutMode| {
+            let objects = self.objects.clone();
+            let path = Path::from_iter([OWN_FOLDER, MARKER]);
+            let body = text.clone().into();
+            self.call_unchecked(WRITE_TIMEOUT, async move { Ok(objects.put_opts(&path, body, mode.into()).await?) })
+        };
+        if write(PutMode::Create).await.is_err() && self.marker().await?.is_none() {
+            write(PutMode::Overwrite).await?;
+        }
+        if let Some(mount) = &self.local {
+            mount.renew_proposal();
+        }
+        self.marker().await
     }
 
     /// Writes, lists and deletes an object.
@@ -152,14 +208,23 @@ impl Store {
         T: Send + 'static,
         F: Future<Output = object_store::Result<T>> + Send + 'static,
     {
-        let operation = operation(self.objects.clone());
-        let limited = async {
-            let Some((_, limit)) = &self.local else { return operation.await };
-            let permit = limit.clone().acquire_owned().await;
-            // A file operation cannot be cancelled, so it keeps its permit after the timeout.
-            tokio::spawn(async move { (operation.await, permit).0 }).await?
-        };
-        Ok(tokio::time::timeout(timeout, limited).await.map_err(|_| StoreError::Timeout(timeout))??)
+        let operation = operation(self.objects.clone()).err_into();
+        match &self.local {
+            Some(mount) => mount.run(timeout, mount.checked(operation)).await,
+            None => self.call_unchecked(timeout, operation).await,
+        }
+    }
+
+    /// It also uses a folder that is not the cluster's store.
+    async fn call_unchecked<T: Send + 'static>(
+        &self,
+        timeout: Duration,
+        operation: impl Future<Output = StoreResult<T>> + Send + 'static,
+    ) -> StoreResult<T> {
+        match &self.local {
+            Some(mount) => mount.run(timeout, operation).await,
+            None => tokio::time::timeout(timeout, operation).await.map_err(|_| StoreError::Timeout(timeout))?,
+        }
     }
 
     async fn put(&self, path: Path, body: Bytes, options: impl Into<PutOptions>) -> StoreResult<()> {
@@ -175,8 +240,7 @@ impl Store {
     }
 
     async fn get(&self, path: Path) -> StoreResult<Option<Bytes>> {
-        self.call(READ_TIMEOUT, |objects| async move { found(async { objects.get(&path).await?.bytes().await }.await) })
-            .await
+        self.call(READ_TIMEOUT, |objects| async move { read(&*objects, &path).await }).await
     }
 
     async fn head(&self, path: Path) -> StoreResult<Option<ObjectMeta>> {

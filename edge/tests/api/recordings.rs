@@ -12,6 +12,7 @@ mod legacy;
 #[cfg(target_os = "linux")]
 mod long;
 mod mp4;
+mod store;
 mod timeline;
 mod tracks;
 

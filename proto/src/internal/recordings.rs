@@ -37,6 +37,8 @@ pub struct RecorderStatus {
     pub rescuing: bool,
     /// The SHA-256 of the marker that identifies its store, once read.
     pub marker: Option<String>,
+    /// Its folder has been the cluster's store. If the marker differs, it can spool recordings until the mount is back.
+    pub awaits_mount: bool,
     pub problem: Option<StorageProblem>,
     pub segments_waiting: u64,
     pub free_bytes: u64,
@@ -124,6 +126,8 @@ pub struct RecordingsResponse {
     pub work: Vec<RecordingWork>,
     /// Reported recordings that were deleted.
     pub discard: Vec<RecordingId>,
+    /// The SHA-256 of the cluster's marker, once an edge has reported one.
+    pub marker: Option<String>,
     /// The edge's marker is not the cluster's.
     pub wrong_store: bool,
     /// The request had [`RecorderStatus::checks`], and they were stored.

@@ -124,7 +124,7 @@ async fn an_edge_with_another_store_gets_no_work_until_an_operator_adopts_it() {
     let admin = scene.control().admin("root").await;
     scene.report_status("edge-2", json!({ "leaving": true })).await;
     let separate = async || scene.report_status("edge-3", json!({ "marker": "separate", "free_bytes": 7 })).await;
-    assert_eq!(separate().await, json!({ "work": [], "discard": [], "wrong_store": true }));
+    assert_eq!(separate().await, json!({ "work": [], "discard": [], "marker": "shared", "wrong_store": true }));
     let listed = scene.control().get("/v1/recordings/storage", Some(&admin)).await.is(200).body;
     assert_eq!(
         listed["edges"],
@@ -140,5 +140,18 @@ async fn an_edge_with_another_store_gets_no_work_until_an_operator_adopts_it() {
     assert_eq!(scene.test.database.count("audit_log WHERE action = 'edge.adopt_store'").await, 1);
     assert_eq!(scene.report_status("edge-4", json!({})).await["wrong_store"], true);
     assert_eq!(separate().await["work"][0]["id"], json!(id));
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn an_edge_whose_mount_is_away_spools_what_no_other_edge_takes_and_deletes_nothing() {
+    let (scene, id) = Scene::recorded("public").await;
+    scene.report_status("edge-2", json!({ "leaving": true })).await;
+    let waiting = "UPDATE recordings SET started_at = now() - interval '3 seconds';
+                   INSERT INTO recordings (stream_id, title, stopped_at, deleted_at) SELECT id, title, now(), now() - interval '1 day' FROM streams";
+    scene.test.database.run(waiting).await;
+    let response = scene.report_status("edge-3", json!({ "marker": "bare", "awaits_mount": true })).await;
+    let taken = Vec::from_iter(response["work"].as_array().unwrap().iter().map(|work| &work["id"]));
+    assert_eq!(taken, [&json!(id)]);
     scene.stop().await;
 }

@@ -1,7 +1,7 @@
 //! Runs a download in a task of its own, so that a client that stops reading holds nothing for long.
 
 use super::slots::Slot;
-use crate::error::ApiError;
+use crate::{error::ApiError, recordings::backoff::attempt};
 use bytes::Bytes;
 use futures_util::{
     Stream, StreamExt as _,
@@ -63,7 +63,7 @@ pub(super) async fn start<F: Future<Output = io::Result<()>> + Send + 'static>(
 
 /// The producer and the slot are released before the error is queued, because a stalled client may never take it.
 async fn supervise(producer: impl Future<Output = io::Result<()>>, slot: Slot, sink: Sink, outcomes: IntCounterVec) {
-    let result = producer.await;
+    let result = attempt(producer).await;
     drop(slot);
     let Err(error) = result else { return outcomes.with_label_values(&["complete"]).inc() };
     if error.kind() == io::ErrorKind::ConnectionAborted {

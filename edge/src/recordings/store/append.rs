@@ -1,8 +1,9 @@
 //! Adds segments to a recording in a folder, in one blocking call and without rewriting its partial playlist.
 
-use super::{Folder, Part, StoreError, StoreResult, WRITE_TIMEOUT};
+use super::{Folder, Part, StoreResult, WRITE_TIMEOUT};
 use crate::recordings::{segments::Entry, spool::blocking};
 use bytes::Bytes;
+use futures_util::TryFutureExt as _;
 use std::{
     fs::{self, File},
     io::{self, Write as _},
@@ -14,27 +15,23 @@ impl Folder {
     ///
     /// After an error, the playlist may end in the middle of a line.
     pub(crate) async fn append(&self, segments: Vec<(Entry, Bytes)>, continuation: &Part) -> StoreResult<()> {
-        let (root, limit) = self.store.local.as_ref().ok_or(io::Error::from(io::ErrorKind::Unsupported))?;
-        let directory = root.join(self.path.as_ref());
-        let playlist = root.join(self.part_path(continuation.id).as_ref());
+        let mount = self.store.local.clone().ok_or(io::Error::from(io::ErrorKind::Unsupported))?;
+        let directory = mount.root.join(self.path.as_ref());
+        let playlist = mount.root.join(self.part_path(continuation.id).as_ref());
         let lines = continuation.render_continuation();
-        let write = async {
-            let permit = limit.clone().acquire_owned().await;
-            blocking(move || {
-                // A file operation cannot be cancelled, so it keeps its permit after the timeout.
-                let _permit = permit;
-                let mut playlist = File::options().append(true).open(playlist)?;
-                for (entry, data) in &segments {
-                    write_segment(&directory, entry, data)?;
-                }
-                playlist.write_all(lines.as_bytes())?;
-                // In this order, a journal commits the names and the playlist together.
-                playlist.sync_data()?;
-                File::open(directory)?.sync_all()
-            })
-            .await
-        };
-        Ok(tokio::time::timeout(WRITE_TIMEOUT, write).await.map_err(|_| StoreError::Timeout(WRITE_TIMEOUT))??)
+        let write = blocking(move || {
+            mount.check()?;
+            let mut playlist = File::options().append(true).open(playlist)?;
+            for (entry, data) in &segments {
+                write_segment(&directory, entry, data)?;
+            }
+            playlist.write_all(lines.as_bytes())?;
+            // In this order, a journal commits the names and the playlist together.
+            playlist.sync_data()?;
+            File::open(directory)?.sync_all()?;
+            mount.check()
+        });
+        self.store.call_unchecked(WRITE_TIMEOUT, write.err_into()).await
     }
 }
 

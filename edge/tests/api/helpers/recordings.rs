@@ -24,6 +24,8 @@ pub(crate) struct Recorded {
     pub(crate) access_requests: usize,
     pub(crate) batches: BTreeMap<u32, BatchReport>,
     pub(crate) status: RecorderStatus,
+    /// That of the cluster's store.
+    pub(crate) marker: Option<String>,
     /// The newest report about each publisher.
     pub(crate) checks: BTreeMap<SessionId, PublisherCheck>,
     pub(crate) timeline: Vec<TimelineEntry>,
@@ -78,6 +80,9 @@ impl Recorded {
         }
         let discard =
             self.batches.values().map(|batch| batch.recording).filter(|id| !self.rows.contains_key(id)).collect();
-        RecordingsResponse { work, discard, wrong_store: false, checks_saved: !self.status.checks.is_empty() }
+        let marker = self.marker.take().or(self.status.marker.clone());
+        self.marker.clone_from(&marker);
+        let wrong_store = self.status.marker.is_some() && self.status.marker != marker;
+        RecordingsResponse { work, discard, marker, wrong_store, checks_saved: !self.status.checks.is_empty() }
     }
 }

@@ -154,6 +154,7 @@ async fn only_edges_that_share_a_store_report_the_same_marker() {
 async fn check_recordings_lists_the_differences_between_store_and_database() {
     let folder = Folder::new();
     let (world, _) = World::with_store(&folder, &[]).await;
+    until("the store has a marker", || async { world.truth.recordings(|all| all.marker.is_some()) }).await;
     let [_, orphan, missing, damaged] = [(); 4].map(|()| folder.store(&world, &[vec![vec![0]; 2]]));
     let check = async || edge_program(&world).arg("check-recordings").output().await.unwrap();
     assert!(check().await.status.success());
