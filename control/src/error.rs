@@ -115,6 +115,8 @@ kit::problems! {
         TooManyClips { limit: i64 } = CONFLICT "too-many-clips" "Too many clip links",
         #[error("PostgreSQL's clock disagrees with the cluster's; correct it first")]
         ClocksDisagree = CONFLICT "clocks-disagree" "Clocks disagree",
+        #[error("the stream's access has changed since you read it; read it again, and repeat your change if it still applies")]
+        AccessChanged = CONFLICT "access-changed" "Access has changed",
         #[error("the stream has no start time")]
         NotScheduled = CONFLICT "not-scheduled" "Stream not scheduled",
         #[error("this installation sends no mail; an administrator can set SMTP_URL")]

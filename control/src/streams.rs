@@ -163,6 +163,9 @@ impl Streams {
     pub async fn update(&self, id: &StreamId, body: &UpdateStream, by: &Actor) -> Result<Stream, ApiError> {
         let mut settings = self.check(body.clone())?;
         let (transaction, was) = self.lock(id, by).await?;
+        if body.if_access_version.as_ref().is_some_and(|version| *version != was.access_version()) {
+            return Err(ApiError::AccessChanged);
+        }
         settings.imply_review(Previous { was_rehearsal: was.details.rehearsal, had_audience: was.has_audience() });
         let changed = apply(&transaction, &was, &settings).await?;
         let action = match (was.details.rehearsal, changed.details.rehearsal) {

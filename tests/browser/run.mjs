@@ -32,6 +32,7 @@ import { https } from "./https.mjs";
 import { EXIT_INCONCLUSIVE, watchInterference } from "./interference.mjs";
 import { layout } from "./layout.mjs";
 import { limits } from "./limits.mjs";
+import { managers } from "./managers.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
@@ -76,6 +77,7 @@ const SCENARIOS = new Map(
     codecs,
     takeover,
     accounts,
+    managers,
     event,
     mail,
     company,

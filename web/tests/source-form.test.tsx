@@ -20,7 +20,7 @@ test("adding a private recording asks for consent again", async () => {
   const sent: unknown[] = [];
   vi.stubGlobal("fetch", async (request: Request) => {
     if (request.method === "PUT") sent.push(await request.json());
-    return Response.json({ items });
+    return Response.json(request.url.endsWith("/source") ? saved : { items });
   });
   const saved: Source = {
     recordings: ["a"],

@@ -175,14 +175,16 @@ test("End broadcast can revoke the key that the encoder uses", async () => {
 });
 
 test.each([
-  [" new-key ", { name: "Twitch", stream_key: "new-key" }],
-  ["", { name: "Twitch" }],
+  [" new-key ", { name: "Main", stream_key: "new-key" }],
+  ["", { name: "Main" }],
 ])("a failing restream shows its error, and saving the key %j sends %j", async (key, body) => {
   const output = { id: "o1", name: "Twitch", url: "rtmp://host.test/app", state: "failed", error: "wrong key" };
   responses["GET /v1/streams/cam1/outputs"] = { items: [output] };
   await visit("/streams/cam1");
   await screen.findByText("Wrong key.");
-  fill((await openDialog("Edit Twitch")).getByLabelText(/Stream key/), key);
+  const dialog = await openDialog("Edit Twitch");
+  fill(dialog.getByLabelText("Name"), "Main");
+  fill(dialog.getByLabelText(/Stream key/), key);
   submit();
   await sent("PATCH /v1/streams/cam1/outputs/o1", body);
 });
@@ -221,10 +223,12 @@ test("the ladder is the default, a selection or empty", async () => {
   responses["GET /v1/site"] = { name: "Keystone", default_ladder: ["480p"] };
   await visit("/streams/cam1/settings");
   const save = async (name: string, ladder: unknown) => {
+    responses["PATCH /v1/streams/cam1"] = { ...fixtures["GET /v1/streams/cam1"], ladder };
     const box = await screen.findByRole<HTMLInputElement>("checkbox", { name });
     fireEvent.click(box);
     fireEvent.submit(box.form as HTMLFormElement);
-    await sent("PATCH /v1/streams/cam1", expect.objectContaining({ ladder }));
+    await sent("PATCH /v1/streams/cam1", { ladder });
+    await waitFor(() => expect(box.isConnected).toBe(false));
   };
   await save("240p", ["480p", "240p"]);
   await save("Use the default (480p)", null);

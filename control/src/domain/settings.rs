@@ -3,7 +3,10 @@
 
 use super::{account::Email, metadata, quota, stream, text};
 use cluster::Invalid;
-use proto::api::{Audience, CreateStream, UpdateStream};
+use proto::{
+    api::{Audience, CreateStream, Stream, UpdateStream},
+    secret::sha256_hex,
+};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use time::{OffsetDateTime, UtcOffset};
@@ -33,6 +36,8 @@ pub fn initial(body: &CreateStream) -> serde_json::Result<UpdateStream> {
 
 impl Settings {
     pub fn check(mut change: UpdateStream, now: OffsetDateTime) -> Result<Self, Invalid> {
+        // A precondition is not a column.
+        change.if_access_version = None;
         change.title = change.title.as_deref().map(stream::title).transpose()?;
         change.description = change.description.as_deref().map(metadata::description).transpose()?;
         change.summary = change.summary.as_deref().map(metadata::summary).transpose()?;
@@ -77,6 +82,13 @@ impl Settings {
     pub fn to_json(&self) -> Value {
         Value::Object(self.0.clone())
     }
+}
+
+/// A digest of the settings that decide who may watch. Unlike a counter, it needs no column, and covers every way to change them.
+pub fn access_version(stream: &Stream, audience: Option<&Audience>) -> String {
+    let access =
+        json!([stream.visibility, audience, stream.allowed_sites, stream.max_viewers, stream.review_recordings]);
+    sha256_hex(access.to_string().as_bytes())
 }
 
 /// Keycloak writes groups as paths, so a leading slash is ignored.

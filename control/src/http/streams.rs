@@ -187,7 +187,8 @@ pub async fn get(anyone: Anyone, req: HttpRequest, streams: Data<Streams>) -> Re
 /// Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/streams/{stream}", tag = "streams", request_body = UpdateStream, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
-    responses((status = 200, body = Stream), (status = 404, description = "stream-not-found"), (status = 422, description = "invalid-value")))]
+    responses((status = 200, body = Stream), (status = 404, description = "stream-not-found"), (status = 409, description = "access-changed"),
+        (status = 422, description = "invalid-value")))]
 pub async fn update(
     owner: Owner,
     body: Json<UpdateStream>,

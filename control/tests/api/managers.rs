@@ -183,3 +183,44 @@ async fn a_watch_only_account_runs_nothing() {
     }
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn a_change_that_is_based_on_outdated_access_is_refused() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let max = scene.manager("max").await;
+    let path = scene.path("");
+    assert_eq!(control.get(&path, None).await.is(200).body.get("access_version"), None);
+    let changes = [
+        json!({ "visibility": "private" }),
+        json!({ "audience": { "users": ["ann@example.com", "bob@example.com"] } }),
+        json!({ "audience": { "users": ["ann@example.com"] } }),
+        json!({ "allowed_sites": ["https://example.com"] }),
+        json!({ "max_viewers": 5 }),
+        json!({ "review_recordings": false }),
+    ];
+    for change in changes {
+        let loaded = control.get(&path, owner).await.is(200).body;
+        let present = control.patch(&path, Some(&max), change.clone()).await.is(200).body;
+        let stale = json!({ "title": "Lost", "visibility": "public", "if_access_version": loaded["access_version"] });
+        control.patch(&path, owner, stale).await.is_problem(409, "access-changed");
+        let after = control.get(&path, owner).await.is(200).body;
+        for name in ["title", "visibility", "audience", "updated_at", "access_version"] {
+            assert_eq!(after[name], present[name], "{name} after {change}");
+        }
+    }
+
+    // Other settings are no conflict, and only one of two concurrent changes is stored.
+    let version = control.get(&path, owner).await.body["access_version"].clone();
+    control.patch(&path, Some(&max), json!({ "title": "Renamed" })).await.is(200);
+    let change = |visibility| json!({ "visibility": visibility, "if_access_version": version });
+    let (first, second) = tokio::join!(
+        control.patch(&path, owner, change("public")),
+        control.patch(&path, Some(&max), change("unlisted"))
+    );
+    let mut statuses = [first.status, second.status];
+    statuses.sort_unstable();
+    assert_eq!(statuses, [200, 409]);
+    scene.stop().await;
+}

@@ -152,6 +152,9 @@ pub struct UpdateStream {
     #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u32>, minimum = 1, maximum = 10_000_000)]
     pub expected_viewers: Option<Option<u32>>,
+    /// The `access_version` that this change is based on. If the stream has another one, nothing changes and the response is 409.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub if_access_version: Option<String>,
 }
 
 /// A stream.
@@ -215,6 +218,10 @@ pub struct Stream {
     /// `GET /v1/streams/{stream}` returns it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recordings_version: Option<String>,
+    /// An opaque value that changes with `visibility`, `audience`, `allowed_sites`, `max_viewers` and `review_recordings`. For its
+    /// managers only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_version: Option<String>,
     /// Present while it has a publisher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,

@@ -1,11 +1,12 @@
 /** Changes the user's handle, on the account page. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call } from "../api/keystone";
 import { ownStreams, queries } from "../api/queries";
 import { ownHandle } from "../api/studio-queries";
 import { studio } from "../text/studio";
+import { useEditing } from "../ui/editing";
 import { Refusal } from "../ui/notice";
 import { useWork } from "../ui/work";
 
@@ -17,22 +18,30 @@ export function ChangeHandle(): JSX.Element {
   const online = streams.some(({ visibility }) => visibility === "public");
   const [saved, setSaved] = useState(false);
   const { busy, problem, run } = useWork();
+  const { form, loaded, loads, load, changes } = useEditing(handle, (fields) => ({
+    handle: String(new FormData(fields).get("handle")),
+  }));
+  useEffect(() => {
+    if (handle !== loaded) load(handle);
+  }, [handle]);
+  const save = async (wanted: string): Promise<void> => {
+    await call("POST /v1/auth/handle", { body: { handle: wanted } });
+    await queries.invalidateQueries({ queryKey: ownHandle.queryKey });
+  };
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const wanted = String(new FormData(event.currentTarget as HTMLFormElement).get("handle"));
-    const done = await run(() => call("POST /v1/auth/handle", { body: { handle: wanted } }));
-    if (done) await queries.invalidateQueries({ queryKey: ownHandle.queryKey });
-    setSaved(done);
+    const wanted = changes()?.handle;
+    setSaved(wanted === undefined || (await run(() => save(wanted))));
   };
   return (
-    <form class="panel" onSubmit={(event) => void submit(event)} onInput={() => setSaved(false)}>
+    <form class="panel" ref={form} onSubmit={(event) => void submit(event)} onInput={() => setSaved(false)}>
       <h2>{text.title}</h2>
       <p class="soft">{text.means}</p>
       {handle !== undefined && <p>{online ? <a href={`/@${handle}`}>{address}</a> : address}</p>}
       <label>
         {text.name} <span class="hint">{text.rule}</span>
         <input
-          key={handle}
+          key={loads}
           name="handle"
           required
           minLength={3}
@@ -41,7 +50,7 @@ export function ChangeHandle(): JSX.Element {
           title={text.rule}
           autocapitalize="none"
           autocomplete="off"
-          defaultValue={handle}
+          defaultValue={loaded}
         />
       </label>
       <p class="soft">{text.before}</p>

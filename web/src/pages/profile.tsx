@@ -3,12 +3,13 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Problem } from "../../rtc/src/problem";
 import { call, client, useWho } from "../api/keystone";
-import type { User } from "../api/schema";
+import type { UpdateMe, User } from "../api/schema";
 import { API_BASE } from "../config";
 import { go, useTitle } from "../router";
 import { common } from "../text/common";
 import { studio } from "../text/studio";
 import { Dialog } from "../ui/dialog";
+import { useEditing } from "../ui/editing";
 import { Note, Refusal } from "../ui/notice";
 import { Head } from "../ui/parts";
 import { Cover } from "../ui/picture";
@@ -52,18 +53,27 @@ export function Profile(): JSX.Element | null {
 function Details({ user }: { user: User }): JSX.Element {
   const text = studio.account;
   const { busy, problem, run } = useWork();
-  const [name, setName] = useState(user.display_name);
   const [email, setEmail] = useState(user.email);
   const [saved, setSaved] = useState(false);
-  const moved = email.trim() !== user.email;
+  const { form, loaded, loads, load, changes } = useEditing(user, (fields) => {
+    const data = new FormData(fields);
+    return { display_name: String(data.get("display_name")), email: String(data.get("email")).trim() };
+  });
+  const moved = email.trim() !== loaded.email;
+  const save = async (body: UpdateMe): Promise<void> => {
+    const updated = await call("PATCH /v1/auth/me", { body });
+    client.update(updated);
+    setEmail(updated.email);
+    load(updated);
+  };
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const password = String(new FormData(event.currentTarget as HTMLFormElement).get("current") ?? "");
-    const body = { display_name: name, ...(moved ? { email: email.trim(), current_password: password } : {}) };
-    setSaved(await run(async () => client.update(await call("PATCH /v1/auth/me", { body }))));
+    const edited = changes();
+    setSaved(!edited || (await run(() => save({ ...edited, ...(moved && { current_password: password }) }))));
   };
   return (
-    <form class="panel" onSubmit={(event) => void submit(event)} onInput={() => setSaved(false)}>
+    <form class="panel" ref={form} onSubmit={(event) => void submit(event)} onInput={() => setSaved(false)}>
       <h2>{text.profile}</h2>
       <PictureField
         label={text.picture}
@@ -85,8 +95,9 @@ function Details({ user }: { user: User }): JSX.Element {
       <label>
         {text.name}
         <input
-          value={name}
-          onInput={({ currentTarget }) => setName(currentTarget.value)}
+          key={loads}
+          name="display_name"
+          defaultValue={loaded.display_name}
           required
           maxLength={80}
           pattern=".*\S.*"
@@ -98,6 +109,7 @@ function Details({ user }: { user: User }): JSX.Element {
         {studio.email}
         <input
           type="email"
+          name="email"
           value={email}
           onInput={({ currentTarget }) => setEmail(currentTarget.value)}
           required

@@ -121,7 +121,7 @@ function Create({
   const intent = useRef<{ wanted: string; key: string } | undefined>(undefined);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    const body = fieldsOf(event);
+    const body = fieldsOf(new FormData(event.currentTarget as HTMLFormElement));
     const wanted = JSON.stringify(body);
     if (intent.current?.wanted !== wanted) intent.current = { wanted, key: random() };
     const header = { "Idempotency-Key": intent.current.key };

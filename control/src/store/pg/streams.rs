@@ -8,7 +8,10 @@ use super::{
     account_limits::{limit_columns, limits},
     column,
 };
-use crate::domain::{settings::Settings, stream::Facts};
+use crate::domain::{
+    settings::{self, Settings},
+    stream::Facts,
+};
 use proto::{
     StreamId, UserId,
     access::{Account, Action, Decision, Periods, RecordingFacts, Relation, What, Who, decide},
@@ -73,7 +76,12 @@ impl StreamRow {
 
     pub fn into_stream(self) -> Stream {
         let audience = if self.details.can_manage { self.rights.audience.clone() } else { None };
-        Stream { audience, ..self.details }
+        let access_version = self.details.can_manage.then(|| self.access_version());
+        Stream { audience, access_version, ..self.details }
+    }
+
+    pub fn access_version(&self) -> String {
+        settings::access_version(&self.details, self.rights.audience.as_ref())
     }
 
     /// As the public sees it.
@@ -181,6 +189,7 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
         Stream {
             live: live,
             recordings_version: None,
+            access_version: None,
             audience: None,
             can_manage: true,
             video,

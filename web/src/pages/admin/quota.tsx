@@ -7,6 +7,7 @@ import type { AccountQuota, QuotaOverrides, User } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { studio } from "../../text/studio";
 import { Dialog, FormEnd } from "../../ui/dialog";
+import { useEditing } from "../../ui/editing";
 import { Refusal } from "../../ui/notice";
 import { Waiting } from "../../ui/parts";
 import { useWork } from "../../ui/work";
@@ -25,30 +26,49 @@ function overridesOf(form: FormData): QuotaOverrides {
 
 export function EditQuotas({ user, onClose }: { user: User; onClose: () => void }): JSX.Element {
   const path = { user: user.id };
-  const work = useWork();
   const { data, error, refetch } = useQuery({
     queryKey: ["quota", user.id],
     queryFn: ({ signal }) => call("GET /v1/users/{user}/quota", { path, signal }),
-    // Saving replaces all overrides, so the form must not start from cached ones.
+    // The form keeps the values that it starts from, so they must not be cached ones.
     gcTime: 0,
   });
-  const submit = async (event: SubmitEvent) => {
-    event.preventDefault();
-    const body = overridesOf(new FormData(event.currentTarget as HTMLFormElement));
-    if (await work.run(() => call("PUT /v1/users/{user}/quota", { path, body }))) onClose();
-  };
   return (
     <Dialog title={`${admin.users.quotas}: ${user.display_name}`} onClose={onClose}>
       {!data && (error ? <Refusal problem={error} again={() => void refetch()} /> : <Waiting />)}
-      {data && (
-        <form onSubmit={(event) => void submit(event)}>
-          {QUOTAS.filter(({ name }) => name in data.usage).map((quota) => (
-            <Limit key={quota.name} quota={quota} account={data} />
-          ))}
-          <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
-        </form>
-      )}
+      {data && <QuotaForm user={user} account={data} onClose={onClose} />}
     </Dialog>
+  );
+}
+
+function QuotaForm({
+  user,
+  account,
+  onClose,
+}: {
+  user: User;
+  account: AccountQuota;
+  onClose: () => void;
+}): JSX.Element {
+  const path = { user: user.id };
+  const work = useWork();
+  const { form, loaded, changes } = useEditing(account, (fields) => overridesOf(new FormData(fields)));
+  const save = async (edited: QuotaOverrides): Promise<void> => {
+    // The API replaces all overrides, so the untouched ones get their present values.
+    const { overrides } = await call("GET /v1/users/{user}/quota", { path });
+    await call("PUT /v1/users/{user}/quota", { path, body: { ...overrides, ...edited } });
+  };
+  const submit = async (event: SubmitEvent) => {
+    event.preventDefault();
+    const edited = changes();
+    if (!edited || (await work.run(() => save(edited)))) onClose();
+  };
+  return (
+    <form ref={form} onSubmit={(event) => void submit(event)}>
+      {QUOTAS.filter(({ name }) => name in loaded.usage).map((quota) => (
+        <Limit key={quota.name} quota={quota} account={loaded} />
+      ))}
+      <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
+    </form>
   );
 }
 

@@ -64,7 +64,9 @@ export function PublishReplay({ stream, parts, playhead }: Props): JSX.Element {
   const { busy, problem, run } = useWork();
   const stored = publishedRange(parts);
   const shown = { from: position(stored.from / 1000), to: position(Math.ceil(stored.to / 1000)) };
-  const [ends, setEnds] = useState<Ends>(shown);
+  // Only edits are state, so that the rest follows what another manager publishes.
+  const [edited, setEdited] = useState<Partial<Ends>>({});
+  const ends = { ...shown, ...edited };
   const [chosen, setChosen] = useState<PublishedFor>();
   const [inexact, setInexact] = useState<Cut>();
   const [withdrawing, setWithdrawing] = useState(false);
@@ -88,6 +90,8 @@ export function PublishReplay({ stream, parts, playhead }: Props): JSX.Element {
     };
     await call("PUT /v1/streams/{stream}/replay", { path: { stream: stream.id }, body });
     await changed(stream.id);
+    setEdited({});
+    setChosen(undefined);
   };
   const publishIfExact = async (): Promise<void> => {
     const cut = await realCut(parts, start, end);
@@ -98,7 +102,12 @@ export function PublishReplay({ stream, parts, playhead }: Props): JSX.Element {
     <section class="panel">
       <h2>{text.title}</h2>
       <p role="status">{statusOf(stream, recording)}</p>
-      <TrimFields ends={ends} onChange={setEnds} playhead={playhead} disabled={busy} />
+      <TrimFields
+        ends={ends}
+        onChange={(end) => setEdited({ ...edited, ...end })}
+        playhead={playhead}
+        disabled={busy}
+      />
       <p class={isValid ? "soft" : "bad-text"}>{isValid ? text.trimMeans : text.invalid}</p>
       <ForWhom stream={stream} recording={recording} value={published_for} onChange={setChosen} />
       <CutRefusal problem={problem} />
@@ -124,7 +133,7 @@ export function PublishReplay({ stream, parts, playhead }: Props): JSX.Element {
 
 interface TrimProps {
   ends: Ends;
-  onChange: (ends: Ends) => void;
+  onChange: (end: Partial<Ends>) => void;
   playhead: () => number;
   /** Set while the cut is being checked, because the result is valid only for the current `ends`. */
   disabled: boolean;
@@ -141,10 +150,10 @@ function TrimFields({ ends, onChange, playhead, disabled }: TrimProps): JSX.Elem
             <input
               value={ends[end]}
               disabled={disabled}
-              onInput={({ currentTarget }) => onChange({ ...ends, [end]: currentTarget.value })}
+              onInput={({ currentTarget }) => onChange({ [end]: currentTarget.value })}
             />
           </label>
-          <button type="button" disabled={disabled} onClick={() => onChange({ ...ends, [end]: position(playhead()) })}>
+          <button type="button" disabled={disabled} onClick={() => onChange({ [end]: position(playhead()) })}>
             {text.here}
           </button>
         </div>

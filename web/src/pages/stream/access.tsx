@@ -75,10 +75,13 @@ function AudienceFields({ audience }: Partial<Stream>): JSX.Element {
   );
 }
 
-/** Names `audience` only if there is or was one, because an older control-api refuses the field. */
 export function accessOf(data: FormData, saved: Partial<Stream>): Pick<Stream, "visibility" | "audience"> {
   const visibility = data.get("visibility") as Visibility | "audience";
-  if (visibility !== "audience") return { visibility, ...(saved.audience && { audience: null }) };
+  if (visibility !== "audience") {
+    // A stream that is not private may have an audience that the form does not show. It must not apply once "Private" is chosen.
+    const keepsAudience = visibility !== "private" && visibility === saved.visibility;
+    return { visibility, ...(saved.audience && { audience: keepsAudience ? saved.audience : null }) };
+  }
   const list = (name: string, separator: RegExp) =>
     String(data.get(name) ?? "")
       .split(separator)

@@ -64,22 +64,14 @@ export function ReviewField({ saved }: { saved: boolean }): JSX.Element {
   );
 }
 
-/** Only the fields that changed, because an older control-api refuses them. */
-export function detailsOf(form: HTMLFormElement, saved: Details): UpdateStream {
-  const data = new FormData(form);
-  const description = String(data.get("description")).trim();
-  const sites = String(data.get("sites"))
-    .split(/[\s,]+/)
-    .filter(Boolean);
-  const summary = String(data.get("summary")).trim();
-  const duration_minutes = Number(data.get("duration")) || null;
-  const review_recordings = data.has("review");
+export function detailsOf(data: FormData): UpdateStream {
   return {
-    ...(summary !== (saved.summary ?? "") && { summary }),
-    ...(duration_minutes !== (saved.duration_minutes ?? null) && { duration_minutes }),
-    ...(form.elements.namedItem("review") &&
-      review_recordings !== Boolean(saved.review_recordings) && { review_recordings }),
-    ...(description === (saved.description ?? "") ? {} : { description }),
-    ...(sites.join() === (saved.allowed_sites ?? []).join() ? {} : { allowed_sites: sites }),
+    description: String(data.get("description")).trim(),
+    allowed_sites: String(data.get("sites"))
+      .split(/[\s,]+/)
+      .filter(Boolean),
+    summary: String(data.get("summary")).trim(),
+    duration_minutes: Number(data.get("duration")) || null,
+    review_recordings: data.has("review"),
   };
 }

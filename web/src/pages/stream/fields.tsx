@@ -1,5 +1,6 @@
 /** The fields for creating and editing a stream: title, visibility, recording and start time. */
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import type { Stream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { useSite } from "../../ui/site";
@@ -58,23 +59,25 @@ export function RecordField({
 }
 
 export function StartField({ starts_at }: Pick<Stream, "starts_at">): JSX.Element {
+  const stored = starts_at ? local(Date.parse(starts_at)) : "";
+  const [value, setValue] = useState(stored);
+  // Only a new start must be in the future. The stored one may pass, and must not block saving other fields.
+  const min = value === stored ? undefined : local(Date.now() + 60_000);
   return (
     <label>
       {studio.settings.start} <span class="hint">{studio.settings.startMeans}</span>
-      <input name="start" type="datetime-local" min={local(Date.now() + 60_000)} defaultValue={upcoming(starts_at)} />
+      <input
+        name="start"
+        type="datetime-local"
+        min={min}
+        defaultValue={stored}
+        onInput={({ currentTarget }) => setValue(currentTarget.value)}
+      />
     </label>
   );
 }
 
-/** Ignores a start time in the past. */
-function upcoming(start: string | null | undefined): string | undefined {
-  const at = Date.parse(start ?? "");
-  return at > Date.now() ? local(at) : undefined;
-}
-
-/** Reads the submitted values. */
-export function fieldsOf(event: SubmitEvent, saved: Partial<Stream> = {}) {
-  const data = new FormData(event.currentTarget as HTMLFormElement);
+export function fieldsOf(data: FormData, saved: Partial<Stream> = {}) {
   const text = (name: string) => String(data.get(name) ?? "").trim();
   return {
     title: text("title"),

@@ -9,6 +9,7 @@ import { common } from "../../text/common";
 import { outputWarning } from "../../text/outputs";
 import { studio } from "../../text/studio";
 import { Confirm, Dialog, FormEnd } from "../../ui/dialog";
+import { useEditing } from "../../ui/editing";
 import { Refusal, words } from "../../ui/notice";
 import { State, Waiting } from "../../ui/parts";
 import { bitrate } from "../../ui/time";
@@ -131,25 +132,23 @@ function Edit({ stream, output, onDone }: { stream: Stream; output: Output; onDo
   const work = useWork();
   const [url, setUrl] = useState(output.url);
   const isSrt = url.startsWith("srt:");
+  const { form, loaded, changes } = useEditing(output, (fields) => {
+    const data = new FormData(fields);
+    const field = (name: string) => String(data.get(name) ?? "").trim();
+    return { name: field("name"), url, stream_key: field("key"), passphrase: field("passphrase") };
+  });
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const form = new FormData(event.currentTarget as HTMLFormElement);
-    const field = (name: string) => String(form.get(name) ?? "").trim();
-    const body = {
-      name: field("name"),
-      ...(url !== output.url && { url }),
-      ...(field("key") && { stream_key: field("key") }),
-      ...(field("passphrase") && { passphrase: field("passphrase") }),
-    };
+    const body = changes();
     const path = { stream: stream.id, output: output.id };
-    if (await work.run(() => call("PATCH /v1/streams/{stream}/outputs/{output}", { path, body }))) onDone();
+    if (!body || (await work.run(() => call("PATCH /v1/streams/{stream}/outputs/{output}", { path, body })))) onDone();
   };
   return (
     <Dialog title={text.editWhat(output.name)} onClose={onDone}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form ref={form} onSubmit={(event) => void submit(event)}>
         <label>
           {studio.account.name}
-          <input name="name" required maxLength={60} pattern=".*\S.*" defaultValue={output.name} />
+          <input name="name" required maxLength={60} pattern=".*\S.*" defaultValue={loaded.name} />
         </label>
         <label>
           {studio.encoder.server}

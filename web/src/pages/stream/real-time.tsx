@@ -1,6 +1,6 @@
 /** Whether even a small audience gets WebRTC when that needs a transcoder. */
 import type { JSX } from "preact";
-import type { Stream, UpdateStream } from "../../api/schema";
+import type { Stream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { SETTINGS_FORM } from "./fields";
 
@@ -14,10 +14,4 @@ export function RealTimeField({ real_time }: Pick<Stream, "real_time">): JSX.Ele
       </span>
     </label>
   );
-}
-
-/** Only if it changed, because an older control-api refuses the field. */
-export function realTimeOf(form: HTMLFormElement, saved: Pick<Stream, "real_time">): Pick<UpdateStream, "real_time"> {
-  const real_time = new FormData(form).has("real_time");
-  return real_time === Boolean(saved.real_time) ? {} : { real_time };
 }

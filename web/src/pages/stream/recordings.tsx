@@ -12,6 +12,7 @@ import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
 import { Confirm, Dialog, FormEnd } from "../../ui/dialog";
 import { Download } from "../../ui/download";
+import { useEditing } from "../../ui/editing";
 import { Refusal } from "../../ui/notice";
 import { Empty, More, State, VisibilityTag, Waiting } from "../../ui/parts";
 import { Length, RecordingPicture, usePlayToken } from "../../ui/recordings";
@@ -269,19 +270,22 @@ function Now({
 
 function Rename({ recording, onClose }: { recording: Recording; onClose: () => void }): JSX.Element {
   const work = useWork();
+  const { form, loaded, changes } = useEditing(recording, (fields) => ({
+    title: String(new FormData(fields).get("title") ?? "").trim(),
+  }));
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const title = String(new FormData(event.currentTarget as HTMLFormElement).get("title") ?? "").trim();
+    const body = changes();
     const path = pathOf(recording);
-    if (await work.run(() => call("PATCH /v1/streams/{stream}/recordings/{recording}", { path, body: { title } })))
+    if (!body || (await work.run(() => call("PATCH /v1/streams/{stream}/recordings/{recording}", { path, body }))))
       onClose();
   };
   return (
     <Dialog title={studio.recordings.rename} onClose={onClose}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form ref={form} onSubmit={(event) => void submit(event)}>
         <label>
           {studio.streams.title}
-          <input name="title" required maxLength={120} pattern=".*\S.*" defaultValue={recording.title} />
+          <input name="title" required maxLength={120} pattern=".*\S.*" defaultValue={loaded.title} />
         </label>
         <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
       </form>

@@ -9,6 +9,7 @@ import { retention as text } from "../../text/retention";
 import { studio } from "../../text/studio";
 import { timeline } from "../../text/timeline";
 import { Dialog, FormEnd } from "../../ui/dialog";
+import { useEditing } from "../../ui/editing";
 import { Note, Refusal } from "../../ui/notice";
 import { Figure } from "../../ui/parts";
 import { day, period, size } from "../../ui/time";
@@ -133,15 +134,21 @@ export async function setRetention(stream: string, body: PutRetention): Promise<
 
 function Limits({ stream, saved, onClose }: { stream: string; saved: Retention; onClose: () => void }): JSX.Element {
   const work = useWork();
+  const { form, loaded, changes } = useEditing(saved, (fields) => limitsOf(new FormData(fields)));
+  const save = async (edited: PutRetention): Promise<void> => {
+    // The API replaces both limits, so an untouched one gets its present value.
+    const { days, max_bytes } = await call("GET /v1/streams/{stream}/retention", { path: { stream } });
+    await setRetention(stream, { days, max_bytes, ...edited });
+  };
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
-    const limits = limitsOf(new FormData(event.currentTarget as HTMLFormElement));
-    if (await work.run(() => setRetention(stream, limits))) onClose();
+    const edited = changes();
+    if (!edited || (await work.run(() => save(edited)))) onClose();
   };
   return (
     <Dialog title={text.change} onClose={onClose}>
-      <form onSubmit={(event) => void submit(event)}>
-        <LimitFields saved={saved} />
+      <form ref={form} onSubmit={(event) => void submit(event)}>
+        <LimitFields saved={loaded} />
         <Note tone="warn">
           {text.expires} {graceOf(saved)}
         </Note>

@@ -1,5 +1,5 @@
 /** The sections of a stream's settings that "Save" applies to. */
-import type { JSX } from "preact";
+import { Fragment, type JSX } from "preact";
 import type { Stream } from "../../api/schema";
 import { cameraTexts } from "../../text/cameras";
 import { streamPage as text } from "../../text/stream-page";
@@ -21,15 +21,26 @@ import { ViewerCountField } from "./viewer-counts";
 
 const COVER = { width: 960, height: 540 };
 
-export function GeneralSections({ stream, kind }: { stream: Stream; kind: StreamKind }): JSX.Element {
+interface Props {
+  /** The present values, for the cover, which changes at once. */
+  stream: Stream;
+  /** What the fields start from, and their `key`. */
+  loaded: Stream;
+  loads: number;
+  kind: StreamKind;
+}
+
+export function GeneralSections({ stream, loaded, loads, kind }: Props): JSX.Element {
   const { recordings } = useSite();
   const isCamera = kind === "camera";
   return (
     <>
       <div class="panel" id="details">
         <h2>{studio.settings.details}</h2>
-        <TitleField title={stream.title} />
-        <DescriptionField {...stream} />
+        <Fragment key={loads}>
+          <TitleField title={loaded.title} />
+          <DescriptionField {...loaded} />
+        </Fragment>
         <PictureField
           label={studio.settings.cover}
           path={`streams/${stream.id}`}
@@ -42,25 +53,29 @@ export function GeneralSections({ stream, kind }: { stream: Stream; kind: Stream
       </div>
       <details class="panel" id="announcement" open={!isCamera}>
         <summary>{isCamera ? cameraTexts.forEvent : text.schedule}</summary>
-        <div class="stack">
+        <div class="stack" key={loads}>
           {isCamera && <p class="soft">{cameraTexts.forEventMeans}</p>}
-          <StartField {...stream} />
-          <ViewerCountField name="expected_viewers" stream={stream} />
-          <AnnouncementFields {...stream} />
+          <StartField {...loaded} />
+          <ViewerCountField name="expected_viewers" stream={loaded} />
+          <AnnouncementFields {...loaded} />
         </div>
       </details>
       {recordings && (
         <div class="panel" id="recording">
           <h2>{text.recording}</h2>
-          <RecordField record={stream.record} text={isCamera ? cameraTexts : studio.recordings} />
-          {(!isCamera || stream.review_recordings) && <ReviewField saved={Boolean(stream.review_recordings)} />}
+          <Fragment key={loads}>
+            <RecordField record={loaded.record} text={isCamera ? cameraTexts : studio.recordings} />
+            {(!isCamera || loaded.review_recordings) && <ReviewField saved={Boolean(loaded.review_recordings)} />}
+          </Fragment>
         </div>
       )}
       <div class="panel" id="access">
         <h2>{text.access}</h2>
-        <AccessFields {...stream} />
-        <SitesField {...stream} />
-        <ViewerCountField name="max_viewers" stream={stream} />
+        <Fragment key={loads}>
+          <AccessFields {...loaded} />
+          <SitesField {...loaded} />
+          <ViewerCountField name="max_viewers" stream={loaded} />
+        </Fragment>
       </div>
     </>
   );

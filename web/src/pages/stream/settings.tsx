@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call, owns } from "../../api/keystone";
 import { queries } from "../../api/queries";
-import type { Source, Stream, UpdateStream } from "../../api/schema";
+import type { Source, Stream } from "../../api/schema";
 import { go } from "../../router";
 import { cameraTexts } from "../../text/cameras";
 import { eventTexts } from "../../text/event";
@@ -11,26 +11,16 @@ import { sourceTexts } from "../../text/source";
 import { streamPage } from "../../text/stream-page";
 import { studio } from "../../text/studio";
 import { Confirm } from "../../ui/dialog";
-import { useDraft } from "../../ui/draft";
-import { rememberFocus } from "../../ui/focus";
 import { Refusal } from "../../ui/notice";
 import { useSite } from "../../ui/site";
-import { useWork } from "../../ui/work";
 import { isCamera, type StreamKind, useMaySetSources } from "../cameras/kind";
 import { Managers } from "../event/managers";
-import { changed } from "./changed";
-import { detailsOf } from "./details";
-import { fieldsOf, SETTINGS_FORM } from "./fields";
-import { ladderOf } from "./ladder";
-import { latencyOf } from "./latency";
+import { SETTINGS_FORM } from "./fields";
 import { Outputs } from "./outputs";
-import { realTimeOf } from "./real-time";
 import { GeneralSections, PlaybackSection } from "./sections";
-import { slateOf } from "./slate";
+import { useSettingsForm } from "./settings-form";
 import { SourceCard } from "./source";
 import { StreamKeys } from "./stream-keys";
-import { videoOf } from "./video-mode";
-import { viewerCountsOf } from "./viewer-counts";
 import "../../styles/settings.css";
 
 interface Props {
@@ -78,54 +68,24 @@ function Index({ sections }: { sections: Record<string, string | false> }): JSX.
   );
 }
 
-function changesOf(event: SubmitEvent, stream: Stream): UpdateStream {
-  const form = event.currentTarget as HTMLFormElement;
-  return {
-    ...fieldsOf(event, stream),
-    ...ladderOf(form),
-    ...videoOf(form),
-    ...latencyOf(form),
-    ...detailsOf(form, stream),
-    ...slateOf(form, stream),
-    ...realTimeOf(form, stream),
-    ...viewerCountsOf(form, stream),
-  };
-}
-
 export function Settings(props: Props): JSX.Element {
   const { stream, draftKey } = props;
   const kind = isCamera(props) ? "camera" : "broadcast";
   const sections = useSections(props);
-  const { busy, problem, run } = useWork();
-  const [outcome, setOutcome] = useState<"saved" | "failed">();
-  const [resets, setResets] = useState(0);
-  const draft = useDraft(draftKey);
-  const discard = (): void => {
-    draft.clear();
-    rememberFocus()();
-    setOutcome(undefined);
-    setResets(resets + 1);
-  };
-  const submit = async (event: SubmitEvent): Promise<void> => {
-    event.preventDefault();
-    const body = changesOf(event, stream);
-    const isSaved = await run(() => call("PATCH /v1/streams/{stream}", { path: { stream: stream.id }, body }));
-    setOutcome(isSaved ? "saved" : "failed");
-    if (!isSaved) return;
-    draft.clear();
-    await changed(stream.id);
-  };
+  const { editing, draft, work, outcome, save, discard } = useSettingsForm(stream, draftKey);
+  const { loaded, loads } = editing;
+  const { busy, problem } = work;
   return (
     <div class="stream-settings">
       <Index sections={sections} />
       <div class="settings-sections">
-        <form id={SETTINGS_FORM} onSubmit={(event) => void submit(event)} ref={draft.form} onInput={draft.onInput}>
-          <GeneralSections key={resets} stream={stream} kind={kind} />
+        <form id={SETTINGS_FORM} onSubmit={(event) => void save(event)} ref={editing.form} onInput={draft.onInput}>
+          <GeneralSections stream={stream} loaded={loaded} loads={loads} kind={kind} />
         </form>
         <div id="managers">
           <Managers stream={stream} />
         </div>
-        <PlaybackSection key={resets} stream={stream} onInput={draft.onInput} />
+        <PlaybackSection key={loads} stream={loaded} onInput={draft.onInput} />
         {sections.source && (
           <div id="source">
             <SourceCard stream={stream} />

@@ -1,6 +1,6 @@
 /** Whether viewers get the stream's cover while its encoder is disconnected. */
 import type { JSX } from "preact";
-import type { Stream, UpdateStream } from "../../api/schema";
+import type { Stream } from "../../api/schema";
 import { sourceTexts } from "../../text/source";
 import { SETTINGS_FORM } from "./fields";
 
@@ -14,10 +14,4 @@ export function SlateField({ slate }: Pick<Stream, "slate">): JSX.Element {
       </span>
     </label>
   );
-}
-
-/** Only if it changed, because an older control-api refuses the field. */
-export function slateOf(form: HTMLFormElement, saved: Pick<Stream, "slate">): Pick<UpdateStream, "slate"> {
-  const slate = new FormData(form).has("slate");
-  return slate === Boolean(saved.slate) ? {} : { slate };
 }

@@ -4,15 +4,17 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
 import { call, useWho } from "../../api/keystone";
+import { queries } from "../../api/queries";
 import { recordings as recordingsOf } from "../../api/recordings";
 import type { PutSource, Recording, Source, Stream } from "../../api/schema";
-import { ownRecordings } from "../../api/sources";
+import { ownRecordings, source as sourceQuery } from "../../api/sources";
 import { cameraTexts } from "../../text/cameras";
 import { common } from "../../text/common";
 import { eventTexts } from "../../text/event";
 import { sourceTexts as text } from "../../text/source";
 import { studio } from "../../text/studio";
 import { Dialog, FormEnd } from "../../ui/dialog";
+import { isSame, useEditing } from "../../ui/editing";
 import { Refusal } from "../../ui/notice";
 import { More, State, Waiting } from "../../ui/parts";
 import { useSite } from "../../ui/site";
@@ -40,20 +42,27 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
   const [selected, setSelected] = useState(saved?.recordings ?? []);
   const [kind, setKind] = useState<(typeof KINDS)[number]>(saved?.start_at ? "recordings" : "address");
   const editTitle = isCamera({ stream, source: saved }) ? cameraTexts.connection.edit : text.edit;
+  const read = (fields: HTMLFormElement, loaded: Source | undefined): PutSource => {
+    const data = new FormData(fields);
+    if (kind === "recordings") return bodyOf(data, selected, loaded);
+    return { ...bodyOf(data, undefined, loaded), ...connection.body };
+  };
+  const { form, loaded, changes } = useEditing(saved, read);
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const form = new FormData(event.currentTarget as HTMLFormElement);
-    const body =
-      kind === "recordings" ? bodyOf(form, selected, saved) : { ...bodyOf(form, undefined, saved), ...connection.body };
+    const entered = read(event.currentTarget as HTMLFormElement, loaded);
+    const edited = changes() ?? {};
     const save = async () => {
-      if (body.recordings?.length === 0) throw new Problem(0, "no-recordings", text.selectOne);
+      if (entered.recordings?.length === 0) throw new Problem(0, "no-recordings", text.selectOne);
+      const present = loaded && (await queries.fetchQuery({ ...sourceQuery(stream.id), staleTime: 0 }));
+      const body = present ? merged(present, entered, edited) : entered;
       await call("PUT /v1/streams/{stream}/source", { path: { stream: stream.id }, body });
     };
     if (await work.run(save)) onClose();
   };
   return (
     <Dialog title={saved ? editTitle : text.add} onClose={onClose}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form ref={form} onSubmit={(event) => void submit(event)}>
         {(site.recordings || kind === "recordings") && (
           <fieldset class="segments">
             <legend class="sr">{text.kind}</legend>
@@ -81,14 +90,14 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
             />
             <label>
               {text.start} <span class="hint">{text.startHint}</span>
-              <input name="start" type="datetime-local" defaultValue={startField(saved)} />
+              <input name="start" type="datetime-local" defaultValue={startField(loaded)} />
             </label>
             <label class="check">
-              <input name="loop" type="checkbox" defaultChecked={saved?.loop} /> {text.loop}
+              <input name="loop" type="checkbox" defaultChecked={loaded?.loop} /> {text.loop}
             </label>
           </>
         )}
-        <Options saved={saved} />
+        <Options saved={loaded} />
         <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
       </form>
     </Dialog>
@@ -117,6 +126,18 @@ function bodyOf(form: FormData, recordings: string[] | undefined, saved: Source 
     ...(form.has("allow_private") && { allow_private: true }),
     ...(start_at && { start_at }),
   };
+}
+
+/** The API replaces all of a source's options, so the untouched ones get their present values. */
+function merged(present: Source, entered: PutSource, edited: PutSource): PutSource {
+  const { mode, role, zone, recordings, loop, start_at } = { ...present, ...edited };
+  const options = { mode, role, zone };
+  if (!entered.recordings) return { ...entered, ...options };
+  // Someone else has replaced the recordings by an address.
+  if (!recordings) return options;
+  // Consent covers only the recordings that the form showed.
+  const allow_private = isSame(recordings, entered.recordings) ? entered.allow_private : undefined;
+  return { ...options, recordings, loop, start_at, allow_private };
 }
 
 function Options({ saved }: Pick<Props, "saved">): JSX.Element {

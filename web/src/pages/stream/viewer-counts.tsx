@@ -15,13 +15,6 @@ export function ViewerCountField({ name, stream }: { name: (typeof NAMES)[number
   );
 }
 
-/** Only the fields that changed, because an older control-api refuses them. */
-export function viewerCountsOf(form: HTMLFormElement, saved: Stream): UpdateStream {
-  const data = new FormData(form);
-  const changes: UpdateStream = {};
-  for (const name of NAMES) {
-    const count = Number(data.get(name)) || null;
-    if (count !== (saved[name] ?? null)) changes[name] = count;
-  }
-  return changes;
+export function viewerCountsOf(data: FormData): UpdateStream {
+  return Object.fromEntries(NAMES.map((name) => [name, Number(data.get(name)) || null]));
 }

@@ -50,6 +50,8 @@ export const refusals: typeof english = {
   "too-many-clips": "Dieser Stream hat zu viele Links zu Ausschnitten. Widerrufe erst ein paar.",
   "clocks-disagree": "Die Uhr der Datenbank weicht von der Uhr der Server ab. Stelle sie zuerst richtig.",
   "too-many-uploads": "Es laufen zu viele Uploads. Nichts wurde geändert.",
+  "access-changed":
+    "Es wurde nichts gespeichert, weil jemand anderes geändert hat, wer zuschauen darf. Das Formular zeigt den aktuellen Zugriff und behält deine übrigen Änderungen. Prüfe alles und speichere dann erneut.",
   "not-scheduled": "Für diesen Stream ist kein Beginn geplant.",
   "wrong-password": "Das aktuelle Passwort ist falsch.",
   "no-h264":

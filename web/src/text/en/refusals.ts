@@ -46,6 +46,8 @@ export const refusals = {
   "too-many-clips": "This stream has too many clip links. Revoke some first.",
   "clocks-disagree": "The database's clock differs from the servers'. Correct it first.",
   "too-many-uploads": "Too many uploads are running. Nothing was changed.",
+  "access-changed":
+    "Nothing was saved, because someone else has changed who can watch. The form shows the current access settings and keeps your other edits. Check them, then save again.",
   "not-scheduled": "This stream has no scheduled start.",
   "wrong-password": "The current password is wrong.",
   "no-h264":
