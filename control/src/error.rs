@@ -218,6 +218,8 @@ kit::problems! {
         IdempotencyMismatch = UNPROCESSABLE_ENTITY "idempotency-mismatch" "Idempotency-Key used before",
         #[error("too many requests; try again in {retry_after} s")]
         RateLimited { retry_after: u64 } = TOO_MANY_REQUESTS "rate-limited" "Too many requests",
+        #[error("too many reports, exports or lists are being read at once; try again")]
+        TooManyQueries = TOO_MANY_REQUESTS "rate-limited" "Too many requests",
         #[error("too many uploads are in progress; try again")]
         TooManyUploads = TOO_MANY_REQUESTS "too-many-uploads" "Too many uploads",
         #[error("too many people are signing in right now; try again")]
@@ -267,6 +269,7 @@ impl ApiError {
             | Self::RedisUnavailable(_)
             | Self::NoNode { .. }
             | Self::TooManyListeners
+            | Self::TooManyQueries
             | Self::TooManyUploads
             | Self::TimedOut => Some(RETRY_UNAVAILABLE_SECONDS),
             _ => None,
@@ -337,6 +340,7 @@ impl From<PasswordRefused> for ApiError {
 impl From<StoreError> for ApiError {
     fn from(error: StoreError) -> Self {
         match error {
+            StoreError::Busy(_) if crate::store::pg::is_over_share(&error) => Self::TooManyQueries,
             StoreError::Unavailable(_) | StoreError::Busy(_) => Self::PostgresUnavailable(error),
             StoreError::Refused(_) => Self::internal(error),
         }

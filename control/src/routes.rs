@@ -5,6 +5,7 @@
 use crate::{
     error::ApiError,
     http::{self, Right, caller::Guarded},
+    store::pg,
 };
 use actix_web::{Handler, HttpRequest, HttpResponse, Resource, Responder, Route, dev::Payload, http::Method, web};
 use futures_util::future::LocalBoxFuture;
@@ -16,6 +17,21 @@ pub const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// These wait for a camera, a mail server or an SSO provider, or import up to 1,000 rows.
 const SLOW_PATHS: [&str; 4] = ["/v1/sources:", "/v1/users:import", "/v1/mail:test", "/v1/auth/oidc"];
 const SLOW_TIMEOUT: Duration = Duration::from_secs(55);
+/// The lists that anyone may ask for.
+const OPEN_LISTS: [&str; 6] = [
+    "/v1/streams",
+    "/v1/schedule",
+    "/v1/streamers/{handle}",
+    "/v1/streams/{stream}/recordings",
+    "/v1/streams/{stream}/recordings/{recording}/parts",
+    "/v1/streams/{stream}/timeline",
+];
+
+/// Whether a route reads within [its caller's share](pg::for_reader) of the database connections. Those that a viewer needs to sign in
+/// and start playing do not.
+fn is_report(method: &Method, path: &str, right: Right) -> bool {
+    method == Method::GET && if right == Right::Anyone { OPEN_LISTS.contains(&path) } else { path != "/v1/auth/me" }
+}
 
 pub struct Row {
     pub method: Method,
@@ -38,13 +54,15 @@ where
 {
     // This runs at startup, and so in every test, but never during a request.
     assert_eq!(Args::RIGHT, right, "{method} {path}: the table and the handler's guard disagree");
+    let is_report = is_report(&method, path, right);
     let prepare: Prepare = Rc::new(move |request, payload| {
         let handler = handler.clone();
         Box::pin(async move {
             let args = Args::in_order(&request, payload).await?;
+            let reader = args.reader().filter(|_| is_report);
             let work: Work =
                 Box::pin(async move { handler.call(args).await.respond_to(&request).map_into_boxed_body() });
-            Ok(work)
+            Ok((work, reader))
         })
     });
     Row { route: route(method.clone(), path, prepare), method, path, right }
@@ -53,20 +71,24 @@ where
 /// A call of a handler that has not started.
 type Work = LocalBoxFuture<'static, HttpResponse>;
 /// Extracts a handler's arguments. It hides their types, so that the code of routes and tasks is compiled once, and not for every row.
-type Prepare = Rc<dyn Fn(HttpRequest, Payload) -> LocalBoxFuture<'static, actix_web::Result<Work>>>;
+type Prepare = Rc<dyn Fn(HttpRequest, Payload) -> LocalBoxFuture<'static, Prepared>>;
+type Prepared = actix_web::Result<(Work, Option<pg::Reader>)>;
 
 fn route(method: Method, path: &str, prepare: Prepare) -> Route {
     let timeout = if SLOW_PATHS.iter().any(|slow| path.starts_with(slow)) { SLOW_TIMEOUT } else { ANSWER_MAX };
     web::method(method).to(move |request: HttpRequest, payload: web::Payload| {
         let prepared = prepare(request, payload.into_inner());
-        async move { answer(prepared.await?, timeout).await }
+        async move {
+            let (work, reader) = prepared.await?;
+            answer(work, reader, timeout).await
+        }
     })
 }
 
 /// Runs a handler in its own task. Otherwise a client that disconnects could leave a change in PostgreSQL that never reaches Redis or live
 /// sessions.
-async fn answer(work: Work, timeout: Duration) -> actix_web::Result<HttpResponse> {
-    let task = actix_web::rt::spawn(work.in_current_span());
+async fn answer(work: Work, reader: Option<pg::Reader>, timeout: Duration) -> actix_web::Result<HttpResponse> {
+    let task = actix_web::rt::spawn(pg::for_reader(reader, work).in_current_span());
     let joined = tokio::time::timeout(timeout, task).await.map_err(|_| ApiError::TimedOut)?;
     Ok(joined.map_err(ApiError::internal)?)
 }

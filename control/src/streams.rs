@@ -27,7 +27,7 @@ use crate::{
         pg::{
             Db, Pg, StoreResult, Transaction,
             audit::{self, Actor},
-            broadcasts, clips,
+            broadcasts, clips, for_everyone,
             recordings::retention,
             replays, srt_passphrases,
             stream_keys::{self, Which},
@@ -260,7 +260,7 @@ impl Streams {
             let rows = store::directory(&self.pg, LISTED_MAX).await?;
             Ok(self.with_viewers(rows.into_iter().map(StreamRow::redacted).collect()))
         };
-        self.directory.listing(read).await
+        self.directory.listing(for_everyone(read)).await
     }
 
     pub fn with_viewers(&self, rows: Vec<StreamRow>) -> Vec<Stream> {

@@ -10,7 +10,7 @@ use crate::{
     nodes::Nodes,
     secrets::SharedSecrets,
     store::pg::{
-        Pg,
+        Pg, Reader,
         api_keys::{self, Holder},
         audit::Actor,
         refresh,
@@ -42,6 +42,11 @@ pub trait Guard: Sized + 'static {
     const RIGHT: Right;
     /// Rejects callers without [`Self::RIGHT`].
     fn check(req: &HttpRequest) -> impl Future<Output = Result<Self, ApiError>>;
+
+    /// Whose share of the database connections its reads take. `None` for the cluster's own members.
+    fn reader(&self) -> Option<Reader> {
+        None
+    }
 }
 
 /// A handler's arguments, of which the first is a [`Guard`].
@@ -50,12 +55,16 @@ pub trait Guarded: Sized {
     /// Extracts the guard first, then the other arguments in order. A rejected caller thus sees no validation errors, and causes no further
     /// work. actix would extract them concurrently.
     fn in_order(req: &HttpRequest, payload: Payload) -> LocalBoxFuture<'static, Result<Self, Error>>;
+    fn reader(&self) -> Option<Reader>;
 }
 
 macro_rules! guarded {
     ($($rest:ident)*) => {
         impl<G: Guard, $($rest: FromRequest + 'static),*> Guarded for (G, $($rest,)*) {
             const RIGHT: Right = G::RIGHT;
+            fn reader(&self) -> Option<Reader> {
+                self.0.reader()
+            }
             #[allow(unused_mut, unused_variables, reason = "a guard alone reads no body")]
             fn in_order(req: &HttpRequest, mut payload: Payload) -> LocalBoxFuture<'static, Result<Self, Error>> {
                 let req = req.clone();
@@ -197,6 +206,14 @@ pub struct Anyone {
 
 impl Guard for Anyone {
     const RIGHT: Right = Right::Anyone;
+
+    fn reader(&self) -> Option<Reader> {
+        Some(match &self.identity {
+            Ok(Some(identity)) => Reader::Account(identity.user),
+            Ok(None) | Err(_) => Reader::Address(kit::net::subnet(self.ip)),
+        })
+    }
+
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let ip = address(req);
         let identity = identity(req).await;
@@ -216,6 +233,11 @@ pub struct User {
 
 impl Guard for User {
     const RIGHT: Right = Right::User;
+
+    fn reader(&self) -> Option<Reader> {
+        Some(Reader::Account(self.by.user))
+    }
+
     /// Writes check the caller in PostgreSQL. An ended sign-in, a disabled account or a lost role thus blocks them at once, although the
     /// access token stays valid for up to 15 minutes.
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
@@ -241,6 +263,11 @@ pub struct Admin {
 
 impl Guard for Admin {
     const RIGHT: Right = Right::Admin;
+
+    fn reader(&self) -> Option<Reader> {
+        Some(Reader::Account(self.by.user))
+    }
+
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let User { by, identity } = User::check(req).await?;
         if identity.is_admin() { Ok(Self { by }) } else { Err(ApiError::Forbidden) }
@@ -266,6 +293,11 @@ impl Owner {
 
 impl Guard for Owner {
     const RIGHT: Right = Right::Owner;
+
+    fn reader(&self) -> Option<Reader> {
+        Some(Reader::Account(self.by.user))
+    }
+
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let User { by, identity } = User::check(req).await?;
         let stream = stream_in_path(req).await?;

@@ -1,7 +1,13 @@
 //! What a caller may see of the stream in the path.
 
 use super::caller::{Anyone, part};
-use crate::{accounts::not_in_audience, error::ApiError, limits::Limits, ports::Ports, store::snapshots::Snapshot};
+use crate::{
+    accounts::not_in_audience,
+    error::ApiError,
+    limits::Limits,
+    ports::Ports,
+    store::{pg, snapshots::Snapshot},
+};
 use actix_web::{HttpRequest, web};
 use cluster::hooks::Hooks;
 use proto::{
@@ -22,6 +28,10 @@ pub(super) struct TokenQuery {
 /// Fails unless the caller may see the stream: with 403 if it has an audience, and otherwise with 404.
 /// Managers never get a shared snapshot, so they see their own changes.
 pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Snapshot>, Relation), ApiError> {
+    pg::for_everyone(check(anyone, req)).await
+}
+
+async fn check(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Snapshot>, Relation), ApiError> {
     let identity = anyone.identity?;
     let ports = part::<Ports>(req);
     let pg = &ports.pg;

@@ -1,14 +1,9 @@
 //! Limits on the memory and the work that large bodies take in this process, in total and for each sender.
 
-use super::Limits;
+use super::{Limits, Permit, Share, Shares};
 use crate::{domain::captions::JSON_BYTES_MAX, error::ApiError};
-use moka::sync::Cache;
 use proto::{EdgeId, UserId};
-use std::{sync::Arc, time::Duration};
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::timeout,
-};
+use std::time::Duration;
 
 const MIB: usize = 1024 * 1024;
 /// Pictures, captions, and lists of cameras or people.
@@ -26,9 +21,6 @@ const CHARGE_BYTES_MIN: usize = 16 * 1024;
 /// How long a request waits for memory, and again for a turn. Both together leave time for the work within
 /// [`crate::routes::ANSWER_MAX`].
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(3);
-const SENDERS_MAX: u64 = 10_000;
-/// Far longer than any request holds a permit.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// Whose share a body takes. Each kind has limits of its own, so that neither accounts nor viewers can delay what edges report.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -38,62 +30,15 @@ pub enum Sender {
     Read(EdgeId),
 }
 
-#[derive(Debug, Clone, Copy)]
-struct Share {
-    all: usize,
-    each: usize,
-}
-
-/// A part of a sender's share and of the total, released on drop.
-#[must_use = "dropped, it is free again"]
-#[derive(Debug)]
-pub struct Permit {
-    _own: OwnedSemaphorePermit,
-    _all: OwnedSemaphorePermit,
-}
-
-struct Pool {
-    all: Arc<Semaphore>,
-    each: usize,
-    senders: Cache<Sender, Arc<Semaphore>>,
-}
-
-impl Pool {
-    fn new(Share { all, each }: Share) -> Self {
-        let senders = Cache::builder().max_capacity(SENDERS_MAX).time_to_idle(IDLE_TIMEOUT).build();
-        Self { all: Arc::new(Semaphore::new(all)), each, senders }
-    }
-
-    fn own(&self, sender: &Sender) -> Arc<Semaphore> {
-        self.senders.get_with_by_ref(sender, || Arc::new(Semaphore::new(self.each)))
-    }
-
-    fn try_take(&self, sender: &Sender, count: u32) -> Option<Permit> {
-        let own = self.own(sender).try_acquire_many_owned(count).ok()?;
-        let all = Arc::clone(&self.all).try_acquire_many_owned(count).ok()?;
-        Some(Permit { _own: own, _all: all })
-    }
-
-    /// The sender's own share comes first, so that its backlog is never ahead of others in the common queue.
-    async fn take(&self, sender: &Sender, count: u32) -> Option<Permit> {
-        let both = async {
-            let own = self.own(sender).acquire_many_owned(count).await.ok()?;
-            let all = Arc::clone(&self.all).acquire_many_owned(count).await.ok()?;
-            Some(Permit { _own: own, _all: all })
-        };
-        timeout(QUEUE_TIMEOUT, both).await.ok()?
-    }
-}
-
 struct Lane {
-    bytes: Pool,
-    waiting: Pool,
-    turns: Pool,
+    bytes: Shares<Sender>,
+    waiting: Shares<Sender>,
+    turns: Shares<Sender>,
 }
 
 impl Lane {
     fn new(bytes: Share) -> Self {
-        Self { bytes: Pool::new(bytes), waiting: Pool::new(WAITING_MAX), turns: Pool::new(TURNS_MAX) }
+        Self { bytes: Shares::new(bytes), waiting: Shares::new(WAITING_MAX), turns: Shares::new(TURNS_MAX) }
     }
 
     async fn reserve(&self, sender: &Sender, bytes: usize) -> Option<Permit> {
@@ -103,7 +48,7 @@ impl Lane {
             return Some(permit);
         }
         let _place = self.waiting.try_take(sender, 1)?;
-        self.bytes.take(sender, charge).await
+        self.bytes.take(sender, charge, QUEUE_TIMEOUT).await
     }
 }
 
@@ -131,7 +76,7 @@ impl Limits {
 
     /// Waits for a turn to parse and store a body. Take it once the body is complete, so that a slow sender holds none.
     pub async fn turn(&self, sender: &Sender) -> Result<Permit, ApiError> {
-        self.lane(sender).turns.take(sender, 1).await.ok_or_else(|| self.refuse_upload())
+        self.lane(sender).turns.take(sender, 1, QUEUE_TIMEOUT).await.ok_or_else(|| self.refuse_upload())
     }
 
     fn lane(&self, sender: &Sender) -> &Lane {

@@ -39,6 +39,7 @@ pub mod people;
 pub mod pictures;
 pub mod problems;
 pub mod quotas;
+mod readers;
 pub mod recordings;
 pub mod refresh;
 pub mod replays;
@@ -66,6 +67,7 @@ pub mod views;
 pub mod webhooks;
 
 pub use cluster::claims::ports::{StoreError, StoreResult};
+pub use readers::{Reader, for_everyone, for_reader, is_over_share};
 pub use tokio_postgres::Row;
 pub use values::{Column, Param};
 
@@ -75,6 +77,7 @@ use deadpool_postgres::{
 };
 use failover::Failover;
 use futures_util::{FutureExt as _, future::BoxFuture};
+use readers::Readers;
 use secrecy::SecretString;
 use std::time::Duration;
 use tokio_postgres::error::{DbError, SqlState};
@@ -164,6 +167,7 @@ fn is_conflict(error: &StoreError) -> bool {
 pub struct Pg {
     pool: Pool,
     failover: Failover,
+    readers: Readers,
     /// The reconnect window that claim statements open when a publisher ends.
     reconnect_ms: u32,
 }
@@ -196,7 +200,8 @@ impl Pg {
             .runtime(Runtime::Tokio1)
             .timeouts(Timeouts { wait: Some(POOL_TIMEOUT), create: Some(connect_timeout), recycle: Some(POOL_TIMEOUT) })
             .build();
-        pool.map(|pool| Self { pool, failover, reconnect_ms: 0 }).map_err(|error| error.to_string())
+        let readers = Readers::new(size);
+        pool.map(|pool| Self { pool, failover, readers, reconnect_ms: 0 }).map_err(|error| error.to_string())
     }
 
     pub fn with_reconnect_window(self, window: Duration) -> Self {
@@ -214,7 +219,8 @@ impl Pg {
     }
 
     async fn connection(&self) -> StoreResult<Connection> {
-        Ok(Connection::new(self.get().await?, self.failover.clone()))
+        let share = self.readers.permit().await?;
+        Ok(Connection::new(self.get().await?, self.failover.clone(), share))
     }
 
     /// Runs a statement outside a transaction, and prepares it if it is [`periodic`].

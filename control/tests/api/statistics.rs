@@ -1,6 +1,7 @@
 //! Summaries, exports and searches over many rows.
 
 use crate::helpers::{Session, Test, signed};
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use proto::api::ViewSummary;
 use reqwest::Method;
 use serde_json::json;
@@ -100,4 +101,36 @@ async fn a_slow_search_is_cancelled_with_its_own_error() {
     response.is_problem(503, "query-too-slow");
     crate::helpers::until("the statement ends", async || (test.database.count(waiting).await == 0).then_some(())).await;
     test.stop().await;
+}
+
+#[actix_web::test]
+async fn reports_leave_connections_for_admission_and_an_accounts_excess_is_refused() {
+    let scene = crate::media::Scene::start("public").await;
+    let control = scene.control();
+    let database = &scene.test.database;
+    let managers = [scene.manager("max").await, scene.manager("mia").await, scene.manager("mo").await];
+    let blocker = database.client().await;
+    blocker.batch_execute("BEGIN; LOCK TABLE attendance").await.unwrap();
+    let running = "pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE '%WITH periods AS%'";
+    let path = scene.path("/attendance");
+    // Of the four connections, an account may have one, and all accounts two.
+    let mut reports: FuturesUnordered<_> = (0..40).map(|_| control.get(&path, Some(&scene.owner))).collect();
+    for _ in 0..39 {
+        assert!(reports.next().await.unwrap().is_problem(429, "rate-limited").header("retry-after").is_some());
+    }
+    control.get("/v1/streams?owner=me", Some(&managers[0])).await.is(200);
+
+    reports.extend(managers.iter().map(|manager| control.get(&path, Some(manager))));
+    for _ in 0..2 {
+        reports.next().await.unwrap().is_problem(429, "rate-limited");
+    }
+    assert_eq!(database.count(running).await, 2);
+    scene.live("c1").await;
+    control.get(&scene.path(""), Some(&scene.owner)).await.is(200);
+    control.get("/v1/streams", None).await.is(200);
+
+    blocker.batch_execute("COMMIT").await.unwrap();
+    assert_eq!(reports.map(|report| report.status).collect::<Vec<_>>().await, [200, 200]);
+    control.get(&path, Some(&scene.owner)).await.is(200);
+    scene.stop().await;
 }

@@ -1,6 +1,7 @@
 //! A pooled connection that is never reused with a statement outstanding, or after its server has become read-only.
 
 use super::{Param, QueryResult, StoreError, StoreResult, failed, failover::Failover};
+use crate::limits::Permit;
 use deadpool_postgres::Object;
 use futures_util::{FutureExt as _, TryStreamExt as _, future::BoxFuture};
 use kit::pg::CONNECT_MAX;
@@ -24,13 +25,21 @@ pub(super) struct Connection {
     failover: Failover,
     is_read_only: AtomicBool,
     outstanding: AtomicUsize,
+    /// Of a reader's connection. It is released after `client`.
+    _share: Option<Permit>,
 }
 
 proto::debug_fields!(Connection { outstanding });
 
 impl Connection {
-    pub(super) const fn new(client: Object, failover: Failover) -> Self {
-        Self { client: Some(client), failover, is_read_only: AtomicBool::new(false), outstanding: AtomicUsize::new(0) }
+    pub(super) const fn new(client: Object, failover: Failover, share: Option<Permit>) -> Self {
+        Self {
+            client: Some(client),
+            failover,
+            is_read_only: AtomicBool::new(false),
+            outstanding: AtomicUsize::new(0),
+            _share: share,
+        }
     }
 
     pub(super) async fn run(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<QueryResult> {
