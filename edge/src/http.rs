@@ -7,6 +7,7 @@ mod control;
 mod cues;
 mod file;
 mod files;
+mod hangup;
 mod health;
 mod hls;
 mod hooks;

@@ -1,11 +1,24 @@
-//! IP addresses: network ranges, the client's address behind proxies, and this machine's own.
+//! IP addresses: network ranges, the client's address behind proxies, and this machine's own. Also the timeout of clients' sockets.
 
 use ipnet::IpNet;
 use std::{
     net::{IpAddr, Ipv4Addr, UdpSocket},
+    os::fd::AsFd,
     str::FromStr,
+    time::Duration,
 };
 use url::Url;
+
+/// How long a client may take nothing of what waits for it.
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Has the kernel close a TCP connection whose peer takes nothing for `timeout`, or all connections of a listener.
+///
+/// A server that waits to write does not notice that its response has ended, so it would keep the socket and its buffers for ever.
+pub fn close_when_stalled(socket: impl AsFd, timeout: Duration) -> std::io::Result<()> {
+    let millis = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
+    Ok(rustix::net::sockopt::set_tcp_user_timeout(socket, millis)?)
+}
 
 /// Whether responses from `url` are safe from tampering in transit: it uses TLS or loopback.
 pub fn is_trustworthy(url: &Url) -> bool {
@@ -158,6 +171,18 @@ impl FromStr for TrustedProxies {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_listeners_connection_is_closed_when_its_client_reads_nothing() {
+        use std::{io::Write as _, net};
+        let listener = net::TcpListener::bind("127.0.0.1:0").unwrap();
+        close_when_stalled(&listener, Duration::from_millis(300)).unwrap();
+        let _client = net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let (mut served, _) = listener.accept().unwrap();
+        served.set_write_timeout(Some(Duration::from_secs(20))).unwrap();
+        let error = std::iter::repeat_with(|| served.write_all(&[0; 4096])).find_map(Result::err).unwrap();
+        assert_eq!(error.kind(), std::io::ErrorKind::TimedOut);
+    }
 
     fn ip(text: &str) -> IpAddr {
         text.parse().unwrap()

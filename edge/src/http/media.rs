@@ -5,6 +5,7 @@ use super::{
     file::{
         Refused, {self},
     },
+    hangup::Hangup,
     request,
 };
 use crate::{
@@ -72,6 +73,10 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
         services.hls.may_watch(&stream, &ask).await?;
         return Ok(answer.no_chunking(0).finish());
     }
+    let hangup = Hangup::of(&req).map_err(|error| {
+        tracing::warn!(%error, "cannot duplicate a viewer's socket");
+        ApiError::EdgeFull
+    })?;
     let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client)
         .with_tracks(|name| request::value(req.query_string(), name));
     let wanted = SessionRequest { query: req.query_string().to_owned(), page: request::page(&req), ..wanted };
@@ -83,23 +88,44 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
     let (give, take) = mpsc::channel(PIECES_MAX);
     // The response has no end of its own, so a stopping server would wait its whole timeout for it.
     let drain_over = services.cluster.drain.over.clone();
-    tokio::spawn(drain_over.run_until_cancelled_owned(pump(lease, watched, give)));
-    Ok(answer.streaming(ReceiverStream::new(take).map(Ok::<_, Infallible>)))
+    tokio::spawn(drain_over.run_until_cancelled_owned(send(lease, watched, give, hangup)));
+    Ok(answer.force_close().streaming(ReceiverStream::new(take).map(Ok::<_, Infallible>)))
+}
+
+/// Why a response gets no more media.
+enum End {
+    ClientLeft,
+    ClientStalled,
+    SessionEnded,
+}
+
+/// Sends the response, and makes sure that it does not outlast its session.
+async fn send(lease: Lease, watched: FlvPlayback, give: mpsc::Sender<Bytes>, hangup: Hangup) {
+    match pump(&lease, watched, give).await {
+        End::ClientLeft => {}
+        End::ClientStalled => hangup.now(),
+        End::SessionEnded => {
+            drop(lease);
+            // A client that reads gets the rest, and a proper end.
+            tokio::time::sleep(SLOW_MAX).await;
+            hangup.now();
+        }
+    }
 }
 
 /// Passes media on until the client or the cluster ends it.
-async fn pump(lease: Lease, mut watched: FlvPlayback, give: mpsc::Sender<Bytes>) {
+async fn pump(lease: &Lease, mut watched: FlvPlayback, give: mpsc::Sender<Bytes>) -> End {
     let mut next = tokio::select! {
         header = watched.header() => Some(header),
-        () = lease.session.ended.cancelled() => return,
-        () = give.closed() => return,
+        () = lease.session.ended.cancelled() => return End::SessionEnded,
+        () = give.closed() => return End::ClientLeft,
     };
     loop {
         let Some(piece) = next.take().or_else(|| watched.chunk()) else {
             tokio::select! {
                 biased;
-                () = lease.session.ended.cancelled() => return,
-                () = give.closed() => return,
+                () = lease.session.ended.cancelled() => return End::SessionEnded,
+                () = give.closed() => return End::ClientLeft,
                 () = watched.ready() => {}
                 () = tokio::time::sleep(KEEPALIVE_INTERVAL) => next = watched.keepalive(),
             }
@@ -108,15 +134,15 @@ async fn pump(lease: Lease, mut watched: FlvPlayback, give: mpsc::Sender<Bytes>)
         let size = u64::try_from(piece.len()).unwrap_or(0);
         let given = tokio::select! {
             biased;
-            () = lease.session.ended.cancelled() => return,
+            () = lease.session.ended.cancelled() => return End::SessionEnded,
             given = tokio::time::timeout(SLOW_MAX, give.send(piece)) => given,
         };
         match given {
             Ok(Ok(())) => lease.session.traffic.sent(size),
-            Ok(Err(_)) => return,
+            Ok(Err(_)) => return End::ClientLeft,
             Err(_) => {
                 tracing::info!(session.id = %lease.session.id(), stream.id = %lease.session.record.stream, "disconnecting a slow viewer");
-                return;
+                return End::ClientStalled;
             }
         }
     }

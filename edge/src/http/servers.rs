@@ -1,7 +1,7 @@
 //! The plain and the optional TLS listener, which start, pause and stop together.
 
 use super::{Listener, Services, configure, tls::TlsServer};
-use crate::net::congestion;
+use crate::net::{congestion, descriptor::Descriptor};
 use actix_web::{
     App, HttpServer,
     dev::{Server, ServerHandle},
@@ -9,6 +9,7 @@ use actix_web::{
 };
 use anyhow::Context as _;
 use futures_util::future::{join_all, try_join_all};
+use kit::net::{STALL_TIMEOUT, close_when_stalled};
 use std::{io, net::SocketAddr};
 
 /// How long shutdown waits for requests in flight.
@@ -32,9 +33,13 @@ impl Servers {
             // handler, so that a publisher nobody waits for does not hold its stream's name; a client that only closes its half looks the same.
             .h1_allow_half_closed(false)
             .tcp_nodelay(true)
-            .on_connect(move |socket, _| {
+            .on_connect(move |socket, data| {
                 if let Some(stream) = socket.downcast_ref() {
                     congestion::apply(stream, &config);
+                    data.insert(Descriptor::of(stream));
+                    if let Err(error) = close_when_stalled(stream, STALL_TIMEOUT) {
+                        tracing::warn!(%error, "cannot set the timeout of a connection");
+                    }
                 }
             })
             .disable_signals()

@@ -6,6 +6,9 @@
 mod bridge;
 mod connection;
 mod corked;
+mod exchange;
+
+pub(super) use exchange::hangup;
 
 use super::{Listener, Services, configure};
 use crate::{

@@ -2,7 +2,10 @@
 
 use crate::metrics::Refused;
 use anyhow::Context as _;
-use kit::permits::Full;
+use kit::{
+    net::{STALL_TIMEOUT, close_when_stalled},
+    permits::Full,
+};
 use proto::wire::proxy::{self, Front, HEADER_LEN_MAX};
 use socket2::{SockRef, TcpKeepalive};
 use std::{
@@ -39,6 +42,7 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 /// Sets up a client's socket.
 pub(crate) fn prepare_client(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
+    close_when_stalled(stream, STALL_TIMEOUT)?;
     let socket = SockRef::from(stream);
     socket.set_tcp_notsent_lowat(UNSENT_MAX)?;
     socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL))

@@ -17,7 +17,10 @@ use proto::{
 };
 use reqwest::{Method, Response};
 use std::time::Duration;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+};
 
 /// The publisher is elsewhere, so the frames come from the node.
 async fn live() -> (World, FakeRtmp) {
@@ -174,7 +177,7 @@ async fn the_session_of_a_viewer_that_hangs_up_is_over() {
 async fn a_viewer_that_does_not_read_is_cut_and_holds_nobody_up() {
     let (world, node) = live().await;
     node.frame([&KEY_FRAME[..], &[0; 256 * 1024]].concat());
-    let mut socket = tokio::net::TcpStream::connect(("127.0.0.1", world.port())).await.unwrap();
+    let mut socket = TcpStream::connect(("127.0.0.1", world.port())).await.unwrap();
     socket.write_all(b"GET /live/cam.flv HTTP/1.1\r\nHost: edge\r\n\r\n").await.unwrap();
     let mut first = [0; 64];
     socket.read_exact(&mut first).await.unwrap();
@@ -190,6 +193,35 @@ async fn a_viewer_that_does_not_read_is_cut_and_holds_nobody_up() {
         () = until("the session is cut", || async { world.lease_ids(0).len() == 1 }) => {}
     }
     assert!(begun.elapsed() > Duration::from_secs(4), "not before it had its time");
+    until_closed(&socket).await;
+}
+
+/// Waits until the kernel has nothing left of the edge's end of a connection. A client that reads nothing cannot tell.
+pub(crate) async fn until_closed(client: &TcpStream) {
+    until("the edge's socket is closed", || async { !is_open(client.local_addr().unwrap().port()) }).await;
+}
+
+/// Whether a socket has this port as its peer.
+fn is_open(client_port: u16) -> bool {
+    let peer = format!("0100007F:{client_port:04X}");
+    let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
+    sockets.lines().any(|line| line.split_whitespace().nth(2) == Some(&peer))
+}
+
+#[actix_web::test]
+async fn the_socket_of_a_kicked_viewer_is_closed_although_it_reads_nothing() {
+    let (world, node) = live().await;
+    node.frame([&KEY_FRAME[..], &[0; 256 * 1024]].concat());
+    let mut socket = TcpStream::connect(("127.0.0.1", world.port())).await.unwrap();
+    socket.write_all(b"GET /live/cam.flv HTTP/1.1\r\nHost: edge\r\n\r\n").await.unwrap();
+    socket.read_exact(&mut [0; 64]).await.unwrap();
+    assert!(is_open(socket.local_addr().unwrap().port()));
+    let id = world.lease_ids(0)[0];
+    // By then, the first viewer has been sent more than its buffers take.
+    read(&mut world.get(0, "/live/cam.flv").await, 8_000_000).await;
+    let stream = StreamId::parse("cam").unwrap();
+    world.truth.tell(&Event::SessionClosed { id, stream, owner: None, reason: EndReason::Kicked });
+    until_closed(&socket).await;
 }
 
 #[actix_web::test]

@@ -191,6 +191,28 @@ async fn a_drain_sends_clients_away_and_lets_responses_run() {
 }
 
 #[actix_web::test]
+async fn a_viewer_that_reads_nothing_loses_its_connection_or_its_stream() {
+    let (world, nodes) = World::with_rtmp(1, &settings(&[])).await;
+    world.truth.live_on(world.node(), "cam", 1);
+    nodes[0].frame([&super::helpers::rtmp::KEY_FRAME[..], &[0; 256 * 1024]].concat());
+    let config = kit::tls::client_config(Some(&Path::new(FIXTURES).join("ca.pem"))).unwrap();
+    let socket = TcpStream::connect(world.tls[0]).await.unwrap();
+    let handshake = TlsConnector::from(Arc::new(config)).connect("edge.example".try_into().unwrap(), socket);
+    let mut by_http1 = handshake.await.unwrap();
+    by_http1.write_all(b"GET /live/cam.flv HTTP/1.1\r\nHost: edge\r\n\r\n").await.unwrap();
+    let http2 = client(Version::HTTP_2);
+    let by_http2 = http2.get(url(&world, "/live/cam.flv")).timeout(4 * WITHIN).send().await.unwrap();
+    until("both watch", || async { world.lease_ids(0).len() == 2 }).await;
+    until("both sessions have ended", || async { world.lease_ids(0).is_empty() }).await;
+
+    super::flv::until_closed(by_http1.get_ref().0).await;
+    assert_eq!(http2.get(url(&world, "/readyz?only=edge")).send().await.unwrap().status(), 200);
+    let error = by_http2.bytes().await.map(|body| body.len()).unwrap_err();
+    assert!(format!("{error:?}").contains("CANCEL"), "{error:?}");
+    until_connections(&world, 1).await;
+}
+
+#[actix_web::test]
 async fn shutdown_closes_the_port_and_its_connections() {
     let world = World::with(1, &settings(&[])).await;
     let clients = VERSIONS.map(client);

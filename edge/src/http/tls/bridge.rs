@@ -144,6 +144,7 @@ impl Body for ResponseBody {
             io::Error::other(error.to_string())
         })?;
         self.activity.has_moved.set(true);
+        super::exchange::note_progress();
         if let BodySize::Sized(left) = &mut self.left {
             *left = left.saturating_sub(piece.len() as u64);
         }

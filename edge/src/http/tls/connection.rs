@@ -4,12 +4,13 @@ use super::{
     ALPN_HTTP2, UNSENT_BYTES_MAX,
     bridge::{Activity, Bridge, Routes},
     corked::Corked,
+    exchange::Exchange,
 };
 use crate::cluster::Drain;
 use hyper::server::conn::{http1, http2};
 use hyper_util::rt::TokioIo;
 use kit::permits::Permit;
-use std::{io, net::IpAddr, pin::Pin, rc::Rc, time::Duration};
+use std::{cell::Cell, io, net::IpAddr, pin::Pin, rc::Rc, time::Duration};
 use tokio::{
     net::TcpStream,
     time::{sleep, timeout},
@@ -62,7 +63,11 @@ impl Client {
                 .max_buf_size(UNSENT_BYTES_MAX as usize);
             let connection = Box::pin(builder.serve_connection(socket, bridge));
             // Closing could cross a request. During the drain, each response has `Connection: close` instead.
-            self.run(connection, http1::Connection::graceful_shutdown, &drain.over).await
+            let exchange = Rc::<Exchange>::default();
+            match exchange.run(self.run(connection, http1::Connection::graceful_shutdown, &drain.over)).await {
+                Some(result) => result,
+                None => return drop(self.socket.discard_unsent()),
+            }
         };
         if let Err(error) = result.and(self.socket.close().await) {
             tracing::debug!(%error, "a TLS connection did not end in order");
@@ -86,21 +91,21 @@ impl Client {
         tokio::select! {
             result = self.socket.drive(connection.as_mut()) => return result,
             () = leaving.cancelled() => {}
-            () = until_idle(&self.activity) => {}
+            () = until_idle(&self.activity.has_moved) => {}
         }
         ask_to_leave(connection.as_mut());
         tokio::select! {
             result = self.socket.drive(connection.as_mut()) => result,
-            () = until_idle(&self.activity) => Err(io::ErrorKind::TimedOut.into()),
+            () = until_idle(&self.activity.has_moved) => Err(io::ErrorKind::TimedOut.into()),
         }
     }
 }
 
-async fn until_idle(activity: &Activity) {
+async fn until_idle(has_moved: &Cell<bool>) {
     loop {
-        activity.has_moved.set(false);
+        has_moved.set(false);
         sleep(IDLE_PERIOD).await;
-        if !activity.has_moved.get() {
+        if !has_moved.get() {
             return;
         }
     }
@@ -112,7 +117,17 @@ struct SameThread;
 
 impl<F: Future + 'static> hyper::rt::Executor<F> for SameThread {
     fn execute(&self, future: F) {
-        tokio::task::spawn_local(future);
+        tokio::task::spawn_local(run_stream(future));
+    }
+}
+
+/// A client may stop reading one stream, and keep its connection busy with others.
+async fn run_stream(stream: impl Future) {
+    let exchange = Rc::<Exchange>::default();
+    tokio::select! {
+        biased;
+        _ = exchange.run(stream) => {}
+        () = until_idle(&exchange.has_moved) => {}
     }
 }
 
@@ -129,7 +144,21 @@ mod tests {
             sleep(IDLE_PERIOD / 2).await;
             activity.has_moved.set(true);
         };
-        tokio::join!(until_idle(&activity), progress);
+        tokio::join!(until_idle(&activity.has_moved), progress);
         assert_eq!(start.elapsed().as_secs(), 2 * IDLE_PERIOD.as_secs());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stream_is_dropped_once_its_response_has_stalled() {
+        let start = Instant::now();
+        run_stream(async {
+            for _ in 0..5 {
+                sleep(IDLE_PERIOD / 2).await;
+                super::super::exchange::note_progress();
+            }
+            sleep(100 * IDLE_PERIOD).await;
+        })
+        .await;
+        assert_eq!(start.elapsed().as_secs(), 4 * IDLE_PERIOD.as_secs());
     }
 }

@@ -69,6 +69,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Corked<S> {
     }
 }
 
+impl Corked<tokio::net::TcpStream> {
+    /// Closing it then discards what the kernel has not sent.
+    pub(super) fn discard_unsent(&self) -> io::Result<()> {
+        socket2::SockRef::from(self.0.borrow().get_ref().0).set_linger(Some(Duration::ZERO))
+    }
+}
+
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Corked<S> {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut *self.0.borrow_mut()).poll_read(cx, buffer)
