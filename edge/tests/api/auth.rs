@@ -157,7 +157,7 @@ async fn an_unlisted_stream_is_played_by_anybody() {
 async fn a_single_use_token_is_given_back_when_the_node_did_not_accept() {
     let world = World::start().await;
     let once = world.token_with("cam", Role::Publish, |claims| claims.single_use = true);
-    world.node().behave([super::helpers::srs::Behave::Text(500, "no"); 1]);
+    world.node().behave(vec![super::helpers::srs::Behave::Text(500, "no"); 2]);
     let bearer = format!("Bearer {once}");
     let status = post(&world, "/rtc/v1/whip/cam", Some(&bearer)).await.status().as_u16();
     assert!(status >= 500, "{status}");
