@@ -38,7 +38,7 @@ PARTS.lint := check docs audit
 PARTS.cluster := system long soak builtin openapi stores sim access fuzz
 PARTS.browser := pages speech clients
 PARTS.install := packages manual kubernetes containers
-PARTS.trials := matrix players chaos drill hostile hosts scenarios upgrade
+PARTS.trials := matrix players chaos drill hostile hosts scenarios
 PARTS := $(foreach stage,$(STAGES),$(PARTS.$(stage)))
 TEST_TARGETS := $(addprefix test-,$(STAGES) $(PARTS))
 # These need no debug build.

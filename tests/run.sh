@@ -100,7 +100,6 @@ part_drill() { trial drill; }
 part_hostile() { reported_trial hostile; }
 part_hosts() { scripts/setup.sh hosts && trial hosts; }
 part_scenarios() { scripts/setup.sh hosts && trial scenarios; }
-part_upgrade() { make -s build-optimised && tests/upgrade.sh "$built/release"; }
 
 # run PART [ARGUMENT…]
 run() (

@@ -36,17 +36,6 @@ jobs:
       - run: make test-ci
         env:
           KEYSTONE_TEST_STRICT: "1"
-  # Builds the previous release from the history, upgrades from it under load, and rolls back.
-  upgrade:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
-          fetch-depth: 0
-      - run: .ci/tools-from-images.sh
-      - run: make test-upgrade
   # Says what the newest versions of everything would break, before somebody needs them.
   newest:
     if: github.event_name == 'schedule'

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Captures the fixtures of a release with its own programs: capture.py CHECKOUT PROGRAMS PACKAGE FOLDER. Needs SRS."""
+"""Captures the fixtures of a release with its own programs: capture.py CHECKOUT PROGRAMS FOLDER. Needs SRS."""
 
 import json
 import shutil
@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from harness import CAMERA_SOURCE, HEVC, PASSWORD, Cluster, audio_frames, frames, request, run, totp, until, webhook_receiver
+from states import make_states
 from surface import surface
 
 EVENTS = ["stream.live", "stream.ended", "session.started", "session.ended", "recording.ready", "stream.encoder_changed"]
@@ -20,7 +21,7 @@ TRIM = {"from_ms": 2000, "to_ms": 5000}
 UPLOADED_CAPTIONS = "WEBVTT\n\n00:00.200 --> 00:01.000\nVor dem Anfang\n\n00:03.000 --> 00:04.000\nGrüezi mitenand\n"
 # An opaque hash, and forecasts that depend on the machine and the time.
 UNSTABLE_FIELDS = ["recordings_version", "disk", "bytes_per_day"]
-# The only rows that the programs do not write. They are short-lived, or need a crash, lost media or a returning player.
+# The only rows that the programs do not write. They are short-lived, or need a crash, lost media, a returning player or a mail server.
 SHORT_LIVED_ROWS = """
 INSERT INTO owed_kicks (node, service, client_id, reason, next_at) VALUES ('gone', 'a1b2c3d4', 'e5f6g7h8', 'kicked', now() + interval '1 hour');
 INSERT INTO node_failures (stream_id, node, service) SELECT id, 'gone', 'a1b2c3d4' FROM streams LIMIT 1;
@@ -28,11 +29,16 @@ INSERT INTO merged_views (id, view_id, bytes) SELECT gen_random_uuid(), id, 0 FR
 INSERT INTO standbys (stream_id, session_id, protocol, credential_kind, credential, backup, lease_until)
 SELECT stream_id, gen_random_uuid(), protocol, 'stream_key', stream_key, true, now() FROM broadcasts WHERE backup ON CONFLICT DO NOTHING;
 INSERT INTO recording_holes SELECT id, true, 1000, 2000 FROM recordings WHERE title = 'Trailer';
+INSERT INTO standby_sightings SELECT id FROM broadcasts WHERE backup ON CONFLICT DO NOTHING;
+INSERT INTO notices (id, stream_id, kind, subject, body, recipients)
+SELECT gen_random_uuid(), id, 'invitation', title, 'You are invited.', 1 FROM streams WHERE title = 'Town hall';
+INSERT INTO mail_queue (id, invitation, due_at, notice_id, recipient)
+SELECT gen_random_uuid(), false, now() + interval '1 hour', id, 'member@example.org' FROM notices;
 """
 
 
 def create_accounts(cluster: Cluster) -> dict[str, Any]:
-    for name in ("owner", "careful", "host", "manager", "member", "blocked", "stranger"):
+    for name in ("owner", "careful", "host", "manager", "member", "blocked", "stranger", "author", "successor"):
         cluster.api("POST", "/auth/register", body={"email": f"{name}@example.org", "password": PASSWORD, "display_name": f"Zoë {name}"})
     run(cluster.programs / "control-api", "admin", "create", "--email", "owner@example.org", stdin=PASSWORD, env=cluster.settings)
     owner = cluster.login("owner")
@@ -64,6 +70,7 @@ def create_streams(cluster: Cluster, owner: str) -> dict[str, Any]:
     cluster.api("POST", f"{path}/tokens", owner, {"action": "play", "viewer_id": "viewer-7"})
     cluster.api("POST", f"{path}/keys", owner, {"name": "Studio"})
     quota = {"stored_bytes": 5_000_000_000, "live_streams": 9, "ingest_kbps": 20_000, "restreams": 4, "transcoded_streams": 2}
+    quota |= {"max_viewers": 500, "monthly_sent_bytes": 9_000_000_000}
     cluster.api("PUT", f"/users/{cluster.api('GET', '/auth/me', owner)['id']}/quota", owner, quota)
     return {
         "stream": source["stream"]["id"],
@@ -155,6 +162,7 @@ def create_event(cluster: Cluster, owner: str, host: str) -> dict[str, Any]:
     blocked = cluster.api("GET", "/auth/me", cluster.login("blocked"))["id"]
     cluster.api("POST", f"{path}/tokens:revoke", host, {"viewer_id": f"user:{blocked}"})
     manager = cluster.login("manager")
+    cluster.api("POST", f"{path}/managers:accept", manager)
     invitation = cluster.api("POST", f"{path}/tokens", manager, {"action": "play", "invitation": True, "name": "Guest", "viewer_id": "guest-1"})
     return {"stream": created["stream"]["id"], "stream_key": created["stream_key"], "invitation_code": invitation["code"]}
 
@@ -225,6 +233,9 @@ def responses(cluster: Cluster, owner: str, expected: dict[str, Any]) -> dict[st
     paths += [f"/streams/{expected['event']['stream']}{part}" for part in event_parts]
     paths += [f"/streams/{expected['hevc']['stream']}{part}" for part in ("", "/recordings", "/retention")]
     paths += [f"/streams/{expected['rehearsal']['stream']}"]
+    today = datetime.now(UTC).date()
+    recorded = (stream, expected["event"]["stream"])
+    paths += [f"/usage?account=all&stream={name}&from={today - timedelta(days=1)}&to={today}" for name in recorded]
     found = {path: cluster.get_all_pages(path, owner) for path in paths}
     # It grows when the spool is uploaded.
     del found["/auth/quota"]["usage"]
@@ -252,11 +263,6 @@ def copy_data(cluster: Cluster, blocked_stream: str, target: Path) -> None:
         shutil.copyfile(cluster.data / name, target / name)
 
 
-def copy_package(package: Path, target: Path) -> None:
-    run("dpkg-deb", "--control", package, target)
-    (target / "files.txt").write_text("".join(f"{line.split()[5][1:]}\n" for line in run("dpkg-deb", "--contents", package).splitlines()))
-
-
 def back_up_without_database(host: Cluster, folder: Path) -> None:
     """Backs up a second data directory, for which the database of `host` is an external one."""
     data = host.home / "external"
@@ -280,11 +286,9 @@ def back_up(programs: Path, folder: Path) -> None:
         cluster.cli("backup", folder / "backup.zip", "--recordings", "--data", cluster.data)
 
 
-def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
+def main(checkout: Path, programs: Path, folder: Path) -> None:
     folder.mkdir()
-    (folder / "commit").write_text(run("git", "-C", checkout, "rev-parse", "HEAD"))
     (folder / "surface.txt").write_text("".join(f"{line}\n" for line in sorted(surface(checkout, programs))))
-    copy_package(package, folder / "package")
     with tempfile.TemporaryDirectory() as home:
         cluster = Cluster(programs, Path(home))
         with cluster.up():
@@ -299,8 +303,10 @@ def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
             expected["event"] = event | hold_event(cluster, host, event["stream"], event["stream_key"])
             expected["rehearsal"] = create_rehearsal(cluster, host)
             expected["hevc"] = record_hevc(cluster, host)
+            expected["states"] = make_states(cluster)
             cluster.api("POST", "/drills", owner)
             stream, recording = cluster.stall_recording(owner)
+            until("the store's failure is a problem", lambda: cluster.sql("SELECT 1 FROM problems"))
             expected["responses"] = responses(cluster, owner, expected)
             expected["captured_at"] = cluster.sql("SELECT now()")
             (folder / "database.sql").write_text(dump(cluster))

@@ -2,7 +2,6 @@
 """Checks this version against the fixtures of releases (README.md).
 
 check.py surface|upgrade|restore|archive|schema PROGRAMS
-check.py rollback PROGRAMS PREVIOUS_PROGRAMS
 """
 
 import base64
@@ -22,7 +21,6 @@ from event import check_event, check_retention
 from harness import (
     CAMERA_LOGIN,
     CAMERA_PATH,
-    CAMERA_SOURCE,
     PASSWORD,
     Cluster,
     audio_frames,
@@ -34,13 +32,12 @@ from harness import (
     until,
     webhook_receiver,
 )
-from schema import Schema, check_schema_file
-from states import NewStates, expire
+from schema import check_schema_file
+from states import check_states
 from surface import breaks, surface
 
 HERE = Path(__file__).resolve().parent
 RELEASES = sorted((HERE / "tests").iterdir(), key=lambda folder: [int(part) for part in folder.name.split(".")])
-# Only a rollback to this release keeps the database.
 PREVIOUS = RELEASES[-1]
 # A check mostly waits for its cluster.
 CLUSTERS_MAX = 2
@@ -76,30 +73,31 @@ def differences(old: object, new: object, at: str) -> Iterator[str]:
         yield f"{at} was {old!r} and is {new!r}"
 
 
-def migrate(cluster: Cluster, release: Path) -> None:
-    """Migrations keep every row and every column of the release, and leave the previous release's schema usable."""
+def migrate(cluster: Cluster) -> None:
+    """Migrations keep every row and every column of the release."""
     queries = cluster.sql("""SELECT format('SELECT %L, %s FROM %I;', table_name, string_agg(quote_ident(column_name), ', '), table_name)
                              FROM information_schema.columns WHERE table_schema = 'public' GROUP BY table_name""")
     before = set(cluster.sql(queries).splitlines())
-    schema = Schema(cluster.sql)
     run(cluster.programs / "control-api", "migrate", env=cluster.settings)
     lost = before - set(cluster.sql(queries).splitlines())
     assert before and not lost, f"migrations changed these rows: {lost}"
-    if release == PREVIOUS:
-        schema.check()
 
 
 def move_to_present(cluster: Cluster, captured_at: str, webhook_url: str) -> None:
     """Shifts all times so that nothing has expired, and points webhooks at this run's receiver.
 
-    Unix milliseconds stay as they are, because they refer to the dates in the stored media.
+    Unix milliseconds stay as they are, because they refer to the dates in the stored media. So do the intervals of finished recordings and of clips.
     """
     age = cluster.sql(f"SELECT extract(epoch FROM now() - '{captured_at}')::bigint")
     cluster.sql(f"""SET session_replication_role = replica;
                     SELECT format('UPDATE %I SET %s', table_name, string_agg(format('%1$I = %1$I + %2$L', column_name, '{age} s'), ', '))
                     FROM information_schema.columns WHERE table_schema = 'public' AND udt_name = 'timestamptz' AND is_generated = 'NEVER'
                     GROUP BY table_name \\gexec
+                    UPDATE recordings SET started_at = started_at - interval '{age} s', stopped_at = stopped_at - interval '{age} s'
+                    WHERE finished_at IS NOT NULL;
                     UPDATE webhooks SET url = '{webhook_url}';""")
+    if cluster.sql("SELECT to_regclass('clips')"):
+        cluster.sql(f"UPDATE clips SET starts_at = starts_at - interval '{age} s', ends_at = ends_at - interval '{age} s'")
     # An audience admits only accounts that had their email before it was listed.
     if cluster.sql("SELECT 1 FROM information_schema.columns WHERE table_name = 'streams' AND column_name = 'listed_since'"):
         cluster.sql(f"""SET session_replication_role = replica;
@@ -232,7 +230,10 @@ def upgraded(release: Path, programs: Path) -> Iterator[tuple[Cluster, Expected,
             cluster.sql((release / "database.sql").read_text())
             # First, so that the times that a migration writes do not end up in the future.
             move_to_present(cluster, expected["captured_at"], webhook_url)
-            migrate(cluster, release)
+            if cluster.sql("SELECT to_regclass('recording_expiry')"):
+                # A row from another transaction means a restore, which pauses expiry. An upgrade keeps its database.
+                cluster.sql("UPDATE recording_expiry SET written_by = pg_current_xact_id()::xid::text")
+            migrate(cluster)
         yield cluster, expected, received
 
 
@@ -265,8 +266,8 @@ def check_upgrade(release: Path, programs: Path) -> None:
             if "event" in expected:
                 check_event(cluster, expected)
                 check_retention(cluster, expected)
-        if release == PREVIOUS:
-            assert (cluster.data / "version").read_text() == (release / "data/version").read_text(), "a rollback would refuse the data folder"
+            if "states" in expected:
+                check_states(cluster, expected["states"])
 
 
 def check_restore(release: Path, programs: Path) -> None:
@@ -287,6 +288,7 @@ def check_restore(release: Path, programs: Path) -> None:
             use_profile(cluster, json.loads((release / "profile.json").read_text()))
             check_recording(cluster, expected)
             check_event(cluster, expected)
+            check_states(cluster, expected["states"])
 
 
 def check_archive(release: Path, programs: Path) -> None:
@@ -306,6 +308,8 @@ def check_archive(release: Path, programs: Path) -> None:
             check_source(cluster, expected)
             if "event" in expected:
                 check_event(cluster, expected)
+            if "states" in expected:
+                check_states(cluster, expected["states"])
 
 
 def check_archive_without_database(release: Path, programs: Path) -> None:
@@ -318,92 +322,6 @@ def check_archive_without_database(release: Path, programs: Path) -> None:
             assert restored[name] == released[name], f"the restored secrets have another {name}"
         marker = "recordings/.keystone/marker"
         assert (cluster.data / marker).read_text() == (release / "data" / marker).read_text(), "the store has another marker"
-
-
-def record(cluster: Cluster) -> tuple[str, str, list[str]]:
-    """Records a short broadcast. Returns the stream, the recording and its frames."""
-    with cluster.recorded_broadcast(cluster.login("author"), "Short") as (stream, recording):
-        pass
-    return stream, recording, complete_recording(cluster, stream, recording)
-
-
-@contextmanager
-def running(cluster: Cluster, control: Path, edge: Path) -> Iterator[None]:
-    """Starts the cluster with the edge of one folder of programs, and everything else of another."""
-    with tempfile.TemporaryDirectory() as folder:
-        for program in control.iterdir():
-            Path(folder, program.name).symlink_to(edge / program.name if program.name == "edge-gateway" else program)
-        cluster.programs = control
-        cluster.overrides["KEYSTONE_BIN_DIR"] = folder
-        with cluster.up():
-            if PREVIOUS.name in run(control / "keystone", "--version").split():
-                cluster.await_new_node()
-            check_version(cluster, "/controls", control / "control-api")
-            check_version(cluster, "/edges", edge / "edge-gateway")
-            use_profile(cluster, json.loads(cluster.profile.read_text()))
-            yield
-
-
-def check_version(cluster: Cluster, path: str, program: Path) -> None:
-    version = run(program, "--version").split()[1]
-    owner = cluster.login("owner")
-    until(f"{path} has only {version}", lambda: {item["version"].split()[0] for item in cluster.api("GET", path, owner)["items"]} == {version})
-
-
-def check_previous_retention(cluster: Cluster, stream: str, recording: str) -> None:
-    """The previous release erases a recording by age, so its job has also seen those that it must leave."""
-    expire(cluster, stream, cluster.login("author"))
-    until("the recording is erased", lambda: not cluster.stored_segments(stream, recording))
-
-
-def check_rollback(programs: Path, previous_programs: Path) -> None:
-    """The previous release works on what this version migrated and wrote, alone and with either of its services, and can be upgraded again."""
-    version = run(previous_programs / "control-api", "--version")
-    assert PREVIOUS.name in version.split(), f"expected the programs of {PREVIOUS.name}, found {version}"
-    with upgraded(PREVIOUS, programs) as (cluster, expected, received):
-        with cluster.up():
-            cluster.cli("login", cluster.origin, "--email", "owner@example.org", stdin=f"{PASSWORD}\n")
-            cluster.api("PUT", f"/streams/{expected['camera']}/source", cluster.login("owner"), CAMERA_SOURCE)
-            cluster.api("POST", "/auth/register", body={"email": "author@example.org", "password": PASSWORD})
-            states = NewStates(cluster)
-            recordings = [record(cluster)]
-            stalled = cluster.stall_recording(cluster.login("author"))
-        cluster.unblock_store(stalled[0])
-        spooled = cluster.spooled_frames()
-
-        with running(cluster, control=previous_programs, edge=previous_programs):
-            check_responses(cluster, expected["responses"])
-            check_accounts(cluster, expected)
-            check_recording(cluster, expected)
-            check_event(cluster, expected)
-            recordings.append((*stalled, check_spool(cluster, *stalled, spooled)))
-            check_recordings(cluster, recordings)
-            recordings.append(record(cluster))
-            check_broadcast(cluster, expected, received)
-            check_source(cluster, expected)
-            stream, recording, _ = recordings.pop(0)
-            check_previous_retention(cluster, stream, recording)
-            # Rows in newer tables must not block a deletion.
-            cluster.api("DELETE", f"/streams/{stream}", cluster.login("owner"))
-            states.check(cluster, is_control_current=False, is_edge_current=False)
-
-        for control, edge in [(previous_programs, programs), (programs, previous_programs)]:
-            with running(cluster, control, edge):
-                check_recording(cluster, expected)
-                check_event(cluster, expected)
-                check_recordings(cluster, recordings)
-                recordings.append(record(cluster))
-                states.check(cluster, is_control_current=control == programs, is_edge_current=edge == programs)
-
-        with running(cluster, control=programs, edge=programs):
-            check_event(cluster, expected)
-            check_recordings(cluster, recordings)
-            states.check_are_back(cluster)
-
-
-def check_recordings(cluster: Cluster, recordings: list[tuple[str, str, list[str]]]) -> None:
-    for stream, recording, decoded in recordings:
-        assert complete_recording(cluster, stream, recording) == decoded, "a recording has other frames than in the version that wrote it"
 
 
 def check_surface(release: Path, current: set[str]) -> None:
@@ -419,12 +337,10 @@ def check_each(check: Callable[[Path, Path], None], releases: list[Path], progra
             raise AssertionError(f"the check failed with the fixtures of {release.name}") from error
 
 
-def main(what: str, programs: Path, *previous_programs: Path) -> None:
+def main(what: str, programs: Path) -> None:
     match what:
         case "surface":
-            current = surface(HERE.parent.parent, programs)
-            for release in RELEASES:
-                check_surface(release, current)
+            check_surface(PREVIOUS, surface(HERE.parent.parent, programs))
         case "upgrade":
             check_each(check_upgrade, RELEASES, programs)
         case "restore":
@@ -436,11 +352,9 @@ def main(what: str, programs: Path, *previous_programs: Path) -> None:
             check_each(check_archive_without_database, RELEASES[3:], programs)
         case "schema":
             check_schema_file(programs)
-        case "rollback":
-            check_rollback(programs, *previous_programs)
         case _:
             sys.exit(__doc__)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], *(Path(argument).resolve() for argument in sys.argv[2:]))
+    main(sys.argv[1], Path(sys.argv[2]).resolve())

@@ -147,18 +147,6 @@ class Cluster:
             self.settings = {name: value.strip("'") for name, _, value in (line.partition("=") for line in lines) if value}
             yield
 
-    def await_new_node(self) -> None:
-        """After a restart, 0.4.0 is ready while its membership still names the node's previous instance."""
-        server = ["-u", f"redis://{self.settings['REDIS_ADDR']}"]
-        login = {"REDISCLI_AUTH": self.settings["REDIS_PASSWORD"]}
-
-        def has_joined() -> bool:
-            [member] = json.loads(run("redis-cli", *server, "GET", "ks:members", env=login))["members"]
-            versions = json.loads(request("GET", f"http://{member['at']['api']}/api/v1/versions")[1])
-            return bool(member["state"] == "up" and member["service"] == versions["service"])
-
-        until("the node's new instance has joined", has_joined)
-
     @property
     def origin(self) -> str:
         return self.settings["EDGE_BASE_URL"]
@@ -187,7 +175,7 @@ class Cluster:
         response = self.api("GET", path, bearer)
         while cursor := response.get("next_cursor"):
             earlier = response["items"]
-            response = self.api("GET", f"{path}?{urlencode({'cursor': cursor})}", bearer)
+            response = self.api("GET", f"{path}{'&' if '?' in path else '?'}{urlencode({'cursor': cursor})}", bearer)
             response["items"] = earlier + response["items"]
         return response
 
