@@ -14,6 +14,7 @@ use std::{net::Ipv4Addr, time::Duration};
 /// A node's one thread competes with every thread of the other services. When it is kept waiting, its API stops responding, and SRS can crash
 /// because a session's timer and its deletion fall into the same turn.
 const NICENESS: i32 = -10;
+const UDP_ADDRESS_SINCE: [u32; 3] = [7, 0, 67];
 const TEMPLATE: &str = include_str!("../../../deploy/srs.conf.local");
 /// The template's settings that differed in 0.2.
 const SETTINGS_OF_0_2: [(&str, &str); 3] = [
@@ -45,6 +46,12 @@ proto::debug_fields!(Node { index });
 /// The id of node `index`.
 pub fn id(index: u16) -> String {
     format!("node-{index}")
+}
+
+/// Whether this version of SRS accepts an address for its UDP ports. Earlier ones would read `127.0.0.1:PORT` as port 127.
+fn binds_udp_address(version: &str) -> bool {
+    let numbers: Vec<u32> = version.split('.').filter_map(|part| part.parse().ok()).collect();
+    numbers.as_slice() >= UDP_ADDRESS_SINCE.as_slice()
 }
 
 impl Node {
@@ -87,14 +94,14 @@ impl Node {
     pub fn prepare(&self, data: &DataDir, media: &MediaChoice) -> Result<(), DataError> {
         let dir = data.join(&self.id());
         std::fs::create_dir_all(dir.join("html")).map_err(at(&dir))?;
-        if matches!(media, MediaChoice::Srs { .. }) {
-            write_private(&dir.join("srs.conf"), self.srs_conf()?.as_bytes())?;
+        if let MediaChoice::Srs { version, .. } = media {
+            write_private(&dir.join("srs.conf"), self.srs_conf(version)?.as_bytes())?;
         }
         Ok(())
     }
 
     /// SRS's whole configuration.
-    fn srs_conf(&self) -> Result<String, TemplateError> {
+    fn srs_conf(&self, version: &str) -> Result<String, TemplateError> {
         let p = self.ports;
         let k = self.index;
         let has_srt = self.srt_passphrase.is_some();
@@ -111,6 +118,7 @@ impl Node {
                 ("RTMP_PORT", p.node_rtmp(k).to_string()),
                 ("API_PORT", p.node_api(k).to_string()),
                 ("HTTP_PORT", p.node_http(k).to_string()),
+                ("UDP_HOST", if binds_udp_address(version) { "127.0.0.1:" } else { "" }.to_owned()),
                 ("RTC_PORT", p.node_rtc(k).to_string()),
                 ("SRT_PORT", p.node_srt(k).to_string()),
                 ("SRT_ENABLED", if has_srt { "on" } else { "off" }.to_owned()),
@@ -133,12 +141,8 @@ impl Node {
             MediaChoice::Srs { program, .. } => (
                 program,
                 "-c srs.conf".to_owned(),
-                vec![
-                    // Without this, an SRS built with the address sanitizer fails at every exit.
-                    ("ASAN_OPTIONS", "detect_leaks=0".to_owned()),
-                    // control-api 0.1 learns a node's ports only this way. SRS ignores it before 5.0.215.
-                    ("SRS_HEARTBEAT_PORTS", "on".to_owned()),
-                ],
+                // Without this, an SRS built with the address sanitizer fails at every exit.
+                vec![("ASAN_OPTIONS", "detect_leaks=0".to_owned())],
             ),
             MediaChoice::Builtin { program, .. } => (
                 program,
@@ -171,6 +175,8 @@ impl Node {
 mod tests {
     use super::*;
 
+    const SHIPPED: &str = "7.0.221";
+
     fn node(index: u16) -> Node {
         Node {
             index,
@@ -184,8 +190,8 @@ mod tests {
 
     #[test]
     fn a_node_can_have_the_settings_of_0_2() {
-        let current = node(0).srs_conf().unwrap();
-        let previous = Node { converts: true, ..node(0) }.srs_conf().unwrap();
+        let current = node(0).srs_conf(SHIPPED).unwrap();
+        let previous = Node { converts: true, ..node(0) }.srs_conf(SHIPPED).unwrap();
         for (new, old) in SETTINGS_OF_0_2 {
             assert!(current.contains(new) && previous.contains(old) && !previous.contains(new), "{new}");
         }
@@ -193,7 +199,7 @@ mod tests {
 
     #[test]
     fn hooks_are_numeric_and_one_per_event() {
-        let text = node(1).srs_conf().unwrap();
+        let text = node(1).srs_conf(SHIPPED).unwrap();
         assert_eq!(text.matches("http://127.0.0.1:8881/v1/hooks/srs/node-1/s3cret;").count(), 6);
         assert!(text.contains("http://127.0.0.1:8881/v1/hooks/heartbeat/node-1/s3cret;"));
         assert!(
@@ -204,8 +210,27 @@ mod tests {
     }
 
     #[test]
+    fn udp_ports_are_on_loopback_where_srs_accepts_an_address() {
+        for (version, host) in [(SHIPPED, "127.0.0.1:"), ("10.0.1", "127.0.0.1:"), ("7.0.66", ""), ("5.0.213", "")] {
+            let text = node(0).srs_conf(version).unwrap();
+            for port in [18000, 20080] {
+                assert!(text.contains(&format!("listen              {host}{port};")), "{version}: {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn srs_in_a_container_does_not_reload_its_file() {
+        for text in
+            [include_str!("../../../deploy/srs.conf.container"), include_str!("../../../deploy/k8s/base/srs.conf")]
+        {
+            assert!(text.contains("\nauto_reload_for_docker  off;\n"));
+        }
+    }
+
+    #[test]
     fn device_id_carries_address_and_ports() {
-        let text = node(0).srs_conf().unwrap();
+        let text = node(0).srs_conf(SHIPPED).unwrap();
         assert!(text.contains(" node-0@127.0.0.1,api=19850,http=18080,rtmp=19350,srt=off,rtc=18000;"), "{text}");
         assert!(text.contains("srt_server {\n    enabled             off;"), "{text}");
     }
@@ -228,7 +253,7 @@ mod tests {
 
     #[test]
     fn the_passphrase_is_set_on_the_srt_server() {
-        let text = Node { srt_passphrase: Some("ten-letters-and-more".into()), ..node(0) }.srs_conf().unwrap();
+        let text = Node { srt_passphrase: Some("ten-letters-and-more".into()), ..node(0) }.srs_conf(SHIPPED).unwrap();
         let (_, server) = text.split_once("srt_server {").unwrap();
         let (server, _) = server.split_once('}').unwrap();
         assert!(server.contains("passphrase ten-letters-and-more; pbkeylen 16;"), "{server}");

@@ -12,7 +12,7 @@ const BUILTIN_NODES: [&str; 2] = ["keystone-dev", "keystone-devnode"];
 /// The names under which an edge loads libsrt.
 const LIBSRT_SONAMES: [&str; 2] = ["libsrt.so.1.5", "libsrt-gnutls.so.1.5"];
 pub(crate) const GET_SRS: &str =
-    "Install SRS v5.0-r3 from https://github.com/ossrs/srs (docs/server.md) and put `srs` on the PATH, or set SRS_BIN";
+    "Install SRS v7.0-r0 from https://github.com/ossrs/srs (docs/server.md) and put `srs` on the PATH, or set SRS_BIN";
 pub(crate) const GET_KEYSTONE: &str =
     "In a checkout, run `make build web`; with `cargo install`, add `--features standalone`";
 
