@@ -47,7 +47,7 @@ proto::labels! {
     }
 }
 
-/// A known fault of SRS.
+/// A known fault of SRS that an operator should act on.
 struct Fault {
     /// The first major version that has it.
     since: u32,
@@ -60,13 +60,13 @@ struct Fault {
 const FAULTS: [Fault; 4] = [
     Fault {
         since: 0,
-        fixed: &[],
-        advice: "SRS can accept a rejected WHIP publisher; Keystone disconnects it, so no action is needed",
+        fixed: &[(6, 0)],
+        advice: "SRS 5 has reached its end of life and gets no security fixes; drain the node and upgrade it to 7.0",
     },
     Fault {
         since: 0,
-        fixed: &[(7, 121)],
-        advice: "SRS sends no response to a failed WHIP or WHEP request (#4502); the edge responds, so no action is needed",
+        fixed: &[(6, 194), (7, 214)],
+        advice: "one RTCP packet can crash SRS or overflow its heap (GHSA-qr8h-p53p-x564); upgrade to 7.0.214 or later",
     },
     // A race with the removal of idle sources, which SRS 5 never removes.
     Fault {
@@ -199,8 +199,16 @@ mod tests {
             (VersionVerdict::Refuse, VersionVerdict::Warn)
         );
         let faults = |text| version(text, true).lines.len();
-        assert_eq!(["5.0.216", "6.0.191", "6.0.192"].map(faults), [3, 4, 3]);
-        assert_eq!(["7.0.120", "7.0.121", "7.0.151", "7.0.160"].map(faults), [4, 3, 2, 1]);
-        assert_eq!(["8.0.4", "8.0.29"].map(faults), [4, 2], "its own faults, and that it is not known");
+        assert_eq!(["5.0.216", "6.0.191", "6.0.192", "6.0.194"].map(faults), [3, 3, 2, 1]);
+        assert_eq!(["7.0.150", "7.0.151", "7.0.160", "7.0.214"].map(faults), [3, 2, 1, 0]);
+        assert_eq!(["8.0.4", "8.0.29"].map(faults), [3, 1], "its own faults, and that it is not known");
+    }
+
+    #[test]
+    fn only_srs_5_is_at_its_end_of_life_and_the_shipped_version_is_fine() {
+        let names = |text, words| version(text, false).lines.iter().any(|line| line.contains(words));
+        assert_eq!(["5.0.213", "6.0.0", "7.0.0"].map(|text| names(text, "end of life")), [true, false, false]);
+        assert_eq!(["5.0.225", "6.0.193", "6.0.194"].map(|text| names(text, "GHSA-qr8h")), [true, true, false]);
+        assert_eq!(version("7.0.221", false), VersionSupport { verdict: VersionVerdict::Fine, lines: Vec::new() });
     }
 }

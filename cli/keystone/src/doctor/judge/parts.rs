@@ -88,23 +88,25 @@ fn version(nodes: &[Node]) -> Finding {
         return fail(
             "srs-version",
             format!("{} runs unsupported version {}", node.id, node.version),
-            "use a tested version, such as 5.0.213 (docs/srs.md)",
+            "use a tested version, such as 7.0.221 (docs/srs.md)",
         );
     }
     if known.contains("built-in") {
         return warn(
             "srs-version",
             "the built-in media node is in use: it is not for production",
-            "install SRS 5 or later (docs/install.md)",
+            "install SRS 7.0 (docs/server.md)",
+        );
+    }
+    if let Some(node) = nodes.iter().find(|node| !node.warnings.is_empty()) {
+        return warn(
+            "srs-version",
+            format!("{} runs {}: {}", node.id, node.version, node.warnings.join(". ")),
+            "upgrade each such node to SRS 7.0.221 or later (docs/srs.md#upgrade-a-node)",
         );
     }
     let listed = known.iter().copied().collect::<Vec<_>>().join(", ");
-    let warnings: BTreeSet<&String> = nodes.iter().flat_map(|node| &node.warnings).collect();
-    if warnings.is_empty() {
-        return ok("srs-version", format!("{listed}: no known issues"));
-    }
-    // These issues are known and mitigated, so they are mentioned but pass.
-    ok("srs-version", format!("{listed}; `keystone nodes show` lists known SRS issues ({})", warnings.len()))
+    ok("srs-version", format!("{listed}: no known issues"))
 }
 
 fn services_of(services: &[Service]) -> Vec<Finding> {

@@ -49,7 +49,7 @@ fn well() -> Facts {
     let node = Node {
         id: "srs-0".to_owned(),
         state: "up".to_owned(),
-        version: "5.0.216".to_owned(),
+        version: "7.0.221".to_owned(),
         silent_ms: Some(900),
         ..Node::default()
     };
@@ -215,7 +215,7 @@ fn a_bad_certificate_is_one_failure_with_its_own_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 20] = [
+    let cases: [(&str, Verdict, &str, Damage); 21] = [
         ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
         ("transcoding", Verdict::Ok, "0.6 of 2.0 cores", |f| edge(f).transcoding = Some((600, 2_000))),
         ("transcoding", Verdict::Warn, "1.9 of 2.0 cores", |f| edge(f).transcoding = Some((1_900, 2_000))),
@@ -248,6 +248,10 @@ fn edge_and_node_findings_name_their_cause() {
         ("srt", Verdict::Warn, "refused at e2", |f| edge(f).has_srt_passphrase = Some(false)),
         ("srt", Verdict::Skipped, "newer control-api", |f| edge(f).has_srt_passphrase = None),
         ("srs-version", Verdict::Warn, "built-in media node", |f| node(f).version = "built-in".into()),
+        ("srs-version", Verdict::Warn, "srs-0 runs 5.0.213: SRS 5 has reached its end of life", |f| {
+            node(f).version = "5.0.213".into();
+            node(f).warnings = vec!["SRS 5 has reached its end of life".into()];
+        }),
     ];
     for (check, verdict, reason, damage) in cases {
         let mut facts = well();
