@@ -45,8 +45,13 @@ use cluster::{
     nodes::{controls::Controls, health_table::HealthTable},
     recovery::Reconciler,
 };
-use futures_util::future::LocalBoxFuture;
-use kit::{env::unquoted, kv::Redis, shutdown::Tasks, token::SharedKeys};
+use futures_util::future::{LocalBoxFuture, select};
+use kit::{
+    env::unquoted,
+    kv::Redis,
+    shutdown::{Supervisor, Tasks},
+    token::SharedKeys,
+};
 use parking_lot::Mutex;
 use proto::ControlId;
 use secrecy::ExposeSecret as _;
@@ -169,7 +174,7 @@ impl App {
         &self.parts
     }
 
-    /// Serves until `shutdown` is done, then drains.
+    /// Serves until `shutdown` is done or a task fails, then drains.
     pub fn run<'a>(self, shutdown: impl Future<Output = ()> + 'a) -> LocalBoxFuture<'a, std::io::Result<()>> {
         self.run_boxed(Box::pin(shutdown))
     }
@@ -179,8 +184,8 @@ impl App {
     }
 
     async fn serve(self, shutdown: LocalBoxFuture<'_, ()>) -> std::io::Result<()> {
-        let mut tasks = Tasks::default();
-        let Ports { id, sessions, secrets, .. } = self.parts.ports.as_ref().clone();
+        let Ports { id, sessions, secrets, supervisor, .. } = self.parts.ports.as_ref().clone();
+        let mut tasks = Tasks::new(&supervisor);
         tracing::info!(address = %self.address, control = %id, "control-api is listening");
         jobs::start(&mut tasks, &self.parts.jobs);
         tasks.spawn("gossip", sync::run(sessions, secrets, id, tasks.token()));
@@ -188,7 +193,7 @@ impl App {
         let mut server = std::pin::pin!(self.server);
         let ended = tokio::select! {
             ended = &mut server => ended,
-            () = shutdown => {
+            _ = select(shutdown, Box::pin(supervisor.failed())) => {
                 tracing::info!("control-api is stopping");
                 self.parts.stopping.cancel();
                 let stopped = async { tokio::join!(handle.stop(true), &mut server).1 };
@@ -202,7 +207,7 @@ impl App {
         if let Err(error) = ports.kv.one(sign_off).await {
             tracing::warn!(%error, "cannot sign off; this control-api will be listed as lost");
         }
-        ended
+        supervisor.result().map_err(std::io::Error::other).and(ended)
     }
 }
 
@@ -221,6 +226,7 @@ async fn ports(config: &Config) -> anyhow::Result<Ports> {
         health: Arc::new(HealthTable::new(Controls::new(id.clone()))),
         fleet: Arc::default(),
         lossy: Default::default(),
+        supervisor: Supervisor::default(),
         secrets: Arc::new(SharedSecrets::new(pg.clone(), Sealer::of(&config.jwt), config.edge_secret.clone())),
         cache: Arc::new(Cache::new(kv.clone(), metrics.clone())),
         sessions: Arc::new(SessionTable::new(&id, kv.clone(), &metrics)),

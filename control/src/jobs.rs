@@ -37,7 +37,12 @@ use cluster::{
     sessions::Leases,
 };
 use futures_util::{FutureExt as _, TryFutureExt as _, future::BoxFuture};
-use kit::{clock, kv::Cmd, loss::Target, shutdown::Tasks};
+use kit::{
+    clock,
+    kv::Cmd,
+    loss::Target,
+    shutdown::{Tasks, contain, needs_restart},
+};
 use parking_lot::Mutex;
 use proto::{
     EdgeId,
@@ -157,7 +162,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     spawn_loop("enrolments", |jobs| Box::pin(enrol(jobs)));
     spawn_loop("publish secrets", |jobs| Box::pin(publish_secrets(&jobs.ports)));
     spawn_loop("events", |jobs| Box::pin(events::run(jobs)));
-    spawn_loop("webhooks", |jobs| Box::pin(jobs.webhooks.run()));
+    spawn_loop("webhooks", |jobs| Box::pin(deliver_webhooks(jobs)));
 }
 
 async fn repeat(
@@ -177,8 +182,9 @@ async fn repeat(
             () = stop.cancelled() => return,
             _ = clock.tick() => {}
         }
-        let done = taker.run(pg::periodic(turn(&jobs))).await;
-        report(&jobs.ports, name, &mut failing, done);
+        // A row that makes a job panic must not stop one control-api after another.
+        let done = taker.run(contain(name, pg::periodic(turn(&jobs)))).await;
+        report(&jobs.ports, name, &mut failing, done.unwrap_or_else(|failure| Err(failure.into())));
     }
 }
 
@@ -213,6 +219,11 @@ async fn kick(jobs: Arc<Jobs>, stop: CancellationToken) {
         (again, done) = pg::periodic(jobs.kicks.run_once(woken)).await;
         report(&jobs.ports, "kicks", &mut failing, done.map_err(Failure::from));
     }
+}
+
+/// It reads the responses of users' servers, so its panic must not stop the service.
+async fn deliver_webhooks(jobs: &Jobs) {
+    while needs_restart("webhooks", jobs.webhooks.run()).await {}
 }
 
 async fn keep_time(ports: &Ports) {

@@ -32,6 +32,7 @@ use kit::{
     kv::{Cmd, Kv, KvError},
     loss::LossyLinks,
     random,
+    shutdown::Supervisor,
 };
 use proto::{
     ClientId, ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
@@ -67,6 +68,7 @@ pub struct Ports {
     pub secrets: Arc<SharedSecrets>,
     pub lossy: LossyLinks,
     pub metrics: Metrics,
+    pub supervisor: Supervisor,
 }
 
 impl cluster::claims::ports::Ports for Ports {
@@ -233,7 +235,8 @@ impl Process for Ports {
     }
 
     fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
-        tokio::spawn(work);
+        // A panic would leave the work marked as running, so that its node is never probed again.
+        tokio::spawn(self.supervisor.watch("work on a node", work));
     }
 
     fn count_claims(&self, outcome: &'static str, count: usize) {

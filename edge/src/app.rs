@@ -52,9 +52,8 @@ use crate::{
 };
 use actix_web::web;
 use anyhow::Context as _;
-use futures_util::FutureExt as _;
-use futures_util::future::LocalBoxFuture;
-use kit::{kv::Redis, shutdown::Tasks};
+use futures_util::{FutureExt as _, TryFutureExt as _, future::LocalBoxFuture};
+use kit::{kv::Redis, shutdown::{Supervisor, Tasks, contain}};
 use media::Budget;
 use proto::{EdgeId, StreamId};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -64,6 +63,8 @@ use tokio_util::sync::CancellationToken;
 /// How long shutdown waits for [`Cluster::tasks`], and for background tasks.
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long shutdown may take after a task has failed. Its steps may be waiting for that task.
+const FAILURE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Characters of the random part of an edge id.
 const EDGE_ID_LETTERS: usize = 8;
 /// The limit on threads for stream actors, which also run the RTMP pulls.
@@ -126,7 +127,7 @@ impl App {
         let srt = config.media.srt.map(start).transpose()?;
         let on_air = background.on_air.clone();
         let tasks = background.run(&services, address).await;
-        let mut ingest = Tasks::default();
+        let mut ingest = Tasks::new(&broker.cluster.supervisor);
         ingest.spawn("rtmp", listener.run(broker.clone(), config.clone(), ingest.token()));
         ingest
             .spawn("sources", Sources::new(config, broker.clone(), services.recordings.clone(), ingest.token())?.run());
@@ -149,8 +150,20 @@ impl App {
     }
 
     /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. The remaining sessions are then closed.
+    ///
+    /// If a task fails, it closes them without a drain, and returns that failure.
     pub fn run(self, shutdown: CancellationToken) -> LocalBoxFuture<'static, anyhow::Result<()>> {
-        Box::pin(self.serve(shutdown))
+        let supervisor = self.broker.cluster.supervisor.clone();
+        let serving = Box::pin(self.serve(shutdown));
+        Box::pin(async move {
+            let overdue = supervisor.failed().then(|()| tokio::time::sleep(FAILURE_TIMEOUT));
+            let served = tokio::select! {
+                served = serving => served,
+                () = overdue => Ok(()),
+            };
+            supervisor.result()?;
+            served
+        })
     }
 
     async fn serve(self, shutdown: CancellationToken) -> anyhow::Result<()> {
@@ -158,17 +171,15 @@ impl App {
         let cluster = broker.cluster.clone();
         let handle = server.handle();
         tracing::info!(edge = %cluster.edge, pid = std::process::id(), %address, "edge-gateway serves on {address}");
-        let packaged = CancellationToken::new();
-        let record = |recordings: Arc<Recordings>| {
-            tokio::spawn(recordings.run(cluster.clone(), on_air.subscribe(), packaged.clone()))
-        };
-        if recordings.is_none() {
+        let mut recording = Tasks::new(&cluster.supervisor);
+        let packaged = recording.token();
+        if let Some(recordings) = recordings {
+            recording.spawn("recordings", recordings.run(cluster.clone(), on_air.subscribe(), packaged.clone()));
+        } else {
             let checks = recordings::check_publishers(cluster.clone(), hls.clone(), on_air.subscribe());
-            tokio::spawn(packaged.clone().run_until_cancelled_owned(checks));
+            recording.spawn("publisher checks", packaged.clone().run_until_cancelled_owned(checks).map(drop));
         }
-        let recording = recordings.map(record);
-        let stops_recording = packaged.clone().drop_guard();
-        actix_web::rt::spawn(async move {
+        let close = async {
             drain::run(&cluster, drain, &shutdown).await;
             // The server only pauses for now, because `cluster.tasks` run on its threads.
             handle.pause().await;
@@ -184,19 +195,17 @@ impl App {
             hls.channels.stop().await;
             packaged.cancel();
             handle.stop().await;
-        });
-        let served = server.run().await;
-        drop(stops_recording);
+        };
+        let serving = server.run().map(|served| served.context("the HTTP server failed"));
+        let served = tokio::try_join!(serving, contain("drain", Box::pin(close)).err_into());
         // The edge stays registered while it uploads, so that operators see it and can change its deadline.
-        if let Some(recording) = recording {
-            tokio::select! {
-                result = recording => result.unwrap_or_else(|error| tracing::error!(%error, "recording failed")),
-                () = drain::follow_requests(&broker.cluster) => {}
-            }
+        tokio::select! {
+            () = recording.stop(Duration::MAX) => {}
+            () = drain::follow_requests(&cluster) => {}
         }
         tasks.stop(BACKGROUND_TIMEOUT).await;
         broker.streams.stop();
-        served.context("the HTTP server failed")
+        served.map(drop)
     }
 }
 
@@ -270,8 +279,9 @@ impl Background {
         let budget = Budget::new(config.buffer_memory_bytes);
         let load = Load::new(config.limits)?;
         let webrtc_metrics = WebrtcMetrics::start(&metrics.registry);
+        let supervisor = Supervisor::default();
         let (gateway, inboxes) =
-            Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link, &nodes.activity)
+            Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link, &nodes.activity, &supervisor)
                 .with_context(|| {
                     let at = config.media.webrtc;
                     format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
@@ -281,7 +291,7 @@ impl Background {
         let drain = Default::default();
         let tasks = Default::default();
         let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);
-        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks });
+        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks, supervisor });
         let transcoder =
             Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));
@@ -306,7 +316,7 @@ impl Background {
         let Cluster { kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, prober, transcoder, .. } = &*broker.upstream;
         let Inboxes { unknown, progress, silent } = self.inboxes;
-        let mut tasks = Tasks::default();
+        let mut tasks = Tasks::new(&cluster.supervisor);
         let stop = tasks.token();
         let mut feed = Feed::new(&cluster.edge, kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
         crate::cluster::clock::check(cluster).await;
@@ -326,6 +336,7 @@ impl Background {
             });
             tasks.spawn("other regions", stop.clone().run_until_cancelled_owned(serve).map(drop));
         }
+        tasks.spawn("stream threads", stop.clone().run_until_cancelled_owned(broker.streams.thread_ended()).map(drop));
         tasks.spawn("hooks", self.journal_sender.run(stop.clone()));
         tasks.spawn("nodes", watch::poll(keeper.clone(), srs.clone(), stop.clone()));
         let watch = Watch::new(keeper.clone(), srs.clone(), control.clone(), self.signs);

@@ -11,7 +11,7 @@ pub mod srs;
 
 use crate::{error::ApiError, metrics::Metrics};
 use control::{Control, ControlError};
-use kit::{kv::Kv, loss::Target};
+use kit::{kv::Kv, loss::Target, shutdown::Supervisor};
 use load::Load;
 use nodes::Nodes;
 use parking_lot::Mutex;
@@ -41,6 +41,7 @@ pub struct Cluster {
     pub(crate) load: Load,
     /// Tasks that hold or release something in the cluster. Shutdown waits for them.
     pub(crate) tasks: TaskTracker,
+    pub supervisor: Supervisor,
 }
 
 /// A node's name in [`kit::loss::LossyLinks`].

@@ -7,7 +7,7 @@
 //!
 //! The encoding is OTLP 1.x's JSON mapping: ids in hexadecimal, timestamps as decimal strings.
 
-use crate::env::Env;
+use crate::{env::Env, shutdown::needs_restart};
 use proto::SessionId;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use serde_json::{Value, json};
@@ -127,10 +127,14 @@ pub fn start(otlp: &Otlp) -> Result<(Spans, Flush), String> {
         .default_headers(otlp.headers.clone())
         .build()
         .map_err(|error| error.to_string())?;
-    let (to, spans) = mpsc::channel(QUEUE);
+    let (to, mut spans) = mpsc::channel(QUEUE);
     let dropped = Arc::<AtomicU64>::default();
-    tokio::spawn(send(spans, dropped.clone(), client, url, otlp.service));
-    Ok((Spans { to: to.clone(), begins: otlp.begins, share: otlp.share, dropped }, Flush(to)))
+    let layer = Spans { to: to.clone(), begins: otlp.begins, share: otlp.share, dropped: dropped.clone() };
+    let service = otlp.service;
+    tokio::spawn(
+        async move { while needs_restart("traces", send(&mut spans, &dropped, &client, &url, service)).await {} },
+    );
+    Ok((layer, Flush(to)))
 }
 
 /// The state of an open span.
@@ -241,10 +245,10 @@ where
 }
 
 async fn send(
-    mut spans: mpsc::Receiver<Message>,
-    dropped: Arc<AtomicU64>,
-    client: reqwest::Client,
-    url: Url,
+    spans: &mut mpsc::Receiver<Message>,
+    dropped: &AtomicU64,
+    client: &reqwest::Client,
+    url: &Url,
     service: &'static str,
 ) {
     let mut reached = true;

@@ -1,7 +1,10 @@
 //! Joins concurrent Redis requests into one pipeline. A round trip costs Redis several times as much as a command.
 
 use futures_util::{FutureExt as _, future::BoxFuture};
-use kit::kv::{Cmd, Kv, KvError, KvStore, PubSubMessage, Reply};
+use kit::{
+    kv::{Cmd, Kv, KvError, KvStore, PubSubMessage, Reply},
+    shutdown::needs_restart,
+};
 use std::time::Duration;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
@@ -22,17 +25,20 @@ impl Batcher {
     pub(super) fn wrap(kv: Kv) -> Kv {
         let (requests, mut queue) = mpsc::channel(REQUESTS_MAX);
         let inner = kv.clone();
-        tokio::spawn(async move {
-            let mut batch = Vec::new();
-            while let count @ 1.. = queue.recv_many(&mut batch, REQUESTS_MAX).await {
-                // Concurrently, so that the timeouts of an unresponsive Redis do not add up.
-                tokio::spawn(send(inner.clone(), std::mem::take(&mut batch)));
-                if count < REQUESTS_MAX {
-                    tokio::time::sleep(BATCH_INTERVAL).await;
-                }
-            }
-        });
+        tokio::spawn(async move { while needs_restart("session batches", collect(&inner, &mut queue)).await {} });
         Kv::new(Self { kv, requests })
+    }
+}
+
+/// Returns when the batcher is dropped.
+async fn collect(kv: &Kv, queue: &mut mpsc::Receiver<Request>) {
+    let mut batch = Vec::new();
+    while let count @ 1.. = queue.recv_many(&mut batch, REQUESTS_MAX).await {
+        // Concurrently, so that the timeouts of an unresponsive Redis do not add up.
+        tokio::spawn(send(kv.clone(), std::mem::take(&mut batch)));
+        if count < REQUESTS_MAX {
+            tokio::time::sleep(BATCH_INTERVAL).await;
+        }
     }
 }
 

@@ -123,3 +123,17 @@ async fn an_open_event_stream_does_not_delay_shutdown() {
     test.stop().await;
     assert!(began.elapsed() < std::time::Duration::from_secs(5), "{:?}", began.elapsed());
 }
+
+#[actix_web::test]
+async fn a_control_api_whose_task_panics_stops_and_names_it() {
+    use cluster::claims::ports::Process as _;
+    let test = Test::start().await;
+    let settings = crate::helpers::settings(&test.database.url, &test.redis.url(), &[]);
+    let app = control::app::App::build(settings).await.unwrap();
+    let port = app.port();
+    app.parts().ports.spawn(async { panic!("on purpose") });
+    let ended = tokio::time::timeout(std::time::Duration::from_secs(60), app.run(std::future::pending())).await;
+    assert_eq!(ended.unwrap().unwrap_err().to_string(), "task `work on a node` panicked");
+    assert!(std::net::TcpStream::connect(("127.0.0.1", port)).is_err());
+    test.stop().await;
+}

@@ -22,7 +22,7 @@ const MARK_INTERVAL: Duration = Duration::from_secs(3);
 const MARK_TTL: Duration = Duration::from_secs(10);
 const MARKS_PER_REQUEST: usize = 256;
 
-/// Waits for `shutdown` or a request through the API, then drains. Returns when the edge should stop.
+/// Waits for `shutdown` or a request through the API, then drains. Returns when the edge should stop, which is at once if a task has failed.
 pub(crate) async fn run(cluster: &Cluster, settings: DrainSettings, shutdown: &CancellationToken) {
     let signal = async {
         shutdown.cancelled().await;
@@ -32,6 +32,10 @@ pub(crate) async fn run(cluster: &Cluster, settings: DrainSettings, shutdown: &C
     };
     tokio::select! {
         () = signal => {}
+        () = cluster.supervisor.failed() => {
+            cluster.drain.deadlines.lock().signalled = Some(unix_ms());
+            cluster.drain.started.cancel();
+        }
         () = follow_requests(cluster) => {}
         () = mark_sessions(cluster) => {}
         () = wait_until_drained(cluster, settings.notice) => {}

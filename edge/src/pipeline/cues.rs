@@ -8,6 +8,7 @@ use crate::{
     cluster::Cluster,
     error::ApiError,
 };
+use kit::shutdown::needs_restart;
 use media::cue::Cue;
 use proto::StreamId;
 use proto::access::{Deny, Periods, Relation, Who};
@@ -90,21 +91,24 @@ impl Horizon {
 
     fn periods(&self) -> Option<Periods> {
         self.refresh.get_or_init(|| {
-            AbortOnDropHandle::new(self.runtime.spawn(refresh(self.cluster.clone(), self.stream.clone())))
+            let cluster = self.cluster.clone();
+            let stream = self.stream.clone();
+            let task = async move { while needs_restart("rights of cues", refresh(&cluster, &stream)).await {} };
+            AbortOnDropHandle::new(self.runtime.spawn(task))
         });
         self.cluster.replica.visibility(&self.stream).map(|access| access.periods())
     }
 }
 
 /// Looks the stream's rights up whenever a change has removed them from the cache. Never returns.
-async fn refresh(cluster: Arc<Cluster>, stream: StreamId) {
+async fn refresh(cluster: &Cluster, stream: &StreamId) {
     let replica = &cluster.replica;
     let mut events = cluster.replica.stream_events.subscribe();
     loop {
-        let asked_at = replica.changes(&stream);
-        if replica.visibility(&stream).is_none() {
-            match cluster.control.stream(&stream).await {
-                Ok(Some(access)) => replica.learn_visibility(&stream, &access, asked_at),
+        let asked_at = replica.changes(stream);
+        if replica.visibility(stream).is_none() {
+            match cluster.control.stream(stream).await {
+                Ok(Some(access)) => replica.learn_visibility(stream, &access, asked_at),
                 result => {
                     tracing::debug!(stream.id = %stream, ?result, "keyframes do not repeat cues");
                     sleep(LOOKUP_INTERVAL).await;

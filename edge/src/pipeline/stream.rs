@@ -12,6 +12,9 @@
 //! | `transcode::Policy` | holds the ladder, quota and other settings from control-api | publishers, HLS and jobs |
 //!
 //! An actor starts with the first admitted request and stops when the stream has been unused for a while. Frames never cross its mailbox.
+//!
+//! If a task of the stream panics, the stream's clients at this edge are disconnected. The actor and children then restart, because recordings,
+//! restreams and other edges keep their handles.
 
 mod actor;
 mod child;

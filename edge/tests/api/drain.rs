@@ -88,3 +88,25 @@ async fn another_edge_serves_the_sessions_of_one_that_has_ended() {
     assert_eq!(world.request(Method::DELETE, &there).send().await.unwrap().status(), 200);
     assert!(world.node().held().is_empty());
 }
+
+#[actix_web::test]
+async fn an_edge_whose_task_ends_stops_without_a_drain_and_names_it() {
+    let mut world = World::of_members(1, &[]).await;
+    world.set("EDGE_DRAIN_SECONDS", "600");
+    let config = edge::Config::read(kit::env::Env::new(world.settings().to_vec())).unwrap();
+    let app = edge::App::build(config).await.unwrap();
+    let url = format!("http://127.0.0.1:{}", app.address.port());
+    let mut tasks = kit::shutdown::Tasks::new(&app.broker.cluster.supervisor);
+    let running = actix_web::rt::spawn(app.run(Default::default()));
+    let is_registered = || world.truth.edges().iter().any(|edge| edge.url == url);
+    until("it is registered", || async { is_registered() }).await;
+    let request = world.request(Method::POST, &format!("{url}/rtc/v1/whip/cam")).header("Content-Type", SDP);
+    let request = request.bearer_auth(world.token("cam", Role::Publish)).body(fixture("pub.sdp"));
+    let _session = Opened::of(request.send().await.unwrap()).await;
+
+    tasks.spawn("reports", async {});
+    let ended = tokio::time::timeout(Duration::from_secs(60), running).await.unwrap().unwrap();
+    assert_eq!(ended.unwrap_err().to_string(), "task `reports` ended before shutdown");
+    assert!(world.http.get(format!("{url}/readyz")).send().await.is_err());
+    until("it has deregistered", || async { !is_registered() }).await;
+}

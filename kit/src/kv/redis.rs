@@ -5,6 +5,7 @@ use super::{
     config::RedisConfig,
     connection::{Connection, Driver, Fault, classify},
 };
+use crate::shutdown::contain;
 use futures_util::{FutureExt as _, future::BoxFuture};
 use parking_lot::Mutex;
 use std::{
@@ -109,21 +110,13 @@ impl Shared {
         let mut backoff = BACKOFF_MIN;
         let mut logged = String::new();
         for attempt in 0.. {
-            let fault = match open_primary(&self.config, attempt).await {
-                Ok((connection, driver)) => {
-                    backoff = BACKOFF_MIN;
-                    logged = String::new();
-                    self.pool[index].send_replace(Some(connection.clone()));
-                    let fault = tokio::select! {
-                        _ = driver => Fault::Closed,
-                        Err(fault) = self.check_pooled(&connection, index) => fault,
-                    };
-                    self.pool[index].send_replace(None);
-                    self.suspect.notify_waiters();
-                    fault
-                }
-                Err(fault) => fault,
-            };
+            let Err(fault) =
+                contain("Redis connection", self.serve(attempt, index)).await.unwrap_or(Err(Fault::Closed));
+            if self.pool[index].send_replace(None).is_some() {
+                backoff = BACKOFF_MIN;
+                logged = String::new();
+                self.suspect.notify_waiters();
+            }
             if matches!(fault, Fault::Replica) {
                 self.demoted.notify_waiters();
             }
@@ -133,6 +126,16 @@ impl Shared {
                 tracing::warn!(error = %fault, "cannot connect to Redis");
             }
             back_off(&mut backoff).await;
+        }
+    }
+
+    /// Connects, and keeps the connection in the pool until it fails.
+    async fn serve(&self, attempt: usize, index: usize) -> Result<Infallible, Fault> {
+        let (connection, driver) = open_primary(&self.config, attempt).await?;
+        self.pool[index].send_replace(Some(connection.clone()));
+        tokio::select! {
+            _ = driver => Err(Fault::Closed),
+            failed = self.check_pooled(&connection, index) => failed,
         }
     }
 
@@ -155,7 +158,8 @@ impl Shared {
         let mut backoff = BACKOFF_MIN;
         let mut was_subscribed = false;
         for attempt in 0.. {
-            let Err(fault) = self.listen(attempt, was_subscribed).await;
+            let listening = contain("Redis subscription", self.listen(attempt, was_subscribed));
+            let Err(fault) = listening.await.unwrap_or(Err(Fault::Closed));
             tracing::debug!(error = %fault, "not subscribed to Redis");
             if self.subscriber.send_replace(None).is_some() {
                 backoff = BACKOFF_MIN;

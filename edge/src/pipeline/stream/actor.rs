@@ -6,24 +6,26 @@
 use super::{
     Stream, Streams,
     core::{Lifecycle, Phase, PlacementCache, Seen, Update},
-    handle::{Command, Responder},
+    handle::{Command, Responder, Shared, supervise},
 };
 use crate::{clients::sessions::Session, cluster::replica::Replica, pipeline::pace::next_tick};
 use actix::{
     Actor, ActorContext as _, ActorFutureExt as _, AsyncContext as _, Context, SpawnHandle, StreamHandler,
     WrapFuture as _,
 };
+use futures_util::stream::poll_fn;
 use kit::metrics::IntCounter;
 use proto::{SessionId, TokenId, fleet::Placement, session::EndReason};
 use std::{
+    cell::RefCell,
+    rc::Rc,
     sync::{
-        Arc,
+        Arc, Weak,
         atomic::Ordering::{Relaxed, SeqCst},
     },
     time::{Duration, Instant},
 };
 use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
 
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// The actor stops after this long without a session, child or request.
@@ -53,24 +55,37 @@ pub(super) struct StreamActor {
 }
 
 impl StreamActor {
-    pub(super) fn start(streams: Arc<Streams>, stream: Stream, mailbox: mpsc::Receiver<Command>) {
-        Self::create(move |ctx| {
-            ctx.add_stream(ReceiverStream::new(mailbox));
-            let now = Instant::now();
-            Self {
-                placement: PlacementCache::new(streams.lookup.replica.events_healthy()),
-                lifecycle: Lifecycle::default(),
-                window_timer: None,
-                streams,
-                stream,
-                started: now,
-                waiters: Vec::new(),
-                used_at: now,
-                looked_up_at: now,
-                audit_at: now + AUDIT_INTERVAL,
-                verify_at: Some(now),
+    /// Runs a stream's actor until the stream is unused. After a panic, a new actor takes over the mailbox.
+    pub(super) async fn run(streams: Arc<Streams>, stream: Weak<Shared>, mailbox: mpsc::Receiver<Command>) {
+        let mailbox = Rc::new(RefCell::new(mailbox));
+        while let Some(shared) = stream.upgrade() {
+            let mailbox = mailbox.clone();
+            let mut ctx = Context::<Self>::new();
+            ctx.add_stream(poll_fn(move |task| mailbox.borrow_mut().poll_recv(task)));
+            let actor = ctx.into_future(Self::new(streams.clone(), Stream(shared)));
+            if !supervise(stream.clone(), "stream actor", Box::pin(actor)).await {
+                return;
             }
-        });
+        }
+    }
+
+    fn new(streams: Arc<Streams>, stream: Stream) -> Self {
+        // The snapshot of a predecessor would keep this actor from looking the placement up.
+        *stream.0.snapshot.write() = None;
+        let now = Instant::now();
+        Self {
+            placement: PlacementCache::new(streams.lookup.replica.events_healthy()),
+            lifecycle: Lifecycle::default(),
+            window_timer: None,
+            streams,
+            stream,
+            started: now,
+            waiters: Vec::new(),
+            used_at: now,
+            looked_up_at: now,
+            audit_at: now + AUDIT_INTERVAL,
+            verify_at: Some(now),
+        }
     }
 
     fn replica(&self) -> &Replica {

@@ -10,6 +10,7 @@ use std::{
     hash::BuildHasher as _,
     sync::{Arc, atomic::Ordering::Relaxed},
 };
+use tokio_util::sync::CancellationToken;
 
 const ACTORS_MAX: usize = 50_000;
 
@@ -26,6 +27,19 @@ impl Streams {
     pub(crate) fn new(threads: usize, lookup: Lookup, metrics: Metrics) -> Self {
         let arbiters = (0..threads.max(1)).map(|_| Arbiter::new()).collect();
         Self { lookup, metrics, actors: RwLock::default(), arbiters }
+    }
+
+    /// Returns when one of the actors' threads has ended, which drops its tasks.
+    pub(crate) fn thread_ended(&self) -> impl Future<Output = ()> + use<> {
+        let ended = CancellationToken::new();
+        for arbiter in &self.arbiters {
+            let guard = ended.clone().drop_guard();
+            arbiter.spawn(async move {
+                let _guard = guard;
+                std::future::pending().await
+            });
+        }
+        ended.cancelled_owned()
     }
 
     /// Starts the stream's actor unless it runs.
@@ -47,8 +61,8 @@ impl Streams {
         let arbiter = &self.arbiters[usize::try_from(index).unwrap_or(0)];
         let (stream, mailbox) = Stream::new(id.clone(), arbiter.handle());
         let streams = self.clone();
-        let own = stream.clone();
-        arbiter.spawn_fn(move || StreamActor::start(streams, own, mailbox));
+        let own = Arc::downgrade(&stream.0);
+        arbiter.spawn_fn(move || drop(actix::spawn(StreamActor::run(streams, own, mailbox))));
         actors.insert(id.clone(), stream.clone());
         Ok(stream)
     }

@@ -13,19 +13,22 @@ use crate::{
     pipeline::pace::Pacing,
 };
 use actix::ArbiterHandle;
+use futures_util::future::LocalBoxFuture;
+use kit::shutdown::{RESTART_DELAY, contain};
 use parking_lot::{Mutex, RwLock};
 use proto::{SessionId, StreamId, TokenId, fleet::Placement, session::Protocol};
 use std::{
+    any::type_name,
     collections::HashMap,
     sync::{
-        Arc,
+        Arc, Weak,
         atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
     },
     time::{Duration, Instant},
 };
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch},
-    time::timeout,
+    time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -106,6 +109,21 @@ impl Drop for Membership {
     }
 }
 
+/// Runs a task of a stream without keeping the stream in use. If the task panics, this ends the stream's sessions, and returns true when it
+/// may restart.
+pub(super) async fn supervise(stream: Weak<Shared>, name: &'static str, task: LocalBoxFuture<'_, ()>) -> bool {
+    if contain(name, task).await.is_ok() {
+        return false;
+    }
+    if let Some(stream) = stream.upgrade().map(Stream) {
+        let sessions = stream.sessions(|_| true);
+        tracing::warn!(stream.id = %stream.id(), sessions = sessions.len(), reason = "task panicked", "ending sessions");
+        sessions.iter().for_each(|session| session.ended.cancel());
+    }
+    sleep(RESTART_DELAY).await;
+    true
+}
+
 impl Stream {
     pub(super) fn new(id: StreamId, arbiter: ArbiterHandle) -> (Self, mpsc::Receiver<Command>) {
         let (commands, mailbox) = mpsc::channel(MAILBOX_CAPACITY);
@@ -167,7 +185,16 @@ impl Stream {
             let held = children.insert(T::key(context), child.clone(), stop.clone());
             let context = context.clone();
             let stream = self.clone();
-            self.spawn(async move || child.run(context, stream, stop).await);
+            self.spawn(async move || {
+                loop {
+                    // A run after `stop` only cleans up.
+                    let is_last = stop.is_cancelled();
+                    let run = Box::pin(child.run(context.clone(), stream.clone(), stop.clone()));
+                    if !supervise(Arc::downgrade(&stream.0), type_name::<T>(), run).await || is_last {
+                        return;
+                    }
+                }
+            });
             held
         })
     }
@@ -179,7 +206,8 @@ impl Stream {
 
     /// Runs a task on the actor's thread, so that frames reach it without waking another thread.
     pub(crate) fn spawn<F: Future<Output = ()> + 'static>(&self, task: impl FnOnce() -> F + Send + 'static) {
-        self.0.arbiter.spawn_fn(move || drop(actix::spawn(Box::pin(task()))));
+        let stream = Arc::downgrade(&self.0);
+        self.0.arbiter.spawn_fn(move || drop(actix::spawn(supervise(stream, type_name::<F>(), Box::pin(task())))));
     }
 
     pub(crate) fn join(&self, session: &Arc<Session>) -> Membership {

@@ -24,7 +24,7 @@ use std::{
     collections::HashMap,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -37,12 +37,14 @@ struct MapStore {
     values: Mutex<HashMap<String, String>>,
     gets: Arc<AtomicUsize>,
     gate: Arc<tokio::sync::Semaphore>,
+    panics: Arc<AtomicBool>,
 }
 
 impl KvStore for MapStore {
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>> {
         async move {
             drop(self.gate.acquire().await.unwrap());
+            assert!(!self.panics.swap(false, Ordering::SeqCst), "on purpose");
             self.gets.fetch_add(1, Ordering::SeqCst);
             let values = self.values.lock().unwrap();
             let get = |cmd: Cmd| values.get(std::str::from_utf8(&cmd.args[0]).unwrap()).cloned();
@@ -71,6 +73,7 @@ struct World {
     replica: Replica,
     gets: Arc<AtomicUsize>,
     gate: Arc<tokio::sync::Semaphore>,
+    panics: Arc<AtomicBool>,
 }
 
 fn cam() -> StreamId {
@@ -82,7 +85,8 @@ impl World {
         let gets = Arc::new(AtomicUsize::new(0));
         let gate = Arc::new(tokio::sync::Semaphore::new(1));
         let values = Mutex::new(redis.iter().cloned().collect());
-        let kv = Kv::new(MapStore { values, gets: gets.clone(), gate: gate.clone() });
+        let panics = Arc::<AtomicBool>::default();
+        let kv = Kv::new(MapStore { values, gets: gets.clone(), gate: gate.clone(), panics: panics.clone() });
         let edge = EdgeId::parse("e").unwrap();
         let metrics = Metrics::default();
         let replica = Replica::new(None);
@@ -90,7 +94,7 @@ impl World {
         let control = Control::new(&[], replica.clone(), edge.clone(), metrics.clone()).unwrap();
         let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
         let streams = Arc::new(Streams::new(2, lookup, metrics));
-        Self { stream: streams.get(&cam()).unwrap(), streams, replica, gets, gate, members: Mutex::default() }
+        Self { stream: streams.get(&cam()).unwrap(), streams, replica, gets, gate, panics, members: Mutex::default() }
     }
 
     async fn viewer(&self, record: EdgeSession) -> Arc<Session> {
@@ -329,4 +333,68 @@ async fn viewers_find_a_stand_in_while_the_claim_is_free() {
     world.stream.stand_in(StandIn { placement: next.clone(), replaces: old.session, lost: None }.into());
     assert_eq!(early.await.as_deref(), Some(&next));
     assert_eq!(world.stream.locate(None).await.unwrap().as_deref(), Some(&next));
+}
+
+#[actix_web::test]
+async fn an_actor_that_panics_disconnects_only_its_own_clients_and_restarts() {
+    let live = placement("n1", 1);
+    let world = World::new(&[(keys::placement(&cam()), serde_json::to_string(&*live).unwrap())]);
+    let viewer = world.viewer(record(1, Protocol::Rtmp)).await;
+    let other = world.streams.get(&StreamId::parse("other").unwrap()).unwrap();
+    let bystander = Arc::new(Session::new(record(2, Protocol::Rtmp), Role::Play));
+    let _membership = other.join(&bystander);
+    world.panics.store(true, Ordering::SeqCst);
+    // The actor compares its sessions with Redis.
+    world.streams.update(&cam(), Update::EventBus { healthy: true });
+    until("the viewer is disconnected", || viewer.ended.is_cancelled()).await;
+    let next = placement("n1", 2);
+    world.streams.update(&cam(), Update::Live(next.clone()));
+    until("the stream follows events again", || world.stream.peek() == Some(Seen::Live(next.clone()))).await;
+    assert!(!bystander.ended.is_cancelled());
+    assert_eq!(world.streams.metrics.edge.streams.get(), 2);
+}
+
+/// Panics at its first start.
+struct Faulty;
+
+impl Child for Faulty {
+    type Context = Arc<AtomicUsize>;
+    const LINGER: Duration = Duration::ZERO;
+
+    fn new(_: &Self::Context, _: &Stream) -> Self {
+        Self
+    }
+
+    async fn run(&self, starts: Self::Context, _: Stream, stop: CancellationToken) {
+        assert_ne!(starts.fetch_add(1, Ordering::SeqCst), 0, "on purpose");
+        stop.cancelled().await;
+    }
+}
+
+#[actix_web::test]
+async fn a_child_that_panics_disconnects_the_clients_and_restarts() {
+    let world = World::new(&[]);
+    let viewer = world.viewer(record(1, Protocol::Rtmp)).await;
+    let starts = Arc::default();
+    let _held = world.stream.child::<Faulty>(&starts);
+    until("it has restarted", || starts.load(Ordering::SeqCst) == 2).await;
+    assert!(viewer.ended.is_cancelled());
+}
+
+#[actix_web::test]
+async fn any_other_task_that_panics_disconnects_the_clients() {
+    let world = World::new(&[]);
+    let viewer = world.viewer(record(1, Protocol::Rtmp)).await;
+    world.stream.spawn(async || panic!("on purpose"));
+    until("the viewer is disconnected", || viewer.ended.is_cancelled()).await;
+}
+
+#[actix_web::test]
+async fn the_end_of_an_actors_thread_is_noticed() {
+    let World { streams, stream, .. } = World::new(&[]);
+    let mut ended = std::pin::pin!(streams.thread_ended());
+    assert!(matches!(stream.locate(None).await, Err(ApiError::StreamNotLive)));
+    assert_eq!(ended.as_mut().now_or_never(), None);
+    stream.spawn(async || assert!(actix::Arbiter::current().stop()));
+    tokio::time::timeout(Duration::from_secs(30), ended).await.unwrap();
 }

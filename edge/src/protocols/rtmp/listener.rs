@@ -12,7 +12,7 @@ use crate::{
     metrics::Refused,
     net::{accept::listen, congestion},
 };
-use kit::permits::Permits;
+use kit::{permits::Permits, shutdown::Supervisor};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     net::TcpListener,
@@ -65,7 +65,7 @@ impl Rtmp {
     /// Accepts until `stop` is cancelled; connections end then.
     pub async fn run(self, broker: Arc<Broker>, config: Arc<Config>, stop: CancellationToken) {
         let count = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut threads = Threads::start(count, &stop);
+        let mut threads = Threads::start(count, &stop, &broker.cluster.supervisor);
         let permits = Permits::new(CONNECTIONS_MAX, PER_ADDRESS_MAX);
         let (tls, acceptor) = self.tls.map_or((None, None), |(listener, acceptor)| (Some(listener), Some(acceptor)));
         loop {
@@ -125,14 +125,15 @@ struct Threads {
 
 impl Threads {
     /// Starts `count` threads. They end, with all their connections, when `stop` is cancelled.
-    fn start(count: usize, stop: &CancellationToken) -> Self {
+    fn start(count: usize, stop: &CancellationToken, supervisor: &Supervisor) -> Self {
         let mut inboxes = Vec::new();
         let mut ends = Vec::new();
         for _ in 0..count.max(1) {
             let (inbox, given) = mpsc::channel(WAITING_MAX);
             let stop = stop.clone();
+            let supervisor = supervisor.clone();
             // Each occupies a thread of Tokio's blocking pool until shutdown.
-            ends.push(tokio::task::spawn_blocking(move || run(given, &stop)));
+            ends.push(tokio::task::spawn_blocking(move || supervisor.watch_thread("RTMP", || run(given, &stop))));
             inboxes.push(inbox);
         }
         Self { inboxes, ends, next: 0 }
@@ -154,21 +155,14 @@ impl Threads {
     /// Waits until the threads have ended.
     async fn ended(self) {
         for end in self.ends {
-            if let Err(error) = end.await {
-                tracing::error!(%error, "an RTMP thread failed");
-            }
+            // The supervisor has their failures.
+            drop(end.await);
         }
     }
 }
 
-fn run(mut given: mpsc::Receiver<Accepted>, stop: &CancellationToken) {
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            tracing::error!(%error, "cannot create the runtime of an RTMP thread");
-            return;
-        }
-    };
+fn run(mut given: mpsc::Receiver<Accepted>, stop: &CancellationToken) -> std::io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let local = LocalSet::new();
     let tasks = TaskTracker::new();
     local.block_on(&runtime, async {
@@ -187,4 +181,5 @@ fn run(mut given: mpsc::Receiver<Accepted>, stop: &CancellationToken) {
     let entered = runtime.enter();
     drop(local);
     drop(entered);
+    Ok(())
 }

@@ -16,6 +16,7 @@ use crate::{clients::broker::Broker, cluster::replica::Secrets, config::SrtSetti
 use kit::{
     permits::{ConnectionLimits, Permits},
     rate::{ClientRates, Rate},
+    shutdown::contain,
 };
 use proto::wire::srt::{
     Handshake, Packet, StreamIdError, StreamRequest,
@@ -25,6 +26,7 @@ use proto::wire::srt::{
 };
 use std::{
     cell::RefCell,
+    convert::Infallible,
     io::{
         ErrorKind, {self},
     },
@@ -74,13 +76,13 @@ impl Listener {
                 .build()?;
             let work = move || {
                 runtime.block_on(async {
-                    match Socket::new(socket) {
-                        Ok(socket) => Rc::new(Dispatcher::new(Shard::new(shared, socket, drops), permits)).run().await,
-                        Err(error) => tracing::error!(%error, "an SRT socket cannot be used"),
-                    }
-                });
+                    let shard = Shard::new(shared, Socket::new(socket)?, drops);
+                    Rc::new(Dispatcher::new(shard, permits)).run().await
+                })
             };
-            started.threads.push(std::thread::Builder::new().name("srt".to_owned()).spawn(work)?);
+            let supervisor = broker.cluster.supervisor.clone();
+            let builder = std::thread::Builder::new().name("srt".to_owned());
+            started.threads.push(builder.spawn(move || supervisor.watch_thread("SRT", work))?);
         }
         Ok(started)
     }
@@ -88,13 +90,10 @@ impl Listener {
     /// Tells every caller and node that it is over, and ends the threads.
     pub async fn stop(self) {
         drop(self.stop);
-        let joined = tokio::task::spawn_blocking(move || {
-            self.threads.into_iter().map(JoinHandle::join).filter(Result::is_err).count()
-        });
-        match joined.await {
-            Ok(0) => {}
-            Ok(_) | Err(_) => tracing::error!("an SRT thread panicked"),
-        }
+        // The supervisor has their failures.
+        drop(
+            tokio::task::spawn_blocking(move || self.threads.into_iter().for_each(|thread| drop(thread.join()))).await,
+        );
     }
 }
 
@@ -142,20 +141,21 @@ impl Dispatcher {
     }
 
     /// Receives until told to stop; returns when the callers' tasks have ended too.
-    async fn run(self: Rc<Self>) {
+    async fn run(self: Rc<Self>) -> io::Result<()> {
         let tasks = LocalSet::new();
         let serve = async {
             tokio::select! {
-                () = self.clone().receive() => {}
-                () = self.flush() => {}
+                received = self.clone().receive() => received,
+                never = self.flush() => match never {},
             }
         };
-        tasks.run_until(serve).await;
+        tasks.run_until(serve).await?;
         tasks.await;
+        Ok(())
     }
 
-    /// Sends what waits for the public socket. Never returns.
-    async fn flush(&self) {
+    /// Sends what waits for the public socket.
+    async fn flush(&self) -> Infallible {
         let link_wait = self.shard.shared.broker.cluster.load.link.register();
         loop {
             let lost = self.shard.socket.flush(&link_wait).await.packets;
@@ -163,19 +163,14 @@ impl Dispatcher {
         }
     }
 
-    async fn receive(self: Rc<Self>) {
+    async fn receive(self: Rc<Self>) -> io::Result<()> {
         let mut room = Room::new();
         let mut collector = Collector::new(self.shard.socket.buffer_bytes);
         loop {
             tokio::select! {
                 biased;
-                () = self.shard.shared.stop.cancelled() => return,
-                ready = self.shard.socket.readable() => {
-                    if let Err(error) = ready {
-                        tracing::error!(%error, "the SRT socket failed; this thread accepts no more callers");
-                        return;
-                    }
-                }
+                () = self.shard.shared.stop.cancelled() => return Ok(()),
+                ready = self.shard.socket.readable() => ready?,
             }
             if self.read(&mut room) {
                 collector.plan(self.shard.now(), || self.callers.are_batched());
@@ -275,7 +270,8 @@ impl Dispatcher {
         tokio::task::spawn_local(async move {
             let Self { shard, callers, .. } = &*this;
             shard.metrics.callers.inc();
-            conn::run(shard, callers, &caller, request, encrypted, conclusion).await;
+            // After a panic, removing the caller ends its session.
+            contain("SRT caller", conn::run(shard, callers, &caller, request, encrypted, conclusion)).await.ok();
             callers.remove(&caller);
             shard.metrics.callers.dec();
             drop(permit);

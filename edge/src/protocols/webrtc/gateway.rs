@@ -52,6 +52,7 @@ use crate::{
 use dtls::{Certificate, Terms};
 use handshake::Handshakes;
 use ice::NodeSession;
+use kit::shutdown::Supervisor;
 use media::{Budget, Frame, rtp::Packets};
 use proto::{
     SessionId, StreamId,
@@ -138,6 +139,7 @@ impl Gateway {
         budget: &Budget,
         link: &LinkMeter,
         activity: &NodeActivity,
+        supervisor: &Supervisor,
     ) -> io::Result<(Arc<Self>, Inboxes)> {
         kit::process::raise_file_limit();
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
@@ -158,7 +160,7 @@ impl Gateway {
         let (polls, wakers): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
         let inboxes = registry.open(wakers);
         let handshake_threads = count.div_ceil(THREADS_PER_HANDSHAKE_THREAD);
-        let (handshakes, mut threads) = Handshakes::start(handshake_threads, &registry)?;
+        let (handshakes, mut threads) = Handshakes::start(handshake_threads, &registry, supervisor)?;
         let per_thread = public.into_iter().zip(polls).zip(inboxes);
         for (number, ((public, poll), commands)) in per_thread.enumerate() {
             let registry = registry.clone();
@@ -175,7 +177,8 @@ impl Gateway {
             };
             let thread = Thread::new(start, poll, commands)?;
             let builder = std::thread::Builder::new().name(format!("webrtc-{number}"));
-            threads.push(builder.spawn(move || thread.run())?);
+            let supervisor = supervisor.clone();
+            threads.push(builder.spawn(move || supervisor.watch_thread("WebRTC data", || thread.run()))?);
         }
         let udp_address = addresses.first().copied().unwrap_or(settings.webrtc);
         let gateway = Self {
@@ -381,10 +384,7 @@ impl Gateway {
     pub async fn stop(&self) {
         self.registry.stop();
         let threads = std::mem::take(&mut *self.threads.lock().unwrap_or_else(PoisonError::into_inner));
-        let joined =
-            tokio::task::spawn_blocking(move || threads.into_iter().map(JoinHandle::join).all(|end| end.is_ok()));
-        if !matches!(joined.await, Ok(true)) {
-            tracing::error!("a WebRTC data thread panicked");
-        }
+        // The supervisor has their failures.
+        drop(tokio::task::spawn_blocking(move || threads.into_iter().for_each(|thread| drop(thread.join()))).await);
     }
 }

@@ -9,6 +9,7 @@ use super::{
     registry::{Command, Registry},
     socket::Destination,
 };
+use kit::shutdown::Supervisor;
 use std::{
     collections::HashMap,
     sync::{Arc, mpsc::RecvTimeoutError},
@@ -46,14 +47,23 @@ pub(super) struct Handshakes {
 
 impl Handshakes {
     /// Starts `count` threads; they end when the last inbox is dropped.
-    pub(super) fn start(count: usize, registry: &Arc<Registry>) -> std::io::Result<(Self, Vec<JoinHandle<()>>)> {
+    pub(super) fn start(
+        count: usize,
+        registry: &Arc<Registry>,
+        supervisor: &Supervisor,
+    ) -> std::io::Result<(Self, Vec<JoinHandle<()>>)> {
         let mut inboxes = Vec::new();
         let mut threads = Vec::new();
         for number in 0..count {
             let (sender, tasks) = mailbox::channel(WAITING_MAX);
             let registry = registry.clone();
             let name = format!("webrtc-dtls-{number}");
-            threads.push(std::thread::Builder::new().name(name).spawn(move || run(&registry, &tasks))?);
+            let supervisor = supervisor.clone();
+            let work = move || {
+                run(&registry, &tasks);
+                Ok(())
+            };
+            threads.push(std::thread::Builder::new().name(name).spawn(move || supervisor.watch_thread("DTLS", work))?);
             inboxes.push(sender);
         }
         Ok((Self { inboxes: inboxes.into(), overloads: registry.metrics.overloads.clone() }, threads))

@@ -207,14 +207,13 @@ impl Thread {
     }
 
     /// Runs until the gateway stops.
-    pub(super) fn run(mut self) {
+    pub(super) fn run(mut self) -> io::Result<()> {
         let mut events = Events::with_capacity(EVENTS);
         while !self.registry.stopping() {
             if let Err(error) = self.poll.poll(&mut events, Some(self.wait()))
                 && error.kind() != io::ErrorKind::Interrupted
             {
-                tracing::error!(%error, "cannot poll WebRTC sockets; stopping the data thread");
-                break;
+                return Err(error);
             }
             events.iter().map(|event| Socket::of(event.token())).for_each(|source| self.ready.push(source));
             self.turn();
@@ -232,6 +231,7 @@ impl Thread {
         }
         let all: Vec<u64> = self.peers.keys().copied().collect();
         all.into_iter().for_each(|number| self.close(number));
+        Ok(())
     }
 
     fn wait(&self) -> Duration {
