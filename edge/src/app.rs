@@ -31,6 +31,7 @@ use crate::{
     metrics::Metrics,
     net::congestion,
     pipeline::{
+        ffmpeg,
         renditions::Renditions,
         stream::{Lookup, Stream, Streams},
         subscription::link,
@@ -53,7 +54,10 @@ use crate::{
 use actix_web::web;
 use anyhow::Context as _;
 use futures_util::{FutureExt as _, TryFutureExt as _, future::LocalBoxFuture};
-use kit::{kv::Redis, shutdown::{Supervisor, Tasks, contain}};
+use kit::{
+    kv::Redis,
+    shutdown::{Supervisor, Tasks, contain},
+};
 use media::Budget;
 use proto::{EdgeId, StreamId};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -252,7 +256,7 @@ impl Background {
         for (method, routes) in http::MONITORED_ROUTES {
             routes.split(' ').for_each(|route| metrics.add_route(route, method));
         }
-        metrics.edge.ffmpeg.set(config.ffmpeg.is_installed().into());
+        ffmpeg::report(&config.ffmpeg, &metrics);
         let (link, region) = bind_region(config.region.as_ref())?.unzip();
         let mut redis = config.redis.clone();
         let margin = region.as_ref().map_or(Duration::ZERO, |_| Region::TIMEOUT_MARGIN);
@@ -280,18 +284,26 @@ impl Background {
         let load = Load::new(config.limits)?;
         let webrtc_metrics = WebrtcMetrics::start(&metrics.registry);
         let supervisor = Supervisor::default();
-        let (gateway, inboxes) =
-            Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link, &nodes.activity, &supervisor)
-                .with_context(|| {
-                    let at = config.media.webrtc;
-                    format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
-                })?;
+        let (gateway, inboxes) = Gateway::start(
+            &config.media,
+            replica.clone(),
+            webrtc_metrics,
+            &budget,
+            &load.link,
+            &nodes.activity,
+            &supervisor,
+        )
+        .with_context(|| {
+            let at = config.media.webrtc;
+            format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
+        })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "listening for WebRTC");
         watch::round(&keeper, &srs).await;
         let drain = Default::default();
         let tasks = Default::default();
         let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);
-        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks, supervisor });
+        let cluster =
+            Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks, supervisor });
         let transcoder =
             Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));

@@ -75,6 +75,7 @@ kit::metrics! {
         events_missed: IntCounter("keystone_edge_events_missed_total",
             "Times that events from Redis were missed and everything was read again."),
         ffmpeg: IntGauge("keystone_edge_ffmpeg_available", "1 if ffmpeg was found at startup."),
+        landlock: IntGauge("keystone_edge_landlock_available", "1 if the kernel lets the edge limit the files that ffmpeg can open."),
         redis_up: IntGauge("keystone_edge_redis_up", "1 while Redis answers."),
         control_unavailable: IntCounter("keystone_edge_control_unavailable_total",
             "Requests that a control-api did not answer, so that the next one was asked."),

@@ -32,7 +32,10 @@ async fn thumbnail_has_the_limits_of_a_transcoding_job() {
     // The limits are set before the first input.
     let script =
         FfmpegScript::new(r#"ffmpeg "$@" && { echo "$@"; env; cat /proc/$$/status /proc/$$/limits; } >report"#);
-    let settings = [script.setting(), ("EDGE_TRANSCODE_CORES", "off"), ("CUDA_VISIBLE_DEVICES", "1")];
+    let (name, folder) = script.paths();
+    let paths = format!("{folder},/proc");
+    let settings =
+        [script.setting(), (name, paths.as_str()), ("EDGE_TRANSCODE_CORES", "off"), ("CUDA_VISIBLE_DEVICES", "1")];
     let world = World::with_segments(1, &settings).await;
     until("there is a thumbnail", || async { world.get(0, "/live/cam.jpg").await.status() == 200 }).await;
     let report = script.read("report").split_whitespace().collect::<Vec<_>>().join(" ");

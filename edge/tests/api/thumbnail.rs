@@ -45,7 +45,7 @@ async fn without_ffmpeg_or_a_picture_there_is_none_and_the_edge_is_ready() {
 #[actix_web::test]
 async fn a_child_that_does_not_end_is_killed() {
     let script = FfmpegScript::new("echo $$ >pid; exec sleep 600");
-    let world = live(&[script.setting(), ("EDGE_TRANSCODE_CORES", "off")]).await;
+    let world = live(&[script.setting(), script.paths(), ("EDGE_TRANSCODE_CORES", "off")]).await;
     let begun = std::time::Instant::now();
     refused(world.get(0, "/live/cam.jpg").await, 404, "thumbnail-absent").await;
     assert!(begun.elapsed() < Duration::from_secs(16));

@@ -76,7 +76,7 @@ fn late_ffmpeg() -> (FfmpegScript, File) {
 #[actix_web::test]
 async fn flv_lists_converted_audio_before_ffmpeg_has_started() {
     let (script, _gate) = late_ffmpeg();
-    let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
+    let (world, _nodes) = World::with_media(1, &[script.setting(), script.paths()]).await;
     let mut publisher = world.publish_rtmp().await;
     send_at(1, &mut publisher, &clip(3, "-c:a pcm_alaw -ar 8000")).await;
     let start = world.get(0, "/live/cam.flv").await.chunk().await.unwrap().unwrap();
@@ -86,7 +86,7 @@ async fn flv_lists_converted_audio_before_ffmpeg_has_started() {
 /// Players take their tracks from the first segment, so it must have the converted one however busy the machine is.
 async fn plays_from_the_start_although_ffmpeg_is_late(codecs: &str) {
     let (script, gate) = late_ffmpeg();
-    let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
+    let (world, _nodes) = World::with_media(1, &[script.setting(), script.paths()]).await;
     let tags = clip(11, codecs);
     let mut publisher = world.publish_rtmp().await;
     let (before, after) = split(&tags, 4_000);
@@ -149,7 +149,8 @@ async fn a_faster_copy_is_made_when_the_best_exceeds_the_budget() {
 #[actix_web::test]
 async fn the_first_viewer_of_a_copy_that_is_too_slow_loses_no_frame() {
     let script = FfmpegScript::new(r#"case "$*" in *split=*) echo $$ >pid;; esac; exec ffmpeg "$@""#);
-    let (world, _nodes) = World::with_media(1, &[script.setting(), ("EDGE_TRANSCODE_CORES", "1")]).await;
+    let (world, _nodes) =
+        World::with_media(1, &[script.setting(), script.paths(), ("EDGE_TRANSCODE_CORES", "1")]).await;
     let tags = clip(40, "-s 640x360 -aspect 16:9 -preset superfast");
     let mut publisher = world.publish_rtmp().await;
     let watch = async {
@@ -230,7 +231,7 @@ async fn ladder_runs_on_an_edge_with_room_and_matches_its_source() {
 #[actix_web::test]
 async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     let script = FfmpegScript::new(r#"echo $$ >pid; exec ffmpeg "$@""#);
-    let (world, _nodes) = World::with_media(1, &[script.setting()]).await;
+    let (world, _nodes) = World::with_media(1, &[script.setting(), script.paths()]).await;
     world.truth.set_transcoding(&[Rendition::P144], true);
     let mut publisher = world.publish_rtmp().await;
     let tags = clip(29, LARGE);

@@ -148,6 +148,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         ] },
         Topic { title: "Transcoding", reader: ReadBy::Edge, settings: &[
             Setting(&["EDGE_FFMPEG"], Value("ffmpeg"), "the program that transcodes, and makes thumbnails and downloads of MPEG-TS recordings, or `off`. It has [limits](transcoding.md#limits-of-ffmpeg), and inherits few variables"),
+            Setting(&["EDGE_FFMPEG_PATHS"], Described("none"), "further files and folders that ffmpeg may read, write and run, as absolute paths separated by commas. `/` lifts the limit, and lets ffmpeg run [without Landlock](transcoding.md#limits-of-ffmpeg)"),
             Setting(&["EDGE_TRANSCODE_CORES"], Described("half of the cores"), "the budget for [transcoding](transcoding.md#capacity), such as `6` or `0.5`, or `off`"),
             Setting(&["EDGE_TRANSCODE_ENCODER"], Value("libx264"), "ffmpeg's H.264 [encoder](transcoding.md#encoders)"),
         ] },

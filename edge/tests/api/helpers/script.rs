@@ -19,6 +19,11 @@ impl FfmpegScript {
         ("EDGE_FFMPEG", self.0.to_str().unwrap())
     }
 
+    /// Lets it use its folder.
+    pub(crate) fn paths(&self) -> (&'static str, &str) {
+        ("EDGE_FFMPEG_PATHS", self.0.parent().unwrap().to_str().unwrap())
+    }
+
     /// A file in its folder.
     pub(crate) fn file(&self, name: &str) -> PathBuf {
         self.0.with_file_name(name)

@@ -146,7 +146,7 @@ async fn a_trim_has_exactly_its_frames_and_each_end_is_encoded_once() {
     let runs = || script.read("runs").lines().count();
     let folder = Folder::new();
     let tags = source();
-    let world = World::recorded(&folder, &[script.setting(), CORES], &[&tags]).await;
+    let world = World::recorded(&folder, &[script.setting(), script.paths(), CORES], &[&tags]).await;
     // The owner has no transcoding quota left.
     world.truth.set_transcoding(&[], false);
 
@@ -234,7 +234,7 @@ async fn a_failing_encoder_is_an_error_to_retry() {
     let script = FfmpegScript::new(r#"case "$*" in *trim=*) test -e repaired || exit 1;; esac; exec ffmpeg "$@""#);
     let folder = Folder::new();
     let tags = source();
-    let world = World::recorded(&folder, &[script.setting(), CORES], &[&tags]).await;
+    let world = World::recorded(&folder, &[script.setting(), script.paths(), CORES], &[&tags]).await;
     let span = 7_450..8_450;
     let file = format!("{}.mp4", world.trimmed(&folder, &span));
     let response = world.get(0, &format!("/live/cam/{file}")).await;
