@@ -4,6 +4,7 @@ mod announce;
 mod contest;
 pub mod degraded;
 pub mod explain;
+mod failover;
 pub mod homes;
 pub mod kicks;
 pub mod placement;

@@ -10,7 +10,11 @@ pub mod ports;
 pub use crate::nodes::health_table::LastSeen;
 
 use crate::{
-    claims::{Claims, ports::ClaimStore as _, records::LiveClaim},
+    claims::{
+        Claims,
+        ports::{ClaimStore as _, StoreResult},
+        records::LiveClaim,
+    },
     connection::ConnectionId,
     hooks::journal::Journal,
     nodes::{
@@ -38,8 +42,8 @@ use tokio::{
 const TICK: Duration = Duration::from_millis(100);
 /// How long a new process waits for Redis before it decides node states. Redis may hold other probers' decisions.
 const WAIT_FOR_REDIS_MS: u64 = 2_000;
-/// How long edges have to move the publishers of a restarted node.
-const FAILOVER_TIMEOUT: Duration = Duration::from_millis(END_AFTER_MS);
+/// How often the progress of moving a restarted node's publishers is checked.
+const FAILOVER_CHECK_INTERVAL: Duration = Duration::from_millis(END_AFTER_MS);
 /// Maximum concurrent probes for, and reports to, other control-apis.
 const REQUESTS_MAX: usize = 32;
 
@@ -122,6 +126,12 @@ impl<P: MonitorPorts> Monitor<P> {
                 Output::Changed { from, to, cause } => {
                     self.ports.observe(Observation::Changed(to, cause, silent_ms));
                     self.changed(node, from, to, cause);
+                    if to == NodeState::Down {
+                        let claims = Arc::clone(&self.claims);
+                        let node = node.clone();
+                        // One task per state change, so bounded by the rate of changes.
+                        self.ports.spawn(async move { claims.begin_failover(&node, now_ms).await });
+                    }
                 }
                 Output::NewInstance(service) => self.restarted(node, service, now_ms),
                 Output::AskAnother => self.ask_another(node, now_ms),
@@ -160,16 +170,27 @@ impl<P: MonitorPorts> Monitor<P> {
         let node = node.clone();
         // One task per instance, so bounded by the rate of restarts.
         self.ports.spawn(async move {
-            sleep(FAILOVER_TIMEOUT).await;
-            // After another restart, the other instances would include the running one.
-            let running = this.ports.probe(&node).await.and_then(Result::ok).or_else(|| this.health.instance_of(&node));
-            if running.is_some_and(|running| running != service) || this.journal.is_pending(&this.ports).await {
-                return;
-            }
-            if let Err(error) = this.claims.end_other_instances(&node, &service).await {
+            this.claims.begin_failover(&node, now_ms).await;
+            if let Err(error) = this.end_previous_instances(&node, &service).await {
                 tracing::warn!(%error, %node, "cannot release a restarted node's claims; leaving them to reconciliation");
             }
         });
+    }
+
+    /// Ends what edges have not moved off the instances before `service`.
+    async fn end_previous_instances(&self, node: &NodeId, service: &ServiceId) -> StoreResult<()> {
+        loop {
+            sleep(FAILOVER_CHECK_INTERVAL).await;
+            if !self.claims.is_failing_over(node, |other| other != service, self.ports.unix_ms()).await? {
+                break;
+            }
+        }
+        // After another restart, the other instances would include the running one.
+        let running = self.ports.probe(node).await.and_then(Result::ok).or_else(|| self.health.instance_of(node));
+        if running.is_some_and(|running| running != *service) || self.journal.is_pending(&self.ports).await {
+            return Ok(());
+        }
+        self.claims.end_other_instances(node, service).await
     }
 
     fn probe_if_due(self: &Arc<Self>, node: &NodeId, now_ms: u64, stretch: u64) {
@@ -202,13 +223,20 @@ impl<P: MonitorPorts> Monitor<P> {
         let this = Arc::clone(self);
         let node = node.clone();
         self.ports.spawn(async move {
-            if !this.journal.is_pending(&this.ports).await
-                && let Err(error) = this.claims.end_instance(&node, &service).await
-            {
+            if let Err(error) = this.end_after_failover(&node, &service, now_ms).await {
                 tracing::warn!(%error, %node, "cannot end a lost node's sessions; will retry");
             }
             this.health.finish(&node, Work::End);
         });
+    }
+
+    async fn end_after_failover(&self, node: &NodeId, service: &ServiceId, now_ms: u64) -> StoreResult<()> {
+        if self.claims.is_failing_over(node, |lost| lost == service, now_ms).await?
+            || self.journal.is_pending(&self.ports).await
+        {
+            return Ok(());
+        }
+        self.claims.end_instance(node, service).await
     }
 
     /// Disconnects a recovered node's orphaned clients in the background.

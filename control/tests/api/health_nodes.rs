@@ -2,6 +2,7 @@
 #![expect(clippy::print_stdout, reason = "the times that were measured")]
 
 use super::{
+    edge::key_of,
     helpers::{Control, until},
     media::{Node, Scene},
 };
@@ -10,6 +11,7 @@ use kit::{clock, kv::Cmd};
 use proto::{
     keys,
     node::{Membership, NodeState},
+    session::Role,
 };
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
@@ -250,4 +252,54 @@ async fn placement_cleanup_spares_a_publisher_in_failover() {
     let session = control.get(&format!("/v1/sessions/{}", previous.session), Some(&scene.owner)).await.is(200).body;
     assert!(session["closed_at"].is_null(), "{session}");
     scene.stop().await;
+}
+
+/// Moves streams off the first node as a saturated edge does, which takes longer than any fixed wait. `restarts`: the node is back at once.
+async fn slow_failover(restarts: bool) {
+    const STREAMS: usize = 8;
+    const MOVE_DURATION: Duration = Duration::from_secs(1);
+    let scene = Scene::start("public").await;
+    let Scene { node, edge, owner, .. } = &scene;
+    let control = scene.control();
+    let mut publishers = Vec::new();
+    for number in 0..STREAMS {
+        let made = control.stream(owner, "public").await;
+        let admitted = edge.admit(control, &made.stream.id, node, &key_of(&made)).await;
+        let client = format!("c{number}");
+        assert_eq!(node.hook(control, &node.publish(&admitted, &client)).await, 0);
+        node.connect(&client, admitted.stream.as_str(), true, 1);
+        publishers.push((admitted, client));
+    }
+    let two = Node::second(control).await;
+    if restarts {
+        node.restart("run2");
+        // With this uptime, reconciliation also looks for claims of the previous instance.
+        control.post(&format!("/v1/hooks/heartbeat/n1/{}", node.secret), None, node.beat_body(60)).await.is(200);
+    } else {
+        node.die().await;
+        let refused = json!({ "service": node.service(), "met": "refused" });
+        edge.post(control, "/internal/v1/nodes/n1:report", &refused).await.is(204);
+        node.is(control, NodeState::Down).await;
+    }
+    let mut turns = tokio::time::interval(MOVE_DURATION);
+    for (admitted, client) in publishers {
+        turns.tick().await;
+        let session = control.get(&format!("/v1/sessions/{}", admitted.session), Some(owner)).await.is(200).body;
+        assert_eq!(session["reason"], Value::Null, "{client} was disconnected");
+        let client = format!("{client}moved");
+        let moved = edge.ticket(control, &admitted.stream, admitted.session, &two, admitted.epoch + 1, Role::Publish);
+        assert_eq!(two.hook(control, &two.publish(&moved, &client)).await, 0, "{client} cannot move");
+        two.connect(&client, admitted.stream.as_str(), true, 1);
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_dead_nodes_streams_keep_their_claims_while_others_move() {
+    slow_failover(false).await;
+}
+
+#[actix_web::test]
+async fn a_restarted_nodes_streams_keep_their_claims_while_others_move() {
+    slow_failover(true).await;
 }

@@ -18,7 +18,7 @@ use std::time::Duration;
 /// One process of a media node. A restarted node is another instance.
 pub type Instance = proto::internal::ProposedNode;
 
-/// How long a push looks for another node. control-api releases a lost node's streams soon afterwards.
+/// How long a push looks for another node while no other push finds one. control-api releases a lost node's streams soon afterwards.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(10);
 /// A push fails over at most twice in this time, so that a stream that crashes nodes cannot crash them all at once.
 const FAILOVER_WINDOW: Duration = Duration::from_secs(10);
@@ -68,7 +68,8 @@ enum Direction {
 /// A failover in progress.
 #[derive(Debug)]
 struct Search<N> {
-    started: Duration,
+    /// When a push gives up.
+    deadline: Duration,
     tried: Vec<N>,
     retry_at: Option<Duration>,
 }
@@ -124,6 +125,13 @@ impl<N: Clone + PartialEq> Source<N> {
         }
     }
 
+    /// Another push has failed over at `at`. Pushes take turns, so this one has not failed while others still succeed.
+    pub fn other_moved(&mut self, at: Duration) {
+        if let Some(search) = &mut self.search {
+            search.deadline = search.deadline.max(at + FAILOVER_TIMEOUT);
+        }
+    }
+
     pub fn poll(&mut self, now: Duration, route: &impl Route<N>) -> Action<N> {
         let (state, action) = if self.state == SourceState::Ended {
             (SourceState::Ended, Action::End)
@@ -138,7 +146,7 @@ impl<N: Clone + PartialEq> Source<N> {
     }
 
     fn fail_over(&mut self, now: Duration, candidates: Vec<N>) -> (SourceState, Action<N>) {
-        let is_expired = self.search.as_ref().is_some_and(|search| now >= search.started + FAILOVER_TIMEOUT);
+        let is_expired = self.search.as_ref().is_some_and(|search| now >= search.deadline);
         match self.direction {
             Direction::Push { not_before: [at, _] } if now < at => {
                 return (SourceState::FailingOver, Action::Wait(Some(at)));
@@ -151,7 +159,8 @@ impl<N: Clone + PartialEq> Source<N> {
             }
             Direction::Push { .. } | Direction::Pull => {}
         }
-        let start = || Search { started: now, tried: self.node.iter().cloned().collect(), retry_at: None };
+        let start =
+            || Search { deadline: now + FAILOVER_TIMEOUT, tried: self.node.iter().cloned().collect(), retry_at: None };
         let search = self.search.get_or_insert_with(start);
         if search.retry_at.take_if(|at| now >= *at).is_some() {
             search.tried.clear();

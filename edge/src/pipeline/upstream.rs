@@ -50,10 +50,7 @@ use media::{Budget, MediaTime};
 use parking_lot::Mutex;
 use proto::{SessionId, session::Protocol};
 use std::sync::Arc;
-use tokio::{sync::Semaphore, time::Instant};
-
-/// Limits the load on the remaining nodes and on control-api when a node with many streams fails.
-const CONCURRENT_FAILOVERS_MAX: usize = 32;
+use tokio::time::Instant;
 
 /// One protocol and direction between the edge and a node.
 pub(crate) trait Transport {
@@ -123,7 +120,7 @@ pub(crate) struct Upstream {
     pub(crate) demands: demand::Demands,
     /// When a viewer last came here from an edge that had fallen silent.
     pub(crate) last_rescue: Mutex<Option<Instant>>,
-    failovers: Semaphore,
+    failovers: failover::Queue,
 }
 
 impl Upstream {
@@ -145,7 +142,7 @@ impl Upstream {
             budget,
             demands: demand::Demands::default(),
             last_rescue: Mutex::default(),
-            failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),
+            failovers: failover::Queue::default(),
         }
     }
 

@@ -3,6 +3,7 @@
 use super::{
     contest::{ClaimRequest, Claimed},
     degraded::DegradedMode,
+    failover::Progress,
     kicks::Kicks,
     placement::{Nodes, PlacementDecision, decided},
     ports::{Ports, StoreError, StoreResult},
@@ -10,15 +11,16 @@ use super::{
     rules::{self, Claim, Confirm},
 };
 use crate::{claims::ports::ClaimStore as _, connection::ConnectionId, sessions::session_id};
+use parking_lot::Mutex;
 use placement::{Load, Policy, RingError};
 use proto::{
-    BroadcastId, SessionId, StreamId, UserId,
+    BroadcastId, NodeId, SessionId, StreamId, UserId,
     internal::{Credential, ReserveRequest},
     node::SrtPort,
     session::{EndReason, Protocol},
     ticket::Ticket,
 };
-use std::{future::Future, net::IpAddr, sync::Arc};
+use std::{collections::HashMap, future::Future, net::IpAddr, sync::Arc};
 
 /// Maximum placement attempts per reservation, each with fresh loads, before it fails for lack of capacity.
 const DECISIONS_MAX: usize = 16;
@@ -33,6 +35,7 @@ pub struct Claims<P> {
     pub(super) ports: P,
     pub kicks: Arc<Kicks<P>>,
     pub degraded: DegradedMode,
+    pub(super) failovers: Mutex<HashMap<NodeId, Progress>>,
 }
 
 /// An evicted live publisher. Its kick is done or queued, but the end of its stream is not announced yet.
@@ -112,7 +115,7 @@ pub enum PublishError {
 
 impl<P: Ports> Claims<P> {
     pub fn new(ports: P, kicks: Arc<Kicks<P>>) -> Self {
-        Self { ports, kicks, degraded: DegradedMode::default() }
+        Self { ports, kicks, degraded: DegradedMode::default(), failovers: Mutex::default() }
     }
 
     /// Runs a statement. In degraded mode, skips it and returns `None`.

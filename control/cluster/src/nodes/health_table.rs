@@ -20,8 +20,8 @@ use tokio::sync::Notify;
 const PROBE_INTERVAL_MS: u64 = 1_000;
 /// Probe interval for a node whose state may be about to change: see [`Health::needs_fast_probes`].
 const FAST_PROBE_INTERVAL_MS: u64 = 250;
-/// How long edges have to move their publishers off a failed node. Remaining sessions are then ended, and again at this
-/// interval to catch late ones.
+/// How long edges have to begin moving their publishers off a failed node. Their progress is checked at this interval. Remaining
+/// sessions are ended once there is none, and again to catch late ones.
 pub const END_AFTER_MS: u64 = 5_000;
 /// Two heartbeat intervals, which is shorter than any verdict based on silence alone.
 const CONTACT_TIMEOUT_MS: u64 = 10_000;

@@ -40,7 +40,7 @@ mod viewers;
 /// Newer entries are skipped. SRS lists a client before its hook, but responses can race.
 const GRACE_MS: u64 = 5_000;
 
-/// Below this uptime, edges may still be moving the previous instance's publishers.
+/// Below this uptime, edges may not have begun to move the previous instance's publishers.
 const SETTLED_SECONDS: u64 = 10;
 /// Lets one control-api reconcile a node at a time. It is shorter than the job's interval.
 const LEASE: Duration = Duration::from_millis(4_500);
@@ -101,12 +101,16 @@ impl<P: ReconcilePorts> Reconciler<P> {
         join_all(compared).await.into_iter().collect()
     }
 
-    /// Reconciles the instance from a node's last heartbeat. `settled`: edges have had time to move the previous
+    /// Reconciles the instance from a node's last heartbeat. `settled`: edges have had time to begin moving the previous
     /// instance's publishers. An unresponsive node is not an error.
-    async fn compare(&self, node: &NodeId, service: &ServiceId, settled: bool) -> Result<(), Failure> {
+    async fn compare(&self, node: &NodeId, service: &ServiceId, mut settled: bool) -> Result<(), Failure> {
         let instance = Instance { node, service };
         let sessions = self.ports.sessions_on(node);
         let live = self.ports.store().live(Some(node)).await?;
+        let has_stale_claims = live.iter().any(|held| held.from.service != *service);
+        if settled && has_stale_claims {
+            settled = !self.claims.is_failing_over(node, |other| other != service, self.ports.unix_ms()).await?;
+        }
         let clients = match self.ports.clients(node, service).await {
             Ok(clients) => clients,
             Err(NodeError::Restarted) => {
@@ -120,10 +124,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         };
         // The node has just confirmed its instance, so the claims of any other are stale. They remain if the restart
         // happened while the claim store was unavailable.
-        if settled
-            && live.iter().any(|held| held.from.service != *service)
-            && !self.journal.is_pending(&self.ports).await
-        {
+        if settled && has_stale_claims && !self.journal.is_pending(&self.ports).await {
             self.claims.end_other_instances(node, service).await?;
         }
         let present: HashSet<&str> = clients.iter().map(|client| client.id.as_str()).collect();

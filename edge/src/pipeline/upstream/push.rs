@@ -3,7 +3,7 @@
 use super::{
     Target, Transport, Upstream,
     failover::{
-        Event, Link, {self},
+        Event, Link, Queue, {self},
     },
 };
 use crate::{clients::sessions::Session, cluster::srs::SrsError};
@@ -57,7 +57,11 @@ impl<'a, T: Transport> Push<'a, T> {
     }
 
     pub(super) async fn publish(&mut self, instance: &Instance, epoch: u64) -> Result<(), SrsError> {
-        let _permit = self.upstream.failovers.acquire().await;
+        let upstream = self.upstream;
+        upstream.failovers.run(self.open(instance, epoch)).await
+    }
+
+    async fn open(&mut self, instance: &Instance, epoch: u64) -> Result<(), SrsError> {
         let Instance { node, service } = instance.clone();
         let record = EdgeSession { node, service, epoch, ..self.session.record.clone() };
         self.epoch = epoch;
@@ -121,6 +125,10 @@ impl<T> Route for Push<'_, T> {
 impl<T: Transport> Link<Instance> for Push<'_, T> {
     fn is_needed(&self) -> bool {
         !self.session.ended.is_cancelled()
+    }
+
+    fn queue(&self) -> Option<&Queue> {
+        Some(&self.upstream.failovers)
     }
 
     /// The session already has the claim, so a higher epoch is all that the node's hook needs.
