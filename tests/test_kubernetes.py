@@ -155,7 +155,7 @@ class Chart(unittest.TestCase):
         return {item["metadata"]["name"]: item["metadata"]["generation"] for item in self.get("deployments,statefulsets")["items"]}
 
     def test_upgrade_restarts_only_what_changed_and_migrates_again(self):
-        run("kubectl", "apply", "-f", "-", stdin=run(DEPLOY / "k8s/make-secrets.sh", NAMESPACE=self.namespace))
+        run("kubectl", "create", "-f", "-", stdin=run(DEPLOY / "k8s/make-secrets.sh", NAMESPACE=self.namespace))
         self.install(REQUIRED)
         settings = self.get("configmap", "keystone")["data"]
         self.assertEqual((settings["EDGE_BASE_URL"], settings["RTMP_BASE_URL"]), ("https://live.example.com", "rtmp://203.0.113.7:1935"))
@@ -298,6 +298,18 @@ class Chart(unittest.TestCase):
         self.assertIn({"port": target, "protocol": "TCP"}, self.get("networkpolicy", "edge-gateway")["spec"]["ingress"][0]["ports"])
         self.assertEqual(self.get("configmap", "keystone")["data"]["HLS_BASE_URL"], "https://media.example.com")
 
+    def test_every_example_that_records_has_a_persistent_spool(self) -> None:
+        for name in ["aws", "bare-metal", "google-cloud"]:
+            with self.subTest(name):
+                manifest = run("helm", "template", CHART, "-f", "-", stdin=json.dumps(example(name)))
+                objects = {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(manifest) if item}
+                pod = objects["Deployment", "edge-gateway"]["spec"]["template"]["spec"]
+                [edge] = pod["containers"]
+                [folder] = [variable["value"] for variable in edge["env"] if variable["name"] == "RECORDINGS_SPOOL"]
+                [mount] = [mount["name"] for mount in edge["volumeMounts"] if mount["mountPath"] == folder]
+                [claim] = [volume["persistentVolumeClaim"]["claimName"] for volume in pod["volumes"] if volume["name"] == mount]
+                self.assertIn(("PersistentVolumeClaim", claim), objects)
+
     def test_values_that_are_reused_from_0_3_render_the_same(self):
         workload = dict.fromkeys(["secretFiles", "secretSettings", "serviceAccount"])
         media = REQUIRED["media"] | dict.fromkeys(["tcp", "udp", "nodeAddress", "rtmpsSecret", "httpsSecret"])
@@ -320,6 +332,7 @@ class Chart(unittest.TestCase):
             ({"ingres": {}}, "ingres"),
             ({"settings": {"JWT_SECRET": "x"}}, "JWT_SECRET would be stored in a ConfigMap"),
             ({"settings": {"SMTP_URL": "smtp://user:password@mail"}}, "SMTP_URL would be stored in a ConfigMap"),
+            ({"settings": {"RECORDINGS_URL": "s3://bucket"}}, "set edge.spool.storageClassName"),
             ({"edge": {"maxReplicas": 1}}, "edge.minReplicas is greater"),
             ({"settings": {"EDGE_DRAIN_DEADLINE_SECONDS": "1h"}}, "EDGE_DRAIN_DEADLINE_SECONDS"),
         ]:
@@ -354,6 +367,11 @@ class Hosting(unittest.TestCase):
         images = run("kubectl", "-n", "keystone", "get", "deployments", "-o", "jsonpath={..image}").split()
         version = json.loads((REPOSITORY / "web/package.json").read_text())["version"]
         self.assertEqual({image for image in images if "caddy" not in image}, {f"example.com/acme/{name}:{version}" for name in ["app", "web"]})
+
+        read_secret = ["kubectl", "-n", "keystone", "get", "secret", "keystone-control", "-o", "jsonpath={.data.JWT_SECRET}"]
+        before = run(*read_secret)
+        attempt("sh", "-c", "\n".join([f"cd {work}/keystone", *blocks(section("kubernetes.md", "2. Install the chart"))]))
+        self.assertEqual(run(*read_secret), before, "repeating the commands loses the sealed keys")
 
 
 class Kustomize(unittest.TestCase):

@@ -229,6 +229,8 @@ def variables():
     faults += [f".env.example has {name}, which nobody reads" for name in sorted(names) if name not in option_a + cluster]
     examples = [".env.example", "systemd/control.env.example"]
     faults += [f"{name} leaves registration open" for name in examples if "REGISTRATION=closed" not in (DEPLOY / name).read_text().splitlines()]
+    # A storage quota stops recordings, also those of administrators.
+    faults += [f"{name} sets quotas although registration is closed" for name in examples if "\nQUOTA_" in (DEPLOY / name).read_text()]
     return faults
 
 

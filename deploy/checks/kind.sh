@@ -17,7 +17,7 @@ kind create cluster --name keystone-check --wait 3m
 kind load docker-image --name keystone-check keystone-app:check keystone-web:check
 node=$(kubectl get nodes -o jsonpath='{.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 kubectl create namespace keystone
-NODES=2 deploy/k8s/make-secrets.sh | kubectl apply -f -
+NODES=2 deploy/k8s/make-secrets.sh | kubectl create -f -
 k apply -f deploy/k8s/components/in-cluster-stores/stores.yaml
 deploy() {
     helm -n keystone upgrade --install keystone deploy/helm/keystone --set "host=$node.example.com,media.address=$node,ingress.enabled=false" \

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Prints the Secrets that the manifests refer to, with new random values: deploy/k8s/make-secrets.sh | kubectl apply -f -
-# Run it once; a second run would sign everybody out and lose the keys sealed under JWT_SECRET. With managed stores set DATABASE_URL and
-# REDIS_URL before; else those of components/in-cluster-stores are meant. NODES is how many SRS pods get a secret (3),
+# Prints the Secrets that the manifests refer to, with new random values: deploy/k8s/make-secrets.sh | kubectl create -f -
+# Unlike `apply`, `create` keeps existing Secrets. A new JWT_SECRET would lose the keys that are sealed under it. With managed stores set
+# DATABASE_URL and REDIS_URL before; else those of components/in-cluster-stores are meant. NODES is how many SRS pods get a secret (3),
 # and NAMESPACE is where they go (keystone).
 set -eu
 nodes=${NODES:-3}

@@ -134,6 +134,7 @@ edge:
   tolerations: []
   # Keeps recorded segments that await upload when a pod is replaced. All edges share the volume: it needs ReadWriteMany and file locks.
   spool:
+    # settings.RECORDINGS_URL enables it too, and then needs storageClassName.
     enabled: false
     storageClassName: ""
     size: 50Gi

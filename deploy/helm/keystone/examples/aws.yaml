@@ -49,8 +49,8 @@ control:
   secretFiles: [store-ca]
 
 edge:
-  # Without this, segments that await upload are lost with their pod. It needs a ReadWriteMany storage class.
-  # spool: { enabled: true, storageClassName: NAME }
+  # Keeps the segments that await upload. Name your storage class that offers ReadWriteMany, such as one of EFS.
+  spool: { storageClassName: efs }
   serviceAccount:
     create: true
     # The role must be able to list the bucket, and to get, put and delete its objects.

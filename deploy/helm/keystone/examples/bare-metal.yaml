@@ -24,7 +24,7 @@ settings:
   AWS_ENDPOINT_URL: https://s3.example.com
 
 edge:
-  # Without this, segments that await upload are lost with their pod. It needs a ReadWriteMany storage class.
-  # spool: { enabled: true, storageClassName: NAME }
+  # Keeps the segments that await upload. Name your storage class that offers ReadWriteMany, such as one of NFS or CephFS.
+  spool: { storageClassName: nfs }
   # For four nodes: an upgrade needs one without an edge.
   maxReplicas: 3

@@ -39,8 +39,8 @@ control:
   secretFiles: [store-ca]
 
 edge:
-  # Without this, segments that await upload are lost with their pod. It needs a ReadWriteMany storage class.
-  # spool: { enabled: true, storageClassName: NAME }
+  # Keeps the segments that await upload. Name your storage class that offers ReadWriteMany, such as one of Filestore.
+  spool: { storageClassName: standard-rwx }
   secretFiles: [store-ca]
   # Grant roles/storage.objectUser on the bucket to
   # principal://iam.googleapis.com/projects/NUMBER/locations/global/workloadIdentityPools/PROJECT.svc.id.goog/subject/ns/keystone/sa/edge-gateway

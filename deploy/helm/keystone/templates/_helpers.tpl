@@ -6,6 +6,15 @@
 {{- if or $root.Values.kustomize (contains ":" (base $name)) }}{{ $name }}{{ else }}{{ $name }}:{{ $root.Chart.AppVersion }}{{ end }}
 {{- end }}
 
+{{/* Not empty if the edges get a persistent spool. An emptyDir that fills during a bucket's outage gets its pod evicted, with the segments. */}}
+{{- define "keystone.hasSpool" -}}
+{{- $spool := .Values.edge.spool }}
+{{- if $spool.enabled }}true
+{{- else if ne (toString (.Values.settings.RECORDINGS_URL | default "off")) "off" }}
+{{- $_ := required "RECORDINGS_URL needs a persistent spool: set edge.spool.storageClassName to a class that offers ReadWriteMany" $spool.storageClassName }}true
+{{- end }}
+{{- end }}
+
 {{/* The entries of the ConfigMap keystone. */}}
 {{- define "keystone.settings" -}}
 {{- $settings := deepCopy .Values.settings }}

@@ -29,7 +29,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         seccompProfile: { type: RuntimeDefault }
-        {{- if .Values.edge.spool.enabled }}
+        {{- if include "keystone.hasSpool" . }}
         fsGroup: 10001
         {{- end }}
       {{ include "keystone.spread" (list . "edge-gateway") }}
@@ -97,7 +97,7 @@ spec:
             - { name: EDGE_TLS_CERT, value: /run/https/tls.crt }
             - { name: EDGE_TLS_KEY, value: /run/https/tls.key }
             {{- end }}
-            {{- if .Values.edge.spool.enabled }}
+            {{- if include "keystone.hasSpool" . }}
             - { name: RECORDINGS_SPOOL, value: /spool }
             {{- end }}
           livenessProbe:
@@ -121,7 +121,7 @@ spec:
           volumeMounts:
             # Holds the recording spool, unless that has a persistent volume.
             - { name: tmp, mountPath: /tmp }
-            {{- if .Values.edge.spool.enabled }}
+            {{- if include "keystone.hasSpool" . }}
             - { name: spool, mountPath: /spool }
             {{- end }}
             {{- if .Values.media.rtmpsSecret }}
@@ -136,7 +136,7 @@ spec:
       volumes:
         - name: tmp
           emptyDir: { sizeLimit: 10Gi }
-        {{- if .Values.edge.spool.enabled }}
+        {{- if include "keystone.hasSpool" . }}
         - name: spool
           persistentVolumeClaim: { claimName: recording-spool }
         {{- end }}

@@ -1,4 +1,4 @@
-{{- if .Values.edge.spool.enabled }}
+{{- if include "keystone.hasSpool" . }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

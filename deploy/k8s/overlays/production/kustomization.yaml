@@ -5,7 +5,7 @@ namespace: keystone
 resources: [../../base]
 components:
   - ../../components/monitoring
-  # Recommended with RECORDINGS_URL; needs a ReadWriteMany storage class.
+  # Required with RECORDINGS_URL; needs a ReadWriteMany storage class.
   # - ../../components/recording-spool
 configMapGenerator:
   - name: keystone
