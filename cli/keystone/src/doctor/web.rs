@@ -82,12 +82,16 @@ pub(super) async fn service(http: &reqwest::Client, mut service: Service) -> (Se
             .answers
             .push((path, answer.as_ref().map(|answer| answer.status().as_u16()).map_err(|error| root_cause(error))));
         if let ("/metrics", Ok(response)) = (path, answer) {
-            let metrics = response.text().await.unwrap_or_default();
-            let value = metrics.lines().find_map(|line| line.strip_prefix("keystone_edge_ffmpeg_available "));
-            service.has_ffmpeg = value.map(|value| value != "0");
+            service.has_ffmpeg = has_ffmpeg(&response.text().await.unwrap_or_default());
         }
     }
     (service, ahead)
+}
+
+/// Whether an edge's metrics say that it has found ffmpeg and can confine it.
+fn has_ffmpeg(metrics: &str) -> Option<bool> {
+    let is_set = |name| metrics.lines().find_map(|line| line.strip_prefix(name)).map(|value| value != "0");
+    Some(is_set("keystone_edge_ffmpeg_available ")? && is_set("keystone_edge_landlock_available ")?)
 }
 
 /// How far the clock of the API at `base` is ahead, in milliseconds.
@@ -158,4 +162,20 @@ async fn udp(host: &str, port: u16) -> ProbeResult<bool> {
     }
     // No ICMP error: the port is open, or a firewall drops the packets.
     Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ffmpeg_counts_only_with_landlock() {
+        let read = |(ffmpeg, landlock)| {
+            has_ffmpeg(&format!(
+                "keystone_edge_ffmpeg_available {ffmpeg}\nkeystone_edge_landlock_available {landlock}\n"
+            ))
+        };
+        assert_eq!([(1, 1), (1, 0), (0, 1)].map(read), [Some(true), Some(false), Some(false)]);
+        assert_eq!(has_ffmpeg(""), None);
+    }
 }

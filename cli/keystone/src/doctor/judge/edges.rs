@@ -87,8 +87,11 @@ fn ffmpeg(edges: &[&Service]) -> Finding {
     if let Some(lacking) = ids(edges, |edge| edge.has_ffmpeg == Some(false)) {
         warn(
             "ffmpeg",
-            format!("no ffmpeg on {lacking}: transcoding, thumbnails and downloads of MPEG-TS recordings fail"),
-            "install ffmpeg or set EDGE_FFMPEG to its path, then restart the edge",
+            format!(
+                "no ffmpeg on {lacking}: it is not installed, or the kernel has no Landlock to confine it. Transcoding, \
+                 thumbnails and downloads of MPEG-TS recordings need it"
+            ),
+            "install ffmpeg or set EDGE_FFMPEG to its path, enable Landlock (docs/transcoding.md), then restart the edge",
         )
     } else if edges.iter().all(|edge| edge.has_ffmpeg.is_some()) {
         ok("ffmpeg", "installed on all edges")
