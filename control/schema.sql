@@ -968,6 +968,7 @@ CREATE TABLE users (
     sso_groups_overage boolean NOT NULL DEFAULT false,
     sso_claims text,
     invited_with text,
+    self_registered boolean NOT NULL DEFAULT false,
     CONSTRAINT users_pkey PRIMARY KEY (id),
     CONSTRAINT users_handle_key UNIQUE (handle),
     CONSTRAINT users_company_subject_check CHECK (length(company_subject) <= 255),

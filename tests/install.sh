@@ -7,6 +7,8 @@ set -eu
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- deb archive cargo
 work=$(mktemp -d)
+# Under root, the stores would otherwise get a folder in /var/lib.
+chmod 755 "$work"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 # PostgreSQL and Redis run as their own users under root.

@@ -114,6 +114,7 @@ impl Accounts {
         let id = UserId::from_bytes(kit::random::bytes());
         let made = users::insert(&transaction, id, &email, &name, UserRole::User, &hash).await?;
         let user = made.ok_or(ApiError::EmailTaken)?;
+        users::set_self_registered(&transaction, id, true).await?;
         audit::commit(transaction, &Actor { user: id, ip }, "user.register", ("user", id), json!({})).await?;
         Ok(user)
     }

@@ -3,6 +3,7 @@
 use crate::{
     accounts::takeover,
     app::App,
+    clear::clear,
     config::Config,
     domain::{
         account::{Email, check_password, display_name},
@@ -10,6 +11,7 @@ use crate::{
     },
     metrics::Metrics,
     password::Hasher,
+    revocations,
     secrets::{
         self,
         rotate::{ACTIVE_IN_SECONDS, rotate},
@@ -29,7 +31,10 @@ use proto::{
     api::{Token, User, UserRole},
 };
 use serde_json::json;
-use std::io::{Read as _, Write as _};
+use std::{
+    io::{Read as _, Write as _},
+    path::{Path, PathBuf},
+};
 
 /// The maximum length of a password on standard input, in bytes.
 const PASSWORD_BYTES_MAX: u64 = 4096;
@@ -64,6 +69,31 @@ pub enum Command {
     /// Manage the cluster's secrets.
     #[command(subcommand)]
     Secrets(SecretsCommand),
+    /// Keep revocations through the restore of a backup (docs/backups.md).
+    #[command(subcommand)]
+    Revocations(RevocationsCommand),
+    /// Manage Keystone's data in Redis.
+    #[command(subcommand)]
+    Redis(RedisCommand),
+}
+
+/// `control-api revocations ..`
+#[derive(Debug, Subcommand)]
+pub enum RevocationsCommand {
+    /// Print what the database knows about revocations, before a restore replaces it. The output includes password hashes.
+    Save,
+    /// Revoke in the restored and migrated database what this file or Redis shows to be revoked.
+    Keep {
+        /// The output of `revocations save`.
+        file: Option<PathBuf>,
+    },
+}
+
+/// `control-api redis ..`
+#[derive(Debug, Subcommand)]
+pub enum RedisCommand {
+    /// Delete Keystone's keys, except the list of revoked tokens. control-api fills Redis again from the database.
+    Clear,
 }
 
 /// `control-api admin ..`
@@ -104,6 +134,14 @@ pub async fn run(command: Command, config: Config) -> anyhow::Result<()> {
         Command::Openapi => print_description(),
         Command::Migrate => set_up(&config).await,
         Command::Admin(AdminCommand::Create { email, password_stdin: _ }) => create_admin(&config, &email).await,
+        Command::Revocations(RevocationsCommand::Save) => {
+            say(&serde_json::to_string(&revocations::save(&direct(&config)?).await?)?)
+        }
+        Command::Revocations(RevocationsCommand::Keep { file }) => keep_revocations(&config, file.as_deref()).await,
+        Command::Redis(RedisCommand::Clear) => {
+            let redis = Redis::connect(&config.redis).await.map_err(anyhow::Error::msg)?;
+            say(&format!("Deleted {} keys from Redis.", clear(&redis).await?))
+        }
         Command::Secrets(SecretsCommand::Rotate { cluster, token_keys, force }) => {
             let both = !cluster && !token_keys;
             let kinds = [(cluster || both, Kind::Cluster), (token_keys || both, Kind::TokenKey)];
@@ -120,9 +158,6 @@ pub fn print_description() -> anyhow::Result<()> {
 }
 
 async fn serve(config: Config) -> anyhow::Result<()> {
-    if !config.registration_chosen {
-        tracing::warn!("anyone can register and publish: set REGISTRATION=closed, or REGISTRATION=open to confirm it");
-    }
     let app = App::build(config).await?;
     let shutdown = async {
         if let Err(error) = kit::shutdown::signalled().await {
@@ -200,6 +235,20 @@ async fn announce_takeover(config: &Config, user: UserId, revoked: &[Token]) -> 
     say(
         "Redis cannot be reached: open event streams end within 15 minutes, and revoked tokens may admit until they expire",
     )
+}
+
+fn read_revocations(file: &Path) -> anyhow::Result<revocations::Saved> {
+    let json = std::fs::read(file).with_context(|| file.display().to_string())?;
+    // The parser's error could quote a hash.
+    serde_json::from_slice(&json)
+        .ok()
+        .with_context(|| format!("{} is not from `control-api revocations save`", file.display()))
+}
+
+async fn keep_revocations(config: &Config, file: Option<&Path>) -> anyhow::Result<()> {
+    let replaced = file.map(read_revocations).transpose()?;
+    let redis = Redis::connect(&config.redis).await.map_err(anyhow::Error::msg)?;
+    revocations::keep(&direct(config)?, &redis, replaced.as_ref()).await?.iter().try_for_each(|line| say(line))
 }
 
 async fn rotate_secrets(config: &Config, kinds: impl Iterator<Item = Kind>, force: bool) -> anyhow::Result<()> {

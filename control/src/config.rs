@@ -112,10 +112,9 @@ pub struct Config {
     /// The owner of streams that are created by publishing to an edge with `EDGE_AUTH=open`. `OPEN_STREAMS_OWNER` (an account's email). By
     /// default, publishers of unknown streams are rejected.
     pub open_streams_owner: Option<Email>,
-    /// Whether anybody may register, or only admins make accounts. `REGISTRATION` (`open`, `closed`), default `open`.
+    /// Whether anybody may register, or only admins make accounts. `REGISTRATION` (`open`, `closed`), default `closed`:
+    /// even on loopback, a proxy may publish this process.
     pub registration_open: bool,
-    /// Whether `REGISTRATION` is set.
-    pub registration_chosen: bool,
     /// A bearer token that acts as an administrator. `KEYSTONE_LOCAL_TOKEN`, which `keystone up` sets.
     pub local_token: Option<SecretString>,
     /// Default limits per account. `QUOTA_*`, default unlimited.
@@ -194,8 +193,7 @@ impl Config {
             allow_unknown_srs: env.read("ALLOW_UNKNOWN_SRS", |raw| either(raw, "1", "0")).unwrap_or_default(),
             open_streams_owner: env
                 .read("OPEN_STREAMS_OWNER", |raw| Email::parse(raw).map_err(|bad| bad.rule.to_owned())),
-            registration_open: env.read("REGISTRATION", |raw| either(raw, "open", "closed")).unwrap_or(true),
-            registration_chosen: env.text("REGISTRATION").is_some(),
+            registration_open: env.read("REGISTRATION", |raw| either(raw, "open", "closed")).unwrap_or(false),
             local_token: env.read("KEYSTONE_LOCAL_TOKEN", local_token),
             urls,
             public_path: env.read("PUBLIC_API_PATH", public_path).unwrap_or_else(|| "/api".to_owned()),

@@ -9,6 +9,7 @@
 pub mod access;
 pub mod accounts;
 pub mod app;
+mod clear;
 pub mod cli;
 mod clock;
 pub mod config;
@@ -30,6 +31,7 @@ pub mod password;
 pub mod ports;
 pub mod problems;
 pub mod quotas;
+pub mod revocations;
 pub mod routes;
 pub mod scaling;
 mod scheduler;

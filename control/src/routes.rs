@@ -169,6 +169,7 @@ pub fn table() -> Vec<Row> {
         row(Method::DELETE, "/v1/streams/{stream}/blocked/{user}", Owner, http::people::unblock),
         row(Method::POST, "/v1/streams/{stream}/tokens:join", User, http::tokens::join),
         row(Method::POST, "/v1/streams/{stream}/tokens:revoke", Owner, http::tokens::revoke_viewer),
+        row(Method::POST, "/v1/tokens:revoke-all", Admin, http::tokens::revoke_all),
         row(Method::GET, "/v1/streams/{stream}/calendar.ics", Anyone, http::schedule::calendar_file),
         row(Method::PUT, "/v1/streams/{stream}/replay", Owner, http::schedule::publish_replay),
         row(Method::DELETE, "/v1/streams/{stream}/replay", Owner, http::schedule::withdraw_replay),

@@ -20,7 +20,7 @@ use crate::{
         pg::{
             Pg, StoreResult,
             audit::{self, Actor},
-            tokens as store,
+            clips, downloads, resets, streams, tokens as store,
         },
     },
 };
@@ -119,6 +119,26 @@ impl Tokens {
             .await?;
         self.metrics.api.tokens.with_label_values(&[token.action.as_str(), "revoked"]).inc();
         Ok(announce_revoked(&self.cache, &self.claims, vec![(stream.clone(), token)]).await?)
+    }
+
+    /// Revokes every token and link, and ends their sessions. Returns their number, without download URLs.
+    pub async fn revoke_everywhere(&self, by: &Actor) -> Result<u64, ApiError> {
+        let transaction = self.pg.begin().await?;
+        let tokens = store::revoke_everywhere(&transaction).await?;
+        let mut shared = clips::revoke_everywhere(&transaction).await?;
+        let count = (tokens.len() + shared.len()) as u64 + resets::forget_all(&transaction).await?;
+        shared.extend(downloads::revoke_everywhere(&transaction).await?);
+        let shared = streams::facts_of(&transaction, &shared).await?;
+        audit::commit(transaction, by, "cluster.revoke_tokens", ("cluster", "tokens"), json!({ "tokens": count }))
+            .await?;
+        for (_, token) in &tokens {
+            self.metrics.api.tokens.with_label_values(&[token.action.as_str(), "revoked"]).inc();
+        }
+        for stream in &shared {
+            self.cache.recording_changed(stream).await;
+        }
+        announce_revoked(&self.cache, &self.claims, tokens).await?;
+        Ok(count)
     }
 }
 

@@ -247,6 +247,21 @@ class Model:
             if stream.programme:
                 stream.programme.consented.discard(recording)
 
+    def keep_revocations(self, replaced: "Model") -> None:
+        """What a restore takes from the database that it replaces (docs/backups.md)."""
+        for name, account in self.accounts.items():
+            account.disabled |= replaced.accounts[name].disabled
+            account.admin &= replaced.accounts[name].admin
+        for name, stream in self.streams.items():
+            later = replaced.streams[name]
+            stream.blocked |= later.blocked
+            stream.managers = {who: accepted for who, accepted in stream.managers.items() if who in (*later.managers, later.owner)}
+        for name, credential in self.credentials.items():
+            credential.ended |= replaced.credentials[name].ended
+            credential.lowest = min(credential.lowest, replaced.credentials[name].lowest)
+        for name, restream in self.restreams.items():
+            restream.enabled &= replaced.restreams[name].enabled
+
     # What follows from any change.
 
     def settle(self) -> None:

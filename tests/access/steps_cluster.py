@@ -47,7 +47,9 @@ class Restore(ClusterOperation):
         world.kept = world.backup
 
     def apply(self, model: Model) -> None:
+        replaced = copy.copy(model)
         vars(model).update(vars(model.backup))
+        model.keep_revocations(replaced)
         model.was_restored = True
         model.expiry_paused = True
 

@@ -70,6 +70,7 @@ def running() -> Iterator[ControlApi]:
         "REDIS_ADDR": f"127.0.0.1:{api.redis_port}",
         "JWT_SECRET": secrets.token_hex(32),
         "CONTROL_LISTEN": listen,
+        "REGISTRATION": "open",
         "RUST_LOG": "error",
     }
     with contextlib.ExitStack() as stack:

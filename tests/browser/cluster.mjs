@@ -1,7 +1,7 @@
 /** A cluster for one run: `keystone up` with its data in a folder of its own, ended and removed after. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -16,8 +16,10 @@ const STOP_MS = 30_000;
  */
 export async function startCluster(flags = [], settings = {}) {
   const data = mkdtempSync(`${tmpdir()}/ks-web-`);
+  // Under root, the stores would otherwise get a folder in /var/lib.
+  chmodSync(data, 0o755);
   const args = ["up", "--json", "--data", data, "--port-base", process.env.KEYSTONE_PORT_BASE ?? "free", ...flags];
-  const child = spawn(PROGRAM, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...settings } });
+  const child = spawn(PROGRAM, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, REGISTRATION: "open", ...settings } });
   const ended = new Promise((done) => child.once("close", done));
   let report = "";
   child.stderr.on("data", (bytes) => {

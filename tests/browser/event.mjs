@@ -175,7 +175,7 @@ async function prepare(run) {
   await olga.goto(`${base}/streams`);
   await olga.getByLabel("Title").fill(TITLE);
   await olga.getByRole("radio", { name: /^Signed-in only/ }).check();
-  await olga.getByText("anyone can create an account").waitFor();
+  await olga.getByText("sign up by themselves cannot watch").waitFor();
   await look(run, olga, "create");
   await olga.getByLabel("Selected groups and people").check();
   await olga.getByLabel("SSO groups").fill("All staff");

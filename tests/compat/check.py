@@ -318,7 +318,7 @@ def check_archive_without_database(release: Path, programs: Path) -> None:
         cluster.cli("restore", release / "backup-no-database.zip", "--data", cluster.data)
         released = json.loads((release / "data/secrets.json").read_text())
         restored = json.loads((cluster.data / "secrets.json").read_text())
-        for name in ("jwt", "nodes", "registration_closed"):
+        for name in ("jwt", "nodes"):
             assert restored[name] == released[name], f"the restored secrets have another {name}"
         marker = "recordings/.keystone/marker"
         assert (cluster.data / marker).read_text() == (release / "data" / marker).read_text(), "the store has another marker"

@@ -119,14 +119,15 @@ class Deployments(unittest.TestCase):
 
         report(f"One container: it and its volume are named {NAME}")
         shell(commands("hosting.md", "Images"))
-        start, show_password = renamed(commands("container.md", "Start it")).replace("\\\n", "").splitlines()
+        start, show_link = renamed(commands("container.md", "Start it")).replace("\\\n", "").splitlines()
         remove = f"docker rm --force {NAME}; docker volume rm {NAME}"
         self.addCleanup(self.assert_nothing_left)
         self.addCleanup(shell, remove)
         self.addCleanup(shell, f"docker logs {NAME} &>'{log_file('container')}'")
         shell(start)
         wait_until_up(1)
-        user = User("http://localhost", "admin@keystone.local", re.search(r"password (\S+)", shell(show_password))[1])
+        user = User("http://localhost", "admin@keystone.local", PASSWORD)
+        user.api("/auth/password:reset", {"code": re.search(r"/reset#(\S+)", shell(show_link))[1], "password": PASSWORD})
         user.check_web_ui()
         recorded = Stream(user, record=True)
         with recorded.published("rtmp"):

@@ -149,8 +149,10 @@ class Pages(unittest.TestCase):
             machine.shell(install)
             self.install_srs()
             [start] = blocks(section("server.md", "3. Start the service"))
-            password = re.search(r"administrator .*, password (\S+)", machine.shell(start, until=r"(?s)(?=.*password \S+\s)(?=.*Keystone is up)"))[1]
+            code = re.search(rf"https://{host}/reset#(\S+)", machine.shell(start, until=r"(?s)(?=.*/reset#\S+\s)(?=.*Keystone is up)"))[1]
             eventually(lambda: get(f"https://{host}/api/v1/site"))
+            password = secrets.token_hex()
+            run("curl", "--fail", "--json", json.dumps({"code": code, "password": password}), f"https://{host}/api/v1/auth/password:reset")
             [check] = blocks(section("server.md", "4. Play a stream"))
             print(machine.shell(check))
             self.assertEqual(json.loads(get(f"https://{host}/api/v1/auth/register")), {"open": False})

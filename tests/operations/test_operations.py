@@ -146,9 +146,9 @@ class Server(Cluster):
     def json(self, *arguments):
         return json.loads(self.text(*arguments, "--json"))
 
-    def back_up(self, options="--recordings", succeeds=True):
+    def back_up(self, options="", succeeds=True):
         [script] = blocks(section("server.md", "Back up"))
-        return self.shell(script.replace("--recordings", options), succeeds)
+        return self.shell(re.sub(r"( --recordings)? >backup", f" {options} >backup", script), succeeds)
 
     def restore(self, source):
         if source is not self:
@@ -218,10 +218,11 @@ class Operations(unittest.TestCase):
         with new.up():
             self.check_restored(new, *recorded)
             self.assertEqual(new.api("GET", "/auth/register")["open"], not new.public)
-            new.back_up("")
+            new.back_up("--no-recordings")
 
-        self.assertIn("has no recordings", bare.restore(new))
-        with bare.up():
+        self.assertRegex(bare.restore(new), "(?s)keystone tokens revoke-all.*has no recordings")
+        with bare.up() as log:
+            self.assertIn("keystone tokens revoke-all", log())
             bare.record()
             self.assertRegex(bare.back_up(), f"Warning: .* lacks .*{recorded[0]}/")
             run("cp", "-a", new.store, bare.data)
@@ -271,8 +272,8 @@ class Operations(unittest.TestCase):
         until("the bucket listens", lambda: listens(9000))
         with old.up():
             recorded = old.record()
-            self.assertIn("leave out --recordings", old.back_up(succeeds=False))
-            old.back_up("")
+            self.assertIn("leave out --recordings", old.back_up("--recordings", succeeds=False))
+            self.assertIn("stay in the bucket", old.back_up())
         new.restore(old)
         with new.up():
             self.check_restored(new, *recorded)
@@ -301,9 +302,9 @@ class Operations(unittest.TestCase):
             recorded = old.record()
             self.assertIn("--no-database", old.back_up(succeeds=False))
             old.shell(f"DATABASE_URL_DIRECT={first}\n{blocks(page)[0]}")
-            old.back_up("--no-database")
+            old.back_up("--no-database --no-recordings")
             bare.restore(old)
-            old.back_up("--no-database --recordings")
+            old.back_up("--no-database")
         # Starting before the restore fails, and harms no account.
         early = Server(DATABASE_URL=first)
         early.create_data_directory()
@@ -313,8 +314,9 @@ class Operations(unittest.TestCase):
             bare.sign_in(PASSWORD)
 
         run("psql", first, "--command", "CREATE DATABASE second")
-        old.shell(f"DATABASE_URL_DIRECT={second}\n" + re.search("`(pg_restore .*)`", page)[1])
         new.restore(old)
+        self.assertIn("database is missing", new.as_service("up --public --env-file keystone.env", succeeds=False))
+        old.shell(f"DATABASE_URL_DIRECT={second}\n" + re.search("(?m)^ *(pg_restore .*)", page)[1])
         with new.up():
             self.check_restored(new, *recorded)
             new.sign_in(PASSWORD)
@@ -368,9 +370,9 @@ class Operations(unittest.TestCase):
             # A copy fits on the disk, but would take half of the reserve.
             (server.store / "earlier").write_bytes(bytes((shutil.disk_usage(server.data).free - 20 * MIB) // 2))
             for target in ["data/backup.zip", "- >data/redirected.zip"]:
-                self.assertIn("not enough space", server.as_service(f"backup --recordings {target}", succeeds=False))
+                self.assertIn("not enough space", server.as_service(f"backup {target}", succeeds=False))
             self.assertEqual(list(server.data.glob("*backup*")), [])
-            self.assertGreater(server.json("backup", server.data / "database.zip")["bytes"], 0)
+            self.assertGreater(server.json("backup", server.data / "database.zip", "--no-recordings")["bytes"], 0)
             server.back_up()
             server.wait_for_segments(stream)
 
@@ -391,7 +393,12 @@ class Operations(unittest.TestCase):
         new = Server()
         with old.up():
             old.change_password()
+            stream = old.json("streams", "create", "Private")["stream"]["id"]
+            kept_token = old.json("tokens", "create", stream)
+            revoked_token = old.json("tokens", "create", stream)
             old.as_service("backup data/backup.zip")
+            old.text("tokens", "revoke", stream, revoked_token["id"])
+            old.api("POST", "/auth/password", old.sign_in(PASSWORD), {"current_password": PASSWORD, "password": PASSWORD[::-1]})
         restore = f"restore {old.data}/backup.zip"
         # With an external database, the secrets are all that the data directory has.
         new.create_data_directory()
@@ -411,6 +418,22 @@ class Operations(unittest.TestCase):
         new.shell(f"cat {old.data}/backup.zip | runuser -u nobody -- keystone restore - --data data --yes")
         with new.up():
             new.sign_in(PASSWORD)
+
+        # Only the replaced database knows the revocations, and its password is lost. A second restore must not forget them.
+        (old.data / "secrets.json").write_text("")
+        next((old.data / "redis").rglob("*.manifest")).write_text("damaged")
+        self.assertIn("Redis does not start", old.as_service(f"{restore} --yes"))
+        old.as_service(f"{restore} --yes")
+        with old.up() as log:
+
+            def opens(token: dict[str, str]) -> bool:
+                return old.try_api("GET", f"/streams/{stream}?token={token['token']}")[0] == 200
+
+            self.assertEqual([opens(kept_token), opens(revoked_token)], [True, False])
+            old.sign_in(PASSWORD[::-1])
+            self.assertNotIn("revoke-all", log())
+            old.text("tokens", "revoke-all", "--yes")
+            self.assertFalse(opens(kept_token))
 
     def test_administration_needs_no_password(self):
         server = Server(public=False)
@@ -445,13 +468,72 @@ class Operations(unittest.TestCase):
         new.configure(REGISTRATION="open")
         with new.up() as log:
             self.assertEqual(register(new), 201)
-            self.assertNotIn("anyone can register", log())
+            self.assertNotIn("/reset#", log())
         upgraded.create_data_directory()
         for name in ["secrets.json", "version"]:
             run("install", "-o", "nobody", HERE.parent / "compat/tests/0.2.0/data" / name, upgraded.data)
         with upgraded.up() as log:
-            self.assertEqual(register(upgraded), 201)
-            until("the command and control-api warn", lambda: log().count("anyone can register") == 2)
+            self.assertEqual(register(upgraded), 403)
+            # The first start's link works once, and the log has no password.
+            self.assertNotIn(json.loads((upgraded.data / "admin.json").read_text())["password"], log())
+            reset = {"code": re.search(r"administrator .*/reset#(\S+)", log())[1], "password": PASSWORD}
+            upgraded.api("POST", "/auth/password:reset", body=reset)
+            upgraded.sign_in(PASSWORD)
+            self.assertEqual(upgraded.try_api("POST", "/auth/password:reset", body=reset)[0], 403)
+
+    def test_database_under_root(self) -> None:
+        run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", "/var/lib")
+        self.addCleanup(run, "umount", "/var/lib")
+        cluster = Cluster(WORK / "bin", Path(tempfile.mkdtemp(dir=WORK)))
+        cluster.home.chmod(0o700)
+        link = cluster.data / "stores"
+        with cluster.up():
+            cluster.cli("streams", "create", "Kept", "--data", cluster.data)
+        stores = link.resolve()
+        self.assertEqual(stores.parent, Path("/var/lib"))
+
+        # Where version 0.5 has it, on another file system.
+        temporary = Path("/var/tmp", stores.name)
+        self.addCleanup(shutil.rmtree, temporary, ignore_errors=True)
+        run("mv", stores, temporary)
+        run("ln", "-sfn", temporary, link)
+        # The database stays in use although its user could now reach the data directory.
+        cluster.home.chmod(0o755)
+        with cluster.up():
+            self.assertIn("Kept", cluster.cli("streams", "list", "--data", cluster.data))
+        self.assertEqual((link.resolve(), temporary.exists()), (stores, False))
+
+        shutil.rmtree(stores / "pg")
+        command = ["keystone", "up", "--data", str(cluster.data)]
+        refused = subprocess.run(command, capture_output=True, text=True, timeout=WAIT_TIMEOUT)
+        self.assertEqual(refused.returncode, 1)
+        self.assertRegex(refused.stderr, "database is missing.*keystone restore.*delete .*admin.json")
+        self.assertFalse((stores / "pg").exists())
+
+    def test_local_ca(self) -> None:
+        server = Server(public=False)
+        authority = server.data / "caddy/caddy/pki/authorities/local"
+        # An unconstrained CA, like the one that Caddy generates.
+        authority.mkdir(parents=True)
+        issue(authority, "root")
+        (authority / "root.pem").rename(authority / "root.crt")
+        run("chown", "-R", "nobody", server.data)
+        with server.up("--https") as log:
+            self.assertIn("Remove it from your phones", log())
+            offered = request("GET", f"{server.origin}/keystone-ca.crt")[1]
+            phone = ssl.create_default_context(cadata=offered.decode())
+            with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", 8443, context=phone)) as client:
+                client.request("GET", "/api/healthz")
+                self.assertEqual(client.getresponse().status, 200)
+
+        (server.home / "ca.pem").write_bytes(offered)
+        shutil.copy(authority / "root.key", server.home / "ca.key")
+        private = ["IP:192.168.1.20", "IP:10.1.2.3", "IP:fd00::1", "DNS:laptop.local"]
+        for name in [*private, "DNS:example.com", "DNS:local.example.com", "IP:203.0.113.7", "IP:2001:db8::1"]:
+            issue(server.home, "site", "ca", f"subjectAltName={name}")
+            verdict = server.shell("openssl verify -purpose sslserver -CAfile ca.pem site.pem", succeeds=name in private)
+            self.assertIn("OK" if name in private else "permitted subtree violation", verdict)
+        self.assertIn("needs a private address", server.as_service("up --https --host 203.0.113.7", succeeds=False))
 
     def test_output_for_scripts(self):
         columns = {}

@@ -180,7 +180,8 @@ class Services:
 
     def __init__(self, folder, settings, tag):
         self.started = []
-        common = {"JWT_SECRET": SECRET + "jwt", "LOG_FORMAT": "text", "TRUSTED_PROXIES": "127.0.0.0/8", "NODES_BOOTSTRAP": f"node-0:{SECRET}", **settings}
+        common = {"JWT_SECRET": SECRET + "jwt", "LOG_FORMAT": "text", "TRUSTED_PROXIES": "127.0.0.0/8", "NODES_BOOTSTRAP": f"node-0:{SECRET}"}
+        common |= {"REGISTRATION": "open", **settings}
         run(BIN / "control-api", "migrate", env=common)
         self.control, self.edge = [free_port(), free_port()], free_port()
         for index, port in enumerate(self.control):
@@ -355,6 +356,12 @@ def cluster(folder, stores):
         assert status == 201, (index, status, body)
     assert api(services.control[0], "GET", "/readyz")[1]["redis"] == "ok"
     services.stop()
+    for index in range(30):
+        cli("-c", "-p", ports[0], "set", f"ks:stale:{index}", "1")
+    cli("-c", "-p", ports[0], "set", "other", "1")
+    unused = {"DATABASE_URL": "postgres://127.0.0.1/unused", "JWT_SECRET": SECRET + "jwt"}
+    run(BIN / "control-api", "redis", "clear", env={**unused, "REDIS_URL": f"redis-cluster://:{SECRET}@127.0.0.1:{ports[0]}"})
+    assert [key for port in ports for key in cli("-p", port, "keys", "*").split()] == ["other"]
 
 
 def backup(folder, stores):

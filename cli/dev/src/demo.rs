@@ -42,7 +42,6 @@ pub async fn run(args: Demo, config: Config) -> anyhow::Result<ExitCode> {
     };
     if !args.json {
         report::notices(cluster.plan(), &config).iter().for_each(|line| say::out(line));
-        introduction(&mut cluster).iter().for_each(|line| say::out(line));
     }
     let result = show(&args, &mut cluster, &cancel).await;
     finish(cluster).await;
@@ -50,6 +49,10 @@ pub async fn run(args: Demo, config: Config) -> anyhow::Result<ExitCode> {
 }
 
 async fn show(args: &Demo, cluster: &mut Cluster, cancel: &CancellationToken) -> anyhow::Result<ExitCode> {
+    if !args.json {
+        let administrator = cluster.admin().password_link().await?;
+        introduction(cluster, &administrator).iter().for_each(|line| say::out(line));
+    }
     let mut stage = tokio::select! {
         stage = Stage::open(cluster) => stage?,
         () = cancel.cancelled() => return Ok(ExitCode::FAILURE),
@@ -79,14 +82,13 @@ async fn show(args: &Demo, cluster: &mut Cluster, cancel: &CancellationToken) ->
 }
 
 /// Where to go, and what to try there.
-fn introduction(cluster: &mut Cluster) -> Vec<String> {
-    let admin = cluster.admin();
+fn introduction(cluster: &mut Cluster, administrator: &str) -> Vec<String> {
     let origin = cluster.origin();
     let node = cluster.children().running().into_iter().find(|(name, _)| name.starts_with("node-"));
     let mut lines = vec![
         format!("Keystone is running: {origin}"),
         String::new(),
-        format!("  Sign in as {} with the password {}", admin.email, admin.password),
+        format!("  Administrator: {administrator}"),
         String::new(),
         "  Try this:".to_owned(),
         "  1. Open the address and watch a test stream.".to_owned(),

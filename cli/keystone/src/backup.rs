@@ -6,6 +6,7 @@ mod inventory;
 mod layout;
 mod output;
 mod restore;
+mod revocations;
 mod swap;
 
 pub use restore::restore;
@@ -56,9 +57,10 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
         !args.recordings || layout.store.is_some(),
         "this cluster's recordings are at RECORDINGS_URL: back up that store itself, and leave out --recordings"
     );
+    let recordings = !args.no_recordings && layout.store.is_some();
     // A signal must not leave a partial file with secrets behind.
     let cancel = cancel_on_signal()?;
-    let output = Output::create(&args.file, &layout, args.recordings)?;
+    let output = Output::create(&args.file, &layout, recordings)?;
     let database = match (layout.external_database(&secrets), args.no_database, &stopped) {
         (Some(_), true, _) => None,
         (Some(_), false, _) => bail!(
@@ -68,13 +70,13 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
         (None, false, Some(data)) => Some(Database::start_existing(data, &secrets, &config).await?),
         (None, false, None) => Some(Database::running(&root, &secrets, &config)?),
     };
-    let started = start(output, &layout, &secrets, database.as_ref(), args.recordings).await;
+    let started = start(output, &layout, &secrets, database.as_ref(), recordings).await;
     if let Some(database) = database {
         database.stop().await?;
     }
     let (mut writer, manifest, missing) = started?;
     // After the database, so that the backup has the files of every recording that it lists.
-    if args.recordings {
+    if recordings {
         layout.walk(&mut |name, path| {
             ensure!(!cancel.is_cancelled(), INTERRUPTED);
             writer.add_file(name, path)
@@ -109,7 +111,6 @@ async fn start(
         recordings,
         external_database: database.is_none(),
         store_marker,
-        registration_closed: secrets.registration_closed,
         jwt_secret: layout.setting("JWT_SECRET").unwrap_or(&secrets.jwt).to_owned(),
         admin_password: layout.root.join(admin::FILE).exists().then(|| secrets.admin.clone()),
         node_secrets: secrets.nodes.clone(),
@@ -141,5 +142,8 @@ fn report(args: &Backup, root: &Path, manifest: &Manifest, bytes: u64, missing: 
     let print: fn(&str) = if file == STDIO { say::note } else { say::out };
     let target: &str = if file == STDIO { "standard output" } else { &file };
     print(&format!("Saved {} of {} to {target} ({:.1} MB).", manifest.contents(), root.display(), bytes as f64 / 1e6));
+    if !manifest.recordings && !args.no_recordings {
+        print("The recordings stay in the bucket at RECORDINGS_URL, where a restored cluster finds them.");
+    }
     print("The file is not encrypted and contains secrets. Keep it private, and keep a copy of your settings with it.");
 }

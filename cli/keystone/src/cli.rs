@@ -44,7 +44,7 @@ pub struct Cli {
 pub enum Command {
     /// Run a cluster on this machine until Ctrl-C.
     Up(Up),
-    /// Save the database and secrets of `keystone up` to a file, also while streams are live.
+    /// Save the database, secrets and recordings of `keystone up` to a file, also while streams are live.
     Backup(Backup),
     /// Restore a backup into a data directory for `keystone up`.
     Restore(Restore),

@@ -169,6 +169,7 @@ pub async fn tokens(api: ApiArgs, command: TokensCommand, config: Config) -> any
         TokensCommand::List { stream } => tokens::list(&mut client, &stream).await?,
         TokensCommand::Create(args) => tokens::create(&mut client, args).await?,
         TokensCommand::Revoke { stream, id } => tokens::revoke(&mut client, &stream, &id).await?,
+        TokensCommand::RevokeAll { yes: _ } => tokens::revoke_all(&mut client).await?,
     };
     shown.print(api.json);
     Ok(ExitCode::SUCCESS)

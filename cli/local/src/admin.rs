@@ -1,10 +1,11 @@
 //! `admin.json` (mode 0600): how commands on this machine reach and administer the cluster.
 
 use crate::api::{Api, ApiError};
+use proto::api::{PasswordReset, User};
 use reqwest::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
 
-/// Exists once the first administrator has been created.
+/// Exists once the first administrator has been created, so it also shows that the cluster has had a database.
 pub const FILE: &str = "admin.json";
 /// The account that the first start creates.
 pub const EMAIL: &str = "admin@keystone.local";
@@ -14,7 +15,7 @@ pub struct Admin {
     /// Base of the API, before `/v1`.
     pub api: String,
     pub email: String,
-    /// The account's initial password, which its user may have changed.
+    /// The account's initial password, for scripts. It is never printed, and ends when its user sets one.
     pub password: String,
     /// control-api's `KEYSTONE_LOCAL_TOKEN`, valid until the cluster stops.
     pub token: Option<String>,
@@ -41,5 +42,15 @@ impl Admin {
             }
         }
         api.sign_in(&self.email, &self.password).await
+    }
+
+    /// The account that local commands act as, and a link that sets its password. The link works once, within a day.
+    pub async fn password_link(&self) -> Result<String, ApiError> {
+        let api = self.connect().await?;
+        let me: User = api.send(Method::GET, "/v1/auth/me", None::<&()>).await?;
+        let path = format!("/v1/users/{}:reset-password", me.id);
+        let reset: PasswordReset = api.send(Method::POST, &path, None::<&()>).await?;
+        let origin = self.web.as_deref().unwrap_or_default();
+        Ok(format!("{}, set its password at {origin}/reset#{}", me.email, reset.code))
     }
 }

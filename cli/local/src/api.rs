@@ -170,7 +170,7 @@ impl Api {
         self.send(Method::GET, "/v1/edges", None::<&()>).await
     }
 
-    async fn send<B: Serialize, A: DeserializeOwned>(
+    pub(crate) async fn send<B: Serialize, A: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,

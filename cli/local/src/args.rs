@@ -88,6 +88,7 @@ impl ClusterArgs {
             nodes_convert: false,
             public: None,
             https: false,
+            prints_link: false,
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Configures Caddy as the cluster's reverse proxy, from the template `deploy/Caddyfile.local`.
 
 use crate::{
+    authority,
     child::Spec,
     data::{DataError, at},
-    https,
     plan::{Options, Plan},
     ports::{Ports, on_loopback},
     proxy,
@@ -35,6 +35,13 @@ pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
     std::fs::create_dir_all(&spec.dir).map_err(at(&spec.dir))?;
     let file = spec.dir.join("Caddyfile");
     std::fs::write(&file, caddyfile(&plan.options, plan.ports, &plan.settings)?).map_err(at(&file))?;
+    // A public server has such a CA only for a name like `localhost`, and offers it to nobody.
+    if plan.options.public.is_none() {
+        authority::remove_unconstrained(&plan.data)?;
+    }
+    if plan.options.https {
+        authority::ensure(&plan.data)?;
+    }
     // Caddy stores its certificates and last configuration in these folders.
     spec.env.extend(["XDG_DATA_HOME", "XDG_CONFIG_HOME"].map(|name| (name.into(), spec.dir.clone().into())));
     // For the certificate authority. Caddy never sends requests for loopback to a proxy.
@@ -47,7 +54,9 @@ pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
         None => format!("http://127.0.0.1:{}/api/healthz", plan.ports.caddy()),
     };
     let ready = match plan.options.https_origin(plan.ports) {
-        Some(origin) => Ready::Https { url: format!("{origin}/api/healthz"), root: https::root_certificate(plan) },
+        Some(origin) => {
+            Ready::Https { url: format!("{origin}/api/healthz"), root: authority::root_certificate(&plan.data) }
+        }
         None => Ready::Http { url },
     };
     Ok(Spec { program: program.to_path_buf(), ready, ..spec })

@@ -4,9 +4,11 @@ use crate::{
     admin::{self, Admin},
     caddy,
     config::Config,
-    data::{remove, write_private},
+    data::write_private,
     plan::{ClusterError, Options, Plan, PortBase, Programs},
-    say,
+    postgres::PostgresError,
+    public::Public,
+    restored, say,
     services::{self, DATABASE, DOCTOR_FILE, control_command, control_spec, edge_spec},
     supervisor::{Supervisor, run_once},
 };
@@ -100,10 +102,14 @@ impl Cluster {
     }
 }
 
+fn control_url(plan: &Plan) -> String {
+    format!("http://127.0.0.1:{}", plan.ports.control(0))
+}
+
 fn admin_of(plan: &Plan) -> Admin {
     let api = match &plan.options.public {
         // The certificate of a public name may not be there yet.
-        Some(_) => format!("http://127.0.0.1:{}", plan.ports.control(0)),
+        Some(_) => control_url(plan),
         None => format!("{}/api", plan.origin()),
     };
     let token = Some(plan.local_token.clone());
@@ -122,6 +128,7 @@ async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cluste
     };
     write_private(&plan.data.join(DOCTOR_FILE), services::for_doctor(plan).as_bytes())?;
     migrate(plan).await?;
+    restored::complete(plan, programs).await?;
     let shape = plan.options.shape;
     supervisor.start((0..shape.controls).map(|i| control_spec(plan, programs, i)).collect()).await?;
     // Only now: control-api does not start on a database with other secrets, whose administrator must stay as it is.
@@ -149,10 +156,10 @@ async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cl
     let elsewhere = plan.options.public.clone().unwrap_or_default();
     let mut specs = Vec::new();
     if !elsewhere.has_postgres() {
-        if plan.postgres.prepare().await? {
-            // A new database has no users, whatever the file says.
-            remove(&admin_file(plan))?;
+        if admin_file(plan).exists() && !plan.postgres.exists() {
+            return Err(database_missing(plan, plan.postgres.dir().display().to_string()));
         }
+        plan.postgres.prepare().await?;
         specs.push(plan.postgres.spec());
     }
     if !elsewhere.has_redis() {
@@ -166,7 +173,29 @@ async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cl
     if !elsewhere.has_redis() {
         plan.redis.delete_membership().await.map_err(ClusterError::Redis)?;
     }
+    if admin_file(plan).exists() {
+        require_tables(plan, &elsewhere).await?;
+    }
     Ok(())
+}
+
+/// An empty database would be migrated, and the cluster would start without its users and streams.
+async fn require_tables(plan: &Plan, elsewhere: &Public) -> Result<(), ClusterError> {
+    let mut settings = elsewhere.settings.clone();
+    if let Some(mistake) = kit::env::read_secret_files(&mut settings).pop() {
+        return Err(ClusterError::Database(mistake));
+    }
+    let (url, place) = match settings.remove("DATABASE_URL") {
+        Some(url) => (url, "the database at DATABASE_URL".to_owned()),
+        None => (plan.postgres.url(DATABASE), plan.postgres.dir().display().to_string()),
+    };
+    let client = kit::pg::direct(&url.into()).await.map_err(ClusterError::Database)?;
+    let tables = client.query_typed("SELECT 1 WHERE to_regclass('users') IS NOT NULL", &[]).await;
+    if tables.map_err(PostgresError::from)?.is_empty() { Err(database_missing(plan, place)) } else { Ok(()) }
+}
+
+fn database_missing(plan: &Plan, place: String) -> ClusterError {
+    ClusterError::DatabaseMissing { place, marker: admin_file(plan) }
 }
 
 fn admin_file(plan: &Plan) -> PathBuf {
@@ -180,8 +209,12 @@ async fn make_admin(plan: &Plan, programs: &Programs) -> Result<(), ClusterError
     if !file.exists() {
         let args = ["admin", "create", "--email", &admin.email, "--password-stdin"];
         run_once(&control_command(plan, programs, "admin-create", &args), &admin.password).await?;
-        if plan.options.public.is_some() {
-            say::out(&format!("administrator (shown only now): {}, password {}", admin.email, admin.password));
+        if plan.options.prints_link {
+            // Caddy has not started yet.
+            let direct = Admin { api: control_url(plan), ..admin.clone() };
+            // A server's log is its standard output. Elsewhere that may be JSON.
+            let print = if plan.options.public.is_some() { say::out } else { say::note };
+            print(&format!("administrator (the link works once, within a day): {}", direct.password_link().await?));
         }
     }
     let text = serde_json::to_vec_pretty(&admin).expect("a struct of texts has a JSON form");

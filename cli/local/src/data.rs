@@ -3,10 +3,11 @@
 //! Its entries include `lock` (with the pid), `version`, `secrets.json`, `admin.json`, `pg/`, `redis/`, `node-*/`,
 //! `caddy/` and `log/`. The files of `make setup` (`venv/`, `bin/`) are left alone.
 
-use crate::{
-    template::TemplateError,
-    users::{of_store, our_uid},
-};
+mod stores;
+
+pub use stores::STORES_LINK;
+
+use crate::{template::TemplateError, users::our_uid};
 use std::{
     fs::{File, OpenOptions},
     io::{Read, Seek, Write},
@@ -19,11 +20,6 @@ const LAYOUT: &str = "1";
 /// Entries that only a cluster creates. Without a `version`, they indicate an interrupted start or an unrelated folder.
 const CONTENT: [&str; 3] = ["pg", "redis", "secrets.json"];
 const RECOVER: &str = "restore a backup with `keystone restore`, or start a new cluster with another --data";
-/// Followed by the cluster's ID.
-const STORES_ELSEWHERE: &str = "/var/tmp/keystone-";
-
-/// Links to the folder of PostgreSQL and Redis, if that is not the data directory.
-pub const STORES_LINK: &str = "stores";
 
 /// Why a data directory cannot be used. Each message includes a remedy.
 #[derive(Debug, thiserror::Error)]
@@ -39,6 +35,8 @@ pub enum DataError {
     /// There is content without a version.
     #[error("{} is not a complete cluster folder ({what} is there, `version` is not): {RECOVER}", dir.display())]
     HalfMade { dir: PathBuf, what: &'static str },
+    #[error("PostgreSQL and Redis run as their own users, who cannot reach their files in {}: run `chmod o+x {}`", dir.display(), barrier.display())]
+    Unreachable { dir: PathBuf, barrier: PathBuf },
     /// A file cannot be parsed.
     #[error("{} is damaged ({why}): {RECOVER}", path.display())]
     Damaged { path: PathBuf, why: String },
@@ -80,11 +78,6 @@ impl DataDir {
         write_private(&self.join("version"), LAYOUT.as_bytes())
     }
 
-    /// The cluster's ID according to [`STORES_LINK`], for when its secrets are lost.
-    pub fn linked_cluster(&self) -> Option<String> {
-        Some(self.join(STORES_LINK).read_link().ok()?.to_str()?.strip_prefix(STORES_ELSEWHERE)?.to_owned())
-    }
-
     fn open_with(root: &Path, check: fn(&Path) -> Result<(), DataError>) -> Result<Self, DataError> {
         std::fs::create_dir_all(root).map_err(at(root))?;
         let root = root.canonicalize().map_err(at(root))?;
@@ -109,30 +102,6 @@ impl DataDir {
 
     pub fn log(&self, child: &str) -> PathBuf {
         self.root.join("log").join(format!("{child}.log"))
-    }
-
-    /// The folder for PostgreSQL and Redis: this one, or one in `/var/tmp` if their users cannot reach it, as under `/root`.
-    pub fn stores(&self, cluster: &str) -> Result<PathBuf, DataError> {
-        if ["postgres", "redis"].iter().all(|store| of_store(store).inaccessible_ancestor(&self.root).is_none()) {
-            return Ok(self.root.clone());
-        }
-        let elsewhere = PathBuf::from(format!("{STORES_ELSEWHERE}{cluster}"));
-        match std::fs::create_dir(&elsewhere) {
-            Ok(()) => {}
-            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
-            Err(error) => return Err(at(&elsewhere)(error)),
-        }
-        let meta = elsewhere.symlink_metadata().map_err(at(&elsewhere))?;
-        if !meta.is_dir() || meta.uid() != our_uid() {
-            return Err(DataError::Foreign { path: elsewhere, owner: meta.uid(), us: our_uid() });
-        }
-        std::fs::set_permissions(&elsewhere, std::fs::Permissions::from_mode(0o755)).map_err(at(&elsewhere))?;
-        let link = self.join(STORES_LINK);
-        if !link.read_link().is_ok_and(|target| target == elsewhere) {
-            remove(&link)?;
-            std::os::unix::fs::symlink(&elsewhere, &link).map_err(at(&link))?;
-        }
-        Ok(elsewhere)
     }
 }
 

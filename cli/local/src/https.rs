@@ -1,23 +1,17 @@
-//! `keystone up --https`: where Caddy keeps its CA's certificate, and how a phone comes to trust it.
+//! `keystone up --https`: how a phone comes to trust its CA.
 
 use crate::{
+    authority::root_certificate,
     data::{DataError, at},
     plan::{Plan, Scope},
 };
 use aws_lc_rs::digest::{SHA256, digest};
-use std::{io, path::PathBuf};
+use std::io;
 
 const PHONE_STEPS: &str = "To use the camera of a phone on this network:
   1. Download the CA certificate on the phone, and compare its SHA-256 fingerprint.
   2. Android: in Settings, search for \"CA certificate\" and install the file.
      iPhone: install the profile in Settings, then enable it in General > About > Certificate Trust Settings.";
-const REMOVE_AFTERWARDS: &str =
-    "Remove \"Keystone local CA\" from the phone afterwards: its key, in the data directory, can certify any site.";
-
-/// Caddy creates it at its first start, and keeps it for ten years.
-pub fn root_certificate(plan: &Plan) -> PathBuf {
-    plan.data.join("caddy/caddy/pki/authorities/local/root.crt")
-}
 
 /// What to print about phones, once Caddy runs.
 ///
@@ -29,11 +23,11 @@ pub fn instructions(plan: &Plan) -> Result<Vec<String>, DataError> {
         let hint = "Browsers on other devices allow the camera only over HTTPS. Add --https for that.";
         return Ok((is_reachable && plan.options.scope == Scope::All).then(|| hint.to_owned()).into_iter().collect());
     };
-    let path = root_certificate(plan);
+    let path = root_certificate(&plan.data);
     let fingerprint = std::fs::read_to_string(&path).and_then(|pem| fingerprint(&pem)).map_err(at(&path))?;
     let certificate = format!("CA certificate: {}/keystone-ca.crt\n  SHA-256: {fingerprint}", plan.origin());
     let next = if is_reachable {
-        format!("{PHONE_STEPS}\n  3. Open {origin}/streams\n{REMOVE_AFTERWARDS}")
+        format!("{PHONE_STEPS}\n  3. Open {origin}/streams")
     } else {
         "Only this machine can connect. For a phone, add --host with this machine's network address.".to_owned()
     };

@@ -6,6 +6,7 @@
 pub mod admin;
 pub mod api;
 pub mod args;
+mod authority;
 pub mod caddy;
 pub mod certificate;
 pub mod child;
@@ -30,6 +31,7 @@ mod redact;
 pub mod redis;
 pub mod report;
 pub mod restart;
+pub mod restored;
 pub mod say;
 pub mod secrets;
 pub mod services;

@@ -1,6 +1,7 @@
 //! A cluster's programs, ports, folders and secrets, determined before anything is started.
 
 use crate::{
+    authority,
     child::{ChildError, Env, Spec},
     config::{Config, Media},
     data::{DataDir, DataError},
@@ -71,6 +72,8 @@ pub struct Options {
     pub public: Option<Public>,
     /// Whether Caddy also serves HTTPS, with a CA of its own (`keystone up --https`).
     pub https: bool,
+    /// Whether a first start prints a link that sets the administrator's password.
+    pub prints_link: bool,
 }
 
 impl Options {
@@ -91,6 +94,7 @@ impl Options {
             nodes_convert: false,
             public: None,
             https: false,
+            prints_link: false,
         }
     }
 
@@ -127,6 +131,18 @@ pub enum ClusterError {
     /// `--host` is an address that cannot be a base of URLs.
     #[error("--host {0} is not usable: specify an address of this machine, not 0.0.0.0")]
     Host(IpAddr),
+    #[error(
+        "--https needs a private address such as 192.168.1.20, not {0}: its CA certifies no other. For a public server, use --public"
+    )]
+    PublicHttpsHost(IpAddr),
+    /// The data directory belongs to a cluster that has had a database.
+    #[error(
+        "this cluster's database is missing: {place} has none. Put it back (mount its disk, or correct DATABASE_URL), or restore a backup with `keystone restore`. To start without its users, streams and recordings, delete {}",
+        marker.display()
+    )]
+    DatabaseMissing { place: String, marker: PathBuf },
+    #[error("{0}")]
+    Database(String),
     /// Media nodes are running, but control-api does not report them as up.
     #[error("media nodes did not report to control-api within {within:?} ({states}); see {}", logs.display())]
     NodesSilent {
@@ -194,6 +210,9 @@ impl Plan {
         let shape = options.shape.check()?;
         if options.host.is_unspecified() || options.host.is_multicast() {
             return Err(ClusterError::Host(options.host));
+        }
+        if options.https && !authority::certifies(options.host) {
+            return Err(ClusterError::PublicHttpsHost(options.host));
         }
         check_prerequisites(config, &options)?;
         let media = choose_media(&options, config)?;

@@ -95,22 +95,25 @@ impl Postgres {
         self.stores.join("pg")
     }
 
-    /// Creates the database's folder if it is missing, or upgrades one of an older major version. Returns whether it
-    /// was created.
+    /// The folder alone may be an empty mount point.
+    pub fn exists(&self) -> bool {
+        self.dir().join("PG_VERSION").exists()
+    }
+
+    /// Creates the database's folder if it is missing, or upgrades one of an older major version.
     ///
     /// It is created under another name and then renamed, so an interrupted start leaves nothing that looks complete.
-    pub async fn prepare(&self) -> Result<bool, PostgresError> {
-        if self.dir().exists() {
+    pub async fn prepare(&self) -> Result<(), PostgresError> {
+        if self.exists() {
             let found = self.other_version()?;
             self.old_server_gone().await?;
             if let Some(found) = found {
                 self.upgrade(&found).await?;
             }
-            return Ok(false);
+            return Ok(());
         }
         let fresh = self.init().await?;
-        std::fs::rename(&fresh, self.dir()).map_err(at(&fresh))?;
-        Ok(true)
+        Ok(std::fs::rename(&fresh, self.dir()).map_err(at(&fresh))?)
     }
 
     /// An empty database in `pg.new`.
@@ -134,15 +137,7 @@ impl Postgres {
         let dir = self.dir();
         let fresh = self.init().await?;
         // `pg_upgrade` requires a clean shutdown, so a killed server must run once more.
-        let last_run = Spec {
-            name: "postgres-single".to_owned(),
-            program: self.bin_of(found).join("postgres"),
-            args: vec!["--single".into(), "-D".into(), dir.clone().into(), "postgres".into()],
-            log: self.log.with_file_name("postgres-single.log"),
-            ready_within: UPGRADE_TIMEOUT,
-            ..self.spec()
-        };
-        run_once(&last_run, "").await?;
+        run_once(&self.single_user(&self.bin_of(found)), "").await?;
         let mut env = self.env.clone();
         env.push(("PGPASSWORD".into(), self.password.clone().into()));
         let options = [
@@ -168,6 +163,27 @@ impl Postgres {
         renameat_with(CWD, &fresh, CWD, &dir, RenameFlags::EXCHANGE).map_err(|error| at(&dir)(error.into()))?;
         let old = self.stores.join(format!("pg-{found}"));
         Ok(std::fs::rename(&fresh, &old).map_err(at(&old))?)
+    }
+
+    /// Gives the existing database of a stopped server this password, whichever it had.
+    pub async fn reset_password(&self) -> Result<(), PostgresError> {
+        self.other_version()?;
+        self.prepare().await?;
+        let statement = format!("ALTER ROLE {USER} PASSWORD '{}'\n", self.password);
+        Ok(run_once(&self.single_user(&self.bin), &statement).await?)
+    }
+
+    /// Runs the statements on standard input without a login. They stay out of the log.
+    fn single_user(&self, bin: &Path) -> Spec {
+        let options = ["--single", "-c", "exit_on_error=on", "-c", "log_min_error_statement=panic", "-D"];
+        Spec {
+            name: "postgres-single".to_owned(),
+            program: bin.join("postgres"),
+            args: options.into_iter().map(Into::into).chain([self.dir().into(), "postgres".into()]).collect(),
+            log: self.log.with_file_name("postgres-single.log"),
+            ready_within: UPGRADE_TIMEOUT,
+            ..self.spec()
+        }
     }
 
     /// Where Debian keeps the programs of another major version.

@@ -1,10 +1,11 @@
 //! The table that `up` prints.
 
 use crate::{
+    admin::EMAIL,
     cluster::Cluster,
     config::Config,
     plan::{Plan, Scope, store_users},
-    services::{control, is_off, with_settings},
+    services::{control, is_off, is_private, with_settings},
     settings::Vars,
     tools::{GET_KEYSTONE, GET_SRS, MediaChoice},
 };
@@ -82,21 +83,16 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
         let media = format!("webrtc {}, rtmp {rtmp}, srt {srt}", at(ports.edge_rtc(i)));
         rows.push((format!("edge-{i}"), format!("http://127.0.0.1:{}   {media}", ports.edge_http(i))));
     }
-    rows.push((
-        "administrator".into(),
-        format!("admin@keystone.local, password in {}", plan.data.join("admin.json").display()),
-    ));
+    let reset = format!("keystone users reset-password {EMAIL} --data {}", plan.data.root().display());
+    rows.push(("administrator".into(), format!("{EMAIL}   (to set its password: {reset})")));
 }
 
 /// What this cluster lacks, and how to get it.
 pub fn notices(plan: &Plan, config: &Config) -> Vec<String> {
     let mut notices = Vec::new();
-    if plan.options.public.is_some() && !plan.settings.contains_key("REGISTRATION") {
-        notices.push(String::from(if plan.secrets.registration_closed {
-            "Registration is closed. Invite users with `keystone users add`, or set REGISTRATION=open."
-        } else {
-            "Warning: anyone can register and publish. Set REGISTRATION=closed, or REGISTRATION=open with quotas."
-        }));
+    if !is_private(&plan.options, &plan.settings) && !plan.settings.contains_key("REGISTRATION") {
+        notices
+            .push("Registration is closed. Invite users with `keystone users add`, or set REGISTRATION=open.".into());
     }
     if plan.options.public.as_ref().is_some_and(|public| public.listen.is_some())
         && !plan.settings.contains_key("TRUSTED_PROXIES")

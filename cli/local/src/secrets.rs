@@ -23,9 +23,6 @@ pub struct Secrets {
     pub admin: String,
     /// Node id → its secret.
     pub nodes: BTreeMap<String, String>,
-    /// Whether `--public` closes registration by default. Clusters that were created before 0.4 keep it open.
-    #[serde(default)]
-    pub registration_closed: bool,
 }
 
 proto::debug_fields!(Secrets { cluster });
@@ -58,15 +55,6 @@ impl Secrets {
         }
     }
 
-    /// The default of `REGISTRATION`. Without one, it is open and control-api warns.
-    pub(crate) const fn default_registration(&self, public: bool) -> Option<&'static str> {
-        match (public, self.registration_closed) {
-            (false, _) => Some("open"),
-            (true, true) => Some("closed"),
-            (true, false) => None,
-        }
-    }
-
     /// Random secrets for a new cluster.
     pub fn generate() -> Self {
         Self {
@@ -76,7 +64,6 @@ impl Secrets {
             redis: random_text(),
             admin: random_text(),
             nodes: BTreeMap::new(),
-            registration_closed: true,
         }
     }
 }
@@ -95,14 +82,6 @@ pub fn random_text() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_a_new_public_cluster_closes_registration() {
-        let released = include_str!("../../../tests/compat/tests/0.2.0/data/secrets.json");
-        let defaults = |secrets: Secrets| [false, true].map(|public| secrets.default_registration(public));
-        assert_eq!(defaults(Secrets::generate()), [Some("open"), Some("closed")]);
-        assert_eq!(defaults(serde_json::from_str(released).unwrap()), [Some("open"), None]);
-    }
 
     #[test]
     fn secrets_persist_and_are_generated_for_new_nodes() {

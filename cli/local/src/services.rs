@@ -6,11 +6,11 @@ use crate::{
     child::Spec,
     env_file::quoted,
     node::Node,
-    plan::{Plan, Programs},
+    plan::{Options, Plan, Programs},
     proxy,
     public::Public,
     ready::Ready,
-    settings::{LOOPBACK, without_file_suffix},
+    settings::{LOOPBACK, Vars, without_file_suffix},
 };
 use std::{
     ffi::OsString,
@@ -27,6 +27,17 @@ pub const DOCTOR_FILE: &str = "doctor.env";
 const ONE_OFF_TIMEOUT: Duration = Duration::from_secs(120);
 /// The origins of the web UI's development server (`npm run dev`).
 const VITE_ORIGINS: &str = "http://localhost:5173,http://127.0.0.1:5173";
+/// Settings that show that other machines reach a cluster on loopback, through a proxy or at another listener.
+const EXPOSING: [&str; 8] = [
+    "EDGE_BASE_URL",
+    "EDGE_RTMPS_LISTEN",
+    "EDGE_TLS_LISTEN",
+    "HLS_BASE_URL",
+    "RTMP_BASE_URL",
+    "SITE_URL",
+    "SRT_BASE_URL",
+    "TRUSTED_PROXIES",
+];
 
 /// Name and value of one variable.
 pub type Var = (&'static str, String);
@@ -34,6 +45,12 @@ pub type Var = (&'static str, String);
 /// Whether the operator has set `name` to `off`.
 pub(crate) fn is_off(plan: &Plan, name: &str) -> bool {
     plan.settings.get(name).is_some_and(|value| value == "off")
+}
+
+/// Whether only this machine reaches the cluster. Only then is registration open by default.
+pub(crate) fn is_private(options: &Options, settings: &Vars) -> bool {
+    let is_exposing = |name: &&str| settings.get(*name).is_some_and(|value| value != "off");
+    options.public.is_none() && options.host.is_loopback() && !EXPOSING.iter().any(is_exposing)
 }
 
 /// The settings that both services get.
@@ -71,7 +88,9 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         base_url(plan, origin),
         ("CONTROL_API_CORS_ORIGINS", if public.is_some() { origin } else { VITE_ORIGINS }.to_owned()),
     ]);
-    vars.extend(plan.secrets.default_registration(public.is_some()).map(|value| ("REGISTRATION", value.to_owned())));
+    if is_private(&plan.options, &plan.settings) {
+        vars.push(("REGISTRATION", "open".to_owned()));
+    }
     // A proxy may replace the request's host, or pass on one that the client made up.
     let is_proxied = |public: &Public| public.listen.is_some() || plan.settings.contains_key("TRUSTED_PROXIES");
     if public.is_some_and(is_proxied) && !plan.settings.contains_key("EDGE_BASE_URL") {
@@ -205,5 +224,21 @@ fn service(plan: &Plan, name: &str, program: &Path, vars: Vec<Var>, port: u16) -
         ready: Ready::Http { url: format!("http://127.0.0.1:{port}/readyz") },
         program: program.to_path_buf(),
         ..plan.spec(name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_cluster_on_loopback_without_a_proxy_is_private() {
+        let local = Options::in_repository(Path::new("/"));
+        let with = |name: &str, value: &str| Vars::from([(name.to_owned(), value.to_owned())]);
+        assert!(is_private(&local, &with("SITE_NAME", "Acme")) && is_private(&local, &with("EDGE_TLS_LISTEN", "off")));
+        assert!(!is_private(&local, &with("SITE_URL", "https://live.example.com")));
+        assert!(!is_private(&local, &with("TRUSTED_PROXIES", "127.0.0.1")));
+        assert!(!is_private(&Options { host: [192, 168, 1, 20].into(), ..local.clone() }, &Vars::new()));
+        assert!(!is_private(&Options { public: Some(Public::default()), ..local }, &Vars::new()));
     }
 }

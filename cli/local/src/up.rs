@@ -30,7 +30,13 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
     let root = repository(&std::env::current_dir()?);
     let scope = if args.deps_only { Scope::Deps } else { Scope::All };
     let cancel = cancel_on_signal()?;
-    let options = Options { public, embedded_web_ui, https: args.https, ..args.cluster.options(&root, &config, scope) };
+    let options = Options {
+        public,
+        embedded_web_ui,
+        https: args.https,
+        prints_link: true,
+        ..args.cluster.options(&root, &config, scope)
+    };
     let mut cluster = match Cluster::start(options, &config, &cancel).await {
         Ok(cluster) => cluster,
         Err(ClusterError::Cancelled) => return Ok(ExitCode::SUCCESS),

@@ -46,6 +46,7 @@ impl Accounts {
         }
         let gains_trust = who.email_verified && sso::is_distrusted(&transaction, user.id).await?;
         users::note_verification(&transaction, user.id, who.email_verified.then_some(&who.email)).await?;
+        let is_admitted = who.member && users::set_self_registered(&transaction, user.id, false).await?;
         let regrouped = users::set_groups(&transaction, user.id, &who.groups).await?;
         let was_admin = user.role == UserRole::Admin;
         let user = with_role(&transaction, User { sso: true, invitation: None, ..user }, who.admin).await?;
@@ -56,7 +57,7 @@ impl Accounts {
         }
         let hash = users::password_hash(&transaction, user.id).await?.ok_or(ApiError::Unauthenticated)?;
         let granted = self.grant(transaction, user, &hash, client).await?;
-        if regrouped || has_new_email || gains_trust || before != Some(granted.user.role) {
+        if regrouped || is_admitted || has_new_email || gains_trust || before != Some(granted.user.role) {
             self.rights_changed(granted.user.id).await;
         }
         announce_revoked(&self.cache, &self.claims, revoked).await?;
@@ -91,6 +92,7 @@ impl Accounts {
                 let id = UserId::from_bytes(kit::random::bytes());
                 let made = users::insert(transaction, id, &who.email, &name, UserRole::User, hash).await?;
                 let user = users::provision(transaction, made.ok_or(ApiError::EmailTaken)?.id, who.watch_only).await?;
+                users::set_self_registered(transaction, id, !who.member).await?;
                 if !who.email_verified {
                     tracing::info!(user = %id, "an unverified SSO address joins no audience; see OIDC_TRUST_EMAIL");
                     sso::distrust_email(transaction, id).await?;

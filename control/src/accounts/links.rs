@@ -3,7 +3,7 @@
 use super::Accounts;
 use crate::{
     domain::{
-        account::{Email, INVITATION_TTL, RESET_TTL, ResetCode, display_name},
+        account::{Email, INVITATION_TTL, LOCAL_ADMIN_EMAIL, RESET_TTL, ResetCode, display_name},
         people::{Person, Row},
     },
     error::ApiError,
@@ -68,7 +68,7 @@ impl Accounts {
     ) -> Result<PasswordReset, ApiError> {
         let (code, expires_at) = put_code(&transaction, to.id, purpose).await?;
         let mut outcome = None;
-        if let Some(outbox) = &self.outbox {
+        if let Some(outbox) = self.outbox.as_ref().filter(|_| to.email != LOCAL_ADMIN_EMAIL) {
             let message = outbox.queue(&transaction, purpose, to, &code, Dispatch::Caller).await?;
             transaction.commit().await?;
             outcome = Some(Arc::clone(outbox).send_now(message).await);

@@ -21,6 +21,8 @@ pub const REFRESH_TTL: Duration = Duration::days(30);
 pub const RESET_TTL: Duration = Duration::hours(24);
 /// The lifetime of an invitation code.
 pub const INVITATION_TTL: Duration = Duration::days(7);
+/// The administrator that `keystone up` creates. Nobody receives mail at this address.
+pub const LOCAL_ADMIN_EMAIL: &str = "admin@keystone.local";
 /// Two tabs that refresh at once send the same token; within this time the second gets the first one's successor.
 pub const REUSE_GRACE: Duration = Duration::seconds(10);
 

@@ -75,7 +75,7 @@ pub struct ProblemBody {
         http::streamers::get, http::streamers::own, http::streamers::change,
         http::tokens::issue, http::tokens::open, http::tokens::list, http::tokens::revoke,
         http::people::transfer, http::people::managers, http::people::add_manager, http::people::accept_manager, http::people::remove_manager,
-        http::people::blocked, http::people::unblock, http::tokens::join, http::tokens::revoke_viewer,
+        http::people::blocked, http::people::unblock, http::tokens::join, http::tokens::revoke_viewer, http::tokens::revoke_all,
         http::schedule::calendar_file, http::schedule::publish_replay, http::schedule::withdraw_replay, http::schedule::schedule,
         http::sessions::list, http::sessions::of_stream, http::sessions::get, http::sessions::kick,
         http::streams::route, http::stream_health::stream_health, http::history::broadcasts, http::history::history,

@@ -3,7 +3,7 @@
 
 use super::{
     body::Json,
-    caller::{Anyone, Owner, User},
+    caller::{Admin, Anyone, Owner, User},
     once::{Idempotency, StoredResponse},
     page::{ByTime, PageQuery, page},
     query::Query,
@@ -117,6 +117,16 @@ pub async fn join(
         None => return Err(ApiError::StreamNotFound),
     };
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(token))
+}
+
+/// Revoke all tokens and links
+///
+/// Revokes the tokens, share links, clip links and download URLs of every stream, and disconnects their sessions. Also revokes the
+/// links that set a password. Stream keys, API keys, sign-ins and the tokens of other issuers stay valid.
+#[utoipa::path(post, path = "/v1/tokens:revoke-all", tag = "tokens", security(("bearer" = [])),
+    responses((status = 200, body = RevokedTokens)))]
+pub async fn revoke_all(admin: Admin, tokens: Data<Tokens>) -> Result<web::Json<RevokedTokens>, ApiError> {
+    Ok(web::Json(RevokedTokens { revoked: tokens.revoke_everywhere(&admin.by).await? }))
 }
 
 /// Revoke a viewer's access

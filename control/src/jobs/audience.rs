@@ -2,6 +2,7 @@
 
 use crate::{
     ports::Ports,
+    revocations::revoke_listed,
     store::pg::{streams, tokens},
     tokens::announce_revoked,
 };
@@ -31,6 +32,8 @@ pub(super) async fn clear_rehearsals(ports: &Ports, claims: &Claims<Ports>) -> R
 pub(super) async fn revoke_lapsed(ports: &Ports, claims: &Claims<Ports>) -> Result<(), Failure> {
     if ports.lease("audience", TOKENS_LEASE).await {
         announce_revoked(&ports.cache, claims, tokens::revoke_lapsed(&ports.pg, None, None).await?).await?;
+        // A database may have been restored without any command of ours.
+        announce_revoked(&ports.cache, claims, revoke_listed(&ports.pg, &ports.kv).await?).await?;
     }
     Ok(())
 }

@@ -45,6 +45,7 @@ pub mod refresh;
 pub mod replays;
 pub mod resets;
 pub mod retention;
+pub mod revocations;
 pub mod samples;
 pub mod scaling;
 pub mod sealed;

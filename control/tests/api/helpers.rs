@@ -4,7 +4,7 @@ mod database;
 
 pub(crate) use database::Database;
 
-use control::{app::App, config::Config};
+use control::{app::App, config::Config, store::pg::users};
 use kit::{env::Env, testing::TestRedis};
 use proto::api::{AccessToken, NewStream};
 use reqwest::{Method, RequestBuilder, StatusCode, header::HeaderMap};
@@ -122,6 +122,7 @@ pub(crate) fn settings(database: &str, redis: &str, more: &[(&str, &str)]) -> Co
         ("JWT_SECRET", JWT_SECRET),
         ("CONTROL_LISTEN", "127.0.0.1:0"),
         ("CONTROL_WORKERS", "2"),
+        ("REGISTRATION", "open"),
         ("WEBHOOK_NETWORKS", "127.0.0.0/8"),
         ("WEBHOOK_NETWORKS_FOR_USERS", "127.0.0.0/8"),
         ("NODES_BOOTSTRAP", "n1:node-one-secret,n2:node-two-secret"),
@@ -179,8 +180,15 @@ impl Control {
         send(signed(self.request(Method::DELETE, path), who)).await
     }
 
-    /// Registers a user and signs them in.
+    /// A signed-in user whose account counts as one that an administrator made.
     pub(crate) async fn user(&self, name: &str) -> Session {
+        let user = self.stranger(name).await;
+        users::set_self_registered(&self.parts.ports.pg, user.token.user.id, false).await.unwrap();
+        user
+    }
+
+    /// Registers a user and signs them in.
+    pub(crate) async fn stranger(&self, name: &str) -> Session {
         let email = format!("{name}@example.org");
         self.post("/v1/auth/register", None, json!({ "email": email, "password": PASSWORD })).await.is(201);
         self.login(&email).await

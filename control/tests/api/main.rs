@@ -59,6 +59,7 @@ mod profile;
 mod reconnect;
 mod recordings;
 mod rehearsal;
+mod revocations;
 mod route;
 mod secrets;
 mod sessions;

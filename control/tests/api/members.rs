@@ -1,10 +1,11 @@
 //! Who is in a stream's audience, and how they leave it.
 
 use crate::{
-    helpers::{PASSWORD, Session, TestResponse},
+    helpers::{JWT_SECRET, PASSWORD, Session, TestResponse},
     media::Scene,
     sso::Sso,
 };
+use control::{accounts::Client, config::Config, domain::sso::Policy};
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Value, json};
 
@@ -56,6 +57,45 @@ async fn a_narrower_audience_disconnects_the_others() {
     for audience in [json!({ "users": ["ann"] }), json!({ "groups": [" "] }), json!({ "groups": ["a\u{0}"] })] {
         scene.configure(json!({ "audience": audience })).await.is_problem(422, "invalid-value");
     }
+    scene.stop().await;
+}
+
+#[test]
+fn registration_is_closed_by_default_even_on_loopback() {
+    let settings =
+        [("DATABASE_URL", "postgres://127.0.0.1/db"), ("JWT_SECRET", JWT_SECRET), ("CONTROL_LISTEN", "127.0.0.1:8081")];
+    let env = kit::env::Env::new(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    assert!(!Config::from_env(env).unwrap().registration_open);
+}
+
+#[actix_web::test]
+async fn registering_makes_nobody_a_member() {
+    let scene = Scene::start("private").await;
+    let control = scene.control();
+    let root = control.admin("root").await;
+    let stranger = control.stranger("ann").await;
+    let invited = control.post("/v1/users", Some(&root), json!({ "email": "bob@example.org" })).await.is(201).body;
+    let accepted = json!({ "code": invited["reset"]["code"], "password": PASSWORD });
+    control.post("/v1/auth/password:reset", None, accepted).await.is(204);
+    let closed = scene.test.another(&[("REGISTRATION", "closed")]).await;
+
+    scene.configure(json!({ "audience": { "signed_in": true } })).await.is(200);
+    scene.join(&control.login("bob@example.org").await).await.is(200);
+    for server in [control, &closed] {
+        server.post(&scene.path("/tokens:join"), Some(&stranger), json!({})).await.is_problem(403, "not-in-audience");
+    }
+    assert_eq!(control.get("/v1/schedule", Some(&stranger)).await.is(200).body["items"], json!([]));
+
+    let accounts = &control.parts.accounts;
+    let claims = json!({ "sub": "g", "email": "sam@example.org", "email_verified": true });
+    let anyone = Policy::default().identify("https://accounts.google.com", claims.as_object().unwrap()).unwrap();
+    let outsider = accounts.sign_in_as(&anyone, &Client::new([127, 0, 0, 1].into(), b"")).await.unwrap();
+    let refreshed = control.post("/v1/auth/refresh", None, json!({ "refresh_token": outsider.token.expose() })).await;
+    let outsider = Session { email: outsider.user.email, token: refreshed.is(200).read() };
+    scene.join(&outsider).await.is_problem(403, "not-in-audience");
+    // The company's provider vouches for the account that had registered itself.
+    let sso = Sso::start(&scene.test, &[]).await;
+    scene.join(&sso.sign_in(json!({})).await.unwrap()).await.is(200);
     scene.stop().await;
 }
 

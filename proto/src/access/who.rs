@@ -29,6 +29,8 @@ pub struct Account {
     pub is_blocked: bool,
     /// The audience is every account.
     pub admits_all: bool,
+    /// It was created under open registration, so its holder may be anyone.
+    pub is_self_registered: bool,
     /// It signs in by SSO, and the audience has one of its groups.
     pub shares_group: bool,
     /// When its email was put on the audience's list.
@@ -51,7 +53,7 @@ impl Account {
             Relation::Manager
         } else if self.is_blocked {
             return Issuer::Blocked;
-        } else if self.admits_all || self.shares_group || self.is_listed() {
+        } else if self.admits_all && !self.is_self_registered || self.shares_group || self.is_listed() {
             Relation::Audience
         } else {
             Relation::Public

@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Audience {
-    /// Every account. With open registration, that is anyone.
+    /// Every account, except those that registered themselves.
     pub signed_in: bool,
     /// Up to 50 SSO groups, as the provider names them.
     pub groups: Vec<String>,
@@ -48,7 +48,7 @@ pub struct RevokeViewer {
     pub viewer_id: String,
 }
 
-/// The response to [`RevokeViewer`].
+/// The response to a revocation of several tokens.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RevokedTokens {
     /// How many tokens were revoked.

@@ -113,7 +113,10 @@ impl Place {
 
     /// `options` are [`Self::options`], changed as needed.
     pub async fn start(&self, options: Options) -> Result<Cluster, ClusterError> {
-        Cluster::start(options, &self.config, &self.cancel).await
+        // Tests register their accounts, whatever address the cluster has.
+        let mut config = self.config.clone();
+        config.settings.entry("REGISTRATION".to_owned()).or_insert_with(|| "open".to_owned());
+        Cluster::start(options, &config, &self.cancel).await
     }
 
     /// Runs `work` on a new cluster, and stops it. Also returns the name of its media nodes.

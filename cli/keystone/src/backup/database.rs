@@ -17,7 +17,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-const PORT_STEP: u16 = 20;
+pub(super) const PORT_STEP: u16 = 20;
 /// The index of the port's line in `postmaster.pid`.
 const PID_FILE_PORT_LINE: usize = 3;
 

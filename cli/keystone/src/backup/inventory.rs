@@ -50,7 +50,7 @@ impl<'a> Inventory<'a> {
         };
         ensure!(
             is_store,
-            "{} is not this cluster's store, and lacks {} of its {} recordings: mount the store, or leave out --recordings",
+            "{} is not this cluster's store, and lacks {} of its {} recordings: mount the store, or add --no-recordings",
             self.store.display(),
             missing.len(),
             ready.len()

@@ -149,6 +149,6 @@ fn check_room(file: &File, bytes: u64, keep_free: u64) -> io::Result<()> {
     let keep_free = keep_free.div_ceil(1_000_000);
     let reserved = if keep_free > 0 { format!(", of which recordings need {keep_free} MB") } else { String::new() };
     Err(io::Error::other(format!(
-        "not enough space for another {bytes} MB: the disk has {free} MB free{reserved}. Save to another disk, or pipe `keystone backup -` to another machine"
+        "not enough space for another {bytes} MB: the disk has {free} MB free{reserved}. Save to another disk, pipe `keystone backup -` to another machine, or add --no-recordings"
     )))
 }

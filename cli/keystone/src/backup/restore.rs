@@ -6,6 +6,7 @@ use super::{
     database::Database,
     inventory::{forget_store, pause_expiry},
     layout::{Layout, MARKER},
+    revocations,
     swap::{Area, PREVIOUS_PREFIX, STAGING, swap},
 };
 use crate::cli::Restore;
@@ -14,7 +15,7 @@ use local::{
     admin::{self, Admin},
     config::Config,
     data::{DataDir, DataError, write_private},
-    say,
+    restored, say,
     secrets::{FILE as SECRETS_FILE, Secrets},
     services::DOCTOR_FILE,
     settings::Vars,
@@ -22,6 +23,7 @@ use local::{
 };
 use serde_json::json;
 use std::{
+    ffi::OsString,
     fs::{self, File},
     io::{self, IsTerminal as _},
     os::fd::AsFd as _,
@@ -29,8 +31,8 @@ use std::{
     process::ExitCode,
 };
 
-/// The entries of the data directory that a restore replaces. Redis is repopulated from the database.
-const REPLACED: [&str; 5] = ["pg", "redis", SECRETS_FILE, admin::FILE, DOCTOR_FILE];
+/// The entries of the data directory that a restore replaces. Redis stays unless it is damaged, because it knows revocations.
+const REPLACED: [&str; 4] = ["pg", SECRETS_FILE, admin::FILE, DOCTOR_FILE];
 
 /// `keystone restore`.
 pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> {
@@ -55,36 +57,32 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
         None => Layout::new(root, Vars::new())?,
     };
     check_settings(&manifest, &layout, args.env_file.is_some())?;
-    let warnings = warnings(&manifest, &layout, &own);
+    let mut warnings: Vec<String> = warnings(&manifest, &layout, &own).into_iter().map(Into::into).collect();
     warnings.iter().for_each(|warning| say::note(warning));
     if !args.yes && is_occupied(&manifest, &layout, &stores)? {
         confirm(&format!("This replaces {contents} in {}", root.display()))?;
     }
 
+    let Existing { revocations, obsolete, problems } = examine(&manifest, &data, &stores, &own, &config).await;
+    problems.iter().for_each(|problem| say::note(problem));
+    warnings.extend(problems);
     let previous = format!("{PREVIOUS_PREFIX}{}", kit::clock::unix_ms());
     let unchanged = || format!("the restore failed, and the data in {} is unchanged", root.display());
     // The stores are in another file system if their users cannot reach the data directory.
     let mut parents = vec![root, &stores];
     parents.dedup();
-    let area = |parent| Area::create(parent, REPLACED.map(Into::into).into(), &previous);
+    let area = |parent| Area::create(parent, obsolete.clone(), &previous);
     let mut areas = parents.into_iter().map(area).collect::<Result<Vec<_>, _>>()?;
     stage_cluster(&mut backup, &data, &stores, own, &config).await.with_context(unchanged)?;
     areas.extend(stage_recordings(&mut backup, &layout, &format!(".{previous}")).with_context(unchanged)?);
     // From here on, signals are ignored.
     cancel_on_signal()?;
     data.write_layout()?;
+    write_private(&data.join(restored::FILE), &revocations)?;
     swap(&areas)?;
 
     let kept = collect_replaced(&areas, &layout, &previous);
-    print(&format!("Restored into {}. Start `keystone up` with the same --data.", root.display()));
-    if !manifest.external_database {
-        print(
-            "No recording expires until you run `keystone recordings resume-expiry`. Check their limits and which to keep first.",
-        );
-    }
-    for folder in &kept {
-        print(&format!("The replaced data is in {}. Delete it when you no longer need it.", folder.display()));
-    }
+    advice(&manifest, root, &kept, &revocations).iter().for_each(|line| print(line));
     if args.json {
         let replaced: Vec<_> = kept.iter().map(|folder| folder.to_string_lossy()).collect();
         let result = json!({
@@ -94,6 +92,55 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
         say::out(&format!("{result:#}"));
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn advice(manifest: &Manifest, root: &Path, kept: &[PathBuf], revocations: &[u8]) -> Vec<String> {
+    let mut lines = vec![format!("Restored into {}. Start `keystone up` with the same --data.", root.display())];
+    if !manifest.external_database {
+        let expiry = "No recording expires until you run `keystone recordings resume-expiry`. Check their limits and which to keep first.";
+        lines.push(expiry.to_owned());
+        if revocations.is_empty() {
+            let unknown = "No database here knows what was revoked after the backup. After the start, run `keystone tokens revoke-all --yes` (docs/backups.md).";
+            lines.push(unknown.to_owned());
+        }
+    }
+    let replaced = |folder: &PathBuf| {
+        format!("The replaced data is in {}. Delete it when you no longer need it.", folder.display())
+    };
+    lines.extend(kept.iter().map(replaced));
+    lines
+}
+
+/// What the target's stores contribute to the restore.
+struct Existing {
+    /// From the database that is replaced.
+    revocations: Vec<u8>,
+    /// The entries to move away.
+    obsolete: Vec<OsString>,
+    problems: Vec<String>,
+}
+
+/// A damaged store does not prevent the restore, because it may be the reason for it.
+async fn examine(manifest: &Manifest, data: &DataDir, stores: &Path, own: &Secrets, config: &Config) -> Existing {
+    let mut existing =
+        Existing { revocations: Vec::new(), obsolete: REPLACED.map(Into::into).into(), problems: Vec::new() };
+    if !manifest.external_database {
+        match revocations::read(data, stores, own, config).await {
+            Ok(saved) => existing.revocations = saved,
+            Err(error) => {
+                existing.problems.push(format!("The replaced database's revocations cannot be read: {error:#}"))
+            }
+        }
+    }
+    if stores.join("redis").exists()
+        && let Err(error) = revocations::check_redis(data, stores, own, config).await
+    {
+        existing.obsolete.push("redis".into());
+        existing
+            .problems
+            .push(format!("Redis does not start, so it is replaced and its revocations are lost: {error:#}"));
+    }
+    existing
 }
 
 fn open(args: &Restore) -> anyhow::Result<ArchiveReader> {
@@ -151,7 +198,6 @@ fn warnings(manifest: &Manifest, layout: &Layout, own: &Secrets) -> Vec<&'static
     // The last start's settings may be damaged too.
     let last = Layout::of_last_start(&layout.root).ok();
     let was_external = last.as_ref().is_some_and(|last| last.external_database(own).is_some());
-    let has_external_redis = layout.setting("REDIS_URL").or(layout.setting("REDIS_ADDR")).is_some();
     let all = [
         (manifest.external_database, "The backup has no database. Start the cluster with its DATABASE_URL."),
         (!manifest.recordings, "The backup has no recordings. Earlier ones play only if their store still has them."),
@@ -162,10 +208,6 @@ fn warnings(manifest: &Manifest, layout: &Layout, own: &Secrets) -> Vec<&'static
         (
             manifest.recordings && last.is_some_and(|last| last.store != layout.store),
             "This cluster used another RECORDINGS_URL. To restore the recordings there, name its settings with --env-file.",
-        ),
-        (
-            has_external_redis && !manifest.external_database,
-            "Flush the cluster's Redis before the start, because it may be newer than the backup.",
         ),
     ];
     all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
@@ -199,9 +241,9 @@ async fn stage_cluster(
     own: Secrets,
     config: &Config,
 ) -> anyhow::Result<()> {
-    let Manifest { jwt_secret, admin_password, node_secrets, registration_closed, .. } = backup.manifest.clone();
+    let Manifest { jwt_secret, admin_password, node_secrets, .. } = backup.manifest.clone();
     let staging = data.join(STAGING);
-    let mut secrets = Secrets { jwt: jwt_secret, nodes: node_secrets, registration_closed, ..own };
+    let mut secrets = Secrets { jwt: jwt_secret, nodes: node_secrets, ..own };
     if let Some(password) = admin_password {
         write_private(&staging.join(admin::FILE), &serde_json::to_vec_pretty(&Admin::before_start(&password))?)?;
         secrets.admin = password;

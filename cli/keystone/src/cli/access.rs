@@ -147,7 +147,7 @@ pub struct StreamSettings {
 
 #[derive(Debug, Args)]
 pub struct AudienceArgs {
-    /// Every account. With open registration, that is anyone.
+    /// Every account, except those that registered themselves.
     #[arg(long)]
     pub signed_in: bool,
     /// The members of this SSO group. Can be repeated.

@@ -8,9 +8,12 @@ use std::path::PathBuf;
 pub struct Backup {
     /// The file to create, such as `keystone.zip`, or `-` for standard output.
     pub file: PathBuf,
-    /// Include the recordings.
+    /// Fail unless the recordings can be included. Those in a folder are included by default.
     #[arg(long)]
     pub recordings: bool,
+    /// Leave out the recordings, which you back up yourself.
+    #[arg(long, conflicts_with = "recordings")]
+    pub no_recordings: bool,
     /// For a cluster with `DATABASE_URL`: save everything but the database, which you back up yourself.
     #[arg(long)]
     pub no_database: bool,

@@ -25,6 +25,12 @@ pub enum TokensCommand {
         #[arg(value_parser = ids::id)]
         id: String,
     },
+    /// Revoke the tokens and links of all streams and accounts, and disconnect their sessions.
+    RevokeAll {
+        /// Confirm it. It cannot be undone.
+        #[arg(long, required = true)]
+        yes: bool,
+    },
 }
 
 /// `keystone tokens create`.

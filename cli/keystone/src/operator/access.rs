@@ -199,7 +199,7 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
     Ok(if !field!(stream.visibility).is(Visibility::Private) {
         shown.with_note("The stream is not private, so anyone can watch it.")
     } else if signed_in && typed::<Registration>(&client.get("/v1/auth/register").await?)?.open {
-        shown.with_note("Registration is open, so anyone can sign in and watch.")
+        shown.with_note("Accounts that register themselves cannot watch. Invite people with `keystone users add`.")
     } else {
         shown
     })

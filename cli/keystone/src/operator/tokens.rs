@@ -7,7 +7,7 @@ use super::{
     table::Table,
 };
 use crate::cli::CreateToken;
-use proto::api::{IssuedToken, Token};
+use proto::api::{IssuedToken, RevokedTokens, Token};
 use serde_json::{Value, json};
 
 /// The maximum number of tokens listed.
@@ -52,6 +52,12 @@ pub(crate) async fn create(client: &mut ApiClient, args: CreateToken) -> Result<
     // Standard output has only the token, for scripts.
     Ok(CommandOutput::line(issued.token, created)
         .with_note(format!("The {action} token with the id {id} expires at {expiry}. It is shown only once:")))
+}
+
+pub(crate) async fn revoke_all(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
+    let result = client.post("/v1/tokens:revoke-all", &json!({})).await?;
+    let RevokedTokens { revoked } = typed(&result)?;
+    Ok(CommandOutput::line(format!("Revoked {revoked} tokens and links."), result))
 }
 
 pub(crate) async fn revoke(client: &mut ApiClient, stream: &str, id: &str) -> Result<CommandOutput, ClientError> {

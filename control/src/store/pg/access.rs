@@ -30,7 +30,7 @@ macro_rules! account_columns {
         EXISTS (SELECT 1 FROM stream_managers WHERE stream_id = s.id AND user_id = a.id) AS is_manager,
         EXISTS (SELECT 1 FROM manager_offers WHERE stream_id = s.id AND user_id = a.id AND NOT a.watch_only) AS is_offered,
         EXISTS (SELECT 1 FROM blocked_viewers WHERE stream_id = s.id AND user_id = a.id) AS is_blocked,
-        (s.audience -> 'signed_in' = 'true') IS TRUE AS admits_all,
+        (s.audience -> 'signed_in' = 'true') IS TRUE AS admits_all, a.self_registered IS TRUE AS is_self_registered,
         (a.company_subject IS NOT NULL AND s.audience -> 'groups' ?| a.sso_groups) IS TRUE AS shares_group,
         (s.listed_since ->> lower(a.email))::timestamptz AS listed_at, a.email_claimed_at"
     };
@@ -121,6 +121,7 @@ pub(super) fn account(row: &Row) -> StoreResult<Account> {
             is_offered,
             is_blocked,
             admits_all,
+            is_self_registered,
             shares_group,
             listed_at,
             email_claimed_at

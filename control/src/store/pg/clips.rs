@@ -71,6 +71,11 @@ pub async fn revoke(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult
     db.run(sql, &[stream, &id]).await?.first(|row| column(row, "title"))
 }
 
+/// Revokes every link, and returns the stream of each.
+pub async fn revoke_everywhere(db: &impl Db) -> StoreResult<Vec<StreamId>> {
+    db.run("DELETE FROM clips RETURNING stream_id", &[]).await?.all(|row| column(row, "stream_id"))
+}
+
 /// Revokes the links of one stream, of one account, or of that account for that stream.
 pub async fn revoke_all(db: &impl Db, stream: Option<&StreamId>, by: Option<UserId>) -> StoreResult<()> {
     let sql = "DELETE FROM clips WHERE num_nonnulls($1, $2) > 0 AND ($1::text IS NULL OR stream_id = $1) AND ($2::uuid IS NULL OR made_by = $2)";

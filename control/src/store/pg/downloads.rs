@@ -35,6 +35,13 @@ pub async fn token(db: &impl Db, user: UserId, credential: Uuid, stream: &Stream
     db.run(sql, &[&credential, &user, stream]).await?.first(|row| column(row, "token"))
 }
 
+/// Ends every download URL, and returns their streams.
+pub async fn revoke_everywhere(db: &impl Db) -> StoreResult<Vec<StreamId>> {
+    let sql =
+        "WITH ended AS (DELETE FROM downloads RETURNING streams) SELECT DISTINCT unnest(streams) AS id FROM ended";
+    db.run(sql, &[]).await?.all(|row| column(row, "id"))
+}
+
 /// Ends the account's download URLs for this stream. Its others keep working, and later requests get a new token.
 pub async fn revoke(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<()> {
     let sql = "UPDATE downloads SET credential = gen_random_uuid(), streams = array_remove(streams, $1)

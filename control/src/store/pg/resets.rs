@@ -47,6 +47,11 @@ pub async fn forget(db: &impl Db, of: UserId) -> StoreResult<()> {
     db.run("DELETE FROM password_resets WHERE user_id = $1", &[&of]).await.map(drop)
 }
 
+/// Returns how many accounts had a code.
+pub async fn forget_all(db: &impl Db) -> StoreResult<u64> {
+    Ok(db.run("DELETE FROM password_resets", &[]).await?.changed)
+}
+
 pub async fn forget_old(db: &impl Db) -> StoreResult<()> {
     db.run("DELETE FROM password_resets WHERE greatest(expires_at, requested_expires_at) < now()", &[]).await.map(drop)
 }

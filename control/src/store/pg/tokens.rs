@@ -152,7 +152,16 @@ pub async fn revoke_lapsed(db: &impl Db, stream: Option<&StreamId>, user: Option
     if lapsed.is_empty() {
         return Ok(Vec::new());
     }
-    revoke_where(db, "id = ANY ($1)", &[&lapsed.as_slice()]).await
+    revoke_ids(db, &lapsed).await
+}
+
+pub async fn revoke_ids(db: &impl Db, ids: &[TokenId]) -> StoreResult<Revoked> {
+    revoke_where(db, "id = ANY ($1)", &[&ids]).await
+}
+
+/// [`revoke_all`] for every stream.
+pub async fn revoke_everywhere(db: &impl Db) -> StoreResult<Revoked> {
+    revoke_where(db, "expires_at > now() - interval '1 day'", &[]).await
 }
 
 /// Revokes the tokens that an account took for itself.

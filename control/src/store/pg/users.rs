@@ -1,7 +1,7 @@
 //! Accounts.
 
 use super::{Db, Row, StoreResult, column};
-use crate::domain::account::Email;
+use crate::domain::account::{Email, LOCAL_ADMIN_EMAIL};
 use proto::{
     UserId,
     api::{UpdateUser, User, UserRole},
@@ -61,6 +61,12 @@ pub async fn insert(
 pub async fn provision(db: &impl Db, id: UserId, watch_only: bool) -> StoreResult<User> {
     let sql = format!("UPDATE users SET email_claimed_at = NULL, watch_only = $2 WHERE id = $1 RETURNING {COLUMNS}");
     db.run(&sql, &[&id, &watch_only]).await?.one(user)
+}
+
+/// Records whether the account exists only because registration is open. Returns whether that changed.
+pub async fn set_self_registered(db: &impl Db, id: UserId, is_self_registered: bool) -> StoreResult<bool> {
+    let sql = "UPDATE users SET self_registered = $2 WHERE id = $1 AND self_registered <> $2";
+    Ok(db.run(sql, &[&id, &is_self_registered]).await?.changed == 1)
 }
 
 /// Marks a new account as invited, until its password changes.
@@ -186,8 +192,8 @@ pub async fn update_own(
 /// The account that local commands act as: the one that `keystone up` created while it is an enabled admin, or else the oldest that is.
 pub async fn local_admin(db: &impl Db) -> StoreResult<Option<UserId>> {
     let sql = "SELECT id FROM users WHERE role = 'admin' AND disabled_at IS NULL
-               ORDER BY email <> 'admin@keystone.local', created_at, id LIMIT 1";
-    db.run(sql, &[]).await?.first(|row| column(row, "id"))
+               ORDER BY email <> $1, created_at, id LIMIT 1";
+    db.run(sql, &[&LOCAL_ADMIN_EMAIL]).await?.first(|row| column(row, "id"))
 }
 
 /// Locks the admins who can sign in until the transaction ends, so that the last two cannot both be deleted at once.

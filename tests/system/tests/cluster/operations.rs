@@ -68,6 +68,16 @@ fn registration() {
 }
 
 #[test]
+fn database_under_root() {
+    run("database_under_root", false);
+}
+
+#[test]
+fn local_ca() {
+    run("local_ca", false);
+}
+
+#[test]
 fn output_for_scripts() {
     run("output_for_scripts", false);
 }

@@ -60,6 +60,8 @@ export const audit: typeof english = {
       `Eine abgelaufene Aufzeichnung von „${what}“ wurde aus Platzmangel vorzeitig gelöscht`,
     "recording.restore": (who, what) => `${who} hat eine abgelaufene Aufzeichnung von „${what}“ wiederhergestellt`,
     "recordings.resume_expiry": (who) => `${who} hat den Ablauf von Aufzeichnungen fortgesetzt`,
+    "cluster.keep_revocations": () => "Widerrufe, die neuer als das eingespielte Backup sind, wurden übernommen",
+    "cluster.revoke_tokens": (who) => `${who} hat alle Tokens und Links widerrufen`,
     "recordings.restore_backup": () => "Ein Backup wurde eingespielt, deshalb pausiert der Ablauf von Aufzeichnungen",
     "stream.accept_manager": (who, what) => `${who} hat die Verwaltung von „${what}“ angenommen`,
     "stream.set_retention": (who, what) => `${who} hat die Aufbewahrung von „${what}“ geändert`,

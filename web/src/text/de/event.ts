@@ -27,7 +27,7 @@ export const event: typeof english = {
     groupsMeans: "eine pro Zeile, wie dein Identitätsanbieter sie nennt",
     users: "Personen",
     usersMeans: "E-Mail-Adressen, eine pro Zeile",
-    open: "Die Registrierung ist auf dieser Website offen. Jeder kann also ein Konto erstellen und sich anmelden.",
+    open: "Selbst registrierte Konten können nicht zuschauen. Dafür braucht es SSO oder die Einladung eines Admins.",
   },
   rehearsal: {
     title: "Probe",

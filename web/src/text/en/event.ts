@@ -25,7 +25,7 @@ export const event = {
     groupsMeans: "one per line, as your identity provider names them",
     users: "People",
     usersMeans: "email addresses, one per line",
-    open: "Registration is open on this site, so anyone can create an account and sign in.",
+    open: "Accounts that sign up by themselves cannot watch. People need SSO or an administrator’s invitation.",
   },
   rehearsal: {
     title: "Rehearsal",
