@@ -161,6 +161,7 @@ fn cluster_routes(config: &mut ServiceConfig) {
     config.service(resource(track).name("subscription").to(peers::subscribe));
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(peers::hls));
     config.service(resource(proto::internal::SOURCE_TEST_PATH).name("source-test").to(control::test_source));
+    config.service(resource(proto::internal::STORE_PROBE_PATH).name("store-probe").to(control::probe_store));
     config
         .service(resource(format!("{}/{{session}}", proto::internal::MOVE_PATH)).name("move").to(control::move_stream));
     config.service(resource(crate::pipeline::upstream::STAND_IN_PATH).name("stand-in").to(peers::stand_in));
@@ -389,6 +390,7 @@ mod tests {
             "/v1/hooks/heartbeat/n1/secret",
             proto::srs::REGISTER_PATH,
             proto::internal::SOURCE_TEST_PATH,
+            proto::internal::STORE_PROBE_PATH,
             crate::pipeline::upstream::STAND_IN_PATH,
             JOB_PATH,
             &format!("{}/cam/frames", subscription::PATH),

@@ -3,7 +3,8 @@
 //! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] hands segments to a [`batch`], which uploads
 //! them to the [`store`], through the [`spool`] unless that is a healthy folder.
 //! Playback and [`mp4`] downloads go through [`lists`], the [`cut`] and the [`reader`], and the [`timeline`] joins recordings.
-//! [`checks`] report what publishers sent and no segment has. Callers authorize a request before they read anything here.
+//! [`checks`] report what publishers sent and no segment has, and keep their start ([`held`]) until a recording can take it.
+//! Callers authorize a request before they read anything here.
 
 mod backoff;
 mod batch;
@@ -15,6 +16,7 @@ mod convert;
 mod cues;
 mod cursor;
 mod cut;
+mod held;
 mod index;
 mod lists;
 mod metrics;
@@ -63,7 +65,7 @@ use moka::future::Cache;
 use monitor::Monitor;
 use mp4::Downloads;
 use name::{FileName, SegmentName};
-use proto::{RecordingId, StreamId, internal::RecordingAccess};
+use proto::{RecordingId, StreamId, api::StorageProblem, internal::RecordingAccess};
 use reader::{FileCache, RecordingReader};
 use scheduler::Scheduler;
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -166,6 +168,13 @@ impl Recordings {
         stop: CancellationToken,
     ) {
         Box::pin(Scheduler::new(self, cluster).run(on_air, stop)).await;
+    }
+
+    /// Writes a segment to the store and reads it back, for `keystone doctor`.
+    pub(crate) async fn probe(&self) -> Option<StorageProblem> {
+        let problem = self.monitor.probe().await;
+        self.report_due.notify_one();
+        problem
     }
 
     fn reader(&self, stream: &StreamId, id: RecordingId) -> RecordingReader {

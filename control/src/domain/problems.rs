@@ -6,11 +6,12 @@ use proto::{
     api::{ClusterProblem, DiskForecast, GapReason, RecordingStorage, SourceSummary, StorageAdvice},
 };
 
-/// A camera that should record, and does not.
+/// A stream that should be recorded, and is not.
 #[derive(Debug)]
 pub struct Unrecorded {
     pub stream: StreamId,
     pub title: String,
+    pub is_camera: bool,
     pub rehearsal: bool,
     pub pause: Option<GapReason>,
 }
@@ -25,7 +26,7 @@ pub fn source_failed(SourceSummary { stream, title, error, .. }: SourceSummary) 
     of_stream("source_failed", stream, title, detail)
 }
 
-pub fn not_recording(Unrecorded { stream, title, rehearsal, pause }: Unrecorded) -> ClusterProblem {
+pub fn not_recording(Unrecorded { stream, title, is_camera, rehearsal, pause }: Unrecorded) -> ClusterProblem {
     let (cause, remedy) = match pause {
         _ if rehearsal => ("it is in rehearsal", "end the rehearsal"),
         Some(GapReason::Stopped) => ("its recording was stopped", "start a recording, or turn recording off"),
@@ -35,7 +36,8 @@ pub fn not_recording(Unrecorded { stream, title, rehearsal, pause }: Unrecorded)
             ("no edge has taken its recording", "check the edges' store with `keystone doctor`")
         }
     };
-    let detail = format!("the camera {title:?} ({stream}) is not recording, because {cause}");
+    let kind = if is_camera { "camera" } else { "stream" };
+    let detail = format!("the {kind} {title:?} ({stream}) is not recording, because {cause}");
     of_stream("not_recording", stream, title, detail).with_remedy(remedy)
 }
 

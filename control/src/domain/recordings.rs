@@ -10,6 +10,8 @@ use std::ops::Range;
 const DAYS_MAX: u32 = 36_500;
 /// Newer media may still be on its way to the store.
 const UPLOAD_DELAY_MS: u64 = 15_000;
+/// A publisher may take this long to deliver its first frame.
+const FIRST_FRAME_DELAY_MS: u64 = 6_000;
 
 pub fn check_retention(limits: PutRetention) -> Result<(), Invalid> {
     if limits.days.is_some_and(|days| !(1..=DAYS_MAX).contains(&days)) {
@@ -39,6 +41,15 @@ pub struct Recorded {
 }
 
 impl Recorded {
+    /// The date of its first media or, if its start is missing, a moment within the broadcast at which that was due.
+    pub fn due_ms(&self) -> u64 {
+        match self.spans().first() {
+            Some(span) if span.start > self.started_ms + FIRST_FRAME_DELAY_MS => self.started_ms + 1,
+            Some(span) => span.start,
+            None => self.started_ms,
+        }
+    }
+
     /// Its continuous media, as far as the caller gets it.
     pub fn spans(&self) -> Vec<Range<u64>> {
         let mut spans: Vec<Range<u64>> = Vec::new();

@@ -3,6 +3,7 @@
 pub mod captions;
 pub mod clips;
 pub mod parts;
+mod probe;
 pub mod retention;
 pub mod timeline;
 
@@ -19,6 +20,7 @@ use crate::{
     domain::stream::title,
     error::ApiError,
     limits::Limits,
+    ports::Ports,
     quotas::AccountQuotas,
     secrets::SharedSecrets,
     store::pg::{
@@ -332,13 +334,30 @@ pub async fn delete(owner: Owner, req: HttpRequest, streams: Data<Streams>) -> R
     Ok(HttpResponse::NoContent().finish())
 }
 
+#[derive(Debug, serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct StorageQuery {
+    /// `true` has each edge write a segment to the store, read it back and delete it first.
+    #[serde(default)]
+    probe: bool,
+}
+
 /// Get the state of recording storage
 ///
 /// Each edge's spool, and its view of the store.
-#[utoipa::path(get, path = "/v1/recordings/storage", tag = "recordings", security(("bearer" = [])),
+#[utoipa::path(get, path = "/v1/recordings/storage", tag = "recordings", params(StorageQuery), security(("bearer" = [])),
     responses((status = 200, body = RecordingStorage)))]
-pub async fn storage(_: Admin, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<RecordingStorage>, ApiError> {
-    Ok(web::Json(store::retention::storage(&pg, &config).await?))
+pub async fn storage(
+    _: Admin,
+    query: Query<StorageQuery>,
+    ports: Data<Ports>,
+    config: Data<Config>,
+) -> Result<web::Json<RecordingStorage>, ApiError> {
+    let mut storage = store::retention::storage(&ports.pg, &config).await?;
+    if query.probe {
+        probe::all(&ports, &mut storage.edges).await?;
+    }
+    Ok(web::Json(storage))
 }
 
 /// Adopt an edge's recording store

@@ -8,13 +8,17 @@ use crate::{
     store::pg::{
         Pg,
         leases::{DELETIONS, RECORDINGS},
-        recordings::{self as store, checks, leases, reports},
+        recordings::{
+            self as store, checks,
+            leases::{self, NeededStart},
+            reports,
+        },
     },
 };
 use actix_web::web::{self, Data};
 use cluster::scheduler::Offer;
 use proto::{
-    EdgeId,
+    EdgeId, SessionId,
     api::StorageProblem,
     internal::{
         InventoryEntry, InventoryRequest, RecorderStatus, RecordingAccess, RecordingAccessRequest, RecordingsRequest,
@@ -34,15 +38,18 @@ pub async fn exchange(
     if edge != *caller {
         return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }
-    let RecorderStatus { batches, checks, spans, .. } = &status;
-    if finished.len().max(deleted.len()).max(batches.len()).max(checks.len()).max(spans.len()) > WORK_ENTRIES_MAX {
+    let RecorderStatus { batches, checks, spans, held, .. } = &status;
+    let lengths = [finished.len(), deleted.len(), batches.len(), checks.len(), spans.len(), held.len()];
+    if lengths.iter().any(|len| *len > WORK_ENTRIES_MAX) {
         return Err(ApiError::bad_request(format!("a list may have at most {WORK_ENTRIES_MAX} recordings")));
     }
     let discard = reports::batches(pg, batches).await?;
     store::timeline::save_spans(pg, spans).await?;
     store::series::roll_over(pg, &edge, batches).await?;
+    let needed = leases::needed_starts(pg, held).await?;
     let is_recording = RECORDINGS.exists(pg).await?;
     if is_recording {
+        checks::mark_orphans(pg).await?;
         checks::save(pg, &edge, checks).await?;
     }
     let checks_saved = !checks.is_empty();
@@ -57,7 +64,14 @@ pub async fn exchange(
     let wrong_store = !same_store && status.marker.is_some();
     if status.leaving {
         leases::release(pg, &edge).await?;
-        return Ok(RecordingsResponse { work: Vec::new(), discard, marker, wrong_store, checks_saved });
+        return Ok(RecordingsResponse {
+            work: Vec::new(),
+            discard,
+            marker,
+            wrong_store,
+            checks_saved,
+            awaited: Vec::new(),
+        });
     }
     let (room, capacity, deletions) = if wrong_store {
         status.problem = Some(StorageProblem::StoreNotShared);
@@ -70,6 +84,8 @@ pub async fn exchange(
     if status.rescuing && !wrong_store {
         leases::take_over(pg, &edge, &Vec::from_iter(status.checks.iter().map(|check| check.stream.clone()))).await?;
     }
+    let can_record = capacity > 0 && status.problem != Some(StorageProblem::DiskFull);
+    let awaited = claim_starts(pg, &edge, &needed, can_record).await?;
     reports::status(pg, &edge, &status).await?;
     if is_recording {
         ports.schedule(&RECORDINGS, &edge, &Offer { room, capacity, ..Offer::default() }).await?;
@@ -80,7 +96,23 @@ pub async fn exchange(
     }
     let mut work = if is_recording || is_deleting { leases::of_edge(pg, &edge).await? } else { Vec::new() };
     store::series::add_bounds(pg, periods, &mut work).await?;
-    Ok(RecordingsResponse { work, discard, marker, wrong_store, checks_saved })
+    Ok(RecordingsResponse { work, discard, marker, wrong_store, checks_saved, awaited })
+}
+
+/// Gives the edge the recordings whose start only it has, and returns the sessions whose start it must go on keeping.
+async fn claim_starts(
+    pg: &Pg,
+    edge: &EdgeId,
+    needed: &[NeededStart],
+    can_record: bool,
+) -> Result<Vec<SessionId>, ApiError> {
+    let is_taken = |start: &NeededStart| can_record && start.is_only_copy && start.is_known;
+    let taken = Vec::from_iter(needed.iter().filter(|start| is_taken(start)).map(|start| start.stream.clone()));
+    if !taken.is_empty() {
+        leases::take_over(pg, edge, &taken).await?;
+    }
+    let is_awaited = |start: &&NeededStart| !is_taken(start) && !(start.is_known && start.has_edge);
+    Ok(needed.iter().filter(is_awaited).map(|start| start.session).collect())
 }
 
 /// `POST /internal/v1/recordings:access`.

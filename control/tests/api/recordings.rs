@@ -9,6 +9,7 @@ mod events;
 mod expiry;
 mod leases;
 mod migration;
+mod outages;
 mod retention;
 mod series;
 mod timeline;

@@ -21,6 +21,12 @@ pub(super) async fn move_stream(req: HttpRequest, services: web::Data<Services>)
     Ok(HttpResponse::Accepted().finish())
 }
 
+pub(super) async fn probe_store(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    authorize(&req, &services)?;
+    let recordings = services.recordings.as_ref().ok_or(ApiError::RouteNotFound)?;
+    Ok(HttpResponse::Ok().json(recordings.probe().await))
+}
+
 pub(super) async fn test_source(req: HttpRequest, payload: web::Payload, services: web::Data<Services>) -> HttpResult {
     authorize(&req, &services)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;

@@ -134,6 +134,11 @@ impl Hls {
         Ok(HeldWindow::new(self.channels.open(stream)?, purpose))
     }
 
+    /// The part of `EDGE_HLS_CACHE` for windows.
+    pub(crate) fn window_bytes_max(&self) -> usize {
+        self.channels.memory.limit
+    }
+
     /// What a conversion of the stream's recordings needs.
     pub(crate) fn transcoder(&self, stream: &StreamId) -> Result<(Arc<Transcoder>, Policy), ApiError> {
         let transcoder = &self.channels.upstream.transcoder;

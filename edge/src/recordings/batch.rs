@@ -28,8 +28,6 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// A day of two-second segments.
-const QUEUED_MAX: usize = 43_200;
 const CONCURRENT_UPLOADS: usize = 4;
 /// A segment that is younger is still in the live window for a successor, and is not reported as backlog.
 const BACKLOG_AGE: Duration = Duration::from_secs(1);
@@ -48,6 +46,7 @@ struct Queued {
 
 #[derive(Debug, Default)]
 struct BatchState {
+    /// `RECORDINGS_MIN_FREE_MB` limits it, because all but the first few are in the spool.
     queue: VecDeque<Queued>,
     /// A recorder may add more.
     capturing: bool,
@@ -97,9 +96,6 @@ impl Batch {
 
     /// Queues the upload of a segment.
     pub(super) async fn push(&self, shared: &Recordings, entry: Entry, media: Media) -> io::Result<()> {
-        if self.waiting() >= QUEUED_MAX {
-            return Err(io::ErrorKind::StorageFull.into());
-        }
         let bytes = (media.init.len() + media.data.len()) as u64;
         let skips_spool = shared.monitor.has_healthy_folder() && self.state.borrow().is_store_keeping_up();
         if !skips_spool {
@@ -167,6 +163,16 @@ impl Batch {
 
     pub(super) fn waiting(&self) -> usize {
         self.state.borrow().queue.len()
+    }
+
+    pub(super) fn is_capturing(&self) -> bool {
+        self.state.borrow().capturing
+    }
+
+    /// Whether a rollover, a stop or a completion waits for its report.
+    pub(super) fn is_report_urgent(&self) -> bool {
+        let state = self.state.borrow();
+        state.cut_ms.is_some() || state.closed || (state.disk_full && state.capturing)
     }
 
     /// Changes what only reports read, without waking the upload.

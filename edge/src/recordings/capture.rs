@@ -7,6 +7,7 @@ use super::{
     Recordings,
     batch::Batch,
     cursor::{Cursor, Listed},
+    held::Start,
     name::{Checksums, SegmentName, checksum},
     segments::{Details, Entry},
     store::index_line_of,
@@ -67,6 +68,8 @@ impl Excerpt {
 pub(super) struct Capture {
     shared: Arc<Recordings>,
     pub(super) batch: Arc<Batch>,
+    /// What the window may have dropped before the recording started.
+    held: Vec<Start>,
     subscription: Option<HeldWindow>,
     cursor: Cursor,
     /// The last publish that ended during the recording.
@@ -83,10 +86,16 @@ pub(super) struct Capture {
 }
 
 impl Capture {
-    pub(super) fn new(shared: Arc<Recordings>, batch: Arc<Batch>, closing: CancellationToken) -> Self {
+    pub(super) fn new(
+        shared: Arc<Recordings>,
+        batch: Arc<Batch>,
+        held: Vec<Start>,
+        closing: CancellationToken,
+    ) -> Self {
         Self {
             shared,
             batch,
+            held,
             subscription: None,
             cursor: Cursor::new(kit::clock::unix_ms()),
             ended: None,
@@ -142,6 +151,7 @@ impl Capture {
             }
             excerpt
         });
+        let segments = self.with_held(segments);
         self.copy(&segments).await?;
         if self.batch.report().cut_ms.is_some() {
             return Ok(());
@@ -166,6 +176,20 @@ impl Capture {
             self.batch.set_captured(placement.epoch);
         }
         Ok(())
+    }
+
+    /// Puts the held segments that are still to be captured before those of the window.
+    fn with_held(&mut self, window: Vec<Segment>) -> Vec<Segment> {
+        let cursor = &mut self.cursor;
+        self.held.retain_mut(|start| {
+            start.segments.retain(|segment| !cursor.has_passed(&listed(segment)));
+            !start.segments.is_empty() && start.opened_ms >= cursor.bounds.not_before_ms
+        });
+        let held = self.held.iter().flat_map(|start| &start.segments);
+        cursor.held_from_ms = held.clone().next().map(|segment| segment.unix_ms);
+        let first = window.first().map(|segment| listed(segment).order());
+        let dropped = held.filter(|segment| first.is_none_or(|first| listed(segment).order() < first));
+        dropped.cloned().chain(window).collect()
     }
 
     fn is_idle(&self) -> bool {

@@ -2,6 +2,7 @@
 //!
 //! Only the publisher's edge knows what was sent, whichever edge records. A recording can start at any time, so all publishers are checked.
 
+use super::held::Held;
 use crate::{
     clients::sessions::Session,
     cluster::Cluster,
@@ -100,7 +101,7 @@ impl Check {
         }
     }
 
-    fn poll(&mut self, cluster: &Cluster, hls: &Hls, kind: PollKind) {
+    fn poll(&mut self, cluster: &Cluster, hls: &Hls, held: &Held, kind: PollKind) {
         if self.session.ended.is_cancelled() {
             self.ended_at.get_or_insert_with(Instant::now);
         }
@@ -123,7 +124,12 @@ impl Check {
             return;
         }
         let is_first = self.compared.is_none();
-        let samples = Vec::from_iter(self.new_segments(hls).iter().flat_map(Packaged::list));
+        let segments = self.new_segments(hls);
+        if is_first && !segments.is_empty() {
+            held.open(session.id(), self.report.stream.clone(), self.opened_ms);
+        }
+        held.add(session.id(), &segments);
+        let samples = Vec::from_iter(segments.iter().flat_map(Packaged::list));
         let is_twin = session.redundancy.continues.get().is_some() || session.redundancy.overlaps.lock().is_some();
         let end = match &self.window {
             Some(window) if is_twin && is_first && !samples.is_empty() => {
@@ -219,11 +225,12 @@ pub(super) struct Checks {
     cluster: Arc<Cluster>,
     hls: Arc<Hls>,
     by_session: Mutex<HashMap<SessionId, Check>>,
+    pub(super) held: Held,
 }
 
 impl Checks {
-    pub(super) fn new(cluster: Arc<Cluster>, hls: Arc<Hls>) -> Self {
-        Self { cluster, hls, by_session: Mutex::default() }
+    pub(super) fn new(cluster: Arc<Cluster>, hls: Arc<Hls>, held_bytes_max: usize) -> Self {
+        Self { cluster, hls, by_session: Mutex::default(), held: Held::new(held_bytes_max) }
     }
 
     /// Never returns. `on_air` announces publishers, which may leave again before the next poll.
@@ -250,20 +257,21 @@ impl Checks {
 
     pub(super) fn poll(&self, kind: PollKind) {
         self.add_publishers();
+        self.held.expire();
         self.by_session.lock().retain(|_, check| {
             if !check.report.closed {
-                check.poll(&self.cluster, &self.hls, kind);
+                check.poll(&self.cluster, &self.hls, &self.held, kind);
             }
             let timeout = if check.was_standby { Duration::ZERO } else { REPORT_TIMEOUT };
             !check.session.is_relayed() && check.ended_at.is_none_or(|at| at.elapsed() < timeout)
         });
     }
 
-    /// The reports that have waited longest.
+    /// The last reports, for which recordings wait, and then those that have waited longest.
     pub(super) fn reports(&self) -> Vec<PublisherCheck> {
         let mut checks = self.by_session.lock();
         let mut due = Vec::from_iter(checks.values_mut().filter(|check| !check.was_standby));
-        due.sort_unstable_by_key(|check| check.reported_at);
+        due.sort_unstable_by_key(|check| (!check.report.closed, check.reported_at));
         let report = |check: &mut Check| {
             check.reported_at = Some(Instant::now());
             check.report.clone()
@@ -290,7 +298,7 @@ impl Checks {
 
 /// Runs the checks on an edge without recordings, where only stream health uses them. Never returns.
 pub(crate) async fn check_publishers(cluster: Arc<Cluster>, hls: Arc<Hls>, on_air: broadcast::Receiver<StreamId>) {
-    let checks = Checks::new(cluster, hls);
+    let checks = Checks::new(cluster, hls, 0);
     let discard = async {
         loop {
             tokio::time::sleep(LAST_SEGMENT_TIMEOUT).await;

@@ -25,7 +25,7 @@ pub(super) struct Listed {
 
 impl Listed {
     /// The sequence alone can step back: an edge that cannot reach the packager makes its own window until it can.
-    const fn order(&self) -> (u64, u64, u64) {
+    pub(super) const fn order(&self) -> (u64, u64, u64) {
         (self.epoch, self.unix_ms, self.sequence)
     }
 }
@@ -40,6 +40,9 @@ pub(super) struct Cursor {
     pub(super) bounds: RecordingBounds,
     /// This publish ended before the stop, even if its dates are later because the encoder sent faster than real time.
     pub(super) ended_epoch: Option<u64>,
+    /// The date from which this edge has held its publishers' segments. Their epoch may be below that of their claim,
+    /// which control-api wrote afterwards.
+    pub(super) held_from_ms: Option<u64>,
     /// The epoch and start of the newest publish.
     newest: Option<(u64, u64)>,
     /// The epoch that was live when the recording started, if this edge has seen its placement.
@@ -83,7 +86,10 @@ impl Cursor {
         }
         let after_start = window.iter().find(|segment| segment.unix_ms >= self.started_ms);
         let epoch = self.first_epoch.or(after_start.map(|segment| segment.epoch))?;
-        let belongs = |segment: &Listed| segment.epoch >= epoch && segment.unix_ms + PREROLL_MS >= self.started_ms;
+        let is_held = |segment: &Listed| self.held_from_ms.is_some_and(|from_ms| segment.unix_ms >= from_ms);
+        let belongs = |segment: &Listed| {
+            (segment.epoch >= epoch || is_held(segment)) && segment.unix_ms + PREROLL_MS >= self.started_ms
+        };
         let is_preroll = |segment: &Listed| belongs(segment) && segment.unix_ms <= self.started_ms;
         let keyframe = window.iter().position(|segment| is_preroll(segment) && segment.independent);
         keyframe.or_else(|| window.iter().rposition(is_preroll)).or_else(|| window.iter().position(belongs))
@@ -188,6 +194,14 @@ mod tests {
             assert_eq!(capture(&mut cursor, &both[..9]), (vec![], false));
             assert_eq!(capture(&mut cursor, &both), (vec![10, 11], false));
         }
+    }
+
+    #[test]
+    fn a_held_start_is_recorded_although_its_claim_got_a_later_epoch() {
+        let both = [window(1, 0..40), window(7, 40..42)].concat();
+        let late = Cursor { leased_ms: 84_000, ..started(20, 7, 20) };
+        assert_eq!(capture(&mut late.clone(), &both), (vec![40, 41], true));
+        assert_eq!(capture(&mut Cursor { held_from_ms: Some(20_000), ..late }, &both), (Vec::from_iter(10..42), false));
     }
 
     #[test]

@@ -14,9 +14,11 @@ use tokio::{
 };
 
 const DISK_INTERVAL: Duration = Duration::from_secs(1);
-/// A probe makes four requests, which a bucket bills.
+/// A probe makes five requests, which a bucket bills.
 const PROBE_INTERVAL: Duration = Duration::from_secs(60);
 const PROBE_RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// How long an operator waits for a probe. It is below control-api's timeout.
+const REQUESTED_PROBE_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy)]
 struct Disk {
@@ -30,7 +32,8 @@ pub(super) struct Health {
     pub(super) marker: Option<String>,
     /// The store has been usable since this edge started.
     pub(super) had_store: bool,
-    probed: bool,
+    probes_started: u64,
+    probes_done: u64,
     store_problem: Option<StorageProblem>,
     /// Tasks whose last attempt failed. The probe can succeed while they do.
     failing_tasks: usize,
@@ -56,7 +59,7 @@ impl Health {
 
     /// Its folder has no marker, and control-api has yet to say whether that makes it the wrong one.
     pub(super) const fn is_unidentified(&self) -> bool {
-        self.probed && self.marker.is_none() && self.store_problem.is_none()
+        self.probes_done > 0 && self.marker.is_none() && self.store_problem.is_none()
     }
 
     /// The most serious problem.
@@ -77,6 +80,7 @@ impl Health {
 pub(super) struct Monitor {
     config: RecordingsConfig,
     health: watch::Sender<Health>,
+    probe_requested: Notify,
 }
 
 /// A problem of the store until it is dropped.
@@ -93,7 +97,7 @@ impl Drop for Failing<'_> {
 
 impl Monitor {
     pub(super) fn new(config: &RecordingsConfig) -> Self {
-        Self { config: config.clone(), health: watch::Sender::default() }
+        Self { config: config.clone(), health: watch::Sender::default(), probe_requested: Notify::new() }
     }
 
     pub(super) fn health(&self) -> Health {
@@ -125,7 +129,19 @@ impl Monitor {
 
     /// Returns once the store was probed and the spool works.
     pub(super) async fn ready(&self) {
-        drop(self.health.subscribe().wait_for(|health| health.probed && health.spool_disk.is_some()).await);
+        drop(self.health.subscribe().wait_for(|health| health.probes_done > 0 && health.spool_disk.is_some()).await);
+    }
+
+    /// Has the store probed now, and returns the most serious problem afterwards.
+    pub(super) async fn probe(&self) -> Option<StorageProblem> {
+        let mut health = self.health.subscribe();
+        let earlier = health.borrow().probes_started;
+        self.probe_requested.notify_one();
+        let done = tokio::time::timeout(REQUESTED_PROBE_TIMEOUT, health.wait_for(|now| now.probes_done > earlier));
+        match done.await {
+            Ok(Ok(health)) => health.problem(),
+            Ok(Err(_)) | Err(_) => Some(StorageProblem::StoreUnavailable),
+        }
     }
 
     /// Never returns. The checks are independent, because a network file system can hang.
@@ -170,6 +186,7 @@ impl Monitor {
 
     async fn watch_store(&self, store: &Store, report_due: &Notify) {
         loop {
+            self.health.send_modify(|health| health.probes_started += 1);
             let identity = store.identify().await;
             let seen = identity.as_ref().ok().cloned();
             if let Some(Identity { marker, is_usable }) = &seen {
@@ -196,11 +213,13 @@ impl Monitor {
             }
             self.health.send_modify(|health| {
                 health.store_problem = problem;
-                health.probed = true;
+                health.probes_done += 1;
             });
             let unavailable = problem == Some(StorageProblem::StoreUnavailable);
             tokio::select! {
                 () = sleep(if unavailable { PROBE_RETRY_INTERVAL } else { PROBE_INTERVAL }) => {}
+                () = self.probe_requested.notified() => {}
+                () = store.read_failed() => {}
                 () = folder_changed(store, seen), if store.folder().is_some() => {}
             }
         }

@@ -3,7 +3,6 @@
 use super::{
     Recordings,
     backoff::{Backoff, attempt},
-    batch::Batch,
     capture::Capture,
     store::{Completed, Folder},
 };
@@ -27,16 +26,15 @@ pub(super) enum Outcome {
     Deleted(RecordingId),
 }
 
-/// Runs until the recording is complete or deleted; `None` if the lease ends first. A deletion needs no `batch`.
+/// Runs until the recording is complete or deleted; `None` if the lease ends first. A deletion needs no `capture`.
 ///
 /// After `closing`, it captures once more and ends.
 pub(super) async fn run(
     shared: Arc<Recordings>,
     mut lease: watch::Receiver<RecordingWork>,
-    batch: Option<Arc<Batch>>,
+    mut capture: Option<Capture>,
     closing: CancellationToken,
 ) -> Option<Outcome> {
-    let mut capture = batch.map(|batch| Capture::new(shared.clone(), batch, closing.clone()));
     let mut backoff = Backoff::default();
     let folder = {
         let work = lease.borrow();

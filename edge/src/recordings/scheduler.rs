@@ -6,6 +6,7 @@
 use super::{
     Recordings,
     batch::Batch,
+    capture::Capture,
     checks::{Checks, PollKind},
     recorder::{self, Outcome},
     spool::{self, BatchKey, blocking},
@@ -32,12 +33,11 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-const RECORDINGS_MAX: usize = 200;
 /// New recordings taken per request, so that other edges get some too.
 const RECORDINGS_PER_REQUEST: u64 = 4;
 const DELETIONS_MAX: usize = 16;
-/// Abandoned batches are adopted only up to this total. New recordings may add [`RECORDINGS_MAX`].
-const BATCHES_MAX: usize = 256;
+/// An abandoned batch is adopted only while fewer than this many upload without a recorder.
+const ENDED_BATCHES_MAX: usize = 256;
 const SYNC_INTERVAL: Duration = Duration::from_secs(WORK_EVERY_SECONDS);
 /// At shutdown, each request to control-api gets this long, and uploads at least this long.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -80,7 +80,7 @@ pub(super) struct Scheduler {
 
 impl Scheduler {
     pub(super) fn new(shared: Arc<Recordings>, cluster: Arc<Cluster>) -> Self {
-        let checks = Arc::new(Checks::new(cluster.clone(), shared.hls.clone()));
+        let checks = Arc::new(Checks::new(cluster.clone(), shared.hls.clone(), shared.hls.window_bytes_max()));
         Self {
             shared,
             cluster,
@@ -164,7 +164,8 @@ impl Scheduler {
 
     async fn adopt_abandoned(&mut self) {
         let path = self.shared.spool.clone();
-        let limit = BATCHES_MAX.saturating_sub(self.batches.len());
+        let ended = self.batches.iter().filter(|batch| !batch.is_capturing()).count();
+        let limit = ENDED_BATCHES_MAX.saturating_sub(ended);
         let abandoned = blocking(move || spool::abandoned(&path, limit)).await;
         // The monitor reports a spool that cannot be used.
         let Ok(spool::Abandoned { batches, unreadable }) = abandoned else { return };
@@ -183,12 +184,9 @@ impl Scheduler {
     fn status(&self, intent: Intent) -> RecorderStatus {
         let health = self.shared.monitor.health();
         let leaving = intent == Intent::Leave;
-        let recordings = self.recorders.len().saturating_sub(self.deletions);
-        let excess_batches = self.batches.len().saturating_sub(BATCHES_MAX);
-        let busy = recordings.max(excess_batches);
         let unable = leaving || health.is_unidentified() || health.problem() == Some(StorageProblem::SpoolUnwritable);
         RecorderStatus {
-            capacity: if unable { 0 } else { RECORDINGS_MAX.saturating_sub(busy) as u64 },
+            capacity: if unable { 0 } else { WORK_ENTRIES_MAX as u64 },
             delete_room: DELETIONS_MAX.saturating_sub(self.deletions) as u64,
             leaving,
             rescuing: intent == Intent::Rescue && !unable,
@@ -200,6 +198,7 @@ impl Scheduler {
             marker: health.marker,
             batches: self.batches.iter().take(WORK_ENTRIES_MAX).map(|batch| batch.report()).collect(),
             checks: self.checks.reports(),
+            held: self.checks.held.reports(),
             spans: self.batches.iter().flat_map(|batch| batch.unreported_spans()).take(WORK_ENTRIES_MAX).collect(),
         }
     }
@@ -222,13 +221,16 @@ impl Scheduler {
 
     /// Returns whether control-api saved checks.
     async fn sync(&mut self, intent: Intent) -> bool {
+        // One request may not hold all batches, and these cannot wait for their turn.
+        self.batches.sort_by_cached_key(|batch| !batch.is_report_urgent());
         let status = self.status(intent);
         self.update_metrics(&status);
         let reports = status.batches.clone();
         let checks = status.checks.clone();
         let spans = status.spans.clone();
+        let held = status.held.clone();
         let response = self.cluster.control.recordings(&self.request(status, intent)).await;
-        let RecordingsResponse { work, discard, marker, wrong_store, checks_saved } = match response {
+        let RecordingsResponse { work, discard, marker, wrong_store, checks_saved, awaited } = match response {
             Ok(response) => response,
             Err(error) => {
                 // If another edge has taken over meanwhile, both save the same segments.
@@ -237,14 +239,7 @@ impl Scheduler {
             }
         };
         self.shared.store.expect(marker);
-        let was_wrong_store = std::mem::replace(&mut self.wrong_store, wrong_store);
-        if wrong_store && !was_wrong_store {
-            tracing::error!(
-                "RECORDINGS_URL is not the cluster's store, so this edge saves nothing there. Mount the store or correct the setting. \
-                 If the store was replaced on purpose, run `keystone recordings adopt-store {}`",
-                self.cluster.edge
-            );
-        }
+        self.set_wrong_store(wrong_store);
         if checks_saved {
             self.checks.set_saved(checks);
         }
@@ -268,26 +263,39 @@ impl Scheduler {
         if intent != Intent::Leave {
             self.assign(work);
         }
+        self.checks.held.release(held.iter().map(|start| start.session).filter(|session| !awaited.contains(session)));
         for batch in closed {
             batch.remove().await;
         }
         checks_saved
     }
 
+    fn set_wrong_store(&mut self, wrong_store: bool) {
+        let was_wrong_store = std::mem::replace(&mut self.wrong_store, wrong_store);
+        if wrong_store && !was_wrong_store {
+            tracing::error!(
+                "RECORDINGS_URL is not the cluster's store, so this edge saves nothing there. Mount the store or correct the setting. \
+                 If the store was replaced on purpose, run `keystone recordings adopt-store {}`",
+                self.cluster.edge
+            );
+        }
+    }
+
     fn assign(&mut self, work: Vec<RecordingWork>) {
         self.deletions = work.iter().filter(|item| item.task == RecordingTask::Delete).count();
         let start = |_: &_, lease: watch::Receiver<RecordingWork>| {
             let RecordingWork { id: recording, stream, task, .. } = lease.borrow().clone();
-            let batch = if task == RecordingTask::Delete {
+            let capture = if task == RecordingTask::Delete {
                 None
             } else {
+                let held = self.checks.held.of(&stream);
                 let key = BatchKey { stream, recording, batch: u32::from_be_bytes(kit::random::bytes()) };
                 let batch = Arc::new(Batch::new(key));
                 self.uploads.spawn(batch.clone().upload(self.shared.clone()));
                 self.batches.push(batch.clone());
-                Some(batch)
+                Some(Capture::new(self.shared.clone(), batch, held, self.closing.clone()))
             };
-            recorder::run(self.shared.clone(), lease, batch, self.closing.clone())
+            recorder::run(self.shared.clone(), lease, capture, self.closing.clone())
         };
         self.recorders.adopt(work.into_iter().map(|item| (item.id, item)), start);
         self.shared.metrics.recordings.running.set(gauge(self.recorders.len()));

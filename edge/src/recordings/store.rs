@@ -33,6 +33,7 @@ use std::{
     sync::Arc,
     time::Duration,
 };
+use tokio::sync::watch;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,16 +46,21 @@ const REMOVED_AT_ONCE: usize = 2_000;
 const OWN_FOLDER: &str = ".keystone";
 const MARKER: &str = "marker";
 const MARKER_LEN: usize = 24;
+const PROBE_LEN: usize = 4_096;
 
 /// Why the store did not do something. Its text may go into logs: it names no credential.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StoreError {
     #[error("the store did not respond within {0:?}")]
     Timeout(Duration),
-    #[error(transparent)]
+    #[error("{}", kit::telemetry::chain(.0))]
     Failed(#[from] object_store::Error),
     #[error("cannot use the folder: {0}")]
     Folder(#[from] io::Error),
+    #[error("{0}: {1}")]
+    At(Path, Box<Self>),
+    #[error("the store returned other bytes than were written to {0}")]
+    Altered(Path),
     #[error("cannot read {0}: {1}")]
     Newer(Path, NewerVersion),
 }
@@ -88,6 +94,10 @@ pub(crate) struct Store {
     objects: Arc<dyn ObjectStore>,
     /// `None` for a bucket.
     local: Option<Arc<Mount>>,
+    /// This edge's own, so that another's probe does not replace or delete it.
+    probe_path: Arc<Path>,
+    /// An object that could not be read. The probe fails until it can be, or is gone.
+    unreadable: watch::Sender<Option<Path>>,
 }
 
 /// Which store an edge sees.
@@ -109,11 +119,17 @@ impl Store {
             let objects = LocalFileSystem::new_with_prefix(&folder)?.with_automatic_cleanup(true).with_fsync(true);
             // `LocalFileSystem` resolves links once, and the marker must be read where it writes.
             let local = Some(Arc::new(Mount::new(std::fs::canonicalize(folder)?)));
-            return Ok(Self { objects: Arc::new(objects), local });
+            return Ok(Self::new(Arc::new(objects), local));
         }
         let options = config.options.iter().map(|(name, value)| (name.to_ascii_lowercase(), value));
         let (objects, _) = parse_url_opts(&config.url, options).map_err(io::Error::other)?;
-        Ok(Self { objects: Arc::new(PrefixStore::new(objects, path)), local: None })
+        Ok(Self::new(Arc::new(PrefixStore::new(objects, path)), None))
+    }
+
+    fn new(objects: Arc<dyn ObjectStore>, local: Option<Arc<Mount>>) -> Self {
+        let name = format!("probe-{}.m4s", kit::random::letters(MARKER_LEN));
+        let probe_path = Arc::new(Path::from_iter([OWN_FOLDER, &name]));
+        Self { objects, local, probe_path, unreadable: watch::Sender::default() }
     }
 
     pub(super) fn folder(&self) -> Option<&std::path::Path> {
@@ -183,13 +199,31 @@ impl Store {
         self.marker().await
     }
 
-    /// Writes, lists and deletes an object.
+    /// Writes a segment of random bytes, reads it back, lists it and deletes it.
     pub(super) async fn probe(&self) -> Result<(), (StorageProblem, StoreError)> {
-        let path = Path::from_iter([OWN_FOLDER, "probe"]);
+        let path = Path::clone(&self.probe_path);
         let unavailable = |error| (StorageProblem::StoreUnavailable, error);
-        self.put(path.clone(), "probe".into(), PutMode::Overwrite).await.map_err(unavailable)?;
-        self.list(OWN_FOLDER.into(), BULK_TIMEOUT).await.map_err(unavailable)?;
-        self.remove(vec![path]).await.map_err(|error| (StorageProblem::DeleteDenied, error))
+        let segment = Bytes::from(kit::random::bytes::<PROBE_LEN>().to_vec());
+        self.put(path.clone(), segment.clone(), PutMode::Overwrite).await.map_err(unavailable)?;
+        let stored = self.get(path.clone()).await;
+        let listed = self.list(OWN_FOLDER.into(), BULK_TIMEOUT).await;
+        let removed = self.remove(vec![path.clone()]).await;
+        if stored.map_err(unavailable)? != Some(segment) {
+            return Err(unavailable(StoreError::Altered(path)));
+        }
+        listed.map_err(unavailable)?;
+        let unreadable = self.unreadable.borrow().clone();
+        if let Some(path) = unreadable {
+            self.get(path).await.map_err(unavailable)?;
+            self.unreadable.send_replace(None);
+        }
+        removed.map_err(|error| (StorageProblem::DeleteDenied, error))
+    }
+
+    /// Returns when a read fails after the last ones have succeeded.
+    pub(super) async fn read_failed(&self) {
+        let mut unreadable = self.unreadable.subscribe();
+        while unreadable.changed().await.is_ok() && unreadable.borrow().is_none() {}
     }
 
     /// All recordings that have a folder, for `check-recordings`.
@@ -203,16 +237,23 @@ impl Store {
         Ok(recordings)
     }
 
-    async fn call<T, F>(&self, timeout: Duration, operation: impl FnOnce(Arc<dyn ObjectStore>) -> F) -> StoreResult<T>
+    /// An error names `path`.
+    async fn call<T, F>(
+        &self,
+        path: Path,
+        timeout: Duration,
+        operation: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F,
+    ) -> StoreResult<T>
     where
         T: Send + 'static,
         F: Future<Output = object_store::Result<T>> + Send + 'static,
     {
-        let operation = operation(self.objects.clone()).err_into();
-        match &self.local {
+        let operation = operation(self.objects.clone(), path.clone()).err_into();
+        let result = match &self.local {
             Some(mount) => mount.run(timeout, mount.checked(operation)).await,
             None => self.call_unchecked(timeout, operation).await,
-        }
+        };
+        result.map_err(|error| StoreError::At(path, error.into()))
     }
 
     /// It also uses a folder that is not the cluster's store.
@@ -235,33 +276,45 @@ impl Store {
         } else {
             options.attributes = Attributes::new();
         }
-        self.call(WRITE_TIMEOUT, |objects| async move { objects.put_opts(&path, body.into(), options).await.map(drop) })
-            .await
+        self.call(path, WRITE_TIMEOUT, |objects, path| async move {
+            objects.put_opts(&path, body.into(), options).await.map(drop)
+        })
+        .await
     }
 
     async fn get(&self, path: Path) -> StoreResult<Option<Bytes>> {
-        self.call(READ_TIMEOUT, |objects| async move { read(&*objects, &path).await }).await
+        let result = self.call(path, READ_TIMEOUT, |objects, path| async move { read(&*objects, &path).await }).await;
+        // Only the first is logged, because each viewer's request may fail.
+        if let Err(error @ StoreError::At(path, _)) = &result
+            && self.unreadable.borrow().is_none()
+        {
+            tracing::warn!(%error, "cannot read the store of recordings");
+            self.unreadable.send_replace(Some(path.clone()));
+        }
+        result
     }
 
     async fn head(&self, path: Path) -> StoreResult<Option<ObjectMeta>> {
-        self.call(READ_TIMEOUT, |objects| async move { found(objects.head(&path).await) }).await
+        self.call(path, READ_TIMEOUT, |objects, path| async move { found(objects.head(&path).await) }).await
     }
 
     /// Paths and sizes.
     async fn list(&self, prefix: Path, timeout: Duration) -> StoreResult<HashMap<Path, u64>> {
-        self.call(timeout, |objects| async move {
+        self.call(prefix, timeout, |objects, prefix| async move {
             objects.list(Some(&prefix)).map_ok(|object| (object.location, object.size)).try_collect().await
         })
         .await
     }
 
     async fn subfolders(&self, prefix: Path) -> StoreResult<Vec<Path>> {
-        let listed = self.call(BULK_TIMEOUT, |objects| async move { objects.list_with_delimiter(Some(&prefix)).await });
+        let listed = self.call(prefix, BULK_TIMEOUT, |objects, prefix| async move {
+            objects.list_with_delimiter(Some(&prefix)).await
+        });
         Ok(listed.await?.common_prefixes)
     }
 
     async fn remove(&self, paths: Vec<Path>) -> StoreResult<()> {
-        self.call(BULK_TIMEOUT, |objects| async move {
+        self.call(paths.first().cloned().unwrap_or_default(), BULK_TIMEOUT, |objects, _| async move {
             let mut results = objects.delete_stream(stream::iter(paths).map(Ok).boxed());
             while let Some(result) = results.next().await {
                 found(result)?;

@@ -175,6 +175,9 @@ pub struct EdgeStorage {
     pub segments_waiting: u64,
     /// Free space on the disk of the spool or of a folder store, whichever has less.
     pub free_bytes: u64,
+    /// With `probe=true`: the edge has responded, and `problem` includes the result.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub probed: bool,
 }
 
 crate::labels! {

@@ -8,6 +8,9 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
+/// `POST` asks an edge to write a segment to its store and read it back. The response is its `Option<StorageProblem>`.
+pub const STORE_PROBE_PATH: &str = "/internal/v1/store-probe";
+
 /// `POST /internal/v1/recordings`: reports progress, renews the edge's leases and asks for more work. The response is a [`RecordingsResponse`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordingsRequest {
@@ -26,7 +29,7 @@ pub struct RecordingsRequest {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RecorderStatus {
-    /// How many more recordings it takes if no other edge does.
+    /// How many more recordings it takes with this request if no other edge does.
     pub capacity: u64,
     /// How many more deletions it takes.
     pub delete_room: u64,
@@ -47,6 +50,16 @@ pub struct RecorderStatus {
     pub batches: Vec<BatchReport>,
     pub checks: Vec<PublisherCheck>,
     pub spans: Vec<StoredSpan>,
+    pub held: Vec<HeldStart>,
+}
+
+/// A publisher whose first segments the edge keeps in memory, in case a recording needs them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldStart {
+    pub stream: StreamId,
+    pub session: SessionId,
+    /// The live window is about to drop them, so this edge must get the stream's recording.
+    pub is_only_copy: bool,
 }
 
 /// Continuous media in the store, in Unix milliseconds. It is reported again when it grows.
@@ -133,6 +146,9 @@ pub struct RecordingsResponse {
     /// The request had [`RecorderStatus::checks`], and they were stored.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub checks_saved: bool,
+    /// Those of [`RecorderStatus::held`] that the edge must go on keeping, because their recording has not begun.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaited: Vec<SessionId>,
 }
 
 /// A recording that is the edge's for [`super::RECORDING_LEASE_SECONDS`].

@@ -79,7 +79,7 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
         Ok(site) => {
             let site = View::<Site>::new(&site);
             facts.recordings_enabled = field!(site.recordings).is(true);
-            report(&mut client, "/v1/recordings/storage").await
+            probe_storage(&mut client).await
         }
         Err(why) => Err(why),
     });
@@ -113,6 +113,19 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
         asked.push(service);
     }
     facts.services = Some(failed.map_or(Ok(asked), Err));
+}
+
+/// Stands for the problem of an edge that reports none, but has not responded to the probe.
+pub(super) const UNPROBED: &str = "unprobed";
+
+/// Has each edge write a segment to the store and read it back.
+async fn probe_storage(client: &mut ApiClient) -> ProbeResult<super::facts::Storage> {
+    let mut storage: Value = report(client, "/v1/recordings/storage?probe=true").await?;
+    let edges = storage.get_mut("edges").and_then(Value::as_array_mut).into_iter().flatten();
+    for edge in edges.filter_map(Value::as_object_mut).filter(|edge| !edge.contains_key("probed")) {
+        edge.entry("problem").or_insert_with(|| UNPROBED.into());
+    }
+    serde_json::from_value(storage).map_err(|error| format!("unexpected state of the store: {error}"))
 }
 
 async fn report<T: DeserializeOwned>(client: &mut ApiClient, path: &str) -> ProbeResult<T> {

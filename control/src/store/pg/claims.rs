@@ -147,7 +147,20 @@ impl ClaimStore for Pg {
             &it.late,
             &self.reconnect_ms,
         ];
-        self.urgent(sql::REPLAY, &params).await?.one(asked)
+        // No edge may see the recording before it has its bounds.
+        let replay = async {
+            let transaction = self.begin().await?;
+            let result = transaction.run(sql::REPLAY, &params).await?.one(asked)?;
+            super::recordings::backdate(&transaction, it.stream, it.at_ms).await?;
+            transaction.commit().await?;
+            Ok(result)
+        };
+        // The journal keeps a hook only if the store is unavailable.
+        match tokio::time::timeout(super::URGENT_TIMEOUT, replay).await {
+            Ok(Err(error)) if super::is_conflict(&error) => Err(super::StoreError::Unavailable(error.into())),
+            Ok(result) => result,
+            Err(elapsed) => Err(super::StoreError::Unavailable(elapsed.into())),
+        }
     }
 
     /// If SRS does not know of the end yet (it was requested, or is a kick, revocation or move), the same statement queues a kick.

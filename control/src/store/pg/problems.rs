@@ -6,7 +6,7 @@ use proto::api::{ClusterProblem, EventType};
 use serde_json::json;
 
 /// A recording may lack an edge for this long, as in a failover or a drain.
-const HANDOVER_SECONDS: u64 = 20;
+const HANDOVER_SECONDS: u64 = 6;
 /// A lost standby stops being a problem after this long: the broadcast is then assumed to need only one encoder.
 const STANDBY_MISSED_HOURS: u64 = 24;
 /// A problem is reported once it has lasted this long.
@@ -18,19 +18,27 @@ const ENDED_AFTER_SECONDS: u64 = 60;
 /// Longer for `disk_filling`, because the forecast fluctuates around its threshold.
 const DISK_ENDED_AFTER_SECONDS: u64 = 3_600;
 
+/// The streams that should be recorded and are not. A rehearsal or a stop by hand counts only for an always-on camera.
 pub async fn unrecorded(db: &impl Db, rows_max: i64) -> StoreResult<Vec<Unrecorded>> {
-    let sql = "SELECT s.id AS stream, s.title, s.rehearsal,
-                   (SELECT CASE WHEN resumes THEN reason ELSE 'stopped' END FROM recording_pauses
-                    WHERE stream_id = s.id AND ended_at IS NULL LIMIT 1) AS pause
-               FROM sources o JOIN streams s ON s.id = o.stream_id JOIN users u ON u.id = s.owner_id,
+    let sql = "WITH cameras AS (SELECT stream_id FROM sources WHERE mode = 'always' AND NOT backup AND address IS NOT NULL),
+                    live AS (SELECT stream_id, since FROM claims WHERE state = 'live')
+               SELECT s.id AS stream, s.title, s.rehearsal, o.stream_id IS NOT NULL AS is_camera,
+                   CASE WHEN p.resumes THEN p.reason WHEN NOT p.resumes THEN 'stopped' END AS pause
+               FROM live c FULL JOIN cameras o USING (stream_id) JOIN streams s ON s.id = stream_id JOIN users u ON u.id = s.owner_id
+                   LEFT JOIN recording_pauses p ON p.stream_id = s.id AND p.ended_at IS NULL
+                   LEFT JOIN recordings r ON r.stream_id = s.id AND r.stopped_at IS NULL,
                    coalesce(now() - $1 * interval '1 second') due
-               WHERE o.mode = 'always' AND NOT o.backup AND o.address IS NOT NULL AND s.record AND s.deleted_at IS NULL AND u.disabled_at IS NULL
-                 AND (s.rehearsal OR EXISTS (SELECT 1 FROM claims WHERE stream_id = s.id AND state = 'live' AND since < due) AND NOT EXISTS (
-                     SELECT 1 FROM recordings r WHERE r.stream_id = s.id AND r.stopped_at IS NULL AND greatest(r.started_at, r.lease_until) > due))
+               WHERE s.deleted_at IS NULL AND u.disabled_at IS NULL AND CASE
+                   WHEN s.rehearsal THEN s.record AND o.stream_id IS NOT NULL
+                   WHEN c.stream_id IS NULL THEN false
+                   WHEN r.id IS NOT NULL THEN greatest(r.started_at, r.lease_until) < due
+                   WHEN p.resumes THEN p.reason <> 'stopped' OR p.started_at < due
+                   WHEN NOT p.resumes THEN s.record AND o.stream_id IS NOT NULL
+                   ELSE s.record AND c.since < due END
                ORDER BY s.title, s.id LIMIT $2";
     db.run(sql, &[&HANDOVER_SECONDS, &rows_max])
         .await?
-        .all(|row| read!(row, Unrecorded { stream, title, rehearsal, pause }))
+        .all(|row| read!(row, Unrecorded { stream, title, is_camera, rehearsal, pause }))
 }
 
 /// Remembers which broadcasts have a standby encoder now. A drill drops its own on purpose.

@@ -11,7 +11,7 @@ pub mod series;
 pub mod timeline;
 
 use super::{
-    Db, Pg, Row, StoreResult,
+    Db, Pg, Row, StoreResult, Transaction,
     access::{self, Subject, is_replay, recording_columns},
     column,
     people::OWN_STREAMS,
@@ -29,6 +29,10 @@ use time::OffsetDateTime;
 const LEGACY_WINDOW_SECONDS: u64 = 20;
 /// A recording runs at least this long, so that an edge has taken it before it stops.
 const DURATION_SECONDS_MIN: u64 = 8;
+/// As in `audience_from_ms`: media that arrives this soon after a change may have left the encoder before it.
+const LATENCY_MARGIN_MS: u64 = 2_000;
+/// As in the trigger `recordings_private`, which counts from now.
+const PRIVATE_MARGIN_SECONDS: u64 = 40;
 
 const SELECT: &str = concat!(
     "SELECT r.id, r.stream_id AS stream, r.title, r.duration_ms, r.bytes, r.gaps, r.keep, r.next, r.expired_draft, r.expired_trim_to_ms,
@@ -177,6 +181,20 @@ pub async fn start(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Record
     db.run(sql, &[stream]).await?;
     let sql = format!("{SELECT} WHERE s.id = $1 AND r.stopped_at IS NULL");
     db.run(&sql, &[stream]).await?.first(|row| recording(row, &Subject::read(row)?))
+}
+
+/// Moves the start of a recording that this transaction has made back to that of its broadcast, which began during an outage.
+///
+/// The stream's earlier settings are not stored. So if it has changed since, the recording gets no media from before the
+/// change, and has a gap there.
+pub(super) async fn backdate(db: &Transaction, stream: &StreamId, since_ms: u64) -> StoreResult<()> {
+    let sql = "UPDATE recordings r SET
+                   started_at = least(now(), greatest(since, (SELECT max(stopped_at) FROM recordings WHERE stream_id = $1))),
+                   not_before_ms = greatest(r.not_before_ms, CASE WHEN s.updated_at > since THEN time_to_ms(s.updated_at) + $3 END),
+                   private = r.private OR (s.private_media_at > since - $4 * interval '1 second') IS TRUE
+               FROM streams s, ms_to_time($2) since
+               WHERE s.id = $1 AND r.stream_id = s.id AND r.stopped_at IS NULL AND r.started_at = now()";
+    db.run(sql, &[stream, &since_ms, &LATENCY_MARGIN_MS, &PRIVATE_MARGIN_SECONDS]).await.map(drop)
 }
 
 /// Stops a recording and its series.

@@ -86,6 +86,24 @@ async fn an_edge_that_fails_with_the_only_copy_leaves_a_gap() {
 }
 
 #[actix_web::test]
+async fn two_edges_that_fail_together_leave_a_gap() {
+    let (scene, id) = Scene::recorded("public").await;
+    for (outlived_seconds, gaps) in [(1, 1), (30, 0)] {
+        scene.reset_recording().await;
+        scene.report_status("edge-2", json!({})).await;
+        scene.report_check("edge-1", json!({ "checked_ms": at(150) })).await;
+        let fail = format!(
+            "UPDATE recording_checks SET reported_at = now() - interval '60 s' - interval '{outlived_seconds} s';
+             UPDATE recordings SET edge = 'edge-9', lease_until = now() - interval '54 s'"
+        );
+        scene.test.database.run(&fail).await;
+        scene.report_status("edge-2", json!({})).await;
+        assert_eq!(scene.complete(id).await.gaps, gaps, "the recording's edge ran {outlived_seconds} s longer");
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_recording_is_not_completed_before_its_check_has_passed_the_stop() {
     let (scene, id) = Scene::recorded("public").await;
     scene.report_status("edge-2", batch(id, json!({}))).await;

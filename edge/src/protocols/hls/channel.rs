@@ -43,7 +43,7 @@ const PLAYLIST_LIFETIME: Duration = Duration::from_secs(60);
 /// The memory of all windows. Above the limit, each is held to an equal share, as far as its least duration allows.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
-    limit: usize,
+    pub(super) limit: usize,
     used: AtomicUsize,
     windows: AtomicUsize,
 }

@@ -40,7 +40,7 @@ impl Folder {
         }
         let path = self.child(&name.to_string());
         let options = GetOptions { head: true, ..GetOptions::default() };
-        let head = self.store.call(READ_TIMEOUT, |objects| async move {
+        let head = self.store.call(path, READ_TIMEOUT, |objects, path| async move {
             Ok(found(objects.get_opts(&path, options).await)?.map(|object| object.attributes))
         });
         let entry = head.await?.and_then(|attributes| parse_entry(attributes.get(&ENTRY)?));
@@ -62,7 +62,7 @@ impl Folder {
         }
         let prefix = self.path.clone();
         let offset = self.child(&last.to_string());
-        let later = self.store.call(READ_TIMEOUT, |objects| async move {
+        let later = self.store.call(prefix, READ_TIMEOUT, |objects, prefix| async move {
             objects.list_with_offset(Some(&prefix), &offset).take(2 * UNLISTED_MAX).try_collect::<Vec<_>>().await
         });
         let mut names = Vec::new();

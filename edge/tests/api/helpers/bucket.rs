@@ -1,4 +1,4 @@
-//! An S3 bucket in memory that can hang or refuse deletions.
+//! An S3 bucket in memory that can hang, or refuse reads or deletions.
 
 use super::wire::{self, Reply, Request};
 use std::{
@@ -16,6 +16,8 @@ pub(crate) struct BucketState {
     pub(crate) drops_metadata: bool,
     pub(crate) hangs: bool,
     pub(crate) refuses_deletes: bool,
+    /// It refuses to read the objects whose keys contain this.
+    pub(crate) unreadable: Option<&'static str>,
 }
 
 pub(crate) struct Bucket {
@@ -69,6 +71,7 @@ impl BucketState {
                 }
                 ok(format!("<ListBucketResult>{xml}</ListBucketResult>").into())
             }
+            "GET" if self.unreadable.is_some_and(|part| key.contains(part)) => refuse(403),
             "GET" | "HEAD" => {
                 let Some(put) = self.objects.get(&key) else { return refuse(404) };
                 let metadata =

@@ -15,6 +15,11 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(crate) struct Recorded {
     pub(crate) work: Option<RecordingWork>,
+    /// Further recordings, which any edge gets as far as it has capacity.
+    pub(crate) untaken: Vec<RecordingWork>,
+    others: Vec<RecordingWork>,
+    /// Publishers are not in the database yet.
+    pub(crate) awaits_starts: bool,
     pub(crate) edge: Option<EdgeId>,
     /// An edge that is not given the recording again.
     pub(crate) gone: Option<EdgeId>,
@@ -78,11 +83,15 @@ impl Recorded {
         for item in work.iter_mut().filter(|item| item.task == RecordingTask::Finish) {
             item.details.as_mut().unwrap().hold = self.batches.values().any(|batch| batch.backlog > 0 && !batch.closed);
         }
+        let taken = self.untaken.len().min(self.status.capacity.try_into().unwrap());
+        self.others.extend(self.untaken.drain(..taken));
+        work.extend(self.others.iter().cloned());
+        let awaited = self.status.held.iter().filter(|_| self.awaits_starts).map(|start| start.session).collect();
         let discard =
             self.batches.values().map(|batch| batch.recording).filter(|id| !self.rows.contains_key(id)).collect();
         let marker = self.marker.take().or(self.status.marker.clone());
         self.marker.clone_from(&marker);
         let wrong_store = self.status.marker.is_some() && self.status.marker != marker;
-        RecordingsResponse { work, discard, marker, wrong_store, checks_saved: !self.status.checks.is_empty() }
+        RecordingsResponse { work, discard, marker, wrong_store, checks_saved: !self.status.checks.is_empty(), awaited }
     }
 }

@@ -10,8 +10,9 @@ use crate::helpers::{
 };
 use media::format::flv::{Content, Tag};
 use proto::{
+    RecordingId,
     fleet::EdgeInfo,
-    internal::{PublisherCheck, RecordingTask, StandbyAnswer, StandbyState},
+    internal::{EndedPublish, PublisherCheck, RecordingTask, RecordingWork, StandbyAnswer, StandbyState},
     keys,
 };
 use std::{fs, time::Duration};
@@ -185,4 +186,60 @@ async fn playlists_have_a_version_and_a_newer_one_is_left_alone() {
 
     fs::write(&index, written.replace("#KEYSTONE-VERSION:1\n", "")).unwrap();
     assert_eq!(world.download(ID, "").await.video().len(), 20);
+}
+
+#[actix_web::test]
+async fn an_edge_takes_hundreds_of_recordings() {
+    const COUNT: u16 = 300;
+    let folder = Folder::new();
+    let (world, _nodes) = World::with_store(&folder, &[]).await;
+    let work = |number: u16| RecordingWork {
+        id: RecordingId::from_bytes(u128::from(number).to_be_bytes()),
+        stream: "cam".parse().unwrap(),
+        turn: 1,
+        task: RecordingTask::Record,
+        details: None,
+    };
+    world.truth.recordings(|all| all.untaken = (1..=COUNT).map(work).collect());
+    until("all run", || async { world.metric("keystone_edge_recordings ").await == Some(COUNT.into()) }).await;
+}
+
+/// Sends 48 s, more than a window keeps, before the recording starts. Returns how many frames it has.
+async fn frames_of_a_late_recording(is_start_allowed: bool) -> usize {
+    let folder = Folder::new();
+    let tags = clip(48, "-an -g 20");
+    let (world, _nodes) = World::with_store(&folder, &[]).await;
+    world.truth.recordings(|all| all.awaits_starts = true);
+    let mut publisher = world.publish_rtmp().await;
+    let placement =
+        world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned()).unwrap();
+    let started_ms = kit::clock::unix_ms();
+    let checked = || world.truth.recordings(|all| all.checks.values().next().and_then(|check| check.segment_ms));
+    let (first, rest) = split(&tags, 24_000);
+    for part in [first, rest] {
+        let before = checked();
+        publisher.send_tags(part).await;
+        until("it is packaged", || async { checked() > before }).await;
+    }
+    drop(publisher);
+    last_check(&world).await;
+    let is_offered = || world.truth.recordings(|all| all.status.held.iter().any(|start| start.is_only_copy));
+    assert!(is_offered() && folder.files().is_empty());
+
+    world.truth.record(ID, "cam", RecordingTask::Finish);
+    world.truth.recordings(|all| {
+        all.awaits_starts = false;
+        all.details().started_ms = started_ms;
+        all.details().ended = Some(EndedPublish { placement, ended_ms: kit::clock::unix_ms() });
+        all.details().bounds.not_before_ms = if is_start_allowed { 0 } else { started_ms + 1 };
+    });
+    until("it is finished and released", || async { world.truth.recorded() && !is_offered() }).await;
+    usize::try_from(world.truth.finished().unwrap().duration_ms / 100).unwrap()
+}
+
+#[actix_web::test]
+async fn a_recording_that_starts_late_has_the_start_of_its_publisher_if_its_bounds_allow_that() {
+    let (allowed, forbidden) = tokio::join!(frames_of_a_late_recording(true), frames_of_a_late_recording(false));
+    assert_eq!(allowed, 480);
+    assert!(forbidden < 400, "{forbidden} frames are more than the window has");
 }

@@ -8,7 +8,10 @@ use crate::helpers::{
     rtmp::FakeRtmp,
     until,
 };
-use proto::internal::RecordingTask;
+use proto::{
+    api::StorageProblem,
+    internal::{RecordingTask, STORE_PROBE_PATH, bearer},
+};
 use std::{fs, path::PathBuf};
 
 /// A store that can be swapped for an empty folder, as an unmount does.
@@ -119,4 +122,40 @@ async fn an_edge_with_a_malformed_endpoint_exits_and_names_the_setting() {
     let text = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(64));
     assert!(text.contains("AWS_ENDPOINT_URL must be") && !text.contains(address), "{text}");
+}
+
+/// Asks for a probe, as control-api does.
+async fn probe(world: &World) -> Option<StorageProblem> {
+    let bearer = bearer(&world.truth.keyring().current, &"edge-1".parse().unwrap(), kit::clock::unix());
+    let response = world.http.post(world.url(STORE_PROBE_PATH)).bearer_auth(bearer).send().await.unwrap();
+    response.error_for_status().unwrap().json().await.unwrap()
+}
+
+#[actix_web::test]
+async fn a_requested_probe_reads_what_it_wrote() {
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
+    let (world, _) = World::with_store(&folder, &bucket.settings()).await;
+    assert_eq!(world.http.post(world.url(STORE_PROBE_PATH)).send().await.unwrap().status(), 404);
+    for (unreadable, problem) in [(None, None), (Some("probe"), Some(StorageProblem::StoreUnavailable)), (None, None)] {
+        bucket.state().unreadable = unreadable;
+        assert_eq!(probe(&world).await, problem);
+        assert_eq!(Vec::from_iter(bucket.state().objects.keys()), [".keystone/marker"]);
+    }
+}
+
+#[actix_web::test]
+async fn a_refused_read_is_a_problem_until_that_object_can_be_read() {
+    let folder = Folder::new();
+    let bucket = Bucket::start().await;
+    let world = World::recorded(&folder, &bucket.settings(), &[&clip(2, "")]).await;
+    let key =
+        bucket.state().objects.keys().find(|key| key.starts_with("cam/") && key.ends_with(".m4s")).unwrap().clone();
+    bucket.state().unreadable = Some("cam/");
+    assert_eq!(world.get(0, &format!("/live/{key}")).await.status(), 503);
+    let problem = || world.truth.recordings(|all| all.status.problem);
+    until("it is reported", || async { problem() == Some(StorageProblem::StoreUnavailable) }).await;
+    assert_eq!(probe(&world).await, Some(StorageProblem::StoreUnavailable));
+    bucket.state().unreadable = None;
+    assert_eq!(probe(&world).await, None);
 }

@@ -234,3 +234,25 @@ async fn a_recording_has_what_was_sent_after_the_last_node_died() {
     }
     up.stop().await;
 }
+
+#[tokio::test]
+async fn doctor_uses_the_store_and_fails_with_status_while_it_is_unmounted() {
+    let up = Up::start_default(&[]).await;
+    let says = async |verdict: &str, words: &str| {
+        let report: serde_json::Value = serde_json::from_str(&keystone(&up, &["doctor", "--json"]).await.1).unwrap();
+        let mut findings = report["checks"].as_array().unwrap().iter().filter(|found| found["check"] == "recordings");
+        findings
+            .any(|found| found["verdict"] == verdict && found["reason"].as_str().unwrap().contains(words))
+            .then_some(())
+    };
+    eventually("it works", async || says("OK", "written and read on 2 of 2 edges").await).await;
+    let store = up.cluster.plan().data.root().join("recordings");
+    let away = store.with_extension("away");
+    std::fs::rename(&store, &away).unwrap();
+    std::fs::create_dir(&store).unwrap();
+    eventually("doctor fails", async || says("FAIL", "does not see the cluster's store").await).await;
+    assert!(keystone(&up, &["status"]).await.1.starts_with("PROBLEM"));
+    std::fs::rename(&away, &store).expect("nothing was written to the mount point");
+    eventually("it works again", async || says("OK", "written and read").await).await;
+    up.stop().await;
+}

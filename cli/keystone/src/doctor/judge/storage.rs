@@ -1,7 +1,10 @@
 //! The recording store and the spools, as the edges report them.
 
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
-use crate::doctor::facts::{EdgeStorage, Facts, Storage};
+use crate::doctor::{
+    facts::{EdgeStorage, Facts, Storage},
+    gather::UNPROBED,
+};
 use proto::api::{DiskForecast, StorageAdvice};
 
 const CHECK: &str = "recordings";
@@ -23,7 +26,7 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
         findings.push(warn(CHECK, reason, "set RECORDINGS_URL on every edge, and upgrade older edges"));
     }
     if findings.is_empty() {
-        findings.push(ok(CHECK, format!("store and spool work on {coverage}")));
+        findings.push(ok(CHECK, format!("a segment was written and read on {coverage}")));
     }
     findings.extend(disk.map(|disk| {
         let reason = format!("the disk {}", disk.outlook());
@@ -34,6 +37,10 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
 }
 
 fn problem(report: &EdgeStorage) -> Option<Finding> {
+    if report.problem.as_deref() == Some(UNPROBED) {
+        let reason = format!("{} could not be asked to write and read a segment", report.edge);
+        return Some(warn(CHECK, reason, "check that control-api reaches the edge's address"));
+    }
     let StorageAdvice { reason, remedy, is_failure } =
         StorageAdvice::of(&report.edge, report.problem.as_deref(), report.segments_waiting)?;
     Some(if is_failure { fail(CHECK, reason, remedy) } else { warn(CHECK, reason, remedy) })

@@ -2,8 +2,26 @@
 //! them, and reports the holes.
 
 use crate::store::pg::{Db, StoreResult};
-use proto::{EdgeId, internal::PublisherCheck};
+use proto::{
+    EdgeId,
+    internal::{PublisherCheck, RECORDING_LEASE_SECONDS},
+};
 use serde_json::{Value, json};
+
+/// The recording's edge has saved the last frames of a failed edge if it has outlived that by so long.
+const SAVED_AFTER_SECONDS: u64 = 10;
+
+/// Notes that no other edge has the frames of a check, if the recording's lease has ended at about the time of its last report.
+///
+/// A further report undoes that. It includes leases that are about to end, because they may be taken before it runs again.
+pub async fn mark_orphans(db: &impl Db) -> StoreResult<()> {
+    let sql = "UPDATE recording_checks SET only_copy = true WHERE (recording_id, session_id) IN (
+                   SELECT recording_id, session_id FROM recordings r JOIN recording_checks c ON c.recording_id = r.id
+                   WHERE r.finished_at IS NULL AND r.deleted_at IS NULL AND r.lease_until < now() + interval '1 second'
+                     AND NOT c.closed AND NOT c.only_copy AND c.reported_at + $1 * interval '1 second' > r.lease_until
+                   FOR NO KEY UPDATE OF c SKIP LOCKED)";
+    db.run(sql, &[&(RECORDING_LEASE_SECONDS + SAVED_AFTER_SECONDS)]).await.map(drop)
+}
 
 /// Adds each report to its stream's unfinished recordings, until it has passed their stop. A report can be repeated.
 pub async fn save(db: &impl Db, edge: &EdgeId, checks: &[PublisherCheck]) -> StoreResult<()> {

@@ -2,10 +2,11 @@
 
 use crate::store::pg::{Db, Row, StoreResult, column};
 use proto::{
-    EdgeId, StreamId,
+    EdgeId, SessionId, StreamId,
     fleet::Placement,
-    internal::{EndedPublish, RECORDING_LEASE_SECONDS, RecordingTask, RecordingWork, WorkDetails},
+    internal::{EndedPublish, HeldStart, RECORDING_LEASE_SECONDS, RecordingTask, RecordingWork, WorkDetails},
 };
+use serde_json::{Value, json};
 
 /// How long a stopped recording waits for a silent edge that still had segments in its spool.
 const BACKLOG_TIMEOUT_SECONDS: u64 = 600;
@@ -46,6 +47,35 @@ fn details(row: &Row) -> StoreResult<WorkDetails> {
 
 fn placement(row: &Row) -> StoreResult<Placement> {
     read!(row, Placement { edge: None, stream, node, service, epoch, session, protocol, since_ms })
+}
+
+/// A [`HeldStart`] of a stream that is being recorded, or is to be.
+#[derive(Debug)]
+pub struct NeededStart {
+    pub stream: StreamId,
+    pub session: SessionId,
+    pub is_only_copy: bool,
+    /// False while the publisher's hook is only in a journal.
+    pub is_known: bool,
+    /// Every unfinished recording of the stream has a valid lease.
+    pub has_edge: bool,
+}
+
+pub async fn needed_starts(db: &impl Db, held: &[HeldStart]) -> StoreResult<Vec<NeededStart>> {
+    if held.is_empty() {
+        return Ok(Vec::new());
+    }
+    let sql = "SELECT s.id AS stream, session, is_only_copy, coalesce(has_edge, true) AS has_edge,
+                   EXISTS (SELECT 1 FROM broadcasts WHERE session_id = session)
+                       OR EXISTS (SELECT 1 FROM reconnects WHERE stream_id = s.id AND lost_session = session) AS is_known
+               FROM jsonb_to_recordset($1) AS h (stream text, session uuid, is_only_copy bool) JOIN streams s ON s.id = h.stream,
+                   LATERAL (SELECT bool_and((lease_until > now()) IS TRUE) AS has_edge FROM recordings
+                            WHERE stream_id = s.id AND finished_at IS NULL AND deleted_at IS NULL) r
+               WHERE has_edge IS NOT NULL OR (s.record AND NOT s.rehearsal AND s.deleted_at IS NULL)";
+    let item = |start: &HeldStart| json!({ "stream": start.stream, "session": start.session.uuid(), "is_only_copy": start.is_only_copy });
+    let items: Value = held.iter().map(item).collect();
+    let rows = db.run(sql, &[&items]).await?;
+    rows.all(|row| read!(row, NeededStart { stream, session, is_only_copy, is_known, has_edge }))
 }
 
 /// Moves the unfinished recordings of `streams` to `edge`, whichever edge has them.

@@ -48,7 +48,7 @@ pub async fn batches(db: &impl Db, batches: &[BatchReport]) -> StoreResult<Vec<R
 /// |---|---|
 /// | `holes` | frames that never became a segment. Holes within a second of each other, usually one per track, are one gap |
 /// | `truncated` | the end: the last segment that a publisher's edge saw or, without a closed check, that of the last publish |
-/// | `killed` | what an edge had not saved when it failed with both the publisher and the recording |
+/// | `killed` | what was not saved when the publisher's edge failed together with the recording's, which may be the same |
 /// | `stranded` | segments in a spool that never came back |
 const FINISH: &str = "WITH bounds AS (
     SELECT least((extract(epoch FROM started_at) * 1000)::int8, $7::int8) AS start_ms,
@@ -124,5 +124,5 @@ pub async fn edges(db: &impl Db) -> StoreResult<Vec<EdgeStorage>> {
     let sql = "SELECT edge, problem, segments_waiting, free_bytes FROM recording_edges
                WHERE reported_at + $1 * interval '1 second' > now() ORDER BY edge";
     let rows = db.run(sql, &[&REPORT_TIMEOUT_SECONDS]).await?;
-    rows.all(|row| read!(row, EdgeStorage { edge, problem, segments_waiting, free_bytes }))
+    rows.all(|row| read!(row, EdgeStorage { probed: false, edge, problem, segments_waiting, free_bytes }))
 }

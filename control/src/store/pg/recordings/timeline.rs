@@ -44,7 +44,10 @@ pub struct Excerpt {
 /// The range is in Unix milliseconds.
 pub async fn excerpt(db: &impl Db, stream: &StreamId, relation: Relation, range: &Range<u64>) -> StoreResult<Excerpt> {
     let oldest = recordings(db, stream, relation, &(0..kit::clock::unix_ms()), 1).await?.pop();
-    let oldest_ms = oldest.map(|oldest| oldest.spans().first().map_or(oldest.started_ms, |span| span.start));
+    let first_media = |oldest: &Recorded| oldest.spans().first().map_or(oldest.started_ms, |span| span.start);
+    // Only managers are shown gaps.
+    let oldest_ms =
+        oldest.map(|oldest| if relation >= Relation::Manager { oldest.due_ms() } else { first_media(&oldest) });
     Ok(Excerpt { recordings: recordings(db, stream, relation, range, SPANS_MAX + 1).await?, oldest_ms })
 }
 

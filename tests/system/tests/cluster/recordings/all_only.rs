@@ -1,11 +1,14 @@
-//! A hundred rollovers.
+//! A hundred rollovers, and outages of a minute.
 
 use super::ffmpeg;
 use crate::{
     operator::keystone,
     support::{Scratch, Up, eventually},
 };
-use proto::api::{Page, Recording, RecordingState, Stream, Timeline};
+use proto::{
+    api::{Page, Recording, RecordingState, Stream, Timeline},
+    session::Role,
+};
 use reqwest::Method;
 use serde_json::json;
 use std::time::Duration;
@@ -109,4 +112,45 @@ async fn numbered_frames_are_complete_across_100_rollovers() {
     );
     up.cluster.children().start_again("edge-1").await.unwrap();
     up.stop().await;
+}
+
+/// Two encoders start while `processes` are away. One of them also ends before they are back.
+async fn records_from_the_start_without(processes: &[&str]) {
+    let folder = Scratch::new("outage");
+    let source = folder.path().join("source.flv").display().to_string();
+    assert!(ffmpeg(&ENCODE.replace("-t 400", "-t 70")).arg(&source).status().await.unwrap().success());
+    let mut up = Up::start_default(&[]).await;
+    let mut encoders = Vec::new();
+    for seconds in [58, 70] {
+        let (stream, _) = up.recorded_stream().await;
+        let url = format!("{}?token={}", up.rtmp(0, &stream.id), up.token(&stream.id, Role::Publish).await.token);
+        encoders.push((stream, seconds, ffmpeg(&format!("-re -i {source} -t {seconds} -c copy -f flv {url}"))));
+    }
+    for name in processes {
+        up.cluster.children().stop_one(name).await.unwrap();
+    }
+    let mut running = Vec::from_iter(encoders.iter_mut().map(|(.., encoder)| encoder.spawn().unwrap()));
+    assert!(running[0].wait().await.unwrap().success());
+    for name in processes {
+        up.cluster.children().start_again(name).await.unwrap();
+    }
+    assert!(running[1].wait().await.unwrap().success());
+    for (stream, seconds, _) in encoders {
+        let ready = up.complete(&stream).await;
+        let frames = decode(&ready.mp4).await;
+        // `-t` cuts in the order of decoding, so the last frames may be from after it.
+        assert!(frames.starts_with(&Vec::from_iter(0..seconds * 10)), "{seconds} s: {frames:?}");
+        assert_eq!(ready.gaps, 0, "{seconds} s");
+    }
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_broadcast_that_starts_without_postgres_is_recorded_whole() {
+    records_from_the_start_without(&["postgres"]).await;
+}
+
+#[tokio::test]
+async fn a_broadcast_that_starts_without_control_api_is_recorded_whole() {
+    records_from_the_start_without(&["control-0", "control-1"]).await;
 }
