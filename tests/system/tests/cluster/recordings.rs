@@ -245,7 +245,7 @@ async fn doctor_uses_the_store_and_fails_with_status_while_it_is_unmounted() {
             .any(|found| found["verdict"] == verdict && found["reason"].as_str().unwrap().contains(words))
             .then_some(())
     };
-    eventually("it works", async || says("OK", "written and read on 2 of 2 edges").await).await;
+    eventually("it works", async || says("ok", "written and read on 2 of 2 edges").await).await;
     let store = up.cluster.plan().data.root().join("recordings");
     let away = store.with_extension("away");
     std::fs::rename(&store, &away).unwrap();
@@ -253,6 +253,6 @@ async fn doctor_uses_the_store_and_fails_with_status_while_it_is_unmounted() {
     eventually("doctor fails", async || says("FAIL", "does not see the cluster's store").await).await;
     assert!(keystone(&up, &["status"]).await.1.starts_with("PROBLEM"));
     std::fs::rename(&away, &store).expect("nothing was written to the mount point");
-    eventually("it works again", async || says("OK", "written and read").await).await;
+    eventually("it works again", async || says("ok", "written and read").await).await;
     up.stop().await;
 }
