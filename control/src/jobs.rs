@@ -1,6 +1,7 @@
 //! Background jobs. Each is safe to run on several control-apis at once; leases only avoid duplicate work.
 
 mod audience;
+mod backlogs;
 pub mod events;
 pub mod prune;
 pub mod recordings;
@@ -18,7 +19,8 @@ use crate::{
     quotas::AccountQuotas,
     secrets::{publish, reseal},
     store::{
-        pg::{self, claims, diagnostics, retention, streams, views, webhooks},
+        copies,
+        pg::{self, claims, retention, streams, views, webhooks},
         queue,
     },
     streams::Streams,
@@ -125,6 +127,8 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(500, "journal", |jobs| Box::pin(jobs.hooks.write_journal()));
     every(5_000, "homes", |jobs| Box::pin(jobs.reconciler.compare_placements()));
     every(1_000, "rebuild", |jobs| Box::pin(jobs.reconciler.refill_redis()));
+    every(60_000, "copies", |jobs| Box::pin(copies::compare_all(&jobs.ports.pg, &jobs.ports.kv)));
+    every(1_000, "refusals", |jobs| Box::pin(crate::problems::share_refusals(&jobs.ports, &jobs.presence.url).map(Ok)));
     every(5_000, "private", |jobs| Box::pin(end_private_viewers(&jobs.ports, &jobs.claims)));
     every(2_000, "rehearsals", |jobs| Box::pin(audience::clear_rehearsals(&jobs.ports, &jobs.claims)));
     every(60_000, "audience", |jobs| Box::pin(audience::revoke_lapsed(&jobs.ports, &jobs.claims)));
@@ -141,7 +145,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(5_000, "scaling", |jobs| Box::pin(crate::scaling::update(&jobs.ports, &jobs.config.scaling).err_into()));
     every(10_000, "reseal", |jobs| Box::pin(renew_seals(&jobs.ports)));
     every(10_000, "problems", |jobs| Box::pin(jobs.report_problems()));
-    every(15_000, "backlogs", |jobs| Box::pin(measure_backlogs(&jobs.ports)));
+    every(15_000, "backlogs", |jobs| Box::pin(backlogs::measure(&jobs.ports)));
     every(3_600_000, "prune", |jobs| Box::pin(prune::run_once(&jobs.ports, &jobs.config).err_into()));
     every(5_000, "erase", |jobs| Box::pin(retention::erase_deleted_streams(&jobs.ports.pg).err_into()));
     if jobs.outbox.is_some() {
@@ -318,17 +322,6 @@ async fn renew_seals(ports: &Ports) -> Result<(), Failure> {
             );
         }
     }
-    Ok(())
-}
-
-async fn measure_backlogs(ports: &Ports) -> Result<(), Failure> {
-    let webhooks = diagnostics::webhooks(&ports.pg).await?;
-    let restreams = diagnostics::restreams(&ports.pg).await?;
-    let metrics = &ports.metrics.media;
-    metrics.webhook_pending.set(webhooks.pending.try_into()?);
-    metrics.webhook_oldest.set(webhooks.oldest_pending_seconds.try_into()?);
-    metrics.restreams_failing.set(restreams.failing.try_into()?);
-    metrics.sources_failing.set(crate::store::pg::sources::failing(&ports.pg, 1).await?.1);
     Ok(())
 }
 

@@ -67,6 +67,7 @@ pub struct Ports {
     pub sessions: Arc<SessionTable>,
     pub secrets: Arc<SharedSecrets>,
     pub lossy: LossyLinks,
+    pub refusals: Arc<parking_lot::Mutex<cluster::problems::ReportedRefusals>>,
     pub metrics: Metrics,
     pub supervisor: Supervisor,
 }

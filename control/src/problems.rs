@@ -13,11 +13,12 @@ use crate::{
         pg::{account_limits, notices, problems as store, recordings::retention, sources},
     },
 };
-use cluster::problems::{packet_loss, problems, silent_controls, wrong_control_clock};
+use cluster::problems::{packet_loss, silent_controls, wrong_control_clock};
 use kit::kv::Cmd;
 use proto::{
     api::ClusterProblem,
     fleet::{ControlInfo, EdgeInfo},
+    internal::RefusalsReport,
     keys,
     node::NodeState,
 };
@@ -25,10 +26,31 @@ use proto::{
 /// The most streams or accounts that are listed for each kind of problem.
 const STREAMS_MAX: i64 = 5_000;
 
+/// What the stores refuse. It is known without either of them.
+pub fn of_stores(ports: &Ports) -> Vec<ClusterProblem> {
+    ports.refusals.lock().problems(kit::clock::unix_ms())
+}
+
+/// Tells every control-api what the stores refuse this one, whose address is `url`.
+pub async fn share_refusals(ports: &Ports, url: &str) {
+    let refusals = kit::refusals::recent();
+    if refusals.is_empty() {
+        return;
+    }
+    let report = RefusalsReport { service: format!("the control-api at {url}"), refusals };
+    ports.refusals.lock().learn(report.clone(), kit::clock::unix_ms());
+    let Some(caller) = ports.health.controls.caller() else { return };
+    let others = ports.health.controls.others().into_iter();
+    let targets: Vec<_> = others.map(|(id, url)| (id, format!("{url}/internal/v1/health"))).collect();
+    // One that does not respond gets the next report.
+    futures_util::future::join_all(targets.iter().map(|(id, url)| ports.post(id, &caller, url, &report))).await;
+}
+
 /// The faults of edges, control-apis and their links. They are known without PostgreSQL.
 pub async fn of_services(ports: &Ports, edges: &[EdgeInfo]) -> Vec<ClusterProblem> {
     let now_ms = kit::clock::unix_ms();
-    let mut problems = problems(edges, now_ms);
+    let mut problems = of_stores(ports);
+    problems.extend(cluster::problems::problems(edges, now_ms));
     let controls = entries::<ControlInfo>(&ports.kv, keys::CONTROLS).await.unwrap_or_default();
     for (control, problem) in silent_controls(&controls, now_ms) {
         let stopped =

@@ -27,7 +27,7 @@ proto::labels! {
     /// What was decided with less than the full knowledge, because Redis or control-api was unavailable.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Degraded {
-        /// A token passed on its signature.
+        /// A token was asked of control-api.
         Token = "token",
         /// A stream key was asked of control-api.
         Key = "key",
@@ -37,7 +37,7 @@ proto::labels! {
         Visibility = "visibility",
         /// A single-use token could not be given back.
         GiveBack = "give_back",
-        /// A viewer limit was not checked.
+        /// A viewer limit was checked for this edge alone.
         Seat = "seat",
         /// A session could not be looked up and was presumed to be running, or its end was not reported to other edges
         /// at once.

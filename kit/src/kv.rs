@@ -6,6 +6,8 @@
 mod cmd;
 mod config;
 mod connection;
+pub mod copies;
+pub mod events;
 pub mod placed;
 mod redis;
 

@@ -16,6 +16,7 @@ pub mod problem;
 pub mod process;
 pub mod random;
 pub mod rate;
+pub mod refusals;
 pub mod settings;
 pub mod shutdown;
 pub mod telemetry;

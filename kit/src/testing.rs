@@ -272,4 +272,19 @@ mod tests {
         drop(redis);
         assert!(!ping(port) && !dir.exists());
     }
+
+    #[test]
+    fn the_restricted_server_has_the_manuals_acl() {
+        let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/vms.md")).unwrap();
+        assert!(manual.contains(&format!("`{REDIS_ACL}`")));
+    }
+
+    #[test]
+    #[should_panic(expected = "the manual's ACL has denied")]
+    fn a_key_outside_the_acl_fails_the_test() {
+        let redis = TestRedis::restricted();
+        let mut socket = TcpStream::connect(redis.addr()).unwrap();
+        socket.write_all(b"GET other\r\nQUIT\r\n").unwrap();
+        socket.read_to_end(&mut Vec::new()).unwrap();
+    }
 }

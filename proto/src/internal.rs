@@ -4,6 +4,7 @@ mod forward;
 mod publishers;
 mod recordings;
 mod sources;
+mod stores;
 mod transcoding;
 mod usage;
 mod work;
@@ -16,6 +17,7 @@ pub use sources::{
     Cover, SOURCE_TEST_PATH, SOURCES_INTERVAL, SOURCES_MAX, Schedule, SourceAddress, SourceInput, SourceReport,
     SourceWork, SourcesRequest, source_credential, source_hash,
 };
+pub use stores::*;
 pub use transcoding::*;
 pub use usage::*;
 pub use work::*;

@@ -10,6 +10,10 @@ pub const SECRETS: &str = "ks:secrets";
 /// Marks Redis as populated by control-api. Its absence, after a flush or a restart without persistence, triggers a
 /// rebuild.
 pub const FILLED: &str = "ks:filled";
+/// The value of [`FILLED`] while Redis has missed no change. Only then does it tell whether a token is valid.
+pub const WHOLE: &str = "1";
+/// The value of [`FILLED`] when Redis has kept its data, but may have missed changes.
+pub const BEHIND: &str = "behind";
 /// Never exists. Deleting it shows whether the server accepts writes.
 pub const WRITE_PROBE: &str = "ks:write-probe";
 /// Hash of control id → [`crate::fleet::ControlInfo`] JSON with its own `seen_at`.
@@ -91,10 +95,8 @@ pub fn placement(stream: &StreamId) -> String {
 /// Set of the streams that have a [`placement`], or had one in the last seconds.
 pub const PLACED: &str = "ks:placed";
 
-/// [`crate::fleet::KeyCache`] JSON of a valid stream key by its SHA-256 in hexadecimal; expires with the key or after [`STREAM_TTL_SECONDS`].
-pub fn stream_key(hash: &str) -> String {
-    format!("ks:key:{hash}")
-}
+/// Hash of stream id → [`crate::fleet::StreamCopy`] JSON; no expiry. Deleted streams and those of disabled owners are absent.
+pub const COPIES: &str = "ks:copies";
 
 /// [`crate::session::Session`] JSON; kept for [`CLOSED_SESSION_TTL_SECONDS`] after the end.
 pub fn session(session: &SessionId) -> String {

@@ -3,11 +3,46 @@
 use proto::{
     api::ClusterProblem,
     fleet::{ControlInfo, EdgeInfo, FLEET_ALIVE_MS},
+    internal::{RefusalsReport, Store, StoreRefusal},
 };
+use std::collections::BTreeMap;
 
 /// A process that stopped reporting without signing off is listed for this long, unless another one takes its address.
 pub const LOST_LISTED_MS: u64 = 600_000;
 const CLOCK_WRONG: &str = "clock_wrong";
+
+/// The limit on reported refusals. Each service has at most one per store.
+const REFUSALS_MAX: usize = 1_024;
+
+/// What stores refuse the services, as those report it. A report counts for as long as an entry in Redis does.
+#[derive(Debug, Default)]
+pub struct ReportedRefusals(BTreeMap<(String, Store), (StoreRefusal, u64)>);
+
+impl ReportedRefusals {
+    pub fn learn(&mut self, RefusalsReport { service, refusals }: RefusalsReport, now_ms: u64) {
+        self.0.retain(|_, (_, at_ms)| now_ms.saturating_sub(*at_ms) < FLEET_ALIVE_MS);
+        for refusal in refusals.into_iter().take(REFUSALS_MAX.saturating_sub(self.0.len())) {
+            self.0.insert((service.clone(), refusal.store), (refusal, now_ms));
+        }
+    }
+
+    pub fn problems(&self, now_ms: u64) -> Vec<ClusterProblem> {
+        let current = self.0.iter().filter(|(_, (_, at_ms))| now_ms.saturating_sub(*at_ms) < FLEET_ALIVE_MS);
+        current.map(|((service, _), (refusal, _))| store_refused(service, refusal)).collect()
+    }
+}
+
+fn store_refused(service: &str, StoreRefusal { store, operation, cause }: &StoreRefusal) -> ClusterProblem {
+    let name = store.name();
+    let detail = format!("{name} refused {service} `{operation}` ({cause})");
+    let remedy = match store {
+        Store::Postgres => {
+            "check the role's privileges, the migrations and the disk, and that DATABASE_URL leads to the primary"
+        }
+        Store::Redis => "check the user's ACL and `maxmemory`, and that REDIS_URL leads to the primary",
+    };
+    ClusterProblem::new(ClusterProblem::STORE_REFUSED, &format!("{name} and {service}"), detail).with_remedy(remedy)
+}
 
 pub const fn is_alive(edge: &EdgeInfo, now_ms: u64) -> bool {
     now_ms.saturating_sub(edge.seen_at_ms) < FLEET_ALIVE_MS
@@ -148,6 +183,18 @@ mod tests {
                 "the clock of the control-api at c is 6 s ahead"
             ]
         );
+    }
+
+    #[test]
+    fn a_refusal_is_listed_while_its_service_reports_it() {
+        let refusal = StoreRefusal { store: Store::Redis, operation: "SET ks:a".into(), cause: "OOM".into() };
+        let mut reported = ReportedRefusals::default();
+        for at_ms in [0, 3_000] {
+            reported.learn(RefusalsReport { service: "the edge at a".into(), refusals: vec![refusal.clone()] }, at_ms);
+        }
+        let details: Vec<_> = reported.problems(12_999).into_iter().map(|problem| problem.detail).collect();
+        assert_eq!(details, ["Redis refused the edge at a `SET ks:a` (OOM)"]);
+        assert_eq!(reported.problems(13_000), []);
     }
 
     #[test]

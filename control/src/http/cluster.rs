@@ -62,5 +62,10 @@ pub async fn list_problems(
     ports: Data<Ports>,
     config: Data<Config>,
 ) -> Result<web::Json<Page<ClusterProblem>>, ApiError> {
-    Ok(web::Json(Page { items: problems::all(&ports, &config).await?, next_cursor: None }))
+    let items = problems::all(&ports, &config).await.or_else(|error| {
+        // The store that refuses may be the reason why the other problems are unknown.
+        let refusals = problems::of_stores(&ports);
+        if refusals.is_empty() { Err(error) } else { Ok(refusals) }
+    })?;
+    Ok(web::Json(Page { items, next_cursor: None }))
 }

@@ -27,10 +27,9 @@ use cluster::{
 use proto::{
     NodeId, SessionId, StreamId,
     access::StreamAccess,
-    fleet::KeyCache,
     internal::{
         Credential, PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer, SESSIONS_BATCH_MAX,
-        SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest,
+        SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest, VerifyRequest, VerifyTokenRequest,
     },
     journal::{BATCH_MAX, JournalRequest},
     node::{LookRequest, NodeReport},
@@ -94,14 +93,21 @@ pub async fn release(
 
 pub async fn verify_key(
     _: Edge,
-    body: Json<VerifyKeyRequest>,
+    body: Json<VerifyRequest>,
     hooks: Data<Hooks<Ports>>,
-) -> Result<web::Json<KeyCache>, ApiError> {
-    let hash = &body.value.hash;
-    if hash.len() != 64 || !hash.bytes().all(|b| b.is_ascii_hexdigit() && !b.is_ascii_uppercase()) {
-        return Err(ApiError::KeyNotFound);
+) -> Result<HttpResponse, ApiError> {
+    match body.value {
+        VerifyRequest::Key(VerifyKeyRequest { hash }) => {
+            if hash.len() != 64 || !hash.bytes().all(|b| b.is_ascii_hexdigit() && !b.is_ascii_uppercase()) {
+                return Err(ApiError::KeyNotFound);
+            }
+            Ok(HttpResponse::Ok().json(hooks.find_key(&hash).await?.ok_or(ApiError::KeyNotFound)?))
+        }
+        VerifyRequest::Token(VerifyTokenRequest { stream, jti }) => {
+            let is_valid = hooks.is_token_valid(&stream, &jti).await?;
+            if is_valid { Ok(HttpResponse::NoContent().finish()) } else { Err(ApiError::TokenNotFound) }
+        }
     }
-    hooks.find_key(hash).await?.map(web::Json).ok_or(ApiError::KeyNotFound)
 }
 
 fn stream_id(text: &str) -> Result<StreamId, ApiError> {

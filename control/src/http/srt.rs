@@ -12,6 +12,7 @@ use actix_web::{
 use proto::{
     StreamId,
     api::{SetSrtPassphrase, SrtPassphrase},
+    internal::PassphraseAnswer,
 };
 
 /// Set a stream's SRT passphrase
@@ -44,8 +45,7 @@ pub async fn passphrase(
     _: Edge,
     path: web::Path<String>,
     streams: Data<Streams>,
-) -> Result<web::Json<SrtPassphrase>, ApiError> {
+) -> Result<web::Json<PassphraseAnswer>, ApiError> {
     let stream = StreamId::parse(&path).map_err(|_| ApiError::StreamNotFound)?;
-    let passphrase = streams.srt_passphrase(&stream).await?.ok_or(ApiError::StreamNotFound)?;
-    Ok(web::Json(SrtPassphrase { passphrase }))
+    streams.srt_passphrase(&stream).await?.map(web::Json).ok_or(ApiError::StreamNotFound)
 }

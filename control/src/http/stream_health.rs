@@ -6,13 +6,17 @@ use super::{
 };
 use crate::{
     error::ApiError,
+    ports::Ports,
     store::pg::{Pg, periodic, stream_health as store},
 };
 use actix_web::{
     HttpResponse,
     web::{self, Data},
 };
-use proto::api::{HealthReport, StreamHealth};
+use proto::{
+    api::{HealthReport, StreamHealth},
+    internal::HealthRequest,
+};
 
 /// A report with every possible warning has less than 4 KiB.
 const REQUEST_BYTES_MAX: usize = HealthReport::BATCH_MAX * 4 * 1024;
@@ -27,9 +31,12 @@ pub async fn stream_health(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Strea
     Ok(web::Json(store::get(&**pg, &owner.stream.details.id).await?))
 }
 
-/// `POST /internal/v1/health`: stores a list of reports and responds with 204.
-pub async fn report(edge: Edge, upload: Upload, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    let reports = upload.report::<Vec<HealthReport>>(&edge, REQUEST_BYTES_MAX).await?;
-    periodic(store::save(&**pg, &reports.value)).await?;
+/// `POST /internal/v1/health`: responds with 204.
+pub async fn report(edge: Edge, upload: Upload, ports: Data<Ports>) -> Result<HttpResponse, ApiError> {
+    let request = upload.report::<HealthRequest>(&edge, REQUEST_BYTES_MAX).await?;
+    match &request.value {
+        HealthRequest::Publishers(reports) => periodic(store::save(&ports.pg, reports)).await?,
+        HealthRequest::Stores(report) => ports.refusals.lock().learn(report.clone(), kit::clock::unix_ms()),
+    }
     Ok(HttpResponse::NoContent().finish())
 }

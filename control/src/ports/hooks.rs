@@ -19,13 +19,13 @@ use cluster::{
         ports::{HookPorts, Playing, TokenState},
     },
 };
-use kit::{
-    clock,
-    kv::{Cmd, KvError, Reply},
+use kit::kv::{
+    Cmd, Reply,
+    copies::{self, Copied},
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::KeyCache,
+    fleet::{KeyCache, StreamCopy},
     internal::Credential,
     journal::{BATCH_MAX, ENTRIES_MAX, LEASE},
     keys,
@@ -70,7 +70,8 @@ impl Ports {
     /// False if Redis has lost data or missed changes. It could then report a valid token as missing, or a revoked one
     /// as valid.
     async fn is_filled(&self) -> bool {
-        !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(reply) if reply.text() != Some(WHOLE))
+        !self.cache.is_behind()
+            && self.kv.one(Cmd::get(keys::FILLED)).await.is_ok_and(|reply| reply.text() == Some(WHOLE))
     }
 
     async fn token_state(&self, jti: &TokenId, by: Option<SessionId>) -> TokenState {
@@ -79,17 +80,10 @@ impl Ports {
             Some(session) => self.kv.one(Cmd::eval(TAKE, &key).arg(session.to_string())).await,
             None => self.kv.one(Cmd::get(&key)).await,
         };
-        let reply = match asked {
-            Ok(reply) => reply,
-            Err(error) => {
-                if error != KvError::Unavailable {
-                    tracing::error!(%error, "cannot look up a token in Redis");
-                }
-                return TokenState::Unknown;
-            }
-        };
+        let Ok(reply) = asked else { return TokenState::Unknown };
         match (reply.text(), by) {
-            (Some(_), None) => TokenState::Valid,
+            (Some(_), None) if self.is_filled().await => TokenState::Valid,
+            (Some(_), None) => TokenState::Unknown,
             (Some("ok"), Some(_)) if self.is_filled().await => TokenState::Valid,
             (Some("ok"), Some(session)) => {
                 self.return_token(jti, session).await;
@@ -116,17 +110,13 @@ impl HookPorts for Ports {
         self.known_secrets()?.media.verify(text, now_unix).map_err(|_| Refusal::Token)
     }
 
+    async fn copy(&self, stream: &StreamId) -> Option<StreamCopy> {
+        let reply = self.kv.one(copies::read(stream)).await.ok()?;
+        Copied::of(&reply).stream().filter(|_| !self.cache.is_behind())
+    }
+
     async fn find_key(&self, hash: &str) -> StoreResult<Option<KeyCache>> {
-        let now = clock::unix();
-        let valid = |key: &KeyCache| key.expires_at.is_none_or(|end| now < end);
-        if let Ok(Some(key)) = self.kv.json::<KeyCache>(&keys::stream_key(hash)).await {
-            return Ok(Some(key).filter(valid));
-        }
-        let found = stream_keys::find(&self.pg, hash).await?.filter(valid);
-        if let Some(key) = &found {
-            self.cache.write("stream_key", vec![cache::stream_key_read(hash, key)]).await;
-        }
-        Ok(found)
+        stream_keys::find(&self.pg, hash).await
     }
 
     async fn use_token(&self, jti: &TokenId, by: Option<SessionId>) -> TokenState {

@@ -148,7 +148,7 @@ impl MonitorPorts for Ports {
 
 impl Ports {
     /// Posts to another control-api; `None` while the cluster's secrets are not known.
-    async fn post(
+    pub(crate) async fn post(
         &self,
         control: &ControlId,
         by: &EdgeId,

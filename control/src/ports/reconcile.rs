@@ -5,7 +5,7 @@ use crate::{
     domain::stream::Facts,
     store::{
         cache::{self, BEHIND, WHOLE},
-        pg::{stream_keys, streams, tokens},
+        pg::{streams, tokens},
     },
 };
 use cluster::{
@@ -14,7 +14,7 @@ use cluster::{
     recovery::ports::{Contents, NodeRun, ReconcilePorts},
 };
 use gossip::OnNode;
-use kit::kv::{Cmd, KvError, Reply, placed};
+use kit::kv::{Cmd, KvError, Reply, copies, placed};
 use proto::{ClientId, NodeId, ServiceId, SessionId, StreamId, api::Token, fleet::Placement, keys};
 use std::collections::HashMap;
 
@@ -89,20 +89,20 @@ impl ReconcilePorts for Ports {
 
     async fn redis_contents(&self) -> Result<(Contents, u64), RedisUnavailable> {
         self.cache.catch_up().await;
-        let replies =
-            self.kv.run([keys::FILLED, keys::EVENTS_NUMBER, keys::VIEWER_EVENTS_NUMBER].map(Cmd::get).into()).await;
-        let [found, numbers @ ..] =
-            <[_; 3]>::try_from(replies.map_err(unavailable)?).map_err(|_| unavailable(KvError::Shape))?;
+        let mut reads = vec![copies::read_state()];
+        reads.extend([keys::FILLED, keys::EVENTS_NUMBER, keys::VIEWER_EVENTS_NUMBER].map(Cmd::get));
+        let replies = self.kv.run(reads).await.map_err(unavailable)?;
+        let [state, found, numbers @ ..] = <[_; 4]>::try_from(replies).map_err(|_| unavailable(KvError::Shape))?;
         let contents = match found.text() {
-            Some(WHOLE) => Contents::Complete,
-            Some(BEHIND) => Contents::Behind,
+            Some(WHOLE) if state.text() == Some(copies::TRUSTED) => Contents::Complete,
+            Some(WHOLE | BEHIND) => Contents::Behind,
             _ => Contents::Lost,
         };
         Ok((contents, numbers.iter().filter_map(|number| number.text()?.parse::<u64>().ok()).sum()))
     }
 
     async fn mark_redis_lost(&self) -> Result<(), RedisUnavailable> {
-        self.kv.one(Cmd::del(keys::FILLED)).await.map(drop).map_err(unavailable)
+        self.kv.run(vec![copies::distrust(), Cmd::del(keys::FILLED)]).await.map(drop).map_err(unavailable)
     }
 
     async fn mark_redis_complete(&self, events: u64) -> Result<(), RedisUnavailable> {
@@ -112,6 +112,7 @@ impl ReconcilePorts for Ports {
 
     async fn refill_rights(&self, lost: bool, complete_ms: u64) -> Result<usize, Failure> {
         self.refill_changes().await?;
+        crate::store::copies::compare_all(&self.pg, &self.kv).await?;
         self.refill_tokens(lost, complete_ms).await
     }
 
@@ -124,15 +125,13 @@ const BATCH: i64 = 1_000;
 const COMMANDS_MAX: usize = 1_000;
 
 impl Ports {
-    /// Refreshes recently changed streams and keys, for which Redis may still have stale entries.
+    /// Refreshes recently changed streams, for which Redis may still have stale entries.
     async fn refill_changes(&self) -> Result<(), Failure> {
         let changed = streams::recently_changed(&self.pg).await?;
-        let ended = stream_keys::recently_expired(&self.pg).await?;
         let stream = |(facts, deleted): &(Facts, bool)| {
             if *deleted { Cmd::del(&keys::stream(&facts.id)) } else { cache::stream(facts) }
         };
-        let mut commands: Vec<Cmd> = changed.iter().map(stream).collect();
-        commands.extend(ended.iter().map(|(hash, key)| cache::stream_key(hash, key)));
+        let commands: Vec<Cmd> = changed.iter().map(stream).collect();
         for part in commands.chunks(COMMANDS_MAX) {
             self.kv.run(part.to_vec()).await?;
         }

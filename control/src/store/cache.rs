@@ -1,40 +1,35 @@
 //! Propagates changes from PostgreSQL to Redis. If Redis is unavailable, the change still holds, the skipped write is counted, and Redis is
 //! refilled once it recovers ([`Cache::catch_up`]).
 
-use super::snapshots::Snapshots;
+use super::{pg::Pg, snapshots::Snapshots};
 use crate::{domain::stream::Facts, metrics::Metrics};
 use kit::{
     clock,
-    kv::{Cmd, Kv, KvError, placed},
+    kv::{Cmd, Kv, KvError, copies, placed},
 };
-use proto::{
-    EdgeId, StreamId, TokenId, UserId,
-    api::Token,
-    event::Event,
-    fleet::{KeyCache, Placement},
-    keys,
-};
+use proto::{StreamId, TokenId, UserId, api::Token, event::Event, fleet::Placement, keys};
 use serde::de::DeserializeOwned;
 use std::{
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
 
-pub use kit::kv::placed::unplace;
+pub use kit::kv::{
+    events::{Audience, event, event_for},
+    placed::unplace,
+};
+pub use proto::keys::{BEHIND, WHOLE};
 
 /// Reconciliation renews placements every few seconds, so one whose deletion was lost expires by itself.
 const PLACEMENT_TTL: Duration = Duration::from_secs(600);
 /// How long the revocation of an expired token is kept, in seconds, to allow for clock skew.
 const REVOKED_KEPT_SECONDS: u64 = 3600;
 
-/// The value of [`keys::FILLED`] when Redis has kept its data but missed some changes. See also [`WHOLE`].
-pub const BEHIND: &str = "behind";
-/// The value of [`keys::FILLED`] when Redis is up to date.
-pub const WHOLE: &str = "1";
-
 /// Writes to Redis, and tracks whether it has missed any writes.
 #[derive(Debug)]
 pub struct Cache {
+    /// The source of the streams' copies. Without it, a changed stream has none until the next comparison.
+    pg: Option<Pg>,
     kv: Kv,
     metrics: Metrics,
     /// Redis missed a change and must be refilled once it is back.
@@ -45,7 +40,11 @@ pub struct Cache {
 
 impl Cache {
     pub fn new(kv: Kv, metrics: Metrics) -> Self {
-        Self { kv, metrics, behind: AtomicBool::new(false), snapshots: Snapshots::default() }
+        Self { pg: None, kv, metrics, behind: AtomicBool::new(false), snapshots: Snapshots::default() }
+    }
+
+    pub fn with_copies(self, pg: Pg) -> Self {
+        Self { pg: Some(pg), ..self }
     }
 
     /// A best-effort write; a failure is counted. Returns whether it succeeded.
@@ -65,8 +64,28 @@ impl Cache {
     /// A required write; a failure schedules a refill.
     async fn write_required(&self, what: &'static str, commands: Vec<Cmd>) {
         if !self.write(what, commands).await {
-            self.behind.store(true, Ordering::Relaxed);
+            self.mark_behind();
         }
+    }
+
+    /// A required write after a change of what a stream's copy holds. The old copy goes first, so that no failure leaves it in force.
+    async fn write_with_copy(&self, what: &'static str, stream: &StreamId, commands: Vec<Cmd>) {
+        if !self.write(what, [vec![copies::remove(stream)], commands].concat()).await {
+            return self.mark_behind();
+        }
+        let Some(pg) = &self.pg else { return };
+        if let Err(error) = Box::pin(super::copies::compare(pg, &self.kv, std::slice::from_ref(stream))).await {
+            tracing::warn!(%stream, %error, "a stream has no copy in Redis until the next comparison");
+        }
+    }
+
+    fn mark_behind(&self) {
+        self.behind.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether Redis has missed a change of this process, and has not been told yet.
+    pub fn is_behind(&self) -> bool {
+        self.behind.load(Ordering::Relaxed)
     }
 
     /// Requests a refill if a write was skipped and Redis has recovered. Any control-api that finds [`keys::FILLED`] missing or [`BEHIND`]
@@ -75,16 +94,15 @@ impl Cache {
         if !self.behind.swap(false, Ordering::Relaxed) {
             return;
         }
-        // Only if the key still exists, because its absence means that Redis has lost everything.
-        if self.kv.one(Cmd::on("SET", keys::FILLED).arg(BEHIND).arg("XX")).await.is_err() {
-            self.behind.store(true, Ordering::Relaxed);
+        if self.kv.run(copies::mark_behind()).await.is_err() {
+            self.mark_behind();
         }
     }
 
     pub async fn stream_changed(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
-        self.write_required("stream", vec![stream(facts), event(&change)]).await;
+        self.write_with_copy("stream", &facts.id, vec![stream(facts), event(&change)]).await;
     }
 
     /// Deletes the cached stream, so that edges ask control-api. If its owner is disabled, they learn that it does not
@@ -92,7 +110,7 @@ impl Cache {
     pub async fn stream_hidden(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
-        self.write_required("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
+        self.write_with_copy("stream", &facts.id, vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
     }
 
     /// Something about a stream's recordings changed, such as their visibility, clips or captions, so edges must ask
@@ -111,22 +129,18 @@ impl Cache {
             self.token_revoked(token).await;
         }
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: true };
-        self.write_required("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
+        self.write_with_copy("stream", &facts.id, vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
     }
 
     /// Stream keys were revoked with immediate effect.
     pub async fn keys_revoked(&self, stream: &StreamId, hashes: &[String]) {
-        let ended = KeyCache { stream: stream.clone(), expires_at: Some(clock::unix()) };
-        for hash in hashes {
-            let change = Event::KeyRevoked { hash: hash.clone() };
-            self.write_required("stream_key", vec![stream_key(hash, &ended), event(&change)]).await;
-        }
+        let revoked = hashes.iter().map(|hash| event(&Event::KeyRevoked { hash: hash.clone() }));
+        self.write_with_copy("stream_key", stream, revoked.collect()).await;
     }
 
-    /// A replaced stream key stays valid during the overlap.
-    pub async fn key_retired(&self, stream: &StreamId, hash: &str, expires_at: u64) {
-        let key = KeyCache { stream: stream.clone(), expires_at: Some(expires_at) };
-        self.write_required("stream_key", vec![stream_key(hash, &key)]).await;
+    /// A stream has a new key, an end for an old one, or another SRT passphrase.
+    pub async fn credentials_changed(&self, stream: &StreamId) {
+        self.write_with_copy("stream_key", stream, Vec::new()).await;
     }
 
     pub async fn token_issued(&self, issued: &Token) {
@@ -140,44 +154,6 @@ impl Cache {
         commands.push(event(&Event::TokenRevoked { jti: token.id, expires_at: revoked_until(token) }));
         self.write_required("token", commands).await;
     }
-}
-
-/// Numbers an event and publishes it as a [`proto::event::EventEnvelope`]. The arguments are its JSON, the channels for everyone and for
-/// control-apis, an optional edge channel, and the mode: `all`, `some`, or `try`, which falls back to everyone if that edge is not
-/// subscribed.
-const PUBLISH_EVENT: &str = "
-local to_all = ARGV[5] == 'all'
-if ARGV[4] ~= '' and redis.call('PUBLISH', ARGV[4], ARGV[1]) == 0 and ARGV[5] == 'try' then to_all = true end
-local n = redis.call('INCR', KEYS[to_all and 1 or 2])
-local total = n + (redis.call('GET', KEYS[to_all and 2 or 1]) or 0)
-local head = string.format('{\"n\":%d,\"total\":%d,', to_all and n or 0, total)
-redis.call('PUBLISH', ARGV[to_all and 2 or 3], head .. string.sub(ARGV[1], 2))
-return n";
-
-/// Who receives an event besides the control-apis.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Audience<'a> {
-    AllEdges,
-    NoEdge,
-    /// Falls back to all edges if this one has not subscribed to its channel, as in 0.2.
-    Edge(&'a EdgeId),
-    /// An edge that has probably failed.
-    LostEdge(&'a EdgeId),
-}
-
-pub fn event(event: &Event) -> Cmd {
-    event_for(Audience::AllEdges, event)
-}
-
-pub fn event_for(audience: Audience<'_>, event: &Event) -> Cmd {
-    let (channel, mode) = match audience {
-        Audience::AllEdges => (String::new(), "all"),
-        Audience::NoEdge => (String::new(), "some"),
-        Audience::Edge(edge) => (keys::edge_channel(edge), "try"),
-        Audience::LostEdge(edge) => (keys::edge_channel(edge), "some"),
-    };
-    let script = Cmd::new("EVAL").arg(PUBLISH_EVENT).num(2).arg(keys::EVENTS_NUMBER).arg(keys::VIEWER_EVENTS_NUMBER);
-    script.arg(json(event)).arg(keys::EVENTS).arg(keys::VIEWER_EVENTS).arg(channel).arg(mode)
 }
 
 fn json(value: &impl serde::Serialize) -> Vec<u8> {
@@ -209,25 +185,6 @@ pub fn stream(facts: &Facts) -> Cmd {
 /// The command that caches a stream after a read. It does not overwrite a concurrent change.
 pub fn stream_read(facts: &Facts) -> Cmd {
     Cmd::set_new(&keys::stream(&facts.id), json(&facts.for_edges()), ADMISSION_TTL)
-}
-
-/// The command that caches a stream key after a change: until it expires, and for at most a minute.
-///
-/// An expired key is cached for the full minute, so that an earlier read cannot write back its stale value.
-pub fn stream_key(hash: &str, key: &KeyCache) -> Cmd {
-    Cmd::set(&keys::stream_key(hash), json(key), Some(key_ttl(key)))
-}
-
-/// The command that caches a stream key after a read.
-pub fn stream_key_read(hash: &str, key: &KeyCache) -> Cmd {
-    Cmd::set_new(&keys::stream_key(hash), json(key), key_ttl(key))
-}
-
-fn key_ttl(key: &KeyCache) -> Duration {
-    match key.expires_at.map(|end| Duration::from_secs(end.saturating_sub(clock::unix()))) {
-        None | Some(Duration::ZERO) => ADMISSION_TTL,
-        Some(left) => left.min(ADMISSION_TTL),
-    }
 }
 
 /// The command that makes a token valid. An existing entry is kept, because it may be bound to a session.

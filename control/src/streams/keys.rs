@@ -4,12 +4,9 @@ use super::Streams;
 use crate::{
     domain::stream::{KEYS_PER_STREAM_MAX, key_name, key_overlap},
     error::ApiError,
-    store::{
-        cache,
-        pg::{
-            audit::{self, Actor},
-            stream_keys::{self, Retired, Which},
-        },
+    store::pg::{
+        audit::{self, Actor},
+        stream_keys::{self, Retired, Which},
     },
 };
 use cluster::claims::SessionSelector;
@@ -40,6 +37,7 @@ impl Streams {
         let info = stream_keys::insert(&transaction, id, &key.hash(), Some(&name), Some(by.user)).await?;
         let detail = json!({ "key": info.id, "name": name });
         audit::commit(transaction, by, "stream.create_key", ("stream", id), detail).await?;
+        self.cache.credentials_changed(id).await;
         Ok(NewKey { stream_key: key.expose().to_owned(), info })
     }
 
@@ -66,9 +64,7 @@ impl Streams {
         if overlap_seconds == 0 {
             self.announce_revoked_keys(id, &retired).await?;
         } else {
-            for old in &retired {
-                self.cache.key_retired(id, &old.hash, cache::unix(old.until)).await;
-            }
+            self.cache.credentials_changed(id).await;
         }
         let until = retired.iter().map(|key| key.until).max().unwrap_or_else(OffsetDateTime::now_utc);
         Ok(RotatedKey { stream_key: key.expose().to_owned(), previous_valid_until: until })

@@ -9,7 +9,7 @@ use crate::{
     },
 };
 use cluster::Invalid;
-use proto::{StreamId, wire::srt::is_valid_passphrase};
+use proto::{StreamId, internal::PassphraseAnswer, wire::srt::is_valid_passphrase};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -37,19 +37,23 @@ impl Streams {
         let (transaction, _) = self.lock(stream, by).await?;
         store::set(&transaction, stream, id, &sealed.map_err(ApiError::internal)?).await?;
         audit::commit(transaction, by, "stream.set_srt_passphrase", ("stream", stream), json!({})).await?;
+        self.cache.credentials_changed(stream).await;
         Ok(passphrase)
     }
 
     pub async fn remove_srt_passphrase(&self, stream: &StreamId, by: &Actor) -> Result<(), ApiError> {
         let (transaction, _) = self.lock(stream, by).await?;
         store::delete(&transaction, stream).await?;
-        Ok(audit::commit(transaction, by, "stream.remove_srt_passphrase", ("stream", stream), json!({})).await?)
+        audit::commit(transaction, by, "stream.remove_srt_passphrase", ("stream", stream), json!({})).await?;
+        self.cache.credentials_changed(stream).await;
+        Ok(())
     }
 
-    pub async fn srt_passphrase(&self, stream: &StreamId) -> Result<Option<String>, ApiError> {
+    pub async fn srt_passphrase(&self, stream: &StreamId) -> Result<Option<PassphraseAnswer>, ApiError> {
         let Some((id, sealed)) = store::get(&self.pg, stream).await? else { return Ok(None) };
         let opened =
             self.secrets.sealer.open(&sealed::SRT_PASSPHRASE.purpose(id), &sealed).map_err(ApiError::internal)?;
-        String::from_utf8(opened.plain).map(Some).map_err(ApiError::internal)
+        let passphrase = String::from_utf8(opened.plain).map_err(ApiError::internal)?;
+        Ok(Some(PassphraseAnswer { id, passphrase }))
     }
 }

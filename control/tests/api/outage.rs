@@ -368,7 +368,7 @@ async fn replaying_a_journal_twice_changes_nothing() {
 }
 
 #[actix_web::test]
-async fn without_both_stores_a_signature_suffices_except_for_single_use_tokens() {
+async fn without_both_stores_no_credential_is_admitted() {
     let mut scene = Scene::start("public").await;
     let control = scene.control();
     let issue = async |body: Value| control.post(&scene.path("/tokens"), Some(&scene.owner), body).await.is(201).body;
@@ -382,14 +382,14 @@ async fn without_both_stores_a_signature_suffices_except_for_single_use_tokens()
     let control = scene.control();
     let node = &scene.node;
     until("the Redis outage is detected", async || (!control.parts.ports.kv.connected()).then_some(())).await;
-    for (token, wanted) in [(&once, 503), (&revoked, 403), (&good, 0)] {
+    let key = json!({ "token": scene.made.stream_key });
+    for (token, wanted) in [(&once, 503), (&revoked, 403), (&good, 503), (&key, 503)] {
         let param = format!("?token={}", token["token"].as_str().unwrap());
         let hook = node.body("on_publish", "rtmp", "c1", scene.stream.as_str(), &param);
         assert_eq!(node.hook(control, &hook).await, wanted, "{token}");
     }
     scene.test.redis.revive();
     scene.test.database.open().await;
-    until("the claim is persisted", async || claim(&scene).await.filter(|(state, ..)| state == "live")).await;
     scene.stop().await;
 }
 

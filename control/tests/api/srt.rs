@@ -15,7 +15,7 @@ async fn passphrase_is_sealed_shown_once_and_given_to_edges() {
 
     let generated = control.put(&path, owner, json!({})).await.is(200).body;
     assert_eq!(generated["passphrase"].as_str().unwrap().len(), 32);
-    assert_eq!(at_edge().await.is(200).body, generated);
+    assert_eq!(at_edge().await.is(200).body["passphrase"], generated["passphrase"]);
     for invalid in ["too short", "has a space inside", &"x".repeat(80), "pässphrase-ü"] {
         control.put(&path, owner, json!({ "passphrase": invalid })).await.is(422);
     }

@@ -244,16 +244,19 @@ async fn keys_rotate_with_overlap() {
         control::store::pg::stream_keys::find(&control.parts.ports.pg, &key.hash()).await.unwrap()
     };
     assert!(valid(&first).await.unwrap().expires_at.is_some() && valid(&second).await.unwrap().expires_at.is_none());
-    let cached: proto::fleet::KeyCache =
-        control.parts.ports.kv.json(&keys::stream_key(&first.hash())).await.unwrap().unwrap();
-    assert_eq!(cached.stream, made.stream.id);
+    let copied = async || {
+        let reply =
+            control.parts.ports.kv.one(kit::kv::Cmd::on("HGET", keys::COPIES).arg(made.stream.id.as_str())).await;
+        reply.unwrap().json::<proto::fleet::StreamCopy>().unwrap().unwrap().keys
+    };
+    assert_eq!(copied().await[&first.hash()], valid(&first).await.unwrap().expires_at);
+    assert_eq!(copied().await[&second.hash()], None);
 
     // Without a body there is no overlap, and keys in an earlier overlap expire too.
     send(signed(control.request(Method::POST, &path), Some(&ann))).await.is(200);
     assert!(valid(&first).await.is_none() && valid(&second).await.is_none());
-    let cached: proto::fleet::KeyCache =
-        control.parts.ports.kv.json(&keys::stream_key(&first.hash())).await.unwrap().unwrap();
-    assert!(cached.expires_at.unwrap() <= kit::clock::unix(), "an earlier reader cannot cache it as valid again");
+    let copied = copied().await;
+    assert!(!copied.contains_key(&first.hash()) && !copied.contains_key(&second.hash()));
     test.stop().await;
 }
 

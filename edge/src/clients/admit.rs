@@ -2,8 +2,8 @@
 //!
 //! | | publish | play |
 //! |---|---|---|
-//! | stream key | check, then its hash in Redis, else control-api | never |
-//! | token | signature, scope, then its `jti` in Redis every time | the same; a public stream ignores a bad one |
+//! | stream key | check, then its hash in the stream's copy in Redis, else control-api | never |
+//! | token | signature, scope, then its `jti` in Redis, else control-api | the same; a public stream ignores a bad one |
 //! | token of another issuer | signature, scope | the same |
 //! | nothing | never | public and unlisted streams |
 //!
@@ -12,9 +12,9 @@
 //! A viewer whose right is evident without a store has a generous rate limit, kept in memory, because one address can be a whole company.
 //! Every other request has a strict one, kept in Redis.
 //!
-//! While Redis is unavailable, single-use tokens are told to come back, others pass on signature unless they are known to be revoked, keys and
-//! visibility are asked of control-api (a stream stays as visible as it was while that is unavailable too), limits are kept in memory, and every
-//! such admission is counted.
+//! What Redis cannot tell is asked of control-api, and what control-api cannot tell is read from the stream's copy in Redis. If neither can
+//! answer, a new client gets 503, except on a public stream that this edge is serving. Single-use tokens always need Redis. Without it, rate
+//! limits and viewer limits are kept in memory. Every such decision is counted.
 
 mod callback;
 mod credentials;
@@ -42,8 +42,17 @@ use crate::{
     error::{ApiError, Fault},
     metrics::{Degraded, Metrics},
 };
-use kit::kv::{Cmd, Kv, KvError, Reply};
-use proto::{SessionId, StreamId, TokenId, fleet::Placement, internal::Credential, keys, token::MediaClaims};
+use kit::kv::{
+    Cmd, Kv, Reply,
+    copies::{self, Copied},
+};
+use proto::{
+    SessionId, StreamId, TokenId,
+    fleet::{Placement, StreamCopy},
+    internal::Credential,
+    keys,
+    token::MediaClaims,
+};
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
 /// How long "no such key" and "no such stream" are believed.
@@ -52,6 +61,20 @@ const NEGATIVE_FOR: Duration = Duration::from_secs(1);
 const NEGATIVE_MAX: u64 = 50_000;
 /// Used single-use tokens remembered at most.
 const USED_MAX: u64 = 100_000;
+
+/// The refusal of a new client while no store can tell whether it has access.
+pub(crate) const UNDECIDED: ApiError = ApiError::Unavailable { dependency: "control-api" };
+
+/// The commands whose replies [`listing`] takes.
+fn look_up_token(jti: &TokenId) -> [Cmd; 2] {
+    [Cmd::get(keys::FILLED), Cmd::get(&keys::token(jti))]
+}
+
+/// What Redis has under a token's id. `None` if it has lost its data or missed a change, because it may then be wrong either way.
+fn listing(replies: &[Reply]) -> Option<&Reply> {
+    let [filled, token] = replies else { return None };
+    (filled.text() == Some(keys::WHOLE)).then_some(token)
+}
 
 /// Which rate limit a viewer's request counts against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,6 +128,7 @@ pub struct Admission {
     /// Single-use tokens that sessions of this edge took.
     used: moka::sync::Cache<TokenId, SessionId>,
     sites: sites::Lookups,
+    seats: Arc<parking_lot::Mutex<seats::LocalSeats>>,
     pub(crate) callback: Callback,
 }
 
@@ -130,6 +154,7 @@ impl Admission {
             no_such_stream,
             used,
             sites: sites::Lookups::default(),
+            seats: Arc::default(),
             callback: Callback::default(),
         }
     }
@@ -148,7 +173,7 @@ impl Admission {
         let Some(command) = self.limiter.command(name, client) else { return Ok(()) };
         match self.kv.one(command).await {
             Ok(reply) => Limiter::verdict(&reply),
-            Err(error) => self.limit_locally(name, client, &error),
+            Err(_) => self.limit_locally(name, client),
         }
     }
 
@@ -164,7 +189,7 @@ impl Admission {
 
     /// Whether the stream needed no token when it was last looked up. This selects a rate limit, and grants nothing.
     pub(crate) fn was_public(&self, stream: &StreamId) -> bool {
-        self.is_open() || self.replica.visibility(stream).is_some_and(|access| gate::is_public(&access))
+        self.is_open() || self.replica.last_visibility(stream).is_some_and(|access| gate::is_public(&access))
     }
 
     /// Like [`Self::ask`], with the limit that `allowance` selects.
@@ -182,19 +207,10 @@ impl Admission {
         if commands.is_empty() {
             return Ok(Some(Vec::new()));
         }
-        let replies = self.kv.run(commands).await;
-        if let Err(error) = &replies
-            && *error != KvError::Unavailable
-        {
-            tracing::error!(%error, "cannot read a viewer's rights from Redis");
-        }
-        Ok(replies.ok())
+        Ok(self.kv.run(commands).await.ok())
     }
 
-    fn limit_locally(&self, name: &'static str, client: IpAddr, error: &KvError) -> Result<(), ApiError> {
-        if *error != KvError::Unavailable {
-            tracing::error!(%error, "cannot check a rate limit in Redis");
-        }
+    fn limit_locally(&self, name: &'static str, client: IpAddr) -> Result<(), ApiError> {
         self.metrics.degraded(Degraded::Limit);
         self.limiter.locally(name, client, kit::clock::since_epoch())
     }
@@ -219,7 +235,7 @@ impl Admission {
                 }
                 Ok(Some(replies))
             }
-            Err(error) => self.limit_locally(name, client, &error).map(|()| None),
+            Err(_) => self.limit_locally(name, client).map(|()| None),
         }
     }
 
@@ -233,9 +249,8 @@ impl Admission {
         }
     }
 
-    /// Checks a token against the known revocations, then against `reply`, which is what Redis has under its `jti`.
-    /// `reply` is `None` when Redis is unavailable.
-    async fn check_token(&self, claims: &MediaClaims, reply: Option<&Reply>) -> Result<(), ApiError> {
+    /// Checks a token against the known revocations, and then against its [`listing`] in Redis. Without one, control-api is asked.
+    async fn check_token(&self, claims: &MediaClaims, listing: Option<&Reply>) -> Result<(), ApiError> {
         // This always comes first, because a Redis that has lost recent writes has revoked tokens again.
         if self.replica.revoked(&claims.jti) {
             return Err(ApiError::TokenInvalid(Fault::Revoked));
@@ -243,21 +258,25 @@ impl Admission {
         if claims.jti.is_foreign() {
             return Ok(());
         }
-        match reply {
-            Some(reply) if !reply.is_nil() => Ok(()),
-            // A Redis that was flushed knows no token at all until control-api has filled it again.
-            Some(_) if self.filled().await => Err(ApiError::TokenInvalid(Fault::Revoked)),
-            Some(_) | None if claims.single_use => Err(ApiError::Unavailable { dependency: "Redis" }),
-            Some(_) | None => {
+        let is_valid = match listing {
+            Some(listing) => !listing.is_nil(),
+            None if claims.single_use => return Err(ApiError::Unavailable { dependency: "Redis" }),
+            None => {
                 self.metrics.degraded(Degraded::Token);
-                Ok(())
+                Box::pin(self.control.is_token_valid(&claims.stream, claims.jti)).await.map_err(|_| UNDECIDED)?
             }
-        }
+        };
+        if is_valid { Ok(()) } else { Err(ApiError::TokenInvalid(Fault::Revoked)) }
     }
 
-    /// Whether control-api has filled Redis since it was last empty.
+    /// Whether Redis has neither lost its data nor missed a change.
     async fn filled(&self) -> bool {
-        !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(Reply::Nil) | Err(_))
+        self.kv.one(Cmd::get(keys::FILLED)).await.is_ok_and(|reply| reply.text() == Some(keys::WHOLE))
+    }
+
+    /// The stream's copy in Redis, if that can be trusted.
+    pub(crate) async fn copy(&self, stream: &StreamId) -> Option<StreamCopy> {
+        Copied::of(&self.kv.one(copies::read(stream)).await.ok()?).stream()
     }
 
     /// Checks a credential that came along with a session's own request: signature or check, and stream. It may have expired or been used.

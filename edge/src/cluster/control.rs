@@ -6,6 +6,7 @@
 mod forward;
 mod recordings;
 mod sources;
+mod stores;
 mod work;
 
 use crate::{
@@ -16,7 +17,7 @@ use crate::{
 use proto::{
     EdgeId, NodeId, SessionId, StreamId,
     access::StreamAccess,
-    api::{HealthReport, SrtPassphrase},
+    api::HealthReport,
     fleet::{KeyCache, Placement},
     internal::{
         EndedSession, NodeFailure, OutputWork, OutputsRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest,
@@ -159,12 +160,6 @@ impl Control {
     /// Fetches a stream's visibility and owner.
     pub async fn stream(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ControlError> {
         found(self.get(&format!("/internal/v1/streams/{stream}")).await)
-    }
-
-    pub async fn srt_passphrase(&self, stream: &StreamId) -> Result<Option<String>, ControlError> {
-        let path = format!("/internal/v1/streams/{stream}/srt-passphrase");
-        let answer: Option<SrtPassphrase> = found(self.get(&path).await)?;
-        Ok(answer.map(|answer| answer.passphrase))
     }
 
     /// Reports that a node failed while it carried a publisher.

@@ -192,6 +192,22 @@ impl Replica {
         self.visibility.get(stream, Instant::now())
     }
 
+    /// The access rules as last looked up, even if they have changed since. Limits use them, so that none lapses until the next lookup.
+    pub(crate) fn last_visibility(&self, stream: &StreamId) -> Option<StreamAccess> {
+        self.visibility.last(stream)
+    }
+
+    /// The last access rules of a stream that this edge is serving, for when no store can confirm them. Using them counts as serving it.
+    pub(crate) fn served_visibility(&self, stream: &StreamId) -> Option<StreamAccess> {
+        let access = self.visibility.served(stream, Instant::now())?;
+        self.mark_served(stream);
+        Some(access)
+    }
+
+    pub(crate) fn mark_served(&self, stream: &StreamId) {
+        self.visibility.mark_served(stream, Instant::now());
+    }
+
     /// The stream's known access rules, if they are recent and `json` is their text, which then need not be parsed.
     pub(crate) fn unchanged_visibility(&self, stream: &StreamId, json: &[u8]) -> Option<StreamAccess> {
         self.visibility.matching(stream, json, Instant::now())

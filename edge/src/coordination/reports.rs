@@ -18,6 +18,7 @@ use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     api::UsageKind,
     fleet::{EdgeInfo, EdgeLoad, EdgeState, FLEET_ALIVE_MS},
+    internal::RefusalsReport,
     keys,
 };
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -70,6 +71,11 @@ pub(crate) async fn registration(
             rate(now.1.saturating_sub(before.1), now.0.saturating_duration_since(before.0)),
         )
         .await;
+        let refusals = kit::refusals::recent();
+        if !refusals.is_empty() {
+            let service = format!("the edge at {}", config.advertised(listen));
+            cluster.control.report_refusals(&RefusalsReport { service, refusals }).await;
+        }
     }
     if let Err(error) = cluster.kv.one(Cmd::hdel(keys::EDGES, cluster.edge.as_str())).await {
         tracing::debug!(%error, "cannot deregister this edge from Redis; its entry will expire");

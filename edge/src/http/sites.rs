@@ -10,7 +10,10 @@ use actix_web::{
     middleware::Next,
     web,
 };
-use proto::StreamId;
+use proto::{
+    StreamId,
+    viewer::{self, Viewer},
+};
 use url::Url;
 
 /// The origin of a page that hides it.
@@ -34,7 +37,15 @@ fn foreign_page(req: &HttpRequest, services: &Services) -> Option<String> {
 
 pub(super) async fn check(req: &HttpRequest, services: &Services, stream: &StreamId) -> Result<(), ApiError> {
     let Some(page) = foreign_page(req, services) else { return Ok(()) };
-    services.broker.admission.check_site(stream, &page, request::client(req, services)?).await
+    let client = request::client(req, services)?;
+    services.broker.admission.check_site(stream, &page, client, || has_viewer_value(req, services, stream)).await
+}
+
+/// Whether the request is that of an HLS player which an edge has admitted.
+fn has_viewer_value(req: &HttpRequest, services: &Services, stream: &StreamId) -> bool {
+    let value = request::value(req.query_string(), viewer::PARAM);
+    let secrets = services.cluster.replica.secrets();
+    value.zip(secrets).is_some_and(|(value, secrets)| Viewer::open(&value, &secrets.keyring, stream).is_ok())
 }
 
 /// Checks every request for media. The stream's id follows the folder, as in `/live/{stream}.m3u8` and `/live/{stream}/…`.

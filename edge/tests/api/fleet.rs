@@ -222,7 +222,8 @@ async fn a_publisher_who_moved_and_came_back_is_ended_by_control_api() {
 
 #[actix_web::test]
 async fn with_every_control_api_unavailable_all_edges_choose_the_same_node() {
-    let mut world = World::of_members(3, &[]).await;
+    // Without Redis too, only an open edge admits a publisher.
+    let mut world = World::of_members(3, &[("EDGE_AUTH", "open")]).await;
     let (first, home) = world.publish_new("back").await;
     let (_, taken) = world.publish_new("taken").await;
     assert_eq!(status(&world, Method::DELETE, &first.url).await, 200);

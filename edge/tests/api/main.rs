@@ -23,6 +23,7 @@ mod hooks;
 mod hooks_order;
 mod issuer_keys;
 mod media;
+mod outages;
 mod outputs;
 mod peers;
 mod private_media;

@@ -327,3 +327,24 @@ async fn any_edge_concludes_what_another_induced() {
         break;
     }
 }
+
+#[actix_web::test]
+async fn an_unknown_passphrase_does_not_count_as_none() {
+    const UNSECURE: u32 = proto::wire::srt::reject::UNSECURE;
+    const DOWN: u32 = proto::wire::srt::reject::DOWN;
+    let srt = Srt::with(&[(Behave::Accept, false)]).await;
+    let truth = &srt.world.truth;
+    let stream_id = srt.publish("cam");
+    let refusal = async || Caller::call(srt.world.srt(0), Call::plain(&stream_id)).await.err();
+    truth.set_passphrase(&cam(), "first-passphrase");
+    truth.set_unavailable(true);
+    assert_eq!(refusal().await, Some(DOWN), "the edge has never seen it");
+
+    truth.set_unavailable(false);
+    assert_eq!(refusal().await, Some(UNSECURE));
+    truth.set_unavailable(true);
+    assert_eq!(refusal().await, Some(UNSECURE), "the edge remembers it");
+
+    truth.set_passphrase(&cam(), "second-passphrase");
+    assert_eq!(refusal().await, Some(DOWN), "the edge remembers an older one");
+}

@@ -9,14 +9,21 @@ use fred::{
     clients::Client,
     error::Error,
     interfaces::{ClientLike as _, ClusterInterface as _, EventInterface as _, PubsubInterface as _},
-    types::{Builder, ClusterHash, CustomCommand, Message, Value, config::Config},
+    types::{
+        Builder, ClusterHash, CustomCommand, Message, Value,
+        config::{Config, Server, ServerConfig},
+    },
     util::redis_keyslot,
 };
+use proto::internal::Store;
 use tokio::sync::broadcast;
 use tokio_util::task::AbortOnDropHandle;
 
 /// Error codes with which a server says that it cannot serve now, whatever the command.
 const UNAVAILABLE_CODES: [&str; 7] = ["READONLY", "LOADING", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "MOVED", "ASK"];
+
+/// The limit on a script's keys that are named in a refusal.
+const NAMED_KEYS_MAX: usize = 5;
 
 /// The task that owns the sockets. It ends when they fail, and dropping it closes them.
 pub(super) type Driver = AbortOnDropHandle<Result<(), Error>>;
@@ -30,6 +37,8 @@ pub(super) enum Fault {
     Client(#[from] Error),
     #[error("the server does not respond")]
     Timeout,
+    #[error("no Sentinel knows a primary of this name")]
+    NoPrimary,
     #[error("the connection was closed")]
     Closed,
 }
@@ -39,7 +48,24 @@ pub(super) enum Fault {
 pub(super) struct Connection(Client);
 
 impl Connection {
-    pub(super) async fn open(config: Config) -> Result<(Self, Driver), Fault> {
+    pub(super) async fn open(mut config: Config) -> Result<(Self, Driver), Fault> {
+        // `fred` would confirm Sentinel's answer with ROLE, which the manual's ACL denies. Callers use `check_primary`.
+        if let ServerConfig::Sentinel { hosts, service_name, username, password } = config.server.clone() {
+            let login = Config { username, password, database: None, ..config.clone() };
+            config.server = ServerConfig::Centralized { server: find_primary(hosts, &service_name, &login).await? };
+        }
+        Self::connect(config).await
+    }
+
+    async fn connect(config: Config) -> Result<(Self, Driver), Fault> {
+        let connected = Self::start(config).await;
+        if let Err(Fault::Client(error)) = &connected {
+            record_refusal("a connection", error);
+        }
+        connected
+    }
+
+    async fn start(config: Config) -> Result<(Self, Driver), Fault> {
         let client = Builder::from_config(config)
             .with_performance_config(|config| config.broadcast_channel_capacity = PUBSUB_BACKLOG)
             .with_connection_config(|config| config.tcp.nodelay = Some(true))
@@ -70,20 +96,27 @@ impl Connection {
             return self.ping().await;
         }
         let (command, args) = routed(Cmd::del(proto::keys::WRITE_PROBE));
-        match self.0.custom::<Value, _>(command, args).await {
+        let probed = self.0.custom::<Value, _>(command, args).await;
+        match probed.inspect_err(|error| record_refusal(&format!("DEL {}", proto::keys::WRITE_PROBE), error)) {
             Err(error) if code(&error) == Some("READONLY") => Err(Fault::Replica),
             Err(error) if classify(&error) == KvError::Unavailable => Err(error.into()),
             Ok(_) | Err(_) => Ok(()),
         }
     }
 
-    /// Returns when the server has the subscription.
+    /// Returns when the server has the subscription. A refusal closes the connection, because its replies are then out of step.
     pub(super) async fn subscribe(&self, channels: Vec<String>) -> Result<(), Error> {
+        let operation = format!("SUBSCRIBE {}", channels.join(" "));
+        // `fred` expects no reply to SUBSCRIBE. It gives a refusal to the next command if that is already waiting, and otherwise drops it.
+        let pipeline = self.0.pipeline();
         if !channels.is_empty() {
-            self.0.subscribe(channels).await?;
+            pipeline.subscribe(channels).await?;
         }
-        // `fred` does not wait for the confirmation.
-        self.0.ping::<Value>(None).await.map(drop)
+        pipeline.ping::<Value>(None).await?;
+        let Err(error) = pipeline.all::<Value>().await else { return Ok(()) };
+        record_refusal(&operation, &error);
+        self.0.quit().await.ok();
+        Err(error)
     }
 
     pub(super) fn messages(&self) -> broadcast::Receiver<Message> {
@@ -91,11 +124,17 @@ impl Connection {
     }
 
     pub(super) async fn run(&self, commands: Vec<Cmd>) -> Result<Vec<Reply>, KvError> {
+        let operations: Vec<_> = commands.iter().map(Operation::of).collect();
         let pipeline = self.0.pipeline();
         for (command, args) in commands.into_iter().map(routed) {
             pipeline.custom::<Value, _>(command, args).await.map_err(|error| classify(&error))?;
         }
         let results = pipeline.try_all::<Value>().await;
+        for (operation, result) in operations.iter().zip(&results) {
+            if let Err(error) = result {
+                record_refusal(&operation.to_string(), error);
+            }
+        }
         results.into_iter().map(|result| reply(result.map_err(|error| classify(&error))?)).collect()
     }
 
@@ -105,6 +144,64 @@ impl Connection {
         slots.sort_unstable();
         slots
     }
+}
+
+/// A command's name and keys, without its values.
+struct Operation {
+    name: &'static str,
+    keys: Vec<Bytes>,
+}
+
+impl Operation {
+    fn of(command: &Cmd) -> Self {
+        let keys = match command.args.as_slice() {
+            [_script, count, rest @ ..] if command.name == "EVAL" => {
+                let count = String::from_utf8_lossy(count).parse().unwrap_or(0_usize);
+                rest.iter().take(count.min(NAMED_KEYS_MAX))
+            }
+            args => args.iter().take(1),
+        };
+        Self { name: command.name, keys: keys.cloned().collect() }
+    }
+}
+
+impl std::fmt::Display for Operation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)?;
+        self.keys.iter().try_for_each(|key| write!(f, " {}", String::from_utf8_lossy(key)))
+    }
+}
+
+/// Records the errors that the server has sent, except those of one that is starting or moving its data.
+fn record_refusal(operation: &str, error: &Error) {
+    if code(error).is_some_and(|code| code == "READONLY" || !UNAVAILABLE_CODES.contains(&code)) {
+        crate::refusals::record(Store::Redis, operation, cause(error));
+    }
+}
+
+/// The server's message. That about an unknown command goes on to quote its arguments, which may be secrets.
+fn cause(error: &Error) -> &str {
+    error.details().split(", with args").next().unwrap_or_default()
+}
+
+/// Asks the Sentinels in turn. Fails with the last one's fault.
+async fn find_primary(sentinels: Vec<Server>, name: &str, login: &Config) -> Result<Server, Fault> {
+    let mut fault = Fault::NoPrimary;
+    for server in sentinels {
+        match ask_sentinel(Config { server: ServerConfig::Centralized { server }, ..login.clone() }, name).await {
+            Ok(primary) => return Ok(primary),
+            Err(error) => fault = error,
+        }
+    }
+    Err(fault)
+}
+
+async fn ask_sentinel(config: Config, name: &str) -> Result<Server, Fault> {
+    let (sentinel, _driver) = Connection::connect(config).await?;
+    let (command, args) = routed(Cmd::new("SENTINEL").arg("get-master-addr-by-name").arg(name));
+    let address: Option<(String, u16)> = sentinel.0.custom(command, args).await?;
+    let (host, port) = address.ok_or(Fault::NoPrimary)?;
+    Ok(Server::new(host, port))
 }
 
 /// Routes a command to the slot of its key or channel.
@@ -127,7 +224,7 @@ pub(super) fn classify(error: &Error) -> KvError {
     // Before Redis 7, an error inside a script is wrapped in ERR.
     let refused =
         code(error).is_some_and(|code| !UNAVAILABLE_CODES.contains(&code)) && !error.details().contains("-READONLY");
-    if refused { KvError::Refused(error.details().to_owned()) } else { KvError::Unavailable }
+    if refused { KvError::Refused(cause(error).to_owned()) } else { KvError::Unavailable }
 }
 
 fn reply(value: Value) -> Result<Reply, KvError> {

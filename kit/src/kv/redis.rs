@@ -4,6 +4,7 @@ use super::{
     Cmd, Kv, KvError, KvStore, PUBSUB_BACKLOG, PubSubMessage, ROUND_TRIP_MAX, Reply,
     config::RedisConfig,
     connection::{Connection, Driver, Fault, classify},
+    copies,
 };
 use crate::shutdown::contain;
 use futures_util::{FutureExt as _, future::BoxFuture};
@@ -14,7 +15,7 @@ use std::{
     fmt,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -50,6 +51,8 @@ struct Shared {
     suspect: Notify,
     /// The server has become a replica. The subscriber cannot find that out itself.
     demoted: Notify,
+    /// No connection was left, and the server has not been told yet.
+    was_lost: AtomicBool,
 }
 
 /// The Redis client of a service. Dropping it closes its connections.
@@ -78,6 +81,7 @@ impl Redis {
             messages: broadcast::Sender::new(PUBSUB_BACKLOG),
             suspect: Notify::new(),
             demoted: Notify::new(),
+            was_lost: AtomicBool::new(false),
         });
         let mut tasks: JoinSet<()> = (0..POOL_SIZE).map(|index| shared.clone().maintain_pooled(index)).collect();
         tasks.spawn(shared.clone().maintain_subscriber());
@@ -117,6 +121,9 @@ impl Shared {
                 logged = String::new();
                 self.suspect.notify_waiters();
             }
+            if !self.is_connected() {
+                self.was_lost.store(true, Ordering::Relaxed);
+            }
             if matches!(fault, Fault::Replica) {
                 self.demoted.notify_waiters();
             }
@@ -131,12 +138,30 @@ impl Shared {
 
     /// Connects, and keeps the connection in the pool until it fails.
     async fn serve(&self, attempt: usize, index: usize) -> Result<Infallible, Fault> {
-        let (connection, driver) = open_primary(&self.config, attempt).await?;
+        let (connection, driver) = self.open_pooled(attempt).await?;
         self.pool[index].send_replace(Some(connection.clone()));
         tokio::select! {
             _ = driver => Err(Fault::Closed),
             failed = self.check_pooled(&connection, index) => failed,
         }
+    }
+
+    fn is_connected(&self) -> bool {
+        self.pool.iter().any(|slot| slot.borrow().is_some())
+    }
+
+    /// A server that was away may have missed a revocation, and the control-api that knows may be gone. So it is marked before it answers
+    /// any other command of this process.
+    async fn open_pooled(&self, attempt: usize) -> Result<(Connection, Driver), Fault> {
+        let (connection, driver) = open_primary(&self.config, attempt).await?;
+        if self.was_lost.load(Ordering::Relaxed) {
+            // A server that refuses the mark must still be usable, and its refusal is reported.
+            if bounded(async { Ok(connection.run(copies::mark_behind()).await) }).await? == Err(KvError::Unavailable) {
+                return Err(Fault::Closed);
+            }
+            self.was_lost.store(false, Ordering::Relaxed);
+        }
+        Ok((connection, driver))
     }
 
     async fn check_pooled(&self, connection: &Connection, index: usize) -> Result<Infallible, Fault> {
@@ -263,7 +288,7 @@ impl KvStore for Redis {
     }
 
     fn connected(&self) -> bool {
-        self.shared.pool.iter().any(|slot| slot.borrow().is_some())
+        self.shared.is_connected()
     }
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     env::Env,
-    testing::{TestRedis, free_port},
+    testing::{REDIS_ACL, TestRedis, free_port},
 };
 use std::{
     collections::BTreeSet,
@@ -107,6 +107,43 @@ async fn demoted_primary_is_unavailable_until_the_address_leads_to_the_new_one()
     assert_eq!(kv.one(Cmd::eval("return redis.call('DEL', KEYS[1])", "a")).await, Err(KvError::Unavailable));
 }
 
+/// Waits until the latest refusal is of this operation, and returns its cause.
+async fn refusal_of(operation: &str) -> String {
+    let find = || crate::refusals::recent().into_iter().find(|refusal| refusal.operation == operation);
+    until(operation, async || find().is_some()).await;
+    find().unwrap().cause
+}
+
+#[tokio::test]
+async fn a_refusal_names_its_keys_or_channels_and_no_value() {
+    let redis = TestRedis::start();
+    let kv = Redis::connect(&config(&[("REDIS_ADDR", &redis.addr())])).await.unwrap();
+    assert_eq!(crate::refusals::recent(), []);
+
+    let unknown = kv.one(Cmd::on("RENAMED", "ks:a").arg("hunter2")).await.unwrap_err().to_string();
+    let cause = refusal_of("RENAMED ks:a").await;
+    assert!(cause.contains("unknown command") && !format!("{cause} {unknown}").contains("hunter2"), "{unknown}");
+
+    redis.administer("CONFIG SET maxmemory 1");
+    kv.run(vec![Cmd::get("ks:a"), Cmd::set("ks:b", "hunter2", None)]).await.unwrap_err();
+    assert!(refusal_of("SET ks:b").await.starts_with("OOM"));
+    redis.administer("CONFIG SET maxmemory 0");
+
+    redis.administer("ACL SETUSER default resetkeys ~ks:* resetchannels");
+    kv.one(Cmd::new("EVAL").arg("return 1").num(2).arg("ks:a").arg("other").arg("hunter2")).await.unwrap_err();
+    assert!(refusal_of("EVAL ks:a other").await.starts_with("NOPERM"));
+
+    let mut messages = kv.messages();
+    assert!(matches!(kv.subscribe(vec!["ks:c".to_owned()]).await, Err(KvError::Refused(_))));
+    assert!(refusal_of("SUBSCRIBE ks:c").await.starts_with("NOPERM"));
+    redis.administer("ACL SETUSER default &ks:*");
+    assert_eq!(timeout(TIMEOUT, messages.recv()).await.unwrap(), Ok(PubSubMessage::Reconnected));
+    assert_eq!(kv.one(Cmd::publish("ks:c", "hello")).await, Ok(Reply::Int(1)));
+
+    redis.administer(&format!("REPLICAOF 127.0.0.1 {}", free_port()));
+    assert!(refusal_of("DEL ks:write-probe").await.starts_with("READONLY"));
+}
+
 #[tokio::test]
 async fn sentinel_has_its_own_credentials() {
     let primary = Server::start("requirepass data", &[]).await;
@@ -127,6 +164,34 @@ async fn sentinel_has_its_own_credentials() {
     let wrong =
         Redis::check(&config(&[("REDIS_ADDR", &primary.address), ("REDIS_PASSWORD", "hunter2")])).await.unwrap_err();
     assert!(wrong.contains("WRONGPASS") && !wrong.contains("hunter2"), "{wrong}");
+}
+
+#[tokio::test]
+async fn the_manuals_acl_suffices_behind_sentinel_and_in_a_cluster() {
+    let user = format!("user keystone on >data {REDIS_ACL}");
+    let primary = Server::start(&user, &[]).await;
+    let monitor = format!("sentinel monitor ks {} 1", primary.address.replace(':', " "));
+    let sentinel = Server::start(&monitor, &["--sentinel"]).await;
+    let shard = Server::start(&format!("cluster-enabled yes\ncluster-port {}\n{user}", free_port()), &[]).await;
+    assert_eq!(cli(&shard.address, "CLUSTER ADDSLOTSRANGE 0 16383"), "OK");
+    until("the cluster has formed", async || cli(&shard.address, "CLUSTER INFO").contains("cluster_state:ok")).await;
+    assert_eq!(cli(&shard.address, "CONFIG SET cluster-announce-ip 127.0.0.1"), "OK");
+    // The first Sentinel is down.
+    let sentinels = format!("redis-sentinel://keystone:data@127.0.0.1:{}/1?node={}", free_port(), sentinel.address);
+
+    for (url, server) in [
+        (format!("{sentinels}&sentinelServiceName=ks"), &primary),
+        (format!("redis-cluster://keystone:data@{}", shard.address), &shard),
+    ] {
+        let config = config(&[("REDIS_URL", &url)]);
+        assert_eq!(Redis::check(&config).await, Ok(()), "{url}");
+        let kv = Redis::connect(&config).await.unwrap();
+        kv.subscribe(vec![proto::keys::EVENTS.to_owned()]).await.unwrap();
+        assert_eq!(kv.one(Cmd::publish(proto::keys::EVENTS, "hello")).await, Ok(Reply::Int(1)), "{url}");
+        assert_eq!(cli(&server.address, "ACL LOG"), "", "{url}");
+    }
+    let unknown = config(&[("REDIS_URL", &format!("{sentinels}&sentinelServiceName=other"))]);
+    assert_eq!(Redis::check(&unknown).await.unwrap_err(), "no Sentinel knows a primary of this name");
 }
 
 async fn cluster() -> Vec<Server> {

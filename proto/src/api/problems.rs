@@ -13,7 +13,7 @@ const DISK_WARN_DAYS: u64 = 7;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ClusterProblem {
     /// `source_failed`, `not_recording`, `standby_lost`, `disk_filling`, `storage_failed`, `expiry_paused`, `node_not_up`, `edge_lost`, `control_lost`,
-    /// `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong`, `traffic_low` or `traffic_used_up`.
+    /// `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong`, `store_refused`, `traffic_low` or `traffic_used_up`.
     /// Later versions may add codes.
     pub code: String,
     /// What is affected. With `code`, it identifies the problem for as long as that lasts.
@@ -32,6 +32,9 @@ pub struct ClusterProblem {
 }
 
 impl ClusterProblem {
+    /// The code of a refusal by PostgreSQL or Redis. Unlike most problems, it makes `keystone status` and `keystone doctor` fail.
+    pub const STORE_REFUSED: &str = "store_refused";
+
     pub fn new(code: &str, subject: &str, detail: String) -> Self {
         Self { code: code.to_owned(), subject: subject.to_owned(), detail, ..Self::default() }
     }

@@ -72,11 +72,6 @@ impl DegradedMode {
     pub fn live(&self, held: &LiveClaim) {
         self.homes().learn(&held.stream, home(held));
     }
-
-    /// Whether this credential was the last to publish the stream, which suffices while no store is reachable.
-    pub fn opened(&self, stream: &StreamId, credential: &Credential) -> bool {
-        self.homes().get(stream).is_some_and(|home| home.credential.as_ref() == Some(credential))
-    }
 }
 
 pub fn home(held: &LiveClaim) -> Home {

@@ -4,7 +4,7 @@ use super::{
     Hooks, Refusal,
     ports::{HookPorts, TokenState},
 };
-use crate::claims::ports::StoreResult;
+use crate::claims::ports::{StoreError, StoreResult};
 use proto::{
     ClientId, SessionId, StreamId,
     fleet::KeyCache,
@@ -104,6 +104,19 @@ impl<P: HookPorts> Hooks<P> {
         self.ports.find_key(hash).await
     }
 
+    /// Whether a reusable token is valid, for an edge that cannot ask Redis. This process may still reach it.
+    pub async fn is_token_valid(&self, stream: &StreamId, jti: &proto::TokenId) -> StoreResult<bool> {
+        let error = match self.ports.is_token_valid(stream, jti).await {
+            Ok(is_valid) => return Ok(is_valid),
+            Err(error) => error,
+        };
+        match self.ports.use_token(jti, None).await {
+            TokenState::Valid => Ok(!self.claims.degraded.is_revoked(jti)),
+            TokenState::Spent => Ok(false),
+            TokenState::Unknown => Err(error),
+        }
+    }
+
     /// The id of a play token for `stream`, if it passes every check that needs no store. It is not consumed.
     pub fn play_token(&self, text: &str, stream: &StreamId, from: IpAddr) -> Option<proto::TokenId> {
         let claims = self.ports.verify_token(text, self.unix()).ok()?;
@@ -117,19 +130,17 @@ impl<P: HookPorts> Hooks<P> {
             return Err(Refusal::Key);
         }
         let hash = key.hash();
-        let credential = Credential::StreamKey { hash: hash.clone() };
-        let degraded = &self.claims.degraded;
-        let known = match self.ports.find_key(&hash).await {
-            // With both stores unavailable, a valid checksum and previous use on this stream are all that can be
-            // checked.
-            Err(error)
-                if degraded.observe_error(&error, self.ports.unix_ms()) && degraded.opened(stream, &credential) =>
-            {
-                return Ok(credential);
-            }
-            known => known?.ok_or(Refusal::Key)?,
+        let known = match self.ports.copy(stream).await.and_then(|copy| copy.key(stream, &hash)) {
+            Some(copied) => Some(copied),
+            None => self.ports.find_key(&hash).await.map_err(|error| self.undecided(&error))?,
         };
-        if known.stream == *stream { Ok(credential) } else { Err(Refusal::Key) }
+        let is_valid = |key: KeyCache| key.stream == *stream && key.expires_at.is_none_or(|end| self.unix() < end);
+        if known.is_some_and(is_valid) { Ok(Credential::StreamKey { hash }) } else { Err(Refusal::Key) }
+    }
+
+    fn undecided(&self, error: &StoreError) -> Refusal {
+        self.claims.degraded.observe_error(error, self.ports.unix_ms());
+        Refusal::Unavailable
     }
 
     /// Checks a token for `stream` and `role`. A single-use token is consumed by `session`.
@@ -160,12 +171,8 @@ impl<P: HookPorts> Hooks<P> {
         if claims.single_use {
             return Err(Refusal::Unavailable);
         }
-        match self.ports.is_token_valid(&claims.stream, &claims.jti).await {
-            Ok(true) => Ok(()),
-            // With both stores unavailable, signature and expiry are all that can be checked.
-            Err(error) if self.claims.degraded.observe_error(&error, self.ports.unix_ms()) => Ok(()),
-            Ok(false) | Err(_) => Err(Refusal::TokenSpent),
-        }
+        let is_valid = self.ports.is_token_valid(&claims.stream, &claims.jti).await;
+        if is_valid.map_err(|error| self.undecided(&error))? { Ok(()) } else { Err(Refusal::TokenSpent) }
     }
 }
 

@@ -10,7 +10,7 @@ use super::{
 use crate::{claims::homes::Hold, connection::ConnectionId, sessions::viewer};
 use proto::{
     StreamId, UserId,
-    access::{Deny, Periods, Relation, Who},
+    access::{Deny, Periods, Relation, StreamAccess, Who},
     fleet::Placement,
     internal::Credential,
     session::{Known, Protocol, Role, Session},
@@ -24,7 +24,7 @@ const GOP_CACHE_MS: u64 = 30_000;
 
 struct Facts {
     owner: Option<UserId>,
-    /// `None` while both stores are unavailable.
+    /// `None` if no store can tell.
     periods: Option<Periods>,
     placement: Placement,
     /// The ticket's session, if it was opened before.
@@ -86,12 +86,12 @@ impl<P: HookPorts> Hooks<P> {
         }
         let facts = self.facts(from, stream, None).await?;
         at_home(&facts.placement, from)?;
+        let periods = facts.periods.ok_or(Refusal::Unavailable)?;
         let session = self.session(hook, from, stream, None, facts.placement.epoch);
         let credential = match token {
             Some(text) => self.check_token(text, stream, Role::Play, hook.address(), session.id).await,
             None => Err(Refusal::Private),
         };
-        let periods = facts.periods.unwrap_or(Periods::always(Visibility::Private));
         let credential = match credential {
             Err(refusal) if periods.live_from_ms(Who::PUBLIC, self.ports.unix_ms()) == Err(Deny::Private) => {
                 return Err(refusal);
@@ -145,11 +145,21 @@ impl<P: HookPorts> Hooks<P> {
     async fn facts(&self, from: &ConnectionId, stream: &StreamId, ticket: Option<&Ticket>) -> Result<Facts, Refusal> {
         let Playing { placement, stream: known, session } =
             self.ports.playing(stream, ticket.map(|ticket| ticket.session)).await;
-        if let (Some(placement), Some(known)) = (placement, known) {
+        if let (Some(placement), Some(known)) = (placement.clone(), &known) {
             return Ok(Facts { owner: Some(known.stream.owner), periods: Some(known.periods()), placement, session });
         }
         let Some(present) = self.claims.of_stream(stream).await? else {
-            return self.facts_from_memory(from, stream, ticket, session);
+            let known = match known {
+                Some(known) => Some(known),
+                None => self.ports.copy(stream).await.map(|copy| copy.access),
+            };
+            let periods = known.as_ref().map(StreamAccess::periods);
+            return match placement {
+                Some(placement) if known.is_some() => {
+                    Ok(Facts { owner: known.map(|known| known.stream.owner), periods, placement, session })
+                }
+                Some(_) | None => Ok(Facts { periods, ..self.facts_from_memory(from, stream, ticket, session)? }),
+            };
         };
         let present = present.ok_or(Refusal::NoStream)?;
         self.ports.cache_stream(stream, &present).await;

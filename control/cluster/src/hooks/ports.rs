@@ -8,7 +8,7 @@ use crate::claims::{
 use proto::{
     SessionId, StreamId, TokenId,
     access::StreamAccess,
-    fleet::{KeyCache, Placement},
+    fleet::{KeyCache, Placement, StreamCopy},
     internal::Credential,
     session::Known,
     stream_key::StreamKey,
@@ -43,6 +43,9 @@ pub trait HookPorts: Ports {
     /// Parses a stream key and verifies its checksum.
     fn read_key(&self, text: &str) -> Result<StreamKey, Refusal>;
     fn verify_token(&self, text: &str, now_unix: u64) -> Result<MediaClaims, Refusal>;
+    /// The stream's copy in Redis, if that can be trusted.
+    fn copy(&self, stream: &StreamId) -> impl Future<Output = Option<StreamCopy>> + Send;
+    /// Looks up a valid key in the database.
     fn find_key(&self, hash: &str) -> impl Future<Output = StoreResult<Option<KeyCache>>> + Send;
     /// Looks up a token in Redis. A single-use token is consumed `by` a session.
     fn use_token(&self, jti: &TokenId, by: Option<SessionId>) -> impl Future<Output = TokenState> + Send;

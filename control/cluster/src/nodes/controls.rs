@@ -63,6 +63,11 @@ impl Controls {
         now_ms.saturating_sub(self.state.lock().read_ms) < ALIVE_MS
     }
 
+    /// The other control-apis with their URLs, as last read.
+    pub fn others(&self) -> Vec<(ControlId, String)> {
+        self.state.lock().others.iter().map(|(id, other)| (id.clone(), other.url.clone())).collect()
+    }
+
     /// Empty until this control-api has read its own entry.
     pub fn own_url(&self) -> String {
         self.state.lock().own_url.clone()

@@ -1,5 +1,7 @@
 //! A pooled connection that is never reused with a statement outstanding, or after its server has become read-only.
 
+pub(super) mod refusals;
+
 use super::{Param, QueryResult, StoreError, StoreResult, failed, failover::Failover};
 use crate::limits::Permit;
 use deadpool_postgres::Object;
@@ -43,7 +45,7 @@ impl Connection {
     }
 
     pub(super) async fn run(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<QueryResult> {
-        self.collect(unprepared(self.client()?, sql, params), limit).await
+        self.collect(sql, unprepared(self.client()?, sql, params), limit).await
     }
 
     /// Not for transactions, which an outdated statement would abort.
@@ -53,14 +55,14 @@ impl Connection {
         params: &[&dyn Param],
         limit: Duration,
     ) -> StoreResult<QueryResult> {
-        self.collect(prepared(self.client()?, sql, params), limit).await
+        self.collect(sql, prepared(self.client()?, sql, params), limit).await
     }
 
     fn client(&self) -> StoreResult<&Object> {
         self.client.as_ref().ok_or_else(|| StoreError::Unavailable("the connection is closed".into()))
     }
 
-    async fn collect(&self, query: Query<'_>, limit: Duration) -> StoreResult<QueryResult> {
+    async fn collect(&self, sql: &str, query: Query<'_>, limit: Duration) -> StoreResult<QueryResult> {
         let response = self.failover.monitor(async {
             let mut stream = pin!(query.await?);
             let rows = stream.as_mut().try_collect().await?;
@@ -72,7 +74,7 @@ impl Connection {
         if result.as_ref().is_err_and(|error| error.code() == Some(&SqlState::READ_ONLY_SQL_TRANSACTION)) {
             self.is_read_only.store(true, Ordering::Relaxed);
         }
-        result.map_err(failed)
+        result.inspect_err(|error| refusals::record(sql, error)).map_err(failed)
     }
 
     /// Queues a rollback ahead of the next user's statements. With a statement outstanding, closing the connection rolls back.

@@ -143,11 +143,12 @@ impl deadpool_postgres::Connect for Failover {
             let known = *self.primary.borrow();
             let replaced = primary.wait_for(|now| known.is_some() && *now != known).map(drop);
             // An attempt at the previous primary would hold its place in the pool until it times out.
-            tokio::select! {
+            let connected = tokio::select! {
                 biased;
                 result = self.monitor(self.open()) => result,
                 () = replaced => self.open().await,
-            }
+            };
+            connected.inspect_err(|error| super::connection::refusals::record("a connection", error))
         })
     }
 }

@@ -1,5 +1,7 @@
 //! Stream keys, stored as hashes.
 
+pub mod copies;
+
 use super::{Db, Row, StoreResult, column};
 use proto::{StreamId, UserId, api::KeyInfo, fleet::KeyCache};
 use time::OffsetDateTime;
@@ -87,14 +89,6 @@ pub async fn find(db: &impl Db, hash: &str) -> StoreResult<Option<KeyCache>> {
                FROM stream_keys k JOIN streams s ON s.id = k.stream_id
                WHERE k.hash = $1 AND s.deleted_at IS NULL AND (k.expires_at IS NULL OR k.expires_at > now())";
     db.run(sql, &[&hash]).await?.first(cache)
-}
-
-/// Keys that expired in the last 2 minutes, which is twice their cache TTL, with their hashes.
-pub async fn recently_expired(db: &impl Db) -> StoreResult<Vec<(String, KeyCache)>> {
-    let sql =
-        "SELECT hash, stream_id AS stream, floor(extract(epoch FROM expires_at))::int8 AS expires_at FROM stream_keys
-               WHERE expires_at BETWEEN now() - interval '2 minutes' AND now()";
-    db.run(sql, &[]).await?.all(|row| Ok((column(row, "hash")?, cache(row)?)))
 }
 
 fn cache(row: &Row) -> StoreResult<KeyCache> {

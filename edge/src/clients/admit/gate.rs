@@ -9,7 +9,7 @@ use proto::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Gate {
     Known(Periods),
-    /// Neither Redis nor control-api could tell, and this edge does not remember the stream.
+    /// Neither Redis nor control-api could tell, and this edge is not serving the stream.
     Unknown,
 }
 
@@ -28,11 +28,7 @@ impl Gate {
 
     /// See [`crate::clients::sessions::Bounds::not_before_ms`]. A request for recordings only has to see the stream; control-api decides on each of them.
     pub(crate) fn not_before_ms(self, token: Option<TokenId>, media: Media) -> Result<u64, ApiError> {
-        let Self::Known(periods) = self else {
-            let passes =
-                token.is_some_and(|token| media == Media::Recordings || !(token.is_guest() || token.is_clip()));
-            return if passes { Ok(0) } else { Err(ApiError::Unavailable { dependency: "control-api" }) };
-        };
+        let Self::Known(periods) = self else { return Err(super::UNDECIDED) };
         let action = match media {
             Media::Live => Action::Play,
             Media::Recordings => Action::See,
@@ -43,6 +39,16 @@ impl Gate {
             Err(Deny::Private | Deny::Hidden | Deny::Forbidden | Deny::Withdrawn | Deny::NeedsConsent) => {
                 Err(ApiError::TokenMissing)
             }
+        }
+    }
+
+    /// Like [`Self::not_before_ms`], for a viewer who was admitted at `admitted_ms`. While the rules are unknown, a token's holder
+    /// continues, but gets no live media from before that time, which may be a rehearsal.
+    pub(crate) fn continuing(self, token: Option<TokenId>, media: Media, admitted_ms: u64) -> Result<u64, ApiError> {
+        match (self, token, media) {
+            (Self::Unknown, Some(_), Media::Live) => Ok(admitted_ms),
+            (Self::Unknown, Some(_), Media::Recordings) => Ok(0),
+            (Self::Unknown | Self::Known(_), ..) => self.not_before_ms(token, media),
         }
     }
 }
@@ -77,10 +83,12 @@ mod tests {
             (known(None, true), Media::Recordings, [Some(0), Some(0), Some(0), None]),
             (known(Some(0), false), Media::Live, [Some(0), Some(3_000), Some(3_000), Some(3_000)]),
             (known(Some(9_000), false), Media::Live, [Some(0), Some(3_000), Some(3_000), Some(9_000)]),
-            (Gate::Unknown, Media::Live, [Some(0), Some(0), None, None]),
+            (Gate::Unknown, Media::Live, [None; 4]),
         ] {
             assert_eq!(tokens.map(|token| gate.not_before_ms(token, media).ok()), expected, "{gate:?}");
         }
+        let continuing = tokens.map(|token| Gate::Unknown.continuing(token, Media::Live, 7_000).ok());
+        assert_eq!(continuing, [Some(7_000), Some(7_000), Some(7_000), None]);
     }
 
     #[test]

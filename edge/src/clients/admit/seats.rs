@@ -2,6 +2,10 @@
 //!
 //! The session table cannot decide this: it learns of a viewer a report later, and by then a crowd has passed.
 
+mod local;
+
+pub(super) use local::LocalSeats;
+
 use super::Admission;
 use crate::{
     clients::sessions::{Session, derived_session_id},
@@ -163,48 +167,61 @@ impl Seat {
 impl Admission {
     /// Asks no store: admission has just looked the stream up.
     pub(crate) fn seat_of(&self, occupant: Occupant<'_>) -> Option<Seat> {
-        Seat::of(occupant, &self.replica.visibility(occupant.stream)?)
+        Seat::of(occupant, &self.replica.last_visibility(occupant.stream)?)
     }
 
     /// Whether all viewers of the stream need a seat or the callback's approval, and so a session.
     pub(crate) fn needs_sessions(&self, stream: &StreamId) -> bool {
         self.callback.decides_play()
-            || self.replica.visibility(stream).is_some_and(|access| access.limits.viewers().is_some())
+            || self.replica.last_visibility(stream).is_some_and(|access| access.limits.viewers().is_some())
     }
 
     /// Refuses all but previews once the monthly traffic of the stream's owner is used up.
     pub(crate) fn check_traffic(&self, stream: &StreamId, token: Option<TokenId>) -> Result<(), ApiError> {
-        let is_exhausted = self.replica.visibility(stream).is_some_and(|access| access.limits.is_exhausted);
+        let is_exhausted = self.replica.last_visibility(stream).is_some_and(|access| access.limits.is_exhausted);
         if is_exhausted && !token.is_some_and(|token| token.is_preview()) {
             return Err(ApiError::QuotaExceeded { limit: "monthly traffic" });
         }
         Ok(())
     }
 
-    /// Returns the seat, if one is needed. While Redis is unavailable, everybody gets one.
+    /// Returns the seat, if one is needed. While Redis is unavailable, only this edge's seats are counted.
     pub(crate) async fn take_seat(&self, occupant: Occupant<'_>, arrival: Arrival) -> Result<Option<Seat>, ApiError> {
         let Some(seat) = self.seat_of(occupant) else { return Ok(None) };
         let takes_any = arrival != Arrival::Continuing && occupant.claim.player.is_some();
-        let command = seat.command(TAKE, if takes_any { 2 * HOLD_MS } else { HOLD_MS - STALE_MS });
+        let takeable_ms = if takes_any { 2 * HOLD_MS } else { HOLD_MS - STALE_MS };
+        let command = seat.command(TAKE, takeable_ms);
         let command = match arrival {
             Arrival::New | Arrival::Continuing => command.arg(""),
             Arrival::Asking => command.arg("ask"),
             Arrival::Replacing(session) => command.num(session),
         };
-        let reached = Box::pin(self.kv.one(command)).await.and_then(|reply| reply.int()).unwrap_or_else(|error| {
-            tracing::debug!(%error, "a viewer is admitted without a check of the limit");
-            self.metrics.degraded(Degraded::Seat);
-            0
-        });
-        match usize::try_from(reached - 1).ok().and_then(|index| seat.limits.get(index)) {
-            Some(limit) => Err(ApiError::StreamFull(limit.scope)),
-            None => Ok(Some(seat)),
+        let reply = Box::pin(self.kv.one(command)).await.and_then(|reply| reply.int());
+        let now_ms = kit::clock::unix_ms();
+        let mut local = self.seats.lock();
+        let previous = local.previous(&seat, arrival, now_ms + takeable_ms);
+        let reached = match reply {
+            Ok(number) => usize::try_from(number - 1).ok().and_then(|index| seat.limits.get(index)),
+            Err(error) => {
+                tracing::debug!(%error, "a viewer limit is checked for this edge alone");
+                self.metrics.degraded(Degraded::Seat);
+                local.reached(&seat, previous)
+            }
+        };
+        if let Some(limit) = reached {
+            return Err(ApiError::StreamFull(limit.scope));
         }
+        if arrival != Arrival::Asking {
+            local.take(&seat, previous, now_ms);
+        }
+        Ok(Some(seat))
     }
 
     /// Frees a seat for its own client now, and soon for anybody.
     pub(crate) async fn vacate(&self, seats: impl IntoIterator<Item = Seat>) {
-        let commands: Vec<_> = seats.into_iter().map(|seat| seat.command(VACATE, RETURN_MS)).collect();
+        let now_ms = kit::clock::unix_ms();
+        let seats = seats.into_iter().inspect(|seat| self.seats.lock().vacate(seat, now_ms));
+        let commands: Vec<_> = seats.map(|seat| seat.command(VACATE, RETURN_MS)).collect();
         for commands in commands.chunks(RENEWALS_PER_REQUEST) {
             if let Err(error) = self.kv.run(commands.to_vec()).await {
                 return tracing::debug!(%error, "cannot free seats; they will expire");
@@ -214,9 +231,24 @@ impl Admission {
 
     /// Must be called at least twice within [`STALE_MS`].
     pub(crate) async fn renew_seats(&self) {
+        self.seats.lock().remove_lapsed(kit::clock::unix_ms());
+        let mut has_redis = true;
         for viewers in self.seated_viewers().await.chunks(RENEWALS_PER_REQUEST) {
-            if let Err(error) = self.renew(viewers).await {
-                return tracing::debug!(%error, "cannot renew seats");
+            let now_ms = kit::clock::unix_ms();
+            let mut displaced: Vec<_> =
+                viewers.iter().map(|viewer| self.seats.lock().renew(&viewer.seat, now_ms)).collect();
+            if has_redis {
+                let commands = viewers.iter().map(|viewer| viewer.seat.command(RENEW, HOLD_MS - OVERLAP_MS));
+                match self.kv.run(commands.collect()).await {
+                    Ok(replies) => displaced = replies.iter().map(|reply| reply.int() == Ok(1)).collect(),
+                    Err(error) => {
+                        tracing::debug!(%error, "cannot renew seats in Redis");
+                        has_redis = false;
+                    }
+                }
+            }
+            for (viewer, _) in viewers.iter().zip(displaced).filter(|(_, is_displaced)| *is_displaced) {
+                self.reseat(&viewer.session).await;
             }
         }
     }
@@ -231,7 +263,8 @@ impl Admission {
                 if self.replica.visibility(stream).is_none() && self.kv.connected() {
                     self.gate(stream).await.ok();
                 }
-                streams.insert(stream.clone(), self.replica.visibility(stream));
+                self.replica.mark_served(stream);
+                streams.insert(stream.clone(), self.replica.last_visibility(stream));
             }
             let seat = streams.get(stream).and_then(|access| Seat::of(Occupant::from(&*session), access.as_ref()?));
             seated.extend(seat.map(|seat| Seated { session, seat }));
@@ -239,22 +272,16 @@ impl Admission {
         seated
     }
 
-    async fn renew(&self, viewers: &[Seated]) -> Result<(), kit::kv::KvError> {
-        let commands = viewers.iter().map(|viewer| viewer.seat.command(RENEW, HOLD_MS - OVERLAP_MS)).collect();
+    /// Finds another seat for a displaced session, or ends it.
+    async fn reseat(&self, session: &Arc<Session>) {
         let sessions = &self.replica.sessions;
-        for (Seated { session, .. }, reply) in viewers.iter().zip(self.kv.run(commands).await?) {
-            // An HLS session outlasts its player's last request.
-            let is_idle = session.is_hls() && session.polling.idle_ms(sessions.now_ms()) > STALE_MS;
-            if reply.int() == Ok(1)
-                && !is_idle
-                && self.take_seat(Occupant::from(&**session), Arrival::Continuing).await.is_err()
-            {
-                tracing::info!(session.id = %session.id(), "ending a session whose seat another one has taken over");
-                sessions.report_departure(session);
-                session.ended.cancel();
-            }
+        // An HLS session outlasts its player's last request.
+        let is_idle = session.is_hls() && session.polling.idle_ms(sessions.now_ms()) > STALE_MS;
+        if !is_idle && self.take_seat(Occupant::from(&**session), Arrival::Continuing).await.is_err() {
+            tracing::info!(session.id = %session.id(), "ending a session whose seat another one has taken over");
+            sessions.report_departure(session);
+            session.ended.cancel();
         }
-        Ok(())
     }
 }
 

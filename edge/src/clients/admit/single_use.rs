@@ -57,7 +57,7 @@ impl Admission {
                 Err(ApiError::Unavailable { dependency: "Redis" })
             }
             Ok(0) => Err(ApiError::TokenInvalid(Fault::Used)),
-            _ => self.check_token(claims, Some(&Reply::Nil)).await,
+            _ => self.check_token(claims, self.filled().await.then_some(&Reply::Nil)).await,
         }
     }
 

@@ -5,7 +5,7 @@ use crate::{cluster::replica::tests::access, error::ScopeFault};
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use futures_util::{FutureExt as _, future::BoxFuture};
 use kit::{
-    kv::{KvStore, PubSubMessage, Redis, RedisConfig},
+    kv::{KvError, KvStore, PubSubMessage, Redis, RedisConfig},
     testing::TestRedis,
     token::MediaSigner,
 };
@@ -168,12 +168,12 @@ impl World {
 }
 
 #[tokio::test]
-async fn tokens_pass_on_signature_unless_revoked_and_single_use_ones_wait() {
+async fn tokens_that_no_store_can_judge_wait_unless_they_are_known_to_be_revoked() {
     let world = world("off");
     let once = world.token(Role::Publish, true);
     let many = world.token(Role::Publish, false);
     assert_eq!(world.publish(&once).await.unwrap_err(), ApiError::Unavailable { dependency: "Redis" });
-    assert!(world.publish(&many).await.unwrap().taken.is_none());
+    assert_eq!(world.publish(&many).await.unwrap_err(), UNDECIDED);
     assert!(world.metrics.registry.text().contains("keystone_edge_degraded_total{decision=\"token\"} 1"));
     world.replica.learn_revoked(TokenId::from_bytes([1; 16]), u64::MAX);
     for token in [&once, &many] {
@@ -197,9 +197,18 @@ async fn a_redis_that_fell_back_in_time_revives_neither_revoked_tokens_nor_those
     }
 }
 
+/// A Redis that has every token, caches no stream, and runs no script.
+fn list_every_token(cmd: &Cmd) -> Result<Reply, KvError> {
+    match cmd.args.first() {
+        _ if cmd.name == "EVAL" => Err(KvError::Unavailable),
+        Some(key) if *key == keys::stream(&cam()) => Ok(Reply::Nil),
+        Some(_) | None => Ok(Reply::Text(keys::WHOLE.into())),
+    }
+}
+
 #[tokio::test]
 async fn who_shows_a_good_token_is_known_by_it_on_a_public_stream_too() {
-    let world = world("off");
+    let world = world_on(Kv::new(Answering(list_every_token)), "off");
     world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes(&cam()));
     let let_in = async |token: Option<&str>| world.play(token).await.unwrap().credential;
     let by_token = Credential::Token { jti: TokenId::from_bytes([1; 16]) };
@@ -220,11 +229,11 @@ async fn a_key_that_nobody_can_look_up_waits_and_a_made_up_one_is_refused_all_th
 }
 
 #[tokio::test]
-async fn a_stream_stays_as_visible_as_it_was_and_an_unknown_one_needs_a_token_or_control_api() {
+async fn a_stream_stays_as_visible_as_it_was_and_an_unknown_one_admits_nobody() {
     let world = world("off");
     let unknown = ApiError::Unavailable { dependency: "control-api" };
     assert_eq!(world.play(None).await.unwrap_err(), unknown);
-    assert!(world.play(Some(&world.token(Role::Play, false))).await.is_ok());
+    assert_eq!(world.play(Some(&world.token(Role::Play, false))).await.unwrap_err(), unknown);
     world.replica.learn_visibility(&cam(), &access(Visibility::Public), world.replica.changes(&cam()));
     assert!(world.play(None).await.is_ok());
     world.replica.forget_stream(&cam());
@@ -290,7 +299,7 @@ async fn players_do_not_wait_for_a_frozen_control_api_to_confirm_known_rules() {
 
     let started = tokio::time::Instant::now();
     assert_eq!(admission.gate(&cam()).await, Ok(Gate::Known(public.periods())));
-    assert_eq!(admission.check_site(&cam(), "https://example.com", [192, 0, 2, 1].into()).await, Ok(()));
+    assert_eq!(admission.check_site(&cam(), "https://example.com", [192, 0, 2, 1].into(), || false).await, Ok(()));
     assert!(started.elapsed() < Duration::from_millis(400), "{:?}", started.elapsed());
 
     let stream = cam();
@@ -302,7 +311,10 @@ async fn players_do_not_wait_for_a_frozen_control_api_to_confirm_known_rules() {
 #[tokio::test]
 async fn a_new_edge_decides_by_a_redis_that_timed_out_once() {
     static CALLS: AtomicUsize = AtomicUsize::new(0);
-    fn reply(_: &Cmd) -> Result<Reply, KvError> {
+    fn reply(cmd: &Cmd) -> Result<Reply, KvError> {
+        if cmd.name != "GET" {
+            return Ok(Reply::Nil);
+        }
         let visibility = match CALLS.fetch_add(1, Ordering::Relaxed) {
             1 => Visibility::Public,
             3 => Visibility::Private,

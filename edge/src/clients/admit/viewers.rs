@@ -2,7 +2,10 @@
 //!
 //! One round trip to Redis shows who may play the stream, and whether the viewer's token was revoked.
 
-use super::{Admission, Admitted, Allowance, Ask, Bounds, Gate, Media, credentials::Claimed, gate::is_public};
+use super::{
+    Admission, Admitted, Allowance, Ask, Bounds, Gate, Media, UNDECIDED, credentials::Claimed, gate::is_public,
+    listing, look_up_token,
+};
 use crate::{
     error::{ApiError, Fault},
     metrics::Degraded,
@@ -30,9 +33,6 @@ pub enum Standing {
     RedisUnavailable,
 }
 
-/// The error for a viewer who needs a public stream, while its visibility is unknown.
-const VISIBILITY_UNKNOWN: ApiError = ApiError::Unavailable { dependency: "control-api" };
-
 /// What a viewer's admission reads from Redis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lookup {
@@ -41,7 +41,7 @@ pub enum Lookup {
     RightsAndPlacement,
 }
 
-/// What Redis has for one viewer. A field is `None` if it was not asked for, or if Redis is unavailable.
+/// What Redis has for one viewer. A field is `None` if it was not asked for, or if Redis cannot tell.
 #[derive(Default)]
 struct Stored {
     access: Option<Reply>,
@@ -81,7 +81,7 @@ impl Admission {
             return Ok(Admitted { credential: Credential::Open, taken: None, placement, bounds: Bounds::default() });
         }
         let access = self.visible(ask.stream, access.as_ref(), asked_at).await?;
-        let gate = Gate::of(access.as_ref());
+        let gate = Gate::Known(access.ok_or(UNDECIDED)?.periods());
         match self.by_token(claimed, token.as_ref(), ask).await {
             Ok(ValidToken { claims, taken }) => {
                 let not_before_ms = gate.not_before_ms(Some(claims.jti), media);
@@ -110,12 +110,12 @@ impl Admission {
 
     /// Counts the request against its rate limit, and reads from Redis in the same round trip.
     async fn read_stored(&self, ask: Ask<'_>, jti: Option<TokenId>, lookup: Lookup) -> Result<Stored, ApiError> {
-        let mut commands = Vec::with_capacity(3);
+        let mut commands = Vec::with_capacity(4);
         if !self.is_open() {
             commands.push(Cmd::get(&keys::stream(ask.stream)));
         }
         if let Some(jti) = &jti {
-            commands.push(Cmd::get(&keys::token(jti)));
+            commands.extend(look_up_token(jti));
         }
         if lookup == Lookup::RightsAndPlacement {
             commands.push(Cmd::get(&keys::placement(ask.stream)));
@@ -131,7 +131,7 @@ impl Admission {
             stored.access = replies.next();
         }
         if jti.is_some() {
-            stored.token = replies.next();
+            stored.token = listing(&replies.by_ref().take(2).collect::<Vec<_>>()).cloned();
         }
         if let Some(placement) = replies.next() {
             stored.placement = placement.json::<Placement>().ok().flatten();
@@ -171,7 +171,7 @@ impl Admission {
         let session = replies.first();
         let right = replies.get(1);
         if must_be_public {
-            let access = self.still_visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?;
+            let access = self.still_visible(stream, right, asked_at).await?.ok_or(UNDECIDED)?;
             if !is_public(&access) {
                 return Err(ApiError::TokenMissing);
             }
@@ -181,6 +181,13 @@ impl Admission {
         }
         let Some(reply) = session else {
             self.metrics.degraded(Degraded::Session);
+            // control-api ends the sessions that this edge has. One that arrives here may have been ended elsewhere.
+            if let Some(jti) = token
+                && self.replica.sessions.get(&value.session).is_none()
+                && Box::pin(self.control.is_token_valid(stream, jti)).await == Ok(false)
+            {
+                return Err(ApiError::TokenInvalid(Fault::Revoked));
+            }
             return Ok(Standing::RedisUnavailable);
         };
         let known: Option<Known> = reply.json().ok().flatten();

@@ -1,8 +1,8 @@
-//! Looks up who may play a stream: in Redis, then at control-api, and then in what this edge remembers.
+//! Looks up who may play a stream: in Redis's cache, at control-api, in the stream's copy, and last in what this edge remembers.
 
-use super::{Admission, Gate};
+use super::{Admission, Gate, gate::is_public};
 use crate::{config::AuthMode, error::ApiError, metrics::Degraded};
-use kit::kv::{Cmd, Reply};
+use kit::kv::{Cmd, Reply, copies};
 use proto::{
     StreamId,
     access::{Periods, StreamAccess},
@@ -25,9 +25,20 @@ impl Admission {
         Ok(Gate::of(self.still_visible(stream, reply.as_ref(), asked_at).await?.as_ref()))
     }
 
-    /// Who may play, by Redis, else control-api, else as it was when last asked. None: nobody can tell, as while control-api starts.
+    /// Who may play, for a new viewer: as a store tells, or else as last known for a public stream that this edge is serving.
     /// `asked_at`: [`crate::cluster::replica::Replica::changes`] before Redis was asked.
     pub(super) async fn visible(
+        &self,
+        stream: &StreamId,
+        reply: Option<&Reply>,
+        asked_at: u64,
+    ) -> Result<Option<StreamAccess>, ApiError> {
+        let confirmed = self.confirmed(stream, reply, asked_at).await?;
+        Ok(confirmed.or_else(|| self.replica.served_visibility(stream).filter(is_public)))
+    }
+
+    /// Who may play, by Redis's cache, else control-api, else the stream's copy. `None`: no store can tell.
+    async fn confirmed(
         &self,
         stream: &StreamId,
         reply: Option<&Reply>,
@@ -36,29 +47,26 @@ impl Admission {
         if let Some(access) = reply.and_then(|reply| self.replica.unchanged_visibility(stream, reply.bytes()?)) {
             return Ok(Some(access));
         }
-        let cached = reply.and_then(|reply| reply.json::<StreamAccess>().ok().flatten());
-        let known = match cached {
-            Some(cache) => Some(cache),
-            None => self.stream_of_control(stream).await?,
-        };
-        match known {
-            Some(cache) => {
-                self.replica.learn_visibility(stream, &cache, asked_at);
-                Ok(Some(cache))
-            }
-            None => match self.replica.visibility(stream) {
-                Some(remembered) => Ok(Some(remembered)),
-                None => Ok(self.ask_redis_again(stream, asked_at).await),
-            },
+        let mut known = reply.and_then(|reply| reply.json::<StreamAccess>().ok().flatten());
+        if known.is_none() {
+            known = self.stream_of_control(stream).await?;
         }
+        // The viewers of a stream that stays open anyway do not wait twice for a Redis that hangs.
+        let stays_open = || self.replica.served_visibility(stream).is_some_and(|access| is_public(&access));
+        if known.is_none() && (reply.is_some() || !stays_open()) {
+            known = Box::pin(self.ask_redis_again(stream)).await;
+        }
+        if let Some(access) = &known {
+            self.replica.learn_visibility(stream, access, asked_at);
+        }
+        Ok(known)
     }
 
-    /// The last resort of an edge that remembers nothing, such as a new one. Redis may only have been slow, or a slow control-api may have
-    /// filled it meanwhile. Many players give up if their first request is refused.
-    async fn ask_redis_again(&self, stream: &StreamId, asked_at: u64) -> Option<StreamAccess> {
-        let access = self.kv.json::<StreamAccess>(&keys::stream(stream)).await.ok()??;
-        self.replica.learn_visibility(stream, &access, asked_at);
-        Some(access)
+    /// Reads the stream's copy, and the cache again: Redis may only have been slow, or a slow control-api may have filled it meanwhile.
+    async fn ask_redis_again(&self, stream: &StreamId) -> Option<StreamAccess> {
+        let replies = self.kv.run(vec![Cmd::get(&keys::stream(stream)), copies::read(stream)]).await.ok()?;
+        let cached = replies.first()?.json().ok().flatten();
+        cached.or_else(|| Some(copies::Copied::of(replies.get(1)?).stream()?.access))
     }
 
     /// Like [`Self::visible`], for the requests that a player repeats. If the rules have only expired in Redis, a slow control-api confirms them
@@ -70,7 +78,8 @@ impl Admission {
         asked_at: u64,
     ) -> Result<Option<StreamAccess>, ApiError> {
         if !reply.is_some_and(Reply::is_nil) || self.replica.visibility(stream).is_none() {
-            return self.visible(stream, reply, asked_at).await;
+            let confirmed = self.confirmed(stream, reply, asked_at).await?;
+            return Ok(confirmed.or_else(|| self.replica.served_visibility(stream)));
         }
         let mut lookup = tokio::spawn(self.clone().confirm(stream.clone(), asked_at));
         let finished = match tokio::time::timeout(CONFIRMATION_TIMEOUT, &mut lookup).await {
@@ -84,15 +93,12 @@ impl Admission {
     }
 
     async fn confirm(self, stream: StreamId, asked_at: u64) -> Result<Option<StreamAccess>, ApiError> {
-        let access = self.visible(&stream, None, asked_at).await;
-        if matches!(access, Err(ApiError::StreamNotFound)) {
-            self.replica.forget_stream(&stream);
-        }
-        access
+        let access = self.confirmed(&stream, Some(&Reply::Nil), asked_at).await?;
+        Ok(access.or_else(|| self.replica.served_visibility(&stream)))
     }
 
     /// Asks control-api for a stream's visibility, believing "no such stream" for a second.
-    async fn stream_of_control(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ApiError> {
+    pub(super) async fn stream_of_control(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ApiError> {
         if self.no_such_stream.contains_key(stream) {
             return Err(ApiError::StreamNotFound);
         }
@@ -100,11 +106,14 @@ impl Admission {
             Ok(Some(cache)) => Ok(Some(cache)),
             Ok(None) => {
                 self.no_such_stream.insert(stream.clone(), ());
+                if self.replica.last_visibility(stream).is_some() {
+                    self.replica.forget_stream(stream);
+                }
                 Err(ApiError::StreamNotFound)
             }
             Err(error) => {
                 self.metrics.degraded(Degraded::Visibility);
-                tracing::debug!(%error, "using a stream's cached visibility");
+                tracing::debug!(%error, "control-api cannot tell who may play a stream");
                 Ok(None)
             }
         }

@@ -9,6 +9,16 @@ const STREAMS_MAX: usize = 100_000;
 const TTL: Duration = Duration::from_secs(3_600);
 /// A lookup renews unchanged rules only at this age, so that most lookups need no write lock.
 const RENEWAL_AGE: Duration = Duration::from_secs(60);
+/// A stream counts as served for this long after its last viewer or lookup, of which up to [`RENEWAL_AGE`] may have passed.
+const SERVED_FOR: Duration = Duration::from_secs(120);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Trust {
+    Current,
+    /// The event of a change may have been missed.
+    Doubted,
+    Changed,
+}
 
 #[derive(Debug)]
 struct Entry {
@@ -16,11 +26,13 @@ struct Entry {
     /// As control-api writes it to Redis.
     json: Option<Vec<u8>>,
     learned_at: Instant,
+    served_at: Instant,
+    trust: Trust,
 }
 
 impl Entry {
     fn is_recent(&self, now: Instant) -> bool {
-        now < self.learned_at + RENEWAL_AGE
+        self.trust == Trust::Current && now < self.learned_at + RENEWAL_AGE
     }
 }
 
@@ -29,7 +41,24 @@ pub(super) struct Rules(RwLock<foldhash::HashMap<StreamId, Entry>>);
 
 impl Rules {
     pub(super) fn get(&self, stream: &StreamId, now: Instant) -> Option<StreamAccess> {
-        self.find(stream, |entry| now < entry.learned_at + TTL)
+        self.find(stream, |entry| entry.trust == Trust::Current && now < entry.learned_at + TTL)
+    }
+
+    /// The rules as last looked up, even if they have changed since.
+    pub(super) fn last(&self, stream: &StreamId) -> Option<StreamAccess> {
+        self.find(stream, |_| true)
+    }
+
+    /// The rules of a stream that is being served, unless they are known to have changed.
+    pub(super) fn served(&self, stream: &StreamId, now: Instant) -> Option<StreamAccess> {
+        self.find(stream, |entry| entry.trust != Trust::Changed && now < entry.served_at + SERVED_FOR)
+    }
+
+    pub(super) fn mark_served(&self, stream: &StreamId, now: Instant) {
+        let is_due = self.0.read().get(stream).is_some_and(|entry| now >= entry.served_at + RENEWAL_AGE);
+        if is_due && let Some(entry) = self.0.write().get_mut(stream) {
+            entry.served_at = now;
+        }
     }
 
     /// Returns the rules if `json` is their text, and they need no renewal.
@@ -53,7 +82,8 @@ impl Rules {
 
     /// At the limit, the older half is forgotten.
     fn insert(&self, stream: StreamId, access: StreamAccess, now: Instant) {
-        let entry = Entry { json: serde_json::to_vec(&access).ok(), access, learned_at: now };
+        let json = serde_json::to_vec(&access).ok();
+        let entry = Entry { json, access, learned_at: now, served_at: now, trust: Trust::Current };
         let mut entries = self.0.write();
         if entries.len() >= STREAMS_MAX {
             let mut times: Vec<_> = entries.values().map(|entry| entry.learned_at).collect();
@@ -64,11 +94,15 @@ impl Rules {
     }
 
     pub(super) fn invalidate(&self, stream: &StreamId) {
-        self.0.write().remove(stream);
+        if let Some(entry) = self.0.write().get_mut(stream) {
+            entry.trust = Trust::Changed;
+        }
     }
 
     pub(super) fn invalidate_all(&self) {
-        self.0.write().clear();
+        for entry in self.0.write().values_mut().filter(|entry| entry.trust == Trust::Current) {
+            entry.trust = Trust::Doubted;
+        }
     }
 }
 
@@ -88,6 +122,27 @@ mod tests {
         assert_eq!(matching(Visibility::Private), None);
         rules.invalidate(&cam);
         assert_eq!(matching(Visibility::Public), None);
+    }
+
+    #[test]
+    fn rules_outlast_missed_events_for_as_long_as_their_stream_is_served() {
+        let rules = Rules::default();
+        let cam = StreamId::parse("cam").unwrap();
+        let public = access(Visibility::Public);
+        let start = Instant::now();
+        let minute = |count: u64| start + Duration::from_secs(60 * count);
+        rules.learn(&cam, &public, start);
+        rules.invalidate_all();
+        assert_eq!(rules.get(&cam, start), None);
+        for count in 0..=600 {
+            assert_eq!(rules.served(&cam, minute(count)).as_ref(), Some(&public));
+            rules.mark_served(&cam, minute(count));
+        }
+        assert_eq!(rules.served(&cam, minute(602)), None);
+        rules.invalidate(&cam);
+        rules.invalidate_all();
+        assert_eq!(rules.served(&cam, minute(600)), None);
+        assert_eq!(rules.last(&cam), Some(public));
     }
 
     #[test]

@@ -138,7 +138,8 @@ impl Hls {
         let (pass, from_ms) = match (&ask.viewer, &ask.credential) {
             (Some(text), _) => {
                 let value = self.check_value(stream, text, ask.client)?;
-                let from_ms = self.check_stream(stream, value.token, media, None).await?;
+                let gate = self.gate(stream, value.token, None).await?;
+                let from_ms = gate.continuing(value.token, media, value.minted_at.saturating_mul(1_000))?;
                 if media == Media::Live {
                     check_live(&value)?;
                 }
@@ -150,7 +151,9 @@ impl Hls {
                 let from_ms = admitted.bounds.not_before_ms;
                 (Pass::Admitted(session, Box::new(admitted)), from_ms)
             }
-            (None, None) => (Pass::Anonymous, self.check_stream(stream, None, media, Some(ask.client)).await?),
+            (None, None) => {
+                (Pass::Anonymous, self.gate(stream, None, Some(ask.client)).await?.not_before_ms(None, media)?)
+            }
         };
         let right = Right { client: ask.client, token: pass.token(), from_ms };
         Ok((pass, right))
@@ -160,7 +163,9 @@ impl Hls {
     pub(super) async fn confirm(&self, stream: &StreamId, right: Right) -> Result<(), ApiError> {
         match right.token {
             Some(token) if self.cluster.replica.revoked(&token) => Err(ApiError::TokenInvalid(Fault::Revoked)),
-            token if self.check_stream(stream, token, Media::Live, None).await? <= right.from_ms => Ok(()),
+            token if self.gate(stream, token, None).await?.continuing(token, Media::Live, 0)? <= right.from_ms => {
+                Ok(())
+            }
             Some(_) => Err(ApiError::StreamNotLive),
             None => Err(ApiError::TokenMissing),
         }
@@ -191,21 +196,15 @@ impl Hls {
         Ok(value)
     }
 
-    /// Checks that the stream exists and lets this viewer in. A lookup counts against the rate limit of `limited`. Returns [`Right::from_ms`].
-    async fn check_stream(
-        &self,
-        stream: &StreamId,
-        token: Option<TokenId>,
-        media: Media,
-        limited: Option<IpAddr>,
-    ) -> Result<u64, ApiError> {
+    /// Checks that the stream exists, and returns its rules. A lookup counts against the rate limit of `limited`.
+    async fn gate(&self, stream: &StreamId, token: Option<TokenId>, limited: Option<IpAddr>) -> Result<Gate, ApiError> {
         let key = (stream.clone(), self.cluster.replica.changes(stream));
         if let Some(cached) = self.lookups.streams.get(&key).await {
             if token.is_some() || cached.gate != Gate::Unknown {
                 if cached.checked_at.elapsed() >= REFRESH_AGE && !cached.is_refreshing.swap(true, Ordering::Relaxed) {
                     self.refresh_gate(key);
                 }
-                return cached.gate.not_before_ms(token, media);
+                return Ok(cached.gate);
             }
             self.lookups.streams.invalidate(&key).await;
         }
@@ -216,7 +215,7 @@ impl Hls {
         // After a change, all waiting players get here at once, and share one lookup.
         let look_up = async { self.admission.gate(stream).await.map(CachedGate::new) };
         let cached = Box::pin(self.lookups.streams.try_get_with(key, look_up)).await.map_err(Arc::unwrap_or_clone)?;
-        cached.gate.not_before_ms(token, media)
+        Ok(cached.gate)
     }
 
     fn refresh_gate(&self, key: (StreamId, u64)) {

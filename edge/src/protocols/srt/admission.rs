@@ -5,13 +5,17 @@
 
 use super::refusal::reason;
 use crate::{
-    clients::broker::{Broker, Grant, Permit, SessionRequest},
+    clients::{
+        admit::UNDECIDED,
+        broker::{Broker, Grant, Permit, SessionRequest},
+    },
     config::SrtSettings,
     error::ApiError,
     metrics::Degraded,
 };
 use proto::{
     StreamId,
+    internal::PassphraseAnswer,
     node::SrtPort,
     session::{Protocol, Role},
     wire::srt::reject,
@@ -48,7 +52,8 @@ impl Admitted {
 pub(super) struct Admission {
     broker: Arc<Broker>,
     settings: SrtSettings,
-    remembered: moka::sync::Cache<StreamId, String>,
+    /// control-api's last answers, including that a stream has no passphrase.
+    remembered: moka::sync::Cache<StreamId, Option<PassphraseAnswer>>,
 }
 
 impl Admission {
@@ -68,19 +73,20 @@ impl Admission {
         let mut own = None;
         if encrypted && nodes_have_passphrase && request.role == Role::Publish {
             self.broker.admission.limit("srt", request.client).await.map_err(refused)?;
-            if own.insert(self.passphrase_of(&request.stream).await).is_none() {
+            if own.insert(self.passphrase_of(&request.stream, request.role).await.map_err(refused)?).is_none() {
                 request.srt = Some(SrtPort::Encrypted);
                 return Ok(Backend::Node(Box::new(self.broker.grant(request).await.map_err(refused)?)));
             }
         }
         let stream = request.stream.clone();
-        let admitted = match request.role {
+        let role = request.role;
+        let admitted = match role {
             Role::Play => Admitted::Viewer(Box::new(self.broker.grant(request).await.map_err(refused)?)),
             Role::Publish => Admitted::Publisher(Box::new(self.broker.permit(request).await.map_err(refused)?)),
         };
         let own = match own {
             Some(known) => known,
-            None => self.passphrase_of(&stream).await,
+            None => self.passphrase_of(&stream, role).await.map_err(refused)?,
         };
         let admitted = match admitted {
             Admitted::Viewer(grant)
@@ -99,16 +105,23 @@ impl Admission {
         }
     }
 
-    async fn passphrase_of(&self, stream: &StreamId) -> Option<String> {
-        match self.broker.cluster.control.srt_passphrase(stream).await {
-            Ok(Some(passphrase)) => self.remembered.insert(stream.clone(), passphrase),
-            Ok(None) => self.remembered.invalidate(stream),
-            Err(error) => {
-                self.broker.cluster.metrics.degraded(Degraded::Passphrase);
-                tracing::warn!(stream.id = %stream, %error, "cannot look up an SRT passphrase; using the last known one, if any");
-            }
+    /// The stream's own passphrase, if it has one. Fails if that is unknown.
+    async fn passphrase_of(&self, stream: &StreamId, role: Role) -> Result<Option<String>, ApiError> {
+        let Broker { cluster, admission, .. } = &*self.broker;
+        if let Ok(answer) = cluster.control.srt_passphrase(stream).await {
+            self.remembered.insert(stream.clone(), answer.clone());
+            return Ok(answer.map(|answer| answer.passphrase));
         }
-        self.remembered.get(stream)
+        cluster.metrics.degraded(Degraded::Passphrase);
+        let remembered = self.remembered.get(stream);
+        let known = match admission.copy(stream).await.map(|copy| copy.srt_passphrase) {
+            Some(None) => None,
+            Some(Some(id)) => Some(remembered.flatten().filter(|known| known.id == id).ok_or(UNDECIDED)?),
+            // A public stream stays open on its last known terms.
+            None if role == Role::Play && admission.was_public(stream) => remembered.ok_or(UNDECIDED)?,
+            None => return Err(UNDECIDED),
+        };
+        Ok(known.map(|known| known.passphrase))
     }
 
     /// No edge has the transport stream of a relayed publisher.

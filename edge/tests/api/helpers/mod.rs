@@ -178,7 +178,8 @@ impl World {
             token_keys: vec![public],
         };
         truth.redis(&["SET", keys::SECRETS, &serde_json::to_string(&secrets).unwrap()]);
-        truth.redis(&["SET", keys::FILLED, "1"]);
+        truth.redis(&["SET", keys::FILLED, keys::WHOLE]);
+        truth.redis(&["HSET", keys::COPIES, kit::kv::copies::STATE, kit::kv::copies::TRUSTED]);
         truth.add_stream("cam", Visibility::Public);
         let mut all = vec![
             ("EDGE_LISTEN".to_owned(), "127.0.0.1:0".to_owned()),

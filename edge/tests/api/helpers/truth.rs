@@ -6,13 +6,14 @@ use super::{
     wire::{Reply, Request},
 };
 use proto::{
-    NodeId, RecordingId, ServiceId, SessionId, StreamId, UserId,
+    NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
     access::StreamAccess,
     event::Event,
-    fleet::{Placement, StreamCache},
+    fleet::{Placement, StreamCache, StreamCopy},
     internal::{
-        FORWARD_PATH, FinishedRecording, ForwardRequest, RecordingAccess, RecordingTask, RecordingWork, ReleaseRequest,
-        ReserveRequest, SessionsRequest, WorkDetails, open_bearer,
+        FORWARD_PATH, FinishedRecording, ForwardRequest, HealthRequest, PassphraseAnswer, RecordingAccess,
+        RecordingTask, RecordingWork, RefusalsReport, ReleaseRequest, ReserveRequest, SessionsRequest, VerifyRequest,
+        WorkDetails, open_bearer,
     },
     keys,
     node::{Member, Membership, NodeReport, ProbeOutcome},
@@ -37,6 +38,10 @@ struct Claim {
 struct Known {
     streams: BTreeMap<StreamId, StreamAccess>,
     keys: BTreeMap<String, Value>,
+    /// Tokens that only control-api knows to be revoked.
+    revoked: Vec<TokenId>,
+    passphrases: BTreeMap<StreamId, PassphraseAnswer>,
+    refusals: Vec<RefusalsReport>,
     claims: BTreeMap<StreamId, Claim>,
     epochs: BTreeMap<StreamId, u64>,
     /// Client id to session, stream and role.
@@ -160,15 +165,48 @@ impl Truth {
             limits: proto::limits::ViewerLimits::default(),
             rehearsal: proto::access::Rehearsal::default(),
         };
-        self.redis(&["SET", &keys::stream(&id), &serde_json::to_string(&cache).unwrap()]);
         self.known.lock().unwrap().streams.insert(id.clone(), cache);
+        self.change_stream(&id, |_| {});
         id
     }
 
+    /// Changes a stream's rules, without an event.
+    pub(crate) fn change_stream(&self, id: &StreamId, change: impl FnOnce(&mut StreamAccess)) {
+        let mut known = self.known.lock().unwrap();
+        let access = known.streams.get_mut(id).unwrap();
+        change(access);
+        self.redis(&["SET", &keys::stream(id), &serde_json::to_string(access).unwrap()]);
+        self.write_copy(&known, id);
+    }
+
+    fn write_copy(&self, known: &Known, id: &StreamId) {
+        let Some(access) = known.streams.get(id).cloned() else { return };
+        let own = known.keys.iter().filter(|(_, key)| key["stream"] == id.as_str());
+        let keys = own.map(|(hash, _)| (hash.clone(), None)).collect();
+        let copy = StreamCopy { access, keys, srt_passphrase: known.passphrases.get(id).map(|answer| answer.id) };
+        self.redis(&["HSET", keys::COPIES, id.as_str(), &serde_json::to_string(&copy).unwrap()]);
+    }
+
+    pub(crate) fn set_passphrase(&self, stream: &StreamId, passphrase: &str) {
+        let id = uuid::Uuid::from_bytes(kit::random::bytes());
+        let mut known = self.known.lock().unwrap();
+        known.passphrases.insert(stream.clone(), PassphraseAnswer { id, passphrase: passphrase.to_owned() });
+        self.write_copy(&known, stream);
+    }
+
+    /// As if Redis had missed it.
+    pub(crate) fn revoke_silently(&self, jti: TokenId) {
+        self.known.lock().unwrap().revoked.push(jti);
+    }
+
+    pub(crate) fn refusals(&self) -> Vec<RefusalsReport> {
+        self.known.lock().unwrap().refusals.clone()
+    }
+
     pub(crate) fn add_key(&self, hash: &str, stream: &StreamId) {
-        let cache = json!({"stream": stream});
-        self.redis(&["SET", &keys::stream_key(hash), &cache.to_string()]);
-        self.known.lock().unwrap().keys.insert(hash.to_owned(), cache);
+        let mut known = self.known.lock().unwrap();
+        known.keys.insert(hash.to_owned(), json!({"stream": stream}));
+        self.write_copy(&known, stream);
     }
 
     /// From now on every internal call is hung up on, or no longer.
@@ -321,6 +359,7 @@ impl Truth {
     pub(crate) fn remove_stream(&self, name: &str) {
         let id = StreamId::parse(name).unwrap();
         self.redis(&["DEL", &keys::stream(&id)]);
+        self.redis(&["HDEL", keys::COPIES, name]);
         self.known.lock().unwrap().streams.remove(&id);
     }
 
@@ -376,7 +415,10 @@ impl Truth {
                 None => problem(404, "edge-not-found"),
             },
             _ if path == "/internal/v1/health" => {
-                known.health = serde_json::from_slice(&request.body).unwrap();
+                match serde_json::from_slice(&request.body).unwrap() {
+                    HealthRequest::Publishers(reports) => known.health = reports,
+                    HealthRequest::Stores(report) => known.refusals.push(report),
+                }
                 Reply::Http(204, Vec::new(), Vec::new())
             }
             _ if path == "/internal/v1/sessions" => {
@@ -390,10 +432,10 @@ impl Truth {
             _ if path == "/internal/v1/claims" && known.undecided => problem(503, "unavailable"),
             _ if path == "/internal/v1/claims" => reserve(&mut known, &request.body),
             _ if path == "/internal/v1/claims:release" => release(&mut known, &request.body),
-            _ if path == "/internal/v1/keys:verify" => {
-                let asked: Value = serde_json::from_slice(&request.body).unwrap();
-                let found = known.keys.get(asked["hash"].as_str().unwrap());
-                found.map_or_else(|| problem(404, "key-unknown"), |key| Reply::json(200, key))
+            _ if path == "/internal/v1/keys:verify" => verify(&known, &request.body),
+            Some(head) if last == "srt-passphrase" => {
+                let found = known.passphrases.iter().find(|(id, _)| head.ends_with(&format!("/{id}")));
+                found.map_or_else(|| problem(404, "stream-not-found"), |(_, answer)| Reply::json(200, &json!(answer)))
             }
             Some("/internal/v1/streams") => {
                 let found = StreamId::parse(last).ok().and_then(|id| known.streams.get(&id).cloned());
@@ -514,6 +556,16 @@ impl Truth {
             });
         }
         self.tell(&Event::SessionClosed { id: session, stream, owner: None, reason });
+    }
+}
+
+fn verify(known: &Known, body: &[u8]) -> Reply {
+    match serde_json::from_slice(body).unwrap() {
+        VerifyRequest::Key(asked) => {
+            known.keys.get(&asked.hash).map_or_else(|| problem(404, "key-unknown"), |key| Reply::json(200, key))
+        }
+        VerifyRequest::Token(asked) if known.revoked.contains(&asked.jti) => problem(404, "token-not-found"),
+        VerifyRequest::Token(_) => Reply::Http(204, Vec::new(), Vec::new()),
     }
 }
 

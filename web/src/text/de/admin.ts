@@ -43,6 +43,7 @@ export const admin: typeof english = {
       link_full: "Netzwerk ausgelastet",
       packet_loss: "Paketverlust",
       clock_wrong: "Uhr geht falsch",
+      store_refused: "Datenbank lehnt ab",
     },
   },
   overview: {

@@ -44,6 +44,7 @@ export const admin = {
       link_full: "Network link full",
       packet_loss: "Packet loss",
       clock_wrong: "Wrong clock",
+      store_refused: "Database refuses",
     },
   },
   overview: {

@@ -108,7 +108,7 @@ impl Hls {
         recording: RecordingId,
         token: Option<TokenId>,
     ) -> Result<Option<RecordingAccess>, ApiError> {
-        match self.check_stream(stream, token, Media::Recordings, None).await {
+        match self.gate(stream, token, None).await.and_then(|gate| gate.not_before_ms(token, Media::Recordings)) {
             Ok(_) | Err(ApiError::Unavailable { .. }) => {}
             Err(refusal) => return Err(refusal),
         }

@@ -15,7 +15,7 @@ use cluster::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::{KeyCache, StreamCache},
+    fleet::{KeyCache, StreamCache, StreamCopy},
     internal::Credential,
     journal::BATCH_MAX,
     session::Role,
@@ -50,6 +50,11 @@ impl HookPorts for Ports {
             viewer_id: None,
             max_viewers: None,
         })
+    }
+
+    /// [`Self::find_key`] and [`Self::playing`] answer from Redis themselves.
+    async fn copy(&self, _: &StreamId) -> Option<StreamCopy> {
+        None
     }
 
     async fn find_key(&self, hash: &str) -> StoreResult<Option<KeyCache>> {
