@@ -354,6 +354,15 @@ CREATE TABLE notices (
 );
 CREATE INDEX notices_of ON notices USING btree (stream_id);
 
+CREATE TABLE open_views (
+    id uuid NOT NULL,
+    started_at timestamp with time zone NOT NULL,
+    view jsonb NOT NULL,
+    saved_at timestamp with time zone NOT NULL,
+    missed_at timestamp with time zone,
+    CONSTRAINT open_views_pkey PRIMARY KEY (id, started_at)
+) WITH (fillfactor=50);
+
 CREATE TABLE outputs (
     id uuid NOT NULL DEFAULT gen_random_uuid(),
     stream_id text NOT NULL,

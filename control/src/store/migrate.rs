@@ -68,6 +68,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V65__events_problems", include_str!("../../migrations/0065_events_problems.sql")),
     ("V66__usage_limits", include_str!("../../migrations/0066_usage_limits.sql")),
     ("V67__self_registered", include_str!("../../migrations/0067_self_registered.sql")),
+    ("V68__open_views", include_str!("../../migrations/0068_open_views.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

@@ -139,3 +139,57 @@ async fn other_players_count_by_their_sessions_until_the_last_request() {
     assert_eq!(list(&scene, "").await.items[0].live_seconds, 9);
     scene.stop().await;
 }
+
+/// Reports a viewer who has watched for ten minutes.
+async fn watching(scene: &Scene, name: &str) -> Value {
+    let token = scene.make(&scene.owner, "/tokens", json!({ "action": "play", "viewer_id": name })).await;
+    let mut session = viewer(scene, new_session());
+    session["credential"] = json!({ "by": "token", "jti": token["id"] });
+    session["opened_ms"] = json!(kit::clock::unix_ms() - 600_000);
+    report_sessions(scene, json!({ "opened": [session] })).await;
+    session
+}
+
+#[actix_web::test]
+async fn a_power_cut_ends_views_at_their_last_checkpoint() {
+    let mut scene = Scene::start("private").await;
+    write_heartbeat(&scene).await;
+    let views = async |scene: &Scene| -> Vec<View> {
+        scene.control().get(&scene.path("/views"), Some(&scene.owner)).await.is(200).read::<Page<View>>().items
+    };
+    let lost = watching(&scene, "lost").await;
+    let left = watching(&scene, "left").await;
+    let stays = watching(&scene, "stays").await;
+    let traffic = Sample { sent: 7_000, at_ms: kit::clock::unix_ms(), ..Sample::default() };
+    let key = proto::keys::traffic(&proto::EdgeId::parse("edge-1").unwrap());
+    let write = kit::kv::Cmd::hset(&key, lost["id"].as_str().unwrap(), traffic.encode());
+    scene.control().parts.ports.kv.one(write).await.unwrap();
+    scene.control().parts.jobs.save_open_views().await.unwrap();
+    report_sessions(&scene, json!({ "closed": [{ "id": left["id"], "reason": "client_left" }] })).await;
+    until("the finished view is stored", async || (scene.test.database.count("open_views").await == 2).then_some(()))
+        .await;
+
+    // Only PostgreSQL survives, and an edge that reports one of its viewers again.
+    let redis = kit::testing::TestRedis::start();
+    let restarted = Control::start(&scene.test.database.url, &redis.url(), &[]).await;
+    std::mem::replace(&mut scene.test.control, restarted).stop().await;
+    let jobs = &scene.control().parts.jobs;
+    jobs.save_open_views().await.unwrap();
+    assert_eq!(views(&scene).await.len(), 1, "edges get time to report their viewers");
+    write_heartbeat(&scene).await;
+    report_sessions(&scene, json!({ "opened": [stays] })).await;
+    scene.test.database.run("UPDATE open_views SET missed_at = missed_at - interval '1 minute'").await;
+    jobs.save_open_views().await.unwrap();
+
+    let mut stored = views(&scene).await;
+    stored.sort_by(|one, other| one.viewer_id.cmp(&other.viewer_id));
+    let stored = Vec::from_iter(
+        stored.iter().map(|view| (view.viewer_id.as_deref().unwrap(), view.reason.as_str(), view.bytes)),
+    );
+    assert_eq!(stored, [("left", "client_left", 0), ("lost", "reconciled", 7_000)]);
+    let attendees = list(&scene, "").await.items;
+    assert_eq!(attendees.len(), 2);
+    assert!(attendees.iter().all(|attendee| attendee.live_seconds >= 600), "{attendees:?}");
+    assert_eq!(scene.test.database.count("open_views").await, 1);
+    scene.stop().await;
+}

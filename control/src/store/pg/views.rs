@@ -1,5 +1,6 @@
 //! Finished viewer sessions and their playback quality.
 
+pub mod open;
 mod returning;
 
 use super::{Pg, StoreResult};
@@ -76,12 +77,13 @@ async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
 }
 
 /// Stores views. An existing view is extended, because its viewer may have returned or it may be reported twice.
-async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
+pub async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
     let rows = serde_json::to_value(views).unwrap_or_default();
     let sql = "INSERT INTO views AS had (id, stream_id, protocol, edge, ip, started_at, ended_at, reason, bytes,
                                          first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition, viewer_id,
                                          user_id, token_name)
-               SELECT DISTINCT ON (v.id) v.id, v.stream, v.protocol, v.edge, v.ip, v.started_at, v.ended_at, v.reason, v.bytes,
+               SELECT DISTINCT ON (v.id) v.id, v.stream, v.protocol, v.edge, v.ip, min(v.started_at) OVER (PARTITION BY v.id),
+                      v.ended_at, v.reason, v.bytes,
                       v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms, v.rendition,
                       coalesce(v.viewer_id, t.viewer_id), t.user_id, CASE WHEN t.user_id IS NULL THEN t.name END
                FROM jsonb_to_recordset($1) AS v (id uuid, stream text, protocol text, edge text, ip inet, started_at timestamptz,
@@ -92,10 +94,12 @@ async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
                WHERE NOT EXISTS (SELECT 1 FROM merged_views WHERE id = v.id)
                ORDER BY v.id, v.ended_at DESC
                ON CONFLICT (id) DO UPDATE SET ended_at = greatest(had.ended_at, excluded.ended_at), reason = excluded.reason,
+                   started_at = least(had.started_at, excluded.started_at),
                    bytes = greatest(had.bytes, excluded.bytes), stalled_ms = coalesce(excluded.stalled_ms, had.stalled_ms),
                    rendition = coalesce(excluded.rendition, had.rendition)";
     pg.urgent(sql, &[&rows]).await?;
-    returning::merge(pg, &rows).await
+    returning::merge(pg, &rows).await?;
+    open::delete(pg, &rows).await
 }
 
 /// A stream's views, newest first.
