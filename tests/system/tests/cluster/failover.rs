@@ -2,13 +2,14 @@
 use crate::{
     rtmp::{play_frames, publish},
     srt,
-    support::{PATIENCE, Up, eventually, has_srs, keeps_playing},
+    support::{PATIENCE, Scratch, Up, eventually, has_srs, keeps_playing},
 };
-use local::{config::Media, plan::Options, ports::Shape};
+use local::{config::Media, plan::Options, ports::Shape, tools::MediaChoice};
 use proto::{NodeId, StreamId, session::Role, stream::Visibility};
 use reqwest::Method;
 use rustix::process::Signal;
-use std::{collections::HashSet, process::Output};
+use std::{collections::HashSet, os::unix::fs::symlink, process::Output};
+use trials::trial::Place;
 
 /// Ten seconds of video, which span the failover.
 const FRAMES: usize = 250;
@@ -104,6 +105,65 @@ async fn a_restarted_cluster_takes_a_publisher_as_soon_as_it_is_ready() {
     assert_ne!(instance(&up).await, previous);
     let _publisher = up.publish_whip(0, &stream).await;
     keeps_playing(&up.play_whep(0, &stream).await).await;
+    up.stop().await;
+}
+
+/// `srs5` on the PATH is an SRS 5.
+#[tokio::test]
+async fn a_cluster_drains_from_real_srs_5_to_the_installed_srs_without_losing_a_frame() {
+    let dir = Scratch::new("cluster");
+    let mut place = Place::new(&dir, &[]).unwrap();
+    let installed = local::tools::media(&place.config, Media::Srs);
+    let (Some(old), Ok(MediaChoice::Srs { program: new, version })) = (place.config.on_path("srs5"), installed) else {
+        return kit::testing::skipped("a_cluster_drains_from_real_srs_5", "needs `srs` and `srs5` on the PATH");
+    };
+    let link = dir.path().join("srs");
+    symlink(old, &link).unwrap();
+    place.config.srs_bin = Some(link.clone());
+    let mut up = Up::launch_at(dir, place, Media::Srs, |options| options).await;
+    let rtmp = up.stream(Visibility::Public).await.id;
+    let token = up.token(&rtmp, Role::Publish).await.token;
+    let mut encoder = publish(&format!("{}?token={token}", up.rtmp(0, &rtmp)));
+    let home = up.live(&rtmp).await.node.unwrap();
+    let whip = stream_placed_on(&up, &home).await;
+    let publisher = up.publish_whip(0, &whip).await;
+    let viewers = [up.play_whep(1, &whip).await, up.play_whep(1, &rtmp).await];
+    let node_page =
+        async |up: &Up, node: &str| up.admin.value(Method::GET, &format!("/v1/nodes/{node}"), None).await.unwrap();
+    let warnings = node_page(&up, home.as_str()).await["warnings"].to_string();
+    assert!(warnings.contains("end of life"), "{warnings}");
+
+    std::fs::remove_file(&link).unwrap();
+    symlink(new, &link).unwrap();
+    let other = up.cluster.plan().nodes.iter().map(local::node::Node::id).find(|node| node != home.as_str()).unwrap();
+    let previous = node_page(&up, &other).await["info"]["service"].take();
+    up.cluster.children().start_again(&other).await.unwrap();
+    eventually("the other node has been upgraded", async || {
+        let page = node_page(&up, &other).await;
+        let is_new = page["info"]["service"] != previous && page["info"]["version"] == version;
+        (is_new && page["state"] == "up").then_some(())
+    })
+    .await;
+    let players = [up.rtmp(1, &rtmp), format!("{}/live/{rtmp}.flv", up.cluster.origin())]
+        .map(|url| tokio::spawn(async move { play_frames(&url, FRAMES).await }));
+    eventually("all viewers are connected", async || (up.live(&rtmp).await.viewers == 3).then_some(())).await;
+
+    up.admin.value(Method::POST, &format!("/v1/nodes/{home}:drain"), Some(&serde_json::json!({}))).await.unwrap();
+
+    for stream in [&rtmp, &whip] {
+        eventually("the stream has moved", async || up.live(stream).await.node.filter(|node| *node != home)).await;
+    }
+    assert!(players.iter().all(|player| !player.is_finished()), "the players did not span the drain");
+    up.cluster.children().stop_one(home.as_str()).await.unwrap();
+    for viewer in &viewers {
+        keeps_playing(viewer).await;
+        assert_eq!(viewer.stats().frames_bad, 0);
+    }
+    for player in players {
+        assert_continuous(&tokio::time::timeout(PATIENCE, player).await.expect("the player finishes").unwrap());
+    }
+    assert!(encoder.try_wait().unwrap().is_none(), "the RTMP publisher was disconnected");
+    assert!(!publisher.stats().state.ended(), "the WHIP publisher was disconnected");
     up.stop().await;
 }
 
