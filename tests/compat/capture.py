@@ -19,8 +19,8 @@ CLIP = ["--from", "1.5", "--to", "3"]
 RETENTION = {"days": 30, "max_bytes": 1_000_000_000}
 TRIM = {"from_ms": 2000, "to_ms": 5000}
 UPLOADED_CAPTIONS = "WEBVTT\n\n00:00.200 --> 00:01.000\nVor dem Anfang\n\n00:03.000 --> 00:04.000\nGrüezi mitenand\n"
-# An opaque hash, and forecasts that depend on the machine and the time.
-UNSTABLE_FIELDS = ["recordings_version", "disk", "bytes_per_day"]
+# An opaque hash, a notice that lasts five minutes, and forecasts that depend on the machine and the time.
+UNSTABLE_FIELDS = ["recordings_version", "ended", "disk", "bytes_per_day"]
 # The only rows that the programs do not write. They are short-lived, or need a crash, lost media, a returning player or a mail server.
 SHORT_LIVED_ROWS = """
 INSERT INTO owed_kicks (node, service, client_id, reason, next_at) VALUES ('gone', 'a1b2c3d4', 'e5f6g7h8', 'kicked', now() + interval '1 hour');
