@@ -104,7 +104,7 @@ impl StorageAdvice {
         Some(Self {
             reason: format!("{edge}: {what} (segments waiting: {segments_waiting})"),
             remedy: remedy.to_owned(),
-            is_failure: !matches!(code, None | Some("delete_denied")),
+            is_failure: code.is_some(),
         })
     }
 }

@@ -340,7 +340,7 @@ fn storage_problems_name_their_remedy() {
         (Some("spool_unwritable"), 0, Verdict::Fail, "RECORDINGS_SPOOL"),
         (Some("disk_full"), 0, Verdict::Fail, "free up"),
         (Some("from_a_newer_edge"), 0, Verdict::Fail, "log"),
-        (Some("delete_denied"), 0, Verdict::Warn, "permission"),
+        (Some("delete_denied"), 0, Verdict::Fail, "permission"),
         (None, 1_000, Verdict::Warn, "bandwidth"),
         // Only one of the two edges reports.
         (None, 0, Verdict::Warn, "every edge"),
