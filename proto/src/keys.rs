@@ -232,3 +232,8 @@ pub const SCALING: &str = "ks:scaling";
 pub fn hls_seen(session: &SessionId) -> String {
     format!("ks:hls-seen:{session}")
 }
+
+/// The newest HLS session of the player with this [`crate::limits::SeatClaim::player`]. Its edge deletes the key when the session ends.
+pub fn hls_player(stream: &StreamId, player: u64) -> String {
+    format!("ks:hls-player:{stream}:{player:x}")
+}

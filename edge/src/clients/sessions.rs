@@ -7,6 +7,7 @@
 pub(crate) mod cues;
 mod hls;
 mod outbox;
+mod players;
 mod probe;
 mod redundancy;
 mod session;
@@ -14,6 +15,7 @@ mod traffic;
 mod usage;
 
 pub(crate) use hls::Listed;
+pub(crate) use players::Departures;
 pub use session::{Bounds, Lease, Session};
 pub(crate) use usage::Amount;
 

@@ -112,6 +112,33 @@ async fn a_view_ends_with_its_last_request_at_any_edge() {
 }
 
 #[actix_web::test]
+async fn a_player_that_reloads_replaces_its_session_at_any_edge() {
+    let mut world = World::with_segments(1, &[]).await;
+    let other = world.add_edge().await;
+    let ended = || -> Vec<SessionId> {
+        world.truth.session_reports().into_iter().flat_map(|report| report.closed).map(|end| end.id).collect()
+    };
+    let bystanders = [world.viewer(0, "?player_id=another").await, world.viewer(0, "").await];
+    let mut loads = Vec::new();
+    for edge in [0, 0, other, other] {
+        loads.push(world.viewer(edge, "?player_id=mine").await);
+        known_to_control(&world, loads.last().unwrap()).await;
+        for bystander in &bystanders {
+            List::of(world.get(0, bystander).await).await;
+        }
+    }
+    until("three sessions have ended", || async { ended().len() >= 3 }).await;
+    assert_eq!(ended(), Vec::from_iter(loads[..3].iter().map(|own| session_of(own))));
+    // Another client with a copy of the URL is not cut off.
+    List::of(world.get(0, &loads[0]).await).await;
+    let player = u64::from_be_bytes(*proto::secret::sha256(b"mine").first_chunk().unwrap());
+    let key = proto::keys::hls_player(&cam(), player);
+    let is_named = || world.truth.redis(&["GET", &key]).contains(&session_of(&loads[3]).to_string());
+    assert!(is_named());
+    until("the key ends with its session", || async { !is_named() }).await;
+}
+
+#[actix_web::test]
 async fn a_kick_ends_a_viewer_at_every_edge() {
     let mut world = World::with_segments(1, &[]).await;
     let other = world.add_edge().await;

@@ -4,7 +4,7 @@ use super::ticks;
 use crate::{
     clients::{
         admit::{Admission, Occupant},
-        sessions::Session,
+        sessions::{Departures, Session},
     },
     cluster::{Cluster, control::ControlError},
     pipeline::pace::next_tick,
@@ -132,6 +132,7 @@ async fn sweep_hls(cluster: &Cluster, admission: &Admission) {
     let expired = sessions.expired_hls(now_ms);
     let elsewhere = served_elsewhere(cluster, &expired).await;
     let mut vacated = Vec::new();
+    let mut departures = Departures::default();
     for session in expired {
         let is_active = elsewhere.get(&session.id()).is_some_and(|seen_at| {
             let idle_ms = unix_ms.saturating_sub(*seen_at);
@@ -140,11 +141,13 @@ async fn sweep_hls(cluster: &Cluster, admission: &Admission) {
         });
         if !is_active || session.ended.is_cancelled() {
             vacated.extend(admission.seat_of(Occupant::from(&*session)).filter(|_| session.is_owned()));
+            departures.add(&session);
             sessions.report_departure(&session);
             sessions.remove(&session);
         }
     }
     admission.vacate(vacated).await;
+    departures.forget(&cluster.kv).await;
 }
 
 /// The owned sessions that another edge has announced, with the Unix milliseconds of their last request there; none while Redis is unavailable.

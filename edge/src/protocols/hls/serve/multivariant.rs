@@ -83,7 +83,8 @@ impl Hls {
                     self.admission.vacate(seat).await;
                 }
                 room?;
-                self.insert_session(occupant, Ownership::Owned).await?;
+                let session = self.insert_session(occupant, Ownership::Owned).await?;
+                self.cluster.replica.sessions.replace_previous(&self.cluster.kv, &session).await;
             }
             Ok(text)
         };
