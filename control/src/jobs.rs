@@ -8,6 +8,7 @@ pub mod recordings;
 pub mod samples;
 mod turns;
 mod usage;
+mod views;
 
 use crate::{
     config::Config,
@@ -20,8 +21,7 @@ use crate::{
     secrets::{publish, reseal},
     store::{
         copies,
-        pg::{self, claims, retention, streams, views, webhooks},
-        queue,
+        pg::{self, claims, retention, streams, webhooks},
     },
     streams::Streams,
     webhooks::Webhooks,
@@ -76,7 +76,6 @@ const EDGES_LEASE: Duration = Duration::from_millis(1_500);
 const PRIVATE_LEASE: Duration = Duration::from_millis(4_500);
 const NODE_EVENTS_LEASE: Duration = Duration::from_millis(1_500);
 const QUOTAS_LEASE: Duration = Duration::from_millis(1_500);
-const VIEWS_LEASE: Duration = Duration::from_millis(4_500);
 
 #[derive(Debug)]
 pub struct Jobs {
@@ -134,7 +133,8 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(60_000, "audience", |jobs| Box::pin(audience::revoke_lapsed(&jobs.ports, &jobs.claims)));
     every(3_600_000, "issuers", |jobs| Box::pin(jobs.streams.withdraw_leftovers().err_into()));
     every(10_000, "samples", |jobs| Box::pin(samples::run_once(&jobs.ports)));
-    every(5_000, "views", |jobs| Box::pin(store_views(jobs)));
+    every(5_000, "views", |jobs| Box::pin(views::store_queued(jobs)));
+    every(15_000, "open views", |jobs| Box::pin(views::save_open(jobs)));
     every(1_000, "recordings", |jobs| Box::pin(recordings::maintain(jobs).err_into()));
     every(5_000, "recording retention", |jobs| Box::pin(recordings::expire(jobs).err_into()));
     every(60_000, "disk forecast", |jobs| Box::pin(recordings::forecast(jobs).err_into()));
@@ -281,18 +281,6 @@ async fn node_events(ports: &Ports) -> Result<(), Failure> {
         webhooks::nodes(&ports.pg, &states).await?;
     }
     Ok(())
-}
-
-/// Moves started and ended views from their Redis queue to PostgreSQL.
-async fn store_views(jobs: &Jobs) -> Result<(), Failure> {
-    let Jobs { ports, config, .. } = jobs;
-    if !ports.lease("views", VIEWS_LEASE).await {
-        return Ok(());
-    }
-    let store = |rows: Vec<views::Viewing>| async move {
-        if config.view_days == 0 { Ok(()) } else { views::store(&ports.pg, rows).await }
-    };
-    queue::drain(&ports.kv, keys::VIEWS_QUEUE, store).await
 }
 
 async fn send_mail(jobs: &Jobs) -> Result<(), Failure> {
