@@ -364,6 +364,7 @@ fn parts(jobs: Jobs, company: Option<Oidc>, config: Arc<Config>) -> Parts {
 }
 
 fn serve(parts: Parts, listener: std::net::TcpListener) -> anyhow::Result<Server> {
+    kit::net::close_when_stalled(&listener, kit::net::STALL_TIMEOUT)?;
     let workers = parts.config.workers.get();
     let app = move || {
         let origins = &parts.config.cors_origins;
