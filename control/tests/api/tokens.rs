@@ -3,6 +3,7 @@ use crate::helpers::{Control, Session, Test, until};
 use kit::{kv::Cmd, token::MediaKeys};
 use proto::{api::IssuedToken, event::Event, keys, secret::PublishedSecrets, session::Role};
 use serde_json::{Value, json};
+use std::sync::atomic::Ordering;
 
 async fn issue(control: &Control, who: &Session, stream: &proto::StreamId, body: Value) -> IssuedToken {
     control.post(&format!("/v1/streams/{stream}/tokens"), Some(who), body).await.is(201).read()
@@ -184,4 +185,32 @@ async fn the_revocation_of_an_expired_token_outlasts_its_sessions() {
     let listed = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(needed_until).arg("+inf");
     assert_eq!(control.parts.ports.kv.one(listed).await.unwrap().texts().unwrap(), [id]);
     scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_starting_control_api_writes_the_revocation_that_redis_has_missed() {
+    let test = Test::start().await;
+    let control = &test.control;
+    let ann = control.user("ann").await;
+    let path = format!("/v1/streams/{}/tokens", control.stream(&ann, "private").await.stream.id);
+    let issue = async |body| -> IssuedToken { control.post(&path, Some(&ann), body).await.is(201).read() };
+    let has_refilled = async |control: &Control| {
+        let complete_ms = &control.parts.jobs.reconciler.complete_ms;
+        until("it has refilled Redis", async || (complete_ms.load(Ordering::Relaxed) > 0).then_some(())).await;
+    };
+    let is_valid = async |token: &IssuedToken| {
+        control.parts.ports.kv.one(Cmd::get(&keys::token(&token.info.id))).await.unwrap().text() == Some("1")
+    };
+    has_refilled(control).await;
+    let revoked = issue(json!({ "action": "play" })).await;
+    let unused = issue(json!({ "action": "play", "single_use": true })).await;
+    // This is all that a control-api leaves which stops before it reaches Redis.
+    test.database.run("UPDATE tokens SET revoked_at = now() WHERE NOT single_use").await;
+    assert!(is_valid(&revoked).await);
+
+    let next = test.another(&[]).await;
+    has_refilled(&next).await;
+    assert_eq!([is_valid(&revoked).await, is_valid(&unused).await], [false, true]);
+    next.stop().await;
+    test.stop().await;
 }

@@ -30,13 +30,15 @@ const LEASE: Duration = Duration::from_secs(30);
 const NAME: &str = "rebuild";
 
 impl<P: ReconcilePorts> Reconciler<P> {
-    /// Does nothing if Redis is complete.
+    /// Does nothing if Redis is complete, except once after the start: only the previous process knew whether Redis had
+    /// missed a change.
     pub async fn refill_redis(&self) -> Result<(), Failure> {
         let now_ms = self.ports.unix_ms();
         let known = self.event_number.known();
         let (contents, number) = self.ports.redis_contents().await?;
         let fell = self.event_number.fell(known, number);
-        if contents == Contents::Complete && !fell {
+        let has_refilled = self.complete_ms.load(Ordering::Relaxed) > 0;
+        if contents == Contents::Complete && !fell && has_refilled {
             self.complete_ms.store(now_ms, Ordering::Relaxed);
             return Ok(());
         }
