@@ -52,6 +52,8 @@ RUN apt-get update \
     && install -d -o keystone -g keystone /recordings
 COPY --from=build /out/ /usr/local/bin/
 COPY --from=ffmpeg /out/ /usr/local/
+# The user has no home, so the default spool is on the recordings' volume.
+ENV XDG_STATE_HOME=/recordings
 # A number, so that Kubernetes can see that it is not root.
 USER 10001:10001
 # control-api; edge-gateway: HTTP, RTMP, SRT, WebRTC

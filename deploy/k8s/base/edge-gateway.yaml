@@ -127,7 +127,6 @@ spec:
           lifecycle:
             preStop: { exec: { command: ["sleep", "5"] } }
           volumeMounts:
-            # Holds the recording spool, unless that has a persistent volume.
             - { name: tmp, mountPath: /tmp }
           resources:
             limits:

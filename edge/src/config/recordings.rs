@@ -11,7 +11,7 @@ use url::Url;
 pub struct RecordingsConfig {
     /// `RECORDINGS_URL`: `file:///folder`, `s3://bucket/path`, `gs://bucket/path` or `az://container/path`; default `off`.
     pub url: Url,
-    /// `RECORDINGS_SPOOL`: folder on this machine where segments wait for a bucket, or for a folder that is slow or failing; default `/tmp/keystone-recordings`.
+    /// `RECORDINGS_SPOOL`: folder on this machine where segments wait for a bucket, or for a folder that is slow or failing; default `keystone/spool` in `XDG_STATE_HOME`.
     pub spool: PathBuf,
     /// `RECORDINGS_MIN_FREE_MB`: recordings stop when a disk has less free; default 1024, or a tenth of a smaller disk.
     pub min_free_bytes: Option<u64>,
@@ -30,11 +30,24 @@ impl fmt::Debug for RecordingsConfig {
 
 pub(super) fn read(env: &mut Env) -> Option<RecordingsConfig> {
     let url = env.read("RECORDINGS_URL", |text| (text != "off").then(|| url(text)).transpose())??;
-    let spool = env.text("RECORDINGS_SPOOL").unwrap_or_else(|| "/tmp/keystone-recordings".to_owned()).into();
+    let spool = env.text("RECORDINGS_SPOOL").map(PathBuf::from).or_else(|| default_spool(env));
+    if spool.is_none() {
+        env.mistake(
+            "RECORDINGS_SPOOL",
+            "must name a persistent folder, because neither XDG_STATE_HOME nor HOME is set",
+        );
+    }
     let megabytes = |text: &str| text.parse::<u32>().map_err(|_| "must be a number of megabytes, like 1024".to_owned());
     let min_free_bytes = env.read("RECORDINGS_MIN_FREE_MB", megabytes).map(|megabytes| u64::from(megabytes) << 20);
     let options = options::read(env, &url);
-    Some(RecordingsConfig { url, spool, min_free_bytes, options })
+    Some(RecordingsConfig { url, spool: spool?, min_free_bytes, options })
+}
+
+/// The spool can hold the only copy of a segment, so it must survive a reboot.
+fn default_spool(env: &Env) -> Option<PathBuf> {
+    let absolute = |name| env.text(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let state = absolute("XDG_STATE_HOME").or_else(|| Some(absolute("HOME")?.join(".local/state")))?;
+    Some(state.join("keystone/spool"))
 }
 
 fn url(text: &str) -> Result<Url, String> {
@@ -65,9 +78,20 @@ mod tests {
         assert_eq!(of(&[]), Ok(None));
         assert_eq!(of(&[("RECORDINGS_URL", "off")]), Ok(None));
         let key = [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "hunter2")];
-        let config = of(&[("RECORDINGS_URL", "s3://b/p"), key[0], key[1], ("PATH", "/bin")]).unwrap().unwrap();
+        let config = of(&[("RECORDINGS_URL", "s3://b/p"), key[0], key[1], ("HOME", "/home/ada")]).unwrap().unwrap();
         assert_eq!(config.options, key.map(|(name, value)| (name.to_owned(), value.to_owned())));
         assert!(!format!("{config:?}").contains("hunter2"));
+    }
+
+    #[test]
+    fn the_default_spool_is_persistent_or_a_mistake() {
+        let spool =
+            |vars: &[_]| of(&[&[("RECORDINGS_URL", "file:///r")], vars].concat()).map(|read| read.unwrap().spool);
+        let home = ("HOME", "/home/ada");
+        assert_eq!(spool(&[home]), Ok("/home/ada/.local/state/keystone/spool".into()));
+        assert_eq!(spool(&[home, ("XDG_STATE_HOME", "/state")]), Ok("/state/keystone/spool".into()));
+        assert_eq!(spool(&[home, ("RECORDINGS_SPOOL", "/spool")]), Ok("/spool".into()));
+        assert!(spool(&[]).unwrap_err().contains("RECORDINGS_SPOOL"));
     }
 
     #[test]

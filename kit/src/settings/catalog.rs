@@ -9,7 +9,7 @@ use super::{
 pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ("Stores", &[
         Topic { title: "PostgreSQL", reader: ReadBy::Control, settings: &[
-            Setting(&["DATABASE_URL"], Described("required"), "PostgreSQL; may be a transaction-mode pooler; with TLS the certificate is always verified, also under `sslmode=prefer` and `require`. `sslrootcert=FILE` names a private authority; with it, `sslmode=verify-ca` skips the host name check"),
+            Setting(&["DATABASE_URL"], Described("required"), "PostgreSQL; may be a transaction-mode pooler. Without `sslmode`, TLS is required unless the host is `localhost`, a loopback address or a socket. With TLS the certificate is always verified, also under `sslmode=prefer` and `require`. `sslrootcert=FILE` names a private authority; with it, `sslmode=verify-ca` skips the host name check"),
             Setting(&["DATABASE_URL_DIRECT"], Described("`DATABASE_URL`"), "PostgreSQL without pooler, for migrations"),
             Setting(&["DATABASE_POOL_SIZE"], Value("16"), "maximum number of connections to PostgreSQL per process"),
         ] },
@@ -156,7 +156,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["RECORDINGS_URL"], Value("off"), "where [recordings](recordings.md) are stored: `file:///folder`, `s3://bucket/path`, `gs://bucket/path` or `az://container/path`. Edges read the store's credentials from variables that begin with `AWS_`, `GOOGLE_` or `AZURE_`"),
         ] },
         Topic { title: "Recording spool", reader: ReadBy::Edge, settings: &[
-            Setting(&["RECORDINGS_SPOOL"], Value("/tmp/keystone-recordings"), "folder where segments wait for a bucket, or for a `file://` store that is slow or failing; a healthy `file://` store gets them directly. Keep it on a persistent volume"),
+            Setting(&["RECORDINGS_SPOOL"], Described("`keystone/spool` in `XDG_STATE_HOME`, or in `.local/state` of `HOME`"), "folder where segments wait for a bucket, or for a `file://` store that is slow or failing; a healthy `file://` store gets them directly. Keep it on a persistent volume"),
             Setting(&["RECORDINGS_MIN_FREE_MB"], Described("1024, or a tenth of a smaller disk"), "recordings stop when the disk of the spool or of a `file://` store has less free space"),
         ] },
     ]),
