@@ -13,6 +13,11 @@ async fn whep(world: &World, token: &str) -> Response {
     world.post("/rtc/v1/whep/cam", token, fixture("play.sdp")).await
 }
 
+async fn watch_anonymously(world: &World) -> Response {
+    let post = world.request(Method::POST, &world.url("/rtc/v1/whep/cam"));
+    post.header("Content-Type", SDP).body(fixture("play.sdp")).send().await.unwrap()
+}
+
 /// `cam` is live, and the edge has not looked it up.
 async fn live(visibility: Visibility) -> World {
     let world = World::start().await;
@@ -107,13 +112,13 @@ async fn an_hls_player_continues_at_an_edge_that_can_ask_nobody() {
 #[actix_web::test]
 async fn a_served_public_stream_stays_open_while_redis_returns_empty() {
     let mut world = live(Visibility::Public).await;
-    Opened::of(whep(&world, "").await).await;
+    Opened::of(watch_anonymously(&world).await).await;
     world.truth.set_unavailable(true);
     world.redis.kill();
-    Opened::of(whep(&world, "").await).await;
+    Opened::of(watch_anonymously(&world).await).await;
     world.redis.revive();
     until("the edge has noticed", || async { world.metric("keystone_edge_events_missed_total").await > Some(0) }).await;
-    Opened::of(whep(&world, "").await).await;
+    Opened::of(watch_anonymously(&world).await).await;
 }
 
 #[actix_web::test]

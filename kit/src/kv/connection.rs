@@ -113,7 +113,7 @@ impl Connection {
             pipeline.subscribe(channels).await?;
         }
         pipeline.ping::<Value>(None).await?;
-        let Err(error) = pipeline.all::<Value>().await else { return Ok(()) };
+        let Err(error) = pipeline.last::<Value>().await else { return Ok(()) };
         record_refusal(&operation, &error);
         self.0.quit().await.ok();
         Err(error)
