@@ -102,6 +102,8 @@ pub struct Redis {
     /// It is on this machine.
     pub local: bool,
     pub tls: bool,
+    /// Why a test event did not arrive.
+    pub event_failure: Option<String>,
 }
 
 /// A media node as control-api lists it.

@@ -174,6 +174,10 @@ fn redis(facts: &Facts) -> Vec<Finding> {
         (true, ..) => ok("redis", "connected over TLS"),
         (false, true, _) => ok("redis", "connected over loopback"),
     }];
+    found.push(match &store.event_failure {
+        None => ok("events", "an event was sent through Redis, and arrived"),
+        Some(why) => fail("events", why, "give Redis's user the ACL of docs/vms.md, and check `maxmemory`"),
+    });
     let old = store.last_save_seconds.is_none_or(|seconds| seconds > SNAPSHOT_SECONDS_MAX);
     found.push(match (store.aof, old) {
         (true, _) => ok("redis-persist", "append-only file is enabled"),

@@ -3,13 +3,19 @@
 use super::facts::{Postgres, ProbeResult, Redis};
 use kit::{
     env::Env,
-    kv::{Cmd, Kv, Redis as RedisStore, RedisConfig},
+    kv::{Cmd, Kv, PubSubMessage, Redis as RedisStore, RedisConfig, events},
+};
+use proto::{
+    event::{Event, EventEnvelope},
+    keys,
 };
 use secrecy::SecretString;
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 /// The timeout per store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long the test event may take.
+const EVENT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// PostgreSQL's state, and how far its clock is ahead in milliseconds.
 pub(super) async fn postgres(url: &str) -> (ProbeResult<Postgres>, Option<i64>) {
@@ -87,10 +93,33 @@ async fn ask_redis(settings: &BTreeMap<String, String>) -> Result<(Redis, i64), 
         role: get("role").to_owned(),
         local: is_local(&host),
         tls: url.is_some_and(|url| url.starts_with("rediss")),
+        event_failure: send_event(&kv).await.err(),
     };
     // TIME has whole seconds in its first part; half a second is the best guess.
     let ahead = seconds.map_or(0, |at| at.saturating_mul(1000).saturating_add(500).saturating_sub(now));
     Ok((store, if ahead.abs() <= 500 { 0 } else { ahead }))
+}
+
+/// Publishes an event as control-api does, and waits for it as an edge does.
+async fn send_event(kv: &Kv) -> ProbeResult<()> {
+    let mut messages = kv.messages();
+    let channels = [keys::EVENTS, keys::VIEWER_EVENTS].map(str::to_owned).to_vec();
+    kv.subscribe(channels).await.map_err(|error| format!("cannot subscribe to {}: {error}", keys::EVENTS))?;
+    // It only makes the edges read what they read every few seconds anyway.
+    let published = kv.one(events::event(&Event::SecretsChanged)).await.and_then(|reply| reply.int());
+    let number = published.map_err(|error| format!("cannot publish an event: {error}"))?.unsigned_abs();
+    let is_probe = |payload: &[u8]| serde_json::from_slice::<EventEnvelope>(payload).is_ok_and(|it| it.n == number);
+    let arrival = async {
+        loop {
+            match messages.recv().await {
+                Ok(PubSubMessage::Message { payload, .. }) if is_probe(&payload) => return Ok(()),
+                Ok(PubSubMessage::Message { .. }) => {}
+                Ok(PubSubMessage::Reconnected) | Err(_) => return Err("the subscription was interrupted".to_owned()),
+            }
+        }
+    };
+    let late = |_| format!("an event was published, but did not arrive within {EVENT_TIMEOUT:?}");
+    tokio::time::timeout(EVENT_TIMEOUT, arrival).await.map_err(late)?
 }
 
 async fn info(kv: &Kv) -> Result<BTreeMap<String, String>, String> {

@@ -49,9 +49,21 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// Whether the nodes, edges, controls and sessions were all listed. This decides the exit code.
+    /// Whether the nodes, edges, controls and sessions were all listed, and no store refuses a service. This decides the exit code.
     pub(crate) fn whole(&self) -> bool {
         [&self.nodes, &self.edges, &self.controls, &self.sessions].iter().all(|part| part.is_ok())
+            && !self.has_refusal()
+    }
+
+    /// Whether PostgreSQL or Redis refuses a service.
+    fn has_refusal(&self) -> bool {
+        let totals = self.totals.iter().flat_map(|totals| &totals.problems);
+        self.listed
+            .iter()
+            .flatten()
+            .flatten()
+            .chain(totals)
+            .any(|problem| problem.code == ClusterProblem::STORE_REFUSED)
     }
 
     /// One JSON object; a part that did not answer is an object with its `error`.

@@ -31,6 +31,7 @@ mod lost_edge;
 mod observe;
 mod operations;
 mod operator;
+mod outages;
 mod outputs;
 mod path;
 mod ports;

@@ -1,6 +1,6 @@
 //! The list of `GET /v1/problems`, as `status` and the admin page show it.
 
-use super::{Finding, ok, parts::NOT_SIGNED_IN, skipped, warn};
+use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
 use crate::doctor::facts::Facts;
 use proto::api::ClusterProblem;
 
@@ -17,5 +17,10 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
 
 fn finding(problem: &ClusterProblem) -> Finding {
     let manual = || format!("see `{}` in docs/operations.md", problem.code);
-    warn(CHECK, &problem.detail, problem.remedy.clone().unwrap_or_else(manual))
+    let remedy = problem.remedy.clone().unwrap_or_else(manual);
+    if problem.code == ClusterProblem::STORE_REFUSED {
+        fail(CHECK, &problem.detail, remedy)
+    } else {
+        warn(CHECK, &problem.detail, remedy)
+    }
 }
