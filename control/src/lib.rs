@@ -37,6 +37,7 @@ pub mod scaling;
 mod scheduler;
 pub mod secrets;
 pub mod sessions;
+pub mod shares;
 pub mod sources;
 pub mod srs;
 pub mod store;

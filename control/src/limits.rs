@@ -2,12 +2,9 @@
 //! limits on large bodies are always counted in this process.
 
 mod attempts;
-mod shares;
 mod uploads;
 
 pub use attempts::{Attempts, LINK, REFRESH, SSO};
-pub use shares::Permit;
-pub(crate) use shares::{Share, Shares};
 pub use uploads::Sender;
 
 use crate::{domain::account::REFRESH_TTL, error::ApiError, metrics::Metrics};

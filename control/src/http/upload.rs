@@ -6,7 +6,8 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    limits::{Limits, Permit, Sender},
+    limits::{Limits, Sender},
+    shares::Permit,
 };
 use actix_web::{
     FromRequest, HttpRequest, HttpResponse,

@@ -1,6 +1,7 @@
 //! Limits on the memory and the work that large bodies take in this process, in total and for each sender.
 
-use super::{Limits, Permit, Share, Shares};
+use super::Limits;
+use crate::shares::{Permit, Share, Shares};
 use crate::{domain::captions::JSON_BYTES_MAX, error::ApiError};
 use proto::{EdgeId, UserId};
 use std::time::Duration;

@@ -3,7 +3,7 @@
 pub(super) mod refusals;
 
 use super::{Param, QueryResult, StoreError, StoreResult, failed, failover::Failover};
-use crate::limits::Permit;
+use crate::shares::Permit;
 use deadpool_postgres::Object;
 use futures_util::{FutureExt as _, TryStreamExt as _, future::BoxFuture};
 use kit::pg::CONNECT_MAX;

@@ -3,7 +3,7 @@
 //! The limit applies to connections, not to requests: a request may run several statements at once, or be served from memory.
 
 use super::{POOL_TIMEOUT, StoreError, StoreResult};
-use crate::limits::{Permit, Share, Shares};
+use crate::shares::{Permit, Share, Shares};
 use proto::UserId;
 use std::net::IpAddr;
 
