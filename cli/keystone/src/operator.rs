@@ -199,14 +199,14 @@ pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config
         RecordingsCommand::ResumeExpiry => recordings::resume_expiry(&mut client).await?,
         RecordingsCommand::Start { stream } => recordings::start(&mut client, &stream).await?,
         RecordingsCommand::Stop { stream } => recordings::stop(&mut client, &stream).await?,
-        RecordingsCommand::Download { recording, file, clip } => {
-            recordings::download(&mut client, &recording, file, &clip, Progress::of(&api)).await?
+        RecordingsCommand::Download { recording, file, force, clip } => {
+            recordings::download(&mut client, &recording, file, force, &clip, Progress::of(&api)).await?
         }
         RecordingsCommand::Timeline { stream, from, to } => {
             recordings::timeline(&mut client, &stream, from, to).await?
         }
-        RecordingsCommand::Export { stream, file, from, to } => {
-            recordings::export(&mut client, &stream, &file, from..to, Progress::of(&api)).await?
+        RecordingsCommand::Export { stream, file, force, from, to } => {
+            recordings::export(&mut client, &stream, &file, force, from..to, Progress::of(&api)).await?
         }
         RecordingsCommand::Retention { stream, days, max_bytes, reset } => {
             recordings::retention(&mut client, &stream, days, max_bytes, reset).await?

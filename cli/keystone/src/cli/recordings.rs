@@ -34,8 +34,11 @@ pub enum RecordingsCommand {
     Download {
         #[command(flatten)]
         recording: RecordingArgs,
-        /// Where to save it [default: STREAM-RECORDING.mp4]. An existing file is replaced.
+        /// Where to save it [default: STREAM-RECORDING.mp4].
         file: Option<PathBuf>,
+        /// Replace the file if it exists.
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         clip: ClipArgs,
     },
@@ -56,8 +59,11 @@ pub enum RecordingsCommand {
         /// The stream's id or watch URL.
         #[arg(value_parser = ids::stream)]
         stream: String,
-        /// Where to save it. An existing file is replaced.
+        /// Where to save it.
         file: PathBuf,
+        /// Replace the file if it exists.
+        #[arg(long)]
+        force: bool,
         /// A time with its zone, such as 2026-12-01T14:00+01:00.
         #[arg(long, value_name = "TIME", value_parser = timestamp::parse)]
         from: OffsetDateTime,

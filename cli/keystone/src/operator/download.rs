@@ -20,12 +20,20 @@ use tokio::{
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Downloads `url` and returns its size. Progress is shown only on a terminal.
-pub(super) async fn save(url: &str, token: &str, file: &Path, progress: Progress) -> Result<u64, ClientError> {
+/// Downloads `url` and returns its size. Only `force` replaces a file, which may be the last copy of a recording.
+/// Progress is shown only on a terminal.
+pub(super) async fn save(url: &str, token: &str, file: &Path, force: bool, progress: Progress) -> Result<u64, ClientError> {
     let failed = |error: &io::Error| ClientError::File { file: file.to_owned(), why: error.to_string() };
     if file.is_dir() {
         return Err(failed(&io::ErrorKind::IsADirectory.into()));
     }
+    let check_free = || {
+        if force || file.symlink_metadata().is_err() {
+            return Ok(());
+        }
+        Err(failed(&io::Error::other("it already exists; choose another name, or add --force")))
+    };
+    check_free()?;
     let mut partial = file.as_os_str().to_owned();
     partial.push(".part");
     let partial = PathBuf::from(partial);
@@ -36,7 +44,8 @@ pub(super) async fn save(url: &str, token: &str, file: &Path, progress: Progress
     if progress == Progress::Shown {
         say::status("");
     }
-    let named = match saved {
+    // The file may have appeared during the download.
+    let named = match saved.and_then(|bytes| check_free().map(|()| bytes)) {
         Ok(bytes) => tokio::fs::rename(&partial, file).await.map(|()| bytes).map_err(|error| failed(&error)),
         Err(error) => Err(error),
     };
@@ -135,7 +144,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_whole_download_replaces_the_file() {
+    async fn only_a_whole_and_forced_download_replaces_the_file() {
         kit::tls::install_provider();
         let dir = std::env::temp_dir().join(format!("keystone-download-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
@@ -156,16 +165,23 @@ mod tests {
             ),
         ] {
             let failed =
-                save(&server(answer.leak()).await, "secret", &file, Progress::Hidden).await.unwrap_err().to_string();
+                save(&server(answer.leak()).await, "secret", &file, true, Progress::Hidden).await.unwrap_err().to_string();
             assert!(failed.contains(why), "{failed}");
             only("before");
         }
         let mp4 = "\0\0\0\x18mdat16 bytes of data";
         let whole = format!("{head}18\r\n{mp4}\r\n0\r\n\r\n");
-        assert_eq!(save(&server(whole.leak()).await, "secret", &file, Progress::Hidden).await.unwrap(), 24);
+        let url = server(whole.clone().leak()).await;
+        let refusal = save(&url, "secret", &file, false, Progress::Hidden).await.unwrap_err().to_string();
+        assert!(refusal.contains("add --force"), "{refusal}");
+        only("before");
+        assert_eq!(save(&url, "secret", &file, true, Progress::Hidden).await.unwrap(), 24);
+        only(mp4);
+        std::fs::remove_file(&file).unwrap();
+        save(&server(whole.leak()).await, "secret", &file, false, Progress::Hidden).await.unwrap();
         only(mp4);
         assert!(
-            save("http://127.0.0.1:9", "secret", &dir, Progress::Hidden)
+            save("http://127.0.0.1:9", "secret", &dir, true, Progress::Hidden)
                 .await
                 .unwrap_err()
                 .to_string()

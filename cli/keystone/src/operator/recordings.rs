@@ -188,6 +188,7 @@ pub(crate) async fn export(
     client: &mut ApiClient,
     stream: &str,
     file: &Path,
+    force: bool,
     range: Range<OffsetDateTime>,
     progress: Progress,
 ) -> Result<CommandOutput, ClientError> {
@@ -196,7 +197,7 @@ pub(crate) async fn export(
     let found = View::<Timeline>::new(&found);
     let gaps = field!(found.gaps);
     let url = format!("{}?{query}", field!(found.mp4).text());
-    let saved = download::save(&url, &play_token(client, stream).await?, file, progress).await;
+    let saved = download::save(&url, &play_token(client, stream).await?, file, force, progress).await;
     let bytes = saved.map_err(|error| error.with_origin(client.web_origin()))?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
     let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": gaps.json() }));
@@ -259,6 +260,7 @@ pub(crate) async fn download(
     client: &mut ApiClient,
     recording: &RecordingArgs,
     file: Option<PathBuf>,
+    force: bool,
     clip: &ClipArgs,
     progress: Progress,
 ) -> Result<CommandOutput, ClientError> {
@@ -267,7 +269,7 @@ pub(crate) async fn download(
     let found = wait_until_saved(client, recording).await?;
     let found = View::<Recording>::new(&found);
     let token = play_token(client, stream).await?;
-    let saved = download::save(&clip_url(field!(found.mp4).text(), clip), &token, &file, progress).await;
+    let saved = download::save(&clip_url(field!(found.mp4).text(), clip), &token, &file, force, progress).await;
     let bytes = match saved.map_err(|error| error.with_origin(client.web_origin())) {
         Err(ClientError::Refused { code, status, docs, .. })
             if code == "recording-not-found" && field!(found.state).is(RecordingState::Recording) =>

@@ -148,6 +148,8 @@ async fn a_download_right_after_the_stop_has_the_whole_recording() {
 
     assert_eq!(keystone(&up, &["recordings", "stop", stream.id.as_str()]).await.0, 0);
     let (code, _, notes) = keystone(&up, &download).await;
+    assert!(code == 1 && notes.contains("already exists"), "{notes}");
+    let (code, _, notes) = keystone(&up, &[&download[..], &["--force"]].concat()).await;
     assert!(code == 0 && !notes.contains("not complete yet"), "{notes}");
     assert_eq!(up.recording(&stream).await.unwrap().state, RecordingState::Ready);
     assert_eq!(decode(&file).await, decode(&recording.hls).await);
