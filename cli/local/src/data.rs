@@ -19,6 +19,8 @@ use std::{
 const LAYOUT: &str = "1";
 /// Entries that only a cluster creates. Without a `version`, they indicate an interrupted start or an unrelated folder.
 const CONTENT: [&str; 3] = ["pg", "redis", "secrets.json"];
+/// Logs have viewers' addresses and the nodes' secrets, and recordings may be private.
+const PRIVATE_FOLDERS: [&str; 3] = ["log", "recordings", "recordings-waiting"];
 const RECOVER: &str = "restore a backup with `keystone restore`, or start a new cluster with another --data";
 
 /// Why a data directory cannot be used. Each message includes a remedy.
@@ -87,8 +89,10 @@ impl DataDir {
         }
         let lock = lock(&root)?;
         check(&root)?;
-        let logs = root.join("log");
-        std::fs::create_dir_all(&logs).map_err(at(&logs))?;
+        // The directory itself stays open, because PostgreSQL and Redis may run as other users.
+        for folder in PRIVATE_FOLDERS.map(|name| root.join(name)) {
+            make_private(&folder).map_err(at(&folder))?;
+        }
         Ok(Self { root, _lock: lock })
     }
 
@@ -103,6 +107,19 @@ impl DataDir {
     pub fn log(&self, child: &str) -> PathBuf {
         self.root.join("log").join(format!("{child}.log"))
     }
+}
+
+/// Creates a folder, or closes an existing one to other users. A link, or a mount of another owner, is the operator's own arrangement.
+fn make_private(folder: &Path) -> std::io::Result<()> {
+    if folder.is_symlink() {
+        return Ok(());
+    }
+    std::fs::create_dir_all(folder)?;
+    let meta = folder.metadata()?;
+    if meta.uid() == our_uid() && meta.mode() & 0o077 != 0 {
+        std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o700))?;
+    }
+    Ok(())
 }
 
 fn lock(root: &Path) -> Result<File, DataError> {
@@ -206,6 +223,19 @@ mod tests {
         std::fs::write(&dir, "x").unwrap();
         assert!(matches!(DataDir::open(&dir), Err(DataError::Io { path, .. }) if path == dir));
         std::fs::remove_file(&dir).unwrap();
+    }
+
+    #[test]
+    fn logs_and_recordings_are_closed_to_other_users_also_in_an_existing_directory() {
+        let dir = scratch("folders");
+        for _ in 0..2 {
+            drop(DataDir::open(&dir).unwrap());
+            for folder in ["log", "recordings", "recordings-waiting"].map(|name| dir.join(name)) {
+                assert_eq!(folder.metadata().unwrap().mode() & 0o777, 0o700, "{}", folder.display());
+                std::fs::set_permissions(&folder, std::fs::Permissions::from_mode(0o755)).unwrap();
+            }
+        }
+        std::fs::remove_dir_all(&dir).unwrap();
     }
 
     #[test]

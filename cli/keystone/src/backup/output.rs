@@ -5,11 +5,12 @@ use super::{
     layout::{Layout, existing},
 };
 use anyhow::{Context as _, ensure};
+use local::say;
 use rustix::fs::fstatvfs;
 use std::{
-    fs::File,
+    fs::{File, Permissions},
     io::{self, IsTerminal as _, Write},
-    os::{fd::AsFd as _, unix::fs::MetadataExt as _},
+    os::{fd::AsFd as _, unix::fs::{MetadataExt as _, PermissionsExt as _}},
     path::{Path, PathBuf},
     rc::{Rc, Weak},
 };
@@ -94,7 +95,11 @@ impl Write for Sink {
 fn open(path: &Path) -> anyhow::Result<(File, Option<Rename>)> {
     if path == Path::new(STDIO) {
         ensure!(!io::stdout().is_terminal(), "standard output is a terminal: redirect it to a file or a program");
-        return Ok((io::stdout().as_fd().try_clone_to_owned()?.into(), None));
+        let file = io::stdout().as_fd().try_clone_to_owned()?.into();
+        if let Err(error) = make_private(&file) {
+            say::note(&format!("Other users can read this backup, which has every secret ({error}). Run `chmod 600` on it."));
+        }
+        return Ok((file, None));
     }
     let is_folder = path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
     ensure!(!is_folder, "{} is a folder: name a file, such as keystone.zip", path.display());
@@ -104,6 +109,15 @@ fn open(path: &Path) -> anyhow::Result<(File, Option<Rename>)> {
     let created = NamedTempFile::with_prefix_in(".keystone-backup-", folder);
     let (file, temporary) = created.with_context(|| format!("cannot write to {}", folder.display()))?.into_parts();
     Ok((file, Some(Rename { temporary, path })))
+}
+
+/// The shell creates the file of a redirection with its own umask.
+fn make_private(file: &File) -> io::Result<()> {
+    let meta = file.metadata()?;
+    if meta.is_file() && meta.mode() & 0o077 != 0 {
+        file.set_permissions(Permissions::from_mode(0o600))?;
+    }
+    Ok(())
 }
 
 /// The free and total bytes of a file's disk.
