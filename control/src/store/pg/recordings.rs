@@ -235,9 +235,14 @@ pub async fn stop_ended(pg: &Pg) -> StoreResult<()> {
     pg.run(sql, &[&DURATION_SECONDS_MIN, &LEGACY_WINDOW_SECONDS]).await.map(drop)
 }
 
-/// Removes the rows of recordings whose files an edge has deleted.
+/// Removes the rows of recordings whose files an edge has deleted. The id stays if a batch was never closed, so that its
+/// spool is discarded when it returns.
 pub async fn forget(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
-    db.run("DELETE FROM recordings WHERE id = ANY ($1) AND deleted_at IS NOT NULL", &[&ids]).await.map(drop)
+    let sql = "WITH gone AS (DELETE FROM recordings WHERE id = ANY ($1) AND deleted_at IS NOT NULL RETURNING id)
+               INSERT INTO deleted_recordings
+               SELECT id FROM gone WHERE EXISTS (SELECT 1 FROM recording_batches WHERE recording_id = gone.id AND NOT closed)
+               ON CONFLICT DO NOTHING";
+    db.run(sql, &[&ids]).await.map(drop)
 }
 
 /// A page of all recordings, including those that await deletion.

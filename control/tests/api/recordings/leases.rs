@@ -119,6 +119,19 @@ async fn a_full_disk_stops_a_recording_and_a_deletion_waits_for_its_uploads_to_e
 }
 
 #[actix_web::test]
+async fn a_late_spool_is_discarded_if_its_recording_was_deleted_but_not_if_it_is_unknown() {
+    let (scene, id) = Scene::recorded("public").await;
+    let discard = async |id| scene.report_status("edge-2", batch(id, json!({ "backlog": 5 }))).await["discard"].clone();
+    assert_eq!(discard(proto::RecordingId::from_bytes([9; 16])).await, json!([]));
+    assert_eq!(discard(id).await, json!([]));
+    scene.control().delete(&scene.path(&format!("/recordings/{id}")), Some(&scene.owner)).await.is(204);
+    control::store::pg::recordings::forget(&scene.control().parts.ports.pg, &[id]).await.unwrap();
+    assert_eq!(scene.test.database.count("recordings").await, 0);
+    assert_eq!(discard(id).await, json!([id]));
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn an_edge_with_another_store_gets_no_work_until_an_operator_adopts_it() {
     let (scene, id) = Scene::recorded("public").await;
     let admin = scene.control().admin("root").await;

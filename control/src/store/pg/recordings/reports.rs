@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 /// After so long without a report, an edge is not listed.
 pub(super) const REPORT_TIMEOUT_SECONDS: u64 = 15;
 
-/// Stores the state of batches, and returns the recordings among them that were deleted.
+/// Stores the state of batches, and returns the recordings among them that were deleted. One that is merely unknown, as after
+/// the restore of an older dump, is not among them: the spool may hold its only copy.
 ///
 /// A late batch reopens its recording, so that an edge completes the playlist again.
 pub async fn batches(db: &impl Db, batches: &[BatchReport]) -> StoreResult<Vec<RecordingId>> {
@@ -37,7 +38,8 @@ pub async fn batches(db: &impl Db, batches: &[BatchReport]) -> StoreResult<Vec<R
         WHERE stopped_at IS NOT NULL AND deleted_at IS NULL
           AND id IN (SELECT id FROM reported JOIN stored USING (id, batch) WHERE late AND closed)
     )
-    SELECT id FROM reported b WHERE NOT EXISTS (SELECT 1 FROM recordings r WHERE r.id = b.id AND r.deleted_at IS NULL)";
+    SELECT id FROM reported JOIN recordings USING (id) WHERE deleted_at IS NOT NULL
+    UNION SELECT id FROM reported JOIN deleted_recordings USING (id)";
     let items: Value = batches.iter().map(|batch| json!([batch.recording.uuid(), batch])).collect();
     db.run(sql, &[&items]).await?.all(|row| column(row, "id"))
 }
