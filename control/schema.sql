@@ -173,6 +173,11 @@ CREATE TABLE clips (
 );
 CREATE INDEX clips_of ON clips USING btree (stream_id, created_at DESC, id DESC);
 
+CREATE TABLE deleted_recordings (
+    id uuid NOT NULL,
+    CONSTRAINT deleted_recordings_pkey PRIMARY KEY (id)
+);
+
 CREATE TABLE deliveries (
     webhook_id uuid NOT NULL,
     event bigint NOT NULL,
