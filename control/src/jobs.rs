@@ -2,6 +2,7 @@
 
 mod audience;
 mod backlogs;
+mod checkpoints;
 pub mod events;
 pub mod prune;
 pub mod recordings;

@@ -1,10 +1,9 @@
 //! The table of live sessions, replicated to every control-api by the `gossip` crate.
 //!
-//! [`table`] serves hooks and queries, [`sync`] replicates it through Redis, `records` keeps per-session keys in Redis, [`traffic`]
-//! reads traffic statistics, and `checkpoints` saves open views.
+//! [`table`] serves hooks and queries, [`sync`] replicates it through Redis, `records` keeps per-session keys in Redis, and [`traffic`]
+//! reads traffic statistics.
 
 mod batcher;
-mod checkpoints;
 mod records;
 pub mod sync;
 pub mod table;

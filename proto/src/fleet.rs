@@ -1,14 +1,11 @@
 //! State that processes share in Redis: placements, caches, and the status of nodes, edges and control-apis.
 
 use crate::{
-    access::StreamAccess,
     ids::{ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId},
     session::Protocol,
     stream::Visibility,
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Where a live stream is: the confirmed claim as readers see it. Stored at [`crate::keys::placement`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,23 +31,6 @@ pub struct StreamCache {
     /// Who may play without a token.
     pub visibility: Visibility,
     pub owner: UserId,
-}
-
-/// Everything that admission needs to know of a stream while PostgreSQL or control-api is unavailable, in [`crate::keys::COPIES`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StreamCopy {
-    pub access: StreamAccess,
-    /// Its valid keys by their SHA-256 in hexadecimal, each with its [`KeyCache::expires_at`].
-    pub keys: BTreeMap<String, Option<u64>>,
-    /// The [id](crate::internal::PassphraseAnswer::id) of its SRT passphrase, if it has one.
-    pub srt_passphrase: Option<Uuid>,
-}
-
-impl StreamCopy {
-    /// Looks up a key of `stream`, whose copy this is. The key may have expired.
-    pub fn key(&self, stream: &StreamId, hash: &str) -> Option<KeyCache> {
-        self.keys.get(hash).map(|expires_at| KeyCache { stream: stream.clone(), expires_at: *expires_at })
-    }
 }
 
 /// What admission needs to know of a stream key.

@@ -95,7 +95,7 @@ pub fn placement(stream: &StreamId) -> String {
 /// Set of the streams that have a [`placement`], or had one in the last seconds.
 pub const PLACED: &str = "ks:placed";
 
-/// Hash of stream id → [`crate::fleet::StreamCopy`] JSON; no expiry. Deleted streams and those of disabled owners are absent.
+/// Hash of stream id → [`crate::internal::StreamCopy`] JSON; no expiry. Deleted streams and those of disabled owners are absent.
 pub const COPIES: &str = "ks:copies";
 
 /// [`crate::session::Session`] JSON; kept for [`CLOSED_SESSION_TTL_SECONDS`] after the end.

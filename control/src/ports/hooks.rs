@@ -25,8 +25,8 @@ use kit::kv::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::{KeyCache, StreamCopy},
-    internal::Credential,
+    fleet::KeyCache,
+    internal::{Credential, StreamCopy},
     journal::{BATCH_MAX, ENTRIES_MAX, LEASE},
     keys,
     stream_key::StreamKey,

@@ -6,7 +6,7 @@ use kit::kv::{
     Cmd, Kv,
     copies::{STATE, TRUSTED, read_state, remove},
 };
-use proto::{StreamId, fleet::StreamCopy, keys};
+use proto::{StreamId, internal::StreamCopy, keys};
 use std::collections::BTreeSet;
 
 /// The limit on streams per statement and per round trip.

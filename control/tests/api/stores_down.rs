@@ -7,7 +7,7 @@ use kit::kv::{
     Cmd,
     copies::{self, Copied},
 };
-use proto::{api::IssuedToken, fleet::StreamCopy, keys};
+use proto::{api::IssuedToken, internal::StreamCopy, keys};
 use serde_json::json;
 
 #[actix_web::test]

@@ -247,7 +247,7 @@ async fn keys_rotate_with_overlap() {
     let copied = async || {
         let reply =
             control.parts.ports.kv.one(kit::kv::Cmd::on("HGET", keys::COPIES).arg(made.stream.id.as_str())).await;
-        reply.unwrap().json::<proto::fleet::StreamCopy>().unwrap().unwrap().keys
+        reply.unwrap().json::<proto::internal::StreamCopy>().unwrap().unwrap().keys
     };
     assert_eq!(copied().await[&first.hash()], valid(&first).await.unwrap().expires_at);
     assert_eq!(copied().await[&second.hash()], None);

@@ -48,8 +48,8 @@ use kit::kv::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::{Placement, StreamCopy},
-    internal::Credential,
+    fleet::Placement,
+    internal::{Credential, StreamCopy},
     keys,
     token::MediaClaims,
 };

@@ -4,7 +4,7 @@
 //! its return, and nobody uses a copy until control-api has compared them all with PostgreSQL.
 
 use super::{Cmd, Reply};
-use proto::{StreamId, fleet::StreamCopy, keys};
+use proto::{StreamId, internal::StreamCopy, keys};
 
 /// The field that holds [`TRUSTED`], or the id of a running comparison. No stream id contains a dot.
 pub const STATE: &str = ".state";

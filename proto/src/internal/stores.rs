@@ -2,11 +2,31 @@
 
 use super::VerifyKeyRequest;
 use crate::{
+    access::StreamAccess,
     api::HealthReport,
+    fleet::KeyCache,
     ids::{StreamId, TokenId},
 };
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use uuid::Uuid;
+
+/// Everything that admission needs to know of a stream while PostgreSQL or control-api is unavailable, in [`crate::keys::COPIES`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamCopy {
+    pub access: StreamAccess,
+    /// Its valid keys by their SHA-256 in hexadecimal, each with its [`KeyCache::expires_at`].
+    pub keys: BTreeMap<String, Option<u64>>,
+    /// The [id](crate::internal::PassphraseAnswer::id) of its SRT passphrase, if it has one.
+    pub srt_passphrase: Option<Uuid>,
+}
+
+impl StreamCopy {
+    /// Looks up a key of `stream`, whose copy this is. The key may have expired.
+    pub fn key(&self, stream: &StreamId, hash: &str) -> Option<KeyCache> {
+        self.keys.get(hash).map(|expires_at| KeyCache { stream: stream.clone(), expires_at: *expires_at })
+    }
+}
 
 /// `POST /internal/v1/keys:verify`: a credential that Redis cannot judge.
 #[derive(Debug, Deserialize)]

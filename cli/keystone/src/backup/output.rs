@@ -10,7 +10,10 @@ use rustix::fs::fstatvfs;
 use std::{
     fs::{File, Permissions},
     io::{self, IsTerminal as _, Write},
-    os::{fd::AsFd as _, unix::fs::{MetadataExt as _, PermissionsExt as _}},
+    os::{
+        fd::AsFd as _,
+        unix::fs::{MetadataExt as _, PermissionsExt as _},
+    },
     path::{Path, PathBuf},
     rc::{Rc, Weak},
 };
@@ -97,7 +100,9 @@ fn open(path: &Path) -> anyhow::Result<(File, Option<Rename>)> {
         ensure!(!io::stdout().is_terminal(), "standard output is a terminal: redirect it to a file or a program");
         let file = io::stdout().as_fd().try_clone_to_owned()?.into();
         if let Err(error) = make_private(&file) {
-            say::note(&format!("Other users can read this backup, which has every secret ({error}). Run `chmod 600` on it."));
+            say::note(&format!(
+                "Other users can read this backup, which has every secret ({error}). Run `chmod 600` on it."
+            ));
         }
         return Ok((file, None));
     }

@@ -22,7 +22,13 @@ const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Downloads `url` and returns its size. Only `force` replaces a file, which may be the last copy of a recording.
 /// Progress is shown only on a terminal.
-pub(super) async fn save(url: &str, token: &str, file: &Path, force: bool, progress: Progress) -> Result<u64, ClientError> {
+pub(super) async fn save(
+    url: &str,
+    token: &str,
+    file: &Path,
+    force: bool,
+    progress: Progress,
+) -> Result<u64, ClientError> {
     let failed = |error: &io::Error| ClientError::File { file: file.to_owned(), why: error.to_string() };
     if file.is_dir() {
         return Err(failed(&io::ErrorKind::IsADirectory.into()));
@@ -164,8 +170,10 @@ mod tests {
                 "recording-not-found",
             ),
         ] {
-            let failed =
-                save(&server(answer.leak()).await, "secret", &file, true, Progress::Hidden).await.unwrap_err().to_string();
+            let failed = save(&server(answer.leak()).await, "secret", &file, true, Progress::Hidden)
+                .await
+                .unwrap_err()
+                .to_string();
             assert!(failed.contains(why), "{failed}");
             only("before");
         }

@@ -8,8 +8,8 @@ use crate::claims::{
 use proto::{
     SessionId, StreamId, TokenId,
     access::StreamAccess,
-    fleet::{KeyCache, Placement, StreamCopy},
-    internal::Credential,
+    fleet::{KeyCache, Placement},
+    internal::{Credential, StreamCopy},
     session::Known,
     stream_key::StreamKey,
     ticket::{Scope, Ticket},

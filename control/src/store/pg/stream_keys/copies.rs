@@ -4,7 +4,7 @@ use crate::{
     domain::stream::Facts,
     store::pg::{Db as _, Pg, Row, StoreError, StoreResult, access, account_limits, column},
 };
-use proto::{StreamId, fleet::StreamCopy};
+use proto::{StreamId, internal::StreamCopy};
 use std::collections::HashMap;
 
 /// The limit on keys per copy. Only replaced keys that are still in their overlap can exceed it.

@@ -15,8 +15,8 @@ use cluster::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::{KeyCache, StreamCache, StreamCopy},
-    internal::Credential,
+    fleet::{KeyCache, StreamCache},
+    internal::{Credential, StreamCopy},
     journal::BATCH_MAX,
     session::Role,
     stream::Visibility,

@@ -1,9 +1,9 @@
 //! Saves the views of open sessions in PostgreSQL. The session table is in memory, so a power cut ends its sessions without a trace.
 
-use super::{Filter, Known, traffic};
+use super::Jobs;
 use crate::{
-    jobs::Jobs,
     ports::Ports,
+    sessions::{Filter, Known, traffic},
     store::pg::{
         StoreResult,
         views::{self, open},
