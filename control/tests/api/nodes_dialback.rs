@@ -232,7 +232,8 @@ async fn a_real_srs_sends_heartbeats_is_dialled_back_and_joins() {
         assert!(of(&page, check).0, "{check}: {page}");
     }
     assert_eq!(page["info"]["version"], of(&page, "version").1, "the heartbeat and the API report the same version");
-    assert!(!page["warnings"].as_array().unwrap().is_empty());
+    let is_srs_5 = of(&page, "version").1.starts_with("5.");
+    assert_eq!(page["warnings"].to_string().contains("end of life"), is_srs_5, "{page}");
     let first = page["info"]["service"].clone();
     // A new instance is dialled back too.
     child.kill().await.unwrap();

@@ -55,8 +55,12 @@ impl<P: Ports> Claims<P> {
         let live = self.ports.store().live(None).await?;
         let epochs = || live.iter().map(|held| (held.session, held.epoch));
         let mut failovers = self.failovers.lock();
-        if !live.iter().any(|held| held.from.node == *node && is_lost(&held.from.service)) {
+        let mut on_node = live.iter().filter(|held| held.from.node == *node).peekable();
+        // Another caller may be following the failure of another instance, so the progress stays while the node has claims.
+        if on_node.peek().is_none() {
             failovers.remove(node);
+        }
+        if !on_node.any(|held| is_lost(&held.from.service)) {
             return Ok(false);
         }
         let progress = failovers.entry(node.clone()).or_insert_with(|| Progress::new(epochs(), now_ms));
