@@ -37,9 +37,14 @@ impl Lookup {
             Ok(placement) => Ok(placement.map(Arc::new)),
             Err(ControlError::NotFound) => Ok(None),
             // Redis knows of no publisher; while control-api is unavailable that is the best answer there is.
-            Err(_) if cached.is_ok() => Ok(None),
+            Err(_) if cached.is_ok() && !self.has_lost_data().await => Ok(None),
             Err(_) => Err(()),
         }
+    }
+
+    /// A Redis that has restarted empty knows of no publisher, whichever streams are live.
+    async fn has_lost_data(&self) -> bool {
+        self.kv.one(Cmd::get(keys::FILLED)).await.is_ok_and(|filled| filled.is_nil())
     }
 
     /// Whether events have announced the end of this placement.

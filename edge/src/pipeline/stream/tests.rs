@@ -84,7 +84,7 @@ impl World {
     fn new(redis: &[(String, String)]) -> Self {
         let gets = Arc::new(AtomicUsize::new(0));
         let gate = Arc::new(tokio::sync::Semaphore::new(1));
-        let values = Mutex::new(redis.iter().cloned().collect());
+        let values = Mutex::new(redis.iter().cloned().chain([(keys::FILLED.into(), keys::WHOLE.into())]).collect());
         let panics = Arc::<AtomicBool>::default();
         let kv = Kv::new(MapStore { values, gets: gets.clone(), gate: gate.clone(), panics: panics.clone() });
         let edge = EdgeId::parse("e").unwrap();
