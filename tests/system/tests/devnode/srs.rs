@@ -7,17 +7,21 @@ use proto::srs::hook::Hook;
 use serde_json::Value;
 use trials::media::{self, ConnectionState, MediaError, PlayOptions, PublishOptions};
 
+/// SRS 5, which the built-in node imitates.
+const MODEL: &str = "srs5";
+
 #[tokio::test]
 async fn real_srs_carries_frames_from_the_publisher_to_two_viewers() {
     need("ffmpeg");
-    let Some(srs) = srs::start(None).await else { return };
+    let Some(srs) = srs::start("srs", None).await else { return };
     let url = |role: &str| format!("{}/rtc/v1/{role}/?app=live&stream=one", srs.api);
     let publisher = media::publish(PublishOptions { url: url("whip"), ..Default::default() }).await.unwrap();
     publisher.until(PATIENCE, |stats| stats.frames_video >= 15 && stats.frames_audio >= 15).await.unwrap();
     assert!(publisher.session_url().contains("/rtc/v1/whip/?action=delete&token="), "{}", publisher.session_url());
 
     let busy = media::publish(PublishOptions { url: url("whip"), ..Default::default() }).await;
-    assert!(matches!(busy, Err(MediaError::NoAnswer(_))), "{busy:?}");
+    // SRS 5 hangs up.
+    assert!(matches!(busy, Err(MediaError::Refused { status: 409, .. } | MediaError::NoAnswer(_))), "{busy:?}");
 
     let viewers = [
         media::play(PlayOptions { url: url("whep"), ..Default::default() }).await.unwrap(),
@@ -143,7 +147,7 @@ async fn rtmp_story(rtmp: &str, hooks: &HookServer) -> Vec<String> {
 async fn the_built_in_node_tells_the_same_story_as_real_srs() {
     need("ffmpeg");
     let hooks = judge().await;
-    let Some(srs) = srs::start(Some(&hooks.url)).await else { return };
+    let Some(srs) = srs::start(MODEL, Some(&hooks.url)).await else { return };
     let real = story(&srs.api, &hooks).await;
     let (_node, built_in) = {
         let hooks = judge().await;
@@ -158,7 +162,7 @@ async fn the_built_in_node_tells_the_same_story_as_real_srs() {
 async fn the_built_in_node_tells_of_rtmp_as_real_srs_does() {
     need("ffmpeg");
     let hooks = judge().await;
-    let Some(srs) = srs::start(Some(&hooks.url)).await else { return };
+    let Some(srs) = srs::start(MODEL, Some(&hooks.url)).await else { return };
     let mut real = rtmp_story(&srs.rtmp, &hooks).await;
     // SRS 5.0.213 also sends `on_unpublish` for the publisher that found the stream busy. 5.0.216, 6 and the built-in node do not.
     real.retain(|hook| !(hook.starts_with("OnUnpublish") && hook.contains("?token=second")));

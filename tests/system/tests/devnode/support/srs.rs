@@ -20,11 +20,11 @@ impl Drop for Srs {
     }
 }
 
-/// Starts SRS and waits for its API; `None`, with a plain line, when there is no `srs`. All hooks go to `hook_url`.
-pub async fn start(hook_url: Option<&str>) -> Option<Srs> {
-    if !super::found("srs") {
+/// Starts SRS and waits for its API; `None`, with a plain line, when there is no `program`. All hooks go to `hook_url`.
+pub async fn start(program: &str, hook_url: Option<&str>) -> Option<Srs> {
+    if !super::found(program) {
         let test = std::thread::current().name().unwrap_or("a test of the media node").to_owned();
-        kit::testing::skipped(&test, "there is no `srs` on the PATH");
+        kit::testing::skipped(&test, &format!("there is no `{program}` on the PATH"));
         return None;
     }
     let dir = std::env::temp_dir().join(format!("keystone-srs-{}", uuid::Uuid::new_v4().simple()));
@@ -49,7 +49,7 @@ pub async fn start(hook_url: Option<&str>) -> Option<Srs> {
     );
     let conf = dir.join("srs.conf");
     std::fs::write(&conf, text).unwrap();
-    let child = Command::new("srs")
+    let child = Command::new(program)
         .arg("-c")
         .arg(&conf)
         .current_dir(&dir)
