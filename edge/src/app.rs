@@ -229,6 +229,15 @@ fn start_on_air(upstream: Arc<Upstream>, channels: Arc<Channels>, announce: broa
     })
 }
 
+fn initial_metrics(config: &Config) -> Metrics {
+    let metrics = Metrics::default();
+    for (method, routes) in http::MONITORED_ROUTES {
+        routes.split(' ').for_each(|route| metrics.add_route(route, method));
+    }
+    ffmpeg::report(&config.ffmpeg, &metrics);
+    metrics
+}
+
 /// Returns the region with the address that was bound.
 fn bind_region(region: Option<&Region>) -> anyhow::Result<Option<(link::Listener, Region)>> {
     let Some(Region { name, listen }) = region.cloned() else { return Ok(None) };
@@ -252,11 +261,7 @@ impl Background {
     async fn wire(config: Arc<Config>) -> anyhow::Result<(web::Data<Services>, Self)> {
         let edge =
             EdgeId::parse(&format!("edge-{}", kit::random::letters(EDGE_ID_LETTERS))).context("letters make an id")?;
-        let metrics = Metrics::default();
-        for (method, routes) in http::MONITORED_ROUTES {
-            routes.split(' ').for_each(|route| metrics.add_route(route, method));
-        }
-        ffmpeg::report(&config.ffmpeg, &metrics);
+        let metrics = initial_metrics(&config);
         let (link, region) = bind_region(config.region.as_ref())?.unzip();
         let mut redis = config.redis.clone();
         let margin = region.as_ref().map_or(Duration::ZERO, |_| Region::TIMEOUT_MARGIN);

@@ -111,8 +111,8 @@ async fn claim_starts(
     if !taken.is_empty() {
         leases::take_over(pg, edge, &taken).await?;
     }
-    let is_awaited = |start: &&NeededStart| !is_taken(start) && !(start.is_known && start.has_edge);
-    Ok(needed.iter().filter(is_awaited).map(|start| start.session).collect())
+    let is_settled = |start: &NeededStart| is_taken(start) || (start.is_known && start.has_edge);
+    Ok(needed.iter().filter(|start| !is_settled(start)).map(|start| start.session).collect())
 }
 
 /// `POST /internal/v1/recordings:access`.

@@ -254,7 +254,7 @@ impl Batch {
         let drain = async {
             let mut backoff = Backoff::default();
             while let Some(entries) = self.next_entries().await {
-                match attempt(self.upload_entries(&shared, &folder, &mut uploader, &entries)).await {
+                match attempt(Box::pin(self.upload_entries(&shared, &folder, &mut uploader, &entries))).await {
                     Ok(()) => backoff = Backoff::default(),
                     Err(error) => {
                         let delay = backoff.failed(&shared, &folder, &error);

@@ -55,7 +55,7 @@ pub(super) async fn run(
         if is_last {
             return None;
         }
-        let conclusion = attempt(conclude(&shared, &folder, &work, capture.as_ref()));
+        let conclusion = attempt(Box::pin(conclude(&shared, &folder, &work, capture.as_ref())));
         let retry_delay = match closing.run_until_cancelled(conclusion).await {
             Some(Ok(Some(outcome))) => return Some(outcome),
             Some(Ok(None)) | None => None,

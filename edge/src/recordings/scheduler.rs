@@ -102,7 +102,7 @@ impl Scheduler {
         let checks = self.checks.clone();
         let monitor = shared.monitor.run(&shared.store, &shared.report_due);
         let all = async { tokio::join!(monitor, checks.run(on_air), self.work()) };
-        stop.run_until_cancelled(all).await;
+        stop.run_until_cancelled(Box::pin(all)).await;
         checks.poll(PollKind::Last);
         self.sync_briefly(Intent::Rescue).await;
         self.closing.cancel();

@@ -247,8 +247,9 @@ async fn open_primary(config: &RedisConfig, attempt: usize) -> Result<(Connectio
     .await
 }
 
-async fn bounded<T>(work: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
-    timeout(RESPONSE_TIMEOUT, work).await.unwrap_or(Err(Fault::Timeout))
+/// The work is boxed, because opening a connection would make every caller's future large.
+fn bounded<T>(work: impl Future<Output = Result<T, Fault>>) -> impl Future<Output = Result<T, Fault>> {
+    timeout(RESPONSE_TIMEOUT, Box::pin(work)).map(|result| result.unwrap_or(Err(Fault::Timeout)))
 }
 
 async fn back_off(backoff: &mut Duration) {

@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 /// After so long without a report, an edge is not listed.
 pub(super) const REPORT_TIMEOUT_SECONDS: u64 = 15;
 
-/// Stores the state of batches, and returns the recordings among them that were deleted. One that is merely unknown, as after
-/// the restore of an older dump, is not among them: the spool may hold its only copy.
+/// Stores the state of batches, and returns the recordings among them that were deleted.
 ///
+/// One that is merely unknown, as after the restore of an older dump, is not among them: the spool may hold its only copy.
 /// A late batch reopens its recording, so that an edge completes the playlist again.
 pub async fn batches(db: &impl Db, batches: &[BatchReport]) -> StoreResult<Vec<RecordingId>> {
     if batches.is_empty() {
