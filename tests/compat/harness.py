@@ -86,13 +86,15 @@ def webhook_receiver() -> tuple[str, list[tuple[dict[str, str], bytes]]]:
 
 @contextmanager
 def camera() -> Iterator[list[tuple[str, str]]]:
-    """Listens at CAMERA_ADDRESS, once no other check does. Yields the list that collects the path and authorization of each request."""
+    """Listens at CAMERA_ADDRESS, once no other check does. Yields the list that collects the path and authorization of each request with a login."""
     received: list[tuple[str, str]] = []
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            received.append((self.path, self.headers["authorization"]))
-            self.send_response_only(404)
+            if authorization := self.headers["authorization"]:
+                received.append((self.path, authorization))
+            self.send_response_only(404 if authorization else 401)
+            self.send_header("WWW-Authenticate", 'Basic realm="camera"')
             self.end_headers()
 
     def listen() -> TCPServer | None:
