@@ -150,9 +150,15 @@ async fn setting_a_source_again_retries_a_rejected_password() {
     let source = json!({ "url": format!("http://admin:secret@{}/live.m3u8", camera.local_addr().unwrap()) });
     let id = up.sourced(source.clone()).await;
     for next in [Some(source), Some(json!({})), None] {
-        let (mut socket, _) = tokio::time::timeout(PATIENCE, camera.accept()).await.expect("a request").unwrap();
-        tokio::io::AsyncReadExt::read(&mut socket, &mut [0; 1_024]).await.unwrap();
-        socket.write_all(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").await.unwrap();
+        // Only the second request has the password.
+        for _ in 0..2 {
+            let (mut socket, _) = tokio::time::timeout(PATIENCE, camera.accept()).await.expect("a request").unwrap();
+            tokio::io::AsyncReadExt::read(&mut socket, &mut [0; 1_024]).await.unwrap();
+            socket
+                .write_all(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+                .await
+                .unwrap();
+        }
         let error = eventually("the source fails", async || up.source(&id).await.error).await;
         assert_eq!(error, "The server rejected the password.");
         if let Some(next) = next {
