@@ -78,6 +78,8 @@ async fn a_valid_key_gets_in_without_postgres_or_control_api_and_no_other() {
     let mut up = Up::launch(Media::Builtin, &[NO_CPU_LIMIT], |options| options).await;
     let withdrawn = withdrawn(&up).await;
     let revoked_later = Encoder::of(&up.user).await;
+    // The edge remembers a refused key for a while, so the last step needs one that it has not seen.
+    let unseen = Encoder::of(&up.user).await;
     for away in [&["postgres"][..], &CONTROLS] {
         // Its key was never looked up, so no cache has it, however short the outage is.
         let valid = Encoder::of(&up.user).await;
@@ -97,6 +99,7 @@ async fn a_valid_key_gets_in_without_postgres_or_control_api_and_no_other() {
     let token = up.token(&revoked_later.stream, Role::Publish).await;
     up.cluster.children().stop_one("redis").await.unwrap();
     revoked_later.rotate_key(&up).await;
+    unseen.rotate_key(&up).await;
     up.user.revoke_token(&revoked_later.stream, &token.info.id).await.unwrap();
     let by_token = Encoder { stream: revoked_later.stream.clone(), credential: token.token };
     assert_eq!([revoked_later.status(&up).await, by_token.status(&up).await], [401, 401]);
@@ -109,7 +112,7 @@ async fn a_valid_key_gets_in_without_postgres_or_control_api_and_no_other() {
     let port = up.cluster.plan().ports.edge_http(0);
     let has_redis = async || crate::support::metric(port, "keystone_edge_redis_up").await == 1;
     eventually("the edge has Redis again", async || has_redis().await.then_some(())).await;
-    assert_eq!([revoked_later.status(&up).await, by_token.status(&up).await], [503, 503]);
+    assert_eq!([unseen.status(&up).await, by_token.status(&up).await], [503, 503]);
     drop(up.cluster.stop().await);
 }
 
