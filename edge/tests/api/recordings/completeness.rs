@@ -216,11 +216,14 @@ async fn frames_of_a_late_recording(is_start_allowed: bool) -> usize {
     let started_ms = kit::clock::unix_ms();
     let checked = || world.truth.recordings(|all| all.checks.values().next().and_then(|check| check.segment_ms));
     let (first, rest) = split(&tags, 24_000);
-    for part in [first, rest] {
+    let mut send = async |part| {
         let before = checked();
         publisher.send_tags(part).await;
         until("it is packaged", || async { checked() > before }).await;
-    }
+    };
+    send(first).await;
+    let after_the_start_ms = kit::clock::unix_ms();
+    send(rest).await;
     drop(publisher);
     last_check(&world).await;
     let is_offered = || world.truth.recordings(|all| all.status.held.iter().any(|start| start.is_only_copy));
@@ -231,7 +234,7 @@ async fn frames_of_a_late_recording(is_start_allowed: bool) -> usize {
         all.awaits_starts = false;
         all.details().started_ms = started_ms;
         all.details().ended = Some(EndedPublish { placement, ended_ms: kit::clock::unix_ms() });
-        all.details().bounds.not_before_ms = if is_start_allowed { 0 } else { started_ms + 1 };
+        all.details().bounds.not_before_ms = if is_start_allowed { 0 } else { after_the_start_ms };
     });
     until("it is finished and released", || async { world.truth.recorded() && !is_offered() }).await;
     usize::try_from(world.truth.finished().unwrap().duration_ms / 100).unwrap()
