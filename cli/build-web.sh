@@ -1,5 +1,5 @@
 #!/bin/sh
-# cli/build-web.sh DIR: builds the web UI into DIR (an absolute path, which is replaced) for cli/keystone/build.rs.
+# cli/build-web.sh DIR: builds the web UI into DIR (an absolute path, which is replaced) for cli/build.rs.
 # It works on a copy, because a build script must not write to the source tree, and installs no system packages.
 set -eu
 out=$1

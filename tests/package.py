@@ -14,7 +14,7 @@ import unittest
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parent.parent
-RELEASES = REPOSITORY / "tests/compat/tests"
+RELEASES = REPOSITORY / "tests/compat/releases"
 COMMANDS = ["control-api", "edge-gateway", "keystone", "keystone-devnode"]
 SERVICES = ["keystone-control", "keystone-edge"]
 OPERATOR_FILES = ["etc/keystone/control.env", "etc/keystone/edge.env", "var/lib/keystone/recordings/segment.m4s"]

@@ -14,7 +14,7 @@ logs=$PWD/.keystone/stages
 slots=$((3 * $(nproc)))
 export NEXTEST_TEST_THREADS="${NEXTEST_TEST_THREADS:-$((slots > 12 ? 12 : slots))}"
 
-system='binary_id(dev::cluster)'
+system='binary_id(system::cluster)'
 slow="(test(/(^|::)all_only::/) | test(=every_broken_rule_is_caught) | ($system & test(/^(chaos|demo)::/)))"
 # One cluster test per protocol, and the check of released names.
 smoke="$system & test(/^(path::whip_to_whep|protocols::(rtmp_hls|srt_publishers)|recordings::a_download_right|compat::released_names)/)"

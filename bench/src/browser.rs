@@ -5,10 +5,10 @@ pub(crate) mod recording;
 
 use crate::cluster::{first_edge, root, until};
 use anyhow::ensure;
-use local::cluster::Cluster;
 use recording::Recording;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
+use supervisor::cluster::Cluster;
 use trials::{
     link::{Link, Relay},
     matrix::{Browser, PlayerSettings},

@@ -9,9 +9,9 @@ use crate::{
 };
 use anyhow::{Context as _, ensure};
 use camera::{Camera, Clip};
-use local::{cluster::Cluster, ports::Shape};
 use serde_json::json;
 use std::{net::Ipv4Addr, path::PathBuf, sync::Arc, time::Duration};
+use supervisor::{cluster::Cluster, ports::Shape};
 use tokio::time::sleep;
 use trials::{matrix::Browser, trial::Scratch};
 

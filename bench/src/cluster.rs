@@ -1,19 +1,19 @@
 //! A whole cluster with SRS, for benchmarks in which control-api and the hooks take part.
 
 use anyhow::{Context as _, ensure};
-use local::{
+use proto::{StreamId, api::NewStream};
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::PathBuf,
+    time::{Duration, Instant},
+};
+use supervisor::{
     api::{Api, ApiError},
     cluster::Cluster,
     config::Media,
     paths::repository,
     plan::Options,
     ports::Shape,
-};
-use proto::{StreamId, api::NewStream};
-use std::{
-    net::{Ipv4Addr, SocketAddr},
-    path::PathBuf,
-    time::{Duration, Instant},
 };
 use trials::trial::{self, Place, Scratch};
 

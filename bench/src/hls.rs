@@ -11,9 +11,9 @@ use crate::{
     report::Report,
 };
 use anyhow::ensure;
-use local::{api::Api, cluster::Cluster};
 use proto::api::NewStream;
 use std::time::{Duration, Instant};
+use supervisor::{api::Api, cluster::Cluster};
 use tokio::process::Child;
 use trials::{
     hls::Follower,

@@ -4,11 +4,11 @@ use bench::{
     cameras, fanout, hls, installed, report::Report, sessions, soak, sources, srt, startup, streams, transcode,
 };
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
-use local::{
+use std::{collections::BTreeSet, path::PathBuf, process::ExitCode};
+use supervisor::{
     config::{Config, Media},
     tools,
 };
-use std::{collections::BTreeSet, path::PathBuf, process::ExitCode};
 use trials::cli::Build;
 
 const RUNS: u16 = 3;
@@ -161,7 +161,7 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
     let mut tell_part = |name: &str, result: anyhow::Result<Report>| match result {
         Ok(report) => tell(report),
         Err(error) => {
-            local::say::note(&format!("\n{name}: FAILED: {error:#}"));
+            supervisor::say::note(&format!("\n{name}: FAILED: {error:#}"));
             complete = false;
             Ok(())
         }

@@ -2,12 +2,12 @@
 
 use crate::process::Process;
 use anyhow::{Context as _, ensure};
-use local::config::Config;
 use std::{
     fs,
     net::SocketAddr,
     path::{Path, PathBuf},
 };
+use supervisor::config::Config;
 
 const CDN_CONFIG: &str = "deploy/nginx/hls-cache.conf";
 

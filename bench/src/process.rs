@@ -1,7 +1,6 @@
 //! Starts the processes that a benchmark measures, and reads their usage from `/proc`. They inherit no environment, and end with the benchmark.
 
 use anyhow::{Context as _, bail};
-use local::{config::Config, tools};
 use std::{
     collections::{BTreeMap, HashMap},
     fs,
@@ -10,6 +9,7 @@ use std::{
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
 };
+use supervisor::{config::Config, tools};
 
 /// Clock ticks in a second of CPU time as `/proc` counts it: `USER_HZ`, 100 on every Linux there is.
 const TICKS: f64 = 100.0;

@@ -15,7 +15,6 @@ use kit::{
     env::Env,
     kv::{Cmd, Kv, Redis, RedisConfig},
 };
-use local::{api::Api, cluster::Cluster, ports::Shape};
 use proto::{
     SessionId, StreamId,
     internal::{Credential, EdgeSession},
@@ -23,6 +22,7 @@ use proto::{
 };
 use reqwest::Method;
 use std::{collections::VecDeque, net::Ipv4Addr, time::Duration};
+use supervisor::{api::Api, cluster::Cluster, ports::Shape};
 use tokio::{
     sync::oneshot,
     task::JoinSet,
@@ -99,7 +99,7 @@ pub async fn run(most: usize) -> anyhow::Result<Report> {
                 traffic * 8e-6 / SAMPLE_DURATION.as_secs_f64(),
                 "Mbit/s",
             );
-            local::say::note(&format!("{sessions} sessions: cores of {SERVICES:?}: {cores:.3?}"));
+            supervisor::say::note(&format!("{sessions} sessions: cores of {SERVICES:?}: {cores:.3?}"));
             if let Some([_, redis, _]) = previous {
                 let per_session = (cores[1] - redis) / (0.9 * sessions as f64);
                 let threads = per_session.mul_add(SESSIONS_DERIVED - sessions as f64, cores[1]);

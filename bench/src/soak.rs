@@ -12,9 +12,9 @@ use crate::{
 use anyhow::ensure;
 use encoders::{Encoder, Ingest};
 use futures_util::future::{join_all, try_join_all};
-use local::{api::Api, cluster::Cluster, ports::Shape, say};
 use resources::Resources;
 use std::time::Duration;
+use supervisor::{api::Api, cluster::Cluster, ports::Shape, say};
 use tokio::time::{Instant, sleep};
 use viewers::{Output, Visits};
 

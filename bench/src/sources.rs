@@ -9,13 +9,13 @@ use crate::{
 };
 use anyhow::{Context as _, ensure};
 use kit::testing::free_port;
-use local::{api::Api, cluster::Cluster, ports::Shape};
 use proto::StreamId;
 use serde_json::{Value, json};
 use std::{
     net::{Ipv4Addr, SocketAddr},
     time::{Duration, Instant},
 };
+use supervisor::{api::Api, cluster::Cluster, ports::Shape};
 use tokio::{
     process::Child,
     time::{sleep, timeout},

@@ -3,11 +3,11 @@
 use crate::{process::Process, wire::until_ok};
 use anyhow::Context as _;
 use kit::testing::free_port;
-use local::{
+use std::path::Path;
+use supervisor::{
     config::{Config, Media},
     tools::{self, MediaChoice},
 };
-use std::path::Path;
 
 pub(crate) const NODE: &str = "node-0";
 

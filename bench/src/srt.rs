@@ -4,8 +4,8 @@ mod loss;
 
 use crate::{cluster::with_cluster, ffmpeg::Clip, report::Report};
 use anyhow::ensure;
-use local::{cluster::Cluster, config::Config, ports::Shape};
 use std::net::SocketAddr;
+use supervisor::{cluster::Cluster, config::Config, ports::Shape};
 use trials::trial::Scratch;
 
 const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };

@@ -9,8 +9,8 @@ use crate::{
     srs::Srs,
 };
 use futures_util::future::try_join_all;
-use local::{api::Api, cluster::Cluster, ports::Shape};
 use std::time::{Duration, Instant};
+use supervisor::{api::Api, cluster::Cluster, ports::Shape};
 use trials::{
     matrix::edge_address,
     media::{self, PlayOptions, SessionHandle},

@@ -15,12 +15,12 @@ use anyhow::{Context as _, ensure};
 use figures::{Runs, Sample};
 use keystone::Keystone;
 use load::{Load, Server};
-use local::say;
 use peer::Peer;
 use std::{
     path::Path,
     time::{Duration, Instant},
 };
+use supervisor::say;
 use tokio::time::sleep;
 
 /// Until a server has finished starting.

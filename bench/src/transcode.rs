@@ -12,9 +12,9 @@ use crate::{
     wire::{Conn, get},
 };
 use anyhow::{Context as _, bail};
-use local::{api::Api, cluster::Cluster, ports::Shape};
 use proto::StreamId;
 use serde_json::json;
+use supervisor::{api::Api, cluster::Cluster, ports::Shape};
 use tokio::process::Child;
 use trials::matrix::{Programme, edge_address};
 

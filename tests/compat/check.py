@@ -37,7 +37,7 @@ from states import check_states
 from surface import breaks, surface
 
 HERE = Path(__file__).resolve().parent
-RELEASES = sorted((HERE / "tests").iterdir(), key=lambda folder: [int(part) for part in folder.name.split(".")])
+RELEASES = sorted((HERE / "releases").iterdir(), key=lambda folder: [int(part) for part in folder.name.split(".")])
 PREVIOUS = RELEASES[-1]
 # A check mostly waits for its cluster.
 CLUSTERS_MAX = 2

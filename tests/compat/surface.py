@@ -100,9 +100,9 @@ def manual(docs: Path) -> Iterator[str]:
 
 def settings(checkout: Path) -> Iterator[str]:
     """Documented settings that the code still names outside its tests."""
-    files = [file for crate in ("kit", "control", "edge", "cli/local", "cli/keystone") for file in (checkout / crate / "src").rglob("*.rs")]
+    files = [file for crate in ("kit", "control", "edge", "supervisor", "cli") for file in (checkout / crate / "src").rglob("*.rs")]
     # `keystone up` sets the services' settings, which does not show that they are read.
-    readers = [file for file in files if file.relative_to(checkout).parts[0] != "cli" or file.name == "config.rs"]
+    readers = [file for file in files if file.relative_to(checkout).parts[0] not in ("supervisor", "cli") or file.name == "config.rs"]
     code = "".join(file.read_text().partition("#[cfg(test)]")[0] for file in readers if file.name not in ("tests.rs", "catalog.rs"))
     documented = re.findall(r"`([A-Z][A-Z0-9_]+)`", (checkout / "docs/config.md").read_text())
     yield from (f"setting {name}" for name in documented if f'"{name}"' in code)

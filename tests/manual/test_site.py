@@ -92,7 +92,7 @@ class Site:
             self.assertEqual(self.follow(f"/{page}"), "/" + page.replace(".md", ".html"))
 
     def test_every_released_page_leads_on(self):
-        for file in mentions(r"doc/keystone(-live)?/[a-z].*\.md", "tests/compat/tests/*/package/files.txt"):
+        for file in mentions(r"doc/keystone(-live)?/[a-z].*\.md", "tests/compat/releases/*/package/files.txt"):
             page = file.split("/", 2)[2]
             arrival = self.follow(f"/docs/{page}")
             if page.startswith("runbooks/Keystone"):

@@ -471,7 +471,7 @@ class Operations(unittest.TestCase):
             self.assertNotIn("/reset#", log())
         upgraded.create_data_directory()
         for name in ["secrets.json", "version"]:
-            run("install", "-o", "nobody", HERE.parent / "compat/tests/0.2.0/data" / name, upgraded.data)
+            run("install", "-o", "nobody", HERE.parent / "compat/releases/0.2.0/data" / name, upgraded.data)
         with upgraded.up() as log:
             self.assertEqual(register(upgraded), 403)
             # The first start's link works once, and the log has no password.

@@ -3,8 +3,8 @@
 use super::{Viewer, now_ms, recording::FRAME_MS};
 use crate::cluster::root;
 use anyhow::Context as _;
-use local::cluster::Cluster;
 use std::time::Duration;
+use supervisor::cluster::Cluster;
 use tokio::time::sleep;
 use trials::matrix::{Browser, Programme};
 

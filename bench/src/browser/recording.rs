@@ -110,7 +110,7 @@ impl Recording {
 
     /// Whether the session failed, or showed nothing in the last second before `end`.
     pub(crate) fn is_lost(&self, end: f64) -> bool {
-        self.failures.iter().for_each(|failure| local::say::note(failure));
+        self.failures.iter().for_each(|failure| supervisor::say::note(failure));
         !self.failures.is_empty() || self.frames(&(end - 1_000.0..end)).is_empty()
     }
 

@@ -8,9 +8,9 @@ use crate::{
     report::{Report, median},
     viewers::{crowd, leave},
 };
-use local::{api::Api, cluster::Cluster, ports::Shape};
 use serde_json::json;
 use std::time::Duration;
+use supervisor::{api::Api, cluster::Cluster, ports::Shape};
 use tokio::time::{interval, sleep};
 use trials::trial::Scratch;
 

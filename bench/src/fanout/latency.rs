@@ -12,7 +12,7 @@ use crate::{
     wire::until_ok,
 };
 use anyhow::ensure;
-use local::{cluster::Cluster, ports::Shape};
+use supervisor::{cluster::Cluster, ports::Shape};
 use tokio::try_join;
 use trials::matrix::{Browser, Programme, edge_address};
 

@@ -10,8 +10,8 @@ use crate::{
 };
 use anyhow::{Context as _, ensure};
 use kit::testing::free_port;
-use local::ports::Shape;
 use std::{collections::HashMap, net::SocketAddr, sync::Arc, time::Duration};
+use supervisor::ports::Shape;
 use tokio::{
     sync::Mutex,
     task::JoinSet,

@@ -16,8 +16,8 @@ use crate::{
 };
 use anyhow::Context as _;
 use kit::testing::free_port;
-use local::{config::Config, ports::Shape, tools};
 use std::{collections::BTreeSet, net::SocketAddr, path::Path, sync::Arc};
+use supervisor::{config::Config, ports::Shape, tools};
 use tokio_rustls::TlsConnector;
 use trials::{matrix::Programme, trial::Scratch};
 

@@ -8,8 +8,8 @@ use crate::{
     report::{Latencies, Report, median},
 };
 use anyhow::{Context as _, ensure};
-use local::ports::Shape;
 use std::time::Duration;
+use supervisor::ports::Shape;
 use tokio::{time::sleep, try_join};
 use trials::matrix::{Browser, PlayerSettings, Programme, Screen};
 

@@ -10,8 +10,8 @@ use crate::{
 };
 use anyhow::Context as _;
 use kit::testing::free_port;
-use local::ports::Shape;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
+use supervisor::ports::Shape;
 use trials::{hls::Follower, matrix::Programme, trial::Scratch};
 
 const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };

@@ -11,8 +11,8 @@ use crate::{
     report::{Report, median_of, median_of_pairs, worst},
 };
 use anyhow::{Context as _, ensure};
-use local::say;
 use std::{fs, path::Path, time::Duration};
+use supervisor::say;
 use tokio::time::sleep;
 use trials::{
     cli::Build,

@@ -9,8 +9,8 @@ use crate::{
     report::{Report, median_of, median_of_pairs},
 };
 use anyhow::{Context as _, ensure};
-use local::say;
 use std::{path::Path, time::Duration};
+use supervisor::say;
 use tokio::{
     time::{Instant, sleep, sleep_until},
     try_join,

@@ -3,8 +3,8 @@
 use super::{Broadcast, JOIN_INTERVAL, PLAY_TIMEOUT, RUNS, SETTLE, VIDEO, median_of};
 use crate::report::{Report, worst};
 use futures_util::future::try_join_all;
-use local::say;
 use std::time::Duration;
+use supervisor::say;
 use tokio::time::sleep;
 use trials::scenarios::{Cost, Count, Installation, Refusal, Viewer, WatchPage, browser};
 

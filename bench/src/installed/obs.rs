@@ -8,8 +8,8 @@ use crate::{
     report::{Report, worst},
 };
 use anyhow::{Context as _, ensure};
-use local::say;
 use std::time::Duration;
+use supervisor::say;
 use tokio::time::sleep;
 use trials::{
     matrix::{Browser, PlayerSettings, Screen},

@@ -4,8 +4,8 @@ use super::{Broadcast, JOIN_INTERVAL, PLAY_TIMEOUT, RUNS, SETTLE, VIDEO, median_
 use crate::report::Report;
 use anyhow::ensure;
 use futures_util::future::try_join_all;
-use local::say;
 use std::time::Duration;
+use supervisor::say;
 use tokio::{
     sync::watch,
     time::{interval, sleep},

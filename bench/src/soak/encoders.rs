@@ -2,9 +2,9 @@
 
 use super::SHAPE;
 use crate::{cluster::root, ffmpeg::Clip, random};
-use local::{api::Api, cluster::Cluster, say};
 use proto::{StreamId, api::CreateStream, stream::Visibility};
 use std::{cell::Cell, ops::Range, time::Duration};
+use supervisor::{api::Api, cluster::Cluster, say};
 use tokio::{
     process::Child,
     time::{Instant, sleep, timeout},

@@ -2,8 +2,8 @@
 
 use crate::{metrics::Metrics, process::children, report::Report};
 use anyhow::{Context as _, ensure};
-use local::{api::Api, cluster::Cluster};
 use std::{collections::BTreeMap, net::Ipv4Addr};
+use supervisor::{api::Api, cluster::Cluster};
 
 const GAUGES: [(&str, &str); 11] = [
     ("sessions", "keystone_edge_sessions"),

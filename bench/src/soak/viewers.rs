@@ -4,8 +4,8 @@ use super::{SHAPE, encoders::Encoder};
 use crate::{ffmpeg::ffmpeg, random};
 use anyhow::{Context as _, bail, ensure};
 use futures_util::future::join_all;
-use local::{cluster::Cluster, say};
 use std::{cell::Cell, ops::Range, process::Stdio, time::Duration};
+use supervisor::{cluster::Cluster, say};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     time::{Instant, sleep, timeout},

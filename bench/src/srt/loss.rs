@@ -10,7 +10,6 @@ use crate::{
     report::{Report, median},
 };
 use anyhow::{Context as _, ensure};
-use local::{api::Api, cluster::Cluster};
 use std::{
     collections::BTreeSet,
     net::{Ipv4Addr, SocketAddr},
@@ -18,6 +17,7 @@ use std::{
     process::Stdio,
     time::Duration,
 };
+use supervisor::{api::Api, cluster::Cluster};
 use tokio::{
     net::UdpSocket,
     process::{Child, Command},

@@ -16,7 +16,6 @@ use crate::{
     wire::{Conn, get},
 };
 use kit::env::Env;
-use local::{cluster::Cluster, plan::Options, ports::Shape, say, services};
 use std::{
     alloc::{GlobalAlloc, Layout, System},
     cell::Cell,
@@ -26,6 +25,7 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
     time::{Duration, Instant},
 };
+use supervisor::{cluster::Cluster, plan::Options, ports::Shape, say, services};
 use tokio_util::sync::CancellationToken;
 use trials::{
     matrix::edge_address,

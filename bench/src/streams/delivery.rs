@@ -85,7 +85,7 @@ async fn measure(programs: Option<&Path>, clip: &Clip, seed: u16) -> anyhow::Res
         let by_rtsp = async { Box::pin(lost_by_rtsp(keystone, clip)).await.context("RTSP") };
         let (srt_lost_percent, rtsp_lost_percent) = try_join!(by_srt, by_rtsp)?;
         let delivery = Delivery { restream_delay_ms, srt_lost_percent, rtsp_lost_percent };
-        local::say::note(&format!("{delivery:.1?}"));
+        supervisor::say::note(&format!("{delivery:.1?}"));
         Ok(delivery)
     })
     .await

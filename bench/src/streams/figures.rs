@@ -104,7 +104,7 @@ impl Runs {
     }
 
     pub(super) fn add(&mut self, sample: Sample) {
-        local::say::note(&format!("{}, run {}: {sample}", self.server, self.samples.len() + 1));
+        supervisor::say::note(&format!("{}, run {}: {sample}", self.server, self.samples.len() + 1));
         self.samples.push(sample);
     }
 

@@ -11,12 +11,6 @@ use crate::{
     sources::source,
 };
 use anyhow::{Context as _, ensure};
-use local::{
-    admin::{self, Admin},
-    api::Api,
-    config::Config,
-    tools,
-};
 use proto::StreamId;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process};
@@ -26,6 +20,12 @@ use std::{
     path::{Path, PathBuf},
     process::Stdio,
     time::Duration,
+};
+use supervisor::{
+    admin::{self, Admin},
+    api::Api,
+    config::Config,
+    tools,
 };
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},

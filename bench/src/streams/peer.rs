@@ -11,13 +11,13 @@ use crate::{
 };
 use anyhow::{Context as _, ensure};
 use kit::testing::free_port;
-use local::api::Api;
 use reqwest::Method;
 use serde_json::Value;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     time::Duration,
 };
+use supervisor::api::Api;
 use trials::trial::Scratch;
 
 pub(super) struct Peer {

@@ -10,8 +10,8 @@ use crate::{
     hls::PLAYERS,
     report::{Report, median},
 };
-use local::cluster::Cluster;
 use std::{ops::Range, time::Duration};
+use supervisor::cluster::Cluster;
 use tokio::time::sleep;
 use trials::{link::Link, matrix::Browser};
 

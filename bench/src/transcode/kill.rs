@@ -8,9 +8,9 @@ use crate::{
     report::{Report, worst},
 };
 use anyhow::Context as _;
-use local::{api::Api, cluster::Cluster};
 use rustix::process::{Pid, Signal, kill_process};
 use std::time::Duration;
+use supervisor::{api::Api, cluster::Cluster};
 use tokio::time::sleep;
 use trials::{link::Link, matrix::Browser};
 

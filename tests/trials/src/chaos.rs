@@ -28,11 +28,11 @@ use crate::{
 use audience::{Audience, StreamWithKey};
 use client::{Edges, Shared};
 use feeds::Feeds;
-use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say, tools};
 use observer::Observer;
 use programs::Programs;
 use scenario::Runner;
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
+use supervisor::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say, tools};
 use tokio::time::Instant;
 
 /// Streams that probes publish, one after the other.

@@ -2,8 +2,8 @@
 
 use crate::{chaos::Kind, hostile::Attack};
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use local::{args::seconds, config::Media};
 use std::{path::PathBuf, time::Duration};
+use supervisor::{args::seconds, config::Media};
 
 /// End-to-end tests of whole clusters.
 #[derive(Debug, Parser)]

@@ -6,13 +6,13 @@ use crate::{
     trial::{self, Interference},
 };
 use anyhow::Context as _;
-use local::{cluster::Cluster, config::Config, encoder::edge_address, tools};
 use serde::Deserialize;
 use std::{
     path::Path,
     process::{ExitCode, Stdio},
     time::Duration,
 };
+use supervisor::{cluster::Cluster, config::Config, encoder::edge_address, tools};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     process::Command,

@@ -21,13 +21,13 @@ use crate::{
     trial::{self, Interference},
 };
 use anyhow::{Context as _, ensure};
-use local::{cluster::Cluster, config::Config, encoder, plan::Options, ports::Shape, say};
 use std::{
     net::{Ipv4Addr, SocketAddr},
     process::ExitCode,
     sync::Arc,
     time::Duration,
 };
+use supervisor::{cluster::Cluster, config::Config, encoder, plan::Options, ports::Shape, say};
 use tokio::{process::Child, time::Instant};
 use tokio_util::sync::CancellationToken;
 use watch::Watch;

@@ -22,13 +22,13 @@ use clap::ValueEnum as _;
 use clients::Lab;
 use deployment::{CERTIFICATE, Mode, Programs, SITE};
 use futures_util::{StreamExt as _, stream};
-use local::{config::Config, plan::ClusterError, say, tools};
 use network::Host;
 use std::{
     path::Path,
     process::{ExitCode, Stdio},
     time::Duration,
 };
+use supervisor::{config::Config, plan::ClusterError, say, tools};
 use tokio::time::{Instant, timeout};
 
 const CASE_TIMEOUT: Duration = Duration::from_secs(5 * 60);

@@ -12,7 +12,7 @@ use trials::{
 #[tokio::main(flavor = "multi_thread")]
 async fn main() -> ExitCode {
     let cli = Cli::parse();
-    local::program::run("keystone-trials", async |config| match cli.command {
+    supervisor::program::run("keystone-trials", async |config| match cli.command {
         Command::Chaos(args) => Box::pin(chaos::command(args, config)).await,
         Command::Matrix(args) => Box::pin(matrix::command(args, config)).await,
         Command::Hosts(args) => Box::pin(hosts::command(args, config)).await,
@@ -29,7 +29,7 @@ async fn main() -> ExitCode {
 async fn camera(is_hevc: bool) -> anyhow::Result<ExitCode> {
     let clip = camera::Clip::encode(if is_hevc { camera::HEVC } else { camera::H264 }, Some(camera::AAC)).await?;
     let camera = camera::Camera::start(([127, 0, 0, 1], 0).into(), clip, &[camera::Quirk::Digest]).await?;
-    local::say::out(&camera.url());
+    supervisor::say::out(&camera.url());
     tokio::signal::ctrl_c().await?;
     Ok(ExitCode::SUCCESS)
 }

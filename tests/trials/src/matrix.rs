@@ -34,10 +34,10 @@ pub use browser::Browser;
 pub(crate) use browser::{Concealment, Samples, Tab};
 pub(crate) use judge::Playback;
 pub(crate) use lab::poll;
-pub use local::encoder::{EdgeAddress, edge_address};
 pub use programme::Programme;
 pub(crate) use programme::unroll;
 pub use screen::{PlayerSettings, Presented, Screen};
+pub use supervisor::encoder::{EdgeAddress, edge_address};
 
 use crate::{
     cli,
@@ -48,14 +48,14 @@ use case::{Case, Publisher, Setting};
 use cell::Row;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use lab::Lab;
-use local::{
+use page::Outcome;
+use std::{process::ExitCode, time::Duration};
+use supervisor::{
     config::{Config, Media},
     plan::{ClusterError, Options},
     ports::Shape,
     say,
 };
-use page::Outcome;
-use std::{process::ExitCode, time::Duration};
 use tokio::{
     sync::{Mutex, Semaphore},
     time::{Instant, sleep, timeout},
@@ -70,7 +70,7 @@ const STRIDE: usize = 13;
 
 /// Runs the command.
 pub async fn command(args: cli::Matrix, mut config: Config) -> anyhow::Result<ExitCode> {
-    local::tools::media(&config, Media::Srs)?;
+    supervisor::tools::media(&config, Media::Srs)?;
     config.passed_on.push(("SOURCE_NETWORKS".into(), "127.0.0.1/32".into()));
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;

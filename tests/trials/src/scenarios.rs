@@ -34,12 +34,12 @@ use crate::{
 };
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum as _;
-use local::{config::Config, plan::ClusterError, say};
 use std::{
     path::Path,
     process::{ExitCode, Stdio},
     time::Duration,
 };
+use supervisor::{config::Config, plan::ClusterError, say};
 use tokio::time::timeout;
 
 /// A scenario that takes longer is late. It stops, and reports the checks that it has made.

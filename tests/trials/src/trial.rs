@@ -9,16 +9,6 @@ pub(crate) use interference::Interference;
 
 use crate::expected::Results;
 use anyhow::Context as _;
-use local::{
-    api::{Api, ApiError},
-    cluster::Cluster,
-    config::Config,
-    paths::repository,
-    plan::{ClusterError, Options, PortBase},
-    say,
-    secrets::random_text,
-    up::{cancel_on_signal, finish},
-};
 use proto::{
     api::{CreateStream, NewStream},
     stream::Visibility,
@@ -28,6 +18,16 @@ use std::{
     process::ExitCode,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
+};
+use supervisor::{
+    api::{Api, ApiError},
+    cluster::Cluster,
+    config::Config,
+    paths::repository,
+    plan::{ClusterError, Options, PortBase},
+    say,
+    secrets::random_text,
+    up::{cancel_on_signal, finish},
 };
 use tokio::{
     runtime::{Builder, Runtime},

@@ -193,13 +193,13 @@ async fn recordings_of_every_release_are_whole_on_the_timeline() {
         ("0.3.0", "qfod2m7enpz9/56a3dd61213b46e4a0f4b4abadde90b2", 1_798_558_754_700, 29),
     ] {
         let folder = Folder::new();
-        let source = format!("../tests/compat/tests/{release}/data/recordings/{recording}");
+        let source = format!("../tests/compat/releases/{release}/data/recordings/{recording}");
         let (world, _) = World::with_store(&folder, &[]).await;
         let id = add(&world, &folder, source.as_ref(), (started_ms, started_ms + 20_000), RecordingAccess::default());
         // SRS ended the recording of 0.1.0 with an empty access unit, which FFmpeg reports.
         let options: &[&str] = if release == "0.1.0" { &["-v", "fatal"] } else { &[] };
         let stored = Decoded::from_url(format!("{source}/index.m3u8"), options).await.video();
-        let captured = fs::read(format!("../tests/compat/tests/{release}/expected.json")).unwrap();
+        let captured = fs::read(format!("../tests/compat/releases/{release}/expected.json")).unwrap();
         let captured: serde_json::Value = serde_json::from_slice(&captured).unwrap();
         assert_eq!(stored.len(), captured["frames"].as_array().unwrap().len(), "{release}");
         let day = format!("from=2026-12-{day}&to=2026-12-{}", day + 1);

@@ -3,7 +3,7 @@ use crate::{
     clients::third_party,
     support::{Up, has_srs},
 };
-use local::config::Media;
+use supervisor::config::Media;
 
 #[tokio::test]
 async fn every_client_with_real_srs() {

@@ -4,9 +4,9 @@ use crate::{
     recordings::{decode, ffmpeg},
     support::{Scratch, Up, eventually, program},
 };
-use local::{config::Media, plan::Options, ports::Shape};
 use proto::api::RecordingState;
 use std::{os::unix::fs::PermissionsExt as _, path::Path, process::Stdio};
+use supervisor::{config::Media, plan::Options, ports::Shape};
 use tokio::process::Command;
 
 fn small(options: Options) -> Options {

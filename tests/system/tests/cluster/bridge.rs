@@ -3,12 +3,12 @@ use crate::{
     rtmp::publish,
     support::{Scratch, Up, eventually, keeps_playing},
 };
-use local::plan::Options;
 use proto::{
     StreamId,
     session::{Protocol, Role},
     stream::Visibility,
 };
+use supervisor::plan::Options;
 use tokio::process::Command;
 
 const INPUT: &str = "-f lavfi -i testsrc2=s=160x90:r=25 -f lavfi -i sine";

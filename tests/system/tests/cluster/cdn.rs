@@ -5,10 +5,10 @@ use crate::{
     support::{PATIENCE, Scratch, Up, eventually, nginx},
 };
 use futures_util::future::join_all;
-use local::config::{Config, Media};
 use proto::{StreamId, session::Role, stream::Visibility};
 use reqwest::{Client, Method};
 use std::path::Path;
+use supervisor::config::{Config, Media};
 use tokio::process::Child;
 
 const SITE: &str = include_str!("../../../../deploy/nginx/hls-cache.conf");
@@ -16,7 +16,7 @@ const VIEWERS: usize = 30;
 
 #[tokio::test]
 async fn nginx_shares_public_hls_and_stores_nothing_private() {
-    let Ok(program) = local::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light") else {
+    let Ok(program) = supervisor::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light") else {
         return kit::testing::skipped("nginx_shares_public_hls_and_stores_nothing_private", "needs nginx");
     };
     let up = Up::launch(Media::Builtin, &[("EDGE_HLS_CDN", "true")], |options| options).await;

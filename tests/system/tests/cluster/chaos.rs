@@ -2,8 +2,8 @@
 //! need an idle machine.
 
 use crate::support::Scratch;
-use local::config::Media;
 use std::time::Duration;
+use supervisor::config::Media;
 use trials::{
     chaos::{Kind, Outcome, run},
     cli::Chaos,

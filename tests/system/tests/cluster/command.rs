@@ -1,11 +1,11 @@
 //! The programs themselves: what they say when they cannot start, and that nothing outlives them.
 use crate::support::{Scratch, eventually, program};
-use local::ports::Ports;
 use std::{
     path::Path,
     process::{Output, Stdio},
     time::Duration,
 };
+use supervisor::ports::Ports;
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
     process::{Child, Command},
@@ -145,7 +145,7 @@ async fn a_damaged_folder_is_one_clear_line() {
 #[tokio::test]
 async fn the_demo_counts_frames_a_second_and_ends_by_itself() {
     let dir = Scratch::new("demo");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_keystone-dev"));
+    let mut command = Command::new(crate::support::program("keystone-dev"));
     command.current_dir(dir.path()).stdin(Stdio::null()).kill_on_drop(true);
     command.args(["demo", "--for", "8s", "--json", "--media", "builtin", "--data", "data"]);
     command.args(["--port-base", "free"]);

@@ -35,7 +35,7 @@ pub(crate) async fn kill(pid: u32, signal: &str) {
 #[tokio::test]
 async fn the_demo_goes_on_when_its_media_node_is_killed_and_when_everything_else_is() {
     let dir = Scratch::new("demo-killed");
-    let mut demo = Command::new(env!("CARGO_BIN_EXE_keystone-dev"))
+    let mut demo = Command::new(crate::support::program("keystone-dev"))
         .current_dir(dir.path())
         .args(["demo", "--json", "--data", "data", "--port-base", "free"])
         .args(["--media", if has_srs() { "srs" } else { "builtin" }])

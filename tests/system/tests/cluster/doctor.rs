@@ -1,8 +1,8 @@
 //! `keystone doctor`: clean on a right cluster, and each planted fault found by its check.
 use crate::support::{Scratch, eventually, program, repository};
-use local::{cluster::Cluster, config::Media, plan::Options, postgres};
 use serde_json::Value;
 use std::{collections::BTreeMap, path::Path, process::Stdio};
+use supervisor::{cluster::Cluster, config::Media, plan::Options, postgres};
 use tokio::process::Command;
 use trials::trial::Place;
 

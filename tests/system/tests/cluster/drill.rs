@@ -3,12 +3,12 @@ use crate::{
     balancer::balance,
     support::{Up, eventually, has_srs, keeps_playing, metric, program},
 };
-use local::{config::Media, plan::Options, ports::Shape};
 use proto::stream::Visibility;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, net::Ipv4Addr, process::Stdio, sync::Arc};
+use supervisor::{config::Media, plan::Options, ports::Shape};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, Lines},
     net::UdpSocket,

@@ -4,11 +4,11 @@ use crate::{
     srt,
     support::{PATIENCE, Scratch, Up, eventually, has_srs, keeps_playing},
 };
-use local::{config::Media, plan::Options, ports::Shape, tools::MediaChoice};
 use proto::{NodeId, StreamId, session::Role, stream::Visibility};
 use reqwest::Method;
 use rustix::process::Signal;
 use std::{collections::HashSet, os::unix::fs::symlink, process::Output};
+use supervisor::{config::Media, plan::Options, ports::Shape, tools::MediaChoice};
 use trials::trial::Place;
 
 /// Ten seconds of video, which span the failover.
@@ -113,7 +113,7 @@ async fn a_restarted_cluster_takes_a_publisher_as_soon_as_it_is_ready() {
 async fn a_cluster_drains_from_real_srs_5_to_the_installed_srs_without_losing_a_frame() {
     let dir = Scratch::new("cluster");
     let mut place = Place::new(&dir, &[]).unwrap();
-    let installed = local::tools::media(&place.config, Media::Srs);
+    let installed = supervisor::tools::media(&place.config, Media::Srs);
     let (Some(old), Ok(MediaChoice::Srs { program: new, version })) = (place.config.on_path("srs5"), installed) else {
         return kit::testing::skipped("a_cluster_drains_from_real_srs_5", "needs `srs` and `srs5` on the PATH");
     };
@@ -135,7 +135,8 @@ async fn a_cluster_drains_from_real_srs_5_to_the_installed_srs_without_losing_a_
 
     std::fs::remove_file(&link).unwrap();
     symlink(new, &link).unwrap();
-    let other = up.cluster.plan().nodes.iter().map(local::node::Node::id).find(|node| node != home.as_str()).unwrap();
+    let other =
+        up.cluster.plan().nodes.iter().map(supervisor::node::Node::id).find(|node| node != home.as_str()).unwrap();
     let previous = node_page(&up, &other).await["info"]["service"].take();
     up.cluster.children().start_again(&other).await.unwrap();
     eventually("the other node has been upgraded", async || {

@@ -1,11 +1,11 @@
 //! Faults that make the rest of the alerts rise, in clusters of three nodes: load, publishers at a node, nodes that come and go, stores long away.
 use crate::observe::Watched;
 use futures_util::{StreamExt as _, future::join_all, stream};
-use local::{plan::Options, ports::Shape, postgres};
 use proto::{ids::StreamId, session::Role, stream::Visibility};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use serde_json::json;
 use std::time::Duration;
+use supervisor::{plan::Options, ports::Shape, postgres};
 use tokio::{io::AsyncReadExt as _, net::TcpStream};
 use trials::media::{self, PlayOptions, PublishOptions, SessionHandle};
 
@@ -80,7 +80,7 @@ impl Watched {
             "count(keystone_control_http_request_seconds_count{route=\"/v1/streams/{stream}\",method=\"GET\"}) == 2",
         )
         .await;
-        let url = self.up.cluster.plan().postgres.url(local::services::DATABASE);
+        let url = self.up.cluster.plan().postgres.url(supervisor::services::DATABASE);
         let mut holder = postgres::connect(&url).await.unwrap();
         let watcher = postgres::connect(&url).await.unwrap();
         let lock = holder.transaction().await.unwrap();
@@ -104,7 +104,7 @@ impl Watched {
         publishers.push(first);
         for (stream, _) in &publishers {
             let live = crate::support::eventually("it is live", async || self.up.admin.stream(stream).await.ok()?.live);
-            assert_eq!(live.await.node.unwrap().as_str(), local::node::id(FULL));
+            assert_eq!(live.await.node.unwrap().as_str(), supervisor::node::id(FULL));
         }
         self.rises(&["KeystoneSlow", "KeystoneHooksSlow", "KeystonePlacementUneven"]).await;
         publishers

@@ -1,8 +1,8 @@
 //! Caddy's part: what it lets in, to whom, and what it says of the client.
 use crate::support::{Up, eventually, repository};
-use local::config::Media;
 use reqwest::{Client, StatusCode};
 use std::collections::HashSet;
+use supervisor::config::Media;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,

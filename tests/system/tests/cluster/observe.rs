@@ -3,18 +3,18 @@ use crate::{
     drill,
     support::{PATIENCE, Up, repository},
 };
-use local::{
-    api::Api,
-    config::{Config, Media},
-    observe,
-    plan::Options,
-};
 use proto::{ids::StreamId, session::Role, stream::Visibility};
 use rustix::process::Signal;
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
+};
+use supervisor::{
+    api::Api,
+    config::{Config, Media},
+    observe,
+    plan::Options,
 };
 use tokio::time::Instant;
 use trials::media::{self, PlayOptions, PublishOptions, SessionHandle};

@@ -4,7 +4,7 @@ use crate::support::{has_srs, program, repository};
 use std::process::Command;
 
 fn run(name: &str, needs_srs: bool) {
-    let is_root = local::users::our_uid() == 0;
+    let is_root = supervisor::users::our_uid() == 0;
     if !is_root && !Command::new("sudo").args(["-n", "true"]).output().is_ok_and(|sudo| sudo.status.success()) {
         return kit::testing::skipped(name, "needs root or sudo, for its namespaces and mounts");
     }

@@ -88,7 +88,7 @@ pub(crate) async fn commands(up: &Up, stream: &StreamId, viewer: SessionHandle) 
     let (code, _, stderr) = keystone(up, &["route", "neverwas"]).await;
     assert!(code == 1 && stderr.contains("stream-not-found"), "{stderr}");
 
-    let other = up.cluster.plan().nodes.iter().map(local::node::Node::id).find(|node| node != home).unwrap();
+    let other = up.cluster.plan().nodes.iter().map(supervisor::node::Node::id).find(|node| node != home).unwrap();
     assert_eq!(keystone(up, &["nodes", "cordon", &other]).await.0, 0);
     let (code, _, stderr) = keystone(up, &["nodes", "drain", home, "--deadline", "60s", "--no-wait"]).await;
     assert!(code == 1 && stderr.contains("last-node"), "{stderr}");

@@ -4,10 +4,10 @@ use crate::{
     operator::keystone,
     support::{PATIENCE, Up, eventually, small_source},
 };
-use local::{api::Api, config::Media};
 use proto::{StreamId, api::NewStream, session::Role};
 use reqwest::Method;
 use serde_json::{Value, json};
+use supervisor::{api::Api, config::Media};
 use tokio::process::Command;
 use trials::{
     media::{self, MediaError, PublishOptions},

@@ -1,15 +1,15 @@
 //! Clusters beside each other.
 use crate::support::Scratch;
 use futures_util::poll;
-use local::{
+use std::{
+    net::{Ipv4Addr, TcpListener},
+    pin::pin,
+};
+use supervisor::{
     cluster::Cluster,
     config::Media,
     plan::{ClusterError, Options},
     ports::{Ports, Shape, free_shift},
-};
-use std::{
-    net::{Ipv4Addr, TcpListener},
-    pin::pin,
 };
 use trials::trial::Place;
 

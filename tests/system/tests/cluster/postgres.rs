@@ -3,17 +3,17 @@ use crate::{
     reconnect::{encoder, expect_frames, player},
     support::{Scratch, Up, keeps_playing, within},
 };
-use local::{
-    child::Spec,
-    config::Config,
-    postgres::{Postgres, connect},
-    supervisor::{Supervisor, run_once},
-};
 use proto::api::CreateStream;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use std::time::{Duration, Instant};
+use supervisor::{
+    child::Spec,
+    children::{Supervisor, run_once},
+    config::Config,
+    postgres::{Postgres, connect},
+};
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::watch,
@@ -139,11 +139,11 @@ impl Servers {
     async fn start() -> Self {
         let config = Config::from_process().unwrap();
         let folders = ["primary", "standby"].map(Scratch::new);
-        let password = local::secrets::random_text();
+        let password = supervisor::secrets::random_text();
         let server = |folder: &Scratch| Postgres {
-            bin: local::tools::postgres_bin(&config).unwrap(),
+            bin: supervisor::tools::postgres_bin(&config).unwrap(),
             stores: folder.path().to_owned(),
-            user: local::users::of_store("postgres"),
+            user: supervisor::users::of_store("postgres"),
             port: kit::testing::free_port(),
             password: password.clone(),
             log: folder.path().join("postgres.log"),

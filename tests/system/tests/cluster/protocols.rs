@@ -3,8 +3,8 @@ use crate::{
     files, outputs, private, rtmp, srt,
     support::{PATIENCE, SHORT_RECONNECT_WINDOW, Up},
 };
-use local::plan::Options;
 use proto::stream::Visibility;
+use supervisor::plan::Options;
 
 #[tokio::test]
 async fn rtmp_hls_and_http_flv() {

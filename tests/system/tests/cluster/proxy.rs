@@ -4,17 +4,17 @@ use crate::{
     rtmp::publish,
     support::{PATIENCE, Scratch, Up, eventually, nginx},
 };
-use local::{
+use proto::{StreamId, api::Recording, session::Role, stream::Visibility};
+use reqwest::{Client, Method, RequestBuilder, Response, redirect::Policy};
+use serde_json::{Value, json};
+use std::net::IpAddr;
+use supervisor::{
     config::{Config, Media},
     env_file::EnvFile,
     plan::Options,
     ports::Shape,
     settings::{Target, configure, known_entries},
 };
-use proto::{StreamId, api::Recording, session::Role, stream::Visibility};
-use reqwest::{Client, Method, RequestBuilder, Response, redirect::Policy};
-use serde_json::{Value, json};
-use std::net::IpAddr;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     net::{TcpListener, TcpStream},
@@ -99,7 +99,7 @@ impl Visitor {
 
 #[tokio::test]
 async fn addresses_and_urls_are_right_behind_nginx() {
-    let Ok(program) = local::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light") else {
+    let Ok(program) = supervisor::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light") else {
         return kit::testing::skipped("addresses_and_urls_are_right_behind_nginx", "needs nginx");
     };
     let outgoing = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -1,10 +1,4 @@
 //! Starting a cluster for one test.
-use local::{
-    api::Api,
-    cluster::Cluster,
-    config::{Config, Media},
-    plan::Options,
-};
 use proto::{
     api::{CreateStream, CreateToken, IssuedToken, Live, Stream},
     ids::StreamId,
@@ -15,6 +9,12 @@ use std::{
     net::IpAddr,
     path::{Path, PathBuf},
     time::Duration,
+};
+use supervisor::{
+    api::Api,
+    cluster::Cluster,
+    config::{Config, Media},
+    plan::Options,
 };
 use tokio::process::{Child, Command};
 pub(crate) use trials::trial::Scratch;
@@ -35,7 +35,7 @@ pub(crate) fn repository() -> PathBuf {
 
 /// One of our programs that other crates make.
 pub(crate) fn program(name: &'static str) -> PathBuf {
-    local::tools::ours(&Config::from_process().unwrap(), name).unwrap_or_else(|error| panic!("{error}"))
+    supervisor::tools::ours(&Config::from_process().unwrap(), name).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// A single process, so that killing it leaves no workers.
@@ -202,7 +202,7 @@ impl Up {
 /// Whether SRS is installed, and not turned off by `KEYSTONE_MEDIA=builtin`.
 pub(crate) fn has_srs() -> bool {
     let config = Config::from_process().unwrap();
-    config.media != Media::Builtin && local::tools::media(&config, Media::Srs).is_ok()
+    config.media != Media::Builtin && supervisor::tools::media(&config, Media::Srs).is_ok()
 }
 
 /// A WHIP source that takes little CPU, because several clusters run at once.

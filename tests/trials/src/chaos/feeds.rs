@@ -6,7 +6,6 @@ use crate::{
     trial::{self, locked},
 };
 use anyhow::ensure;
-use local::{api::Api, cluster::Cluster, say};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
@@ -14,6 +13,7 @@ use std::{
     sync::{Arc, Mutex},
     time::Duration,
 };
+use supervisor::{api::Api, cluster::Cluster, say};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     process::ChildStdout,

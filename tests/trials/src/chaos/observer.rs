@@ -2,10 +2,6 @@
 
 use super::tally::Duplicates;
 use crate::trial::{Collector, locked};
-use local::{
-    api::{Api, ApiError},
-    cluster::Cluster,
-};
 use proto::srs::api::Clients;
 use reqwest::Method;
 use serde_json::Value;
@@ -13,6 +9,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
     time::Duration,
+};
+use supervisor::{
+    api::{Api, ApiError},
+    cluster::Cluster,
 };
 use tokio::time::Instant;
 

@@ -9,13 +9,13 @@ use super::{
     tally::{At, longest_admission_gap, losses},
 };
 use anyhow::Context as _;
-use local::{cluster::Cluster, say};
 use rustix::process::Signal;
 use serde_json::json;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
+use supervisor::{cluster::Cluster, say};
 
 /// The timeout for a steady state before a fault.
 const STEADY_TIMEOUT: Duration = Duration::from_secs(25);

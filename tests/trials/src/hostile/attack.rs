@@ -196,7 +196,7 @@ impl Attack {
 /// Prints the error that ended an attack early.
 fn report(ended: io::Result<()>) {
     if let Err(error) = ended {
-        local::say::note(&format!("hostile: {error}"));
+        supervisor::say::note(&format!("hostile: {error}"));
     }
 }
 

@@ -13,8 +13,8 @@ use crate::{
     trial::limits::shaping,
 };
 use anyhow::{Context as _, ensure};
-use local::{config::Config, say};
 use std::{path::Path, time::Duration};
+use supervisor::{config::Config, say};
 
 /// The settings that docs/ffmpeg.md recommends.
 const TUNED_VIDEO: &str = "-c:v libx264 -bf 0 -g 60";

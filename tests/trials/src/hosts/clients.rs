@@ -14,7 +14,6 @@ use crate::{
     trial::{self, Collector, locked},
 };
 use anyhow::{Context as _, ensure};
-use local::{config::Config, paths::repository};
 use proto::api::{Live, NewStream};
 use reqwest::Method;
 use serde_json::json;
@@ -23,6 +22,7 @@ use std::{
     process::Stdio,
     time::Duration,
 };
+use supervisor::{config::Config, paths::repository};
 use tokio::{
     io::AsyncReadExt as _,
     process::Child,

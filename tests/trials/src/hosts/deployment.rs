@@ -13,24 +13,24 @@ use crate::{
     trial::limits::{SOCKET_BUFFER_BYTES, unprivileged},
 };
 use anyhow::{Context as _, bail, ensure};
-use local::{
-    api::Api,
-    child::{Env, Spec},
-    config::{Config, Media},
-    postgres::Postgres,
-    ready::Ready,
-    redis::Redis,
-    secrets::random_text,
-    supervisor::{Supervisor, run_once},
-    tools::{self, MediaChoice},
-    users::{self, RunAs},
-};
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     time::Duration,
+};
+use supervisor::{
+    api::Api,
+    child::{Env, Spec},
+    children::{Supervisor, run_once},
+    config::{Config, Media},
+    postgres::Postgres,
+    ready::Ready,
+    redis::Redis,
+    secrets::random_text,
+    tools::{self, MediaChoice},
+    users::{self, RunAs},
 };
 
 pub(super) const SITE: &str = "keystone.example.com";
@@ -69,7 +69,7 @@ impl Programs {
         let mut libraries =
             fs::read_dir("/usr/lib")?.flatten().map(|dir| dir.path().join("faketime/libfaketimeMT.so.1"));
         Ok(Self {
-            web: local::paths::repository(&std::env::current_dir()?).join("web/dist"),
+            web: supervisor::paths::repository(&std::env::current_dir()?).join("web/dist"),
             control: tools::ours(config, "control-api")?,
             edge: tools::ours(config, "edge-gateway")?,
             keystone: tools::ours(config, "keystone")?,

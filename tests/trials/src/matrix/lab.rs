@@ -7,7 +7,6 @@ use super::{
     edge_address, ffmpeg,
 };
 use crate::trial;
-use local::{api::Api, cluster::Cluster};
 use proto::{
     api::{CreateStream, VideoMode},
     stream::Visibility,
@@ -20,6 +19,7 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
+use supervisor::{api::Api, cluster::Cluster};
 use tokio::{process::Command, sync::Mutex, time::Instant};
 
 pub(crate) const SRT_PASSPHRASE: &str = "keystone-matrix-passphrase";

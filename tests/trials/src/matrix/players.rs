@@ -20,10 +20,10 @@ use crate::{
 };
 use anyhow::Context as _;
 use clap::ValueEnum;
-use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
 use proto::{api::CreateStream, stream::Visibility};
 use reqwest::Method;
 use std::{ops::Range, process::ExitCode, time::Duration};
+use supervisor::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
 
 /// Players join a broadcast that has run for this long, which is less than two GOPs of x264.
 const HEAD_START: Duration = Duration::from_secs(14);

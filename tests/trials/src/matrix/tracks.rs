@@ -163,7 +163,7 @@ async fn rendition(stream: &Stream<'_>, index: usize, schedule: Schedule) -> any
     ensure!(packaged == [height.to_string()], "{name} has {packaged:?} lines by LL-HLS");
     let faults = judge::judge(&whep, &expected).faults;
     for fault in &faults {
-        local::say::note(&format!("matrix: {name} by WHEP: {fault}"));
+        supervisor::say::note(&format!("matrix: {name} by WHEP: {fault}"));
     }
     Ok(faults)
 }

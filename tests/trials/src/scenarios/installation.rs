@@ -11,15 +11,6 @@ use crate::{
     },
 };
 use anyhow::{Context as _, ensure};
-use local::{
-    admin::{self, Admin},
-    api::Api,
-    config::Config,
-    paths::repository,
-    ports::Ports,
-    secrets::Secrets,
-    tools,
-};
 use proto::api::{CreateStream, NewStream};
 use reqwest::Method;
 use serde_json::json;
@@ -28,6 +19,15 @@ use std::{
     net::Ipv4Addr,
     path::{Path, PathBuf},
     time::Duration,
+};
+use supervisor::{
+    admin::{self, Admin},
+    api::Api,
+    config::Config,
+    paths::repository,
+    ports::Ports,
+    secrets::Secrets,
+    tools,
 };
 use tokio::process::{Child, Command};
 
@@ -195,7 +195,7 @@ impl Installation {
     pub(super) async fn sql(&self, statement: &str) -> anyhow::Result<()> {
         let secrets = Secrets::read(Path::new(DATA))?.context("the installation has no secrets")?;
         let port = Ports::new(0)?.postgres();
-        let user = local::postgres::USER;
+        let user = supervisor::postgres::USER;
         let mut psql = on_server(&format!("psql -v ON_ERROR_STOP=1 -h 127.0.0.1 -p {port} -U {user} keystone"));
         psql.args(["-c", statement]);
         ffmpeg::run(psql.env("PGPASSWORD", secrets.postgres)).await.map(drop)

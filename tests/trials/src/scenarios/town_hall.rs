@@ -16,8 +16,8 @@ use crate::{
 };
 use anyhow::Context as _;
 use futures_util::future::join_all;
-use local::say;
 use std::time::{Duration, Instant};
+use supervisor::say;
 use tokio::{
     sync::watch,
     time::{interval, sleep},

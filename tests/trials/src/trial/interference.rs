@@ -63,8 +63,8 @@ pub async fn command() -> anyhow::Result<ExitCode> {
     let interference = Interference::watch_beside(std::os::unix::process::parent_id());
     tokio::task::spawn_blocking(|| io::copy(&mut io::stdin(), &mut io::sink())).await??;
     match interference.finish() {
-        Machine::Overloaded { others_percent } => local::say::out(&others_percent.to_string()),
-        Machine::Quiet | Machine::Saturated => local::say::out("null"),
+        Machine::Overloaded { others_percent } => supervisor::say::out(&others_percent.to_string()),
+        Machine::Quiet | Machine::Saturated => supervisor::say::out("null"),
     }
     Ok(ExitCode::SUCCESS)
 }

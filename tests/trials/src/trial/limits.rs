@@ -1,6 +1,6 @@
 //! The limits of an ordinary server, under which every scenario runs.
 
-use local::users;
+use supervisor::users;
 
 /// `net.core.wmem_max` and `rmem_max` of Debian 12 and Ubuntu 24.04. A namespace cannot have its own.
 pub(crate) const SOCKET_BUFFER_BYTES: u32 = 212_992;

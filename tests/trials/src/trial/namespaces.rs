@@ -3,8 +3,8 @@
 //! No interface leads out of them, and the kernel removes them with all their processes when the first one ends.
 
 use anyhow::ensure;
-use local::users;
 use std::{net::Ipv4Addr, process::Stdio};
+use supervisor::users;
 use tokio::process::Command;
 
 const NAMESPACES: &str = "--net --mount --ipc --pid --fork --kill-child --mount-proc";

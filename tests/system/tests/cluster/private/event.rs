@@ -9,7 +9,6 @@ use crate::{
     support::{PATIENCE, Up, eventually},
 };
 use futures_util::future::join_all;
-use local::api::Api;
 use proto::{
     api::{CreateStream, NewStream, RecordingState, Stream},
     session::Role,
@@ -17,6 +16,7 @@ use proto::{
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::{cell::Cell, time::Instant};
+use supervisor::api::Api;
 use trials::{
     media::{self, MediaError, PlayOptions},
     trial::{self, Scratch},

@@ -2,8 +2,8 @@
 
 use super::{CERTIFICATE, Deployment, KEY, SHIPPED_ADDRESSES, SITE, replace};
 use crate::{hosts::network::Host, matrix::ffmpeg};
-use local::{child::Spec, ready::Ready, secrets::random_text};
 use std::fs;
+use supervisor::{child::Spec, ready::Ready, secrets::random_text};
 
 impl Deployment {
     /// The shipped files name the edges' private addresses.
